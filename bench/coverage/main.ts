@@ -74,7 +74,7 @@ async function runSeeds(): Promise<readonly number[]> {
     let report;
     try {
       const scenario = loadAnyScenario(source, seed);
-      fields.add(scenario);
+      fields.add('component' in scenario ? scenario : scenario.raw);
       report = await runTimedSimulation(scenario, { seed });
       if (report.verdict === 'failed') fail(seed, violationLines(report));
     } catch (error) {

@@ -44,7 +44,7 @@ describe('the cluster swarm', () => {
   });
 
   it('often loses the response for a Job that outlasts the period of a Forbid CronJob', () => {
-    const parts = ['"concurrencyPolicy":"Forbid","succ', '"10s..15s"', '"resource":"jobs","verb":"create"'];
+    const parts = ['"concurrencyPolicy":"Forbid"', '"10s..15s"', '"resource":"jobs","verb":"create"'];
     const matching = generated.filter((one) => parts.every((part) => JSON.stringify(one).includes(part)));
     expect(matching.length).toBeGreaterThanOrEqual(3);
   });

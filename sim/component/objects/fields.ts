@@ -40,6 +40,7 @@ const sizes: Readonly<Record<string, number>> = {
   PodTemplateSpec: 4,
   JobTemplateSpec: 4,
   EphemeralContainer: 4,
+  PersistentVolumeClaim: 1,
   ObjectMeta: 0.5,
 };
 const trees = new WeakMap<Struct, readonly FieldNode[]>();

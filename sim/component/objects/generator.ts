@@ -3,7 +3,7 @@
  * vocabulary suggests values, and the API server's defaults and validation decide which of them are kept.
  */
 
-import { equalJson, isMap, mapOf, type JsonMap } from '../../../src/api/formats/json.ts';
+import { equalJson, mapOf, type JsonMap } from '../../../src/api/formats/json.ts';
 import { invalid } from '../../../src/api/meta/errors.ts';
 import { apiVersionOf, type Resource } from '../../../src/api/meta/resource.ts';
 import { builtinResources, findResource } from '../../../src/api/meta/resources.ts';
@@ -12,6 +12,7 @@ import type { ApiObject } from '../../../src/api/types/meta.ts';
 import { must } from '../../../src/base/assert.ts';
 import type { ResourceRef } from '../../../src/client/api-client.ts';
 import type { RandomStream } from '../../engine/core/random-streams.ts';
+import { mergePatchBetween } from '../../scenario/actions/patch.ts';
 import { prepareUpdate, type Draft, type Prepared } from '../api/api-model.ts';
 import { fieldsOf, findPath } from './fields.ts';
 import { Values, withPrerequisites, type Path } from './values.ts';
@@ -132,14 +133,4 @@ function subresourceOf(path: Path): string | undefined {
   if (text.startsWith('Pod.spec.ephemeralContainers')) return 'ephemeralcontainers';
   if (/^Pod\.spec\.(\w+\.)?(resources|resizePolicy)/.test(text)) return 'resize';
   return path[0]!.field.name === 'status' ? 'status' : undefined;
-}
-
-function mergePatchBetween(old: JsonMap, next: JsonMap): JsonMap {
-  const changed = Object.keys({ ...old, ...next }).filter((key) => !equalJson(old[key], next[key]));
-  return Object.fromEntries(
-    changed.map((key) => {
-      const [from, to] = [old[key], next[key]];
-      return [key, isMap(from) && isMap(to) ? mergePatchBetween(from, to) : (to ?? null)];
-    }),
-  );
 }

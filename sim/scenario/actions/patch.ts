@@ -114,7 +114,7 @@ function patched({ ref, type, body }: Patch, object: JsonMap): Result<JsonMap, s
 }
 
 /** Returns the JSON merge patch (RFC 7386) that turns `before` into `after`. */
-function mergePatchBetween(before: JsonMap, after: JsonMap): JsonMap {
+export function mergePatchBetween(before: JsonMap, after: JsonMap): JsonMap {
   const keys = [...new Set([...Object.keys(before), ...Object.keys(after)])];
   return Object.fromEntries(
     keys

@@ -1,3 +1,4 @@
+import { drawDeletion } from '../../../component/objects/lifecycle.ts';
 import type { RandomStream } from '../../../engine/core/random-streams.ts';
 import type { Weighted } from '../weights.ts';
 import type { Features } from './features.ts';
@@ -127,7 +128,9 @@ export function reverted(random: RandomStream, first: Fields, second: Fields, mi
 }
 
 export function deletionOf(random: RandomStream, object: Manifest): Fields {
-  return { delete: { ...referenceTo(object), cascade: random.pick(['background', 'foreground', 'orphan']) } };
+  const { propagationPolicy = 'Background', gracePeriodSeconds } = drawDeletion(random);
+  const grace = gracePeriodSeconds !== undefined && { 'grace-period': `${gracePeriodSeconds}s` };
+  return { delete: { ...referenceTo(object), cascade: propagationPolicy.toLowerCase(), ...grace } };
 }
 
 /** The writes that follow the deletion of an owner. */

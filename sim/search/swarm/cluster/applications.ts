@@ -3,12 +3,13 @@ import { variedPicker } from '../weights.ts';
 import { manifest, type Application, type ApplicationContext, type ClusterShape } from './application.ts';
 import { cronJob, job } from './batch.ts';
 import { autoscaler, disruptionBudget, generateLoad, isScalable, service } from './companions.ts';
-import { configuration, hasConfiguration } from './configuration.ts';
+import { configuration } from './configuration.ts';
 import { preemptors, volumeUsers } from './contenders.ts';
 import { diskUsers, hasDisks } from './disk-users.ts';
 import { count, type Features } from './features.ts';
 import { gang, hasQueuePolicy } from './gangs.ts';
 import { deletedNamespace, ownerGraph, quota } from './housekeeping.ts';
+import { sharedOwner, withLifecycle } from './objects.ts';
 import { hasFullNodes, hasPriorities, priorities } from './pod-template.ts';
 import { barePod, daemonSet, deployment, replicaSet, replicationController } from './replicated.ts';
 import { statefulSet } from './stateful-set.ts';
@@ -44,10 +45,14 @@ export function generateApplications(
     namespace,
     neighbours: namespace === undefined ? [...neighbours] : [],
   });
-  const applications: Application[] = [];
+  const applications: Application[] = [
+    { objects: [manifest('v1 Namespace', sharedOwner)], operations: {}, writers: [] },
+  ];
+  const add = (generate: Generator, name: string): void =>
+    void applications.push(withLifecycle(contextOf(name), generate(contextOf(name))));
   if (hasPriorities(features)) applications.push(priorityClasses);
-  if (hasConfiguration(features)) applications.push(configuration(contextOf('config')));
-  if (features.has('quota', 0.25)) applications.push(quota(contextOf('limits')));
+  add(configuration, 'config');
+  if (features.has('quota', 0.25)) add(quota, 'limits');
   const pickKind = variedPicker(random, kinds);
   const hasGangs = hasQueuePolicy(features) || features.has('gangs', hasFullNodes(features) ? 0.25 : 0.05);
   const hasLocalVolumes = features.has('local volumes', 0.3);
@@ -62,13 +67,13 @@ export function generateApplications(
     else applications.push(deletedNamespace(contextOf(namespace), application.objects));
     applications.push(application);
   }
-  if (hasGangs) applications.push(gang(contextOf('gang1')), gang(contextOf('gang2')));
-  if (hasFullNodes(features) && hasPriorities(features)) applications.push(preemptors(contextOf('urgent')));
-  if (hasLocalVolumes) applications.push(volumeUsers(contextOf('local')));
-  if (hasDisks(features)) applications.push(diskUsers(contextOf('disk')));
+  if (hasGangs) for (const name of ['gang1', 'gang2']) add(gang, name);
+  if (hasFullNodes(features) && hasPriorities(features)) add(preemptors, 'urgent');
+  if (hasLocalVolumes) add(volumeUsers, 'local');
+  if (hasDisks(features)) add(diskUsers, 'disk');
   // Applications without pods cost little CPU time.
-  if (features.has('owner graph', 0.8)) applications.push(ownerGraph(contextOf('owner')));
-  if (features.has('static volumes', 0.35)) applications.push(staticVolumes(contextOf('static')));
+  if (features.has('owner graph', 0.8)) add(ownerGraph, 'owner');
+  if (features.has('static volumes', 0.35)) add(staticVolumes, 'static');
   if (features.has('namespace without pods', 0.6)) {
     const contents = [manifest('v1 ConfigMap', { name: 'settings', namespace: 'scratch' })];
     const namespace = deletedNamespace(contextOf('scratch'), contents);
@@ -96,11 +101,11 @@ function withCompanions(context: ApplicationContext, generate: Generator): Appli
     application,
     ...(!isBatch && features.has('services', 0.85) && random.chance(0.6) ? [service(context)] : []),
     ...(!isBatch && features.has('budgets', 0.85) && random.chance(isScalable(owner) ? 0.5 : 0.15)
-      ? [disruptionBudget(context, owner)]
+      ? [disruptionBudget(context)]
       : []),
     ...(isAutoscaled ? [autoscaler(context, owner)] : []),
   ];
-  return {
+  return withLifecycle(context, {
     ...application,
     ...(isAutoscaled && {
       behaviours: application.behaviours!.map((each) => ({ ...each, cpu: generateLoad(random) })),
@@ -108,5 +113,5 @@ function withCompanions(context: ApplicationContext, generate: Generator): Appli
     objects: parts.flatMap(({ objects }) => objects),
     writers: parts.flatMap(({ writers }) => writers),
     operations: Object.fromEntries(parts.flatMap(({ operations }) => Object.entries(operations))),
-  };
+  });
 }

@@ -1,11 +1,9 @@
 /** Applications whose pods finish: Jobs and CronJobs. */
 
-import type { RandomStream } from '../../../engine/core/random-streams.ts';
 import {
   collectorWriters,
   deleteAndRecreate,
   inTurn,
-  manifest,
   mergePatch,
   operation,
   podWriters,
@@ -16,6 +14,7 @@ import {
   type Writer,
 } from './application.ts';
 import { count, sometimes } from './features.ts';
+import { generateObject } from './objects.ts';
 import { generateBehaviour, generatePodTemplate, podOperations, podsOf } from './pod-template.ts';
 
 const jobWriters: readonly Writer[] = [
@@ -28,7 +27,8 @@ export function job(context: ApplicationContext): Application {
   const { spec, behaviour, demand } = generateJobSpec(context, count(random, 2, 6), '500ms..3s');
   // A suspended Job starts with its first operation, so that it is still running during the next ones.
   const suspend = random.chance(0.8);
-  const object = manifest('batch/v1 Job', context, { spec: { ...spec, suspend } });
+  const object = generateObject('batch/v1 Job', context, { spec: { ...spec, suspend } });
+  const resumed: Fields = { ...(object['spec'] as Fields), suspend: false };
   const change = (fields: Fields): Fields => mergePatch(object, { spec: fields });
   const parallelism = (least: number): Fields => change({ parallelism: count(random, least, 4) });
   return finishing(context, object, behaviour, {
@@ -38,17 +38,16 @@ export function job(context: ApplicationContext): Application {
     settleMillis: 2000,
     operations: {
       'change parallelism': operation(2, () => inTurn(random, parallelism(0), parallelism(1))),
-      'resize an Indexed Job': operation(spec['completionMode'] === 'Indexed' ? 1.5 : 0, () => {
+      'resize an Indexed Job': operation(resumed['completionMode'] === 'Indexed' ? 1.5 : 0, () => {
         const size = count(random, 1, 4);
         return [[0, change({ parallelism: size, completions: size })]];
       }),
       // Pods finish without an operation, and a perturbation is aimed at that too.
       wait: operation(4, () => [], jobWriters),
-      recreate: operation(
-        1,
-        () => deleteAndRecreate(random, object, manifest('batch/v1 Job', context, { spec })),
-        [...collectorWriters, ...jobWriters],
-      ),
+      recreate: operation(1, () => deleteAndRecreate(random, object, { ...object, spec: resumed }), [
+        ...collectorWriters,
+        ...jobWriters,
+      ]),
     },
   });
 }
@@ -60,17 +59,10 @@ export function cronJob(context: ApplicationContext): Application {
   const overruns = features.has('overrunning cron jobs', 0.4);
   const runTime = overruns ? '10s..15s' : `1s..${3 * periodSeconds}s`;
   const { spec, behaviour, demand } = generateJobSpec(context, 1, runTime);
-  const object = manifest('batch/v1 CronJob', context, {
+  const object = generateObject('batch/v1 CronJob', context, {
     spec: {
       schedule: `@every ${periodSeconds}s`,
-      concurrencyPolicy: random.pick(
-        overruns
-          ? ['Forbid', 'Forbid', 'Forbid', 'Replace']
-          : ['Allow', 'Forbid', 'Forbid', 'Replace', 'Replace'],
-      ),
-      successfulJobsHistoryLimit: count(random, 0, 2),
-      failedJobsHistoryLimit: count(random, 0, 1),
-      ...sometimes(random, 0.25, { startingDeadlineSeconds: count(random, 2, 6) }),
+      ...(overruns && { concurrencyPolicy: 'Forbid' }),
       jobTemplate: { spec },
     },
   });
@@ -83,18 +75,7 @@ export function cronJob(context: ApplicationContext): Application {
     writers: [...jobWriters, ...writers],
     operations: {
       wait: operation(4, () => [], writers),
-      'change the concurrency policy': operation(
-        2,
-        () => [[0, mergePatch(object, { spec: { concurrencyPolicy: random.pick(['Forbid', 'Replace']) } })]],
-        writers,
-      ),
       'skip a minute': operation(4, () => [[0, setClocks({ jump: '+60s' })]], writers),
-      'change the schedule': operation(
-        1,
-        () => [[0, mergePatch(object, { spec: { schedule: `@every ${count(random, 2, 6)}s` } })]],
-        writers,
-      ),
-      recreate: operation(1, () => deleteAndRecreate(random, object), [...collectorWriters, ...writers]),
     },
     // Jobs are named after their scheduled minute, so two can only coexist if a new minute begins during the run.
     initialActions: [
@@ -141,50 +122,14 @@ function generateJobSpec(
 ): { readonly spec: Fields; readonly behaviour: Fields; readonly demand: number } {
   const { random } = context;
   const restartPolicy = random.chance(0.75) ? 'Never' : 'OnFailure';
-  const podDeadline = sometimes(random, 0.15, { activeDeadlineSeconds: count(random, 1, 3) });
-  const { template, units } = generatePodTemplate(context, { spec: { restartPolicy, ...podDeadline } });
+  const { template, units } = generatePodTemplate(context, { spec: { restartPolicy } });
   const parallelism = count(random, 1, 3);
-  const isIndexed = random.chance(0.45);
   const fails = random.chance(0.4);
-  const limitsIndexes = isIndexed && restartPolicy === 'Never' && random.chance(0.4);
-  const spec = {
-    parallelism,
-    ...((isIndexed || random.chance(0.9)) && { completions }),
-    ...(isIndexed && { completionMode: 'Indexed' }),
-    // The delay after a failed pod starts at 10 s and doubles, so a higher limit would prolong the run.
-    ...(limitsIndexes
-      ? {
-          backoffLimitPerIndex: count(random, 0, 1),
-          ...sometimes(random, 0.4, { maxFailedIndexes: count(random, 0, 1) }),
-        }
-      : { backoffLimit: count(random, 0, 2) }),
-    ...(isIndexed &&
-      sometimes(random, 0.25, {
-        successPolicy: { rules: [random.pick([{ succeededIndexes: '0' }, { succeededCount: 1 }])] },
-      })),
-    ...(restartPolicy === 'Never' && random.chance(fails ? 0.5 : 0.25)
-      ? { podFailurePolicy: generateFailurePolicy(random, limitsIndexes) }
-      : sometimes(random, 0.4, { podReplacementPolicy: 'Failed' })),
-    ...sometimes(random, 0.2, { activeDeadlineSeconds: count(random, 3, 10) }),
-    ...sometimes(random, 0.25, { ttlSecondsAfterFinished: count(random, 0, 4) }),
-    template,
-  };
+  // The delay after a failed pod starts at 10 s and doubles, so the default limit would prolong the run.
+  const spec = { parallelism, ...sometimes(random, 0.9, { completions }), backoffLimit: 2, template };
   // After its failures, a container succeeds.
   const exit = { after: runTime, ...(fails ? { code: 1, times: count(random, 1, 3) } : { code: 0 }) };
   // Some pods finish without ever being ready.
   const behaviour = { ...generateBehaviour(context, exit), ...sometimes(random, 0.45, { ready: '20s' }) };
   return { spec, behaviour, demand: parallelism * units };
-}
-
-function generateFailurePolicy(random: RandomStream, limitsIndexes: boolean): Fields {
-  const action = random.pick(['FailJob', 'Ignore', 'Count', ...(limitsIndexes ? ['FailIndex'] : [])]);
-  const onExit = {
-    action,
-    onExitCodes: random.pick([
-      { operator: 'In', values: [1] },
-      { operator: 'In', values: [137, 143] },
-    ]),
-  };
-  const onDisruption = { action: 'Ignore', onPodConditions: [{ type: 'DisruptionTarget' }] };
-  return { rules: random.pick([[onExit], [onDisruption], [onDisruption, onExit]]) };
 }

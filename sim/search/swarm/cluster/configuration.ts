@@ -7,46 +7,25 @@ import {
   manifest,
   mergePatch,
   operation,
-  referenceTo,
   type Application,
   type ApplicationContext,
   type Fields,
 } from './application.ts';
-import { sometimes, type Features } from './features.ts';
 
-const name = 'config';
-const pullSecret = { name: 'registry' };
-const podFields = {
-  items: [
-    { path: 'labels', fieldRef: { fieldPath: 'metadata.labels' } },
-    { path: 'cpu', resourceFieldRef: { containerName: 'main', resource: 'limits.cpu' } },
-  ],
-};
-const token = { serviceAccountToken: { path: 'token', expirationSeconds: 600 } };
+/** The names and keys are those that the generator's references use. */
+const name = 'a';
+const pullSecret = { name: 'b' };
 const volumeSources: readonly Fields[] = [
   { configMap: { name } },
-  { configMap: { name, optional: true, items: [{ key: 'extra', path: 'nested/extra' }] } },
   { secret: { secretName: name } },
-  { projected: { sources: [{ configMap: { name } }, { downwardAPI: podFields }, token] } },
-  { downwardAPI: podFields },
-  { emptyDir: { sizeLimit: '1Mi' } },
+  { projected: { sources: [{ configMap: { name } }, { serviceAccountToken: { path: 'token' } }] } },
 ];
-const valueSources: readonly Fields[] = [
-  { configMapKeyRef: { name, key: 'value' } },
-  { secretKeyRef: { name, key: 'extra', optional: true } },
-  { fieldRef: { fieldPath: 'status.podIP' } },
-  { resourceFieldRef: { resource: 'limits.memory' } },
-];
-
-export function hasConfiguration(features: Features): boolean {
-  return features.has('configuration', 0.6);
-}
 
 export function configuration({ random }: ApplicationContext): Application {
   let version = 0;
   const nextValue = (): string => encodeBase64(encodeUtf8(`version ${++version}`));
   const sources = (['v1 ConfigMap', 'v1 Secret'] as const).map((type) =>
-    manifest(type, { name }, { data: { value: nextValue() } }),
+    manifest(type, { name }, { data: { a: nextValue(), b: nextValue() } }),
   );
   const auths = { 'docker.io': { username: 'user', password: 'password' } };
   const objects = [
@@ -59,7 +38,7 @@ export function configuration({ random }: ApplicationContext): Application {
   ];
   const change = (): Fields =>
     mergePatch(random.pick(sources), {
-      data: { value: nextValue(), extra: random.pick([null, nextValue()]) },
+      data: { a: nextValue(), b: random.pick([null, nextValue()]) },
     });
   return {
     objects,
@@ -70,11 +49,7 @@ export function configuration({ random }: ApplicationContext): Application {
     ],
     settleMillis: 1500,
     operations: {
-      'change the configuration': operation(2, () => inTurn(random, change(), change())),
-      'replace the configuration': operation(1, () => {
-        const object = random.pick(objects);
-        return inTurn(random, { delete: referenceTo(object) }, { apply: object });
-      }),
+      'change the configuration': operation(10, () => inTurn(random, change(), change())),
     },
   };
 }
@@ -82,23 +57,11 @@ export function configuration({ random }: ApplicationContext): Application {
 /** Returns the fields with which some pods and their main containers use the configuration. */
 export function generateConfigurationUse({
   random,
-  features,
   namespace,
 }: ApplicationContext): { readonly spec: Fields; readonly container: Fields } | undefined {
-  if (namespace !== undefined || !hasConfiguration(features) || random.chance(0.4)) return undefined;
-  const source = random.pick(volumeSources);
+  if (namespace !== undefined || random.chance(0.6)) return undefined;
   return {
-    spec: {
-      volumes: [{ name, ...source }],
-      ...sometimes(random, 'projected' in source ? 1 : 0.4, { serviceAccountName: name }),
-    },
-    container: {
-      volumeMounts: [{ name, mountPath: '/config', ...('emptyDir' in source && { subPath: 'own' }) }],
-      env: [
-        { name: 'VALUE', valueFrom: random.pick(valueSources) },
-        { name: 'COPY', value: '$(VALUE)' },
-      ],
-      ...sometimes(random, 0.3, { envFrom: [{ [random.pick(['configMapRef', 'secretRef'])]: { name } }] }),
-    },
+    spec: { volumes: [{ name, ...random.pick(volumeSources) }], serviceAccountName: name },
+    container: { volumeMounts: [{ name, mountPath: '/config' }] },
   };
 }

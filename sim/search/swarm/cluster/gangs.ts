@@ -1,10 +1,7 @@
 /** Gangs that compete for the nodes. */
 
 import {
-  collectorWriters,
-  deleteAndRecreate,
   inTurn,
-  manifest,
   mergePatch,
   operation,
   podWriters,
@@ -13,6 +10,7 @@ import {
   type Fields,
 } from './application.ts';
 import { count, sometimes, type Features } from './features.ts';
+import { generateObject } from './objects.ts';
 import {
   generateBehaviour,
   generatePodTemplate,
@@ -61,7 +59,7 @@ export function gang(context: ApplicationContext): Application {
       ...sometimes(random, 0.8, { 'drydock.dev/estimate-seconds': String(count(random, 2, 12)) }),
     },
   };
-  const object = manifest('batch/v1 Job', context, {
+  const object = generateObject('batch/v1 Job', context, {
     spec: {
       parallelism: pods,
       completions: pods,
@@ -80,7 +78,6 @@ export function gang(context: ApplicationContext): Application {
     operations: {
       ...podOperations(context, 1),
       suspend: operation(2, () => inTurn(random, suspend(true), suspend(false))),
-      recreate: operation(3, () => deleteAndRecreate(random, object), collectorWriters),
     },
   };
 }

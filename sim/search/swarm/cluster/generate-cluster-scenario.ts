@@ -113,7 +113,10 @@ function leanIfPossible(full: RawScenario): RawScenario {
 
 function generateWorkloads(random: RandomStream, features: Features, objects: readonly Manifest[]): Fields {
   const services = objects
-    .filter(({ kind, spec }) => kind === 'Service' && !('clusterIP' in (spec as Fields)))
+    .filter(
+      ({ kind, spec }) =>
+        kind === 'Service' && !['clusterIP', 'externalName'].some((key) => key in (spec as Fields)),
+    )
     .map(({ metadata }) => ({ name: metadata.name, ...inNamespace(metadata.namespace), every: '500ms' }));
   return {
     ...(features.has('api clients', 0.75) && {

@@ -1,5 +1,6 @@
 /** Applications without pods, for the garbage collector and the namespace, quota and CRD machinery. */
 
+import { holdFinalizer } from '../../../component/objects/vocabulary.ts';
 import {
   collectorWriters,
   deleteAndRecreate,
@@ -17,8 +18,8 @@ import {
   type Manifest,
 } from './application.ts';
 import { count, sometimes } from './features.ts';
+import { generateObject } from './objects.ts';
 
-const finalizer = 'example.com/hold';
 /** The number of objects that the attempts to restore a namespace apply, unless it has many. */
 const recreationAppliesMax = 20;
 
@@ -38,7 +39,7 @@ export function ownerGraph(context: ApplicationContext): Application {
     const type = definition !== undefined && random.chance(0.5) ? 'example.com/v1 Widget' : 'v1 ConfigMap';
     const metadata = {
       ...(owners.length > 0 && { ownerReferences }),
-      ...sometimes(random, 0.25, { finalizers: [finalizer] }),
+      ...sometimes(random, 0.25, { finalizers: [holdFinalizer] }),
     };
     members.push(manifest(type, { name: `${name}-${i}`, namespace }, {}, metadata));
   }
@@ -47,7 +48,7 @@ export function ownerGraph(context: ApplicationContext): Application {
     patch: {
       ...referenceTo(object),
       json: [
-        { op: 'test', path: '/metadata/finalizers/0', value: finalizer },
+        { op: 'test', path: '/metadata/finalizers/0', value: holdFinalizer },
         { op: 'remove', path: '/metadata/finalizers/0' },
       ],
     },
@@ -134,14 +135,7 @@ export function deletedNamespace(context: ApplicationContext, contents: readonly
 
 /** A quota that the pods of the namespace, and the ConfigMaps of the `api` workload, can reach. */
 export function quota(context: ApplicationContext): Application {
-  const { random } = context;
-  const hard = (): Fields => ({ pods: String(count(random, 8, 22)), configmaps: '12' });
-  const object = manifest('v1 ResourceQuota', context, { spec: { hard: hard() } });
-  return {
-    objects: [object],
-    writers: [['resourcequota', 'resourcequotas']],
-    operations: {
-      'change a quota': operation(1, () => [[0, mergePatch(object, { spec: { hard: hard() } })]]),
-    },
-  };
+  const hard = { pods: String(count(context.random, 8, 22)), configmaps: '12' };
+  const object = generateObject('v1 ResourceQuota', context, { spec: { hard } });
+  return { objects: [object], writers: [['resourcequota', 'resourcequotas']], operations: {} };
 }

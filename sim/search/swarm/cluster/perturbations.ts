@@ -1,5 +1,6 @@
 /** Faults of single requests, which cost almost no CPU time and leave the rest of the cluster working. */
 
+import { builtinResources } from '../../../../src/api/meta/resources.ts';
 import type { RandomStream } from '../../../engine/core/random-streams.ts';
 import { formatMillis } from '../fault.ts';
 import type { Weighted } from '../weights.ts';
@@ -223,12 +224,12 @@ export function isReplacement(actions: Actions): boolean {
   return ['delete', 'apply'].every((verb) => actions.some(([, action]) => verb in action));
 }
 
-/** Returns the resource that an action changes, if a perturbation can select it. The plurals are regular. */
+/** Returns the resource that an action changes, if a perturbation can select it. */
 function resourceOf(action: Fields): string | undefined {
   const [[verb, target]] = Object.entries(action) as [[string, unknown]];
   if (verb === 'drain' || verb === 'cordon') return 'nodes';
   if (!['patch', 'delete', 'scale', 'evict'].includes(verb)) return undefined;
   const [kind] = Object.keys(target as Fields);
   if (kind === 'customresourcedefinition') return undefined;
-  return kind === 'pods' ? kind : `${kind}s`;
+  return builtinResources.find(({ singular }) => singular === kind)?.resource ?? kind?.replace(/s?$/, 's');
 }

@@ -1,6 +1,5 @@
-/** The pods of a generated application: their requests, placement rules and container behaviour. */
+/** The pods of a generated application: what nodes, behaviours and steps need of them. */
 
-import type { RandomStream } from '../../../engine/core/random-streams.ts';
 import { formatMillis } from '../fault.ts';
 import {
   inNamespace,
@@ -13,11 +12,10 @@ import { generateConfigurationUse } from './configuration.ts';
 import { count, sometimes, type Features } from './features.ts';
 
 export const zoneLabel = 'topology.kubernetes.io/zone';
-const hostnameLabel = 'kubernetes.io/hostname';
 /** A node label and a taint key that the generated nodes may have, and that operations change. */
 export const diskLabel = 'disk';
 export const dedicatedTaint = 'dedicated';
-/** A taint key that all generated pods tolerate. */
+/** A taint key that most generated pods tolerate. */
 export const sharedTaint = 'shared';
 /** A taint key that most generated pods tolerate for a few seconds. */
 export const maintenanceTaint = 'maintenance';
@@ -30,13 +28,6 @@ export const priorities = {
   high: { value: 1000 },
   urgent: { value: 2000 },
 };
-const hooks: readonly Fields[] = [
-  { sleep: { seconds: 1 } },
-  { sleep: { seconds: 1 } },
-  { exec: { command: ['sleep', '3'] } },
-];
-/** A postStart hook that fails would keep its container from ever running. */
-const stopHooks = [...hooks, { exec: { command: ['false'] } }, { httpGet: { port: 'http' } }];
 
 export interface PodTemplate {
   /** How much of the scarce resource one pod requests, in units. */
@@ -78,147 +69,42 @@ export function generatePodTemplate(
 ): PodTemplate {
   const { random, features, name, shape } = context;
   const units = shape.scarceResource === 'pods' ? 1 : random.pick([1, 1, 2, 3]);
-  const requestOf = (size: number): Fields => ({
-    cpu: '100m',
-    ...(shape.scarceResource !== 'pods' && {
-      [shape.scarceResource]: quantityOf(shape.scarceResource, size),
-    }),
-  });
-  const handler = random.chance(0.15)
-    ? { exec: { command: ['check'] } }
-    : { httpGet: { port: containerPort } };
-  const probe = { ...handler, periodSeconds: 1, failureThreshold: random.pick([1, 2, 2, 3]) };
+  const scarce = shape.scarceResource;
+  const probe = { httpGet: { port: containerPort }, periodSeconds: 1, failureThreshold: count(random, 1, 3) };
   const configured = generateConfigurationUse(context);
   const main = {
     name: 'main',
     image: `${name}:1`,
-    ports: [
-      {
-        name: 'http',
-        containerPort,
-        ...(features.has('host ports', 0.25) && sometimes(random, 0.3, { hostPort: 8000 })),
-      },
-    ],
+    ports: [{ name: 'http', containerPort }],
     resources: {
-      requests: requestOf(units),
+      requests: { cpu: '100m', ...(scarce !== 'pods' && { [scarce]: quantityOf(scarce, units) }) },
       ...(hasMemoryPeaks(features) &&
         sometimes(random, 0.3, { limits: { memory: '1Gi', 'ephemeral-storage': '1Gi' } })),
     },
-    ...(features.has('messages from logs', 0.3) && { terminationMessagePolicy: 'FallbackToLogsOnError' }),
-    ...sometimes(random, 0.2, { imagePullPolicy: 'Always' }),
     ...(hasProbes(features) && {
-      readinessProbe: { ...probe, ...sometimes(random, 0.15, { successThreshold: 2 }) },
+      readinessProbe: probe,
       ...(hasLivenessProbes(features) &&
         sometimes(random, 0.5, { livenessProbe: { ...probe, initialDelaySeconds: 3 } })),
-      ...sometimes(random, 0.2, { startupProbe: { ...probe, failureThreshold: 10 } }),
-    }),
-    ...(features.has('hooks', 0.6) && {
-      lifecycle: {
-        ...sometimes(random, 0.2, { postStart: random.pick(hooks) }),
-        ...sometimes(random, 0.4, { preStop: random.pick(stopHooks) }),
-      },
     }),
     ...configured?.container,
     ...container,
   };
-  const init = { name: 'init', image: initImage, resources: { requests: requestOf(count(random, 1, 3)) } };
+  const timed = { key: maintenanceTaint, effect: 'NoExecute', tolerationSeconds: count(random, 2, 6) };
   return {
     units,
     template: {
       metadata: { labels: { app: name } },
       spec: {
         terminationGracePeriodSeconds: random.pick([1, 2, 4]),
-        ...(features.has('init containers', 0.5) &&
-          sometimes(random, 0.4, {
-            initContainers: ['init', 'init-2'].slice(0, count(random, 1, 2)).map((each) => ({
-              ...init,
-              name: each,
-              ...sometimes(random, 0.4, { restartPolicy: 'Always' }),
-            })),
-          })),
-        containers: [main, ...(random.chance(0.08) ? [{ ...init, name: 'helper', image: 'helper:1' }] : [])],
+        containers: [main],
+        tolerations: [{ key: sharedTaint }, timed],
         ...(hasPriorities(features) &&
           sometimes(random, 0.7, { priorityClassName: random.pick(Object.keys(priorities)) })),
-        ...generatePlacement(context),
         ...configured?.spec,
         ...spec,
       },
     },
   };
-}
-
-function generatePlacement({ random, features, name, neighbours, shape }: ApplicationContext): Fields {
-  const topologyKey = (): string =>
-    shape.zones.length > 1 && random.chance(0.5) ? zoneLabel : hostnameLabel;
-  const termOf = (app: string): Fields => ({
-    labelSelector: { matchLabels: { app } },
-    topologyKey: topologyKey(),
-  });
-  const required = (app: string): Fields => ({
-    requiredDuringSchedulingIgnoredDuringExecution: [termOf(app)],
-  });
-  const uses = (feature: string, share = 0.2): boolean => features.has(feature, 0.6) && random.chance(share);
-  const onDisk = { key: diskLabel, operator: random.pick(['In', 'NotIn']), values: ['ssd'] };
-  const preferred = (term: Fields): Fields => ({
-    preferredDuringSchedulingIgnoredDuringExecution: [{ weight: count(random, 1, 100), ...term }],
-  });
-  const affinity = {
-    ...(uses('preferences') && {
-      [random.pick(['podAffinity', 'podAntiAffinity'])]: preferred({
-        podAffinityTerm: { ...termOf(random.pick([name, ...neighbours])), namespaceSelector: {} },
-      }),
-      nodeAffinity: preferred({ preference: { matchExpressions: [onDisk] } }),
-    }),
-    ...(uses('anti-affinity') && { podAntiAffinity: required(random.pick([name, ...neighbours])) }),
-    ...(uses('affinity') && { podAffinity: required(random.pick([name, ...neighbours])) }),
-    ...(uses('node affinity') && {
-      nodeAffinity: {
-        requiredDuringSchedulingIgnoredDuringExecution: {
-          nodeSelectorTerms: [{ matchExpressions: [onDisk] }],
-        },
-      },
-    }),
-  };
-  const spread = {
-    maxSkew: random.pick([1, 1, 1, 2]),
-    whenUnsatisfiable: 'DoNotSchedule',
-    ...termOf(name),
-    ...random.pick([
-      {},
-      {},
-      {},
-      { minDomains: 3 },
-      { whenUnsatisfiable: 'ScheduleAnyway' },
-      { nodeTaintsPolicy: 'Honor' },
-      { nodeAffinityPolicy: 'Ignore' },
-      { matchLabelKeys: ['pod-template-hash'] },
-    ]),
-  };
-  return {
-    ...(Object.keys(affinity).length > 0 && { affinity }),
-    ...(random.chance(0.35) && { topologySpreadConstraints: [spread] }),
-    ...(affinity.nodeAffinity === undefined &&
-      uses('node selector') && { nodeSelector: { [diskLabel]: 'ssd' } }),
-    tolerations: generateTolerations(random),
-  };
-}
-
-function generateTolerations(random: RandomStream): readonly Fields[] {
-  const timed = (key: string): Fields => ({
-    key,
-    effect: 'NoExecute',
-    tolerationSeconds: count(random, 2, 6),
-  });
-  const dedicated = {
-    key: dedicatedTaint,
-    ...random.pick([{}, { effect: 'NoSchedule' }, { effect: 'NoExecute' }]),
-  };
-  return [
-    { key: sharedTaint },
-    ...(random.chance(0.3) ? [dedicated] : []),
-    ...(random.chance(0.9) ? [timed(maintenanceTaint)] : []),
-    ...(random.chance(0.25) ? [timed('node.kubernetes.io/unreachable')] : []),
-  ].map((toleration) => ({ ...toleration, operator: 'Exists' }));
 }
 
 /** Returns the behaviour of an application's main container. `exit` is for containers that finish. */

@@ -6,8 +6,6 @@ import {
   manifest,
   mergePatch,
   operation,
-  referenceTo,
-  reverted,
   type Application,
   type ApplicationContext,
   type Fields,
@@ -15,7 +13,8 @@ import {
   type Operation,
 } from './application.ts';
 import { count, sometimes } from './features.ts';
-import { diskLabel, generatePodTemplate, podsOf } from './pod-template.ts';
+import { generateObject } from './objects.ts';
+import { generatePodTemplate } from './pod-template.ts';
 import { imageSetter, rolloutOperations, running, scaleAction, scaleOperations } from './running.ts';
 import { claimSpec, dataMount, provisioningWriters } from './volumes.ts';
 
@@ -28,25 +27,8 @@ export function deployment(context: ApplicationContext): Application {
     claim && { spec: { volumes }, container: dataMount },
   );
   const replicas = count(random, 2, 4);
-  const [maxUnavailable, maxSurge] = random.pick<readonly (number | string)[]>([
-    [0, 1],
-    [1, 0],
-    [1, 1],
-    [0, '50%'],
-    ['25%', '25%'],
-    ['40%', 0],
-    [2, 2],
-  ]);
-  const object = manifest('apps/v1 Deployment', context, {
-    spec: {
-      replicas,
-      selector: { matchLabels: { app: name } },
-      strategy: random.chance(0.3) ? { type: 'Recreate' } : { rollingUpdate: { maxUnavailable, maxSurge } },
-      ...sometimes(random, 0.35, { minReadySeconds: count(random, 1, 3) }),
-      ...sometimes(random, 0.2, { progressDeadlineSeconds: count(random, 4, 6) }),
-      ...sometimes(random, 0.3, { revisionHistoryLimit: count(random, 0, 1) }),
-      template,
-    },
+  const object = generateObject('apps/v1 Deployment', context, {
+    spec: { replicas, selector: { matchLabels: { app: name } }, template },
   });
   const setImage = imageSetter(object);
   const pause = (paused: boolean): Fields => mergePatch(object, { spec: { paused } });
@@ -69,6 +51,7 @@ export function deployment(context: ApplicationContext): Application {
       ['deployment', 'deployments'],
       ['replicaset', 'pods'],
       ['replicaset', 'replicasets'],
+      ...(claim ? provisioningWriters : []),
     ],
     operations: {
       ...scaleOperations(context, object),
@@ -84,16 +67,6 @@ export function deployment(context: ApplicationContext): Application {
         [3000, pause(false)],
       ]),
       'adopt during a deletion': adoptionDuringDeletion(context, object, stray, 2),
-      ...(claim && {
-        'replace a claim': operation(
-          5,
-          () => [
-            ...inTurn(random, { delete: referenceTo(claim) }, { delete: podsOf(context) }),
-            [4000, { apply: claim }],
-          ],
-          provisioningWriters,
-        ),
-      }),
     },
   });
 }
@@ -132,7 +105,7 @@ function replicaOwner(
   const { random, name, namespace } = context;
   const { template, units } = generatePodTemplate(context);
   const replicas = count(random, 1, 3);
-  const object = manifest(type, context, { spec: { replicas, selector, template } });
+  const object = generateObject(type, context, { spec: { replicas, selector, template } });
   const component = object.kind.toLowerCase();
   const stray = manifest(
     'v1 Pod',
@@ -158,36 +131,18 @@ function replicaOwner(
 }
 
 export function daemonSet(context: ApplicationContext): Application {
-  const { random, name, shape } = context;
+  const { name, shape } = context;
   const { template, units } = generatePodTemplate(context);
-  const rollingUpdate = random.pick([
-    { maxUnavailable: 1 },
-    { maxUnavailable: '50%' },
-    { maxUnavailable: 0, maxSurge: 1 },
-  ]);
-  const object = manifest('apps/v1 DaemonSet', context, {
-    spec: {
-      selector: { matchLabels: { app: name } },
-      updateStrategy: random.chance(0.1) ? { type: 'OnDelete' } : { rollingUpdate },
-      ...sometimes(random, 0.35, { minReadySeconds: count(random, 2, 3) }),
-      ...sometimes(random, 0.3, { revisionHistoryLimit: count(random, 0, 1) }),
-      template,
-    },
+  const object = generateObject('apps/v1 DaemonSet', context, {
+    spec: { selector: { matchLabels: { app: name } }, template },
   });
-  const select = (nodeSelector: Fields | null): Fields =>
-    mergePatch(object, { spec: { template: { spec: { nodeSelector } } } });
   return running(context, object, shape.agents.length * units, {
     writers: [
       ['daemonset', 'pods'],
       ['daemonset', 'daemonsets'],
       ['daemonset', 'controllerrevisions'],
     ],
-    operations: {
-      ...rolloutOperations(context, object, imageSetter(object)),
-      'change the node selector': operation(2, () =>
-        reverted(random, select({ [diskLabel]: 'ssd' }), select(null)),
-      ),
-    },
+    operations: rolloutOperations(context, object, imageSetter(object)),
   });
 }
 
@@ -203,7 +158,7 @@ export function barePod(context: ApplicationContext): Application {
     }),
   };
   const { template, units } = generatePodTemplate(context, { spec, container: hasVolume ? dataMount : {} });
-  const object = manifest('v1 Pod', context, { spec: template.spec }, template.metadata);
+  const object = generateObject('v1 Pod', context, { spec: template.spec }, template.metadata);
   const setImage = imageSetter(object);
   const label = (app: string): Fields => mergePatch(object, { metadata: { labels: { app } } });
   const change = (fields: Fields): Fields => mergePatch(object, { spec: fields });
@@ -214,10 +169,6 @@ export function barePod(context: ApplicationContext): Application {
         'change an image in place': operation(2, () => [[0, setImage()]]),
         'relabel a pod': operation(2, () => inTurn(random, label('other'), label(context.name))),
         'set a deadline': operation(2.5, () => [[0, change({ activeDeadlineSeconds: count(random, 1, 5) })]]),
-        'replace a pod': operation(3, () => [
-          [0, { delete: { ...referenceTo(object), ...sometimes(random, 0.4, { 'grace-period': '0s' }) } }],
-          [random.between(20, 3000), { apply: object }],
-        ]),
       },
     }),
     ...(isGated && { firstOperation: operation(1, () => [[0, change({ schedulingGates: null })]]) }),

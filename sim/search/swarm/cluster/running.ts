@@ -1,8 +1,6 @@
-/** What all applications whose pods keep running have in common: deletion, scaling and rollouts. */
+/** What all applications whose pods keep running have in common: scaling and rollouts. */
 
 import {
-  collectorWriters,
-  deleteAndRecreate,
   inTurn,
   operation,
   podWriters,
@@ -37,7 +35,6 @@ export function running(
     writers: [...writers, ...writers, ...podWriters],
     operations: {
       ...podOperations(context, 0.7),
-      recreate: operation(3, () => deleteAndRecreate(context.random, object), collectorWriters),
       ...operations,
     },
   };

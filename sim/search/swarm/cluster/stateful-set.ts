@@ -1,3 +1,4 @@
+import type { StatefulSet } from '../../../../src/api/types/apps.ts';
 import {
   inTurn,
   manifest,
@@ -8,7 +9,8 @@ import {
   type ApplicationContext,
   type Fields,
 } from './application.ts';
-import { count, sometimes } from './features.ts';
+import { count } from './features.ts';
+import { generateObject } from './objects.ts';
 import { generatePodTemplate } from './pod-template.ts';
 import { imageSetter, rolloutOperations, running, scaleAction, scaleOperations } from './running.ts';
 import { claimSpec, dataMount, provisioningWriters } from './volumes.ts';
@@ -18,37 +20,12 @@ export function statefulSet(context: ApplicationContext): Application {
   const hasClaims = random.chance(0.55);
   const { template, units } = generatePodTemplate(context, { container: hasClaims ? dataMount : {} });
   const replicas = count(random, 2, 3);
-  const start = random.chance(0.15) ? count(random, 1, 3) : 0;
-  const retention = (): Fields => ({
-    persistentVolumeClaimRetentionPolicy: {
-      whenDeleted: random.pick(['Retain', 'Delete']),
-      whenScaled: random.pick(['Retain', 'Delete']),
-    },
+  const claims = hasClaims && { volumeClaimTemplates: [{ metadata: { name: 'data' }, spec: claimSpec() }] };
+  const object = generateObject('apps/v1 StatefulSet', context, {
+    spec: { replicas, serviceName: name, selector: { matchLabels: { app: name } }, ...claims, template },
   });
-  const isParallel = random.chance(0.5);
-  const rollsOnDelete = random.chance(0.12);
-  const object = manifest('apps/v1 StatefulSet', context, {
-    spec: {
-      replicas,
-      serviceName: name,
-      selector: { matchLabels: { app: name } },
-      ...(start > 0 && { ordinals: { start } }),
-      ...(isParallel && { podManagementPolicy: 'Parallel' }),
-      ...(rollsOnDelete
-        ? { updateStrategy: { type: 'OnDelete' } }
-        : sometimes(random, 0.25, {
-            updateStrategy: { rollingUpdate: { maxUnavailable: random.pick([2, '50%']) } },
-          })),
-      // An ordered set with this delay takes most of the run to start.
-      ...sometimes(random, isParallel ? 0.65 : 0.25, { minReadySeconds: 3 }),
-      ...sometimes(random, 0.3, { revisionHistoryLimit: count(random, 0, 1) }),
-      ...(hasClaims && {
-        volumeClaimTemplates: [{ metadata: { name: 'data' }, spec: claimSpec() }],
-        ...retention(),
-      }),
-      template,
-    },
-  });
+  const { ordinals: { start = 0 } = {}, updateStrategy } = object['spec'] as StatefulSet['spec'];
+  const rollsOnDelete = updateStrategy?.type === 'OnDelete';
   const setImage = imageSetter(object);
   const change = (spec: Fields): Fields => mergePatch(object, { spec });
   const partition = (at: number): Fields => change({ updateStrategy: { rollingUpdate: { partition: at } } });
@@ -69,9 +46,6 @@ export function statefulSet(context: ApplicationContext): Application {
       ...rolloutOperations(context, object, setImage),
       'scale during a rollout': operation(1, () => inTurn(random, setImage(), scaleAction(context, object))),
       'delete a member': operation(rollsOnDelete ? 4 : 1, () => [[0, deletion('v1 Pod', member())]]),
-      'move the ordinals': operation(start > 0 ? 2 : 0.3, () => [
-        [0, change({ ordinals: { start: count(random, 0, 2) } })],
-      ]),
       ...(!rollsOnDelete && {
         'staged rollout': operation(3, () => [
           [0, partition(count(random, 1, 2))],
@@ -83,9 +57,6 @@ export function statefulSet(context: ApplicationContext): Application {
         ]),
       }),
       ...(hasClaims && {
-        'change the retention': operation(1.5, () =>
-          inTurn(random, change(retention()), scaleAction(context, object)),
-        ),
         'delete a claim': operation(
           3,
           () => {

@@ -1,16 +1,15 @@
 /** Claims and volumes, for the volume controllers and the scheduler's volume binding. */
 
 import {
-  inTurn,
-  manifest,
+  deleteAndRecreate,
   operation,
-  referenceTo,
   type Application,
   type ApplicationContext,
   type Fields,
   type Writer,
 } from './application.ts';
 import { count } from './features.ts';
+import { generateObject } from './objects.ts';
 
 export const claimWriters: readonly Writer[] = [
   ['persistentvolume-binder', 'persistentvolumeclaims'],
@@ -26,46 +25,25 @@ export const provisioningWriters: readonly Writer[] = [
 
 export const dataMount = { volumeMounts: [{ name: 'data', mountPath: '/data' }] };
 
-export function claimSpec(mebibytes = 1): Fields {
-  return { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: `${mebibytes}Mi` } } };
+export function claimSpec(): Fields {
+  return { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Mi' } } };
 }
 
 /** Claims without pods that compete for fewer volumes, which an administrator creates. */
-export function staticVolumes({ random, name }: ApplicationContext): Application {
-  const storageClassName = 'manual';
-  const volumes = Array.from({ length: count(random, 2, 3) }, (_, i) =>
-    manifest(
-      'v1 PersistentVolume',
-      { name: `${name}-${i}` },
-      {
-        spec: {
-          storageClassName,
-          accessModes: ['ReadWriteOnce'],
-          capacity: { storage: `${count(random, 1, 3)}Mi` },
-          hostPath: { path: `/${name}-${i}` },
-        },
-      },
-    ),
-  );
-  const claims = Array.from({ length: volumes.length + 1 }, (_, i) =>
-    manifest(
-      'v1 PersistentVolumeClaim',
-      { name: `${name}-${i}` },
-      { spec: { storageClassName, ...claimSpec(count(random, 1, 2)) } },
-    ),
-  );
-  const replace = (objects: typeof claims) => () => {
-    const object = random.pick(objects);
-    return inTurn(random, { delete: referenceTo(object) }, { apply: object });
-  };
+export function staticVolumes(context: ApplicationContext): Application {
+  const { random, name } = context;
+  const spec = { storageClassName: 'a' };
+  const generate = (kind: string, length: number) =>
+    Array.from({ length }, (_, i) =>
+      generateObject(`v1 ${kind}`, { ...context, name: `${name}-${i}` }, { spec }),
+    );
+  const volumes = generate('PersistentVolume', count(random, 2, 3));
+  const claims = generate('PersistentVolumeClaim', volumes.length + 1);
   return {
     objects: volumes,
     writers: claimWriters,
     settleMillis: 1500,
     firstOperation: operation(1, () => claims.map((apply) => [0, { apply }])),
-    operations: {
-      'replace a claim': operation(1, replace(claims)),
-      'replace a volume': operation(1, replace(volumes)),
-    },
+    operations: { 'replace a claim': operation(5, () => deleteAndRecreate(random, random.pick(claims))) },
   };
 }
