@@ -65,7 +65,7 @@ const allowedImports: Readonly<Record<string, readonly string[]>> = {
   'sim/live': [...simBelow('sim/live'), ...hostAndBelow],
   'bench/scheduling': [...simBelow('sim/runner'), ...inSrc('scheduler client api platform host')],
   'bench/performance': allButCli,
-  'bench/coverage': ['sim/runner'],
+  'bench/coverage': ['src/api', 'sim/component', 'sim/runner'],
   'bench/mutants': [...simBelow('sim/envtest'), 'src/host'],
 };
 
