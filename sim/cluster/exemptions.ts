@@ -23,6 +23,12 @@ export const exemptionTable = {
     'Pods that a node rejects before it has its pressure taint may be replaced in a loop for 60 s.',
 
   // API servers and credentials
+  'exempt-retired-key': 'A read of a Secret may fail if its key was retired while the response was delayed.',
+  'exempt-unconfirmed-credential':
+    'A valid credential may be rejected after a pause, or a failed or outdated response of its issuer or webhook.',
+  'exempt-unrecorded-removal':
+    'A removed server need not be revoked if the store rejected the record of its removal, or that record expired.',
+  'exempt-concurrent-commands': 'Each command that a server is serving may repeat a call up to the limit.',
   'exempt-mutating-admission':
     'The labels and data of an object that a mutating webhook or policy selects may differ from the request.',
 } satisfies Record<`exempt-${string}`, `${string}.`>;

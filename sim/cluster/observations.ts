@@ -1,4 +1,5 @@
 import type { ApiObject, WatchEvent } from '../../src/api/types/meta.ts';
+import type { Member } from '../../src/etcd/member/member.ts';
 import type { ObservedStartup } from '../../src/etcd/member/observer.ts';
 import type { Request, RequestAuth } from '../../src/etcd/member/request.ts';
 import type { Event, KeyRange, LeaseId } from '../../src/mvcc/types.ts';
@@ -100,6 +101,13 @@ export type MemberFact =
       readonly member: MemberId;
       readonly hardState: HardState | undefined;
       readonly completeIndex: Index;
+    }
+  /** The leader with the highest term, every `tickMillis`. `retentionMillis` is that of periodic compaction. */
+  | {
+      readonly type: 'leader-sampled';
+      readonly leader: Member;
+      readonly clockRate: number;
+      readonly retentionMillis: number | undefined;
     }
   /** A member sent a Raft message. */
   | { readonly type: 'message-sent'; readonly member: MemberId; readonly message: Message }
@@ -250,8 +258,13 @@ export type WatchFact =
       readonly events: readonly Event[];
       readonly revision: number;
     }
-  /** The watch's member has had enough time to deliver the events up to `revision`. */
-  | { readonly type: 'watch-due'; readonly watch: string; readonly revision: number }
+  /** The watch's member has had enough time to deliver the events up to `revision`, and a requested progress. */
+  | {
+      readonly type: 'watch-due';
+      readonly watch: string;
+      readonly lacksProgress?: boolean;
+      readonly revision: number;
+    }
   | { readonly type: 'watch-progress'; readonly watch: string; readonly revision: number }
   /**
    * A watch ended. If `compactRevision` is set, its start revision was compacted and the client resumes from
@@ -328,6 +341,9 @@ export type ClusterFact =
   /** An API request ended for its client, with a response unless `status` is undefined. Watches and heartbeats are omitted. */
   | {
       readonly type: 'request-ended';
+      readonly host?: string;
+      /** The number of commands that the sender was serving, if it is known. */
+      readonly commands?: number;
       readonly guest?: string | undefined;
       readonly user: string;
       readonly method: string;

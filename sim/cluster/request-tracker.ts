@@ -131,7 +131,7 @@ export class RequestTracker implements HttpListener {
     const isLastWrite = request !== undefined && guest === undefined && this.#isLastWrite(request, http);
     return (status) => {
       if (request !== undefined) request.outcome = { atMillis: this.#world.now, status };
-      this.#sink.emit({ type: 'request-ended', user, guest, method, path, status });
+      this.#sink.emit({ type: 'request-ended', host, user, guest, method, path, status });
       bindingEnded?.(status);
       if (target?.resource === 'volumeattachments' && target.verb === 'create' && (status ?? 500) >= 500)
         this.#recordUnknownAttachment(http);

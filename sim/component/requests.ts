@@ -18,6 +18,8 @@ export class Requests {
   user = 'system:component';
   /** By a controller's own copy of a ResourceRef, the user of that controller. */
   readonly users = new WeakMap<object, string>();
+  /** The number of commands that the instances are serving. */
+  commands = 0;
   readonly #run: Run;
   /** For each call, the calls whose responses led to it, and then the call itself. */
   readonly #chains = new Map<Call, readonly Sent[]>();
@@ -77,11 +79,12 @@ export class Requests {
     const request = this.#requests.get(call);
     if (request !== undefined) request.outcome = { atMillis, status };
     const user = (ref && this.users.get(ref)) ?? this.user;
+    const sender = { user, host: instance.host.name, commands: this.commands };
     const path =
       ref?.namespaced && key.includes('/')
         ? `/namespaces/${key.replace('/', `/${target}/`)}`
         : `/${target}/${key}`;
-    this.#run.bus.emit({ type: 'request-ended', user, method, path: `${path}/${subresource}`, status });
+    this.#run.bus.emit({ type: 'request-ended', ...sender, method, path: `${path}/${subresource}`, status });
   }
 
   #changed({ resource, key, revision, before, after, object }: Change): void {

@@ -8,5 +8,4 @@ export const unconverted: readonly string[] = [
   // Scheduling
   ...'node-lifecycle pod-eviction attach-detach volume-binder claim-protection resource-claim'.split(' '),
   // Access
-  'access-control',
 ];

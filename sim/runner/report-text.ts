@@ -5,6 +5,7 @@ import { tallyLines } from '../checks/availability/service-tally.ts';
 import { healthLines, serviceLines } from '../checks/availability/service-text.ts';
 import type { Probe } from '../checks/probes/probe.ts';
 import { probesByScope } from '../checks/probes/registry.ts';
+import { exemptionTable } from '../cluster/exemptions.ts';
 import { currentName, withoutAliases } from '../scenario/aliases.ts';
 import { swarmScopes } from '../search/swarm/scopes.ts';
 import type { CheckerOutcome } from '../scenario/report.ts';
@@ -71,6 +72,9 @@ export function renderSweep(
     source.type === 'file'
       ? source.file
       : `swarm (${report.scopes.store} store, ${report.scopes.cluster} cluster and ${report.scopes.component} component seeds)`;
+  const exemptions = Object.keys(exemptionTable)
+    .filter((one) => source.type === 'swarm' && one in report.probes)
+    .map((one) => `${one} ${report.probes[one]!.times}`);
   const components = Object.entries(report.components).map((entry) => entry.join(' '));
   const lines = [
     `${mark} ${name}: ${passed} of ${seeds} seeds ${outcome}; ${(simulatedMillis / 1000).toFixed(0)} simulated seconds, ` +
@@ -78,6 +82,7 @@ export function renderSweep(
     ...(isInterrupted ? ['interrupted: seeds that were still running are not counted'] : []),
     ...labelled('components', components.length === 0 ? [] : [components.join(', ')]),
     ...(details ? detailLines(report) : [summaryLine(report)]),
+    ...labelled('exemptions', exemptions.length === 0 ? [] : [exemptions.join(', ')]),
     ...labelled('not tested', report.untested ?? []),
     ...tallyLines(report.services),
     ...labelled('notice', report.notices),
@@ -92,7 +97,7 @@ function summaryLine(report: SweepReport): string {
   const shares = Object.entries({
     checkers: withoutAliases('checkers', report.checkers),
     'fault kinds': withoutAliases('faults', report.faults),
-    probes: report.probes,
+    probes: Object.fromEntries(Object.entries(report.probes).filter(([name]) => !(name in exemptionTable))),
   }).map(([what, counts]) => {
     const all = Object.values(counts);
     return `${all.filter(({ runs }) => runs > 0).length} of ${all.length} ${what}`;

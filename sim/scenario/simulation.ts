@@ -1,4 +1,5 @@
 import { must } from '../../src/base/assert.ts';
+import { Member } from '../../src/etcd/member/member.ts';
 import { perturbationActions } from './action-registry.ts';
 import { withAliases } from './aliases.ts';
 import { isControllerTest } from './controller-run/test-controller.ts';
@@ -217,6 +218,7 @@ class Simulation {
     // A lean control plane does not test the store, so its invariants are checked only at the end.
     if (!this.#cluster.store.isLean) this.#scheduleInvariants();
     if (this.#scenario.cluster.agents !== undefined) this.#scheduleTick();
+    if (this.#bus.wants('leader-sampled')) this.#sampleLeader();
     const result = await world.run({
       until: () => this.#hasFailed || this.#isOver() || this.#isCutShort,
     });
@@ -331,6 +333,17 @@ class Simulation {
       if (this.#scenario.trustsCluster !== true) this.#settlePhase.sample(this.#bus.state);
       this.#scheduleTick();
     });
+  }
+
+  #sampleLeader(): void {
+    const { store } = this.#cluster;
+    const { autoCompaction } = this.#scenario.cluster.settings;
+    const retentionMillis = autoCompaction?.mode === 'periodic' ? autoCompaction.retentionMillis : undefined;
+    const host = store.leader();
+    const leader = host && store.member(host);
+    if (leader instanceof Member)
+      this.#bus.emit({ type: 'leader-sampled', leader, clockRate: host!.clock.rate, retentionMillis });
+    this.world.schedule(tickMillis, 'sample', () => this.#sampleLeader());
   }
 
   #scheduleInvariants(): void {

@@ -1,5 +1,6 @@
 /** Checkers that apply to every component, whatever its job. */
 
+import type { ClusterState } from '../../cluster/cluster-state.ts';
 import type { FactType, Observation } from '../../cluster/observations.ts';
 import { FactChecker } from './store/fact-checker.ts';
 
@@ -27,17 +28,29 @@ export class NoRepeatedCalls extends FactChecker {
   readonly factTypes: readonly FactType[] = ['request-ended'];
   readonly #counts = new Map<string, number>();
   #windowEndMillis = 0;
+  #commandsMax = 0;
 
-  protected check(fact: Observation & { type: 'request-ended' }): string | undefined {
+  protected check(
+    fact: Observation & { type: 'request-ended' },
+    { exemptions }: ClusterState,
+  ): string | undefined {
     if (fact.guest !== undefined || !fact.user.startsWith('system:')) return undefined;
     this.exercised = true;
     if (fact.atMillis >= this.#windowEndMillis) {
       this.#counts.clear();
+      this.#commandsMax = 0;
       this.#windowEndMillis = fact.atMillis + windowMillis;
     }
-    const call = `${fact.method} ${fact.path} by ${fact.user}`;
+    const call = `${fact.method} ${fact.path} by ${fact.user} on ${fact.host}`;
     const count = (this.#counts.get(call) ?? 0) + 1;
     this.#counts.set(call, count);
-    return count > callsMax ? `${count} calls within ${windowMillis} ms: ${call}` : undefined;
+    this.#commandsMax = Math.max(this.#commandsMax, fact.commands ?? 0);
+    if (count <= callsMax) return undefined;
+    const isExempt = exemptions.grant(
+      'exempt-concurrent-commands',
+      call,
+      count <= callsMax * this.#commandsMax,
+    );
+    return isExempt ? undefined : `${count} calls within ${windowMillis} ms: ${call}`;
   }
 }

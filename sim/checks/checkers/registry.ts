@@ -44,6 +44,7 @@ import { WatchGuarantees } from './watch-guarantees.ts';
 import { workloadCheckers } from './workloads/registry.ts';
 import { BackupRules } from './store/backup-rules.ts';
 import { SecretsEncrypted } from './store/secrets-encrypted.ts';
+import { StoreDeadlines } from './store/store-deadlines.ts';
 import { StoreResponses } from './store/store-responses.ts';
 import { CaRotation } from './store/ca-rotation.ts';
 
@@ -70,6 +71,7 @@ export const checkers = {
   'mutual-exclusion': () => new MutualExclusion(),
   'snapshots-match': () => new SnapshotsMatch(),
   'store-responses': () => new StoreResponses(),
+  'store-deadlines': () => new StoreDeadlines(),
   'backup-rules': () => new BackupRules(),
   'secrets-encrypted': () => new SecretsEncrypted(),
   'ca-rotation': () => new CaRotation(),

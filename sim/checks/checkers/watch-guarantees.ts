@@ -85,8 +85,8 @@ export class WatchGuarantees implements Checker {
       case 'watch-due': {
         const watch = this.#watches.get(observation.watch);
         const left = watch && this.#expected(watch, observation.revision)[0];
-        if (left === undefined) return undefined;
-        const message = `watch ${observation.watch} has stalled: its member serves reads, but does not deliver ${describeEvent(left)}`;
+        if (left === undefined && observation.lacksProgress !== true) return undefined;
+        const message = `watch ${observation.watch} has stalled: its member serves reads, but does not deliver ${left ? describeEvent(left) : 'the requested progress'}`;
         return { checker: this.name, atMillis: observation.atMillis, message };
       }
       case 'watch-ended':

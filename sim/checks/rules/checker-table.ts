@@ -69,6 +69,7 @@ export const checkerTable = {
   ...defineRules('Internal checkers', {
     'no-stalls': 'Components reach each goal within its deadline, throughout the run.',
     'component-rules': 'Each write of a component follows the write rules.',
+    'store-deadlines': 'Leases expire and history is compacted in time, also across changes of leader.',
     'no-swallowed-error': 'No component logs a programming error, such as a `TypeError`.',
     'no-repeated-calls': 'No component repeats a call more than 400 times in 10 s.',
     'api-authorization': 'Each authorization follows roles, bindings and pods that the server can have seen.',

@@ -1,7 +1,6 @@
-import { decodeBase64, encodeBase64 } from '../../../src/base/base64.ts';
-import { decodeUtf8, encodeUtf8 } from '../../../src/base/bytes.ts';
+import { encodeBase64 } from '../../../src/base/base64.ts';
+import { encodeUtf8 } from '../../../src/base/bytes.ts';
 import { secretTokenClaim, secretTokenType } from '../../../src/api/tokens/secret-token.ts';
-import type { ClusterRole } from '../../../src/api/types/rbac.ts';
 import {
   clusterRoles,
   secrets,
@@ -12,10 +11,19 @@ import { admissionPolicyStatus } from '../../../src/controllers/housekeeping/adm
 import { clusterRoleAggregation } from '../../../src/controllers/identity/cluster-role-aggregation.ts';
 import { serviceAccountToken } from '../../../src/controllers/identity/service-account-token.ts';
 import type { KeyRing } from '../../../src/platform/credentials.ts';
-import type { Population } from '../reconcilers/population.ts';
+import { mismatch } from '../../checks/checkers/cluster/convergence/snapshot.ts';
+import { accountAnnotation } from '../../checks/rules/access.ts';
+import { defineRules } from '../../checks/rules/rule.ts';
+import { populate, type Population } from '../objects/population.ts';
 import { defineReconciler } from '../reconcilers/reconciler.ts';
 
-const uidAnnotation = 'kubernetes.io/service-account.uid';
+const rules = defineRules('access-control', {
+  'fills-token-secrets': "A token Secret holds its namespace, the CA and its account's current token.",
+  'checks-current-policy': "A policy's warnings name exactly its expressions that do not fit a matched kind.",
+});
+
+const encode = (text = ''): string => encodeBase64(encodeUtf8(text));
+const expressions = ['object.immutable == true', 'object.typo == true'];
 const schema = {
   type: 'object',
   properties: { immutable: { type: 'boolean' } },
@@ -29,36 +37,39 @@ export const accessControlComponent = defineReconciler({
   writes: [secrets, serviceAccounts, clusterRoles, validatingAdmissionPolicies],
   calls: ['paths', 'paths'],
   unversioned: ['secrets:delete'],
-  users(random) {
+  users(random, plan) {
     const secret = () => ({
-      metadata: { annotations: { 'kubernetes.io/service-account.name': 'robot' } },
+      metadata: { annotations: { [accountAnnotation]: random.pick(['robot', 'robot', 'other']) } },
       type: secretTokenType,
-      data: { token: random.pick([null, encodeBase64(encodeUtf8('replaced'))]) },
+      data: { token: random.pick([null, encode('replaced')]) },
     });
     const role = (name: string) => ({
-      metadata: { labels: { view: random.pick(['yes', null]) } },
+      metadata: { labels: { app: random.pick(['web', null]) } },
       rules: [{ apiGroups: [''], resources: ['pods'], verbs: [random.pick(['get', 'list', 'watch'])] }],
-      aggregationRule: name === 'view' ? { clusterRoleSelectors: [{ matchLabels: { view: 'yes' } }] } : null,
+      aggregationRule: name === 'view' ? { clusterRoleSelectors: [{ matchLabels: { app: 'web' } }] } : null,
     });
     const resourceRules = [
       { apiGroups: [''], apiVersions: ['v1', 'v2'], resources: ['secrets'], operations: ['CREATE'] },
     ];
     const policy = () => ({
-      spec: {
-        matchConstraints: { resourceRules },
-        validations: [{ expression: `object.${random.pick(['immutable', 'typo'])} == true` }],
-      },
+      spec: { matchConstraints: { resourceRules }, validations: [{ expression: random.pick(expressions) }] },
     });
-    return random.pick<Population[]>([
+    const values = {
+      'validations.expression': expressions,
+      messageExpression: ["'a'", 'string(object.typo)'],
+    };
+    const populations = random.pick<Population[]>([
       [
-        { ref: serviceAccounts, names: ['robot'] },
-        { ref: secrets, names: ['s', 't'], draft: secret, edits: ['data'] },
+        { ref: serviceAccounts, names: ['robot', 'other'] },
+        { ref: secrets, names: ['s', 't'], base: secret, edits: ['data'] },
       ],
-      [{ ref: clusterRoles, names: ['view', 'x', 'y'], draft: role, edits: ['metadata', 'rules'] }],
-      [{ ref: validatingAdmissionPolicies, names: ['p'], draft: policy, edits: ['spec', 'spec'] }],
+      [{ ref: clusterRoles, names: ['view', 'x', 'y'], base: role, edits: ['metadata', 'rules'] }],
+      [{ ref: validatingAdmissionPolicies, names: ['p'], base: policy, values, edits: ['spec'] }],
     ]);
+    return populations.flatMap((one) => populate(plan, one));
   },
-  setUp({ api }, decisions) {
+  setUp(run) {
+    const { api } = run;
     api.discovered = [secrets];
     api.handlers.set('/openapi/v3/api/v1', () => ({ components: { schemas: { Secret: schema } } }));
     // A token consists of its account's UID.
@@ -67,47 +78,42 @@ export const accessControlComponent = defineReconciler({
       verify: async () => undefined,
       publicKeys: [],
     };
-    decisions.rule('keeps-valid-tokens', secrets, ({ after, object }, { reads }) =>
-      after
-        ? undefined
-        : reads(serviceAccounts).some(
-            ([one]) =>
-              !one || one.metadata.uid !== (object.metadata.annotations?.[uidAnnotation] ?? one.metadata.uid),
-          ),
-    );
-    decisions.rule(
-      'checks-current-policy',
-      validatingAdmissionPolicies,
-      ({ object: { spec, status } }) =>
-        Boolean(status?.typeChecking?.expressionWarnings?.length) ===
-        spec.validations![0]!.expression.includes('typo'),
-    );
+    run.rules.addGoal({
+      ...rules['fills-token-secrets'],
+      *find() {
+        for (const secret of api.list(secrets)) {
+          const { namespace, annotations = {}, deletionTimestamp } = secret.metadata;
+          if (secret.type !== secretTokenType || secret.immutable || deletionTimestamp) continue;
+          // The controller keeps a token that a user has supplied.
+          const { token = '' } = secret.data ?? {};
+          const isOwn = token === encode('replaced') || token.startsWith(encode('uid'));
+          const account = api.find(serviceAccounts, `${namespace}/${annotations[accountAnnotation]}`);
+          const filled = {
+            namespace: encode(namespace),
+            'ca.crt': encode('ca'),
+            token: isOwn ? encode(account?.metadata.uid) : token,
+          };
+          yield* mismatch(secret, 'its data', secret.data, { ...secret.data, ...filled });
+        }
+      },
+    });
+    run.rules.onWrite(rules['checks-current-policy'], validatingAdmissionPolicies, ({ object }) => {
+      const { matchConstraints, validations = [] } = object.spec;
+      const hasSchema = matchConstraints?.resourceRules?.some(
+        (one) =>
+          one.apiGroups.includes('') && one.apiVersions.includes('v1') && one.resources.includes('secrets'),
+      );
+      const wrong = (hasSchema ? validations : []).flatMap((one, i) =>
+        (['expression', 'messageExpression'] as const)
+          .filter((field) => /object\.(?!immutable)/.test(one[field] ?? ''))
+          .map((field) => `spec.validations[${i}].${field}`),
+      );
+      const warned = object.status?.typeChecking?.expressionWarnings?.map(({ fieldRef }) => fieldRef) ?? [];
+      return `${warned}` === `${wrong}` ? undefined : `warned of [${warned}] instead of [${wrong}]`;
+    });
     return {
       controllers: [serviceAccountToken, clusterRoleAggregation, admissionPolicyStatus],
       options: { rootCa: 'ca', tokenKeys, isReplacedToken: async (token) => token === 'replaced' },
-      settled(expect) {
-        for (const secret of api.list(secrets))
-          expect(
-            secret,
-            'the token',
-            decodeUtf8(decodeBase64(secret.data?.['token'] ?? '')!),
-            api.list(serviceAccounts)[0]?.metadata.uid,
-          );
-        for (const policy of api.list(validatingAdmissionPolicies))
-          expect(
-            policy,
-            'the observed generation',
-            policy.status?.observedGeneration,
-            policy.metadata.generation,
-          );
-        const view = api.find(clusterRoles, 'view');
-        const parts = api.list(clusterRoles, { labelSelector: 'view' }).filter((role) => role !== view);
-        if (view) expect(view, 'the list of verbs', verbsOf(view), [...new Set(parts.flatMap(verbsOf))]);
-      },
     };
   },
 });
-
-function verbsOf({ rules }: ClusterRole): string[] {
-  return (rules ?? []).flatMap(({ verbs }) => verbs);
-}

@@ -1,8 +1,11 @@
 import { hasCondition } from '../../../src/api/custom/definition.ts';
 import { type JsonMap, listOf, mapOf } from '../../../src/api/formats/json.ts';
+import { configMaps, secrets, services } from '../../../src/client/resources.ts';
 import { rotatePath } from '../../../src/cluster/encryption/encryption-status.ts';
-import { limits } from '../../cluster/limits.ts';
+import { checkerRules } from '../../checks/checkers/registry.ts';
+import { defineRules } from '../../checks/rules/rule.ts';
 import type { Component } from '../component.ts';
+import { ObjectGenerator, type GeneratorOptions } from '../objects/generator.ts';
 import type { Plan } from '../plan.ts';
 import type { Run } from '../run.ts';
 import { ApiServers, type ApiStep, apiStepSchema } from '../stand-ins/api-servers.ts';
@@ -22,6 +25,11 @@ import {
   positiveSchema,
 } from '../value-schemas.ts';
 
+const rules = defineRules('API servers', {
+  'live-parent': 'A new object has a live namespace and definition, and none outlives its definition.',
+  'allocations-match': "A Service's addresses are allocated and released in the transaction that stores it.",
+});
+
 const namespacePath = '/api/v1/namespaces/app';
 const definitionsPath = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions';
 const definitionKey = 'apiextensions.k8s.io/customresourcedefinitions/widgets.sim.test';
@@ -31,8 +39,7 @@ const eventProbe = { line: `POST ${namespacePath}/events`, body: { ...event, met
 const quotaSchema = patternSchema(/^\d+$/, 'an integer in quotes');
 const defaults = {
   calls: ['store', 'store:txn', 'store:txn', 'store:range'],
-  // With a short interval, the polling of a definition's cleanup would count as a hot loop.
-  limits: limits.map(({ name }) => name).filter((name) => /^apiserver\.(?!crd-cleanup)/.test(name)),
+  limits: ['apiserver.'],
   twoInstancesShare: 0.6,
   durationsMillis: [1000, 5000, 20_000],
   actions: { request: apiStepSchema },
@@ -44,6 +51,11 @@ function burst(plan: Plan, stepOf: () => Omit<ApiStep, 'instance'>): (at: number
     for (let left = plan.magnitude(1, 4); left > 0; left--)
       plan.add(at + plan.magnitude(1, 20), 'request', { ...stepOf(), instance: plan.random.integer(2) });
   };
+}
+
+function bodiesOf(plan: Plan, options: GeneratorOptions, base: () => object): () => JsonMap {
+  const generator = new ObjectGenerator(plan.random, options);
+  return () => mapOf(generator.create({ ...base(), metadata: { name: 'item' } }));
 }
 
 /** Adds creations, patches and deletions of a few objects. `invalid` are bodies that the resource must reject. */
@@ -101,13 +113,13 @@ async function createServers(run: Run): Promise<ApiServers> {
     ))
       for (const parent of ['namespaces/app', ...(kv.key.includes('widgets') ? [definitionKey] : [])])
         run.check(
-          'live-parent',
+          rules['live-parent'],
           !objects.get(parent)?.metadata.deletionTimestamp,
           () => `${kv.key} is newer than the deletion of ${parent}`,
         );
     for (const [key, { kind }] of objects)
       if (kind === 'Widget')
-        run.check('live-parent', objects.has(definitionKey), () => `${key} has no definition`);
+        run.check(rules['live-parent'], objects.has(definitionKey), () => `${key} has no definition`);
   });
   return servers;
 }
@@ -123,9 +135,10 @@ export const apiStorage: Component<{ readonly resource: string; readonly memoryB
     const { random } = plan;
     const resource = random.pick(['configmaps', 'configmaps', 'secrets', 'widgets', ...storedResources]);
     const path = `${resource === 'widgets' ? '/apis/sim.test/v1/namespaces/app' : namespacePath}/${resource}`;
+    const sized = () => ({ data: { text: 'abcd'.repeat(plan.magnitude(1, 2500)) } });
     if (resource === 'widgets') addWrites(plan, path, widgetOf, invalidWidgets);
     else if (resource === 'events') addWrites(plan, path, () => event);
-    else addWrites(plan, path, () => ({ data: { text: 'abcd'.repeat(plan.magnitude(1, 2500)) } }));
+    else addWrites(plan, path, bodiesOf(plan, { ref: resource === 'secrets' ? secrets : configMaps }, sized));
     const selectors = ['', '', '&labelSelector=tier%3Da', '&fieldSelector=metadata.name%3Ditem-1'];
     const watch = '?watch=1&allowWatchBookmarks=1&timeoutSeconds=15';
     const watchList = `${watch}&sendInitialEvents=true&resourceVersionMatch=NotOlderThan`;
@@ -185,17 +198,24 @@ export const apiAllocation: Component<{ readonly hard: Readonly<Record<string, s
   actions: { ...defaults.actions, recount: instanceSchema, repair: instanceSchema },
   generate(plan) {
     const { random } = plan;
-    addWrites(plan, `${namespacePath}/services`, () => {
+    const values = {
+      clusterIP: ['10.0.0.3', 'None'],
+      nodePort: [30_000, 30_001, 30_002],
+      healthCheckNodePort: [30_002],
+    };
+    const focus = [
+      'spec.ports',
+      'spec.ports.nodePort',
+      'spec.clusterIP',
+      'spec.externalTrafficPolicy',
+      'spec',
+    ];
+    const base = () => {
       const type = random.pick(['ClusterIP', 'NodePort', 'NodePort', 'LoadBalancer', 'ExternalName']);
-      const nodePort = () =>
-        type === 'NodePort' && random.chance(0.3) && { nodePort: 30_000 + random.integer(3) };
-      const ports = random
-        .pick([[80], [81], [80, 81]])
-        .map((port) => ({ name: `p${port}`, port, ...nodePort() }));
-      if (type === 'ExternalName') return { spec: { type, externalName: 'sim.test' } };
-      const local = type === 'LoadBalancer' && { externalTrafficPolicy: 'Local' };
-      return { spec: { type, ports, ...random.pick([{}, {}, { clusterIP: '10.0.0.3' }, local]) } };
-    });
+      const ports = random.pick([[80], [81], [80, 81]]).map((port) => ({ name: `p${port}`, port }));
+      return { spec: type === 'ExternalName' ? { type, externalName: 'sim.test' } : { type, ports } };
+    };
+    addWrites(plan, `${namespacePath}/services`, bodiesOf(plan, { ref: services, focus, values }, base));
     plan.mix(4, [(at) => plan.add(at, 'recount', random.integer(2))]);
     plan.mix(3, [() => plan.add(plan.timeOfAnyStep(), 'repair', random.integer(2))]);
     if (random.chance(0.35)) plan.mix(8, [burst(plan, () => generateDisruption(random))]);
@@ -229,16 +249,16 @@ export const apiAllocation: Component<{ readonly hard: Readonly<Record<string, s
       });
     store.onRevision.add(() => {
       const owned = specs().flatMap((spec) => [
-        spec['clusterIP'],
+        spec['clusterIP'] !== 'None' && spec['clusterIP'],
         spec['healthCheckNodePort'],
-        ...portsOf(spec),
+        ...new Set(portsOf(spec)),
       ]);
       const claimed = [...objects.keys()]
         .map((key) => /^(ipaddresses|ranges\/).*\/(.+)/.exec(key)?.[2])
         .filter((name) => !Object.values(foreignPorts).includes(Number(name)));
       const [left, right] = [owned, claimed].map((all) => all.filter(Boolean).map(String).toSorted().join());
       run.check(
-        'allocations-match',
+        rules['allocations-match'],
         left === right,
         () => `Services have [${left}], but [${right}] are allocated`,
       );
@@ -248,7 +268,7 @@ export const apiAllocation: Component<{ readonly hard: Readonly<Record<string, s
           Math.max(0, Number(now[part][name]) - Number(before[part][name]));
         const holds = rise('actual') === rise('used') && Number(now.actual[name]) <= Number(limit);
         run.check(
-          'quota-enforced',
+          checkerRules['quota-enforced'],
           holds,
           () => `${name}, limited to ${limit}: ${JSON.stringify({ before, now })}`,
         );

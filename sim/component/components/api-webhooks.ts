@@ -14,10 +14,17 @@ import { Counter } from '../../../src/base/metrics.ts';
 import { jsonResponse } from '../../../src/cluster/join/join-service.ts';
 import { parseObject } from '../../../src/cluster/revocation/revocation-list.ts';
 import type { Platform } from '../../../src/platform/platform.ts';
+import { defineRules } from '../../checks/rules/rule.ts';
 import type { Component } from '../component.ts';
 import type { Call } from '../instance.ts';
 import { type Responder, Serving, withResponder } from '../stand-ins/remote-calls.ts';
 import { countSchema, positiveSchema, tupleSchema } from '../value-schemas.ts';
+
+const rules = defineRules('api-webhooks', {
+  'rejects-unconfirmed': 'A credential is accepted only if its issuer or webhook has recently confirmed it.',
+  'accepts-valid': 'A valid credential is accepted.',
+  'audit-mode': 'Only `blocking-strict` fails a request, and it does so if the audit event is lost.',
+});
 
 const ttlMillis = 10_000;
 const issuer = 'https://issuer';
@@ -132,15 +139,21 @@ export const apiWebhooks: Component<{ readonly mode: AuditMode; readonly batchMa
         const isVouched = callsWithin(target === 'issuer' ? Infinity : ttlMillis + 1).some(
           (call) => generationOf(call) === used,
         );
-        const isExcused = callsWithin(target === 'issuer' ? 1001 : 0).some(
-          (call) => call.fault || (generationOf(call) ?? used) !== used,
-        );
+        const isExcused =
+          instance.host.pausedUntilMillis > startMillis - 1001 ||
+          callsWithin(target === 'issuer' ? 1001 : 0).some(
+            (call) => call.fault || (generationOf(call) ?? used) !== used,
+          );
         if (isAccepted)
-          run.check('rejects-invalid', isVouched && !(fetched && Number(generationOf(fetched)) > used), what);
+          run.check(
+            rules['rejects-unconfirmed'],
+            isVouched && !(fetched && Number(generationOf(fetched)) > used),
+            what,
+          );
         else
           run.check(
-            'accepts-valid',
-            used !== generation || isExcused || instance.host.pausedUntilMillis > startMillis - 1001,
+            rules['accepts-valid'],
+            used !== generation || run.exemptions.grant('exempt-unconfirmed-credential', what(), isExcused),
             what,
           );
       });
@@ -152,7 +165,7 @@ export const apiWebhooks: Component<{ readonly mode: AuditMode; readonly batchMa
         const holds =
           settings.mode === 'blocking-strict' ? proceeds === false || delivered.has(id) : proceeds !== false;
         run.check(
-          'audit-mode',
+          rules['audit-mode'],
           holds,
           () => `the request of event ${id} ${proceeds === false ? 'failed' : 'proceeded'}`,
         );

@@ -23,6 +23,7 @@ import { parseObject } from '../../../src/cluster/revocation/revocation-list.ts'
 import { EtcdError } from '../../../src/etcd/errors.ts';
 import { CaRotation } from '../../checks/checkers/store/ca-rotation.ts';
 import { SecretsEncrypted, uniqueSecretPrefix } from '../../checks/checkers/store/secrets-encrypted.ts';
+import { defineRules } from '../../checks/rules/rule.ts';
 import { simulatedPinOf } from '../../cluster/credentials/join-command.ts';
 import { SimulatedNodeTrust, SimulatedRootKeys } from '../../cluster/credentials/simulated-root-keys.ts';
 import type { FactSink } from '../../cluster/observations.ts';
@@ -31,8 +32,13 @@ import type { Component, Contract } from '../component.ts';
 import type { Instance } from '../instance.ts';
 import type { Run } from '../run.ts';
 import { httpRequestOf, resetError, Serving } from '../stand-ins/remote-calls.ts';
-import { applyCheckers, openEncryption, storeErrorOf, StoreModel } from '../stand-ins/store-model.ts';
+import { openEncryption, storeErrorOf, StoreModel } from '../stand-ins/store-model.ts';
 import { countSchema, flagSchema, instanceSchema, tupleSchema } from '../value-schemas.ts';
+
+const rules = defineRules('key-rotation', {
+  'secrets-readable': 'No key is retired while a Secret or its history still needs it.',
+  'stage-complete': 'A stage of a CA rotation ends only after its work and its grace period are complete.',
+});
 
 const graceSeconds = 4;
 const startPath = `${rotationPath}?grace=${graceSeconds}`;
@@ -75,8 +81,7 @@ export const keyRotation: Component<{ readonly isNew: boolean; readonly lagMilli
       post(startPath)(500);
       plan.mix(3, [startPath, ...rotationPaths].map(post));
     }
-    // Each of these commands polls, so more of them would count as a hot loop.
-    plan.mix(2, [post(enablePath)]);
+    plan.mix(6, [post(enablePath)]);
     plan.mix(6, [post(rotatePath), post(rotatePath), (at) => plan.add(at, 'elect', random.integer(2))]);
     const write = (at: number) =>
       plan.add(at, 'secret', [random.integer(2), random.integer(4), random.chance(0.15)]);
@@ -131,9 +136,10 @@ class Rotations implements Contract {
             : client.txn({ compare: [], success: [{ type: 'put', request: { key, value } }], failure: [] }));
         } catch (error) {
           if (!(error instanceof EtcdError)) throw error;
-          // A key that this server never had may have been retired while the response was delayed.
+          if (error.code !== 'data-loss') return;
           const isRetired = this.#keyrings.slice(known).some(({ phase }) => phase === 'rewritten');
-          this.#run.check('secrets-readable', error.code !== 'data-loss' || isRetired, () => error.message);
+          const isExempt = this.#run.exemptions.grant('exempt-retired-key', key, isRetired);
+          this.#run.check(rules['secrets-readable'], isExempt, () => error.message);
         }
       }),
   };
@@ -142,7 +148,8 @@ class Rotations implements Contract {
     this.#run = run;
     this.store = new StoreModel(run);
     this.#serving = new Serving(run);
-    const facts = applyCheckers(run, new CaRotation(), new SecretsEncrypted());
+    const facts = run.bus;
+    facts.add([new CaRotation(), new SecretsEncrypted()]);
     const publish = () =>
       run.api.put(configMaps, { metadata: { name: 'kube-root-ca.crt' }, data: { 'ca.crt': this.#bundle } });
     const emit: FactSink['emit'] = (fact) => {
@@ -167,7 +174,7 @@ class Rotations implements Contract {
         this.#keyrings.push({ ...keyring, revision });
         const isCompacted = this.#rewrittenRevision <= Math.max(0, this.store.member.store.compactRevision);
         run.check(
-          'secrets-readable',
+          rules['secrets-readable'],
           keyring.phase !== 'rewritten' || isCompacted,
           () => 'the history needs a retired key',
         );
@@ -196,7 +203,7 @@ class Rotations implements Contract {
       },
     });
     if (encryption === undefined) return;
-    void encryption.failed.then((reason) => this.#run.check('secrets-readable', false, () => reason));
+    void encryption.failed.then((reason) => this.#run.check(rules['secrets-readable'], false, () => reason));
     const listServers = async () => (await store.administration.members()).map(({ name }) => name);
     const parts = { platform, client, keys, listServers, etcd: store.client, keyring: encryption.keys };
     const context = { ...parts, serverName: host.name, isNodeRevoked: () => false };
@@ -264,7 +271,7 @@ class Rotations implements Contract {
     this.#rotation = next;
     if (last?.isComplete !== false || (last.stage === next.stage && !next.isComplete)) return;
     const require = (holds: boolean, what: string) =>
-      this.#run.check('stage-complete', holds, () => `the stage ${last.stage} ended before ${what}`);
+      this.#run.check(rules['stage-complete'], holds, () => `the stage ${last.stage} ended before ${what}`);
     const isPublished = (key: string) => api.get(configMaps, key).data?.['ca.crt'] === this.#bundle;
     require(!last.isPaused, 'it was resumed');
     require(isPublished(

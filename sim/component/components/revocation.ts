@@ -18,6 +18,8 @@ import { isRequestError } from '../../../src/controllers/request-error.ts';
 import { EtcdError } from '../../../src/etcd/errors.ts';
 import type { HttpRequest, HttpResponse } from '../../../src/platform/http.ts';
 import type { Credential } from '../../../src/platform/network.ts';
+import { checkerRules } from '../../checks/checkers/registry.ts';
+import { defineRules } from '../../checks/rules/rule.ts';
 import { createSimulatedRequest } from '../../cluster/credentials/simulated-pki.ts';
 import { differences } from '../../cluster/differences.ts';
 import type { Component, Contract } from '../component.ts';
@@ -27,6 +29,11 @@ import type { Run } from '../run.ts';
 import { httpRequestOf, resetError, Serving, withResponder } from '../stand-ins/remote-calls.ts';
 import { memberOf, StoreModel } from '../stand-ins/store-model.ts';
 import { instanceSchema, tupleSchema } from '../value-schemas.ts';
+
+const rules = defineRules('revocation', {
+  'confirmed-is-durable': 'A host that has confirmed a revocation enforces it, also after a crash.',
+  signer: 'A revoked node gets a certificate only with a new join token, and other errors are retried.',
+});
 
 const storeKey = '/drydock/revocations';
 /** For each target, a credential that is older than the run. Not even a reinstatement makes it valid again. */
@@ -177,7 +184,11 @@ class Revocations implements Contract {
       this.#stored = { list: emptyList, removals: [], ...parseObject(event!.kv.value) };
       for (const entry of event!.type === 'put' ? entries : []) {
         const isKept = (findRevocation(this.#stored.list, entry)?.changedMillis ?? 0) >= entry.changedMillis;
-        run.check('no-lost-update', isKept, () => `the store lost a change of ${entry.kind} ${entry.name}`);
+        run.check(
+          checkerRules['no-lost-update'],
+          isKept,
+          () => `the store lost a change of ${entry.kind} ${entry.name}`,
+        );
       }
     });
     store.onRemoval = (id) => {
@@ -185,11 +196,9 @@ class Revocations implements Contract {
       const wasFull = run.instances.some(({ calls }) =>
         calls.some(({ outcome }) => outcome?.error instanceof EtcdError && !outcome.error.outcomeUnknown),
       );
-      if (
-        id === 'lost' &&
-        run.world.now - this.#removalMillis! < 59_000 &&
-        (!wasFull || this.#stored.removals.length > 0)
-      )
+      const isUnrecorded =
+        run.world.now - this.#removalMillis! >= 59_000 || (wasFull && this.#stored.removals.length === 0);
+      if (id === 'lost' && !run.exemptions.grant('exempt-unrecorded-removal', id, isUnrecorded))
         this.#due.add('server lost');
     };
   }
@@ -253,7 +262,7 @@ class Revocations implements Contract {
   #checkConfirmed(): void {
     for (const [name, target] of this.#confirmed)
       this.#run.check(
-        'confirmed-is-durable',
+        rules['confirmed-is-durable'],
         revokes(this.#hosts.get(name)!, target),
         () => `${name} accepts the ${target}`,
       );
@@ -287,10 +296,14 @@ class Revocations implements Contract {
       await server.guardSigner(async () => '')(decodeBase64(request.split('\n')[1]!)!, terms);
       const hasNewToken =
         run.api.list(secrets).length > 0 && entryOf()?.changedMillis !== before?.changedMillis;
-      run.check('signer', before?.isBarred !== true || hasNewToken, () => `${user} obtained a certificate`);
+      run.check(
+        rules.signer,
+        before?.isBarred !== true || hasNewToken,
+        () => `${user} obtained a certificate`,
+      );
     } catch (error) {
       run.check(
-        'signer',
+        rules.signer,
         isRequestError(error) || /revoked/.test(`${error}`),
         () => `failed permanently: ${error}`,
       );

@@ -8,9 +8,10 @@ import type { EtcdClient } from '../../../src/etcd/client/client.ts';
 import { type Event, noLease } from '../../../src/mvcc/types.ts';
 import type { HttpServerRequest } from '../../../src/platform/http.ts';
 import { ApiResponses } from '../../checks/checkers/api/api-responses.ts';
+import { checkerRules } from '../../checks/checkers/registry.ts';
+import { defineRules } from '../../checks/rules/rule.ts';
 import { withoutSimulatedCipher } from '../../cluster/credentials/simulated-ciphers.ts';
 import { durationMillis } from '../../cluster/input/schema.ts';
-import type { FactSink } from '../../cluster/observations.ts';
 import type { Contract } from '../component.ts';
 import type { Instance } from '../instance.ts';
 import type { Run } from '../run.ts';
@@ -26,7 +27,14 @@ import {
 import { type ApiParts, startApiParts } from './api-wiring.ts';
 import { injectedMark, requireInjected, withContainment } from './containment.ts';
 import { httpRequestOf, type Responder, Serving, withResponder } from './remote-calls.ts';
-import { applyCheckers, openEncryption, StoreModel } from './store-model.ts';
+import { openEncryption, StoreModel } from './store-model.ts';
+
+const rules = defineRules('API servers', {
+  recovers: 'Each server accepts writes again within 45 s after the faults.',
+  'rejects-invalid': 'An invalid or truncated request is rejected.',
+  'no-effect': 'A dry run or a rejected request stores nothing.',
+  'events-expire': 'Each stored Event has a lease.',
+});
 
 export interface ApiStep {
   readonly instance: number;
@@ -77,7 +85,6 @@ export class ApiServers {
   /** The stored objects by key, without `/registry/`. */
   readonly objects = new Map<string, ApiObject & JsonMap>();
   readonly #run: Run;
-  readonly #facts: FactSink;
   readonly #serving: Serving<ApiParts>;
 
   /** Each write adds an annotation of its own. These are the ones that were stored. */
@@ -86,7 +93,7 @@ export class ApiServers {
 
   constructor(run: Run) {
     this.#run = run;
-    this.#facts = applyCheckers(run, new ApiResponses());
+    run.bus.add([new ApiResponses()]);
     this.#serving = new Serving(run);
     this.store = new StoreModel(run);
     this.store.onRevision.add((events) => events.forEach((event) => this.#changed(event)));
@@ -103,7 +110,7 @@ export class ApiServers {
       await run.sleep(durationMillis(run.scenario.duration));
       await run.sleep(Math.max(0, run.calls.faultyUntilMillis - run.world.now) + 40_000);
       const status = await Promise.race([this.send({ ...probe, instance }), run.sleep(4000).then(() => 504)]);
-      run.check('recovers', status < 429, () => `${probe.line} returned ${status} after the faults`);
+      run.check(rules.recovers, status < 429, () => `${probe.line} returned ${status} after the faults`);
     };
     for (const { index } of run.hosts) void sendProbe(index);
     return {
@@ -179,13 +186,13 @@ export class ApiServers {
         whenEnded: (call) => void ended.promise.then(call),
       }),
     };
-    this.#facts.emit({ type: 'api-received', request });
+    run.bus.emit({ type: 'api-received', request });
     const { status, headers, body } = await chain.handle(request);
     if (step.isInvalid)
-      run.check('rejects-invalid', status >= 400, () => `${id} is invalid, but returned ${status}`);
+      run.check(rules['rejects-invalid'], status >= 400, () => `${id} is invalid, but returned ${status}`);
     const hasNoEffect = step.isInvalid || step.line.includes('dryRun') || (status >= 400 && status < 500);
     run.check(
-      'no-effect',
+      rules['no-effect'],
       !hasNoEffect || !this.#applied.has(id),
       () => `${id} was stored, with status ${status}`,
     );
@@ -203,7 +210,7 @@ export class ApiServers {
     run.log('client', () => `${id} ${request.method} ${request.path} ${status} ${text}`);
     if (isAborted || !headers['content-type']?.includes('json')) return status;
     for (const value of step.line.includes('watch') ? text.split('\n').filter(Boolean) : [text])
-      this.#facts.emit({ type: 'api-responded', server: '', request, status, read: () => JSON.parse(value) });
+      run.bus.emit({ type: 'api-responded', server: '', request, status, read: () => JSON.parse(value) });
     const [, token] = /"continue":"(.+?)"/.exec(text) ?? [];
     if (token === undefined) return status;
     const line = `${step.line.replaceAll(/&(resourceVersion|continue)[^&]*/g, '')}&continue=${token}`;
@@ -226,13 +233,17 @@ export class ApiServers {
       this.objects.set(key, { ...object, metadata: { ...object.metadata, resourceVersion: `${revision}` } });
     if (object.kind === undefined) return;
     if (current?.kind === 'Event')
-      this.#run.check('events-expire', kv.lease !== noLease, () => `${key} has no lease`);
+      this.#run.check(rules['events-expire'], kv.lease !== noLease, () => `${key} has no lease`);
     const { annotations = {} } = object.metadata;
     for (const id in annotations) this.#applied.add(id);
     for (const id in previous?.metadata.annotations)
-      this.#run.check('no-lost-update', id in annotations, () => `${key} lost the write of ${id}`);
+      this.#run.check(
+        checkerRules['no-lost-update'],
+        id in annotations,
+        () => `${key} lost the write of ${id}`,
+      );
     const change = current === undefined ? 'DELETED' : previous === undefined ? 'ADDED' : 'MODIFIED';
-    this.#facts.emit({ type: 'object-changed', change, object, previous, revision });
+    this.#run.bus.emit({ type: 'object-changed', change, object, revision });
   }
 
   *#unsettled(): Iterable<string> {

@@ -1,8 +1,13 @@
 import { mapOf } from '../../../src/api/formats/json.ts';
 import type { RandomStream } from '../../engine/core/random-streams.ts';
+import { defineRules } from '../../checks/rules/rule.ts';
 import { containers } from '../reconcilers/population.ts';
 import type { Run } from '../run.ts';
 import type { ApiServers, ApiStep } from './api-servers.ts';
+
+const rules = defineRules('API servers', {
+  'budget-enforced': 'Each eviction is charged once to a disruption budget that allows it.',
+});
 
 const podNames = ['a', 'b', 'c', 'd', 'e'];
 const budgetKey = 'poddisruptionbudgets/app/budget';
@@ -50,7 +55,7 @@ export async function guardPods(run: Run, { store, objects }: ApiServers): Promi
     const added = now.charged.length - before.charged.length;
     const isPaid = added === 0 || (now.allowed >= 0 && now.allowed === before.allowed - added);
     const isRecorded = [...before.charged, ...evicted].every((name) => now.charged.includes(name));
-    run.check('budget-enforced', isPaid && isRecorded, () => JSON.stringify({ evicted, before, now }));
+    run.check(rules['budget-enforced'], isPaid && isRecorded, () => JSON.stringify({ evicted, before, now }));
     before = now;
   });
 }

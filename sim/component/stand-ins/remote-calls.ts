@@ -47,8 +47,6 @@ export class Serving<T> {
   readonly #run: Run;
   readonly #parts = new Map<Instance, T>();
 
-  #pendingCount = 0;
-
   constructor(run: Run) {
     this.#run = run;
   }
@@ -71,16 +69,16 @@ export class Serving<T> {
       this.live.find(([{ host }]) => host.index === index % this.#run.hosts.length) ?? [];
     // Later calls are polls, of which one may be in flight at any time.
     const count = Number(this.#run.phase === 'faults');
-    this.#pendingCount += count;
+    this.#run.requests.commands += count;
     return new Promise<R | undefined>((resolve) => {
       if (instance === undefined) return resolve(undefined);
       instance.incarnation.attach({ incarnationEnded: () => resolve(undefined) });
       instance.host.runTask('serve', async () => resolve(await task(parts!, instance)));
-    }).finally(() => (this.#pendingCount -= count));
+    }).finally(() => (this.#run.requests.commands -= count));
   }
 
   *unsettled(): Iterable<string> {
     if (this.live.length < this.#run.hosts.length) yield 'an instance is down';
-    if (this.#pendingCount > 0) yield 'a request has not ended';
+    if (this.#run.requests.commands > 0) yield 'a request has not ended';
   }
 }

@@ -18,10 +18,8 @@ import { LocalEtcdClient } from '../../../src/etcd/client/local-client.ts';
 import { EtcdError, noSpaceError, timeoutError } from '../../../src/etcd/errors.ts';
 import type { ClusterMember } from '../../../src/etcd/membership/membership.ts';
 import type { Event } from '../../../src/mvcc/types.ts';
-import { ClusterState } from '../../cluster/cluster-state.ts';
 import { simulatedCiphers } from '../../cluster/credentials/simulated-ciphers.ts';
 import { LeanMember } from '../../cluster/lean-member.ts';
-import type { Checker, FactSink } from '../../cluster/observations.ts';
 import type { ErrorOf } from '../call-faults.ts';
 import type { Instance } from '../instance.ts';
 import type { Run } from '../run.ts';
@@ -32,19 +30,6 @@ export function memberOf(name: string, id = name): ClusterMember {
 
 export const storeErrorOf: ErrorOf = (effect, random, { isWrite }) =>
   effect === 'fail' && isWrite && random.chance(0.3) ? noSpaceError() : timeoutError();
-
-/** Returns a sink for the facts of cluster checkers, whose violations fail the run. */
-export function applyCheckers(run: Run, ...checkers: readonly Checker[]): FactSink {
-  const state = new ClusterState();
-  return {
-    emit(fact) {
-      for (const checker of checkers) {
-        const violation = checker.observe({ ...fact, atMillis: run.world.now }, state);
-        run.check(checker.name, violation === undefined, () => violation!.message);
-      }
-    },
-  };
-}
 
 /** The store of a lean control plane, behind the fault target `store`. Each instance counts as a member. */
 export class StoreModel {

@@ -65,6 +65,7 @@ function watchOnce(
     let seen = lastRevision;
     let isDraining = false;
     let delivered = 0;
+    let lacksProgress = false;
     const end = (compactRevision?: number): void => {
       if (ended) return;
       ended = true;
@@ -96,6 +97,7 @@ function watchOnce(
         },
         progress: (revision) => {
           bus.emit({ type: 'watch-progress', watch, revision });
+          lacksProgress = false;
           seen = Math.max(seen ?? 0, revision);
         },
         closed: ({ compactRevision }) => end(compactRevision),
@@ -118,6 +120,7 @@ function watchOnce(
     }
     const drain = async (): Promise<void> => {
       isDraining = true;
+      lacksProgress = progressIntervalMillis !== undefined;
       handle.resume();
       let revision: number | undefined;
       for (let reads = 0; reads < drainReads; reads++) {
@@ -125,7 +128,7 @@ function watchOnce(
         if (read === undefined || ended || !started) return;
         revision ??= read.header.revision;
         if (delivered >= revision) return;
-        if (reads === drainReads - 1) bus.emit({ type: 'watch-due', watch, revision });
+        if (reads === drainReads - 1) bus.emit({ type: 'watch-due', watch, revision, lacksProgress });
         else await clock.sleep(drainPauseMillis);
       }
     };

@@ -72,7 +72,7 @@ export function generateSwarmScenario(seed: number): RawScenario {
     workload: withManyKeys(workload, streams.stream('swarm/many keys')),
     timeline,
     expect: {
-      always: storeCheckers,
+      always: [...storeCheckers, 'store-deadlines'],
       liveness: '20s',
       finally: [{ converged: true }, { 'leases-expired': true }],
       within: '20s',

@@ -14,8 +14,8 @@ export interface AutoCompactorOptions {
   readonly revision: () => number;
   /** Only the leader compacts. Followers still sample revisions, so that a new leader has the history. */
   readonly leading: () => boolean;
-  /** Compacts to `revision`. Never rejects. */
-  readonly compact: (revision: number) => Promise<void>;
+  /** Compacts to `revision`. Resolves with false if another attempt is needed, and never rejects. */
+  readonly compact: (revision: number) => Promise<boolean>;
 }
 
 /**
@@ -58,7 +58,8 @@ export class AutoCompactor {
     const target = this.#target();
     if (target === undefined || target <= this.#compacted || !this.#options.leading()) return;
     this.#compacted = target;
-    await this.#options.compact(target);
+    // An idle store keeps the same target, so the next check must try it again.
+    if (!(await this.#options.compact(target)) && this.#compacted === target) this.#compacted = 0;
   }
 
   #target(): number | undefined {

@@ -236,9 +236,11 @@ export class Member implements EtcdServer {
       compact: async (revision) => {
         try {
           await this.propose({ type: 'compact', revision });
+          return true;
         } catch (error) {
           if (!(error instanceof EtcdError)) throw error;
           this.platform.logger.warn('automatic compaction failed', { revision, error: error.message });
+          return revision <= this.store.compactRevision;
         }
       },
     });

@@ -10,7 +10,7 @@ const hour = 60 * minute;
 
 function setUp(compaction: AutoCompaction) {
   const clock = new FakeClock();
-  const world = { revision: 1, leading: true };
+  const world = { revision: 1, leading: true, succeeds: true };
   const compacted: { readonly atMinute: number; readonly revision: number }[] = [];
   const startedAt = clock.monotonicMillis();
   const compactor = new AutoCompactor({
@@ -20,6 +20,7 @@ function setUp(compaction: AutoCompaction) {
     leading: () => world.leading,
     compact: async (revision) => {
       compacted.push({ atMinute: (clock.monotonicMillis() - startedAt) / minute, revision });
+      return world.succeeds;
     },
   });
   return { clock, world, compacted, compactor };
@@ -47,6 +48,15 @@ describe('compaction by revision', () => {
 });
 
 describe('periodic compaction', () => {
+  it('repeats a failed compaction although the revision stays the same', async () => {
+    const { clock, world, compacted } = setUp({ mode: 'periodic', retentionMillis: 10 * minute });
+    world.succeeds = false;
+    await clock.advance(11 * minute);
+    world.succeeds = true;
+    await clock.advance(5 * minute);
+    expect(compacted.map(({ atMinute }) => atMinute)).toEqual([11, 12]);
+  });
+
   it('compacts to the revision of one retention period ago, ten times per period', async () => {
     const { clock, world, compacted } = setUp({ mode: 'periodic', retentionMillis: 10 * minute });
     for (let i = 1; i <= 15; i++) {

@@ -1,3 +1,4 @@
+import type { ClusterState } from '../../../cluster/cluster-state.ts';
 import type { Checker, FactType, Observation, Violation } from '../../../cluster/observations.ts';
 
 /** A checker that validates each fact when it arrives, and whose violations have only a message. */
@@ -7,10 +8,10 @@ export abstract class FactChecker implements Checker {
   exercised = false;
 
   /** Returns the message of a violation, if the fact shows one. */
-  protected abstract check(fact: Observation): string | undefined;
+  protected abstract check(fact: Observation, state: ClusterState): string | undefined;
 
-  observe(fact: Observation): Violation | undefined {
-    const message = this.check(fact);
+  observe(fact: Observation, state: ClusterState): Violation | undefined {
+    const message = this.check(fact, state);
     return message === undefined ? undefined : { checker: this.name, atMillis: fact.atMillis, message };
   }
 

@@ -1,8 +1,6 @@
-import { sortedJson } from '../../../../../src/api/formats/json.ts';
 import { isPodActive } from '../../../../../src/api/pods/state.ts';
 import type { Deployment } from '../../../../../src/api/types/apps.ts';
 import {
-  clusterRoles,
   configMaps,
   deployments,
   horizontalPodAutoscalers,
@@ -10,7 +8,6 @@ import {
   statefulSets,
 } from '../../../../../src/client/resources.ts';
 import { isTerminating } from '../../workloads/objects.ts';
-import { selects } from '../scheduling-rules.ts';
 import { mayBeRejected } from './admission.ts';
 import { discrepancy, type Discrepancy, type Snapshot } from './snapshot.ts';
 
@@ -40,32 +37,8 @@ export function* derivedDiscrepancies(snapshot: Snapshot): Iterable<Discrepancy>
         extraMillis: autoscalerPeriodMillis,
       });
   }
-  yield* aggregationDiscrepancies(snapshot);
   yield* rolloutDiscrepancies(snapshot);
   yield* podDiscrepancies(snapshot);
-}
-
-function* aggregationDiscrepancies({ state }: Snapshot): Iterable<Discrepancy> {
-  const roles = state.list(clusterRoles);
-  for (const role of roles) {
-    const selectors = role.aggregationRule?.clusterRoleSelectors;
-    if (selectors === undefined) continue;
-    const parts = roles.filter(
-      (one) => one !== role && selectors.some((selector) => selects(selector, one.metadata.labels)),
-    );
-    const expected = new Set(parts.flatMap(({ rules }) => rules ?? []).map(textOfRule));
-    const actual = new Set((role.rules ?? []).map(textOfRule));
-    if (actual.size !== expected.size || [...actual].some((rule) => !expected.has(rule)))
-      yield discrepancy(role, 'does not have the rules of the roles that it aggregates');
-  }
-}
-
-const ruleTexts = new WeakMap<object, string>();
-
-function textOfRule(rule: object): string {
-  const text = ruleTexts.get(rule) ?? sortedJson(rule);
-  ruleTexts.set(rule, text);
-  return text;
 }
 
 /** A finished rollout is reported as finished, and its history is pruned. */
