@@ -1,10 +1,14 @@
 import { describe, expect, it } from 'vitest';
 
+import { discrepancy } from '../../sim/checks/checkers/cluster/convergence/snapshot.ts';
+import { defineRules } from '../../sim/checks/rules/rule.ts';
 import { parseComponentScenario } from '../../sim/component/parse-scenario.ts';
 import { ComponentSimulation } from '../../sim/component/simulation.ts';
 import { nodeEngine } from '../../sim/runner/node-engine.ts';
+import { violationLines } from '../../sim/runner/report-text.ts';
 import { shrinkFailure } from '../../sim/runner/shrink-failure.ts';
 import { loadScenario, selectSource } from '../../sim/runner/source.ts';
+import { createInformer } from '../../src/client/shared-informer.ts';
 import { configMaps } from '../../src/client/resources.ts';
 
 const base = { name: 'toy', component: 'toy', timeline: [], duration: '10s' };
@@ -36,7 +40,7 @@ describe('the general rules', () => {
     ['stops', (one) => one.platform.clock.setTimer(1e8, () => {})],
     ['stops', (one) => one.platform.clock.sleep(1e8)],
     [
-      'no-hot-loop',
+      'no-repeated-calls',
       async (one) => {
         for (;;) await create(one);
       },
@@ -49,6 +53,59 @@ describe('the general rules', () => {
   ])('report %s', async (rule, misbehave) => {
     const { violations } = await runToy((one) => create(one).then(() => misbehave(one)));
     expect(violations[0]?.checker).toBe(rule);
+  });
+});
+
+describe('shared rules', () => {
+  const { expires } = defineRules('toy', { expires: 'The ConfigMap is deleted after 100 s.' });
+  const restarts = (after: string, ...seconds: number[]) =>
+    seconds.map((at) => ({ at: `${at}s`, restart: { how: 'kill', after } }));
+  // No instance lives for a whole deadline after the deletion has become due.
+  const frequent = restarts('100ms', 90, 100, 110, 120, 130);
+
+  it.each([
+    ['a stored time', frequent, (now) => 100_000 - now, []],
+    ['a stored time and a long outage', restarts('60s', 90), (now) => 100_000 - now, []],
+    [
+      'the start of the process',
+      frequent,
+      () => 100_000,
+      [expect.stringMatching(/expires at 11\d/), `  requires   ${expires.requires}`],
+    ],
+  ])('check the deadline of a timer that counts from %s', async (_, timeline, delayOf, lines) => {
+    const work = async (one, { api, rules, world, instances }) => {
+      if (instances.length === 1) {
+        await create(one);
+        const old = api.put(configMaps, { metadata: { name: 'old' } });
+        const isDue = () => world.now > 100_000 && api.find(configMaps, 'default/old');
+        rules.addGoal({ ...expires, find: () => (isDue() ? [discrepancy(old, 'exists')] : []) });
+      }
+      one.platform.clock.setTimer(Math.max(0, delayOf(world.now)), () =>
+        api.remove(configMaps, 'default/old'),
+      );
+    };
+    expect(violationLines(await runToy(work, { ...base, timeline, duration: '300s' }))).toEqual(lines);
+  });
+
+  it('show a write rule exactly what the cache held, and count its exemptions', async () => {
+    let seen;
+    const work = async (one, run) => {
+      if (run.phase !== 'faults') return;
+      const put = (v) => run.api.put(configMaps, { metadata: { name: 'b' }, data: { v } });
+      run.rules.onWrite(expires, configMaps, ({ view, state }) => {
+        seen = [view.named(configMaps, 'default', 'b').map(({ data }) => data.v), view.listed(configMaps)];
+        state.exemptions.grant('exempt-retired-key', 'b', true);
+      });
+      void createInformer(one.client, one.platform, configMaps).run(new AbortController().signal);
+      for (const v of ['old', 'cached', 'withheld']) {
+        put(v);
+        await one.platform.clock.sleep(1000);
+      }
+      await create(one);
+    };
+    const timeline = [{ at: '1500ms', stale: { resource: 'configmaps', for: '5s' } }];
+    expect((await runToy(work, { ...base, timeline })).probes).toEqual({ 'exempt-retired-key': 1 });
+    expect(seen).toEqual([['cached'], []]);
   });
 });
 

@@ -48,10 +48,6 @@ export class ApiConsistent implements Checker {
     }
   }
 
-  finish(): undefined {
-    return undefined;
-  }
-
   #check({
     client,
     how,

@@ -43,10 +43,6 @@ export class AuthRules implements Checker {
       : { checker: this.name, atMillis: observation.atMillis, message };
   }
 
-  finish(): undefined {
-    return undefined;
-  }
-
   #checkRead(fact: Observation): Violation | undefined {
     if (fact.type === 'client-call') {
       const { client, user, operation } = fact;

@@ -40,10 +40,6 @@ export class CachesForward implements Checker {
     return { checker: this.name, atMillis, message };
   }
 
-  finish(): undefined {
-    return undefined;
-  }
-
   #revisionBefore(millis: number): number {
     for (let i = this.#changes.size - 1; i >= 0; i--) {
       const { revision, atMillis } = this.#changes.at(i)!;

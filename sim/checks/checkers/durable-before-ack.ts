@@ -55,10 +55,6 @@ export class DurableBeforeAck implements Checker {
       : { checker: this.name, atMillis: observation.atMillis, message };
   }
 
-  finish(): undefined {
-    return undefined;
-  }
-
   /** Checks a write against the durable state that it replaces. */
   #checkWrite(observation: Observation): string | undefined {
     if (observation.type === 'entries-saved')

@@ -17,8 +17,4 @@ export class ElectionSafety implements Checker {
     const message = `term ${observation.term} has two leaders: ${leader} and ${observation.member}`;
     return { checker: this.name, atMillis: observation.atMillis, message };
   }
-
-  finish(): undefined {
-    return undefined;
-  }
 }

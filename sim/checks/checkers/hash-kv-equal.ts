@@ -25,8 +25,4 @@ export class HashKvEqual implements Checker {
       `HashKV is ${first.hash} and ${hash}`;
     return { checker: this.name, atMillis: observation.atMillis, message };
   }
-
-  finish(): undefined {
-    return undefined;
-  }
 }

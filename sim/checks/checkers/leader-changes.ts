@@ -23,8 +23,4 @@ export class LeaderChanges implements Checker {
     const message = `${observation.member} was elected in term ${observation.term}: leader change ${this.#elected} exceeds the limit of ${this.#max}`;
     return { checker: this.name, atMillis: observation.atMillis, message };
   }
-
-  finish(): undefined {
-    return undefined;
-  }
 }

@@ -41,10 +41,6 @@ export class LeaderCompleteness implements Checker {
     }
   }
 
-  finish(): undefined {
-    return undefined;
-  }
-
   #check(member: MemberId, term: Term, atMillis: number): Violation | undefined {
     this.exercised ||= this.#committed.length > 0;
     const log = this.#logs.of(member);

@@ -37,10 +37,6 @@ export class LogMatching implements Checker {
     return undefined;
   }
 
-  finish(): undefined {
-    return undefined;
-  }
-
   #compare(
     member: MemberId,
     { index, term, data }: Entry,

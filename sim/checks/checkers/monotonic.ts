@@ -68,10 +68,6 @@ export class Monotonic implements Checker {
     }
   }
 
-  finish(): undefined {
-    return undefined;
-  }
-
   #advance(
     observation: Observation & { readonly member: MemberId },
     index: number,

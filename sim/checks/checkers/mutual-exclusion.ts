@@ -36,10 +36,6 @@ export class MutualExclusion implements Checker {
       : { checker: this.name, atMillis: observation.atMillis, message };
   }
 
-  finish(): undefined {
-    return undefined;
-  }
-
   #acquired(
     lock: string,
     { holder, fence, key }: Acquisition & { readonly key: string },

@@ -48,10 +48,6 @@ export class NoLostAck implements Checker {
     }
   }
 
-  finish(): undefined {
-    return undefined;
-  }
-
   #holds(revision: number, { key, value }: KvWrite): boolean {
     return (this.#storeHistory.at(revision) ?? []).some(
       ({ type, kv }) =>

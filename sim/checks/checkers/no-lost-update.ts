@@ -26,8 +26,4 @@ export class NoLostUpdate implements Checker {
     const message = `lost update: ${metadata.name} went from ${before} to ${count} at revision ${observation.revision}; the write was based on a stale read`;
     return { checker: this.name, atMillis: observation.atMillis, message };
   }
-
-  finish(): undefined {
-    return undefined;
-  }
 }

@@ -44,8 +44,4 @@ export class NoTimeTravel implements Checker {
       operations: operationsOf([newest.call, call!]),
     };
   }
-
-  finish(): undefined {
-    return undefined;
-  }
 }

@@ -59,10 +59,6 @@ export class NoZombieWrites implements Checker {
     };
   }
 
-  finish(): undefined {
-    return undefined;
-  }
-
   #held({ metadata, spec }: Lease, sinceRevision: number, sinceMillis: number): void {
     const holder = spec?.holderIdentity ?? '';
     if (holder === '' || metadata.namespace !== 'kube-system') return;

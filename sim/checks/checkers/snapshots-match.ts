@@ -35,10 +35,6 @@ export class SnapshotsMatch implements Checker {
     return { checker: this.name, atMillis: observation.atMillis, message };
   }
 
-  finish(): undefined {
-    return undefined;
-  }
-
   #check(
     revision: number,
     pairs: (Observation & { readonly type: 'snapshot-taken' })['pairs'],

@@ -70,10 +70,6 @@ export class StateMachineSafety implements Checker {
     }
   }
 
-  finish(): undefined {
-    return undefined;
-  }
-
   #apply(member: MemberId, { index, term, data }: Entry, revision: number): string | undefined {
     const last = this.#applied.get(member);
     this.#applied.set(member, index);

@@ -24,10 +24,6 @@ export class StoreLists implements Checker {
     const message = `API servers listed from the store ${this.#recent.length} times within ${windowMillis / 1000} s; the limit is ${this.#max}`;
     return { checker: this.name, atMillis, message };
   }
-
-  finish(): undefined {
-    return undefined;
-  }
 }
 
 const windowMillis = 10_000;

@@ -47,10 +47,6 @@ export class VersionRules implements Checker {
     }
   }
 
-  finish(): undefined {
-    return undefined;
-  }
-
   /** Records a membership change when the first member applies it. */
   #membersChanged(index: Index, confState: ConfState | undefined): void {
     if (index <= this.#changedAt || confState === undefined) return;

@@ -111,10 +111,6 @@ export class WatchGuarantees implements Checker {
     }
   }
 
-  finish(): undefined {
-    return undefined;
-  }
-
   #checkEvents(name: string, watch: Watch, events: readonly Event[], upTo: number): string | undefined {
     if (upTo > this.#history.newest) {
       return `watch ${name} reported revision ${upTo}, which no member has applied`;

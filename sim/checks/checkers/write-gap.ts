@@ -33,8 +33,4 @@ export class WriteGap implements Checker {
     if (wrote) this.#lastMillis = observation.atMillis;
     return undefined;
   }
-
-  finish(): undefined {
-    return undefined;
-  }
 }

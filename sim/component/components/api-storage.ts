@@ -231,7 +231,8 @@ export const apiAllocation: Component<{ readonly hard: Readonly<Record<string, s
       [...objects.values()].flatMap(({ kind, metadata, spec }) =>
         kind === 'Service' && metadata.namespace === 'app' ? [mapOf(spec)] : [],
       );
-    const portsOf = ({ ports }: JsonMap) => listOf(ports).flatMap((port) => mapOf(port)['nodePort'] ?? []);
+    const portsOf = ({ type, ports }: JsonMap) =>
+      listOf(type === 'ExternalName' ? [] : ports).flatMap((port) => mapOf(port)['nodePort'] ?? []);
     const usage = (): JsonMap => ({
       services: `${specs().length}`,
       'services.nodeports': `${specs().flatMap(portsOf).length}`,

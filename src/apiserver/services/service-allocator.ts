@@ -240,7 +240,9 @@ function specOf(service: ApiObject): JsonMap {
 /** Returns the keys of a service's cluster IPs and node ports. */
 export function ownedKeys(service: ApiObject): readonly Key[] {
   const spec = specOf(service);
-  const addresses = spec['type'] === 'ExternalName' ? [] : listOf(spec['clusterIPs']).map(textOf);
+  // Validation accepts node ports in such a service, but no quota or port range applies to them.
+  if (spec['type'] === 'ExternalName') return [];
+  const addresses = listOf(spec['clusterIPs']).map(textOf);
   const ports = listOf(spec['ports']).map((port) => mapOf(port)['nodePort']);
   return [
     ...addresses.filter((ip) => ip !== '' && ip !== 'None').map((ip) => addressesPrefix + ip),

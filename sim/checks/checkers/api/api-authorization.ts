@@ -59,10 +59,6 @@ export class ApiAuthorization implements Checker {
     return undefined;
   }
 
-  finish(): undefined {
-    return undefined;
-  }
-
   #check(
     access: Access,
     { status, read }: Observation & { type: 'api-responded' },

@@ -79,10 +79,6 @@ export class ApiResponses implements Checker {
     }
   }
 
-  finish(): undefined {
-    return undefined;
-  }
-
   #define(group: string, resource: string, prefix: string, collection: Collection): void {
     if (this.#collections.get(`${group}/${resource}`)?.kind === collection.kind) return;
     this.#collections.set(`${group}/${resource}`, collection).set(`${group}/${collection.kind}`, collection);

@@ -39,10 +39,6 @@ export class FieldOwnership implements Checker {
     return { checker: this.name, atMillis, message, objects: [label] };
   }
 
-  finish(): undefined {
-    return undefined;
-  }
-
   #pendingFor({ method, path }: HttpRequest): Set<HttpRequest> | undefined {
     const key =
       method === 'PUT' || method === 'PATCH' ? configMapPath.exec(path)?.slice(1).join('/') : undefined;

@@ -32,10 +32,6 @@ export class CachesMatch implements Checker {
     }
     return undefined;
   }
-
-  finish(): undefined {
-    return undefined;
-  }
 }
 
 function checkInformer(informer: InspectedInformer, { history }: ClusterState): string | undefined {

@@ -116,10 +116,6 @@ export class ClusterConverges implements Checker {
     }
   }
 
-  finish(): undefined {
-    return undefined;
-  }
-
   #changed(change: Change): void {
     if (this.#phase === undefined) this.#busyAtMillis = change.operation.atMillis;
     else this.#changes.push(change);

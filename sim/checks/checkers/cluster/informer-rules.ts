@@ -28,10 +28,6 @@ export class InformerRules implements Checker {
     return message === undefined ? undefined : { checker: this.name, atMillis: fact.atMillis, message };
   }
 
-  finish(): undefined {
-    return undefined;
-  }
-
   #check({ step, clockMillis }: ControllerFact, state: ClusterState): string | undefined {
     switch (step.type) {
       case 'cached':

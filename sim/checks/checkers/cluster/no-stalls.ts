@@ -46,10 +46,6 @@ export class NoStalls implements Checker {
     return this.#assess(new Snapshot({ state, health, model, nowMillis }), nowMillis);
   }
 
-  finish(): undefined {
-    return undefined;
-  }
-
   #trackRecovery(health: ClusterHealth, { timing }: ClusterModel, nowMillis: number): void {
     if (health.hasOutage) {
       this.#outageMillis += nowMillis - this.#sampledAtMillis;

@@ -28,10 +28,6 @@ export abstract class RaftChecker implements Checker {
       : { checker: this.name, atMillis: observation.atMillis, message };
   }
 
-  finish(): undefined {
-    return undefined;
-  }
-
   /** Returns the rule that sending the message breaks, if any. */
   protected abstract checkMessage(message: Message): string | undefined;
 

@@ -49,10 +49,6 @@ export class CaRotation implements Checker {
     return message === undefined ? undefined : { checker: this.name, atMillis: fact.atMillis, message };
   }
 
-  finish(): undefined {
-    return undefined;
-  }
-
   #members(): readonly HostTrust[] {
     return [...this.#hosts.values()].filter(
       ({ host, role }) => !this.#abandoned.has(host) && (role === 'server' || this.#expectedNodes.has(host)),

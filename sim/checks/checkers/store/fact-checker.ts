@@ -14,8 +14,4 @@ export abstract class FactChecker implements Checker {
     const message = this.check(fact, state);
     return message === undefined ? undefined : { checker: this.name, atMillis: fact.atMillis, message };
   }
-
-  finish(): undefined {
-    return undefined;
-  }
 }

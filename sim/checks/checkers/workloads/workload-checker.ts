@@ -71,10 +71,6 @@ export abstract class WorkloadChecker implements Checker {
       ].toSorted((a, b) => a.atMillis - b.atMillis),
     };
   }
-
-  finish(): undefined {
-    return undefined;
-  }
 }
 
 /**
