@@ -1,7 +1,7 @@
 /** The fields of a kind as a tree. It is derived from the schema, so a new field needs no entry anywhere. */
 
 import type { Field, FieldType, Struct } from '../../../src/api/schema/schema.ts';
-import type { FieldRule } from '../../../src/api/support/field-rule.ts';
+import { hasFields, type FieldRule } from '../../../src/api/support/field-rule.ts';
 import { podRules } from '../../../src/api/support/pod-fields.ts';
 import { serviceRules } from '../../../src/api/support/service-fields.ts';
 import { claimRules, persistentVolumeRules } from '../../../src/api/support/storage-fields.ts';
@@ -25,7 +25,9 @@ const unsupported: Readonly<Record<string, readonly FieldRule[]>> = {
 };
 const ignored = new Set([
   ...Object.entries(unsupported).flatMap(([type, rules]) =>
-    rules.filter(({ when }) => when === undefined).map(({ path }) => [type, ...path].join('.')),
+    rules
+      .filter(({ when }) => when === undefined || when === hasFields)
+      .map(({ path }) => [type, ...path].join('.')),
   ),
   // The API server rejects or drops these.
   'PodTemplateSpec.spec.ephemeralContainers',

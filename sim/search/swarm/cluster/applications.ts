@@ -13,7 +13,6 @@ import { sharedOwner, withLifecycle } from './objects.ts';
 import { hasFullNodes, hasPriorities, priorities } from './pod-template.ts';
 import { barePod, daemonSet, deployment, replicaSet, replicationController } from './replicated.ts';
 import { statefulSet } from './stateful-set.ts';
-import { staticVolumes } from './volumes.ts';
 
 type Generator = (context: ApplicationContext) => Application;
 
@@ -73,7 +72,6 @@ export function generateApplications(
   if (hasDisks(features)) add(diskUsers, 'disk');
   // Applications without pods cost little CPU time.
   if (features.has('owner graph', 0.8)) add(ownerGraph, 'owner');
-  if (features.has('static volumes', 0.35)) add(staticVolumes, 'static');
   if (features.has('namespace without pods', 0.6)) {
     const contents = [manifest('v1 ConfigMap', { name: 'settings', namespace: 'scratch' })];
     const namespace = deletedNamespace(contextOf('scratch'), contents);

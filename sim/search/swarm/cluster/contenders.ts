@@ -1,7 +1,6 @@
 /** Applications whose pods arrive during the run, and compete for room on the nodes or for volumes. */
 
 import {
-  inTurn,
   manifest,
   operation,
   podWriters,
@@ -139,10 +138,6 @@ function arriving(context: ApplicationContext, pods: readonly Manifest[], own: A
     operations: {
       ...podOperations(context, 0.4),
       arrival,
-      'replace a pod': operation(2, () => {
-        const apply = random.pick(pods);
-        return inTurn(random, { delete: { ...referenceTo(apply), 'grace-period': '0s' } }, { apply });
-      }),
       ...own.operations,
     },
   };

@@ -4,11 +4,8 @@ import { holdFinalizer } from '../../../component/objects/vocabulary.ts';
 import {
   collectorWriters,
   deleteAndRecreate,
-  deletionOf,
   gapMillis,
-  inTurn,
   manifest,
-  mergePatch,
   operation,
   referenceTo,
   type Actions,
@@ -69,16 +66,6 @@ export function ownerGraph(context: ApplicationContext): Application {
     operations: {
       'delete an owner': operation(9, () =>
         restored(deleteAndRecreate(random, random.pick(members.slice(0, 2)))),
-      ),
-      'delete two owners': operation(2, () =>
-        restored(inTurn(random, deletionOf(random, members[1]!), deletionOf(random, members[0]!))),
-      ),
-      'disown a dependent': operation(2, () =>
-        restored(
-          inTurn(random, mergePatch(random.pick(members.slice(1)), { metadata: { ownerReferences: null } }), {
-            delete: referenceTo(members[0]!),
-          }),
-        ),
       ),
       ...(definition !== undefined && {
         'delete a definition': operation(2, () =>

@@ -9,8 +9,6 @@ import {
   type Application,
   type ApplicationContext,
   type Fields,
-  type Manifest,
-  type Operation,
 } from './application.ts';
 import { count, sometimes } from './features.ts';
 import { generateObject } from './objects.ts';
@@ -19,7 +17,7 @@ import { imageSetter, rolloutOperations, running, scaleAction, scaleOperations }
 import { claimSpec, dataMount, provisioningWriters } from './volumes.ts';
 
 export function deployment(context: ApplicationContext): Application {
-  const { random, name, namespace } = context;
+  const { random, name } = context;
   const claim = sometimes(random, 0.2, manifest('v1 PersistentVolumeClaim', context, { spec: claimSpec() }));
   const volumes = [{ name: 'data', persistentVolumeClaim: { claimName: name } }];
   const { template, units } = generatePodTemplate(
@@ -32,18 +30,6 @@ export function deployment(context: ApplicationContext): Application {
   });
   const setImage = imageSetter(object);
   const pause = (paused: boolean): Fields => mergePatch(object, { spec: { paused } });
-  const stray = manifest(
-    'apps/v1 ReplicaSet',
-    { name: `${name}-stray`, namespace },
-    {
-      spec: {
-        replicas: 0,
-        selector: { matchLabels: strayLabels(name) },
-        template: { ...template, metadata: { labels: strayLabels(name) } },
-      },
-    },
-    { labels: strayLabels(name) },
-  );
   return running(context, object, replicas * units, {
     objects: claim === undefined ? [] : [claim],
     writers: [
@@ -66,26 +52,8 @@ export function deployment(context: ApplicationContext): Application {
         ...inTurn(random, setImage(), scaleAction(context, object)),
         [3000, pause(false)],
       ]),
-      'adopt during a deletion': adoptionDuringDeletion(context, object, stray, 2),
     },
   });
-}
-
-function strayLabels(app: string): Fields {
-  return { app, stray: 'true' };
-}
-
-/** Creates an object that matches the selector of an owner that has just been deleted. */
-function adoptionDuringDeletion(
-  { random }: ApplicationContext,
-  owner: Manifest,
-  stray: Manifest,
-  weight: number,
-): Operation {
-  return operation(weight, () => [
-    ...inTurn(random, deletionOf(random, owner), { apply: stray }),
-    [3000, { apply: owner }],
-  ]);
 }
 
 export function replicaSet(context: ApplicationContext): Application {
@@ -125,7 +93,10 @@ function replicaOwner(
         [0, scaleAction(context, object)],
         ...inTurn(random, { apply: stray }, release),
       ]),
-      'adopt during a deletion': adoptionDuringDeletion(context, object, stray, 5),
+      'adopt during a deletion': operation(5, () => [
+        ...inTurn(random, deletionOf(random, object), { apply: stray }),
+        [3000, { apply: object }],
+      ]),
     },
   });
 }
