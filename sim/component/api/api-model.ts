@@ -176,7 +176,9 @@ export class ApiModel {
 
   /** Stores an object with its status, without defaults, validation or preconditions. It is the cheapest write. */
   put<T extends ApiObject>(ref: ResourceRef<T>, draft: Draft): T {
-    return this.#store(ref, this.#complete(ref, draft, this.find(ref, keyOf(draft as ApiObject))));
+    const { name = '', namespace = 'default' } = draft.metadata;
+    const old = this.find(ref, ref.namespaced ? `${namespace}/${name}` : name);
+    return this.#store(ref, this.#complete(ref, draft, old));
   }
 
   /** Removes an object if it exists, whatever its finalizers. */
