@@ -11,5 +11,8 @@ export interface ClusterModel {
   readonly behaviours: readonly Behaviour[];
   /** Whether the scheduling policy may hold or preempt pods by rules of its own. */
   readonly hasOwnSchedulingRules: boolean;
+  /** In a component's run: the pod CIDRs that nodes can get, and the ports that servers use. */
+  readonly nodeCidrs?: readonly string[];
+  readonly reservedPorts?: ReadonlyMap<string, string>;
   serviceRulesOf(node: string): Pick<ServiceRules, 'find'>;
 }

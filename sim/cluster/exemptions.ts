@@ -9,6 +9,13 @@ export const exemptionTable = {
     'An old daemon pod may be deleted if its node accepts no surge pod and enough others are available.',
 
   // Other objects
+  'exempt-several-autoscalers':
+    'Autoscalers that share a namespace are not compared with their metrics, because the requests do not name them.',
+  'exempt-unavailable-api': 'While an aggregated API exists, a namespace may stay terminating.',
+  'exempt-undiscovered-dependent':
+    'The garbage collector may overlook a dependent of a custom kind, which it can discover 30 s late.',
+  'exempt-unknown-scale':
+    'A budget keeps its old counts while the controller of one of its pods is missing or not built in.',
   'exempt-rejected-write':
     'After a failed request in a namespace with admission rules, objects of that resource may be missing for 1,000 s.',
 

@@ -102,7 +102,10 @@ export class ServedObjects {
       const pause = (this.#pause = new AbortController());
       let pauseMillis = this.#timing.discoveryMillis ?? discoveryMillisDefault.value;
       try {
-        this.#syncMonitors((await discoverResources(this.#client)).served);
+        const { served, stale } = await discoverResources(this.#client);
+        // The objects of an unavailable API still exist, so their owners and quotas must not forget them.
+        const unavailable = this.refs().filter(({ group, version }) => stale.includes(`${group}/${version}`));
+        this.#syncMonitors([...unavailable, ...served]);
       } catch (error) {
         if (isRequestError(error)) this.#logger.debug('discovery failed, retrying', { error: error.message });
         else this.#platform.containment.contain('background-task', error, { task: 'discovery' });

@@ -75,7 +75,7 @@ export const checkerTable = {
     'api-authorization': 'Each authorization follows roles, bindings and pods that the server can have seen.',
     'api-admission': 'A new object has an active namespace, and a new pod has its account and priority.',
     'field-ownership': "Each change of a ConfigMap's data is what a pending update, patch or apply produces.",
-    'unique-addresses': 'A cluster IP, node port, pod CIDR or pod IP has one holder, and none leaks.',
+    'unique-addresses': 'A cluster IP, node port or pod IP has one holder, and none leaks.',
     'informer-rules': 'An informer reports each change, and a work queue gives each key to one worker.',
     'caches-match': "Each cache of a component equals the store at the cache's revision.",
     'intended-objects': 'No write of a component can hit a later object that has the same name.',
@@ -106,7 +106,6 @@ export const actorsOfCheckers: Partial<Record<keyof typeof checkerTable, readonl
   'disruption-budgets': ['disruption-controller'],
   'autoscaler-rules': ['horizontal-pod-autoscaler-controller'],
   'endpoints-match': ['endpoints-controller', 'endpointslice-controller'],
-  'unique-addresses': ['node-ipam-controller'],
   'proxy-rules': ['kube-proxy'],
 
   'no-double-bind': ['kube-scheduler'],

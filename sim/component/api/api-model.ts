@@ -53,8 +53,8 @@ export class ApiModel {
   /** Stands in for admission. It returns the object to store, or throws ApiError. */
   admit: (object: ApiObject, old: ApiObject | undefined) => ApiObject = (object) => object;
   /**
-   * Responds to what is not stored, by `resource` for a creation, `resource/subresource`, or the prefix of a path.
-   * A handler receives the body, and the object's key or the path.
+   * Responds to what is not stored, by `resource` for a creation, `resource/subresource`, a group for its lists,
+   * or the prefix of a path. A handler receives the body, and the object's key or the path.
    */
   readonly handlers = new Map<string, (body: unknown, key: string) => unknown>();
   /** Called with each change, during the write. */

@@ -79,6 +79,9 @@ function resourceClientOf<T extends ApiObject>(
       return send('get', key, undefined, () => api.get(ref, key));
     },
     async list(options = {}) {
+      const handler = api.handlers.get(ref.group);
+      if (handler)
+        return send('list', options.namespace ?? '', options, () => handler(options, '') as ApiList<T>);
       const page = await send('list', options.namespace ?? '', options, () => listPage(api, ref, options));
       for (const item of page.items) connection.received?.(ref, item, 'list');
       return page;

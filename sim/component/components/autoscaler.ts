@@ -1,124 +1,147 @@
-import { listOf, mapOf } from '../../../src/api/formats/json.ts';
-import { deployments, horizontalPodAutoscalers } from '../../../src/client/resources.ts';
+import { equalJson } from '../../../src/api/formats/json.ts';
+import type { HorizontalPodAutoscaler } from '../../../src/api/types/autoscaling.ts';
+import type { Scale } from '../../../src/api/types/core.ts';
+import { keyOf } from '../../../src/client/informer.ts';
+import { deployments, horizontalPodAutoscalers, pods } from '../../../src/client/resources.ts';
 import { horizontalPodAutoscaler } from '../../../src/controllers/autoscaling/horizontal-pod-autoscaler.ts';
-import type { Call } from '../instance.ts';
-import { clockErrorMillis, type Decisions } from '../reconcilers/decisions.ts';
+import { downWindowSecondsDefault } from '../../../src/controllers/autoscaling/scaling-limits.ts';
+import { discrepancy, statusDiscrepancies } from '../../checks/checkers/cluster/convergence/snapshot.ts';
+import { isSameObject } from '../../checks/checkers/workloads/objects.ts';
+import type { Problem } from '../../checks/checkers/workloads/workload-checker.ts';
+import { defineRules } from '../../checks/rules/rule.ts';
+import { populate } from '../objects/population.ts';
+import { containers, each } from '../objects/vocabulary.ts';
 import { defineReconciler } from '../reconcilers/reconciler.ts';
-import { expectCounts, rolloutSpec } from '../reconcilers/workloads.ts';
+import { serveMetrics, type Evaluation } from '../stand-ins/metrics.ts';
+import { populateReportedPods } from '../stand-ins/reported-objects.ts';
 import { countSchema, keysSchema } from '../value-schemas.ts';
 
-const windowSeconds = 60;
-const policy = { type: 'Pods', value: 2, periodSeconds: 40 };
+const periodMillis = 15_000;
+const rules = defineRules('autoscaler', {
+  'scales-by-metrics':
+    'An autoscaler changes the scale that it has read, no further than each recommendation in its window.',
+  'follows-metrics':
+    'An autoscaler reads its metrics every 15 s, and reaches and reports their recommendation.',
+});
 
 export const autoscalerComponent = defineReconciler({
   name: 'autoscaler',
-  weight: 0.5,
+  weight: 0.7,
   durationsMillis: [60_000, 200_000],
   writes: [horizontalPodAutoscalers],
+  reads: [pods],
   calls: ['paths', 'deployments', 'deployments:write'],
   actions: { load: keysSchema({ metric: { enum: [0, 1] }, value: countSchema }) },
   users(random, plan) {
-    const scaleTargetRef = { apiVersion: 'apps/v1', kind: 'Deployment', name: 'web' };
     const source = { metric: { name: 'load' }, target: { type: 'AverageValue', averageValue: '1' } };
-    const metrics = [
-      { type: 'External', external: source },
-      { type: 'Object', object: { ...source, describedObject: scaleTargetRef } },
-    ];
-    const behavior = {
-      scaleUp: { policies: [policy] },
-      scaleDown: { policies: [policy], stabilizationWindowSeconds: windowSeconds },
-    };
-    const draft = () => ({
-      spec: {
-        scaleTargetRef,
-        metrics,
-        behavior,
-        minReplicas: 1 + random.integer(2),
-        maxReplicas: 4 + random.integer(4),
-      },
+    const base = () => ({
+      spec: { maxReplicas: 8, metrics: random.pick([null, [{ type: 'External', external: source }]]) },
     });
-    const target = () => ({ spec: { ...rolloutSpec(random), replicas: random.integer(9) } });
+    const values = {
+      ...each('averageValue MetricTarget.value', ['1', '3']),
+      ...each('resource.name containerResource.name', ['cpu', 'memory']),
+    };
+    const focus = ['spec.metrics', 'spec.behavior', 'spec.behavior.scaleDown.stabilizationWindowSeconds'];
+    const spec = () => ({
+      containers: [{ ...containers[0], resources: { requests: { cpu: '4', memory: '4' } } }],
+    });
+    plan.mix(8, [(at) => plan.add(at, 'load', { metric: random.integer(2), value: random.integer(9) })]);
     return [
-      { ref: deployments, names: ['web'], draft: target, edits: ['spec.replicas'], isStable: true },
-      { ref: horizontalPodAutoscalers, names: ['web'], draft, edits: ['spec'], isStable: true },
-      ...[0, 1].map((metric) => (at: number) => plan.add(at, 'load', { metric, value: random.integer(9) })),
+      ...populate(plan, { ref: deployments, names: ['web'], focus: ['spec.replicas'], isStable: true }),
+      ...populate(plan, {
+        ref: horizontalPodAutoscalers,
+        names: ['web'],
+        base,
+        values,
+        focus,
+        isStable: true,
+      }),
+      ...populateReportedPods(plan, {}, spec),
     ];
   },
-  setUp(run, decisions, variant) {
-    const { api } = run;
-    const loads = [2, 3];
-    const paths = ['/apis/external.metrics.k8s.io', `/apis/custom.metrics.k8s.io/v1beta${1 + (variant % 2)}`];
-    for (const [i, path] of paths.entries())
-      api.handlers.set(path, () => ({ items: [{ value: `${loads[i]}` }] }));
+  setUp(run) {
+    const { api, world } = run;
+    const { loads, evaluationsIn } = serveMetrics(run);
     run.onChange(deployments, ({ key }) =>
       run.after(100, () => {
         const target = api.find(deployments, key);
         if (target) api.patch(deployments, key, { status: { replicas: target.spec.replicas } }, 'status');
       }),
     );
-    decisions.rule('scales-what-it-read', deployments, ({ before }, { chain }) =>
-      chain.some(
-        ({ outcome }) =>
-          mapOf(mapOf(outcome?.result)['metadata'])['resourceVersion'] === before?.metadata.resourceVersion,
-      ),
-    );
-    decisions.rule('scales-down-with-all-metrics', deployments, ({ before, object }, { chain, views }) => {
-      const { replicas = 1 } = object.spec;
-      if (replicas >= before!.spec.replicas!) return undefined;
-      if (views.some((view) => view.list(horizontalPodAutoscalers)[0]?.spec.maxReplicas === replicas))
-        return true;
-      const values = chain.flatMap(({ outcome }) => listOf(mapOf(outcome?.result)['items']));
-      return values.filter((item) => Number(mapOf(item)['value']) <= replicas).length >= paths.length;
+    run.calls.onSend.add(({ instance, verb, subresource, key, body }) => {
+      if (subresource !== 'scale' || verb !== 'update') return;
+      const own = evaluationsIn(key).filter((one) => one.instance === instance);
+      const problem = own.length > 0 && checkStep(own, body as Scale);
+      run.check(rules['scales-by-metrics'], !problem, () => `scaled ${key}, but ${problem}`);
     });
-    checkRate(decisions);
+    run.rules.addGoal({
+      ...rules['follows-metrics'],
+      *find() {
+        for (const one of api.list(horizontalPodAutoscalers)) {
+          const last = evaluationsIn(keyOf(one)).at(-1);
+          if (!last || !equalJson(last.autoscaler.spec, one.spec)) continue;
+          if (world.now > last.atMillis + periodMillis) yield discrepancy(one, 'is not evaluated');
+          if (!last.scale || last.wanted === undefined) continue;
+          const current = last.scale.spec.replicas ?? 0;
+          const wanted = Math.min(one.spec.maxReplicas, Math.max(one.spec.minReplicas ?? 1, last.wanted));
+          const { selectPolicy, policies = [], windowMillis } = rulesOf(one, wanted > current);
+          const extraMillis =
+            windowMillis +
+            periodMillis +
+            1000 * Math.max(15, ...policies.map((policy) => policy.periodSeconds));
+          if (wanted === current)
+            yield* statusDiscrepancies(one, { currentReplicas: current, desiredReplicas: current });
+          else if (selectPolicy !== 'Disabled')
+            yield discrepancy(
+              one,
+              `has not scaled v${last.scale.metadata.resourceVersion} ${wanted > current ? 'up' : 'down'}`,
+              { extraMillis },
+            );
+        }
+      },
+    });
     return {
       controllers: [horizontalPodAutoscaler],
       actions: { load: ({ metric, value }: { metric: number; value: number }) => (loads[metric] = value) },
-      // The widest change takes three periods, and an earlier change can use up another.
-      waitMillis: () => (windowSeconds + 4 * policy.periodSeconds) * 1000,
       // The next period retries whatever has failed.
-      backoffMillisMax: 15_000,
-      quietMillis: 40_000,
-      // A fresh instance takes the current scale as its first recommendation, which shows in the conditions.
-      isRoutine: ({ resource }) =>
-        run.phase === 'fresh' &&
-        resource === horizontalPodAutoscalers.resource &&
-        api.list(horizontalPodAutoscalers).some(({ spec }) => Math.max(...loads) < spec.minReplicas!),
-      settled(expect) {
-        const [target] = api.list(deployments);
-        const [autoscaler] = api.list(horizontalPodAutoscalers);
-        if (!autoscaler || !target?.spec.replicas) return;
-        const { minReplicas = 1, maxReplicas } = autoscaler.spec;
-        const wanted = Math.min(maxReplicas, Math.max(minReplicas, ...loads));
-        expect(target, 'the scale', target.spec.replicas, wanted);
-        expectCounts(expect, autoscaler, { currentReplicas: wanted, desiredReplicas: wanted });
-      },
+      backoffMillisMax: periodMillis,
+      quietMillis: 20_000,
+      // Recommendations change with the age of the pods, and each change is judged.
+      isRoutine: () => true,
     };
   },
 });
 
-/** Within the bounds, the changes that an instance knows to have made in one period add up to the policy's value. */
-function checkRate(decisions: Decisions): void {
-  const changes: { call: Call; uid: string | undefined; by: number; atMillis: number }[] = [];
-  decisions.rule('scales-within-policy', deployments, ({ before, object }, { call, chain, views }) => {
-    const from = before!.spec.replicas!;
-    const by = object.spec.replicas! - from;
-    const autoscalers = views.flatMap((view) => view.list(horizontalPodAutoscalers));
-    const uids = [...new Set(autoscalers.map(({ metadata }) => metadata.uid))];
-    // A replacement starts without a history, and either autoscaler may have decided.
-    const uid = uids.length === 1 ? uids[0] : undefined;
-    const atMillis = chain.find(({ target, isWrite }) => target === deployments.resource && !isWrite)!
-      .outcome!.atMillis;
-    const recent = changes.filter((one) => {
-      const leftMillis = one.atMillis + policy.periodSeconds * 1000 - atMillis;
-      if (one.call.instance !== call.instance || one.call.outcome?.result === undefined) return false;
-      // In case of doubt, a change counts only if it allows more.
-      return one.by * by < 0
-        ? leftMillis > -clockErrorMillis
-        : leftMillis > clockErrorMillis && uid !== undefined && one.uid === uid;
-    });
-    changes.push({ call, uid, by, atMillis });
-    if (autoscalers.some(({ spec }) => from < spec.minReplicas! || from > spec.maxReplicas)) return undefined;
-    return Math.sign(by) * recent.reduce((sum, one) => sum + one.by, by) <= policy.value;
-  });
+function rulesOf({ spec: { behavior } }: HorizontalPodAutoscaler, isUp: boolean) {
+  const given = isUp ? behavior?.scaleUp : behavior?.scaleDown;
+  return {
+    ...given,
+    windowMillis: 1000 * (given?.stabilizationWindowSeconds ?? (isUp ? 0 : downWindowSecondsDefault.value)),
+  };
+}
+
+/** `evaluations` are those of the instance, and end with the one that sends `next`. */
+function checkStep(evaluations: readonly Evaluation[], next: Scale): Problem {
+  const { autoscaler, scale, wanted, atMillis, term } = evaluations.at(-1)!;
+  if (scale?.metadata.resourceVersion !== next.metadata.resourceVersion)
+    return 'not the version that it had read';
+  const [from, to] = [scale.spec.replicas ?? 0, next.spec.replicas ?? 0];
+  const bounded = Math.min(autoscaler.spec.maxReplicas, Math.max(autoscaler.spec.minReplicas ?? 1, from));
+  if (bounded !== from) return to === bounded ? undefined : 'not to the nearest bound';
+  if (wanted === undefined) return 'metrics were missing';
+  const sinceMillis = atMillis - 0.99 * rulesOf(autoscaler, to > from).windowMillis;
+  const own = evaluations.filter((one) => one.term === term && isSameObject(one.autoscaler, autoscaler));
+  // A shorter window in between has discarded older recommendations.
+  const start = own.findLastIndex(
+    (one) => one.atMillis < sinceMillis || !equalJson(one.autoscaler.spec.behavior, autoscaler.spec.behavior),
+  );
+  // The first scale that a new leader reads counts as a recommendation.
+  const initial =
+    start < 0 && sinceMillis < atMillis && own[0]!.wanted !== undefined
+      ? own[0]!.scale!.spec.replicas
+      : undefined;
+  const passed = [initial, ...own.slice(start + 1).map((one) => one.wanted)].find(
+    (count = to) => (to - count) * (to - from) > 0,
+  );
+  return passed === undefined ? undefined : `from ${from} to ${to}, past the recommendation of ${passed}`;
 }

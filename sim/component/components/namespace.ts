@@ -1,6 +1,5 @@
 import type { ApiObject } from '../../../src/api/types/meta.ts';
 import type { ResourceRef } from '../../../src/client/api-client.ts';
-import { keyOf } from '../../../src/client/informer.ts';
 import {
   configMaps,
   controllerRevisions,
@@ -11,10 +10,11 @@ import {
 import { namespace as namespaceController } from '../../../src/controllers/housekeeping/namespace.ts';
 import { rootCaPublisher } from '../../../src/controllers/identity/root-ca-publisher.ts';
 import { serviceAccount } from '../../../src/controllers/identity/service-account.ts';
-import { containers } from '../reconcilers/population.ts';
-import { defineReconciler, isTerminating } from '../reconcilers/reconciler.ts';
+import { populate } from '../objects/population.ts';
+import { defineReconciler } from '../reconcilers/reconciler.ts';
 import { discoveryOutage, planDiscoveryOutage } from '../stand-ins/discovery-outage.ts';
 import { PodRunner } from '../stand-ins/pod-runner.ts';
+import { populateReportedPods } from '../stand-ins/reported-objects.ts';
 import { durationSchema } from '../value-schemas.ts';
 
 const content: readonly ResourceRef<ApiObject>[] = [pods, configMaps, serviceAccounts, controllerRevisions];
@@ -29,56 +29,29 @@ export const namespaceComponent = defineReconciler({
   unversioned: content.map(({ resource }) => `${resource}:delete`),
   actions: { 'discovery-outage': durationSchema },
   users: (random, plan) => [
-    { ref: namespaces, names: ['a', 'a', 'b'] },
-    { ref: pods, names: ['a/p', 'b/p'], draft: () => ({ spec: { containers, nodeName: 'n' } }) },
-    { ref: controllerRevisions, names: ['a/r', 'a/s'], draft: () => ({ data: {}, revision: 1 }) },
-    { ref: configMaps, draft: () => ({ data: { 'ca.crt': 'forged' } }), edits: ['data'] },
-    { ref: serviceAccounts },
+    ...populate(plan, { ref: namespaces, names: ['a', 'a', 'b'] }),
+    ...populateReportedPods(plan, { names: ['a/p', 'b/p'], edits: [] }),
+    ...populate(plan, { ref: controllerRevisions, names: ['a/r', 'a/s'] }),
+    ...populate(plan, { ref: configMaps, base: () => ({ data: { 'ca.crt': '' } }), edits: ['data'] }),
+    ...populate(plan, { ref: serviceAccounts }),
+    (at) => plan.delete(at, namespaces, 'a'),
     (at) => plan.delete(at, namespaces, random.integer(2)),
     planDiscoveryOutage(plan),
   ],
-  setUp(run, decisions) {
+  setUp(run) {
     const { api } = run;
     api.admit = (object, old) => {
       if (!old && object.metadata.namespace && content.some(({ kind }) => kind === object.kind))
         api.get(namespaces, object.metadata.namespace);
       return object;
     };
-    decisions.rule('finalizes-empty-namespaces', namespaces, ({ key }, { call }) =>
-      call.subresource === 'finalize'
-        ? content.every((ref) => api.list(ref, { namespace: key }).length === 0)
-        : undefined,
-    );
-    for (const ref of content)
-      decisions.rule('deletes-content-in-order', ref, ({ object }, { call }) => {
-        if (call.verb !== 'delete') return undefined;
-        const { namespace = '' } = object.metadata;
-        return (
-          isTerminating(api.get(namespaces, namespace)) &&
-          (ref === pods || api.list(pods, { namespace }).length === 0)
-        );
-      });
     return {
       controllers: [namespaceController, serviceAccount, rootCaPublisher],
       options: { rootCa: 'ca' },
       actions: { ...new PodRunner(run).actions, ...discoveryOutage(run, content).actions },
-      settled(expect) {
-        for (const one of api.list(namespaces)) {
-          expect(one, 'terminating', isTerminating(one), false);
-          expect(
-            one,
-            'the CA',
-            api.find(configMaps, `${keyOf(one)}/kube-root-ca.crt`)?.data?.['ca.crt'],
-            'ca',
-          );
-          expect(
-            one,
-            'the number of accounts',
-            api.list(serviceAccounts, { namespace: keyOf(one) }).length,
-            1,
-          );
-        }
-      },
+      // The controller polls a namespace that finalizers hold, so idle time is expensive.
+      quietMillis: 15_000,
+      settlesEarly: true,
     };
   },
 });

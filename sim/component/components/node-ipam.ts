@@ -2,7 +2,12 @@ import { nodes } from '../../../src/client/resources.ts';
 import { nodeIpam } from '../../../src/controllers/nodes/node-ipam.ts';
 import { previousPodCidrAnnotation } from '../../../src/controllers/nodes/node-ownership.ts';
 import { ttl } from '../../../src/controllers/nodes/ttl.ts';
-import { defineReconciler } from '../reconcilers/reconciler.ts';
+import { populate } from '../objects/population.ts';
+import { each } from '../objects/vocabulary.ts';
+import { defineReconciler, variantOf } from '../reconcilers/reconciler.ts';
+
+const blocks = [0, 1, 2, 3].map((i) => `10.42.${i}.0/24`);
+const cidrs = [...blocks, '10.42.0.0/23', '10.42.1.128/25', '10.41.0.0/24'];
 
 export const nodeIpamComponent = defineReconciler({
   name: 'node-ipam',
@@ -11,30 +16,25 @@ export const nodeIpamComponent = defineReconciler({
   twoInstancesShare: 1,
   writes: [nodes],
   unversioned: ['nodes:patch'],
-  users(random) {
-    const draft = () => ({
-      metadata: { annotations: { [previousPodCidrAnnotation]: `10.42.${random.integer(8)}.0/24` } },
+  users(random, plan) {
+    const base = () => ({ metadata: { annotations: { [previousPodCidrAnnotation]: random.pick(cidrs) } } });
+    const values = each('podCIDR podCIDRs', cidrs);
+    return populate(plan, {
+      ref: nodes,
+      names: ['a', 'b', 'c', 'd', 'e'],
+      base,
+      values,
+      focus: ['metadata'],
     });
-    return [{ ref: nodes, names: ['a', 'b', 'c', 'd', 'e'], draft, edits: ['metadata'] }];
   },
-  setUp({ api }, decisions, variant) {
+  setUp(run) {
+    const variant = variantOf(run);
     const [range, size] = variant < 6 ? ['10.42.0.0/23', 2] : ['10.42.0.0/22', 4];
-    const clusterCidrs = variant % 2 === 0 ? [range] : [range, 'fd00::/62'];
-    const allocated = () => api.list(nodes).flatMap(({ spec }) => spec.podCIDRs ?? []);
-    decisions.rule('allocates-once', nodes, () => new Set(allocated()).size === allocated().length);
-    // The annotation's update would hide a missing retry of an allocation.
-    const annotates = variant % 3 === 0;
+    run.rules.model = { ...run.rules.model, nodeCidrs: blocks.slice(0, size) };
     return {
-      controllers: annotates ? [nodeIpam, ttl] : [nodeIpam],
-      options: { clusterCidrs },
-      settled(expect) {
-        for (const node of api.list(nodes)) {
-          if (allocated().length < size * clusterCidrs.length)
-            expect(node, 'the number of CIDRs', node.spec.podCIDRs?.length, clusterCidrs.length);
-          if (annotates)
-            expect(node, 'the TTL', node.metadata.annotations?.['node.alpha.kubernetes.io/ttl'], '0');
-        }
-      },
+      // The annotation's update would hide a missing retry of an allocation.
+      controllers: variant % 3 === 0 ? [nodeIpam, ttl] : [nodeIpam],
+      options: { clusterCidrs: variant % 2 === 0 ? [range] : [range, 'fd00::/62'] },
     };
   },
 });

@@ -1,85 +1,90 @@
+import { proxyNameLabel } from '../../../src/api/services/endpoint-slices.ts';
+import { isSuspectEndpoint } from '../../../src/api/services/suspect-addresses.ts';
+import type { EndpointSlice } from '../../../src/api/types/service.ts';
 import { decodeUtf8, emptyBytes, encodeUtf8 } from '../../../src/base/bytes.ts';
-import { endpointSlices, services } from '../../../src/client/resources.ts';
+import { endpointSlices, nodes, services } from '../../../src/client/resources.ts';
 import { NetworkError } from '../../../src/platform/errors.ts';
 import type { Platform } from '../../../src/platform/platform.ts';
 import { ignoredEvents } from '../../../src/platform/streams.ts';
 import { ServiceProxy } from '../../../src/proxy/service-proxy.ts';
 import { runWithStatusPages } from '../../../src/proxy/status-pages.ts';
 import { UserspaceBackend } from '../../../src/proxy/userspace-backend.ts';
+import { slicesOf } from '../../checks/checkers/cluster/endpoint-rules.ts';
+import { routesOf } from '../../checks/checkers/cluster/proxy-rules.ts';
+import { observeProxy } from '../../cluster/cluster-observations.ts';
 import type { Component } from '../component.ts';
-import { populate } from '../reconcilers/population.ts';
+import { populate } from '../objects/population.ts';
 import type { Run } from '../run.ts';
+import { populateSlices } from '../stand-ins/reported-objects.ts';
 import { durationSchema, keysSchema } from '../value-schemas.ts';
 
-const [host, nodeName] = ['127.0.0.1', 'node'];
-/** The Service has one of two ports. The last port is the proxy's own. */
+const [host, nodeName] = ['127.0.0.1', 'instance-0'];
+/** The ports of Services, of a health check, and of the proxy itself. */
 const ports = [80, 81, 30_001, 10_256];
-const healthCheckNodePort = 30_001;
+/** The Service whose ports get occupied is served on `host`. */
+const serviceAddress = (ip: string): string => (ip === '10.43.0.9' ? host : ip.replace(/^\d+/, '127'));
 /** Each endpoint responds with its address, except the first, which refuses connections. */
 const addresses = ['10.42.0.1', '10.42.0.2', '10.42.0.3'];
 
-/** The userspace service proxy with one Service, beside a process that occupies its ports. */
+/** The userspace service proxy, beside a process that occupies its ports. */
 export const proxyComponent: Component<void> = {
   name: 'proxy',
   weight: 0.4,
-  calls: ['services', 'endpointslices'],
-  watches: ['services', 'endpointslices'],
+  calls: ['services', 'endpointslices', 'nodes'],
+  watches: ['services', 'endpointslices', 'nodes'],
   limits: ['proxy.', 'client.'],
   durationsMillis: [10_000, 60_000],
   actions: { occupy: keysSchema({ port: { enum: ports }, for: durationSchema }) },
   generate(plan) {
     const { random } = plan;
-    const fixed = {
-      type: 'LoadBalancer',
-      clusterIP: '10.43.0.9',
-      externalTrafficPolicy: 'Local',
-      healthCheckNodePort,
-    };
-    const service = () => ({
+    const base = (name: string, _at: number, namespace: string) => ({
       spec: {
-        ...fixed,
-        ports: [{ port: random.pick([80, 81]) }],
-        sessionAffinity: random.pick(['None', 'ClientIP']),
+        clusterIP: `10.43.${Number(namespace !== 'default')}.${name === 'a' ? 9 : 10}`,
+        ...(random.chance(0.5) && {
+          type: 'LoadBalancer',
+          externalTrafficPolicy: 'Local',
+          healthCheckNodePort: 30_001,
+        }),
       },
     });
-    const slice = () => ({
-      metadata: { labels: { 'kubernetes.io/service-name': 'web' } },
-      addressType: 'IPv4',
-      ports: [{ port: 80 }],
-      endpoints: addresses.map((ip) => ({
-        addresses: [ip],
-        nodeName,
-        conditions: { ready: random.chance(0.6) },
-      })),
-    });
-    plan.mix(10, [
-      ...populate(plan, { ref: services, names: ['web'], draft: service, edits: ['spec'], isStable: true }),
-      ...populate(plan, {
-        ref: endpointSlices,
-        names: ['web'],
-        draft: slice,
-        edits: ['endpoints'],
-        isStable: true,
-      }),
+    const values = { port: [80, 81], labels: [{ [proxyNameLabel]: 'other' }, { tier: 'a' }] };
+    const focus = [
+      'spec',
+      'spec.ports',
+      'spec.sessionAffinity',
+      'spec.internalTrafficPolicy',
+      'metadata.labels',
+    ];
+    plan.mix(15, [
+      ...populate(plan, { ref: services, names: ['a', 'b'], base, values, focus }),
+      ...populateSlices(plan, addresses, nodeName),
+      ...populate(plan, { ref: nodes, names: [nodeName], focus: ['metadata.labels'] }),
     ]);
     for (const port of ports.filter(() => random.chance(0.4)))
       plan.add(plan.timeOfAnyStep(), 'occupy', { port, for: `${plan.magnitude(100, 60_000)}ms` });
   },
   async setUp(run) {
+    run.rules.enable(['kube-proxy']);
     const node = run.hosts[0]!;
     const pods = run.world.addHost('pods', { addresses });
     pods.boot();
     for (const ip of addresses.slice(1))
       await pods.platform.network.streams.listen({ host: ip, port: 80 }, (stream) => ({
         ...ignoredEvents,
-        data: () => void stream.write(encodeUtf8(ip)),
+        data: () => void stream.write(encodeUtf8(`${ip}:80`)),
         ended: () => stream.end(),
       }));
     let problems = ['the client has received no response'];
     return {
       async start({ platform, client }, signal) {
-        const backend = new UserspaceBackend(platform, { serviceAddress: () => host });
-        const proxy = new ServiceProxy(platform, { client, nodeName, backend, healthCheckHost: host });
+        const backend = observeProxy(new UserspaceBackend(platform, { serviceAddress }), run.bus, node);
+        const proxy = new ServiceProxy(platform, {
+          client,
+          nodeName,
+          backend,
+          healthCheckHost: host,
+          usesTopology: true,
+        });
         const poll = async (): Promise<void> => {
           while (await platform.clock.sleep(15_000, signal)) problems = await findProblems(run, platform);
         };
@@ -105,23 +110,34 @@ export const proxyComponent: Component<void> = {
 
 /** Connects to each port as a client does, and compares the responses with the API. */
 async function findProblems({ api }: Run, platform: Platform): Promise<string[]> {
-  const spec = api.list(services)[0]?.spec;
-  const ready = addresses.filter((_, i) => api.list(endpointSlices)[0]?.endpoints?.[i]?.conditions?.ready);
-  const problems = [];
+  const [slices, problems] = [api.list(endpointSlices), [] as string[]];
+  const own = api.list(services).filter(({ metadata }) => metadata.labels?.[proxyNameLabel] === undefined);
+  const routes = own.flatMap((one) => routesOf(one, slices, nodeName, api.find(nodes, nodeName)));
   for (const port of [80, 81]) {
-    const live = ready.filter((ip) => ip !== addresses[0] && port === spec?.ports?.[0]?.port);
+    const { internal = [], service } = routes.find(({ key }) => key === `10.43.0.9:${port}/TCP`) ?? {};
+    const live = addresses
+      .slice(1)
+      .map((ip) => `${ip}:80`)
+      .filter((one) => internal.includes(one));
     const reached = new Set<string>();
-    for (let left = addresses.length; left > 0; left--) reached.add(await exchange(platform, port));
-    const allowed = live.length === 0 ? [''] : live;
-    const count = spec?.sessionAffinity === 'ClientIP' ? 1 : allowed.length;
-    if (reached.size !== count || [...reached].some((ip) => !allowed.includes(ip)))
+    for (let left = internal.length; left >= 0; left--) reached.add(await exchange(platform, port));
+    // A connection tries three endpoints.
+    if (live.length === 0 || internal.length - live.length >= 3) reached.delete('');
+    const count = Math.min(live.length, service?.spec.sessionAffinity === 'ClientIP' ? 1 : Infinity);
+    if (reached.size !== count || [...reached].some((one) => !live.includes(one)))
       problems.push(`port ${port} reaches [${[...reached].join()}] instead of ${count} of [${live.join()}]`);
   }
   const request = { method: 'GET', path: '/', headers: {}, body: emptyBytes };
   const health = await platform.network.http
-    .request({ host, port: healthCheckNodePort }, request, { tls: 'none' })
+    .request({ host, port: 30_001 }, request, { tls: 'none' })
     .catch(ignoreRefusal);
-  if (health?.status !== (spec && (ready.length > 0 ? 200 : 503)))
+  const serves = (slice: EndpointSlice) =>
+    slice.endpoints?.some(
+      (one) =>
+        one.nodeName === nodeName && (one.conditions?.ready !== false || isSuspectEndpoint(slice, one)),
+    );
+  const checked = own.findLast(({ spec }) => spec.healthCheckNodePort === 30_001);
+  if (health?.status !== (checked && (slicesOf(checked, slices).some(serves) ? 200 : 503)))
     problems.push(`the health check returns ${health?.status ?? 'nothing'}`);
   return problems;
 }

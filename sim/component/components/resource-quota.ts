@@ -1,27 +1,42 @@
+import { addQuantities, formatQuantity, mustParseQuantity } from '../../../src/api/formats/quantity.ts';
 import { forbidden } from '../../../src/api/meta/errors.ts';
-import { isPodTerminal } from '../../../src/api/pods/state.ts';
-import type { ResourceQuota } from '../../../src/api/types/core.ts';
 import type { ApiObject } from '../../../src/api/types/meta.ts';
-import type { Pod } from '../../../src/api/types/pod.ts';
 import type { ResourceRef } from '../../../src/client/api-client.ts';
 import { keyOf } from '../../../src/client/informer.ts';
-import { configMaps, controllerRevisions, pods, resourceQuotas } from '../../../src/client/resources.ts';
+import {
+  configMaps,
+  controllerRevisions,
+  persistentVolumeClaims,
+  pods,
+  resourceQuotas,
+  services,
+} from '../../../src/client/resources.ts';
 import { resourceQuota } from '../../../src/controllers/housekeeping/resource-quota.ts';
+import { quotaUsage } from '../../checks/checkers/cluster/quota-usage.ts';
+import { defineRules } from '../../checks/rules/rule.ts';
 import type { ApiModel } from '../api/api-model.ts';
+import { populate } from '../objects/population.ts';
+import { containers, each } from '../objects/vocabulary.ts';
 import type { Plan } from '../plan.ts';
-import { containers, type Population } from '../reconcilers/population.ts';
 import { defineReconciler } from '../reconcilers/reconciler.ts';
 import { discoveryOutage, planDiscoveryOutage } from '../stand-ins/discovery-outage.ts';
+import { populateReportedPods } from '../stand-ins/reported-objects.ts';
 import { widgets } from '../stand-ins/widgets.ts';
 import { durationSchema } from '../value-schemas.ts';
 
 const recountMillis = 300_000;
-const counted: Readonly<Record<string, ResourceRef<ApiObject>>> = {
-  pods,
-  configmaps: configMaps,
-  'count/controllerrevisions.apps': controllerRevisions,
-  'count/widgets.example.com': widgets,
-};
+/** The counted resources, each with the limits on it. */
+const counted = new Map<ResourceRef<ApiObject>, string[]>([
+  [pods, ['pods', 'count/pods', 'requests.cpu', 'limits.memory']],
+  [services, ['services', 'services.nodeports', 'services.loadbalancers']],
+  [persistentVolumeClaims, ['persistentvolumeclaims', 'requests.storage']],
+  [configMaps, ['configmaps']],
+  [controllerRevisions, ['count/controllerrevisions.apps']],
+  [widgets, ['count/widgets.example.com']],
+]);
+const rules = defineRules('resource-quota', {
+  'counts-every-object': 'A recount never reports less than the objects use that admission has charged.',
+});
 
 export const resourceQuotaComponent = defineReconciler({
   name: 'resource-quota',
@@ -29,60 +44,49 @@ export const resourceQuotaComponent = defineReconciler({
   // A run must end before the periodic recount hides a missed event.
   durationsMillis: [10_000, 60_000, 120_000],
   writes: [resourceQuotas],
-  reads: Object.values(counted),
+  reads: [...counted.keys()],
   calls: ['paths'],
   actions: { 'discovery-outage': durationSchema },
   users(random, plan) {
-    const quota = (name: string) => {
-      const hard = Object.fromEntries(
-        Object.keys(counted).map((limit) => [limit, random.pick(['8', '9', null])]),
-      );
-      return { spec: name === 'scoped' ? { hard: { pods: '9' }, scopes: ['NotTerminating'] } : { hard } };
-    };
-    const endedPod = () => ({ spec: { activeDeadlineSeconds: 9 }, status: { phase: 'Succeeded' } });
+    const [ref, limits] = random.pick([...counted].slice(1));
+    const base = () => ({ spec: { hard: random.pick([{ pods: '9' }, each(limits.join(' '), '9')]) } });
+    const values = { hard: [...counted.get(pods)!, ...limits].map((limit) => ({ [limit]: '8' })) };
+    const focus = ['spec.containers.resources', 'spec.activeDeadlineSeconds', 'spec.priorityClassName'];
     if (random.chance(0.15)) planDiscoveryOutage(plan)(plan.time());
     if (random.chance(0.3)) planPodTurnover(plan);
     return [
-      { ref: pods, names: ['p', 'q', 'r', 's', 't', 'other/p'], draft: () => ({ spec: { containers } }) },
-      { ref: pods, draft: endedPod, edits: ['spec', 'status'] },
-      random.pick<Population>([
-        { ref: widgets, names: ['a', 'b'] },
-        { ref: configMaps, names: ['a', 'b'] },
-        { ref: controllerRevisions, names: ['a', 'b'], draft: () => ({ data: {}, revision: 1 }) },
-      ]),
-      { ref: resourceQuotas, names: ['all', 'scoped'], draft: quota, edits: ['spec'], isStable: true },
+      ...populateReportedPods(plan, { focus, edits: ['status.phase'] }),
+      ...populate(plan, {
+        ref,
+        names: ['a', 'b'],
+        focus: ref === services ? ['spec.type', 'spec.ports'] : [],
+      }),
+      ...populate(plan, {
+        ref: resourceQuotas,
+        names: ['a', 'b'],
+        base,
+        values,
+        edits: ['spec'],
+        isStable: true,
+      }),
     ];
   },
-  setUp(run, decisions) {
+  setUp(run) {
     const { api } = run;
-    const outage = discoveryOutage(run, Object.values(counted));
-    api.admit = (object, old) => {
-      if (old === undefined) charge(api, object);
-      return object;
-    };
-    decisions.rule('counts-every-object', resourceQuotas, ({ object }) =>
-      Object.entries(object.status?.used ?? {}).every(
-        ([limit, used]) => Number(used) >= usageOf(api, object, limit),
-      ),
-    );
+    const outage = discoveryOutage(run, [...counted.keys()], recountMillis);
+    api.admit = (object, old) => charge(api, object, old);
+    run.rules.onWrite(rules['counts-every-object'], resourceQuotas, ({ object, state }) => {
+      for (const [limit, { nanos }] of quotaUsage(object, state.all(), widgets)) {
+        const used = object.status?.used?.[limit];
+        if (used && mustParseQuantity(used).nanos < nanos) return `counted only ${used} of ${limit}`;
+      }
+      return undefined;
+    });
     return {
       controllers: [resourceQuota],
       actions: outage.actions,
       // As in Kubernetes, the discovery of a resource does not start a recount.
       waitMillis: () => (outage.hasOccurred() ? recountMillis : 0),
-      settled(expect) {
-        for (const quota of api.list(resourceQuotas))
-          for (const limit of Object.keys(counted)) {
-            const hard = quota.spec.hard?.[limit];
-            expect(quota, `the limit of ${limit}`, quota.status?.hard?.[limit], hard);
-            expect(
-              quota,
-              `the usage of ${limit}`,
-              quota.status?.used?.[limit],
-              hard && `${usageOf(api, quota, limit)}`,
-            );
-          }
-      },
     };
   },
 });
@@ -101,30 +105,19 @@ function planPodTurnover(plan: Plan): void {
   }
 }
 
-function usageOf(api: ApiModel, { spec }: ResourceQuota, limit: string): number {
-  if (spec.scopes && limit !== 'pods') return 0;
-  const counts = (pod: Pod): boolean =>
-    !isPodTerminal(pod) && !(spec.scopes && pod.spec.activeDeadlineSeconds);
-  return api
-    .list(counted[limit]!, { namespace: 'default' })
-    .filter((one) => limit !== 'pods' || counts(one as Pod)).length;
-}
-
 /** Stands in for quota admission, which rejects an object while a usage is unknown. */
-function charge(api: ApiModel, object: ApiObject): void {
-  const [limit, ref] = Object.entries(counted).find(([, { kind }]) => kind === object.kind) ?? [];
-  if (limit === undefined || ref === undefined || api.find(ref, keyOf(object))) return;
-  const quotas = api.list(resourceQuotas, { namespace: object.metadata.namespace! });
-  if (quotas.some(({ spec, status }) => spec.hard?.[limit] && !status?.used?.[limit]))
-    throw forbidden(ref, object.metadata.name, 'status unknown for quota');
-  for (const quota of quotas) {
-    const used = quota.status?.used?.[limit];
-    if (used && (limit === 'pods' || !quota.spec.scopes))
-      api.patch(
-        resourceQuotas,
-        keyOf(quota),
-        { status: { used: { [limit]: `${Number(used) + 1}` } } },
-        'status',
-      );
-  }
+function charge(api: ApiModel, object: ApiObject, old: ApiObject | undefined): ApiObject {
+  const ref = [...counted.keys()].find(({ kind }) => kind === object.kind);
+  if (ref === undefined || (!old && api.find(ref, keyOf(object)))) return object;
+  const next = old ? object : api.historyOf(ref).resource.strategy.prepareForCreate(object, { nowMillis: 0 });
+  for (const quota of api.list(resourceQuotas))
+    for (const [limit, amount] of quotaUsage(quota, [next], ref)) {
+      const nanos = amount.nanos - (quotaUsage(quota, old ? [old] : [], ref).get(limit)?.nanos ?? 0n);
+      const used = quota.status?.used?.[limit];
+      if (nanos <= 0n || !(used ?? quota.spec.hard?.[limit])) continue;
+      if (!used) throw forbidden(ref, object.metadata.name, 'status unknown for quota');
+      const total = formatQuantity(addQuantities(mustParseQuantity(used), { ...amount, nanos }));
+      api.patch(resourceQuotas, keyOf(quota), { status: { used: { [limit]: total } } }, 'status');
+    }
+  return object;
 }

@@ -10,3 +10,4 @@ const spec = {
 
 /** A custom resource. */
 export const widgets = resourceOf({ spec }, 'v1');
+export const widgetDefinition = { metadata: { name: 'widgets.example.com' }, spec };

@@ -5,7 +5,7 @@ import type { HorizontalPodAutoscaler, ScalingPolicy, ScalingRules } from '../..
 /** Limits how far and how fast an autoscaler follows its metrics. */
 
 /** kube-controller-manager's `--horizontal-pod-autoscaler-downscale-stabilization`. */
-const downWindowSecondsDefault = defineLimit('controllers.scale-down-seconds', 300, [1, 10]);
+export const downWindowSecondsDefault = defineLimit('controllers.scale-down-seconds', 300, [1, 10]);
 
 /**
  * An autoscaler's recent recommendations and changes, by the local monotonic clock. A new leader starts with

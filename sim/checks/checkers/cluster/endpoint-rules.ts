@@ -2,6 +2,7 @@
 
 import { isPodReady, isPodTerminal, isPodTerminating } from '../../../../src/api/pods/state.ts';
 import type { ApiObject } from '../../../../src/api/types/meta.ts';
+import type { Node } from '../../../../src/api/types/node.ts';
 import type { Pod } from '../../../../src/api/types/pod.ts';
 import type {
   EndpointAddress,
@@ -9,6 +10,7 @@ import type {
   EndpointSlice,
   Service,
 } from '../../../../src/api/types/service.ts';
+import { keyOf } from '../../../../src/client/informer.ts';
 import { endpoints, endpointSlices } from '../../../../src/client/resources.ts';
 import { isKind } from '../../../cluster/cluster-state.ts';
 import { selects } from './scheduling-rules.ts';
@@ -37,21 +39,24 @@ export function serviceKeyOf({ kind, metadata }: Publication): string {
   return `${metadata.namespace}/${name}`;
 }
 
+export function slicesOf<T extends Publication>(service: ApiObject, all: readonly T[]): T[] {
+  return all.filter((one) => serviceKeyOf(one) === keyOf(service));
+}
+
+export function zoneOf(node: Node | undefined): string | undefined {
+  return node?.metadata.labels?.['topology.kubernetes.io/zone'];
+}
+
 export function publishedIn(publication: Publication): readonly Published[] {
   if (isKind(publication, endpointSlices)) {
-    const ports = (publication.ports ?? []).map(({ port = 0 }) => port);
     return (publication.endpoints ?? []).map(({ addresses, targetRef, conditions = {} }) =>
-      published(targetRef, entryOf(addresses.join(), ports, conditions)),
+      published(targetRef, entryOf(addresses.join(), publication.ports ?? [], conditions)),
     );
   }
   return (publication.subsets ?? []).flatMap(({ addresses = [], notReadyAddresses = [], ports = [] }) =>
-    [...addresses, ...notReadyAddresses].map((address) => {
-      const numbers = ports.map(({ port = 0 }) => port);
-      return published(
-        address.targetRef,
-        entryOf(address.ip, numbers, { ready: addresses.includes(address) }),
-      );
-    }),
+    [...addresses, ...notReadyAddresses].map((one) =>
+      published(one.targetRef, entryOf(one.ip, ports, { ready: addresses.includes(one) })),
+    ),
   );
 }
 
@@ -60,26 +65,30 @@ function published(targetRef: EndpointAddress['targetRef'], entry: string): Publ
 }
 
 /** Returns the entry that a publication of this kind must have for the pod, or undefined if it must have none. */
-export function expectedEntry(kind: string, { metadata, spec }: Service, pod: Pod): string | undefined {
-  const ip = pod.status?.podIP;
+export function expectedEntry(kind: string, { metadata, spec }: Service, pod: Pod, family = 'IPv4') {
+  const ips = pod.status?.podIPs?.map(({ ip }) => ip) ?? [pod.status?.podIP];
+  const ip = ips.find((one) => one && familyOf(one) === family);
   if (ip === undefined || isPodTerminal(pod) || pod.metadata.namespace !== metadata.namespace)
     return undefined;
   if (spec.selector === undefined || !selects({ matchLabels: spec.selector }, pod.metadata.labels))
     return undefined;
   const sidecars = (pod.spec.initContainers ?? []).filter(({ restartPolicy }) => restartPolicy === 'Always');
   const declared = [...pod.spec.containers, ...sidecars].flatMap(({ ports = [] }) => ports);
-  const ports = (spec.ports ?? []).flatMap(({ port, targetPort = 0, protocol = 'TCP' }) =>
-    typeof targetPort === 'number'
-      ? [targetPort || port]
-      : (declared.find((one) => one.name === targetPort && (one.protocol ?? 'TCP') === protocol)
-          ?.containerPort ?? []),
-  );
+  const ports = (spec.ports ?? []).flatMap(({ targetPort = 0, protocol = 'TCP', ...rest }) => {
+    const named = declared.find((one) => one.name === targetPort && (one.protocol ?? 'TCP') === protocol);
+    const port = typeof targetPort === 'number' ? targetPort || rest.port : named?.containerPort;
+    return port === undefined ? [] : { ...rest, protocol, port };
+  });
   const serving = isPodReady(pod);
   const terminating = isPodTerminating(pod);
   const ready = spec.publishNotReadyAddresses === true || (serving && !terminating);
   if (kind === 'EndpointSlice') return entryOf(ip, ports, { ready, serving, terminating });
   const hasNoPort = ports.length === 0 && (spec.ports ?? []).length > 0;
   return hasNoPort || (terminating && !ready) ? undefined : entryOf(ip, ports, { ready });
+}
+
+export function familyOf(entry: string): 'IPv4' | 'IPv6' {
+  return /^\S*:/.test(entry) ? 'IPv6' : 'IPv4';
 }
 
 export function isReadyEntry(entry: string | undefined): boolean {
@@ -94,20 +103,15 @@ export function mayWithdraw({ metadata, spec }: Service, pod: Pod): boolean {
 }
 
 /** Returns the entries that are correct for a pod. Its usual entry is the last. */
-export function allowedEntries(
-  kind: string,
-  service: Service,
-  pod: Pod,
-  isSuspect: boolean,
-): (string | undefined)[] {
+export function allowedEntries(kind: string, service: Service, pod: Pod, isSuspect: boolean, family: string) {
   const unready =
     isSuspect && mayWithdraw(service, pod) ? [{ ...pod, status: { ...pod.status, conditions: [] } }] : [];
-  return [...unready, pod].map((one) => expectedEntry(kind, service, one));
+  return [...unready, pod].map((one) => expectedEntry(kind, service, one, family));
 }
 
 function entryOf(
   ip: string,
-  ports: readonly number[],
+  ports: NonNullable<EndpointSlice['ports']>,
   { ready, serving, terminating }: { ready?: boolean; serving?: boolean; terminating?: boolean },
 ): string {
   const flags = [
@@ -115,5 +119,8 @@ function entryOf(
     serving === true && 'serving',
     terminating === true && 'terminating',
   ];
-  return `${ip} [${ports.toSorted((a, b) => a - b).join(' ')}] ${flags.filter(Boolean).join(', ')}`;
+  const texts = ports.map(({ port, name, protocol, appProtocol }) =>
+    [port, name, protocol !== 'TCP' && protocol, appProtocol].filter(Boolean).join('/'),
+  );
+  return `${ip} [${texts.toSorted().join(' ')}] ${flags.filter(Boolean).join(', ')}`;
 }

@@ -1,11 +1,12 @@
 import { headlessLabel, proxyNameLabel } from '../../../../src/api/services/endpoint-slices.ts';
 import { isSuspectEndpoint } from '../../../../src/api/services/suspect-addresses.ts';
 import type { ApiObject } from '../../../../src/api/types/meta.ts';
+import type { Node } from '../../../../src/api/types/node.ts';
 import type { Endpoint, EndpointSlice, Service, ServicePort } from '../../../../src/api/types/service.ts';
 import type { ResourceRef } from '../../../../src/client/api-client.ts';
 import { endpointSlices, nodes, services } from '../../../../src/client/resources.ts';
 import type { ProxyEndpoint, ProxyRule } from '../../../../src/proxy/proxy-rule.ts';
-import { isKind, type ClusterState } from '../../../cluster/cluster-state.ts';
+import { isKind, objectLabel, type ClusterState } from '../../../cluster/cluster-state.ts';
 import {
   tickMillis,
   type Checker,
@@ -13,6 +14,8 @@ import {
   type Observation,
   type Violation,
 } from '../../../cluster/observations.ts';
+import { unlessAny, type Problem } from '../workloads/workload-checker.ts';
+import { familyOf, slicesOf, zoneOf } from './endpoint-rules.ts';
 
 /** A proxy must have applied what it has received after this many ticks without further events. */
 const syncTicks = 3;
@@ -108,30 +111,15 @@ export class ProxyRules implements Checker {
     if (known === undefined || slices === undefined) return undefined;
     this.exercised = true;
     if (revisions.has('nodes') && received(nodes) === undefined) return undefined;
-    const zone = received(nodes)?.find(({ metadata }) => metadata.name === node)?.metadata.labels?.[
-      'topology.kubernetes.io/zone'
-    ];
+    const own = received(nodes)?.find(({ metadata }) => metadata.name === node);
     const surplus = new Set(rules.keys());
-    for (const service of known) {
-      const { namespace, name, labels } = service.metadata;
-      if (labels?.[proxyNameLabel] !== undefined) continue;
-      const { clusterIPs = [], ports = [] } = service.spec;
-      for (const ip of clusterIPs.filter((one) => one !== 'None')) {
-        const own = slices.filter(
-          ({ metadata, addressType }) =>
-            metadata.namespace === namespace &&
-            metadata.labels?.['kubernetes.io/service-name'] === name &&
-            metadata.labels[headlessLabel] === undefined &&
-            addressType === (ip.includes(':') ? 'IPv6' : 'IPv4'),
-        );
-        for (const port of ports) {
-          const key = `${ip}:${port.port}/${port.protocol ?? 'TCP'}`;
-          surplus.delete(key);
-          const problem = checkRule(rules.get(key), service, port, own, { nodeName: node, zone });
-          if (problem !== undefined)
-            return `${problem} for port ${port.port} of Service ${namespace}/${name}`;
-        }
-      }
+    const all = known.flatMap((service) => routesOf(service, slices, node, own));
+    for (const route of all) {
+      surplus.delete(route.key);
+      // Of the Services that claim one address, any may get it.
+      const rivals = all.filter(({ key }) => key === route.key);
+      const problem = unlessAny(rivals, (one) => checkRule(rules.get(one.key), one, all));
+      if (problem !== undefined) return `${problem} for port ${route.port} of ${objectLabel(route.service)}`;
     }
     return surplus.size === 0
       ? undefined
@@ -148,55 +136,57 @@ export class ProxyRules implements Checker {
   }
 }
 
-function checkRule(
-  rule: ProxyRule | undefined,
-  { spec }: Service,
-  { name = '', protocol = 'TCP', nodePort }: ServicePort,
-  slices: readonly EndpointSlice[],
-  { nodeName: node, zone }: { readonly nodeName: string; readonly zone: string | undefined },
-): string | undefined {
+type Route = ReturnType<typeof routesOf>[number];
+
+/** Returns each address and port of a Service, with the endpoints to which a node must send its clients. */
+export function routesOf(service: Service, slices: readonly EndpointSlice[], nodeName: string, node?: Node) {
+  const { metadata, spec } = service;
+  const ips = metadata.labels?.[proxyNameLabel] === undefined ? (spec.clusterIPs ?? []) : [];
+  const own = slicesOf(service, slices).filter((one) => one.metadata.labels![headlessLabel] === undefined);
+  const routeOf = (ip: string, { name = '', protocol = 'TCP', port, nodePort }: ServicePort) => {
+    const all = own.flatMap((slice) => {
+      const target = slice.ports?.find(
+        (one) => (one.name ?? '') === name && (one.protocol ?? 'TCP') === protocol,
+      )?.port;
+      if (target === undefined || slice.addressType !== familyOf(ip)) return [];
+      return (slice.endpoints ?? []).map((one) => ({ ...one, slice, ip: one.addresses[0]!, port: target }));
+    });
+    const select = (policy: string | undefined): string[] => {
+      const eligible = all.filter((one) => policy !== 'Local' || one.nodeName === nodeName);
+      const trusted = eligible.filter(({ conditions }) => conditions?.ready !== false);
+      const ready =
+        trusted.length > 0 ? trusted : eligible.filter((one) => isSuspectEndpoint(one.slice, one));
+      const near = policy === 'Local' ? ready : hinted(ready, nodeName, zoneOf(node));
+      const draining = eligible.filter(({ conditions }) => conditions?.serving && conditions.terminating);
+      return [...new Set((near.length > 0 ? near : draining).map(addressOf))].toSorted();
+    };
+    const [internal, external] = [select(spec.internalTrafficPolicy), select(spec.externalTrafficPolicy)];
+    return { key: `${ip}:${port}/${protocol}`, service, ip, port, protocol, nodePort, internal, external };
+  };
+  return ips.flatMap((ip) => (ip === 'None' ? [] : (spec.ports ?? []).map((port) => routeOf(ip, port))));
+}
+
+export function addressOf({ ip, port }: { readonly ip: string; readonly port: number }): string {
+  return `${ip}:${port}`;
+}
+
+function checkRule(rule: ProxyRule | undefined, route: Route, all: readonly Route[]): Problem {
   if (rule === undefined) return 'has no rule';
-  const { timeoutSeconds = 10_800 } = spec.sessionAffinityConfig?.clientIP ?? {};
-  if (rule.affinitySeconds !== (spec.sessionAffinity === 'ClientIP' ? timeoutSeconds : undefined))
+  const { sessionAffinity, sessionAffinityConfig } = route.service.spec;
+  const { timeoutSeconds = 10_800 } = sessionAffinityConfig?.clientIP ?? {};
+  if (rule.affinitySeconds !== (sessionAffinity === 'ClientIP' ? timeoutSeconds : undefined))
     return 'has the wrong session affinity';
-  if (rule.externalAccess?.nodePort !== nodePort) return 'has the wrong node port';
-  const all = slices.flatMap((slice) => {
-    const { ports, endpoints } = slice;
-    const port = ports?.find(
-      (one) => (one.name ?? '') === name && (one.protocol ?? 'TCP') === protocol,
-    )?.port;
-    return port === undefined
-      ? []
-      : (endpoints ?? []).map((one) => ({
-          address: `${one.addresses[0]}:${port}`,
-          isSuspect: isSuspectEndpoint(slice, one),
-          ...one,
-        }));
-  });
-  const check = (routed: readonly ProxyEndpoint[], policy: string | undefined): string | undefined => {
-    const eligible = all.filter(({ nodeName }) => policy !== 'Local' || nodeName === node);
-    const trusted = eligible.filter(({ conditions }) => conditions?.ready !== false);
-    const ready = trusted.length > 0 ? trusted : eligible.filter(({ isSuspect }) => isSuspect);
-    const usable =
-      ready.length > 0
-        ? ready
-        : eligible.filter(({ conditions }) => conditions?.serving && conditions.terminating);
-    const hasHints = ready.length > 0 && policy !== 'Local';
-    const expected = [
-      ...new Set((hasHints ? hinted(usable, node, zone) : usable).map(({ address }) => address)),
-    ]
-      .toSorted()
-      .join(' ');
-    const actual = routed
-      .map(({ ip, port }) => `${ip}:${port}`)
-      .toSorted()
-      .join(' ');
+  const external = rule.externalAccess;
+  const isDisputed = all.some((one) => one.service !== route.service && one.nodePort === route.nodePort);
+  if (external?.nodePort !== route.nodePort && (external?.nodePort || !isDisputed))
+    return 'has the wrong node port';
+  const check = (routed: readonly ProxyEndpoint[], wanted: readonly string[]): Problem => {
+    const [actual, expected] = [routed.map(addressOf).toSorted().join(' '), wanted.join(' ')];
     return actual === expected ? undefined : `routes to [${actual}] instead of [${expected}]`;
   };
-  const external = rule.externalAccess;
   return (
-    check(rule.endpoints, spec.internalTrafficPolicy) ??
-    (external && check(external.localEndpoints ?? external.endpoints, spec.externalTrafficPolicy))
+    check(rule.endpoints, route.internal) ??
+    (external && check(external.localEndpoints ?? external.endpoints, route.external))
   );
 }
 

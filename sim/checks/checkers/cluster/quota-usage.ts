@@ -8,14 +8,15 @@ import { isKind } from '../../../cluster/cluster-state.ts';
 
 const resources = new Map(builtinResources.map((resource) => [resource.kind, resource]));
 
-/** Returns what the objects of built-in kinds among `objects` count against a quota, by resource name. */
+/** Returns what the objects of built-in kinds, or of `custom`, count against a quota, by resource name. */
 export function quotaUsage(
   quota: ResourceQuota,
   objects: Iterable<ApiObject>,
+  custom?: Record<'group' | 'kind' | 'resource', string>,
 ): ReadonlyMap<string, Quantity> {
   const totals = new Map<string, Quantity>();
   for (const object of objects) {
-    const resource = resources.get(object.kind);
+    const resource = resources.get(object.kind) ?? custom;
     if (object.metadata.namespace !== quota.metadata.namespace || resource === undefined) continue;
     const json = object as unknown as JsonMap;
     if (!isKind(object, resource) || !isInScopes(quota.spec as JsonMap, json, resource)) continue;

@@ -1,11 +1,11 @@
 import type { ApiObject } from '../../../../src/api/types/meta.ts';
-import { ipAddresses, nodes, services } from '../../../../src/client/resources.ts';
+import { ipAddresses, services } from '../../../../src/client/resources.ts';
 import { isKind, objectLabel, type ClusterState } from '../../../cluster/cluster-state.ts';
 import type { Checker, FactType, Observation, Violation } from '../../../cluster/observations.ts';
 
 const portsPrefix = '/registry/ranges/servicenodeports/';
 
-/** Checks that cluster IPs, node ports, pod CIDRs and pod IPs have one holder, and that no allocation leaks. */
+/** Checks that cluster IPs, node ports and pod IPs have one holder, and that no allocation leaks. */
 export class UniqueAddresses implements Checker {
   readonly name = 'unique-addresses';
   readonly factTypes: readonly FactType[] = [
@@ -92,8 +92,6 @@ export class UniqueAddresses implements Checker {
 }
 
 function addressesOf(object: ApiObject): readonly string[] {
-  if (isKind(object, nodes))
-    return object.spec.podCIDR === undefined ? [] : [`pod CIDR ${object.spec.podCIDR}`];
   if (!isKind(object, services)) return [];
   const { clusterIPs = [], ports = [], healthCheckNodePort } = object.spec;
   return [

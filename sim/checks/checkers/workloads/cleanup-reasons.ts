@@ -1,24 +1,26 @@
 /** The reasons for which controllers delete objects that are no longer needed. */
 
-import { parseTime } from '../../../../src/api/formats/time.ts';
+import { formatTime } from '../../../../src/api/formats/time.ts';
 import type { ControllerRevision, ReplicaSet, RevisionedOwner } from '../../../../src/api/types/apps.ts';
-import type { Job } from '../../../../src/api/types/batch.ts';
-import type { PersistentVolume } from '../../../../src/api/types/storage.ts';
+import type { ApiObject } from '../../../../src/api/types/meta.ts';
+import type { PersistentVolume, PersistentVolumeClaim } from '../../../../src/api/types/storage.ts';
 import {
+  certificateSigningRequests,
   controllerRevisions,
   deployments,
   jobs,
   namespaces,
   persistentVolumes,
+  pods,
   replicaSets,
 } from '../../../../src/client/resources.ts';
 import { isKind, objectLabel } from '../../../cluster/cluster-state.ts';
-import { conditionOf } from './job-pods.ts';
+import { expiryOf } from '../../rules/expiry.ts';
 import {
   controllerUidOf,
   controllerUidsOf,
   currentReplicaSet,
-  hasFinalizer,
+  hasWaitedFor,
   isSameObject,
   isSameTemplate,
   isTerminating,
@@ -54,8 +56,8 @@ export function checkCleanup(write: Write): Problem {
   if (isKind(object, controllerRevisions)) return checkOldRevision(write as Write<ControllerRevision>);
   if (isKind(object, persistentVolumes) && isFrom(request, 'persistent-volume-binder'))
     return checkReclaim(write as Write<PersistentVolume>);
-  if (isKind(object, jobs) && isFrom(request, 'ttl-after-finished-controller'))
-    return checkTtl(write as Write<Job>);
+  if (isFrom(request, 'ttl-after-finished-controller', 'token-cleaner', 'certificate-controller'))
+    return checkExpiry(write);
   // `cronjob-rules` validates this reason.
   if (isKind(object, jobs) && isFrom(request, 'cronjob-controller')) return undefined;
   return guardedKinds.has(object.kind) ? `no rule lets it delete a ${object.kind}` : undefined;
@@ -67,20 +69,20 @@ function checkGarbage({ object, state }: Write): Problem {
   if (ownerReferences.length === 0) return 'it has no owners';
   for (const reference of ownerReferences) {
     const owner = ownerOf(object, reference, state);
-    const wasWaiting = state.history
-      .track(reference.uid)
-      ?.some((one) => isTerminating(one.object) && hasFinalizer(one.object, 'foregroundDeletion'));
-    if (owner !== undefined && wasWaiting !== true) return `its owner ${objectLabel(owner)} still exists`;
+    if (owner !== undefined && !hasWaitedFor('foregroundDeletion', owner, state))
+      return `its owner ${objectLabel(owner)} still exists`;
   }
   return undefined;
 }
 
-function checkNamespace({ object: { metadata }, state }: Write): Problem {
+function checkNamespace({ object: { kind, metadata }, request, state }: Write): Problem {
   if (metadata.namespace === undefined) return 'it is in no namespace';
   const namespace = state.get(namespaces, undefined, metadata.namespace);
-  return namespace === undefined || isTerminating(namespace)
-    ? undefined
-    : 'its namespace is not being deleted';
+  if (namespace !== undefined && !isTerminating(namespace)) return 'its namespace is not being deleted';
+  const isKnown = (pod: ApiObject): boolean =>
+    pod.metadata.namespace === metadata.namespace &&
+    state.history.track(pod.metadata.uid)![0]!.atMillis < request.decidedAfterMillis;
+  return kind !== 'Pod' && state.list(pods).some(isKnown) ? 'its namespace still has pods' : undefined;
 }
 
 function checkOldReplicaSet({ object, view, state }: Write<ReplicaSet>): Problem {
@@ -125,18 +127,17 @@ function checkReclaim({ object, view, state }: Write<PersistentVolume>): Problem
     const { claimRef, persistentVolumeReclaimPolicy: policy } = spec;
     if (policy !== 'Delete') return `its reclaim policy is ${policy}`;
     if (claimRef?.uid === undefined) return 'no claim has released it';
-    const claim = state.byUid(claimRef.uid);
+    const claim = state.byUid(claimRef.uid) as PersistentVolumeClaim | undefined;
+    if (claim?.spec.volumeName && claim.spec.volumeName !== object.metadata.name) return undefined;
     return claim && `${objectLabel(claim)} still exists`;
   });
 }
 
-/** The controller names the Job's version, so a stale cache cannot justify the deletion. */
-function checkTtl({ object: job, view }: Write<Job>): Problem {
-  const { ttlSecondsAfterFinished: ttlSeconds } = job.spec;
-  const finish = conditionOf(job, 'Complete', 'Failed');
-  if (ttlSeconds === undefined) return 'it has no ttlSecondsAfterFinished';
-  if (finish === undefined) return 'it has not finished';
-  if (view.mayBeAfter((parseTime(finish.lastTransitionTime ?? '') ?? 0) + ttlSeconds * 1000))
-    return undefined;
-  return `its ttlSecondsAfterFinished of ${ttlSeconds} has not passed since ${finish.lastTransitionTime}`;
+/** Except for a certificate request, the deletion names the version, so a stale cache cannot justify it. */
+function checkExpiry({ object, view }: Write): Problem {
+  const dueMillis = Math.min(
+    ...[object, ...view.versions(certificateSigningRequests, object.metadata.uid)].map(expiryOf),
+  );
+  if (dueMillis === Infinity) return 'it does not expire';
+  return view.mayBeAfter(dueMillis) ? undefined : `it expires only at ${formatTime(dueMillis)}`;
 }

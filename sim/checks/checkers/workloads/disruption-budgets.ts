@@ -5,7 +5,6 @@ import { isPodReady, isPodTerminal } from '../../../../src/api/pods/state.ts';
 import type { ApiObject } from '../../../../src/api/types/meta.ts';
 import type { Pod } from '../../../../src/api/types/pod.ts';
 import type { PodDisruptionBudget } from '../../../../src/api/types/policy.ts';
-import type { ResourceRef } from '../../../../src/client/api-client.ts';
 import {
   deployments,
   podDisruptionBudgets,
@@ -30,9 +29,9 @@ import { isFrom, unlessAny, WorkloadChecker, type Problem, type Write } from './
 
 type Scalable = ApiObject & { readonly spec: { readonly replicas?: number } };
 
-const podOwners: readonly ResourceRef<Scalable>[] = [replicaSets, replicationControllers, statefulSets];
+export const podOwners = [deployments, replicaSets, replicationControllers, statefulSets];
 /** How long an evicted pod counts as disrupted if it is not deleted. */
-const disruptedMillis = 120_000;
+export const disruptedMillis = 120_000;
 
 /**
  * Checks that evictions respect PodDisruptionBudgets. The API server must take each eviction from the budget's
@@ -104,33 +103,29 @@ function checkDecrement({ object: budget, previous, request }: Write<PodDisrupti
 
 function checkAllowance({ object: budget, previous, view }: Write<PodDisruptionBudget>): Problem {
   const allowed = budget.status?.disruptionsAllowed ?? 0;
-  if (allowed <= 0) return undefined;
   const isDisrupted = ({ metadata }: Pod): boolean => {
     const evictedMillis = parseTime(previous?.status?.disruptedPods?.[metadata.name] ?? '');
     if (evictedMillis === undefined) return false;
     const isKept = budget.status?.disruptedPods?.[metadata.name] !== undefined;
     return isKept || !view.mayBeAfter(evictedMillis + disruptedMillis);
   };
-  // After a conflict, the controller applies the new budget to the pods and the scale that it had selected.
-  if (
-    view
-      .versions(podDisruptionBudgets, budget.metadata.uid)
-      .some(({ metadata }) => metadata.generation !== budget.metadata.generation)
-  )
-    return undefined;
   const isSelected = (pod: Pod): boolean => selects(budget, pod);
   return unlessAny(view.snapshots(pods, isSelected), ({ objects }) => {
     const selected = objects.filter(isSelected);
-    const healthy = selected.filter(
-      (pod) => isPodReady(pod) && !isTerminating(pod) && !isDisrupted(pod),
-    ).length;
+    const remaining = selected.filter((pod) => !isTerminating(pod));
+    const dropped = remaining.find(
+      (pod) => isDisrupted(pod) && !budget.status?.disruptedPods?.[pod.metadata.name],
+    );
+    if (dropped !== undefined && allowed <= 0)
+      return `forgot the pending eviction of ${objectLabel(dropped)}`;
+    const healthy = remaining.filter((pod) => isPodReady(pod) && !isDisrupted(pod)).length;
     const needed = neededOf(budget, smallestScale(view, selected));
-    if (allowed <= healthy - needed) return undefined;
+    if (allowed <= Math.max(0, healthy - needed)) return undefined;
     return `allowed ${allowed} disruptions for ${objectLabel(budget)}, which has ${healthy} healthy pods and needs ${needed}`;
   });
 }
 
-function neededOf(
+export function neededOf(
   { spec: { maxUnavailable, minAvailable = 0 } }: PodDisruptionBudget,
   scale: number,
 ): number {
@@ -148,11 +143,11 @@ function smallestScale(view: AuthorView, selected: readonly Pod[]): number {
   )) {
     const ref = podOwners.find((one) => one.kind === kind);
     if (ref === undefined || uid === undefined) continue;
-    const owners = view.versions(ref, uid);
+    const owners = view.versions<Scalable>(ref, uid);
     const parents = new Set(owners.map(controllerUidOf));
     const [parent] = parents;
     if (parents.size > 1) continue;
-    if (parent === undefined) scales.set(uid, smallest(owners));
+    if (parent === undefined || ref !== replicaSets) scales.set(uid, smallest(owners));
     // If the Deployment may have been absent, its ReplicaSets may have been counted instead.
     else if (!view.mayBeAbsent(deployments, parent))
       scales.set(parent, smallest(view.versions(deployments, parent)));

@@ -111,6 +111,13 @@ export function ownerOf(
   return namespace === dependent.metadata.namespace ? owner : undefined;
 }
 
+/** Reports whether the finalizer has ever held up the object's deletion. */
+export function hasWaitedFor(finalizer: string, { metadata }: ApiObject, { history }: ClusterState): boolean {
+  return history
+    .track(metadata.uid)!
+    .some(({ object }) => isTerminating(object) && hasFinalizer(object, finalizer));
+}
+
 /** Returns the controllers that an object has had. It may have been released while a request was in flight. */
 export function controllerUidsOf(history: ObjectHistory, { metadata }: ApiObject): readonly string[] {
   return [...new Set(history.track(metadata.uid)?.flatMap(({ object }) => controllerUidOf(object) ?? []))];

@@ -6,14 +6,14 @@ import { namespaces, persistentVolumeClaims, pods } from '../../../../src/client
 import { isKind, objectLabel } from '../../../cluster/cluster-state.ts';
 import type { Track } from '../../../cluster/object-history.ts';
 import { isFromControlPlane } from '../control-plane-users.ts';
-import type { AuthorView } from './author-view.ts';
 import {
   controllerUidOf,
   hasFinalizer,
+  hasWaitedFor,
   isTerminating,
   ownerOf,
-  versionsSince,
   protectsClaim,
+  versionsSince,
 } from './objects.ts';
 import { isFrom, WorkloadChecker, type Problem, type Write } from './workload-checker.ts';
 
@@ -36,7 +36,7 @@ export class OwnershipRules extends WorkloadChecker {
     if (previous === undefined) return undefined;
     this.exercised ||= write.isDeletion;
     if (request.deletion !== undefined)
-      return write.isDeletion || isRemoval ? checkDeleteRequest(write) : undefined;
+      return write.isDeletion || isRemoval ? (checkDeleteRequest(write) ?? checkCascade(write)) : undefined;
     if (!isFromControlPlane(request) || request.subresource === 'status') return undefined;
     if (isKind(object, namespaces)) return checkNamespaceRemoval(write);
     const removed =
@@ -70,8 +70,25 @@ function checkDeleteRequest({ object, previous, isRemoval, isDeletion, request, 
   return `${action}, which was not given its grace period of ${graceSeconds} s`;
 }
 
-function checkFinalizer({ object, request, view, state }: Write, finalizer: string): Problem {
-  const { uid, namespace } = object.metadata;
+/** The garbage collector continues a foreground deletion without closing a cycle, and otherwise keeps the object's policy. */
+function checkCascade(write: Write): Problem {
+  const { object, previous, isDeletion, request, state } = write;
+  if (!isDeletion || request.guest !== undefined || !isFrom(request, 'generic-garbage-collector'))
+    return undefined;
+  const waiting = (object.metadata.ownerReferences ?? []).filter((one) => ownerOf(object, one, state));
+  const policy = request.deletion?.propagationPolicy;
+  const isWaiting = (one: ApiObject) => isTerminating(one) && hasFinalizer(one, 'foregroundDeletion');
+  const isWrong =
+    policy === 'Foreground'
+      ? waiting.some((one) => one.blockOwnerDeletion) && findDependent(write, isWaiting)
+      : (waiting.length > 0 && findDependent(write, () => true)) ||
+        hasFinalizer(previous!, 'orphan') !== (policy === 'Orphan');
+  return isWrong ? `deleted ${objectLabel(object)} with the policy ${policy}` : undefined;
+}
+
+function checkFinalizer(write: Write, finalizer: string): Problem {
+  const { object, request, view } = write;
+  const { namespace } = object.metadata;
   if (finalizer === 'kubernetes.io/pvc-protection' && isKind(object, persistentVolumeClaims)) {
     const isUser = (pod: Pod | undefined): boolean =>
       pod !== undefined &&
@@ -84,26 +101,39 @@ function checkFinalizer({ object, request, view, state }: Write, finalizer: stri
       .find((track) => versionsSince(track, request.decidedAfterMillis).every(isUser));
     return user && `${objectLabel(user[0]!.object)} uses it`;
   }
-  if (!Object.values(cascadeFinalizers).includes(finalizer)) return undefined;
-  const holds = ({ uid: owner, blockOwnerDeletion }: OwnerReference): boolean =>
-    owner === uid && (finalizer === 'orphan' || blockOwnerDeletion === true);
-  const isDependent = (one: ApiObject | undefined): boolean =>
-    one?.metadata.ownerReferences?.some(holds) === true &&
-    one.metadata.namespace === (namespace ?? one.metadata.namespace);
-  // Kubernetes' collector discovers a custom resource up to 30 s late, even if another controller has listed it.
-  const isDiscovered = ([first]: Track): boolean =>
-    request.guest === undefined || builtinResources.some((one) => isKind(first!.object, one));
-  const dependent = [...state.history.ownedBy(uid)].find(
-    (track) => isDiscovered(track) && collectorVersions(view, track).every(isDependent),
+  if (!Object.values(cascadeFinalizers).includes(finalizer))
+    return request.guest || /(k8s|kubernetes)\.io|drydock/.test(finalizer)
+      ? undefined
+      : 'another controller owns it';
+  if (!isTerminating(object)) return 'it is not being deleted';
+  const dependent = findDependent(
+    write,
+    (_, one) => finalizer === 'orphan' || one.blockOwnerDeletion === true,
   );
-  return dependent && `${objectLabel(dependent[0]!.object)} still depends on it`;
+  return dependent && `${objectLabel(dependent)} still depends on it`;
+}
+
+/** Returns a dependent that matches in every version that the garbage collector can have seen. */
+function findDependent(write: Write, matches: (dependent: ApiObject, reference: OwnerReference) => boolean) {
+  const { object, request, state } = write;
+  const { uid, namespace } = object.metadata;
+  const isDependent = (one: ApiObject | undefined): boolean =>
+    one?.metadata.ownerReferences?.some((owner) => owner.uid === uid && matches(one, owner)) === true &&
+    one.metadata.namespace === (namespace ?? one.metadata.namespace);
+  const mayBeUndiscovered = (one: ApiObject): boolean =>
+    (request.guest ?? request.knowledge) !== undefined && !builtinResources.some((ref) => isKind(one, ref));
+  return [...state.history.ownedBy(uid)]
+    .filter((track) => collectorVersions(write, track).every(isDependent))
+    .map(([first]) => first!.object)
+    .find((one) => !state.exemptions.grant('exempt-undiscovered-dependent', uid, mayBeUndiscovered(one)));
 }
 
 /** Returns the versions of an object that the garbage collector can have seen. */
-function collectorVersions(view: AuthorView, track: Track): readonly (ApiObject | undefined)[] {
+function collectorVersions({ view, request: { knowledge } }: Write, track: Track) {
   const { object, request } = track[0]!;
   const kind = object.kind ?? '';
   const resource = request?.resource ?? '';
+  if (knowledge?.cached(resource).length === 0) return [undefined];
   if (view.lastList(resource) !== undefined) return view.versionsOf({ kind, resource }, track);
   // A metadata informer starts later in a term than the others, and the collector may run before it has listed.
   const partial = `${resource} (metadata)`;
@@ -112,7 +142,7 @@ function collectorVersions(view: AuthorView, track: Track): readonly (ApiObject 
 }
 
 function checkNamespaceRemoval({ object, isRemoval, request, state }: Write): Problem {
-  if (!isRemoval) return undefined;
+  if (request.subresource !== 'finalize' && !isRemoval) return undefined;
   const left = [...state.all()].find(
     ({ metadata }) =>
       metadata.namespace === object.metadata.name &&
@@ -140,8 +170,11 @@ function checkOrphaning({ object, previous, request, state }: Write): Problem {
   for (const reference of previous?.metadata.ownerReferences ?? []) {
     if (object.metadata.ownerReferences?.some(({ uid }) => uid === reference.uid) === true) continue;
     const owner = ownerOf(object, reference, state);
-    if (owner !== undefined && !isTerminating(owner))
-      return `orphaned ${objectLabel(object)}, but its owner ${objectLabel(owner)} is not being deleted`;
+    if (
+      owner !== undefined &&
+      !Object.values(cascadeFinalizers).some((one) => hasWaitedFor(one, owner, state))
+    )
+      return `orphaned ${objectLabel(object)}, but its owner ${objectLabel(owner)} is not being deleted with a cascade`;
   }
   return undefined;
 }

@@ -1,30 +1,39 @@
-import { equalJson } from '../../../../../src/api/formats/json.ts';
 import { formatQuantity, mustParseQuantity } from '../../../../../src/api/formats/quantity.ts';
 import { isPodReady } from '../../../../../src/api/pods/state.ts';
 import type { ReplicaSet } from '../../../../../src/api/types/apps.ts';
 import type { ResourceQuota } from '../../../../../src/api/types/core.ts';
+import type { ApiObject } from '../../../../../src/api/types/meta.ts';
 import type { Pod } from '../../../../../src/api/types/pod.ts';
 import type { PodDisruptionBudget } from '../../../../../src/api/types/policy.ts';
 import { podDisruptionBudgets, resourceQuotas } from '../../../../../src/client/resources.ts';
+import { isKind, type ClusterState } from '../../../../cluster/cluster-state.ts';
+import { defineGoal } from '../../../rules/goal.ts';
+import { disruptedMillis, neededOf, podOwners } from '../../workloads/disruption-budgets.ts';
+import { controllerRefOf, isTerminating, ownerOf, replicasOf, sumOf } from '../../workloads/objects.ts';
 import { quotaUsage } from '../quota-usage.ts';
 import { selects } from '../scheduling-rules.ts';
-import { controllerUidOf, isTerminating, resolveCount } from '../../workloads/objects.ts';
-import { discrepancy, statusDiscrepancies, type Discrepancy, type Snapshot } from './snapshot.ts';
+import { definedBy, definitions, discoveryMillis } from './deletions.ts';
+import { discrepancy, mismatch, statusDiscrepancies, type Discrepancy, type Snapshot } from './snapshot.ts';
 
-const scalableKinds: ReadonlySet<string> = new Set([
-  'Deployment',
-  'ReplicaSet',
-  'ReplicationController',
-  'StatefulSet',
-]);
-
-/** Disruption budgets and resource quotas report the objects that exist. */
-export function* budgetDiscrepancies(snapshot: Snapshot): Iterable<Discrepancy> {
-  for (const budget of snapshot.state.list(podDisruptionBudgets))
-    if (!isTerminating(budget)) yield* disruptionDiscrepancies(budget, snapshot);
-  for (const quota of snapshot.state.list(resourceQuotas))
-    if (!isTerminating(quota)) yield* quotaDiscrepancies(quota, snapshot);
-}
+export const budgetRules = [
+  defineGoal({
+    name: 'budgets-converge',
+    requires:
+      'A disruption budget counts its healthy and expected pods, and forgets an eviction after 2 minutes.',
+    of: ['disruption-controller'],
+    isPublic: true,
+    find: (snapshot) =>
+      snapshot.state.list(podDisruptionBudgets).flatMap((one) => [...disruptionDiscrepancies(one, snapshot)]),
+  }),
+  defineGoal({
+    name: 'quotas-converge',
+    requires: 'A resource quota reports its limits and the usage of the objects that exist.',
+    of: ['resourcequota-controller'],
+    isPublic: true,
+    waitMillis: () => discoveryMillis,
+    find: ({ state }) => state.list(resourceQuotas).flatMap((one) => [...quotaDiscrepancies(one, state)]),
+  }),
+];
 
 function* disruptionDiscrepancies(budget: PodDisruptionBudget, snapshot: Snapshot): Iterable<Discrepancy> {
   const { metadata, spec, status } = budget;
@@ -32,50 +41,57 @@ function* disruptionDiscrepancies(budget: PodDisruptionBudget, snapshot: Snapsho
   const pods = snapshot.podsIn(metadata.namespace).filter((pod) => selects(selector, pod.metadata.labels));
   const remaining = pods.filter((pod) => !isTerminating(pod));
   yield* statusDiscrepancies(budget, { observedGeneration: metadata.generation });
-  const expectedPods = typeof minAvailable === 'number' ? pods.length : scaleOf(pods, snapshot);
-  // Without the expected count, the controller allows no disruption and leaves the rest of the status as it is.
-  if (expectedPods === undefined) return;
-  // A pod whose eviction failed after it was charged stays listed for two minutes.
-  const disrupted = Object.keys(status?.disruptedPods ?? {});
-  const gone = disrupted.find((name) => !remaining.some((pod) => pod.metadata.name === name));
-  if (gone !== undefined) yield discrepancy(budget, `still lists ${gone} in status.disruptedPods`);
-  if ((minAvailable ?? maxUnavailable) === undefined) return;
+  const isAllowed = status?.conditions?.find(({ type }) => type === 'DisruptionAllowed')?.status === 'True';
+  yield* mismatch(budget, 'DisruptionAllowed', isAllowed, (status?.disruptionsAllowed ?? 0) > 0);
+  const counted = (minAvailable ?? maxUnavailable) === undefined ? [] : pods;
+  const expectedPods = typeof minAvailable === 'number' ? pods.length : scaleOf(counted, snapshot);
+  if (expectedPods === 'missing') yield* statusDiscrepancies(budget, { disruptionsAllowed: 0 });
+  if (typeof expectedPods === 'string')
+    return snapshot.state.exemptions.grant('exempt-unknown-scale', metadata.uid, true);
+  const { disruptedPods = {} } = status ?? {};
+  for (const [name, time] of Object.entries(disruptedPods))
+    if (snapshot.millisSince(time)! > disruptedMillis || !remaining.some((pod) => pod.metadata.name === name))
+      yield discrepancy(budget, `still lists ${name} in status.disruptedPods`);
   const currentHealthy = remaining.filter(
-    (pod) => isPodReady(pod) && !disrupted.includes(pod.metadata.name),
+    (pod) => isPodReady(pod) && !disruptedPods[pod.metadata.name],
   ).length;
-  const desiredHealthy =
-    minAvailable === undefined
-      ? Math.max(0, expectedPods - resolveCount(maxUnavailable!, expectedPods, 'up'))
-      : resolveCount(minAvailable, expectedPods, 'up');
+  const desiredHealthy = neededOf(budget, expectedPods);
   const disruptionsAllowed = expectedPods === 0 ? 0 : Math.max(0, currentHealthy - desiredHealthy);
-  yield* statusDiscrepancies(budget, { expectedPods, currentHealthy, desiredHealthy, disruptionsAllowed });
+  return yield* statusDiscrepancies(budget, {
+    expectedPods,
+    currentHealthy,
+    desiredHealthy,
+    disruptionsAllowed,
+  });
 }
 
-/** Returns the total replicas of the pods' controllers, or undefined unless all are built-in and scalable. */
-function scaleOf(pods: readonly Pod[], { state }: Snapshot): number | undefined {
-  const scales = new Map<string, number>();
-  for (const pod of pods) {
-    const parent = state.byUid(controllerUidOf(pod) ?? '');
-    const grandparentUid = parent && controllerUidOf(parent);
-    const owner = (grandparentUid === undefined ? parent : state.byUid(grandparentUid)) as
-      | ReplicaSet
-      | undefined;
-    if (owner === undefined || !scalableKinds.has(owner.kind)) return undefined;
-    scales.set(owner.metadata.uid, owner.spec.replicas ?? 1);
+/** Returns the total replicas of the pods' controllers, or why that is unknown. */
+function scaleOf(pods: readonly Pod[], { state }: Snapshot): number | 'missing' | 'custom' {
+  const controllerOf = (one: ApiObject) => controllerRefOf(one) && ownerOf(one, controllerRefOf(one)!, state);
+  const scaled = new Set<ApiObject>();
+  for (const owner of pods.filter(controllerRefOf).map(controllerOf)) {
+    if (owner === undefined) return 'missing';
+    if (!podOwners.some((ref) => isKind<ApiObject>(owner, ref))) return 'custom';
+    const parent = controllerOf(owner);
+    scaled.add(owner.kind === 'ReplicaSet' && parent?.kind === 'Deployment' ? parent : owner);
   }
-  return [...scales.values()].reduce((sum, replicas) => sum + replicas, 0);
+  return sumOf([...scaled] as ReplicaSet[], replicasOf);
 }
 
-function* quotaDiscrepancies(quota: ResourceQuota, { state }: Snapshot): Iterable<Discrepancy> {
+function* quotaDiscrepancies(quota: ResourceQuota, state: ClusterState): Iterable<Discrepancy> {
   const { hard = {}, used = {} } = quota.status ?? {};
-  if (!equalJson(hard, quota.spec.hard ?? {}))
-    yield discrepancy(quota, 'has other limits in its status than in its spec');
-  const usage = quotaUsage(quota, state.all());
-  for (const [name, text] of Object.entries(used)) {
-    const actual = usage.get(name) ?? mustParseQuantity('0');
-    // Custom resources and events are not counted here.
-    const isUnknown = !usage.has(name) && /^count\/(events|.*\.(?!apps$|batch$))/.test(name);
-    if (!isUnknown && mustParseQuantity(text).nanos !== actual.nanos)
+  yield* mismatch(quota, 'status.hard', hard, quota.spec.hard ?? {});
+  for (const name of Object.keys({ ...hard, ...used })) {
+    const definition = state.get(definitions, undefined, name.replace('count/', ''));
+    const usage = quotaUsage(quota, state.all(), definition && definedBy(definition));
+    const [text, actual] = [used[name], usage.get(name) ?? mustParseQuantity('0')];
+    // Events are not recorded, and a resource that is not served has no usage.
+    if (
+      name.startsWith('count/events') ||
+      (text === undefined && name.includes('/') && (definition || !usage.has(name)))
+    )
+      continue;
+    if (!(name in hard) || text === undefined || mustParseQuantity(text).nanos !== actual.nanos)
       yield discrepancy(quota, `reports ${text} of ${name} as used instead of ${formatQuantity(actual)}`);
   }
 }

@@ -1,46 +1,78 @@
+import { mapOf, textOf } from '../../../../../src/api/formats/json.ts';
+import { apiVersionOf } from '../../../../../src/api/meta/resource.ts';
 import { builtinResources } from '../../../../../src/api/meta/resources.ts';
-import { isPodTerminal } from '../../../../../src/api/pods/state.ts';
+import type { Namespace } from '../../../../../src/api/types/core.ts';
 import type { ApiObject, OwnerReference } from '../../../../../src/api/types/meta.ts';
-import type { Pod } from '../../../../../src/api/types/pod.ts';
-import type { PersistentVolume } from '../../../../../src/api/types/storage.ts';
-import { namespaces, pods, serviceAccounts } from '../../../../../src/client/resources.ts';
-import { mapOf } from '../../../../../src/api/formats/json.ts';
+import { keyOf } from '../../../../../src/client/informer.ts';
+import { configMaps, namespaces, pods, serviceAccounts } from '../../../../../src/client/resources.ts';
 import { isKind } from '../../../../cluster/cluster-state.ts';
+import { defineGoal } from '../../../rules/goal.ts';
+import { hasFinalizer, isTerminating, ownerOf } from '../../workloads/objects.ts';
 import { mayBeRejected } from './admission.ts';
-import { trackingFinalizer } from '../../workloads/job-pods.ts';
-import { isTerminating, protectsClaim } from '../../workloads/objects.ts';
 import { discrepancy, waitMillisMax, type Discrepancy, type Snapshot } from './snapshot.ts';
 
-/** Deletions complete unless something legitimately holds them up, and no object outlives all its owners. */
-export function* deletionDiscrepancies(snapshot: Snapshot): Iterable<Discrepancy> {
-  const { state } = snapshot;
-  for (const object of state.all()) {
-    if (isKind(object, namespaces)) yield* namespaceDiscrepancies(object, snapshot);
-    else if (isTerminating(object)) yield* terminatingDiscrepancies(object, snapshot);
-    const { ownerReferences = [] } = object.metadata;
-    if (isTerminating(object) || ownerReferences.length === 0) continue;
-    if (ownerReferences.every((owner) => isGone(owner, object, snapshot)))
-      yield discrepancy(
-        object,
-        `has outlived its owner ${ownerReferences[0]!.kind} ${ownerReferences[0]!.name}`,
-      );
-  }
-}
+/** The garbage collector and the quota controller discover resources at this interval. */
+export const discoveryMillis = 30_000;
+export const definitions = { group: 'apiextensions.k8s.io', kind: 'CustomResourceDefinition' };
+
+export const deletionRules = [
+  defineGoal({
+    name: 'deletions-complete',
+    requires: 'A deletion completes unless something holds it up, and no object keeps an owner that is gone.',
+    of: ['garbage-collector-controller'],
+    isPublic: true,
+    waitMillis: () => discoveryMillis,
+    *find(snapshot) {
+      for (const object of snapshot.state.all()) {
+        const lost = object.metadata.ownerReferences?.find((owner) => isGone(owner, object, snapshot));
+        if (!isTerminating(object) && lost)
+          yield discrepancy(object, `has outlived its owner ${lost.kind} ${lost.name}`);
+        if (isTerminating(object) && object.kind !== 'Namespace')
+          yield* terminatingDiscrepancies(object, snapshot);
+      }
+    },
+  }),
+  defineGoal({
+    name: 'namespaces-converge',
+    requires: 'A namespace has a default service account, and once deleted is emptied and finalized.',
+    of: ['namespace-controller'],
+    isPublic: true,
+    find: (snapshot) =>
+      snapshot.state.list(namespaces).flatMap((one) => [...namespaceDiscrepancies(one, snapshot)]),
+  }),
+  defineGoal({
+    name: 'root-ca-published',
+    requires: 'Each namespace has the ConfigMap kube-root-ca.crt with a certificate.',
+    of: ['root-ca-certificate-publisher-controller'],
+    *find(snapshot) {
+      for (const one of snapshot.state.list(namespaces)) {
+        const ca = snapshot.state.get(configMaps, keyOf(one), 'kube-root-ca.crt')?.data?.['ca.crt'];
+        if (!ca && !mayBeRejected(keyOf(one), 'ConfigMap', snapshot))
+          yield discrepancy(one, 'has no ConfigMap kube-root-ca.crt');
+      }
+    },
+  }),
+];
 
 /** The garbage collector ignores a reference that it cannot resolve. */
-function isGone(
-  { uid, kind, apiVersion }: OwnerReference,
-  { metadata }: ApiObject,
-  { state }: Snapshot,
-): boolean {
-  const owner = state.byUid(uid);
-  if (owner !== undefined)
-    return isTerminating(owner) && owner.metadata.finalizers?.includes('foregroundDeletion') === true;
-  const resource = builtinResources.find(
-    (one) =>
-      one.kind === kind && apiVersion === (one.group === '' ? one.version : `${one.group}/${one.version}`),
-  );
-  return resource !== undefined && (metadata.namespace !== undefined || !resource.namespaced);
+function isGone(reference: OwnerReference, dependent: ApiObject, { state }: Snapshot): boolean {
+  const owner = ownerOf(dependent, reference, state);
+  if (owner !== undefined) return isTerminating(owner) && hasFinalizer(owner, 'foregroundDeletion');
+  const { kind, apiVersion } = reference;
+  const builtin = builtinResources.find((one) => one.kind === kind && apiVersionOf(one) === apiVersion);
+  if (dependent.metadata.namespace === undefined) return builtin?.namespaced === false;
+  const defines = (one: ApiObject) =>
+    definedBy(one).kind === kind && apiVersion.startsWith(`${definedBy(one).group}/`);
+  return builtin !== undefined || state.list(definitions).some(defines);
+}
+
+export function definedBy(definition: ApiObject) {
+  const { group, names } = mapOf(mapOf(definition)['spec']);
+  return {
+    group: textOf(group),
+    kind: textOf(mapOf(names)['kind']),
+    resource: textOf(mapOf(names)['plural']),
+  };
 }
 
 function* terminatingDiscrepancies(object: ApiObject, snapshot: Snapshot): Iterable<Discrepancy> {
@@ -51,47 +83,23 @@ function* terminatingDiscrepancies(object: ApiObject, snapshot: Snapshot): Itera
     if (finalizers.length === 0) yield discrepancy(object, 'is still terminating');
     return;
   }
-  const { nodeName } = object.spec;
-  const taints = snapshot.nodes.get(nodeName ?? '')?.spec.taints ?? [];
-  const isOutOfService = taints.some(({ key }) => key === 'node.kubernetes.io/out-of-service');
   // Only its kubelet can confirm that a pod has stopped.
-  if (nodeName !== undefined && !snapshot.isLive(nodeName) && !isOutOfService) return;
+  if (!snapshot.isLive(object.spec.nodeName)) return;
   const extraMillis =
     snapshot.state.containers(object.metadata.uid).length > 0 ? 1000 * deletionGracePeriodSeconds : 0;
   yield discrepancy(object, 'is still terminating', { extraMillis, isProgress: extraMillis > waitMillisMax });
 }
 
-/** A finalizer that no built-in controller removes is always needed. */
+/** The finalizers of other controllers have their own goals. */
 function isNeeded(finalizer: string, object: ApiObject, snapshot: Snapshot): boolean {
-  const { uid, namespace } = object.metadata;
-  switch (finalizer) {
-    case 'orphan':
-      return false;
-    case 'foregroundDeletion':
-      return snapshot
-        .dependentsOf(object)
-        .some(({ metadata }) =>
-          metadata.ownerReferences?.some((owner) => owner.uid === uid && owner.blockOwnerDeletion === true),
-        );
-    case 'kubernetes.io/pvc-protection':
-      return snapshot.podsIn(namespace).some((pod) => protectsClaim(pod, object));
-    case 'kubernetes.io/pv-protection':
-      return (object as PersistentVolume).status?.phase === 'Bound';
-    case trackingFinalizer: {
-      // jobs.ts checks the pods of a Job that still exists.
-      const owners = object.metadata.ownerReferences ?? [];
-      return (
-        !isPodTerminal(object as Pod) || owners.some((owner) => snapshot.state.byUid(owner.uid) !== undefined)
-      );
-    }
-    default:
-      return true;
-  }
+  if (finalizer !== 'foregroundDeletion') return finalizer !== 'orphan';
+  const references = snapshot.dependentsOf(object).flatMap(({ metadata }) => metadata.ownerReferences ?? []);
+  return references.some((one) => one.uid === object.metadata.uid && one.blockOwnerDeletion === true);
 }
 
-function* namespaceDiscrepancies(namespace: ApiObject, snapshot: Snapshot): Iterable<Discrepancy> {
+function* namespaceDiscrepancies(namespace: Namespace, snapshot: Snapshot): Iterable<Discrepancy> {
   const { state } = snapshot;
-  const { name, finalizers = [] } = namespace.metadata;
+  const { name, uid } = namespace.metadata;
   if (!isTerminating(namespace)) {
     if (
       state.get(serviceAccounts, name, 'default') === undefined &&
@@ -100,9 +108,10 @@ function* namespaceDiscrepancies(namespace: ApiObject, snapshot: Snapshot): Iter
       yield discrepancy(namespace, 'has no default service account');
     return;
   }
-  // An unavailable aggregated API blocks the deletion of every namespace.
+  if (!namespace.spec?.finalizers?.includes('kubernetes')) return;
   const apis = state.list({ group: 'apiregistration.k8s.io', kind: 'APIService' });
-  if (apis.some((api) => mapOf(mapOf(api)['spec'])['service'] !== undefined)) return;
+  const isAggregated = apis.some((api) => mapOf(mapOf(api)['spec'])['service'] !== undefined);
+  if (state.exemptions.grant('exempt-unavailable-api', uid, isAggregated)) return;
   // Pods are deleted before everything else.
   const ownPods = snapshot.podsIn(name);
   const contents =
@@ -110,6 +119,5 @@ function* namespaceDiscrepancies(namespace: ApiObject, snapshot: Snapshot): Iter
   const left = contents.find((object) => !isTerminating(object));
   if (left !== undefined)
     yield discrepancy(namespace, `is terminating but has not deleted ${left.kind} ${left.metadata.name}`);
-  else if (contents.length + finalizers.length === 0)
-    yield discrepancy(namespace, 'is empty but still terminating');
+  else if (contents.length === 0) yield discrepancy(namespace, 'is empty but still terminating');
 }

@@ -1,117 +1,188 @@
-import { isPodReady } from '../../../../../src/api/pods/state.ts';
-import { proxyNameLabel } from '../../../../../src/api/services/endpoint-slices.ts';
-import type { Service } from '../../../../../src/api/types/service.ts';
+import type { Pod } from '../../../../../src/api/types/pod.ts';
+import type { EndpointSlice, Service } from '../../../../../src/api/types/service.ts';
 import { endpoints, endpointSlices, services } from '../../../../../src/client/resources.ts';
+import { objectLabel } from '../../../../cluster/cluster-state.ts';
+import { defineGoal } from '../../../rules/goal.ts';
+import { defineWriteRule } from '../../../rules/write-rule.ts';
+import { controllerUidOf, isSameObject, isTerminating } from '../../workloads/objects.ts';
 import {
   allowedEntries,
-  expectedEntry,
+  familyOf,
   isPublication,
   publishedIn,
   serviceKeyOf,
+  slicesOf,
+  zoneOf,
   type Publication,
 } from '../endpoint-rules.ts';
+import { addressOf, routesOf } from '../proxy-rules.ts';
 import { mayBeRejected } from './admission.ts';
-import { isTerminating } from '../../workloads/objects.ts';
-import { discrepancy, type Discrepancy, type Snapshot } from './snapshot.ts';
+import { withGuestWaits } from './guest-waits.ts';
+import { discrepancy, mismatch, type Discrepancy, type Snapshot } from './snapshot.ts';
 
 /** An Endpoints object is truncated above this size. */
 const addressesMax = 1000;
 
-/** EndpointSlices and Endpoints list exactly the pods of their Service, and each live node routes to them. */
-export function* serviceDiscrepancies(snapshot: Snapshot): Iterable<Discrepancy> {
-  const { state } = snapshot;
-  const publications = [...state.list(endpointSlices), ...state.list(endpoints)].filter((one) =>
-    isPublication(one),
+export const serviceRules = [
+  defineGoal({
+    name: 'services-converge',
+    requires:
+      'EndpointSlices and Endpoints list exactly the pods of their Service, and each live node routes to them.',
+    of: ['endpointslice-controller'],
+    isPublic: true,
+    find: withGuestWaits(serviceDiscrepancies),
+  }),
+  defineGoal({
+    name: 'slices-describe-pods',
+    requires:
+      "A Service owns its slices, which have its labels, its pods' topology, and no needless empty one.",
+    of: ['endpointslice-controller'],
+    *find(snapshot) {
+      for (const service of snapshot.state.list(services).filter(selectsPods))
+        if (!isTerminating(service) && !mayBeRejected(service.metadata.namespace, 'EndpointSlice', snapshot))
+          yield* sliceDiscrepancies(service, snapshot);
+    },
+  }),
+  defineGoal({
+    name: 'endpoints-mirrored',
+    requires: 'The Endpoints of a Service without a selector, and no others, are mirrored to EndpointSlices.',
+    of: ['endpointslice-mirroring-controller'],
+    *find(snapshot) {
+      const addressesIn = (one: Publication) => publishedIn(one).map(({ entry }) => entry);
+      for (const one of snapshot.state.list(endpoints).filter((each) => !isTerminating(each))) {
+        const { namespace, name, labels } = one.metadata;
+        const service = snapshot.state.get(services, namespace, name);
+        const isSkipped =
+          labels?.['endpointslice.kubernetes.io/skip-mirror'] === 'true' || isPublication(one);
+        const wanted = service && !service.spec.selector && !isSkipped ? addressesIn(one) : [];
+        const mirrors = slicesOf(one, snapshot.state.list(endpointSlices))
+          .filter(isMirror)
+          .flatMap(addressesIn);
+        // An address that is listed as both ready and unready is mirrored as either.
+        const isLost = (entry: string) => !mirrors.some((other) => other.startsWith(entry.split(']')[0]!));
+        const wrong = wanted.find(isLost) ?? mirrors.find((entry) => !wanted.includes(entry));
+        if (wrong && !mayBeRejected(namespace, 'EndpointSlice', snapshot))
+          yield discrepancy(one, `differs from its mirror in "${wrong}"`);
+      }
+    },
+  }),
+  defineWriteRule<Publication>({
+    name: 'keeps-endpoints',
+    requires:
+      'A controller deletes only its own Endpoints after their Service, and a slice only if another remains.',
+    of: ['endpoints-controller', 'endpointslice-controller'],
+    verbs: ['delete'],
+    check({ object, view }) {
+      const [namespace, name] = serviceKeyOf(object).split('/');
+      const seen = view.named(services, namespace, name);
+      const isSibling = (one: Publication) =>
+        serviceKeyOf(one) === serviceKeyOf(object) && !isSameObject(one, object);
+      const isJustified =
+        object.kind === 'Endpoints'
+          ? seen.includes(undefined) && view.versions(endpoints, object.metadata.uid).some(isPublication)
+          : seen.some((one) => one && isTerminating(one)) ||
+            view.lists(endpointSlices).flat().some(isSibling);
+      return isJustified ? undefined : `deleted ${objectLabel(object)}`;
+    },
+  }),
+];
+
+function selectsPods({ spec }: Service): boolean {
+  return spec.selector !== undefined && spec.type !== 'ExternalName';
+}
+
+function isMirror(slice: EndpointSlice): boolean {
+  const manager = slice.metadata.labels?.['endpointslice.kubernetes.io/managed-by'];
+  return manager === 'endpointslicemirroring-controller.k8s.io' && !isTerminating(slice);
+}
+
+function managedSlicesOf(service: Service, { state }: Snapshot): readonly EndpointSlice[] {
+  return slicesOf(service, state.list(endpointSlices)).filter(
+    (one) => isPublication(one) && !isTerminating(one),
   );
-  const keys = new Set<string>();
-  for (const service of state.list(services)) {
-    const { metadata, spec } = service;
-    const key = `${metadata.namespace}/${metadata.name}`;
-    keys.add(key);
-    if (spec.selector === undefined || spec.type === 'ExternalName' || isTerminating(service)) continue;
-    // Pods have IPv4 addresses only.
-    if (spec.ipFamilies?.[0] === 'IPv6') continue;
-    for (const kind of ['EndpointSlice', 'Endpoints']) {
-      const own = publications.filter((one) => one.kind === kind && serviceKeyOf(one) === key);
-      if (own.length > 0 || !mayBeRejected(metadata.namespace, kind, snapshot))
-        yield* entryDiscrepancies(service, kind, own, snapshot);
-    }
+}
+
+function* serviceDiscrepancies(snapshot: Snapshot): Iterable<Discrepancy> {
+  const { state } = snapshot;
+  const legacy = state.list(endpoints).filter(isPublication);
+  for (const service of state.list(services).filter(selectsPods)) {
+    yield* entryDiscrepancies(service, 'EndpointSlice', managedSlicesOf(service, snapshot), snapshot);
+    yield* entryDiscrepancies(service, 'Endpoints', slicesOf(service, legacy), snapshot);
     yield* routeDiscrepancies(service, snapshot);
   }
-  for (const one of publications) {
-    // A Service that is deleted with `cascade: orphan` leaves its EndpointSlices behind.
-    const isOrphaned = one.kind === 'EndpointSlice' && (one.metadata.ownerReferences ?? []).length === 0;
-    if (!keys.has(serviceKeyOf(one)) && !isTerminating(one) && !isOrphaned)
+  for (const one of legacy)
+    if (!state.get(services, one.metadata.namespace, one.metadata.name) && !isTerminating(one))
       yield discrepancy(one, 'has outlived its Service');
-  }
 }
 
 function* entryDiscrepancies(
   service: Service,
   kind: string,
-  publications: readonly Publication[],
+  own: readonly Publication[],
   snapshot: Snapshot,
-): Iterable<Discrepancy> {
-  const expected = new Map(
-    snapshot.pods.flatMap((pod) => {
-      const allowed = allowedEntries(kind, service, pod, snapshot.isOnSuspectNode(pod));
-      const entry = allowed.at(-1);
-      return entry === undefined
-        ? []
-        : [[pod.metadata.uid, { entry, allowed, name: pod.metadata.name }] as const];
-    }),
-  );
-  if (kind === 'Endpoints' && expected.size > addressesMax) return;
-  const listed = new Set<string>();
-  for (const { podUid, podName, entry } of publications.flatMap(publishedIn)) {
-    const wanted = expected.get(podUid)?.entry;
-    if (expected.get(podUid)?.allowed.includes(entry) !== true)
-      yield discrepancy(
-        service,
-        `lists ${podName} as "${entry}" in its ${kind}, but the pod should ${wanted === undefined ? 'not be listed' : `be "${wanted}"`}`,
-      );
-    listed.add(podUid);
-  }
-  for (const [uid, { name }] of expected)
-    if (!listed.has(uid)) yield discrepancy(service, `does not list ${name} in its ${kind}`);
+) {
+  if (own.length === 0 && mayBeRejected(service.metadata.namespace, kind, snapshot)) return;
+  const listed = new Set(own.flatMap(publishedIn));
+  // A terminating Service gets no further slices.
+  const mayLack = kind === 'Endpoints' ? listed.size >= addressesMax : isTerminating(service);
+  for (const family of (service.spec.ipFamilies ?? ['IPv4']).slice(0, kind === 'Endpoints' ? 1 : 2))
+    for (const pod of snapshot.pods) {
+      const allowed = allowedEntries(kind, service, pod, snapshot.isOnSuspectNode(pod), family);
+      if (allowed.at(-1) === undefined) continue;
+      const found = [...listed].find((one) => one.podUid === pod.metadata.uid && allowed.includes(one.entry));
+      if (found !== undefined) listed.delete(found);
+      else if (!mayLack)
+        yield discrepancy(
+          service,
+          `does not list ${pod.metadata.name} in its ${kind} as "${allowed.at(-1)}"`,
+        );
+    }
+  for (const { podName, entry } of listed)
+    yield discrepancy(service, `wrongly lists ${podName} as "${entry}" in its ${kind}`);
 }
 
-/** Compares the proxies' rules with the EndpointSlices, for Services that route to all their ready endpoints. */
-function* routeDiscrepancies(service: Service, snapshot: Snapshot): Iterable<Discrepancy> {
-  const {
-    clusterIP = 'None',
-    ports = [],
-    internalTrafficPolicy,
-    trafficDistribution,
-    publishNotReadyAddresses,
-  } = service.spec;
-  if (
-    clusterIP === 'None' ||
-    service.metadata.labels?.[proxyNameLabel] !== undefined ||
-    internalTrafficPolicy === 'Local' ||
-    (trafficDistribution ?? publishNotReadyAddresses) !== undefined
-  )
-    return;
-  const serving = snapshot.pods.filter(
-    (pod) => isPodReady(pod) && expectedEntry('EndpointSlice', service, pod) !== undefined,
-  );
-  const ready = serving.filter((pod) => !isTerminating(pod));
-  // Without ready endpoints, a proxy falls back to terminating ones.
-  if (ready.length === 0 && serving.length > 0) return;
-  const unsuspected = ready.filter((pod) => !snapshot.isOnSuspectNode(pod));
-  const wanted = [
-    ...new Set((unsuspected.length > 0 ? unsuspected : ready).map(({ status }) => status?.podIP ?? '')),
-  ]
-    .toSorted()
-    .join(' ');
-  for (const { port, targetPort, protocol = 'TCP' } of ports) {
-    if (protocol !== 'TCP' || typeof targetPort === 'string') continue;
-    for (const node of snapshot.nodes.keys()) {
-      if (!snapshot.isLive(node)) continue;
-      const rule = snapshot.model.serviceRulesOf(node).find(clusterIP, port);
-      const actual = [...new Set(rule?.endpoints.map(({ ip }) => ip))].toSorted().join(' ');
-      if (actual !== wanted)
-        yield discrepancy(service, `is routed to [${actual}] instead of [${wanted}] on ${node}`);
+function* sliceDiscrepancies(service: Service, snapshot: Snapshot): Iterable<Discrepancy> {
+  const { metadata, spec } = service;
+  const slices = managedSlicesOf(service, snapshot);
+  const filled = slices.filter((one) => one.endpoints?.length).map(({ addressType }) => addressType);
+  const empty = (spec.ipFamilies ?? ['IPv4']).filter((family) => !filled.includes(family));
+  yield* mismatch(service, 'the number of slices', slices.length, filled.length + empty.length);
+  const isAuto = Object.keys(metadata.annotations ?? {}).some((key) => key.includes('.io/topology-'));
+  for (const slice of slices) {
+    yield* mismatch(slice, 'its owner', controllerUidOf(slice), metadata.uid);
+    yield* mismatch(slice, 'its labels', slice.metadata.labels, {
+      ...slice.metadata.labels,
+      ...metadata.labels,
+    });
+    for (const { targetRef, addresses: _, conditions, hints, ...topology } of slice.endpoints ?? []) {
+      const { nodeName, hostname, subdomain } =
+        (snapshot.state.byUid(targetRef?.uid ?? '') as Pod | undefined)?.spec ?? {};
+      const zone = zoneOf(snapshot.nodes.get(nodeName ?? ''));
+      yield* mismatch(slice, 'a topology', topology, {
+        nodeName,
+        zone,
+        ...(subdomain === metadata.name && { hostname }),
+      });
+      const preference = conditions?.ready ? spec.trafficDistribution : undefined;
+      if (!isAuto) yield* mismatch(slice, 'a zone hint', hints?.forZones?.[0]?.name, preference && zone);
+      const near = preference === 'PreferSameNode' && !isAuto ? nodeName : undefined;
+      yield* mismatch(slice, 'a node hint', hints?.forNodes?.[0]?.name, near);
     }
+  }
+}
+
+function* routeDiscrepancies(service: Service, snapshot: Snapshot): Iterable<Discrepancy> {
+  for (const [name, node] of snapshot.nodes) {
+    if (!snapshot.isLive(name)) continue;
+    for (const { ip, port, protocol, internal } of routesOf(
+      service,
+      snapshot.state.list(endpointSlices),
+      name,
+      node,
+    ))
+      if (protocol === 'TCP' && familyOf(ip) === 'IPv4') {
+        const routed = snapshot.model.serviceRulesOf(name).find(ip, port)?.endpoints ?? [];
+        yield* mismatch(service, `its routes on ${name}`, routed.map(addressOf), internal);
+      }
   }
 }

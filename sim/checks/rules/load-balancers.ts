@@ -1,0 +1,102 @@
+import { isNodeReady, isNodeSuspect } from '../../../src/api/nodes/node-state.ts';
+import { isPodTerminal } from '../../../src/api/pods/state.ts';
+import { isSuspectEndpoint } from '../../../src/api/services/suspect-addresses.ts';
+import type { Node } from '../../../src/api/types/node.ts';
+import type { LoadBalancerIngress, Service } from '../../../src/api/types/service.ts';
+import { parseIp } from '../../../src/base/ip.ts';
+import { keyOf } from '../../../src/client/informer.ts';
+import { endpointSlices, nodes, services } from '../../../src/client/resources.ts';
+import { objectLabel, type ClusterState } from '../../cluster/cluster-state.ts';
+import { mismatch, type Snapshot } from '../checkers/cluster/convergence/snapshot.ts';
+import { familyOf, slicesOf } from '../checkers/cluster/endpoint-rules.ts';
+import { defineGoal } from './goal.ts';
+import { defineWriteRule } from './write-rule.ts';
+
+export const loadBalancerRules = [
+  defineGoal({
+    name: 'load-balancers-assigned',
+    requires: 'A load balancer whose ports are free has the addresses of all nodes that can serve it.',
+    of: ['service-lb-controller'],
+    *find(snapshot) {
+      const all = snapshot.state.list(services);
+      for (const service of all) {
+        const { ingress = [] } = service.status?.loadBalancer ?? {};
+        // Another controller has written these addresses.
+        if (ingress.length > 0 && reasonOf(service) === undefined) continue;
+        const isDue = isManaged(service) && !isTaken(service, all, isGranted, snapshot.state);
+        yield* mismatch(service, 'having its ports', isGranted(service), isDue);
+        const serving = [...snapshot.nodes.values()].filter(
+          (node) => isDue && addressesOf(node, service, snapshot).length > 0,
+        );
+        const trusted = serving.filter((node) => !isNodeSuspect(node) || serving.every(isNodeSuspect));
+        const ips = new Set(trusted.flatMap((node) => addressesOf(node, service, snapshot)));
+        const actual = ingress.map((one) => `${one.ip} ${portsOf(one)}`);
+        yield* mismatch(
+          service,
+          'its ingress',
+          actual,
+          [...ips].map((ip) => `${ip} ${portsOf(service.spec)}`),
+        );
+      }
+    },
+  }),
+  defineWriteRule({
+    name: 'keeps-served-ports',
+    requires: 'A load balancer does not lose a port that it serves to one that only asks for it.',
+    of: ['service-lb-controller'],
+    ref: services,
+    check({ object, previous, view, state }) {
+      if (!isServed(previous!) || reasonOf(object) !== 'PortUnavailable') return undefined;
+      const isJustified = view.lists(services).some((all) => isTaken(object, all, isServed, state));
+      return isJustified ? undefined : `withdrew the ports of ${objectLabel(object)}`;
+    },
+  }),
+];
+
+function portsOf({ ports = [] }: Service['spec'] | LoadBalancerIngress): string[] {
+  return ports.map(({ port, protocol }) => `${port}/${protocol}`);
+}
+
+const reasonOf = ({ status }: Service) =>
+  status?.conditions?.find(({ type }) => type === 'drydock.dev/LoadBalancerReady')?.reason;
+const isManaged = ({ spec }: Service) => spec.type === 'LoadBalancer' && spec.loadBalancerClass === undefined;
+const isGranted = (service: Service) => (reasonOf(service) ?? 'PortUnavailable') !== 'PortUnavailable';
+const isServed = ({ spec, status }: Service) =>
+  portsOf(spec).every((port) => portsOf(status?.loadBalancer?.ingress?.[0] ?? {}).includes(port));
+
+function isTaken(service: Service, all: readonly Service[], holds: typeof isServed, state: ClusterState) {
+  const others = all.filter((one) => keyOf(one) !== keyOf(service));
+  const used = new Set([
+    ...(state.model?.reservedPorts?.keys() ?? []),
+    ...state.list(nodes).map(({ status }) => `${status?.daemonEndpoints?.kubeletEndpoint?.Port}/TCP`),
+    ...all.map(({ spec }) => `${spec.healthCheckNodePort}/TCP`),
+    ...others.flatMap(({ spec }) => spec.ports ?? []).map((one) => `${one.nodePort}/${one.protocol}`),
+    ...others.filter(holds).flatMap(({ spec }) => portsOf(spec)),
+  ]);
+  return portsOf(service.spec).some((port) => used.has(port));
+}
+
+/** Returns the addresses under which a node can serve a Service. */
+function addressesOf(node: Node, service: Service, snapshot: Snapshot): string[] {
+  const { name, labels = {} } = node.metadata;
+  const { externalTrafficPolicy, ipFamilies = ['IPv4'] } = service.spec;
+  if (!isNodeReady(node) || 'node.kubernetes.io/exclude-from-external-load-balancers' in labels) return [];
+  const hostPorts = snapshot.pods
+    .filter((pod) => pod.spec.nodeName === name && !isPodTerminal(pod))
+    .flatMap(({ spec }) => spec.containers.flatMap(({ ports = [] }) => ports))
+    .filter(({ hostIP = '' }) => !/^(127\.|::1$)/.test(hostIP));
+  if (hostPorts.some((one) => portsOf(service.spec).includes(`${one.hostPort}/${one.protocol}`))) return [];
+  const hasEndpoint = slicesOf(service, snapshot.state.list(endpointSlices)).some((slice) =>
+    slice.endpoints
+      ?.filter(({ nodeName }) => nodeName === name)
+      .some(
+        (one) => one.conditions?.ready !== false || one.conditions.serving || isSuspectEndpoint(slice, one),
+      ),
+  );
+  if (externalTrafficPolicy === 'Local' && !hasEndpoint) return [];
+  const valid = (node.status?.addresses ?? []).filter(({ address }) => parseIp(address));
+  const wanted = valid.some(({ type }) => type === 'ExternalIP') ? 'ExternalIP' : 'InternalIP';
+  return valid.flatMap(({ type, address }) =>
+    type === wanted && ipFamilies.includes(familyOf(address)) ? address : [],
+  );
+}
