@@ -163,9 +163,11 @@ function groupOf(resources: readonly GroupVersion[], name: string): Json {
   return { name, versions, preferredVersion: versions[0] };
 }
 
+let builtinGroups: readonly string[] | undefined;
+
 /** Returns the built-in groups in the order that Kubernetes uses, followed by all others sorted by name. */
 function groupsOf(resources: readonly GroupVersion[]): readonly string[] {
-  const own = [...new Set(allResourceInfos().map((one) => one.group))];
+  const own = (builtinGroups ??= [...new Set(allResourceInfos().map((one) => one.group))]);
   const placeOf = (group: string): number => (own.includes(group) ? own.indexOf(group) : own.length);
   return [...new Set(resources.map((one) => one.group))]
     .filter((group) => group !== '')
