@@ -140,6 +140,10 @@ class GarbageCollector {
     if (decision.action === 'wait') {
       for (const dependent of decision.dependents)
         if (!waitsForDependents(dependent)) this.#enqueue(dependent);
+      // The events of a dependent in another namespace, whose reference is invalid, do not lead to this owner.
+      const { namespace } = owner.metadata;
+      if (namespace && decision.dependents.some(({ metadata }) => metadata.namespace !== namespace))
+        recheckCreation(this.#queue, queueKeyOf(owner));
       return;
     }
     if (decision.action === 'orphan') {
