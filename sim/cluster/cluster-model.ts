@@ -11,8 +11,9 @@ export interface ClusterModel {
   readonly behaviours: readonly Behaviour[];
   /** Whether the scheduling policy may hold or preempt pods by rules of its own. */
   readonly hasOwnSchedulingRules: boolean;
-  /** In a component's run: the pod CIDRs that nodes can get, and the ports that servers use. */
-  readonly nodeCidrs?: readonly string[];
+  /** In a component's run: the CA, the pod CIDRs that nodes can get by IP family, and the ports that servers use. */
+  readonly rootCa?: string;
+  readonly nodeCidrs?: readonly (readonly string[])[];
   readonly reservedPorts?: ReadonlyMap<string, string>;
   serviceRulesOf(node: string): Pick<ServiceRules, 'find'>;
 }

@@ -9,6 +9,7 @@ export const exemptionTable = {
     'An old daemon pod may be deleted if its node accepts no surge pod and enough others are available.',
 
   // Other objects
+  'exempt-immutable-info': 'An immutable ConfigMap cluster-info keeps its old signatures.',
   'exempt-several-autoscalers':
     'Autoscalers that share a namespace are not compared with their metrics, because the requests do not name them.',
   'exempt-unavailable-api': 'While an aggregated API exists, a namespace may stay terminating.',

@@ -89,16 +89,12 @@ describe('endpoints-match', () => {
       { endpoints, ports: [{ port: 80 }] },
       { labels },
     );
-    return stored(object, 'MODIFIED', { user: controllerUser('endpointslice-controller') });
+    return stored(object, 'MODIFIED', {
+      user: controllerUser('endpointslice-controller'),
+      decidedAfterMillis: 1,
+    });
   };
   const check = (...facts: (Fact | number)[]) => firstViolation(new EndpointsMatch(), facts);
-  const lease = objectOf(
-    'coordination.k8s.io/v1',
-    'Lease',
-    'kube-controller-manager',
-    { spec: { holderIdentity: 's_1' } },
-    { namespace: 'kube-system' },
-  );
 
   it('reports an address that the pod never had', () => {
     expect(check(stored(service), stored(pod), slice('10.0.0.2'))).toContain(
@@ -106,14 +102,11 @@ describe('endpoints-match', () => {
     );
   });
 
-  it('accepts a stale entry unless the cache was newer at the previous write', () => {
-    const deleted = (): Fact[] => [stored(lease), stored(service), stored(pod), stored(pod, 'DELETED')];
-    const seen = () => [caughtUp('s kube-controller-manager pods'), 1];
-    expect(check(...deleted(), slice('10.0.0.1'), slice('10.0.0.1'))).toBeUndefined();
-    expect(check(...deleted(), ...seen(), slice('10.0.0.1'))).toBeUndefined();
-    expect(check(...deleted(), ...seen(), slice('10.0.0.1'), slice('10.0.0.1'))).toContain(
-      'should not be listed',
-    );
+  it('accepts a stale entry unless the cache was newer when the reconcile began', () => {
+    const deleted = (): Fact[] => [stored(service), stored(pod), stored(pod, 'DELETED')];
+    const seen = () => [caughtUp('operator kube-controller-manager pods'), 2];
+    expect(check(...deleted(), 2, slice('10.0.0.1'))).toBeUndefined();
+    expect(check(...deleted(), ...seen(), slice('10.0.0.1'))).toContain('should not be listed');
   });
 });
 

@@ -16,11 +16,14 @@ const rangeGraceMillis = 10_000;
 export const cidrRules = [
   defineWriteRule({
     name: 'allocates-free-cidrs',
-    requires: "A node's new pod CIDRs overlap none that the controller has allocated or seen.",
+    requires:
+      "A node's new pod CIDRs, one from each pool, overlap none that the controller has allocated or seen.",
     of: ['node-ipam-controller'],
     ref: nodes,
     check({ object, previous, request, view, state }) {
-      if (previous?.spec.podCIDR !== undefined) return undefined;
+      if (previous?.spec.podCIDR === object.spec.podCIDR) return undefined;
+      if (state.model?.nodeCidrs?.some((pool, i) => !pool.includes(object.spec.podCIDRs![i]!)))
+        return `gave ${objectLabel(object)} the CIDRs ${object.spec.podCIDRs}`;
       const collides = (one: Node) =>
         !isSameObject(one, object) && overlaps(one.spec.podCIDRs, object.spec.podCIDRs);
       const holder = state.list(nodes).find((one) => {
@@ -41,7 +44,7 @@ export const cidrRules = [
     *find(snapshot) {
       const all = [...snapshot.nodes.values()];
       const used = all.flatMap(({ spec }) => spec.podCIDRs ?? []);
-      const isFull = snapshot.model.nodeCidrs?.every((cidr) => overlaps([cidr], used));
+      const isFull = snapshot.model.nodeCidrs?.[0]!.every((cidr) => overlaps([cidr], used));
       for (const node of all) {
         // The controller polls a pool that was full.
         if (!node.spec.podCIDR && !isFull)

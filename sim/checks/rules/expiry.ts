@@ -1,4 +1,5 @@
 import { expiryMillis } from '../../../src/api/certificates/certificate.ts';
+import { mapOf } from '../../../src/api/formats/json.ts';
 import { formatTime, parseTime } from '../../../src/api/formats/time.ts';
 import { readBootstrapToken } from '../../../src/api/tokens/bootstrap-token.ts';
 import { signatureOf } from '../../../src/api/tokens/cluster-info-signature.ts';
@@ -42,6 +43,7 @@ export const expiryRules = [
       const { kubeconfig, ...data } = info?.data ?? {};
       // Clusters do not record encrypted Secrets.
       if (kubeconfig === undefined || !state.history.isComplete) return;
+      if (state.exemptions.grant('exempt-immutable-info', '', mapOf(info)['immutable'] === true)) return;
       const tokens = state.list(secrets).flatMap((one) => (!hasExpired(one, snapshot) && tokenOf(one)) || []);
       const expected = tokens.filter(({ signs }) => signs).map((token) => signatureOf(kubeconfig, token));
       const actual = Object.keys(data).flatMap((key) => (key.startsWith('jws-kubeconfig-') ? data[key] : []));

@@ -47,7 +47,13 @@ export const autoscalerComponent = defineReconciler({
     });
     plan.mix(8, [(at) => plan.add(at, 'load', { metric: random.integer(2), value: random.integer(9) })]);
     return [
-      ...populate(plan, { ref: deployments, names: ['web'], focus: ['spec.replicas'], isStable: true }),
+      ...populate(plan, {
+        ref: deployments,
+        names: ['web'],
+        base: () => ({ spec: { replicas: 4 } }),
+        focus: ['spec.replicas'],
+        isStable: true,
+      }),
       ...populate(plan, {
         ref: horizontalPodAutoscalers,
         names: ['web'],
@@ -105,9 +111,10 @@ export const autoscalerComponent = defineReconciler({
       actions: { load: ({ metric, value }: { metric: number; value: number }) => (loads[metric] = value) },
       // The next period retries whatever has failed.
       backoffMillisMax: periodMillis,
+      settlesEarly: true,
       quietMillis: 20_000,
       // Recommendations change with the age of the pods, and each change is judged.
-      isRoutine: () => true,
+      isRoutine: () => run.phase !== 'settling',
     };
   },
 });

@@ -32,7 +32,7 @@ export const namespaceComponent = defineReconciler({
     ...populate(plan, { ref: namespaces, names: ['a', 'a', 'b'] }),
     ...populateReportedPods(plan, { names: ['a/p', 'b/p'], edits: [] }),
     ...populate(plan, { ref: controllerRevisions, names: ['a/r', 'a/s'] }),
-    ...populate(plan, { ref: configMaps, base: () => ({ data: { 'ca.crt': '' } }), edits: ['data'] }),
+    ...populate(plan, { ref: configMaps, base: () => ({ data: { 'ca.crt': 'forged' } }), edits: ['data'] }),
     ...populate(plan, { ref: serviceAccounts }),
     (at) => plan.delete(at, namespaces, 'a'),
     (at) => plan.delete(at, namespaces, random.integer(2)),
@@ -40,6 +40,7 @@ export const namespaceComponent = defineReconciler({
   ],
   setUp(run) {
     const { api } = run;
+    run.rules.model = { ...run.rules.model, rootCa: 'ca' };
     api.admit = (object, old) => {
       if (!old && object.metadata.namespace && content.some(({ kind }) => kind === object.kind))
         api.get(namespaces, object.metadata.namespace);

@@ -30,11 +30,16 @@ export const nodeIpamComponent = defineReconciler({
   setUp(run) {
     const variant = variantOf(run);
     const [range, size] = variant < 6 ? ['10.42.0.0/23', 2] : ['10.42.0.0/22', 4];
-    run.rules.model = { ...run.rules.model, nodeCidrs: blocks.slice(0, size) };
+    const families = 1 + (variant % 2);
+    const pools = [
+      blocks.slice(0, size),
+      ['', ':0:0:1', ':0:0:2', ':0:0:3'].map((part) => `fd00${part}::/64`),
+    ];
+    run.rules.model = { ...run.rules.model, nodeCidrs: pools.slice(0, families) };
     return {
       // The annotation's update would hide a missing retry of an allocation.
       controllers: variant % 3 === 0 ? [nodeIpam, ttl] : [nodeIpam],
-      options: { clusterCidrs: variant % 2 === 0 ? [range] : [range, 'fd00::/62'] },
+      options: { clusterCidrs: [range, 'fd00::/62'].slice(0, families) },
     };
   },
 });

@@ -48,7 +48,10 @@ export function serveMetrics(run: Run) {
       window: '0s',
       containers: [{ name: 'main', usage: { cpu: value, memory: value } }],
     };
-    return { items: names.map((name) => ({ ...sample, metadata: { name }, describedObject: { name } })) };
+    return {
+      metadata: {},
+      items: names.map((name) => ({ ...sample, metadata: { name }, describedObject: { name } })),
+    };
   };
   api.handlers.set('/apis/external.metrics.k8s.io', respond(0, ['total']));
   api.handlers.set(`/apis/custom.metrics.k8s.io/v1beta${1 + (variantOf(run) % 2)}`, respond(1, measured));

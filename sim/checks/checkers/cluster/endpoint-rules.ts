@@ -1,5 +1,6 @@
 /** What Kubernetes publishes about a pod in a Service's EndpointSlices and Endpoints, in a comparable form. */
 
+import { equalJson, sortedJson } from '../../../../src/api/formats/json.ts';
 import { isPodReady, isPodTerminal, isPodTerminating } from '../../../../src/api/pods/state.ts';
 import type { ApiObject } from '../../../../src/api/types/meta.ts';
 import type { Node } from '../../../../src/api/types/node.ts';
@@ -53,10 +54,16 @@ export function publishedIn(publication: Publication): readonly Published[] {
       published(targetRef, entryOf(addresses.join(), publication.ports ?? [], conditions)),
     );
   }
-  return (publication.subsets ?? []).flatMap(({ addresses = [], notReadyAddresses = [], ports = [] }) =>
-    [...addresses, ...notReadyAddresses].map((one) =>
-      published(one.targetRef, entryOf(one.ip, ports, { ready: addresses.includes(one) })),
-    ),
+  const { subsets = [] } = publication;
+  // The API server splits an address among several subsets if only some of its ports are shared.
+  return (['addresses', 'notReadyAddresses'] as const).flatMap((field) =>
+    [
+      ...new Map(subsets.flatMap((one) => one[field] ?? []).map((one) => [sortedJson(one), one])).values(),
+    ].map((address) => {
+      const own = subsets.filter((one) => one[field]?.some((other) => equalJson(other, address)));
+      const ports = own.flatMap((one) => one.ports ?? []);
+      return published(address.targetRef, entryOf(address.ip, ports, { ready: field === 'addresses' }));
+    }),
   );
 }
 

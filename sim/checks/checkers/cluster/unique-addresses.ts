@@ -92,7 +92,7 @@ export class UniqueAddresses implements Checker {
 }
 
 function addressesOf(object: ApiObject): readonly string[] {
-  if (!isKind(object, services)) return [];
+  if (!isKind(object, services) || object.spec.type === 'ExternalName') return [];
   const { clusterIPs = [], ports = [], healthCheckNodePort } = object.spec;
   return [
     ...clusterIPs.filter((ip) => ip !== 'None').map((ip) => `cluster IP ${ip}`),

@@ -1,4 +1,4 @@
-import { mapOf, textOf } from '../../../../../src/api/formats/json.ts';
+import { listOf, mapOf, textOf } from '../../../../../src/api/formats/json.ts';
 import { apiVersionOf } from '../../../../../src/api/meta/resource.ts';
 import { builtinResources } from '../../../../../src/api/meta/resources.ts';
 import type { Namespace } from '../../../../../src/api/types/core.ts';
@@ -42,13 +42,16 @@ export const deletionRules = [
   }),
   defineGoal({
     name: 'root-ca-published',
-    requires: 'Each namespace has the ConfigMap kube-root-ca.crt with a certificate.',
+    requires: 'Each namespace has the ConfigMap kube-root-ca.crt with the CA.',
     of: ['root-ca-certificate-publisher-controller'],
     *find(snapshot) {
       for (const one of snapshot.state.list(namespaces)) {
         const ca = snapshot.state.get(configMaps, keyOf(one), 'kube-root-ca.crt')?.data?.['ca.crt'];
-        if (!ca && !mayBeRejected(keyOf(one), 'ConfigMap', snapshot))
-          yield discrepancy(one, 'has no ConfigMap kube-root-ca.crt');
+        if (
+          (!ca || ca !== (snapshot.model.rootCa ?? ca)) &&
+          !mayBeRejected(keyOf(one), 'ConfigMap', snapshot)
+        )
+          yield discrepancy(one, 'has no ConfigMap kube-root-ca.crt with the CA');
       }
     },
   }),
@@ -120,4 +123,10 @@ function* namespaceDiscrepancies(namespace: Namespace, snapshot: Snapshot): Iter
   if (left !== undefined)
     yield discrepancy(namespace, `is terminating but has not deleted ${left.kind} ${left.metadata.name}`);
   else if (contents.length === 0) yield discrepancy(namespace, 'is empty but still terminating');
+  else if (
+    !listOf(mapOf(namespace.status)['conditions']).some(
+      (one) => mapOf(one)['reason'] === 'SomeResourcesRemain',
+    )
+  )
+    yield discrepancy(namespace, 'does not report its remaining content');
 }

@@ -1,42 +1,10 @@
 import { isPodActive } from '../../../../../src/api/pods/state.ts';
-import type { Deployment } from '../../../../../src/api/types/apps.ts';
-import {
-  configMaps,
-  deployments,
-  horizontalPodAutoscalers,
-  namespaces,
-  statefulSets,
-} from '../../../../../src/client/resources.ts';
+import { deployments, statefulSets } from '../../../../../src/client/resources.ts';
 import { isTerminating } from '../../workloads/objects.ts';
-import { mayBeRejected } from './admission.ts';
 import { discrepancy, type Discrepancy, type Snapshot } from './snapshot.ts';
-
-const autoscalerPeriodMillis = 15_000;
 
 /** What components derive from other objects equals a new computation from the store. */
 export function* derivedDiscrepancies(snapshot: Snapshot): Iterable<Discrepancy> {
-  const { state } = snapshot;
-  for (const namespace of state.list(namespaces)) {
-    const { name } = namespace.metadata;
-    if (
-      state.get(configMaps, name, 'kube-root-ca.crt') === undefined &&
-      !mayBeRejected(name, 'ConfigMap', snapshot)
-    )
-      yield discrepancy(namespace, 'has no ConfigMap kube-root-ca.crt');
-  }
-  for (const autoscaler of state.list(horizontalPodAutoscalers)) {
-    const {
-      scaleTargetRef: { kind, name },
-      minReplicas = 1,
-      maxReplicas,
-    } = autoscaler.spec;
-    const replicas =
-      state.get<Deployment>({ group: 'apps', kind }, autoscaler.metadata.namespace, name)?.spec.replicas ?? 0;
-    if (replicas > 0 && (replicas < minReplicas || replicas > maxReplicas))
-      yield discrepancy(autoscaler, `leaves its target at ${replicas} replicas`, {
-        extraMillis: autoscalerPeriodMillis,
-      });
-  }
   yield* rolloutDiscrepancies(snapshot);
   yield* podDiscrepancies(snapshot);
 }

@@ -48,7 +48,11 @@ export const serviceRules = [
     requires: 'The Endpoints of a Service without a selector, and no others, are mirrored to EndpointSlices.',
     of: ['endpointslice-mirroring-controller'],
     *find(snapshot) {
-      const addressesIn = (one: Publication) => publishedIn(one).map(({ entry }) => entry);
+      const addressesIn = (one: Publication) =>
+        publishedIn(one).flatMap(({ entry }) => {
+          const [ip, ports, flags] = entry.split(/[[\]]/);
+          return ports!.split(' ').map((port) => `${ip}[${port}]${flags}`);
+        });
       for (const one of snapshot.state.list(endpoints).filter((each) => !isTerminating(each))) {
         const { namespace, name, labels } = one.metadata;
         const service = snapshot.state.get(services, namespace, name);
