@@ -27,6 +27,17 @@ export const exemptionTable = {
     'After an attachment with an unknown result, pods that use the volume on other nodes may wait for 150 s.',
 
   // Kubelet
+  'exempt-delayed-pod-status':
+    "A status patch has no precondition, so it may replace a pod's status that the kubelet has not received.",
+  'exempt-lost-container-run':
+    'After a power cut or a fault of the disk or runtime, the record of a container run may be lost or count as failed.',
+  'exempt-probed-after-exit':
+    'A container whose probe fails before the runtime reports its exit may run again, although it exited with 0.',
+  'exempt-forgotten-stop':
+    'A kubelet that restarts while it stops a container for a failed hook or probe may leave it running.',
+  'exempt-failed-resize': 'A resize that the runtime has rejected may wait for the periodic sync.',
+  'exempt-abandoned-sandbox':
+    'The files of a sandbox whose creation could not be undone may stay until the next restart.',
   'exempt-untainted-pressure':
     'Pods that a node rejects before it has its pressure taint may be replaced in a loop for 60 s.',
 

@@ -37,10 +37,14 @@ const apiSources = [
 
 type Volume = NonNullable<Pod['spec']['volumes']>[number];
 
-export function adaptPod(pod: Pod, isModelled: (container: Container) => boolean): Pod {
+/** Keeps the inline volumes of `csiDriver`, which the node has. */
+export function adaptPod(
+  pod: Pod,
+  adaptHandlers: (container: Container) => Container,
+  csiDriver?: string,
+): Pod {
   const { containers, initContainers, securityContext, volumes } = pod.spec;
-  const adapt = (container: Container): Container =>
-    withoutKernelFeatures(isModelled(container) ? withModelledHandlers(container) : container, volumes);
+  const adapt = (container: Container): Container => withoutKernelFeatures(adaptHandlers(container), volumes);
   const spec = {
     ...without(pod.spec, 'shareProcessNamespace', 'hostUsers', 'runtimeClassName', 'resourceClaims'),
     containers: containers.map(adapt),
@@ -48,7 +52,7 @@ export function adaptPod(pod: Pod, isModelled: (container: Container) => boolean
     ...(securityContext && {
       securityContext: without(securityContext, 'appArmorProfile', 'supplementalGroupsPolicy', 'sysctls'),
     }),
-    ...(volumes && { volumes: volumes.map(adaptVolume) }),
+    ...(volumes && { volumes: volumes.map((volume) => adaptVolume(volume, csiDriver)) }),
   };
   const { annotations = {} } = pod.metadata;
   const profiles = Object.keys(annotations).filter((key) => key.startsWith(appArmorPrefix));
@@ -68,8 +72,9 @@ export function adaptPersistentVolume(volume: PersistentVolume): PersistentVolum
   return { ...volume, spec: { ...without(volume.spec, 'local', 'nfs', 'csi'), hostPath } };
 }
 
-function adaptVolume(volume: Volume): Volume {
-  const { emptyDir } = volume;
+function adaptVolume(volume: Volume, csiDriver: string | undefined): Volume {
+  const { emptyDir, csi } = volume;
+  if (isMap(csi) && csi['driver'] === csiDriver) return volume;
   if (isMap(emptyDir))
     return emptyDir['medium'] === 'Memory' ? volume : { ...volume, emptyDir: without(emptyDir, 'medium') };
   return apiSources.some((source) => source in volume) ? volume : { name: volume.name, emptyDir: {} };
@@ -102,7 +107,7 @@ function withOptionalFile(variable: EnvVar): EnvVar {
     : variable;
 }
 
-function withModelledHandlers(container: Container): Container {
+export function withModelledHandlers(container: Container): Container {
   const adapted = { ...container };
   for (const kind of probeKinds) {
     const probe = container[`${kind}Probe`];

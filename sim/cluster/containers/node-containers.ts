@@ -13,7 +13,7 @@ import type { World } from '../../engine/world.ts';
 import { runInContainer } from '../guests/guest-container.ts';
 import type { Program } from '../../engine/core/programs.ts';
 import type { Fact } from '../observations.ts';
-import { adaptPersistentVolume, adaptPod } from './adapt-pod.ts';
+import { adaptPersistentVolume, adaptPod, withModelledHandlers } from './adapt-pod.ts';
 import { findBehaviour, type Behaviour } from './behaviour.ts';
 import { sharedLoadOf, type ClusterContainers } from './cluster-containers.ts';
 import { commandOutcome, programName } from './command-outcome.ts';
@@ -74,7 +74,7 @@ export class NodeContainers implements ProcessSupervisor {
     const withPods = mapReads(client, pods, (pod, isDeleted) => {
       if (isDeleted) this.#pods.delete(pod.metadata.uid);
       else this.#pods.set(pod.metadata.uid, pod);
-      return adaptPod(pod, (container) => this.#isModelled(pod, container));
+      return adaptPod(pod, (one) => (this.#isModelled(pod, one) ? withModelledHandlers(one) : one));
     });
     return mapReads(withPods, persistentVolumes, (volume) =>
       hasCsiDriver && volume.spec.csi !== undefined ? volume : adaptPersistentVolume(volume),

@@ -5,20 +5,27 @@ import { nodes, pods } from '../../../src/client/resources.ts';
 import { resolveCdi } from '../../../src/kubelet/devices/cdi.ts';
 import { devicePluginService } from '../../../src/kubelet/devices/messages.ts';
 import type { Handlers } from '../../../src/kubelet/plugins/unary-methods.ts';
+import { isCritical } from '../../checks/checkers/cluster/pod-policies.ts';
+import { defineRules } from '../../checks/rules/rule.ts';
 import { choose } from '../actions.ts';
 import type { Component } from '../component.ts';
 import {
-  containerOf,
+  generateContainer,
   generateLength,
   generatePods,
   kubeletContract,
   kubeletDefaults,
 } from '../kubelet/contract.ts';
 import { serveDevicePlugin } from '../kubelet/device-plugin.ts';
-import { Machine, type PluginCall, nodeName, rootDirectory } from '../kubelet/machine.ts';
-import type { Attempt } from '../kubelet/processes.ts';
+import { Machine, type PluginCall, rootDirectory } from '../kubelet/machine.ts';
+import { type Attempt, nodeName } from '../kubelet/processes.ts';
 import { choiceSchema, durationSchema, keysSchema } from '../value-schemas.ts';
 
+const rules = defineRules('kubelet-devices', {
+  'has-devices': 'A container has the devices that it requests to itself, and the same ones in each run.',
+  'records-devices': 'A device is recorded durably before it is offered or used.',
+  'reports-devices': "The Node and its pods report the health of the plugin's devices.",
+});
 const resourceName = 'example.com/gpu';
 const ids = ['a', 'b', 'c'];
 const cdiSpec = {
@@ -42,21 +49,16 @@ export const kubeletDevicesComponent: Component<void> = {
   },
   generate(plan) {
     const { random } = plan;
-    const using = (name: string, variables: Record<string, number>) => {
-      const COUNT = random.pick([1, 1, 2]);
-      return {
-        ...containerOf(name, { ...variables, COUNT }),
-        resources: { limits: { [resourceName]: `${COUNT}` } },
-      };
-    };
-    generatePods(
-      plan,
-      () => ({
-        initContainers: random.chance(0.3) ? [using('init', { RUN_MILLIS: 1000 })] : [],
-        containers: [using('main', { STOP_MILLIS: random.pick([0, 8000]) })],
-      }),
-      { startMillis: 3000, handoverCalls: ['disk:remove', 'disk:rename', 'plugin:Allocate'] },
-    );
+    const using = (name: string) => ({
+      ...generateContainer(plan, name),
+      resources: { limits: { [resourceName]: random.pick(['1', '1', '2']) } },
+    });
+    generatePods(plan, () => ({ containers: [using('main')] }), {
+      focus: ['spec', 'spec.containers', 'spec.initContainers.image', 'spec.initContainers.restartPolicy'],
+      values: { containers: [using('helper')], initContainers: ['init', 'setup'].map(using) },
+      startMillis: 3000,
+      handoverCalls: ['disk:remove', 'disk:rename', 'plugin:Allocate'],
+    });
     plan.mix(3, [
       (at) => plan.add(at, 'plugin-down', random.pick([generateLength(plan), '400s'])),
       (at) => plan.add(at, 'unhealthy', { id: random.pick(ids), for: generateLength(plan) }),
@@ -87,6 +89,13 @@ export const kubeletDevicesComponent: Component<void> = {
       return object;
     };
     checkAssignments(machine);
+    machine.addGoal(rules['reports-devices'], 0, function* () {
+      const { capacity, allocatable } = api.find(nodes, nodeName)?.status ?? {};
+      if ([capacity, allocatable].some((list) => list?.[resourceName] !== `${ids.length}`))
+        yield 'not all devices are offered';
+      for (const pod of api.list(pods).filter(isPodActive))
+        if (/"health":"Un/.test(JSON.stringify(pod.status))) yield `${keyOf(pod)} has an unhealthy device`;
+    });
     return kubeletContract(machine, {
       options: () => ({ devicePlugins: { resolveCdi } }),
       actions: {
@@ -101,19 +110,13 @@ export const kubeletDevicesComponent: Component<void> = {
         async unhealthy(step: { id: string; for: string }) {
           devices[step.id] = 'Unhealthy';
           plugin?.list(devices);
-          await run.sleep(run.faults.endOf(step.for) - run.world.now);
+          await run.sleep(machine.obstruct(step.for) - run.world.now);
           devices[step.id] = 'Healthy';
           plugin?.list(devices);
         },
       },
-      *unsettled() {
-        const { capacity, allocatable } = api.find(nodes, nodeName)?.status ?? {};
-        if ([capacity, allocatable].some((list) => list?.[resourceName] !== `${ids.length}`))
-          yield 'the Node does not offer all devices';
-        for (const pod of api.list(pods).filter(isPodActive))
-          if (/"health":"Un/.test(JSON.stringify(pod.status)))
-            yield `${keyOf(pod)} reports an unhealthy device`;
-      },
+      // A critical pod is admitted even if its devices are taken.
+      mayWait: () => api.list(pods).some(isCritical),
       // The health of a pod's devices is unknown until the plugin has registered again.
       isRoutine: () => run.phase === 'fresh',
     });
@@ -141,20 +144,21 @@ function checkAssignments({ run, host, processes }: Machine): void {
   run.onChange(nodes, ({ object }, call) => {
     if (call?.fault !== undefined || !Number(object.status?.allocatable?.[resourceName])) return;
     const isRecorded = host.disk.fileSystem.copy().exists('/data/devices/resources.json');
-    run.check('records-devices', isRecorded, () => 'the Node offers a resource that is not recorded');
+    run.check(rules['records-devices'], isRecorded, () => 'the Node offers a resource that is not recorded');
   });
   processes.onStart.add((attempt) => {
-    const { uid, name, plan } = attempt;
+    const { uid, name, plan, container } = attempt;
     const own = devicesOf(attempt);
     const message = (): string => `container ${name} of ${uid} started with the devices "${own}"`;
     const used = processes.running().map(devicesOf).join('');
     const last = processes.of(uid, name).at(-1) ?? attempt;
-    run.check('has-devices', own.length === Number(plan.environment['COUNT']), message);
-    run.check('has-devices', 'DRIVER' in plan.environment, () => `${message()} but no CDI edits`);
-    run.check('exclusive-devices', !ids.some((id) => own.includes(id) && used.includes(id)), message);
-    run.check('keeps-devices', devicesOf(last) === own, message);
+    const count = Number(container.resources?.limits?.[resourceName] ?? 0);
+    const isExclusive = !ids.some((id) => own.includes(id) && used.includes(id));
+    run.check(rules['has-devices'], own.length === count && isExclusive && devicesOf(last) === own, message);
+    if (count === 0) return;
+    run.check(rules['has-devices'], 'DRIVER' in plan.environment, () => `${message()} but no CDI edits`);
     // The host can lose power at any time, and the next kubelet process knows only the durable records.
     const isRecorded = host.disk.fileSystem.copy().exists(recordOf(uid));
-    run.check('records-devices', isRecorded, () => `${message()} before they were recorded`);
+    run.check(rules['records-devices'], isRecorded, () => `${message()} before they were recorded`);
   });
 }

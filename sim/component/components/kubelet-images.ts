@@ -1,13 +1,17 @@
 import type { Pod } from '../../../src/api/types/pod.ts';
 import { encodeBase64 } from '../../../src/base/base64.ts';
 import { encodeUtf8 } from '../../../src/base/bytes.ts';
-import { pods, secrets, serviceAccounts } from '../../../src/client/resources.ts';
+import { secrets, serviceAccounts } from '../../../src/client/resources.ts';
 import { type CredentialProvider, CredentialProviders } from '../../../src/kubelet/credentials/providers.ts';
+import { defineRules } from '../../checks/rules/rule.ts';
 import type { Component } from '../component.ts';
 import { generatePods, kubeletContract, kubeletDefaults } from '../kubelet/contract.ts';
 import { password, privateRegistry } from '../kubelet/image-registry.ts';
 import { Machine } from '../kubelet/machine.ts';
 
+const rules = defineRules('kubelet-images', {
+  'private-images': 'A pod runs a private image only with credentials, even if the node has that image.',
+});
 const recordPath = '/data/image-pulls.json';
 const apiVersion = 'credentialprovider.kubelet.k8s.io/v1';
 const auths = { [privateRegistry]: { username: 'user', password } };
@@ -37,10 +41,18 @@ export const kubeletImagesComponent: Component<void> = {
   generate(plan) {
     const { random } = plan;
     const imagePullSecrets = [{ name: 'invalid' }, { name: 'puller' }];
-    generatePods(plan, () => ({
-      containers: [{ name: 'main', image: `${privateRegistry}/app:${random.pick([1, 1, 1, 'latest'])}` }],
+    const images = [1, 1, 1, 'latest'].map((tag) => `${privateRegistry}/app:${tag}`);
+    const generateSpec = () => ({
+      containers: [{ name: 'main', image: random.pick(images) }],
       ...random.pick([{}, {}, { imagePullSecrets }, { serviceAccountName: 'puller' }]),
-    }));
+    });
+    const focus = [
+      'spec',
+      'spec.containers.image',
+      'spec.containers.imagePullPolicy',
+      'spec.initContainers.image',
+    ];
+    generatePods(plan, generateSpec, { focus, values: { 'Container.image': ['app', ...images] } });
     if (random.chance(0.1)) plan.add(plan.time(), 'damage-record', true);
   },
   setUp(run) {
@@ -53,6 +65,7 @@ export const kubeletImagesComponent: Component<void> = {
     api.put(serviceAccounts, { metadata: { name: 'puller', annotations: { role: 'puller' } } });
     machine.processes.programs.set('provider', async (self) => {
       const fault = run.phase === 'faults' ? random.pick(['', '', 'exit', 'output']) : '';
+      if (fault !== '') machine.obstruct('20s');
       const response = {
         apiVersion,
         kind: 'CredentialProviderResponse',
@@ -63,11 +76,15 @@ export const kubeletImagesComponent: Component<void> = {
       await self.platform.clock.sleep(300);
       return fault === 'exit' ? 1 : 0;
     });
-    const lacksCredentials = ({ spec }: Pod): boolean =>
-      !spec.imagePullSecrets && spec.serviceAccountName !== 'puller';
-    machine.processes.onStart.add(({ uid }) => {
-      const isDenied = api.list(pods).some((pod) => pod.metadata.uid === uid && lacksCredentials(pod));
-      run.check('private-images', !isDenied, () => `${uid} runs a private image without credentials`);
+    const lacksCredentials = ({
+      metadata,
+      spec: { imagePullSecrets = [], serviceAccountName },
+    }: Pod): boolean =>
+      metadata.namespace !== 'default' ||
+      ![serviceAccountName, ...imagePullSecrets.map(({ name }) => name)].includes('puller');
+    machine.processes.onStart.add(({ uid, pod, plan }) => {
+      const isDenied = plan.config.image.startsWith(privateRegistry) && lacksCredentials(pod!);
+      run.check(rules['private-images'], !isDenied, () => `${uid} runs a private image without credentials`);
     });
     return kubeletContract(machine, {
       options: ({ platform }) => ({

@@ -1,3 +1,5 @@
+import { listOf, mapOf, textOf } from '../../../src/api/formats/json.ts';
+import { isPodActive } from '../../../src/api/pods/state.ts';
 import { encodeBase64 } from '../../../src/base/base64.ts';
 import { decodeUtf8 } from '../../../src/base/bytes.ts';
 import {
@@ -11,20 +13,25 @@ import {
   secrets,
 } from '../../../src/client/resources.ts';
 import { openCsi } from '../../../src/kubelet/volumes/csi/manager.ts';
+import { lacksVolume } from '../../checks/checkers/cluster/convergence/containers.ts';
+import type { Snapshot } from '../../checks/checkers/cluster/convergence/snapshot.ts';
 import type { Component } from '../component.ts';
 import {
-  containerOf,
+  generateContainer,
   generateLength,
   generatePods,
   kubeletContract,
   kubeletDefaults,
   tokenMillis,
 } from '../kubelet/contract.ts';
-import { CsiDriver, disks, driver, isInUse } from '../kubelet/csi-driver.ts';
-import { Machine, nodeName, rootDirectory, timing } from '../kubelet/machine.ts';
+import { CsiDriver, disks, isInUse, rules } from '../kubelet/csi-driver.ts';
+import { Machine, driver, rootDirectory, timing } from '../kubelet/machine.ts';
+import { nodeName } from '../kubelet/processes.ts';
+import { populate } from '../objects/population.ts';
 import type { Run } from '../run.ts';
 import { durationSchema, keysSchema, textSchema } from '../value-schemas.ts';
 
+const everyKey = ['a', 'b'].map((key) => ({ key, path: key }));
 const volumes = [
   ...disks.map((name) => ({ name, persistentVolumeClaim: { claimName: name } })),
   { name: 'inline', csi: { driver } },
@@ -61,25 +68,26 @@ export const kubeletVolumesComponent: Component<void> = {
     const shared = random.pick([volumes[0]!, random.pick(volumes)]);
     const generateSpec = () => {
       const own = volumes.filter((volume) => volume === shared || random.chance(0.15));
-      const volumeMounts = own.map(({ name }) => ({
-        name,
-        mountPath: `/${name}`,
-        ...(name === 'scratch' && { subPath: 'a/b' }),
-      }));
-      const main = { ...containerOf('main', { STOP_MILLIS: random.pick([0, 8000]) }), volumeMounts };
-      const securityContext = random.pick([{}, {}, { fsGroup: 1 }, { runAsUser: 1 }]);
-      return { serviceAccountName: 'default', securityContext, volumes: own, containers: [main] };
+      const volumeMounts = own.map(({ name }) => ({ name, mountPath: `/${name}` }));
+      const containers = [{ ...generateContainer(plan), volumeMounts }];
+      return { serviceAccountName: 'default', volumes: own, containers };
     };
     generatePods(plan, generateSpec, {
+      focus: ['containers.volumeMounts', 'securityContext', 'volumes.configMap', 'volumes.projected'].map(
+        (one) => `spec.${one}`,
+      ),
+      values: { claimName: disks, 'volumeMounts.name': [shared.name, 'a'] },
       handoverCalls: ['plugin:unpublish', 'plugin:unstage', 'plugin:unstage', 'plugin:stage'],
     });
     plan.mix(4, [
       (at) => plan.add(at, 'plugin-down', generateLength(plan)),
       (at) =>
-        plan.patch(at, configMaps, 0, { data: { a: random.pick(['0', '1']), b: random.pick([null, '1']) } }),
-      (at) => plan.patch(at, secrets, 0, { data: { a: random.pick(['MA==', 'MQ==']) } }),
+        plan.patch(at, random.pick([configMaps, secrets]), 0, {
+          data: { [random.pick(['a', 'b'])]: random.pick([null, 'MA==', 'MQ==']) },
+        }),
+      random.pick(populate(plan, { ref: configMaps, names: ['config'], focus: ['data'] })),
+      (at) => plan.delete(at, csiNodes, 0),
       (at) => plan.add(at, 'expand', { name: random.pick(disks), storage: `${2 + Math.floor(at / 200)}` }),
-      (at) => plan.delete(at, pods, random.integer(6)),
     ]);
   },
   setUp(run) {
@@ -90,16 +98,24 @@ export const kubeletVolumesComponent: Component<void> = {
     machine.processes.onStart.add(({ uid, plan }) => {
       for (const { hostPath } of plan.config.mounts ?? []) {
         const isReady = hostPath.includes('~csi')
-          ? csi.paths().includes(hostPath)
+          ? csi.paths().some((path) => hostPath.startsWith(path))
           : machine.host.disk.fileSystem.exists(hostPath);
-        run.check('volume-order', isReady, () => `a container of ${uid} started without ${hostPath}`);
+        run.check(rules['volume-order'], isReady, () => `a container of ${uid} started without ${hostPath}`);
       }
     });
     run.onChange(pods, ({ key, object: { metadata } }, call) => {
       if (call?.verb !== 'delete') return;
       const isMounted = csi.paths().some((path) => path.includes(`/${metadata.uid}/`));
-      run.check('volume-order', !isMounted, () => `${key} was deleted before its volumes were unpublished`);
+      run.check(
+        rules['volume-order'],
+        !isMounted,
+        () => `${key} was deleted before its volumes were unpublished`,
+      );
     });
+    machine.addGoal(rules['volumes-current'], 50_000, (snapshot) => [
+      ...csiProblems(machine, csi),
+      ...fileProblems(machine, snapshot),
+    ]);
     return kubeletContract(machine, {
       options: () => ({ openCsi, rootDirectory, timing: { ...timing, syncMillis: 25_000 } }),
       actions: {
@@ -114,7 +130,6 @@ export const kubeletVolumesComponent: Component<void> = {
           );
         },
       },
-      unsettled: () => [...csiProblems(machine, csi), ...fileProblems(machine)],
     });
   },
 };
@@ -142,16 +157,19 @@ function createObjects({ api }: Run): void {
 
 function* csiProblems({ run: { api }, processes }: Machine, csi: CsiDriver): Iterable<string> {
   const node = api.find(nodes, nodeName);
-  const mounts = processes.running().flatMap(({ plan }) => plan.config.mounts ?? []);
+  // A pod that waits for something else may hold its volumes already.
+  const running = processes.running();
+  const users = [...api.list(pods).filter(isPodActive), ...running.map(({ pod }) => pod!)];
   for (const path of csi.paths())
-    if (path.includes('~csi') && !mounts.some(({ hostPath }) => hostPath === path))
+    if (path.includes('~csi') && !users.some(({ metadata }) => path.includes(`/${metadata.uid}/`)))
       yield `${path} is mounted`;
   for (const disk of disks) {
-    const isUsed = mounts.some(({ containerPath }) => containerPath === `/${disk}`);
+    const paths = csi.paths(disk);
+    const isUsed = paths.some((path) => path.includes('~csi'));
     const size = api.get(persistentVolumes, disk).spec.capacity?.['storage'];
     const { status } = api.get(persistentVolumeClaims, `default/${disk}`);
     const isExpanded = status?.capacity?.['storage'] === size && !status?.allocatedResourceStatuses;
-    if (csi.paths(disk).length > 0 !== isUsed || isInUse(node, disk) !== isUsed)
+    if (paths.length > 0 !== isUsed || isInUse(node, disk) !== isUsed)
       yield `${disk} is wrongly mounted or reported`;
     if (isUsed && (!isExpanded || `${csi.bytes.get(disk) ?? 1}` !== size)) yield `${disk} is not expanded`;
   }
@@ -162,24 +180,35 @@ function* csiProblems({ run: { api }, processes }: Machine, csi: CsiDriver): Ite
     yield 'the driver is not reported';
 }
 
-function* fileProblems({ run, host, processes }: Machine): Iterable<string> {
+function* fileProblems({ run, host, processes }: Machine, snapshot: Snapshot): Iterable<string> {
   const read = (path: string, encode = decodeUtf8): string | undefined => {
     const file = host.disk.fileSystem.lookUp(path);
     return file?.type === 'file' ? encode(file.read(0, file.sizeBytes)) : undefined;
   };
-  for (const { hostPath, containerPath } of processes
-    .running()
-    .flatMap(({ plan }) => plan.config.mounts ?? [])) {
-    if (containerPath !== '/config' && containerPath !== '/token') continue;
-    const isSecret = containerPath === '/token';
-    const { data = {} } = isSecret
-      ? run.api.get(secrets, 'default/config')
-      : run.api.get(configMaps, 'default/config');
-    if (
-      ['a', 'b'].some((key) => read(`${hostPath}/${key}`, isSecret ? encodeBase64 : decodeUtf8) !== data[key])
-    )
-      yield `${hostPath} is outdated`;
-    if (isSecret && !(run.world.now - Number(read(`${hostPath}/token`)) < tokenMillis))
-      yield `${hostPath} has no valid token`;
+  for (const { uid, container, plan } of processes.running()) {
+    const pod = snapshot.pods.find((one) => one.metadata.uid === uid && isPodActive(one));
+    if (pod === undefined || lacksVolume(pod, snapshot)) continue;
+    for (const { name, mountPath, subPath, subPathExpr } of container.volumeMounts ?? []) {
+      const root = plan.config.mounts?.find(({ containerPath }) => containerPath === mountPath)?.hostPath;
+      const volume = mapOf(subPath || subPathExpr ? {} : pod.spec.volumes?.find((one) => one.name === name));
+      // A later source replaces the files of an earlier one.
+      const sources = [volume, ...listOf(mapOf(volume['projected'])['sources']).map(mapOf)];
+      const { path: token } = mapOf(sources.at(-1)!['serviceAccountToken']);
+      if (token && !(run.world.now - Number(read(`${root}/${token}`)) < tokenMillis))
+        yield `${root} has no valid token`;
+      const { configMap, secret } = sources.at(token ? -2 : -1)!;
+      const { secretName, name: source = secretName, items = everyKey } = mapOf(configMap ?? secret);
+      const { data, immutable } = mapOf(
+        snapshot.state.get(secret ? secrets : configMaps, pod.metadata.namespace, textOf(source)),
+      );
+      for (const { key, path } of source && !immutable ? listOf(items).map(mapOf) : []) {
+        const [actual, expected] = [
+          read(`${root}/${path}`, secret ? encodeBase64 : decodeUtf8),
+          mapOf(data)[textOf(key)],
+        ];
+        if (actual !== expected && path !== token && (expected !== undefined || sources.length === 1))
+          yield `${root}/${path} is outdated`;
+      }
+    }
   }
 }

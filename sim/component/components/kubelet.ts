@@ -1,24 +1,26 @@
-import { mustParseQuantity } from '../../../src/api/formats/quantity.ts';
+import { equalJson } from '../../../src/api/formats/json.ts';
 import { isMirror } from '../../../src/api/pods/annotations.ts';
-import { isPodActive } from '../../../src/api/pods/state.ts';
+import { isPodActive, isPodReady } from '../../../src/api/pods/state.ts';
 import type { Pod } from '../../../src/api/types/pod.ts';
 import { keyOf } from '../../../src/client/informer.ts';
-import { nodes, pods } from '../../../src/client/resources.ts';
+import { leases, nodes, pods } from '../../../src/client/resources.ts';
 import { checkStaticPod } from '../../../src/kubelet/pod/static-pod-validation.ts';
-import { probeProgram } from '../../cluster/containers/adapt-pod.ts';
+import { causeOfEnd } from '../../checks/checkers/cluster/convergence/containers.ts';
+import { isCritical } from '../../checks/checkers/cluster/pod-policies.ts';
+import { defineRules } from '../../checks/rules/rule.ts';
 import type { ProbeKind } from '../../cluster/containers/behaviour.ts';
 import { choose } from '../actions.ts';
 import type { Component } from '../component.ts';
 import type { Instance } from '../instance.ts';
 import {
-  containerOf,
+  generateContainer,
   generateLength,
   generatePods,
   kubeletContract,
   kubeletDefaults,
 } from '../kubelet/contract.ts';
-import { Machine, timing } from '../kubelet/machine.ts';
-import { restartAllCode } from '../kubelet/pod-rules.ts';
+import { Machine } from '../kubelet/machine.ts';
+import { populate } from '../objects/population.ts';
 import type { Choice, Plan } from '../plan.ts';
 import {
   choiceSchema,
@@ -29,7 +31,24 @@ import {
   textSchema,
 } from '../value-schemas.ts';
 
+const rules = defineRules('kubelet', {
+  'static-pods-mirrored': 'A static pod and its mirror follow the manifest.',
+  'evicts-in-time': 'Pods are evicted while they exceed the limit of a volume, or the node lacks memory.',
+});
 const manifestPath = '/manifests/static.json';
+const scratch = { name: 'scratch', emptyDir: { sizeLimit: '10Ki' } };
+const lifecycleFields = [
+  'startupProbe',
+  'readinessProbe',
+  'livenessProbe',
+  'lifecycle',
+  'restartPolicyRules',
+];
+const focus = [
+  ...lifecycleFields.flatMap((one) => [`containers.${one}`, `containers.${one}`, `initContainers.${one}`]),
+  ...['resources', 'resizePolicy', 'terminationMessagePolicy'].map((one) => `containers.${one}`),
+  ...['initContainers', 'initContainers.image', 'activeDeadlineSeconds', 'readinessGates', 'priority'],
+].map((path) => `spec.${path}`);
 const failures = ['start', 'startup', 'readiness', 'liveness'];
 
 /** The kubelet with probes, hooks, resizes, ephemeral containers, static pods, evictions and shutdowns. */
@@ -64,7 +83,12 @@ export const kubeletComponent: Component<void> = {
       if (random.chance(0.3))
         plan.add(at, 'fault', { target, verb, effect: 'fail', for: generateLength(plan) });
     };
-    generatePods(plan, () => generateSpec(plan));
+    generatePods(plan, () => generateSpec(plan), { focus, values: valuesOf(plan) });
+    if (random.chance(0.2))
+      plan.mix(
+        2,
+        [nodes, leases].flatMap((ref) => populate(plan, { ref })),
+      );
     plan.mix(6, [
       (at) =>
         plan.add(at, 'unhealthy', {
@@ -89,9 +113,10 @@ export const kubeletComponent: Component<void> = {
         plan.delete(at + 1000, pods, 'default/a', { gracePeriodSeconds: 2 });
       },
       (at) => plan.add(at, 'debug', any()),
+      (at) => plan.patch(at, pods, any(), { status: { phase: 'Failed' } }, 'status'),
       (at) => plan.add(at, 'mark-unready', any()),
       (at) => plan.add(at, 'manifest', random.pick(['', 'app:1', 'app:1', 'app:2'])),
-      (at) => (random.chance(0.5) ? plan.delete(at, nodes, 0) : plan.patch(at, nodes, 0, unready, 'status')),
+      (at) => plan.patch(at, nodes, 0, unready, 'status'),
       (at) => plan.add(at, 'pressure', { bytes: random.pick([50e6, 200e6]), for: generateLength(plan) }),
       (at) => {
         plan.add(at, 'shutdown', true);
@@ -115,6 +140,25 @@ export const kubeletComponent: Component<void> = {
     run.onChange(pods, () => {
       if (world.now < measuredUntilMillis || stopping?.incarnation.alive === true) allowEvictions();
     });
+    const fileSystem = () => machine.host.disk.fileSystem;
+    machine.addGoal(rules['static-pods-mirrored'], 60_000, function* (snapshot) {
+      const mirror = snapshot.pods.find(isMirror);
+      if (mirror?.metadata.deletionTimestamp && mirror.metadata.finalizers?.length) return;
+      const image = mirror && isPodActive(mirror) ? mirror.spec.containers[0]!.image : '';
+      if (image !== staticImage) yield `the mirror pod does not have the image "${staticImage}"`;
+      for (const { pod, plan } of machine.processes.running())
+        if (pod === undefined && plan.config.image !== staticImage) yield 'an old static pod still runs';
+    });
+    machine.addGoal(rules['evicts-in-time'], 20_000, function* (snapshot) {
+      const candidates = snapshot.pods.filter(
+        (pod) => isPodActive(pod) && !isMirror(pod) && !isCritical(pod) && !causeOfEnd(pod, snapshot),
+      );
+      for (const pod of candidates)
+        if (fileSystem().exists(`${scratchOf(pod)}/large`)) yield `${keyOf(pod)} exceeds its limit`;
+      const running = candidates.filter(isPodReady).map(keyOf);
+      if (isShort() && pressure.bytes < 100e6 && running.length > 0)
+        yield `none of ${candidates.map(keyOf)} is evicted`;
+    });
     return kubeletContract(machine, {
       options: (instance) => ({
         staticPods: { directory: '/manifests', check: (pod) => Promise.resolve(checkStaticPod(pod)) },
@@ -132,22 +176,23 @@ export const kubeletComponent: Component<void> = {
       }),
       actions: {
         unhealthy(step: { kind: ProbeKind | 'start'; for: string }) {
-          machine.processes.failsUntilMillis[step.kind] = faults.endOf(step.for);
+          machine.processes.failsUntilMillis[step.kind] = machine.obstruct(step.for);
         },
         edit({ pod, ...change }: { pod: Choice; resources?: object }) {
           const chosen = choose(api, pods, pod);
-          const patch = { spec: { containers: [{ name: 'main', ...change }] } };
+          const patch = { spec: { containers: [{ name: chosen.spec.containers[0]!.name, ...change }] } };
           if (!isMirror(chosen))
             api.patch(pods, keyOf(chosen), patch, change.resources ? 'resize' : '', 'strategic');
         },
         debug(pod: Choice) {
           const chosen = choose(api, pods, pod);
-          const spec = { ephemeralContainers: [containerOf('debug')] };
+          const spec = { ephemeralContainers: [{ name: 'debug', image: 'app:1' }] };
           if (!isMirror(chosen)) api.patch(pods, keyOf(chosen), { spec }, 'ephemeralcontainers');
         },
         'fill-volume'(pod: Choice) {
           const chosen = choose(api, pods, pod);
-          if (!machine.host.disk.fileSystem.exists(scratchOf(chosen))) return;
+          const hasLimit = chosen.spec.volumes?.some((volume) => equalJson(volume, scratch));
+          if (!hasLimit || !fileSystem().exists(scratchOf(chosen))) return;
           machine.writeFile(`${scratchOf(chosen)}/large`, 'x'.repeat(20_000));
           machine.evictable.add(chosen.metadata.uid);
         },
@@ -157,6 +202,7 @@ export const kubeletComponent: Component<void> = {
         },
         manifest(image: string) {
           staticImage = image;
+          machine.obstruct('20s');
           machine.writeFile(manifestPath, image && manifestOf(image));
         },
         pressure(step: { bytes: number; for: string }) {
@@ -170,75 +216,34 @@ export const kubeletComponent: Component<void> = {
           allowEvictions();
         },
       },
-      *unsettled() {
-        const image = api.list(pods).find((pod) => isMirror(pod) && isPodActive(pod))?.spec
-          .containers[0]!.image;
-        if ((image ?? '') !== staticImage) yield `the mirror pod does not have the image "${staticImage}"`;
-        for (const pod of api.list(pods))
-          if (machine.host.disk.fileSystem.exists(`${scratchOf(pod)}/large`))
-            yield `${keyOf(pod)} exceeds the limit of its volume`;
-        yield* resizeProblems(machine);
-      },
-      // As upstream, a resize that the runtime has rejected is retried by the periodic sync.
-      settleMillis: () =>
-        machine.wasHit(({ verb }) => verb === 'updateContainerResources') ? timing.syncMillis : 0,
       // Each kubelet process builds the status of a static pod from the beginning.
       isRoutine: ({ after }) => after !== undefined && isMirror(after),
     });
   },
 };
 
-function generateSpec({ random }: Plan): object {
-  const maybe = <T>(chance: number, value: T): T | undefined => (random.chance(chance) ? value : undefined);
-  const probe = (kind: ProbeKind, successThreshold = 1) =>
-    maybe(0.35, {
-      ...random.pick<object>([
-        { exec: { command: [probeProgram, kind] } },
-        { httpGet: { port: 8080, path: `/${kind}` } },
-        { grpc: { port: 8082, service: kind } },
-      ]),
-      periodSeconds: 8,
-      timeoutSeconds: 3600,
-      failureThreshold: 2,
-      successThreshold,
-    });
-  const hook = () => maybe(0.2, { exec: { command: ['sleep', random.pick(['1', '15'])] } });
-  const restartAll = {
-    action: 'RestartAllContainers',
-    exitCodes: { operator: 'In', values: [restartAllCode] },
-  };
-  const restartPolicy = random.pick(['Always', 'OnFailure', 'Never']);
-  const volumes = maybe(0.4, [{ name: 'scratch', emptyDir: { sizeLimit: '10Ki' } }]);
-  const main = {
-    ...containerOf('main', {
-      HTTP_PORT: 8080,
-      GRPC_PORT: 8082,
-      STOP_MILLIS: random.pick([0, 3000, 3_600_000]),
-    }),
-    ...maybe(0.25, { restartPolicy, restartPolicyRules: [restartAll] }),
-    resources: {
-      requests: { cpu: random.pick(['250m', '250m', '1']) },
-      limits: maybe(0.15, { 'ephemeral-storage': '1Gi' }),
-    },
-    volumeMounts: volumes && [{ name: 'scratch', mountPath: '/scratch' }],
-    startupProbe: probe('startup'),
-    readinessProbe: probe('readiness', 2),
-    livenessProbe: probe('liveness'),
-    lifecycle: { postStart: hook(), preStop: hook() },
-    terminationMessagePolicy: maybe(0.3, 'FallbackToLogsOnError'),
-  };
-  const second = {
-    ...containerOf('second', { TCP_PORT: 8081 }),
-    readinessProbe: maybe(0.5, { tcpSocket: { port: 8081 } }),
-  };
-  const init = maybe(0.3, containerOf('init', { RUN_MILLIS: 1000 }));
-  const sidecar = maybe(0.25, { ...containerOf('sidecar'), restartPolicy: 'Always' });
+/** The requests fill the node, and the action `fill-volume` needs the volume. */
+function generateSpec(plan: Plan): object {
+  const resources = { requests: { cpu: plan.random.pick(['250m', '250m', '1']) } };
+  const main = { ...generateContainer(plan), ...(plan.random.chance(0.8) && { resources }) };
+  const volumeMounts = [{ name: 'scratch', mountPath: '/scratch' }];
+  return plan.random.pick([
+    { containers: [main] },
+    { volumes: [scratch], containers: [{ ...main, volumeMounts }] },
+  ]);
+}
+
+function valuesOf(plan: Plan) {
+  const sidecar = (name: string) => ({ ...generateContainer(plan, name), restartPolicy: 'Always' });
+  const handlers = [{ exec: { command: ['true'] } }, { httpGet: { port: 80 } }];
   return {
-    restartPolicy,
-    volumes,
-    activeDeadlineSeconds: maybe(0.1, 20),
-    initContainers: [init, sidecar].filter(Boolean),
-    containers: [main, maybe(0.25, second)].filter(Boolean),
+    initContainers: [generateContainer(plan, 'init'), sidecar('setup'), sidecar('proxy')],
+    Probe: handlers.flatMap((handler) =>
+      [1, 2].map((failureThreshold) => ({ ...handler, failureThreshold })),
+    ),
+    LifecycleHandler: [...handlers, { exec: { command: ['sleep', '15'] } }, { sleep: { seconds: 2 } }],
+    conditionType: ['example.com/Checked'],
+    priority: [1, 2e9],
   };
 }
 
@@ -247,17 +252,6 @@ function scratchOf({ metadata }: Pod): string {
 }
 
 function manifestOf(image: string): string {
-  const spec = { containers: [{ ...containerOf('main', { STOP_MILLIS: 25_000 }), image }] };
+  const spec = { containers: [{ name: 'main', image, env: [{ name: 'STOP_MILLIS', value: '25000' }] }] };
   return JSON.stringify({ apiVersion: 'v1', kind: 'Pod', metadata: { name: 'static' }, spec });
-}
-
-/** If all requests fit the node, every container has what it requests. */
-function* resizeProblems({ run, processes }: Machine): Iterable<string> {
-  const sharesOf = ({ spec }: Pod): number =>
-    (Number(mustParseQuantity(spec.containers[0]!.resources?.requests?.['cpu'] ?? '0').nanos) * 1024) / 1e9;
-  const active = run.api.list(pods).filter(isPodActive);
-  if (active.reduce((sum, pod) => sum + sharesOf(pod), 0) > 2048) return;
-  for (const pod of active)
-    for (const { uid, resources } of processes.running(pod.metadata.uid, 'main'))
-      if (resources?.cpuShares !== sharesOf(pod)) yield `${uid} is not resized`;
 }

@@ -1,20 +1,22 @@
 /** The generator and the contract that all components of the kubelet share. */
 
 import { formatTime } from '../../../src/api/formats/time.ts';
-import { allContainerStatuses, allContainers } from '../../../src/api/pods/all-containers.ts';
-import { mirrorAnnotation } from '../../../src/api/pods/annotations.ts';
-import { isPodActive, isPodReady } from '../../../src/api/pods/state.ts';
+import { allContainerStatuses } from '../../../src/api/pods/all-containers.ts';
 import type { Pod } from '../../../src/api/types/pod.ts';
-import { keyOf } from '../../../src/client/informer.ts';
-import { leases, nodes, pods } from '../../../src/client/resources.ts';
+import { pods } from '../../../src/client/resources.ts';
 import type { KubeletOptions } from '../../../src/kubelet/kubelet-options.ts';
+import { hadDelayedStatus } from '../../checks/rules/kubelet.ts';
 import type { Contract } from '../component.ts';
 import type { Instance } from '../instance.ts';
+import { ObjectGenerator, type GeneratorOptions } from '../objects/generator.ts';
+import { populate } from '../objects/population.ts';
 import type { Plan } from '../plan.ts';
 import { countSchema, durationSchema, keysSchema, positiveSchema } from '../value-schemas.ts';
-import { type Machine, nodeName, rareCalls, timing } from './machine.ts';
-import { PodRules, restartAllCode, restarts } from './pod-rules.ts';
-import type { Attempt } from './processes.ts';
+import { addGoals } from './goals.ts';
+import { privateRegistry } from './image-registry.ts';
+import { type Machine, rareCalls, timing } from './machine.ts';
+import { checkPods } from './pod-rules.ts';
+import { nodeName, restartsForever } from './processes.ts';
 import { createServerClient, serverPaths, users } from './server-client.ts';
 
 const diskFaults = {
@@ -39,39 +41,31 @@ export const kubeletDefaults = {
 
 export const tokenMillis = 180_000;
 
-/** The directories whose entries have the UID of a pod in their names. Only the first two outlive a pod's end. */
-const podDirectories = ['pods', 'log/pods', 'addresses', 'volumes', 'memory', 'devices/pods', 'kubelet/pods'];
-
 const podNames = ['a', 'b', 'c'];
 
-interface PodOptions {
+interface PodOptions extends Omit<GeneratorOptions, 'ref'> {
   readonly startMillis?: number;
   /** The calls, as `target:verb`, that release and acquire a resource that passes from one pod to the next. */
   readonly handoverCalls?: readonly string[];
 }
 
 /** Adds pods with generated specs, and the steps that end them and disturb their node. */
-export function generatePods(
-  plan: Plan,
-  generateSpec: () => object,
-  { startMillis = 0, handoverCalls }: PodOptions = {},
-): void {
+export function generatePods(plan: Plan, generateSpec: () => object, options: PodOptions): void {
   const { random } = plan;
-  const create = (at: number, name = random.pick(podNames)): void => {
+  const { startMillis = 0, handoverCalls } = options;
+  const population = { ...options, ref: pods, values: { nodeName: [nodeName], ...options.values } };
+  const base = (name: string) => {
     const restartPolicy = random.pick(['Always', 'Always', 'OnFailure', 'Never']);
-    const spec = { nodeName, restartPolicy, terminationGracePeriodSeconds: 10, ...generateSpec() };
-    plan.create(at, pods, { metadata: { name }, spec });
+    return { metadata: { name }, spec: { nodeName, restartPolicy, ...generateSpec() } };
   };
+  const generator = new ObjectGenerator(random, population);
+  const create = (at: number, name: string): void => plan.create(at, pods, generator.create(base(name)));
   create(startMillis + random.pick([0, 500]), 'a');
-  create(plan.time());
-  plan.mix(7, [
-    create,
-    (at) => plan.delete(at, pods, random.integer(6), { gracePeriodSeconds: random.pick([0, 2, 10, 60]) }),
-    (at) => {
-      plan.delete(at, pods, 'default/a', { gracePeriodSeconds: random.pick([0, 0, 2]) });
-      create(at + plan.magnitude(1, 10_000), 'a');
-    },
-    (at) => plan.add(at, 'exit', { container: random.integer(6), code: random.pick([0, 1, restartAllCode]) }),
+  if (startMillis > 0) create(startMillis + plan.time(), 'b');
+  plan.mix(4, populate(plan, { ...population, base, names: podNames.slice(1) }));
+  plan.mix(5, [
+    (at) => plan.delete(at, pods, random.integer(6)),
+    (at) => plan.add(at, 'exit', { container: random.integer(6), code: random.pick([0, 0, 1, 2]) }),
     (at) =>
       plan.add(at, 'restart', { how: random.pick(['kill', 'kill', 'crash']), after: generateLength(plan) }),
     () => plan.add(plan.timeOfAnyStep(), 'crash-after-events', plan.magnitude(5, 300)),
@@ -116,14 +110,13 @@ export function generateLength(plan: Plan): string {
   return `${plan.magnitude(500, plan.durationMillis)}ms`;
 }
 
-export function containerOf(name: string, variables: Readonly<Record<string, number>> = {}) {
-  const env = Object.entries(variables).map(([key, value]) => ({ name: key, value: `${value}` }));
+/** Returns a container that exits at once after SIGTERM, slowly, or never. */
+export function generateContainer({ random }: Plan, name = 'main') {
+  const env = [{ name: 'STOP_MILLIS', value: random.pick(['0', '3000', '8000', '3600000']) }];
   return { name, image: 'app:1', env };
 }
 
-interface ContractParts extends Partial<
-  Pick<Contract, 'actions' | 'unsettled' | 'settleMillis' | 'isRoutine'>
-> {
+interface ContractParts extends Partial<Pick<Contract, 'actions' | 'isRoutine'>> {
   options(instance: Instance): Partial<KubeletOptions>;
   /** Reports whether a pod lacks something that it needs to start. */
   mayWait?(pod: Pod): boolean;
@@ -131,7 +124,14 @@ interface ContractParts extends Partial<
 
 export function kubeletContract(machine: Machine, parts: ContractParts): Contract {
   const { run, host, processes } = machine;
-  new PodRules(machine).subscribe();
+  const { rules } = run;
+  rules.enable(['kubelet']);
+  rules.liveNodes.add(nodeName);
+  run.requests.user = `system:node:${nodeName}`;
+  const behaviours = [{ image: `${privateRegistry}/*`, fail: { pull: 'always' } }] as const;
+  rules.model = { ...rules.model, behaviours, timing: { ...rules.model.timing, kubelet: timing } };
+  checkPods(machine);
+  addGoals(machine, (pod) => parts.mayWait?.(pod) === true);
   // A token is its time of issue.
   run.api.handlers.set('serviceaccounts/token', () => ({
     spec: { expirationSeconds: tokenMillis / 1000 },
@@ -150,22 +150,14 @@ export function kubeletContract(machine: Machine, parts: ContractParts): Contrac
       request: createServerClient(machine),
       'crash-after-events': (events: number) => host.crashAfterEvents(events),
       disk(step: { fault: keyof typeof diskFaults; for: string }) {
-        machine.diskFailsUntilMillis = run.faults.endOf(step.for);
+        machine.diskFailsUntilMillis = machine.obstruct(step.for);
         Object.assign(host.disk.faults, diskFaults[step.fault]);
         run.after(machine.diskFailsUntilMillis - run.world.now, () => host.disk.clearFaults());
       },
-      'plugin-down': (length: string) => (machine.pluginDownUntilMillis = run.faults.endOf(length)),
+      'plugin-down': (length: string) => (machine.pluginDownUntilMillis = machine.obstruct(length)),
       ...parts.actions,
     },
-    *unsettled() {
-      for (const pod of run.api.list(pods)) {
-        if (pod.metadata.deletionTimestamp !== undefined) yield `${keyOf(pod)} is not deleted`;
-        else if (isPodActive(pod) && parts.mayWait?.(pod) !== true) yield* podProblems(machine, pod);
-      }
-      yield* nodeProblems(machine);
-      yield* parts.unsettled?.() ?? [];
-    },
-    settleMillis: () => 240_000 + (parts.settleMillis?.() ?? 0),
+    settleMillis: () => 240_000,
     backoffMillisMax: 60_000,
     quietMillis: 25_000,
     settlesEarly: true,
@@ -173,90 +165,18 @@ export function kubeletContract(machine: Machine, parts: ContractParts): Contrac
       if (change.resource !== 'pods' || change.before === undefined) return change.resource === 'nodes';
       const pod = change.before as Pod;
       // A fresh kubelet may correct details, such as an exit that the runtime failed to persist.
-      const mayLoseMessage = (name: string): boolean =>
-        processes
-          .of(localUidOf(pod), name)
-          .slice(-2)
-          .some((attempt) => machine.hadDiskFault(attempt));
       const summaryOf = ({ status }: Pod) =>
         allContainerStatuses(status)
-          .map(({ name, ready, restartCount, state, lastState }) => [
+          .map(({ ready, restartCount, state, lastState }) => [
             status?.phase,
             ready,
             restartCount,
-            mayLoseMessage(name) ? '' : (state?.terminated ?? lastState?.terminated)?.message,
+            machine.hadLocalFault ? '' : (state?.terminated ?? lastState?.terminated)?.message,
           ])
           .join();
-      const isDetail =
-        summaryOf(pod) === summaryOf(change.object as Pod) || machine.hadDelayedWrite(change.key);
-      return (
-        (run.phase === 'fresh' && isDetail) ||
-        parts.isRoutine?.(change) === true ||
-        parts.mayWait?.(pod) === true
-      );
+      if (restartsForever(pod) || parts.isRoutine?.(change) || parts.mayWait?.(pod)) return true;
+      if (run.phase !== 'fresh') return false;
+      return summaryOf(pod) === summaryOf(change.object as Pod) || hadDelayedStatus(pod, run.bus.state);
     },
   };
-}
-
-/** A static pod runs under another UID than its mirror has. */
-function localUidOf({ metadata }: Pod): string {
-  return metadata.annotations?.[mirrorAnnotation] ?? metadata.uid;
-}
-
-/** As upstream, a kubelet that restarts while it stops a container for a failed hook leaves that container running. */
-function mustStop(machine: Machine, { hasReceivedSigterm, instance, plan }: Attempt): boolean {
-  return hasReceivedSigterm === true && (instance.incarnation.alive || !machine.hookHasFailed(plan.id));
-}
-
-function* podProblems(machine: Machine, pod: Pod): Iterable<string> {
-  const uid = localUidOf(pod);
-  let finished = 0;
-  for (const { name, image } of allContainers(pod.spec).filter((one) => one.name !== 'init')) {
-    const status = allContainerStatuses(pod.status).find((one) => one.name === name);
-    const [attempt] = machine.processes.running(uid, name);
-    const exit = status?.state?.terminated;
-    if (name === 'debug') {
-      if ((attempt === undefined ? exit : status?.state?.running) === undefined)
-        yield `${name} of ${uid} has not run, or has an outdated status`;
-    } else if (attempt === undefined && exit !== undefined && !restarts(pod, name, exit.exitCode)) finished++;
-    else if (attempt?.plan.config.image !== image || mustStop(machine, attempt))
-      yield `${name} of ${uid} does not run ${image}`;
-    else if (
-      !status?.ready ||
-      !status.containerID?.endsWith(attempt.plan.id) ||
-      pod.status?.podIP !== attempt.plan.ip
-    )
-      yield `${name} of ${uid} has an outdated status`;
-  }
-  if (finished === pod.spec.containers.length || pod.spec.activeDeadlineSeconds) yield `${uid} has not ended`;
-  if (pod.status?.phase !== 'Running' || isPodReady(pod) !== (finished === 0))
-    yield `${uid} has the wrong phase or readiness`;
-}
-
-function* nodeProblems({ run, host, processes }: Machine): Iterable<string> {
-  const { api } = run;
-  const { fileSystem } = host.disk;
-  const active = api.list(pods).filter(isPodActive).map(localUidOf);
-  for (const { uid, name } of processes.running())
-    if (!active.includes(uid)) yield `${name} of ${uid} still runs`;
-  // If the runtime cannot undo the creation of a sandbox, its next process does.
-  const abandoned = run.instances
-    .at(-1)!
-    .calls.filter(({ fault, verb }) => fault && verb.startsWith('remove'))
-    .map(({ key }) => key.split('_').at(-1)!)
-    .filter((uid) => processes.of(uid).length === 0);
-  for (const directory of podDirectories.filter((name) => fileSystem.exists(`/data/${name}`))) {
-    const owners = [...(podDirectories.indexOf(directory) < 2 ? api.list(pods).map(localUidOf) : active)];
-    if (directory === 'pods' || directory === 'addresses') owners.push(...abandoned);
-    for (const name of fileSystem.list(`/data/${directory}`))
-      if (!name.endsWith('.draft') && !name.split(/[_.]/).some((part) => owners.includes(part)))
-        yield `${directory}/${name} is left`;
-  }
-  const conditions = api
-    .find(nodes, nodeName)
-    ?.status?.conditions?.filter(({ status }) => status !== 'False');
-  const text = conditions?.map(({ type, status }) => `${type}=${status}`).join();
-  if (text !== 'Ready=True') yield `the Node has the conditions ${text}`;
-  const renewedMillis = Date.parse(api.list(leases)[0]?.spec?.renewTime ?? '');
-  if (!(api.wallMillis() - renewedMillis < 2 * timing.leaseRenewMillis)) yield 'the Lease is not renewed';
 }

@@ -1,4 +1,4 @@
-import { equalJson } from '../../../src/api/formats/json.ts';
+import { equalJson, mapOf } from '../../../src/api/formats/json.ts';
 import { isPodTerminal } from '../../../src/api/pods/state.ts';
 import { attachmentName } from '../../../src/api/storage/attachment-name.ts';
 import { csiVolumeName } from '../../../src/api/storage/binding.ts';
@@ -7,10 +7,16 @@ import { nodes, pods, volumeAttachments } from '../../../src/client/resources.ts
 import { registrationService } from '../../../src/kubelet/plugins/registration.ts';
 import type { Handlers } from '../../../src/kubelet/plugins/unary-methods.ts';
 import { nodeCapability, nodeService } from '../../../src/kubelet/volumes/csi/messages.ts';
+import { defineRules } from '../../checks/rules/rule.ts';
 import { servePlugin } from '../../cluster/cloud/serve-plugin.ts';
-import { type Machine, type PluginCall, nodeName, rootDirectory } from './machine.ts';
+import { type Machine, type PluginCall, driver, rootDirectory } from './machine.ts';
+import { nodeName } from './processes.ts';
 
-export const driver = 'disk.example.com';
+export const rules = defineRules('kubelet-volumes', {
+  'volume-order':
+    'A volume is reported in use, attached, staged, published and used in order, and released in reverse.',
+  'volumes-current': 'Mounts, their files and sizes, and the reported drivers follow the objects in the API.',
+});
 /** Each disk has a PersistentVolume and a claim with its name. */
 export const disks = ['x', 'y'];
 
@@ -40,7 +46,7 @@ export class CsiDriver {
         const isMounted = this.paths(disk).some(
           (path) => this.#mounts.get(path)!.atMillis < call!.sentAtMillis,
         );
-        run.check('volumes-in-use', !isMounted, () => `${disk} left volumesInUse while it was mounted`);
+        run.check(rules['volume-order'], !isMounted, () => `${disk} left volumesInUse while it was mounted`);
       }
     });
   }
@@ -61,8 +67,12 @@ export class CsiDriver {
     for (const disk of disks) {
       const name = attachmentOf(disk);
       const isAttached = api.find(volumeAttachments, name) !== undefined;
-      if (wanted.some((volume) => volume.name === disk) || (isAttached && isInUse(node, disk))) {
-        if (!isAttached) api.put(volumeAttachments, { metadata: { name }, status: { attached: true } });
+      if (
+        wanted.some((volume) => mapOf(volume['persistentVolumeClaim'])['claimName'] === disk) ||
+        (isAttached && isInUse(node, disk))
+      ) {
+        const spec = { nodeName, source: { persistentVolumeName: disk } };
+        if (!isAttached) api.put(volumeAttachments, { metadata: { name }, spec, status: { attached: true } });
         volumesAttached.push({ name: csiVolumeName({ driver, volumeHandle: disk }), devicePath: '' });
       } else api.remove(volumeAttachments, name);
     }
@@ -75,10 +85,11 @@ export class CsiDriver {
     const { STAGE_UNSTAGE_VOLUME, EXPAND_VOLUME } = nodeCapability.values;
     const change = (verb: string, volumeId: string, path: string, isAllowed: () => boolean) =>
       call(verb, volumeId, () => {
-        run.check('volume-order', isAllowed(), () => `${verb} of ${volumeId} at ${path} is too early`);
+        run.check(rules['volume-order'], isAllowed(), () => `${verb} of ${volumeId} at ${path} is too early`);
         if (verb.startsWith('un')) this.#mounts.delete(path);
         else this.#mounts.set(path, { volumeId, powerCuts: host.powerCuts, atMillis: run.world.now });
         if (verb === 'publish') host.disk.fileSystem.makeDirectory(path);
+        if (verb === 'unpublish') host.disk.fileSystem.removeTree(path);
         return {};
       });
     const info = { nodeId: nodeName, accessibleTopology: { segments: [{ key: 'zone', value: 'a' }] } };

@@ -1,5 +1,6 @@
 import { decodeUtf8, encodeUtf8 } from '../../../src/base/bytes.ts';
 import { Metrics } from '../../../src/base/metrics.ts';
+import { pods } from '../../../src/client/resources.ts';
 import { grpcCode } from '../../../src/grpc/status.ts';
 import { isExpectedFailure } from '../../../src/kubelet/failures.ts';
 import {
@@ -12,6 +13,10 @@ import { PluginError } from '../../../src/kubelet/plugins/plugin-client.ts';
 import { RuntimeError } from '../../../src/kubelet/runtime/runtime.ts';
 import { DiskError, ProcessError } from '../../../src/platform/errors.ts';
 import type { Platform } from '../../../src/platform/platform.ts';
+import type { Snapshot } from '../../checks/checkers/cluster/convergence/snapshot.ts';
+import type { Rule } from '../../checks/rules/rule.ts';
+import { adaptPod, probeProgram } from '../../cluster/containers/adapt-pod.ts';
+import { mapReads } from '../../cluster/containers/override-resource.ts';
 import { openSimulatedRuntime } from '../../cluster/containers/open-runtime.ts';
 import type { Incarnation } from '../../engine/core/incarnation.ts';
 import type { ProcessTable } from '../../engine/core/processes.ts';
@@ -20,13 +25,13 @@ import type { CallFault, ErrorOf } from '../call-faults.ts';
 import type { Call, Instance } from '../instance.ts';
 import type { Run } from '../run.ts';
 import { ImageRegistry } from './image-registry.ts';
-import { type Attempt, NodeProcesses } from './processes.ts';
+import { routeProbes } from './probe-routes.ts';
+import { type Attempt, NodeProcesses, address, hookOutcome, nodeName } from './processes.ts';
 
-export const nodeName = 'node';
 export const rootDirectory = '/data/kubelet';
+export const driver = 'disk.example.com';
 const damagedRecord = '{"version":';
 const podCidr = '127.20.0.0/24';
-export const address = { host: '127.0.0.1', port: 10_250 };
 
 /** The periodic work is slow, because it would be most of a run's cost and would hide missed events. */
 export const timing: KubeletTiming = {
@@ -71,8 +76,7 @@ export class Machine {
   readonly run: Run;
   readonly host: Host;
   readonly processes: NodeProcesses;
-  readonly images: ImageRegistry;
-  kubelet: Kubelet | undefined;
+  readonly images = new ImageRegistry();
   diskFailsUntilMillis = -Infinity;
   pluginDownUntilMillis = 0;
   /** The pods that existed during node pressure or a shutdown, which the kubelet may therefore fail. */
@@ -82,7 +86,6 @@ export class Machine {
     this.run = run;
     this.host = run.hosts[0]!;
     this.processes = new NodeProcesses(run);
-    this.images = new ImageRegistry();
     this.host.processes.supervisor = this.processes;
   }
 
@@ -97,26 +100,40 @@ export class Machine {
     return this.host.isUp && instances.at(-1)!.startedAtMillis <= millis && faultMillis <= millis;
   }
 
+  /** Returns when a stand-in's fault ends. Deadlines pause until then, and for the longest backoff. */
+  obstruct(length: string): number {
+    const endMillis = this.run.faults.endOf(length);
+    this.run.rules.excuseUntil(endMillis + timing.restartBackoff.maxMillis);
+    return endMillis;
+  }
+
+  /** Adds a goal for the whole node. `extraMillis` covers the period with which the kubelet polls. */
+  addGoal(rule: Rule, extraMillis: number, problemsOf: (snapshot: Snapshot) => Iterable<string>): void {
+    const subject = { label: 'on the node,', namespace: undefined, extraMillis };
+    const find = (snapshot: Snapshot) =>
+      Array.from(problemsOf(snapshot), (problem) => ({ ...subject, uid: problem, problem }));
+    this.run.rules.addGoal({ ...rule, find });
+  }
+
   wasHit(matches: (call: Call) => boolean): boolean {
     return this.run.instances.some(({ calls }) => calls.some((call) => call.fault && matches(call)));
   }
 
-  /** Generated hooks run `sleep`, and fail only if the runtime does. */
-  hookHasFailed(containerId: string): boolean {
-    return this.wasHit(({ key, body }) => key === containerId && JSON.stringify(body).includes('"sleep"'));
+  /** A hook also fails if the runtime cannot run its command. */
+  hookHasFailed({ plan, container }: Attempt): boolean {
+    if (hookOutcome(container, 'postStart').exitCode !== 0) return true;
+    return this.wasHit(
+      ({ verb, key, body }) =>
+        verb === 'exec' && key === plan.id && !JSON.stringify(body).includes(probeProgram),
+    );
   }
 
-  /** Reports whether a disk fault can have hit the files of an attempt's pod since the attempt started. */
-  hadDiskFault({ uid, startedAtMillis }: Attempt): boolean {
-    return (
-      this.diskFailsUntilMillis >= startedAtMillis ||
-      this.wasHit(
-        ({ target, key, outcome }) =>
-          (target === 'disk' || target === 'files') &&
-          key.split(/[/_.]/).includes(uid) &&
-          (outcome?.atMillis ?? Infinity) >= startedAtMillis,
-      )
+  /** Whether a fault can have failed the start of a container, or have lost a record of the node. */
+  get hadLocalFault(): boolean {
+    const hasFailed = this.wasHit(
+      ({ target, fault }) => fault !== 'kill' && rareCalls.some((one) => one.target === target),
     );
+    return hasFailed || this.host.powerCuts > 0 || this.diskFailsUntilMillis >= 0;
   }
 
   /**
@@ -131,7 +148,7 @@ export class Machine {
     const original = decodeUtf8(file.read(0, file.sizeBytes));
     if (original === damagedRecord) return;
     this.writeFile(path, damagedRecord);
-    run.after(run.faults.endOf('2m') - run.world.now, () => repair(original));
+    run.after(this.obstruct('2m') - run.world.now, () => repair(original));
   }
 
   /** Durably replaces a file, or removes it if `text` is empty. */
@@ -148,14 +165,6 @@ export class Machine {
     for (const directory of parents) fileSystem.syncDirectory(directory);
   }
 
-  /** As upstream, a status patch has no resourceVersion, so one that was delayed can replace a later one. */
-  hadDelayedWrite(pod: string): boolean {
-    return this.wasHit(
-      ({ key, fault, instance }) =>
-        key === pod && (fault === 'late' || (fault === 'slow-request' && !instance.incarnation.alive)),
-    );
-  }
-
   async runKubelet(instance: Instance, signal: AbortSignal, options: Partial<KubeletOptions>): Promise<void> {
     const diskError = new DiskError('EIO', '/data', 'injected fault');
     const runtimeError = new RuntimeError('Unavailable', 'injected fault');
@@ -163,7 +172,12 @@ export class Machine {
     const disk = this.#withFaults(instance, 'disk', instance.platform.disk, diskCalls, diskError);
     const files = this.#withFaults(instance, 'files', instance.platform.files, [], diskError);
     const processes = this.#withFaults(instance, 'processes', instance.platform.processes, [], processError);
-    const platform = { ...instance.platform, disk, files, processes, metrics: new Metrics() };
+    const { route, ...probing } = routeProbes(this.processes, instance.platform.network);
+    const network = { ...instance.platform.network, ...probing };
+    const platform = { ...instance.platform, disk, files, processes, network, metrics: new Metrics() };
+    const client = mapReads(instance.client, pods, (pod) =>
+      adaptPod(pod, (container) => route(pod, container), options.openCsi && driver),
+    );
     try {
       const node = { directory: '/data', podCidr, containers: this.processes, images: this.images };
       const embedded = await openSimulatedRuntime(platform, {
@@ -172,9 +186,9 @@ export class Machine {
         logRoot: options.logRoot,
       });
       const runtime = this.#withFaults(instance, 'runtime', embedded, runtimeCalls, runtimeError);
-      this.kubelet = new Kubelet(platform, {
+      const kubelet = new Kubelet(platform, {
         nodeName,
-        client: instance.client,
+        client,
         listen: address,
         advertise: address,
         tls: 'mutual',
@@ -188,7 +202,7 @@ export class Machine {
         timing,
         ...options,
       });
-      await this.kubelet.run(signal);
+      await kubelet.run(signal);
       // The connections to plugins take a second to close.
       await platform.clock.sleep(1100);
     } catch (error) {

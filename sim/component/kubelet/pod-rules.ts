@@ -1,239 +1,234 @@
 import { equalJson } from '../../../src/api/formats/json.ts';
-import { allContainerStatuses } from '../../../src/api/pods/all-containers.ts';
+import { allContainerStatuses, isSidecar } from '../../../src/api/pods/all-containers.ts';
 import { isMirror } from '../../../src/api/pods/annotations.ts';
-import { isPodActive, isPodReady, isPodTerminal } from '../../../src/api/pods/state.ts';
-import type { ApiObject } from '../../../src/api/types/meta.ts';
+import { isPodActive, isPodReady } from '../../../src/api/pods/state.ts';
 import type { Pod } from '../../../src/api/types/pod.ts';
 import { keyOf } from '../../../src/client/informer.ts';
 import { pods } from '../../../src/client/resources.ts';
-import type { Call } from '../instance.ts';
-import type { Run } from '../run.ts';
+import { graceMillisOf, restartAfter, roleOf, statusOf } from '../../checks/checkers/cluster/pod-policies.ts';
+import { defineRules } from '../../checks/rules/rule.ts';
+import { tracksOfKind } from '../../cluster/cluster-state.ts';
+import type { ProbeKind } from '../../cluster/containers/behaviour.ts';
+import { fitsNode } from './goals.ts';
 import { type Machine, timing } from './machine.ts';
-import type { Attempt, NodeProcesses } from './processes.ts';
+import { type Attempt, containerIn, hasFailed, hasPassed, hookOutcome } from './processes.ts';
 
-/** The exit code for which generated pods may have a RestartAllContainers rule. */
-export const restartAllCode = 42;
+const rules = defineRules('kubelet', {
+  'justified-starts': 'A container starts at a free address, in its turn, and only while its pod is active.',
+  'restart-policy': 'A container runs again only if its policy, a rule, a probe or a new spec requires it.',
+  'restart-backoff': 'The delay between the restarts of a container doubles up to its maximum.',
+  probes: 'Probes start in order and after their delay, and take effect at their thresholds.',
+  'justified-stops': 'A container is stopped only for a cause.',
+  'grace-period': 'A container gets SIGTERM after its preStop hook, and SIGKILL after its grace period.',
+  'own-status': "A pod's status has the runs, exit codes, shortages and evictions that really occurred.",
+});
+
 /** The longest sync of a pod without faults, including its pulls and its waits for devices. */
 const syncMillisMax = 20_000;
 
-/**
- * Checks each start, signal and status of the API's pods. Their containers are `init`, `sidecar`, `main`, `second`
- * and the ephemeral `debug`.
- */
-export class PodRules {
-  readonly #machine: Machine;
-  readonly #run: Run;
-  readonly #processes: NodeProcesses;
-  /** The last version of every pod, by UID. */
-  readonly #pods = new Map<string, Pod>();
-  readonly #edited = new Set<string>();
-  readonly #deletedAtMillis = new Map<string, number>();
+/** Subscribes the rules that need the exit codes, signals and probe results of the node's processes. */
+export function checkPods(machine: Machine): void {
+  const { processes, run } = machine;
+  processes.onStart.add((attempt) => attempt.pod && checkStart(machine, attempt.pod, attempt));
+  processes.onSignal.add((attempt, isKill) => attempt.pod && checkSignal(machine, attempt, isKill));
+  processes.onProbe.add((attempt, kind) => checkProbe(machine, attempt, kind));
+  run.onChange(pods, ({ before, object }, call) => {
+    if (call?.verb === 'patch' && !isMirror(object)) checkStatus(machine, before!, object);
+  });
+}
 
-  constructor(machine: Machine) {
-    this.#machine = machine;
-    this.#run = machine.run;
-    this.#processes = machine.processes;
-  }
+function checkerOf({ run }: Machine, { uid, name }: Pick<Attempt, 'uid' | 'name'>) {
+  return (rule: keyof typeof rules, holds: boolean, problem: string): void =>
+    run.check(rules[rule], holds, () => `container ${name} of ${uid} ${problem}`);
+}
 
-  subscribe(): void {
-    this.#processes.onStart.add((attempt) => this.#checkStart(attempt));
-    this.#processes.onSignal.add((attempt, isKill) => this.#checkSignal(attempt, isKill));
-    this.#processes.onProbe.add((attempt) => this.#checkProbes(attempt));
-    // The kubelet acts on its cache, and not on the responses to its writes.
-    this.#run.onSeen.add((_, { object, via }) => via !== 'response' && this.#checkDeadline(object));
-    this.#run.onChange(pods, ({ before, after, object }, call) => {
-      const { uid, deletionTimestamp } = object.metadata;
-      if (isMirror(object)) return;
-      this.#pods.set(uid, object);
-      if (!equalJson((before ?? object).spec.containers, object.spec.containers)) this.#edited.add(uid);
-      if (call !== undefined) this.#checkWrite(before!, object, call);
-      if ((after === undefined || deletionTimestamp !== undefined) && !this.#deletedAtMillis.has(uid))
-        this.#deletedAtMillis.set(uid, this.#run.world.now);
-    });
-  }
+/** Returns the exit codes that the kubelet can have seen. A fault can fail a start or lose an exit status. */
+function exitCodesOf(machine: Machine, uid: string, name: string): number[] {
+  const exits = machine.processes.of(uid, name).flatMap(({ exitCode }) => exitCode ?? []);
+  return machine.hadLocalFault ? [...exits, 128, 137] : exits;
+}
 
-  #checkerOf(subject: string): (rule: string, holds: boolean, problem: string) => void {
-    return (rule, holds, problem) => this.#run.check(rule, holds, () => `${subject} ${problem}`);
-  }
+function restartsAll(machine: Machine, pod: Pod): boolean {
+  return [...(pod.spec.initContainers ?? []), ...pod.spec.containers].some((one) =>
+    exitCodesOf(machine, pod.metadata.uid, one.name).some(
+      (code) => restartAfter(pod, one, code) === 'RestartAllContainers',
+    ),
+  );
+}
 
-  #mayEnd({ metadata: { uid, creationTimestamp }, spec, status }: Pod): boolean {
-    const activeMillis = this.#run.api.wallMillis() - Date.parse(creationTimestamp!);
-    const isOverdue = activeMillis / 1000 + 2 >= (spec.activeDeadlineSeconds ?? Infinity);
-    return isOverdue || this.#machine.evictable.has(uid) || status?.reason !== undefined;
-  }
-
-  #restartsAll(uid: string): boolean {
-    return this.#processes.of(uid).some(({ exitCode }) => exitCode === restartAllCode);
-  }
-
-  /** Generated probes have a failure threshold of 2, and only `main` changes its spec. */
-  #mayReplace({ uid, name, probes, plan }: Attempt): boolean {
-    if (this.#machine.hookHasFailed(plan.id)) return true;
-    const isUnhealthy = probes.liveness.includes('--') || probes.startup.includes('--');
-    return isUnhealthy || (name === 'main' && this.#edited.has(uid)) || this.#restartsAll(uid);
-  }
-
-  /** While a fault delays the report of an exit, network probes fail, and the kubelet restarts an unhealthy container. */
-  #wasProbedAfterExit({ spec }: Pod, { name, powerCuts, endedAtMillis = Infinity }: Attempt): boolean {
-    const { livenessProbe, startupProbe } = spec.containers.find((one) => one.name === name) ?? {};
-    const probe = [livenessProbe, startupProbe].find((one) => one !== undefined && one.exec === undefined);
-    if (probe === undefined || spec.restartPolicy !== 'OnFailure') return false;
-    const failsAtMillis = endedAtMillis + probe.periodSeconds! * 1000;
-    const delayedUntilMillis = Math.min(this.#run.world.now, this.#run.calls.faultyUntilMillis);
-    return powerCuts === this.#machine.host.powerCuts && failsAtMillis <= delayedUntilMillis;
-  }
-
-  #checkStart({ uid, name, instance, startedAtMillis, powerCuts, plan }: Attempt): void {
-    const check = this.#checkerOf(`container ${name} of ${uid} started`);
-    const sharesAddress = this.#processes.running().some((one) => one.uid !== uid && one.plan.ip === plan.ip);
-    check('runs-once', this.#processes.running(uid, name).length === 0, 'while it was running');
-    check('unique-addresses', !sharesAddress, `with ${plan.ip}, which another pod has`);
-    const pod = this.#pods.get(uid);
-    if (pod === undefined) return;
-    const seen = instance.seen
-      .history(pods, keyOf(pod))
-      .filter(({ object, via }) => object.metadata.uid === uid && via !== 'response');
-    const end = seen.find(({ object, via }) => via === 'DELETED' || !isPodActive(object));
-    const isLate =
-      end !== undefined &&
-      (end === seen[0] ||
-        (startedAtMillis > end.atMillis + syncMillisMax && this.#machine.isCalmSince(end.atMillis)));
-    check('ended-pods-stay-stopped', !isLate, 'after the kubelet saw its pod end');
-    if (name !== 'init' && name !== 'debug' && pod.spec.initContainers?.[0]?.name === 'init')
-      check(
-        'init-order',
-        this.#processes.of(uid, 'init').some(({ exitCode }) => exitCode === 0),
-        'too early',
-      );
-    const earlier = this.#processes.of(uid, name);
-    const last = earlier.at(-1);
-    if (last === undefined || this.#mayReplace(last) || this.#mayEnd(pod)) return;
-    if (this.#wasProbedAfterExit(pod, last)) return;
-    // A power cut can lose a run that the API does not have. One that it has as running counts as failed.
-    const reported = allContainerStatuses(seen[0]?.object.status)
-      .filter((one) => one.name !== 'init')
-      .find((one) => one.name === name);
-    const reportedId = (reported?.state?.running ? reported : reported?.state?.terminated)?.containerID;
-    const isKnown = last.powerCuts === powerCuts || reportedId?.endsWith(last.plan.id);
-    const exitCode = last.powerCuts === powerCuts ? last.exitCode : reported?.state?.terminated?.exitCode;
-    check('restart-policy', isKnown !== true || restarts(pod, name, exitCode), 'against its restart policy');
-    const streak = earlier.filter((one) => one.instance === instance && !one.isSignalled);
-    const { initialMillis, maxMillis, resetMillis } = timing.restartBackoff;
-    if (streak.length < 2 || startedAtMillis - streak[0]!.startedAtMillis > resetMillis * 0.9) return;
-    const backoffMillis = Math.min(maxMillis, initialMillis * 2 ** (streak.length - 2));
-    check(
-      'restart-backoff',
-      startedAtMillis - last.endedAtMillis! > backoffMillis * 0.9,
-      'during its backoff',
+/** Reports whether an attempt has a reason to be replaced under any restart policy. */
+function isOutdated(machine: Machine, { uid, name, container, plan, pod }: Attempt): boolean {
+  const isChanged = machine.processes.versionsOf(uid).some(({ object }) => {
+    const { image, resources, resizePolicy = [] } = containerIn(object, name) ?? container;
+    const isResized = !equalJson(
+      [resources, object.spec.resources],
+      [container.resources, pod!.spec.resources],
     );
-  }
+    const restarts = resizePolicy.some(({ restartPolicy }) => restartPolicy === 'RestartContainer');
+    return image !== plan.config.image || (isResized && restarts);
+  });
+  return (isChanged && roleOf(pod!, name) !== 'init') || restartsAll(machine, pod!);
+}
 
-  #checkProbes({
-    uid,
-    name,
-    probes: { startup, readiness, liveness },
-    isSignalled = false,
-    startedAtMillis,
-  }: Attempt): void {
-    if (!this.#machine.isCalmSince(startedAtMillis) || this.#deletedAtMillis.has(uid)) return;
-    const check = this.#checkerOf(`container ${name} of ${uid}`);
-    check('probes', isSignalled || !(startup + liveness).endsWith('-----'), 'is not restarted');
-    check('probes', !readiness.endsWith('---') || !isPodReady(this.#pods.get(uid)!), 'is still ready');
+function checkStart(machine: Machine, pod: Pod, attempt: Attempt): void {
+  const { processes } = machine;
+  const { uid, name, instance, startedAtMillis, plan } = attempt;
+  const check = checkerOf(machine, attempt);
+  const sharesAddress = processes.running().some((one) => one.uid !== uid && one.plan.ip === plan.ip);
+  check('justified-starts', !sharesAddress, `started with ${plan.ip}, which another pod has`);
+  // The kubelet acts on its cache, and not on the responses to its writes.
+  const seen = instance.seen
+    .history(pods, keyOf(pod))
+    .filter(({ object, via }) => object.metadata.uid === uid && via !== 'response');
+  const end = seen.find(({ object, via }) => via === 'DELETED' || !isPodActive(object));
+  const isLate = end && startedAtMillis > end.atMillis + syncMillisMax && machine.isCalmSince(end.atMillis);
+  check('justified-starts', !isLate && end !== seen[0], 'started after the kubelet saw its pod end');
+  for (const init of roleOf(pod, name) === 'ephemeral' ? [] : (pod.spec.initContainers ?? [])) {
+    if (init.name === name) break;
+    const isDone = (one: Attempt): boolean =>
+      isSidecar(init) ? hasPassed(one, 'startup') : one.exitCode === 0;
+    check('justified-starts', processes.of(uid, init.name).some(isDone), `started before ${init.name}`);
   }
+  for (const other of processes.running(uid))
+    check('justified-starts', !isInHook(machine, other), `started during the hook of ${other.name}`);
+  const last = processes.of(uid, name).at(-1);
+  if (last === undefined || isOutdated(machine, last)) return;
+  check('restart-policy', mayRestart(machine, last, seen[0]!.object), 'ran again');
+  const streak = processes.of(uid, name).filter((one) => one.instance === instance);
+  const { initialMillis, maxMillis, resetMillis } = timing.restartBackoff;
+  if (streak.length < 2 || startedAtMillis - streak[0]!.startedAtMillis > resetMillis * 0.9) return;
+  const backoffMillis = Math.min(maxMillis, initialMillis * 2 ** (streak.length - 2));
+  check('restart-backoff', startedAtMillis - last.endedAtMillis! > backoffMillis * 0.9, 'restarted early');
+}
 
-  #checkSignal(attempt: Attempt, isKill: boolean): void {
-    const { uid, name } = attempt;
-    const pod = this.#pods.get(uid);
-    if (pod === undefined || this.#mayEnd(pod) || this.#mayReplace(attempt)) return;
-    const check = this.#checkerOf(`container ${name} of ${uid} was ${isKill ? 'killed' : 'stopped'}`);
-    const deletedAtMillis = this.#deletedAtMillis.get(uid);
-    if (name === 'sidecar' && !isKill)
-      check(
-        'sidecars-stop-last',
-        this.#processes.running(uid, 'main').length === 0,
-        'before main had exited',
-      );
-    if (['sidecar', 'debug'].includes(name) && pod.spec.restartPolicy !== 'Always') return;
-    check('justified-stops', deletedAtMillis !== undefined, 'without a cause');
-    if (this.#run.api.find(pods, keyOf(pod))?.metadata.uid !== uid) return;
-    const hook = pod.spec.containers.find((one) => one.name === name)?.lifecycle?.preStop;
-    const hookSeconds = Number(hook?.exec?.command?.[1] ?? 0);
-    const graceMillis =
-      1000 * Math.min(pod.metadata.deletionGracePeriodSeconds!, isKill ? Infinity : hookSeconds);
-    check('grace-period', this.#run.world.now - deletedAtMillis! >= graceMillis * 0.9, 'too early');
+function isInHook(machine: Machine, { startedAtMillis, container, endedAtMillis }: Attempt): boolean {
+  const endMillis = startedAtMillis + hookOutcome(container, 'postStart').millis * 0.9;
+  return machine.isCalmSince(startedAtMillis) && !endedAtMillis && machine.run.world.now < endMillis;
+}
+
+/** `listed` is the first version of the pod that the current kubelet process received. */
+function mayRestart(machine: Machine, last: Attempt, listed: Pod): boolean {
+  const { uid, name, container, plan, exitCode, endedAtMillis = 0, probedAtMillis = -Infinity } = last;
+  const { exemptions } = machine.run;
+  if (restartAfter(listed, container, exitCode!) !== undefined) return true;
+  if (last.powerCuts !== machine.host.powerCuts) {
+    const { state: { terminated, waiting } = {}, containerID = '' } = statusOf(listed, name) ?? {};
+    const isLost = waiting !== undefined || !containerID.endsWith(plan.id) || roleOf(listed, name) === 'init';
+    const restarts = restartAfter(listed, container, terminated?.exitCode ?? 137) !== undefined;
+    if (exemptions.grant('exempt-lost-container-run', uid, isLost || restarts)) return true;
   }
+  if ((container.restartPolicy ?? listed.spec.restartPolicy) === 'Never') return false;
+  if (hasFailed(last, 'startup') || hasFailed(last, 'liveness')) return true;
+  const isProbed = (container.livenessProbe ?? container.startupProbe) !== undefined;
+  const isUnreported =
+    probedAtMillis > endedAtMillis - 50 || machine.run.calls.faultyUntilMillis > endedAtMillis;
+  return exemptions.grant('exempt-probed-after-exit', uid, isProbed && isUnreported);
+}
 
-  #checkDeadline({ kind, metadata: { uid, deletionGracePeriodSeconds: seconds } }: ApiObject): void {
-    if (kind !== 'Pod' || seconds === undefined) return;
-    const { now } = this.#run.world;
-    this.#run.after(seconds * 1000 + syncMillisMax, () => {
-      const cached = this.#run.instances.at(-1)!.seen.cached(pods);
-      if (!this.#machine.isCalmSince(now - 60_000) || !cached.some((pod) => pod.metadata.uid === uid)) return;
-      this.#checkerOf(uid)(
-        'grace-period',
-        this.#processes.running(uid).length === 0,
-        'outlived its grace period',
-      );
-    });
-  }
+function checkProbe(machine: Machine, attempt: Attempt, kind: ProbeKind): void {
+  const { uid, container, probes, isSignalled = false, startedAtMillis } = attempt;
+  const check = checkerOf(machine, attempt);
+  const { initialDelaySeconds = 0, periodSeconds = 10, failureThreshold = 3 } = container[`${kind}Probe`]!;
+  check('probes', kind === 'startup' || hasPassed(attempt, 'startup'), 'was probed before it had started');
+  const { object: pod, isRemoval } = machine.processes.versionsOf(uid).at(-1)!;
+  if (!machine.isCalmSince(startedAtMillis - 1000) || isRemoval || !isPodActive(pod)) return;
+  const dueMillis = startedAtMillis + 900 * (initialDelaySeconds + periodSeconds * (probes[kind].length - 1));
+  check('probes', machine.run.world.now >= dueMillis - 1000, `had a ${kind} probe too early`);
+  const lagSeconds = (syncMillisMax / 2 + hookOutcome(container, 'preStop').millis) / 1000;
+  const failures = /-*$/.exec(probes[kind])![0].length;
+  if ((failures - failureThreshold) * periodSeconds <= lagSeconds) return;
+  if (kind === 'readiness') check('probes', !isPodReady(pod), 'is still ready');
+  else check('probes', isSignalled || mayEnd(machine, pod), 'is not restarted');
+}
 
-  #checkWrite(before: Pod, pod: Pod, call: Call): void {
-    const { uid } = pod.metadata;
-    const check = this.#checkerOf(`pod ${call.key} (${uid})`);
-    const isStopped = this.#processes.running(uid).length === 0;
-    if (call.verb === 'delete')
-      return check(
-        'deletes-stopped-pods',
-        isStopped && this.#deletedAtMillis.has(uid),
-        'was deleted too early',
-      );
-    for (const { name, containerID, ready } of pod.status?.containerStatuses ?? []) {
-      const attempt = this.#processes.attempts.find(({ plan }) => containerID?.endsWith(plan.id));
-      if (attempt === undefined) continue;
-      const { readinessProbe, startupProbe } = pod.spec.containers.find((one) => one.name === name) ?? {};
-      const { startup, readiness, liveness } = attempt.probes;
-      const hasStarted = startupProbe === undefined || startup.includes('+');
-      const hasResponded = readinessProbe?.tcpSocket
-        ? attempt.isListening === true
-        : readiness.includes('++');
-      const hasPassed = hasStarted && (readinessProbe === undefined || hasResponded);
-      check('own-status', attempt.uid === uid, `has the status of ${attempt.uid}`);
-      check('probes', hasPassed || !ready, `reports ${name} as ready before its probes passed`);
-      check('probes', hasStarted || readiness + liveness === '', 'was probed before it had started');
-    }
-    if (this.#machine.hadDelayedWrite(call.key)) return;
-    const { phase, reason } = pod.status!;
-    for (const { name, restartCount } of allContainerStatuses(before.status)) {
-      const count = allContainerStatuses(pod.status).find((one) => one.name === name)?.restartCount ?? 0;
-      check('restart-count', count >= restartCount, `has a lower restart count for ${name}`);
-    }
-    if (isPodTerminal(before)) return check('final-phase', phase === before.status!.phase, `became ${phase}`);
-    if (!isPodTerminal(pod)) return;
-    check('final-phase', isStopped, `became ${phase} while it was running`);
-    if (this.#mayEnd(before) || this.#deletedAtMillis.has(uid)) return;
-    const main = this.#processes.of(uid, 'main').at(-1);
-    const isRejected = reason !== undefined && /^(OutOf|Unexpected)/.test(reason);
-    if (isRejected)
-      return check(
-        'admits-once',
-        !reason.startsWith('OutOf') || !before.status?.startTime,
-        'was rejected late',
-      );
-    const isDue =
-      phase === 'Failed'
-        ? pod.spec.restartPolicy === 'Never'
-        : main?.exitCode === 0 && !restarts(pod, 'main', 0);
-    check('justified-ends', isDue && reason === undefined, `became ${phase} without a cause`);
-    const mayForget = main?.powerCuts !== call.instance.host.powerCuts || this.#machine.hadDiskFault(main);
+/** Reports whether a pod's deadline, an eviction, a rejection or the exits of its containers can have ended it. */
+function mayEnd(machine: Machine, pod: Pod): boolean {
+  const { uid, creationTimestamp } = pod.metadata;
+  const { activeDeadlineSeconds = Infinity, initContainers = [], containers } = pod.spec;
+  const isOverdue =
+    machine.run.api.wallMillis() - Date.parse(creationTimestamp!) >= 1000 * (activeDeadlineSeconds - 2);
+  const finalCodesOf = (one: Attempt['container']): number[] =>
+    machine.processes.running(uid, one.name).length > 0
+      ? []
+      : exitCodesOf(machine, uid, one.name).filter((code) => !restartAfter(pod, one, code));
+  const isDone =
+    containers.every((one) => finalCodesOf(one).length > 0) ||
+    initContainers.flatMap(finalCodesOf).some(Boolean);
+  return isOverdue || isDone || machine.evictable.has(uid);
+}
+
+function checkSignal(machine: Machine, attempt: Attempt, isKill: boolean): void {
+  const { uid, container, failedAtMillis = Infinity } = attempt;
+  const check = checkerOf(machine, attempt);
+  const versions = machine.processes.versionsOf(uid);
+  const { object: pod, isRemoval } = versions.at(-1)!;
+  if (isRemoval || mayEnd(machine, pod) || isOutdated(machine, attempt) || machine.hookHasFailed(attempt))
+    return;
+  const endMillis = versions.find(({ object }) => !isPodActive(object))?.atMillis ?? Infinity;
+  const causeMillis = Math.min(endMillis, failedAtMillis);
+  check('justified-stops', causeMillis < Infinity, 'was stopped without a cause');
+  const probeSeconds = (['startup', 'liveness'] as const)
+    .filter((kind) => hasFailed(attempt, kind))
+    .flatMap((kind) => container[`${kind}Probe`]?.terminationGracePeriodSeconds ?? []);
+  const graceMillis = Math.min(
+    ...versions.flatMap(({ object }) =>
+      isPodActive(object) && !attempt.failedAtMillis ? [] : graceMillisOf(object),
+    ),
+    ...probeSeconds.map((seconds) => seconds * 1000),
+    isKill ? Infinity : hookOutcome(container, 'preStop').millis,
+  );
+  const isInTime = machine.run.world.now - causeMillis >= graceMillis * 0.9;
+  check('grace-period', isInTime, `was ${isKill ? 'killed' : 'stopped'} too early`);
+}
+
+function checkStatus(machine: Machine, before: Pod, pod: Pod): void {
+  const { uid } = pod.metadata;
+  const isEvicted = ['Evicted', 'Terminated'].includes(pod.status?.reason ?? '');
+  machine.run.check(
+    rules['own-status'],
+    !isEvicted || machine.evictable.has(uid),
+    () => `${uid} was evicted`,
+  );
+  if (pod.status?.reason === 'OutOfcpu' && isPodActive(before))
+    machine.run.check(rules['own-status'], !fitsNode(rivalsOf(machine, pod)), () => `${uid} was rejected`);
+  for (const { name, containerID, ready, started, restartCount, state } of allContainerStatuses(pod.status)) {
+    const attempt = machine.processes.attempts.find(({ plan }) => containerID?.endsWith(plan.id));
+    if (attempt === undefined) continue;
+    const check = checkerOf(machine, { uid, name });
+    check('own-status', attempt.uid === uid && attempt.name === name, 'has the status of another');
+    check('own-status', !state?.running || !isInHook(machine, attempt), 'is running during its hook');
+    check('probes', !(started || ready) || hasPassed(attempt, 'startup'), 'counts as started too early');
+    check('probes', !ready || hasPassed(attempt, 'readiness'), 'counts as ready too early');
+    const { exitCode = attempt.exitCode } = state?.terminated ?? {};
+    const isExact =
+      exitCode === attempt.exitCode && machine.processes.of(uid, name)[restartCount] === attempt;
     // As upstream, the exit code decides whether a container restarts after a failed postStart hook.
-    if (pod.spec.restartPolicy === 'OnFailure' && !mayForget && !this.#machine.hookHasFailed(main.plan.id))
-      check('justified-ends', main.isSignalled !== true, 'ended although the kubelet was restarting it');
+    const wasRestarting =
+      isPodActive(before) &&
+      pod.status?.phase === 'Succeeded' &&
+      roleOf(pod, name) === 'regular' &&
+      attempt.isSignalled &&
+      (attempt.container.restartPolicy ?? pod.spec.restartPolicy) !== 'Never' &&
+      !machine.evictable.has(uid) &&
+      !machine.hookHasFailed(attempt);
+    if (isExact && !wasRestarting) continue;
+    const isExempt = machine.run.exemptions.grant('exempt-lost-container-run', uid, machine.hadLocalFault);
+    check(
+      'own-status',
+      isExempt,
+      isExact ? 'ended during its restart' : 'has a wrong exit code or restart count',
+    );
   }
 }
 
-export function restarts({ spec }: Pod, name: string, exitCode: number | undefined): boolean {
-  if (name === 'sidecar') return true;
-  if (name === 'debug') return false;
-  if (exitCode !== 0) return spec.restartPolicy !== 'Never';
-  return name !== 'init' && spec.restartPolicy === 'Always';
+/** Returns each spec of the pods that had not ended when this one was created. */
+function rivalsOf({ run, processes }: Machine, { metadata }: Pod): Pod[] {
+  const { revision } = processes.versionsOf(metadata.uid)[0]!;
+  return tracksOfKind(run.bus.state.history.ofKind('Pod'), pods)
+    .filter(
+      (track) => !track.some((one) => one.revision < revision && (one.isRemoval || !isPodActive(one.object))),
+    )
+    .flatMap((track) => [
+      ...new Map(track.map(({ object }) => [object.metadata.generation, object])).values(),
+    ]);
 }

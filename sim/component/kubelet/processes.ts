@@ -1,13 +1,14 @@
-import { emptyBytes } from '../../../src/base/bytes.ts';
+import { allContainers } from '../../../src/api/pods/all-containers.ts';
+import type { Container, Pod } from '../../../src/api/types/pod.ts';
 import { GrpcServer } from '../../../src/grpc/server.ts';
 import { HealthCheckRequest, HealthCheckResponse } from '../../../src/kubelet/container/grpc-health.ts';
-import { PluginError } from '../../../src/kubelet/plugins/plugin-client.ts';
 import { unaryMethodsOf } from '../../../src/kubelet/plugins/unary-methods.ts';
 import type { ContainerPlan } from '../../../src/kubelet/runtime/isolation/isolation.ts';
 import type { ContainerResources } from '../../../src/kubelet/runtime/runtime.ts';
-import type { Platform } from '../../../src/platform/platform.ts';
-import { ignoredEvents } from '../../../src/platform/streams.ts';
+import { restartAfter, roleOf } from '../../checks/checkers/cluster/pod-policies.ts';
+import type { ContainerProcess } from '../../cluster/cluster-state.ts';
 import type { ProbeKind } from '../../cluster/containers/behaviour.ts';
+import { commandOutcome, type CommandOutcome } from '../../cluster/containers/command-outcome.ts';
 import { containerIdVariable } from '../../cluster/containers/node-containers.ts';
 import type { IsolatedContainers } from '../../cluster/containers/simulated-isolation.ts';
 import type { ProcessSupervisor, ProgramSpec } from '../../engine/core/processes.ts';
@@ -15,7 +16,8 @@ import type { Program } from '../../engine/core/programs.ts';
 import type { Instance } from '../instance.ts';
 import type { Run } from '../run.ts';
 
-const tcpDelayMillis = 5000;
+export const nodeName = 'node';
+export const address = { host: '127.0.0.1', port: 10_250 };
 const healthService = {
   name: 'grpc.health.v1.Health',
   methods: { Check: [HealthCheckRequest, HealthCheckResponse] },
@@ -26,26 +28,54 @@ export interface Attempt {
   readonly plan: ContainerPlan;
   readonly uid: string;
   readonly name: string;
+  /** The stored version at the start. A static pod has none. */
+  readonly pod: Pod | undefined;
+  readonly container: Container;
+  readonly ip: string;
+  readonly port: number;
   readonly instance: Instance;
   readonly powerCuts: number;
   readonly startedAtMillis: number;
   /** The results of each probe, oldest first: `+` for a success and `-` for a failure. */
   readonly probes: Record<ProbeKind, string>;
   resources: ContainerResources | undefined;
-  isListening?: boolean;
+  probedAtMillis?: number;
+  /** When its startup or liveness probe first reached the failure threshold. */
+  failedAtMillis?: number;
   /** The runtime has tried to send a signal. */
   isSignalled?: boolean;
-  hasReceivedSigterm?: boolean;
+  terminatedBy?: Instance;
   endedAtMillis?: number;
-  /** Unset if it was killed. */
   exitCode?: number;
   exit?(code: number): void;
 }
 
+export function containerIn(pod: Pod | undefined, name: string): Container | undefined {
+  return pod && allContainers(pod.spec).find((one) => one.name === name);
+}
+
+export function hasPassed({ container, probes }: Attempt, kind: ProbeKind): boolean {
+  return probes[kind].includes('+'.repeat(container[`${kind}Probe`]?.successThreshold ?? 0));
+}
+
+export function hasFailed({ container, probes }: Attempt, kind: ProbeKind): boolean {
+  const threshold = container[`${kind}Probe`]?.failureThreshold ?? Infinity;
+  return probes[kind].split('+').some(({ length }) => length >= threshold);
+}
+
+export function hookOutcome(
+  { lifecycle, ports = [] }: Container,
+  hook: 'postStart' | 'preStop',
+): CommandOutcome {
+  const { exec, sleep, httpGet: { port = 1 } = {}, ...unsupported } = lifecycle?.[hook] ?? {};
+  if (exec !== undefined) return commandOutcome(exec.command ?? [], {});
+  const hasPort = typeof port === 'number' || ports.some(({ name }) => name === port);
+  return { millis: 1000 * (sleep?.seconds ?? 0), exitCode: hasPort && !('tcpSocket' in unsupported) ? 0 : 1 };
+}
+
 /**
- * The processes of a node. A container runs until a step ends it, or for `$RUN_MILLIS`. It takes `$STOP_MILLIS` to
- * handle SIGTERM. It responds on `$HTTP_PORT` and `$GRPC_PORT` to probes whose path or service is their kind, and
- * opens `$TCP_PORT` after a delay.
+ * The processes of a node. A container runs until a step ends it, or for `$RUN_MILLIS`, which defaults to a second
+ * for an init container. It takes `$STOP_MILLIS` to handle SIGTERM.
  */
 export class NodeProcesses implements IsolatedContainers, ProcessSupervisor {
   readonly attempts: Attempt[] = [];
@@ -54,7 +84,7 @@ export class NodeProcesses implements IsolatedContainers, ProcessSupervisor {
   /** Called before the attempt is added to `attempts`. */
   readonly onStart = new Set<(attempt: Attempt) => void>();
   readonly onSignal = new Set<(attempt: Attempt, isKill: boolean) => void>();
-  readonly onProbe = new Set<(attempt: Attempt) => void>();
+  readonly onProbe = new Set<(attempt: Attempt, kind: ProbeKind) => void>();
   readonly failsUntilMillis = { startup: 0, readiness: 0, liveness: 0, start: 0 };
   readonly #plans = new Map<string | undefined, ContainerPlan>();
   readonly #run: Run;
@@ -72,28 +102,30 @@ export class NodeProcesses implements IsolatedContainers, ProcessSupervisor {
     return attempts.filter(({ endedAtMillis }) => endedAtMillis === undefined);
   }
 
+  readonly versionsOf = (uid: string) => this.#run.bus.state.history.track<Pod>(uid) ?? [];
   readonly prepare = (plan: ContainerPlan): void => void this.#plans.set(plan.id, plan);
   readonly hasProgram = (): boolean => false;
   readonly finish = (): boolean => false;
 
-  reportHandling(id: string, action: unknown): void {
+  reportHandling(id: string, action: 'start' | 'stop' | 'kill'): void {
     const attempt = this.#find(id);
     if (attempt === undefined) return;
     for (const listener of this.onSignal) listener(attempt, action === 'kill');
+    this.#run.bus.emit({ type: 'container-handled', action, process: processOf(attempt), podIp: attempt.ip });
     attempt.isSignalled = true;
   }
 
   modelOf(id: string): ReturnType<IsolatedContainers['modelOf']> {
-    const attempt = this.#find(id);
+    const attempt = this.attempts.find(({ plan }) => plan.id === id);
     if (attempt === undefined) return undefined;
     return {
-      probe: (kind) => this.#probe(attempt, kind),
+      probe: (kind) => this.probe(attempt, kind),
       resize: (resources) => (attempt.resources = resources),
     };
   }
 
   programOf({ command, environment }: ProgramSpec): Program | undefined {
-    const { [containerIdVariable]: id, RUN_MILLIS, STOP_MILLIS = 0 } = environment;
+    const { [containerIdVariable]: id, RUN_MILLIS, STOP_MILLIS } = environment;
     if (id === undefined) return this.programs.get(command[0]);
     return (self) =>
       new Promise((resolve, reject) => {
@@ -102,13 +134,19 @@ export class NodeProcesses implements IsolatedContainers, ProcessSupervisor {
           self.platform.clock.setTimer(millis, () => resolve((attempt.exitCode = code)));
         attempt.exit = exit;
         self.write('stdout', 'started\n');
-        this.#listen(self.platform, attempt, environment).catch(reject);
+        const { pod, name, ip: host, port, probes } = attempt;
+        const methods = unaryMethodsOf(healthService, {
+          Check: ({ service }) => ({ status: probes[service as ProbeKind].endsWith('+') ? 1 : 2 }),
+        });
+        const { accept } = new GrpcServer(self.platform, { methods });
+        self.platform.network.streams.listen({ host, port }, accept).catch(reject);
         self.onSignal('SIGTERM', () => {
-          attempt.hasReceivedSigterm = true;
-          exit(0, Number(STOP_MILLIS));
+          attempt.terminatedBy = this.#run.instances.at(-1)!;
+          exit(0, Number(STOP_MILLIS) || 0);
         });
         if (this.#run.world.now < this.failsUntilMillis.start) exit(1, 100);
         else if (RUN_MILLIS !== undefined) exit(0, Number(RUN_MILLIS));
+        else if (pod && roleOf(pod, name) === 'init') exit(0, 1000);
       });
   }
 
@@ -116,10 +154,16 @@ export class NodeProcesses implements IsolatedContainers, ProcessSupervisor {
     const plan = this.#plans.get(environment[containerIdVariable]);
     if (plan === undefined) return;
     const instance = this.#run.instances.at(-1)!;
+    const { name, image } = plan.config;
+    const pod = this.versionsOf(plan.pod.uid).at(-1)?.object;
     const attempt = {
       plan,
       uid: plan.pod.uid,
-      name: plan.config.name,
+      name,
+      pod,
+      container: containerIn(pod, name) ?? { name, image },
+      ip: pod?.spec.hostNetwork ? address.host : plan.ip,
+      port: 20_000 + this.attempts.length,
       instance,
       powerCuts: instance.host.powerCuts,
       startedAtMillis: this.#run.world.now,
@@ -135,55 +179,43 @@ export class NodeProcesses implements IsolatedContainers, ProcessSupervisor {
     const attempt = this.#find(environment[containerIdVariable]);
     if (attempt === undefined) return;
     attempt.endedAtMillis = this.#run.world.now;
-    this.#report(attempt, `ended with ${attempt.exitCode ?? 'SIGKILL'}`);
+    attempt.exitCode ??= 137;
+    this.#report(attempt, 'ended');
   }
 
-  #probe(attempt: Attempt, kind: ProbeKind): boolean {
-    const passes = this.#run.world.now >= this.failsUntilMillis[kind];
+  probe(attempt: Attempt, kind: ProbeKind): boolean {
+    const { now } = this.#run.world;
+    attempt.probedAtMillis = now;
+    if (attempt.endedAtMillis !== undefined) return false;
+    const passes = now >= this.failsUntilMillis[kind];
     attempt.probes[kind] += passes ? '+' : '-';
-    for (const listener of this.onProbe) listener(attempt);
+    if (!passes && kind !== 'readiness' && hasFailed(attempt, kind)) attempt.failedAtMillis ??= now;
+    for (const listener of this.onProbe) listener(attempt, kind);
     return passes;
-  }
-
-  async #listen(
-    platform: Platform,
-    attempt: Attempt,
-    { HTTP_PORT, GRPC_PORT, TCP_PORT }: ProgramSpec['environment'],
-  ): Promise<void> {
-    const { clock, network } = platform;
-    const host = attempt.plan.ip;
-    const respond = async ({ path }: { readonly path: string }) => ({
-      status: this.#probe(attempt, path.slice(1) as ProbeKind) ? 200 : 503,
-      headers: {},
-      body: emptyBytes,
-    });
-    if (HTTP_PORT !== undefined)
-      await network.http.serve({ host, port: Number(HTTP_PORT) }, respond, { tls: 'none' });
-    const methods = unaryMethodsOf(healthService, {
-      Check: ({ service }) => {
-        if (this.#probe(attempt, service as ProbeKind)) return { status: 1 };
-        if (service === 'startup') throw new PluginError('still starting');
-        return { status: 2 };
-      },
-    });
-    if (GRPC_PORT !== undefined)
-      await network.streams.listen(
-        { host, port: Number(GRPC_PORT) },
-        new GrpcServer(platform, { methods }).accept,
-      );
-    if (TCP_PORT === undefined) return;
-    await clock.sleep(tcpDelayMillis);
-    attempt.isListening = true;
-    await network.streams.listen({ host, port: Number(TCP_PORT) }, () => ignoredEvents);
   }
 
   #find(id: string | undefined): Attempt | undefined {
     return this.running().find(({ plan }) => plan.id === id);
   }
 
-  #report({ uid, name }: Attempt, event: string): void {
-    const text = (): string => `container ${name} of ${uid} ${event}`;
+  #report(attempt: Attempt, change: 'started' | 'ended'): void {
+    const { uid, name, pod, exitCode = '' } = attempt;
+    const text = (): string => `container ${name} of ${uid} ${change} ${exitCode}`;
     this.#run.log('node', text);
-    this.#run.changed(text);
+    this.#run.bus.emit({ type: 'container-changed', change, process: processOf(attempt) });
+    if (!pod || !restartsForever(pod)) this.#run.changed(text);
   }
+}
+
+/** Reports whether the spec itself prevents a steady state. */
+export function restartsForever(pod: Pod): boolean {
+  return allContainers(pod.spec).some((one) => {
+    const exits = roleOf(pod, one.name) === 'init' || one.env?.some(({ name }) => name === 'RUN_MILLIS');
+    return hookOutcome(one, 'postStart').exitCode !== 0 || (exits && restartAfter(pod, one, 0) !== undefined);
+  });
+}
+
+function processOf({ port, uid, name, plan: { pod } }: Attempt): ContainerProcess {
+  const { namespace } = pod;
+  return { node: nodeName, pid: port, podUid: uid, namespace, pod: pod.name, container: name, ready: true };
 }

@@ -1,7 +1,13 @@
 import { decodeUtf8, emptyBytes } from '../../../src/base/bytes.ts';
 import { readAll } from '../../../src/client/server-pool.ts';
 import { NetworkError } from '../../../src/platform/errors.ts';
-import { address, type Machine } from './machine.ts';
+import { defineRules } from '../../checks/rules/rule.ts';
+import type { Machine } from './machine.ts';
+import { address } from './processes.ts';
+
+const { 'serves-requests': rule } = defineRules('kubelet', {
+  'serves-requests': "The kubelet's server returns logs and metrics to authorized users, and to no others.",
+});
 
 const logPath = '/containerLogs/default/a/main';
 export const serverPaths = [
@@ -35,10 +41,10 @@ export function createServerClient(machine: Machine) {
       });
       const text = decodeUtf8(await readAll({ body }));
       const message = (): string => `${user} received ${status} for ${path}: ${text}`;
-      if (status === 500) return run.check('serves-requests', !machine.isCalmSince(sentAtMillis), message);
-      run.check('authorizes-requests', (status === 403) === (user !== 'admin'), message);
+      if (status === 500) return run.check(rule, !machine.isCalmSince(sentAtMillis), message);
+      run.check(rule, (status === 403) === (user !== 'admin'), message);
       if (status === 200 && path.startsWith(logPath) && machine.isCalmSince(0))
-        run.check('serves-requests', text === '' || text === 'started\n', message);
+        run.check(rule, text === '' || text === 'started\n', message);
     } catch (error) {
       if (!(error instanceof NetworkError)) throw error;
     }

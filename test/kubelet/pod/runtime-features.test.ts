@@ -42,7 +42,7 @@ it.each([
   const check = (pod, has?) => checkRuntimeFeatures(pod, pod.spec.containers[0], has, undefined);
   expect(check(podOf(parts))).toContain(text);
   expect(check(podOf(parts), features)).toBeUndefined();
-  expect(check(adaptPod(podOf(parts), () => true))).toBeUndefined();
+  expect(check(adaptPod(podOf(parts), (container) => container))).toBeUndefined();
 });
 
 it.each([{ spec: profile('RuntimeDefault') }, { metadata: annotated('runtime/default') }])(

@@ -1,9 +1,8 @@
-import { isSidecar } from '../../../../src/api/pods/all-containers.ts';
+import { allContainers, isSidecar } from '../../../../src/api/pods/all-containers.ts';
 import type { Pod } from '../../../../src/api/types/pod.ts';
 import { objectLabel, type ClusterState } from '../../../cluster/cluster-state.ts';
 import type { Checker, FactType, Observation, Violation } from '../../../cluster/observations.ts';
 
-/** Checks that sidecars stop last. The component `kubelet` checks probes, hooks, grace periods and backoff. */
 export class ContainerRules implements Checker {
   readonly name = 'container-rules';
   readonly factTypes: readonly FactType[] = ['container-handled'];
@@ -21,15 +20,12 @@ export class ContainerRules implements Checker {
       (sidecar.livenessProbe ?? sidecar.startupProbe ?? sidecar.lifecycle?.postStart) !== undefined;
     if (mayFail || generation > (deletionTimestamp === undefined ? 1 : 2)) return undefined;
     this.exercised = true;
+    const names = allContainers(pod.spec).map(({ name }) => name);
     const main = state
       .containers(podUid)
-      .find((one) => pod.spec.containers.some(({ name }) => name === one.container));
+      .find((one) => names.indexOf(one.container) > names.indexOf(container));
     if (main === undefined) return undefined;
     const message = `in ${objectLabel(pod)}, ${container} is a sidecar, but was stopped before ${main.container} had exited`;
     return { checker: this.name, atMillis: fact.atMillis, message, objects: [objectLabel(pod)] };
-  }
-
-  finish(): undefined {
-    return undefined;
   }
 }

@@ -9,11 +9,9 @@ import {
   type ContainerProcess,
 } from '../../../cluster/cluster-state.ts';
 import type { Checker, FactType, Observation, Violation } from '../../../cluster/observations.ts';
+import { localUidOf } from './pod-policies.ts';
 
-/**
- * Checks each container that a kubelet starts, and each pod status that it writes, against the pod lifecycle. The
- * component `kubelet` checks that terminal phases are final and that restart counts never fall.
- */
+/** Checks each container that a kubelet starts, and each pod status that it writes. */
 export class PodLifecycle implements Checker {
   readonly name = 'pod-lifecycle';
   readonly factTypes: readonly FactType[] = ['object-changed', 'container-changed'];
@@ -25,7 +23,9 @@ export class PodLifecycle implements Checker {
     const { atMillis } = observation;
     if (observation.type === 'container-changed' && observation.change === 'started') {
       const { podUid, container } = observation.process;
-      const pod = state.byUid(podUid) as Pod | undefined;
+      const pod =
+        (state.byUid(podUid) as Pod | undefined) ??
+        state.list(pods).find((one) => localUidOf(one) === podUid);
       if (pod === undefined) return undefined;
       this.exercised = true;
       const problem = this.#checkOrder(pod, observation.process, state);
@@ -39,10 +39,6 @@ export class PodLifecycle implements Checker {
         return this.#violation(pod, problem, atMillis);
       }
     }
-    return undefined;
-  }
-
-  finish(): undefined {
     return undefined;
   }
 
@@ -66,7 +62,7 @@ export class PodLifecycle implements Checker {
 
   #checkStatus(previous: Pod, pod: Pod): string | undefined {
     // A mirror pod follows its static pod, whose containers run under another UID.
-    if (pod.metadata.annotations?.['kubernetes.io/config.mirror'] !== undefined) return undefined;
+    if (localUidOf(pod) !== pod.metadata.uid) return undefined;
     const { phase, containerStatuses = [] } = pod.status ?? {};
     if (
       phase === 'Succeeded' &&

@@ -1,9 +1,6 @@
 import { listOf, mapOf, textOf } from '../../../../../src/api/formats/json.ts';
-import {
-  allContainers,
-  allContainerStatuses,
-  isSidecar,
-} from '../../../../../src/api/pods/all-containers.ts';
+import { allContainers, isSidecar } from '../../../../../src/api/pods/all-containers.ts';
+import { isMirror } from '../../../../../src/api/pods/annotations.ts';
 import { isPodReady, isPodTerminal } from '../../../../../src/api/pods/state.ts';
 import type { Container, ContainerStatus, Pod } from '../../../../../src/api/types/pod.ts';
 import { configMaps, persistentVolumeClaims, secrets } from '../../../../../src/client/resources.ts';
@@ -11,6 +8,7 @@ import { millisBounds } from '../../../../cluster/input/ranges.ts';
 import type { ContainerProcess } from '../../../../cluster/cluster-state.ts';
 import { findBehaviour } from '../../../../cluster/containers/behaviour.ts';
 import { isTerminating } from '../../workloads/objects.ts';
+import { graceMillisOf, localUidOf, outcomeOf, restartAfter, statusOf } from '../pod-policies.ts';
 import { afterReservations } from './reservations.ts';
 import { discrepancy, waitMillisMax, type Discrepancy, type Snapshot } from './snapshot.ts';
 import { registryDownMessage } from '../../../../cluster/cloud/cloud.ts';
@@ -23,35 +21,40 @@ const awaitedRestartsMax = 3;
 
 /** On a live node, the containers that should run do, no others do, and pod status reports them correctly. */
 export function* containerDiscrepancies(snapshot: Snapshot): Iterable<Discrepancy> {
-  for (const { podUid, namespace, pod: name, container, node } of snapshot.state.containers()) {
-    const pod = snapshot.state.byUid(podUid) as Pod | undefined;
-    if (!snapshot.health.upAgents.has(node) || (pod !== undefined && !isPodTerminal(pod))) continue;
-    // The grace period of a deleted pod is unknown here. no-orphan-containers checks it exactly.
-    const problem = `is ${pod?.status?.phase ?? 'deleted'}, but its container ${container} still runs on ${node}`;
-    yield {
-      label: `Pod ${namespace}/${name}`,
-      namespace,
-      problem,
-      extraMillis: longestMillis(snapshot, 'stop'),
-    };
+  for (const { podUid, container, node } of snapshot.state.containers()) {
+    const track = snapshot.state.history.track<Pod>(podUid) ?? [];
+    const { object: pod, isRemoval } = track.at(-1) ?? {};
+    if (!snapshot.health.upAgents.has(node) || !pod || !(isRemoval || isPodTerminal(pod))) continue;
+    const problem = `is ${isRemoval ? 'deleted' : pod.status?.phase}, but its container ${container} still runs on ${node}`;
+    const extraMillis = Math.max(...track.map(({ object }) => graceMillisOf(object)));
+    yield discrepancy(pod, problem, { extraMillis });
   }
-  for (const pod of snapshot.pods)
-    if (snapshot.isLive(pod.spec.nodeName) && !isPodTerminal(pod) && !isTerminating(pod))
-      yield* podDiscrepancies(pod, snapshot);
+  for (const pod of snapshot.pods) {
+    if (!snapshot.isLive(pod.spec.nodeName) || isPodTerminal(pod) || isTerminating(pod)) continue;
+    const cause = causeOfEnd(pod, snapshot);
+    const extraMillis = snapshot.state.containers(localUidOf(pod)).length > 0 ? graceMillisOf(pod) : 0;
+    if (cause === undefined) yield* podDiscrepancies(pod, snapshot);
+    else yield discrepancy(pod, `is ${pod.status?.phase} although ${cause}`, { extraMillis });
+  }
+}
+
+export function causeOfEnd(pod: Pod, snapshot: Snapshot): string | undefined {
+  const { startTime, conditions = [] } = pod.status ?? {};
+  if ((snapshot.millisSince(startTime) ?? 0) >= 1000 * (pod.spec.activeDeadlineSeconds ?? Infinity))
+    return 'its deadline has passed';
+  const isEvicted = conditions.some((one) => one.reason === 'TerminationByKubelet' && one.status === 'True');
+  return isEvicted && !isMirror(pod) ? 'it is evicted' : outcomeOf(pod) && 'its containers have finished';
 }
 
 function* podDiscrepancies(pod: Pod, snapshot: Snapshot): Iterable<Discrepancy> {
   const { containers, initContainers = [], readinessGates = [] } = pod.spec;
-  const statuses = new Map(allContainerStatuses(pod.status).map((status) => [status.name, status]));
-  const processes = snapshot.state.containers(pod.metadata.uid);
-  // Init containers, and the postStart hooks of earlier containers, hold up the later ones.
-  let isHeldUp = false;
+  const processes = snapshot.state.containers(localUidOf(pod));
+  // A process that is not reported as running can be in its postStart hook. That, like an init container, holds up others.
+  let isHeldUp = processes.some(({ container }) => statusOf(pod, container)?.state?.running === undefined);
   for (const container of [...initContainers, ...containers]) {
     const { name } = container;
-    const status = statuses.get(name);
-    const [actual, ...duplicates] = processes.filter((one) => one.container === name);
-    if (duplicates.length > 0)
-      yield discrepancy(pod, `runs its container ${name} ${duplicates.length + 1} times`);
+    const status = statusOf(pod, name);
+    const actual = processes.find((one) => one.container === name);
     if (actual !== undefined) yield* running(pod, container, status, actual, snapshot);
     else if (status?.state?.running !== undefined)
       yield discrepancy(pod, `reports its container ${name} as running, but it is not`);
@@ -60,25 +63,21 @@ function* podDiscrepancies(pod: Pod, snapshot: Snapshot): Iterable<Discrepancy> 
       isHeldUp ||= isSidecar(container)
         ? status?.started !== true
         : status?.state?.terminated?.exitCode !== 0;
-    else isHeldUp ||= container.lifecycle?.postStart !== undefined && status?.started !== true;
   }
   const areReady = [...containers, ...initContainers.filter(isSidecar)].every(
-    ({ name }) => statuses.get(name)?.ready,
+    ({ name }) => statusOf(pod, name)?.ready,
   );
-  if (isPodReady(pod) !== areReady && (!areReady || readinessGates.length === 0))
+  const areOpen = readinessGates.every(({ conditionType }) =>
+    pod.status?.conditions?.some(({ type, status }) => type === conditionType && status === 'True'),
+  );
+  if (isPodReady(pod) !== (areReady && areOpen))
     yield discrepancy(
       pod,
-      areReady ? 'is not Ready although its containers are' : 'is Ready although a container is not',
+      isPodReady(pod)
+        ? 'is Ready although a container or gate is not'
+        : 'is not Ready although its containers are',
     );
-  const isDone = (container: Container): boolean => {
-    const exit = statuses.get(container.name)?.state?.terminated;
-    return exit !== undefined && mustRestart(pod, container, exit.exitCode) === false;
-  };
-  if (containers.every(isDone))
-    yield discrepancy(pod, `is ${pod.status?.phase} although its containers have finished`, {
-      extraMillis: longestMillis(snapshot, 'stop'),
-    });
-  else if (areReady && pod.status?.phase !== 'Running')
+  if (areReady && pod.status?.phase !== 'Running')
     yield discrepancy(pod, `is ${pod.status?.phase} although its containers run`);
 }
 
@@ -136,10 +135,10 @@ function* notRunning(
   snapshot: Snapshot,
 ): Iterable<Discrepancy> {
   const { name } = container;
-  if (lacksVolumeSource(pod, snapshot) || lacksClaim(pod, snapshot)) return;
+  if (lacksVolume(pod, snapshot)) return;
   const { terminated, waiting: { reason = '', message } = {} } = status?.state ?? {};
   if (terminated !== undefined) {
-    if (mustRestart(pod, container, terminated.exitCode) === true)
+    if (restartAfter(pod, container, terminated.exitCode) !== undefined)
       yield discrepancy(pod, `has not restarted its container ${name}`);
   } else if (reason === 'CrashLoopBackOff') {
     const { exit } = findBehaviour(snapshot.model.behaviours, pod, container) ?? {};
@@ -151,7 +150,8 @@ function* notRunning(
       yield discrepancy(pod, `has not restarted its container ${name}`, { extraMillis });
   } else if (message === undefined || !isRealObstacle(message, pod, snapshot)) {
     if (isDiskUsedElsewhere(pod, snapshot.state)) return;
-    const extraMillis = longestMillis(snapshot, 'pull') * allContainers(pod.spec).length;
+    const pullMillis = Math.max(0, ...snapshot.model.behaviours.map(({ pull }) => upperMillis(pull)));
+    const extraMillis = pullMillis * allContainers(pod.spec).length;
     const problem = `has not started its container ${name}${message === undefined ? '' : ` (${message})`}`;
     yield discrepancy(pod, problem, {
       extraMillis,
@@ -173,13 +173,18 @@ function isRealObstacle(message: string, { metadata }: Pod, { state, model }: Sn
   );
 }
 
-/** Reports whether a mounted volume requires a ConfigMap, Secret or key that is missing. Pod status does not show this. */
+export function lacksVolume(pod: Pod, snapshot: Snapshot): boolean {
+  return lacksVolumeSource(pod, snapshot) || lacksClaim(pod, snapshot);
+}
+
+/** Reports whether a mounted volume requires a source or key that is missing. Pod status does not show this. */
 function lacksVolumeSource({ metadata, spec }: Pod, { state }: Snapshot): boolean {
   const mounts = allContainers(spec).flatMap(({ volumeMounts = [] }) => volumeMounts);
   return (spec.volumes ?? [])
     .filter((volume) => mounts.some(({ name }) => name === volume.name))
     .flatMap((volume) => [volume, ...listOf(mapOf(mapOf(volume)['projected'])['sources'])].map(mapOf))
-    .some(({ configMap, secret }) => {
+    .some(({ configMap, secret, ...others }) => {
+      if (!configMap && !secret) return Object.keys(others).length === 0;
       const { secretName, name = secretName, optional, items } = mapOf(configMap ?? secret);
       if (name === undefined || optional === true) return false;
       const source = state.get(secret === undefined ? configMaps : secrets, metadata.namespace, textOf(name));
@@ -191,22 +196,13 @@ function lacksVolumeSource({ metadata, spec }: Pod, { state }: Snapshot): boolea
 /** Reports whether a claim is missing or unbound. It can be deleted while the scheduler binds its pod. */
 function lacksClaim({ metadata, spec }: Pod, { state }: Snapshot): boolean {
   return (spec.volumes ?? []).some((volume) => {
-    const { claimName } = mapOf(mapOf(volume)['persistentVolumeClaim']);
+    const ownName = 'ephemeral' in volume ? `${metadata.name}-${volume.name}` : undefined;
+    const { claimName = ownName } = mapOf(mapOf(volume)['persistentVolumeClaim']);
     if (claimName === undefined) return false;
     return (
       state.get(persistentVolumeClaims, metadata.namespace, textOf(claimName))?.status?.phase !== 'Bound'
     );
   });
-}
-
-/** Returns undefined if restart rules decide. */
-function mustRestart({ spec }: Pod, container: Container, exitCode: number): boolean | undefined {
-  if (container.restartPolicyRules !== undefined) return undefined;
-  const isInit = spec.initContainers?.includes(container) === true;
-  // A sidecar is not restarted once the other containers have finished.
-  if (isInit && isSidecar(container)) return spec.restartPolicy === 'Always' || undefined;
-  const policy = container.restartPolicy ?? spec.restartPolicy ?? 'Always';
-  return policy !== 'Never' && (exitCode !== 0 || (policy === 'Always' && !isInit));
 }
 
 /** Reports whether a container can exit, or be killed by a probe, without a fault. */
@@ -223,13 +219,8 @@ export function mayExit(pod: Pod, container: Container, { model }: Snapshot): bo
   )
     return true;
   // A container exits with code 1 if its port is in use.
-  const status = allContainerStatuses(pod.status).find(({ name }) => name === container.name);
-  const { exitCode, reason } = status?.lastState?.terminated ?? {};
+  const { exitCode, reason } = statusOf(pod, container.name)?.lastState?.terminated ?? {};
   return exitCode === 1 || reason === 'OOMKilled';
-}
-
-function longestMillis({ model }: Snapshot, phase: 'pull' | 'stop'): number {
-  return Math.max(0, ...model.behaviours.map((behaviour) => upperMillis(behaviour[phase])));
 }
 
 function upperMillis(range = '0s'): number {
