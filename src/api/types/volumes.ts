@@ -14,7 +14,7 @@ export interface Volume {
   };
   readonly downwardAPI?: DownwardProjection & { readonly defaultMode?: number };
   readonly projected?: {
-    readonly sources?: readonly VolumeProjection[];
+    readonly sources?: readonly VolumeProjection[] | null;
     readonly defaultMode?: number;
   };
   readonly persistentVolumeClaim?: { readonly claimName: string; readonly readOnly?: boolean };

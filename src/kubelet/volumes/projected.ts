@@ -6,9 +6,10 @@ import type { Payload, PayloadFile, VolumeKind, VolumeContext } from './volume.t
 /** A volume that combines the files of several sources, most often the credentials for the API server. */
 export const projected: VolumeKind = {
   source: 'projected',
-  async prepare({ projected: { sources = [], defaultMode: mode = defaultMode } = {} }, context) {
+  async prepare({ projected: { sources, defaultMode: mode = defaultMode } = {} }, context) {
     const payload = new Map<string, PayloadFile>();
-    for (const source of sources) {
+    // The API stores an absent list as null.
+    for (const source of sources ?? []) {
       for (const [path, file] of await filesOf(source, mode, context)) payload.set(path, file);
     }
     return { payload, isSecret: true };
