@@ -171,6 +171,9 @@ export function planPod(view: PodView): PodPlan {
     const actions: PodAction[] = [...stopAll];
     if (view.vanished && running.length === 0 && sandbox !== undefined)
       actions.push({ type: 'removeSandbox' });
+    // A finalizer can keep the pod for any time, but its address and host ports count as free.
+    else if (running.length === 0 && sandbox?.state === 'Ready' && pod.metadata.finalizers?.length)
+      actions.push({ type: 'stopSandbox' });
     return plan(actions, {
       terminated: running.length === 0,
       gone: view.vanished && sandbox === undefined,
