@@ -218,7 +218,8 @@ export class PodStatusWriter {
     // Another client may have set a terminal phase since the last update, and a terminal phase is final. So
     // the patch includes the phase only to change it. A mirror pod always follows its static pod.
     const { phase, ...withoutPhase } = status;
-    const keepsPhase = phase === this.#stored?.phase || (!this.#isStatic && isTerminal(this.#stored));
+    const hasEnded = isTerminal(this.#stored) || isTerminal(this.#response?.status);
+    const keepsPhase = phase === this.#stored?.phase || (!this.#isStatic && hasEnded);
     const patch = statusPatch(keepsPhase ? withoutPhase : status, this.#stored);
     const pod = await this.#pods.patch(
       this.#name,
