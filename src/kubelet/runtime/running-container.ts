@@ -14,6 +14,7 @@ export class RunningContainer {
   #killAtMillis = Number.POSITIVE_INFINITY;
   /** Settles when SIGKILL has been sent or has failed. It never settles if its timer is cancelled. */
   #killed: Promise<void> | undefined;
+  #terminated: Promise<void> | undefined;
 
   constructor(
     clock: Clock,
@@ -39,26 +40,27 @@ export class RunningContainer {
   async stop(timeoutMillis: number): Promise<void> {
     const killAtMillis = this.#clock.monotonicMillis() + timeoutMillis;
     if (killAtMillis < this.#killAtMillis) {
-      const isFirst = this.#killTimer === undefined;
       this.#killTimer?.cancel();
       this.#killAtMillis = killAtMillis;
-      if (timeoutMillis > 0) {
-        this.#killed = new Promise<void>((resolve) => {
-          this.#killTimer = this.#clock.setTimer(timeoutMillis, () => resolve(this.#kill()));
-        });
-        await Promise.all([
-          Promise.race([this.#killed, this.#exited.promise]),
-          isFirst && this.#signal('stop'),
-        ]);
-      } else {
-        this.#killed = this.#kill();
-        await this.#killed;
-      }
-    } else {
-      // The call that set the deadline may have failed already, so this one must report a failed SIGKILL.
-      await Promise.race([this.#killed, this.#exited.promise]);
+      this.#killed = new Promise<void>((resolve) => {
+        if (timeoutMillis <= 0) resolve(this.#kill());
+        else this.#killTimer = this.#clock.setTimer(timeoutMillis, () => resolve(this.#kill()));
+      });
     }
+    // The call that set the deadline may have failed already, so each one reports a failed SIGKILL.
+    await Promise.all([
+      Promise.race([this.#killed, this.#exited.promise]),
+      timeoutMillis > 0 && this.#terminate(),
+    ]);
     await this.#exited.promise;
+  }
+
+  /** Sends the stop signal once, and again only if that has failed. */
+  #terminate(): Promise<void> {
+    return (this.#terminated ??= this.#signal('stop').catch((error: unknown) => {
+      this.#terminated = undefined;
+      throw error;
+    }));
   }
 
   async #kill(): Promise<void> {

@@ -1,6 +1,7 @@
 import { afterEach, expect, it, vi } from 'vitest';
 
 import { EmbeddedRuntime } from '../../../src/kubelet/runtime/embedded-runtime.ts';
+import { ProcessError } from '../../../src/platform/errors.ts';
 import { withSimulatedKubelet } from '../kubelet-fixture.ts';
 import { openEmbedded } from '../runtime/embedded.ts';
 
@@ -172,3 +173,15 @@ it.each([
     expect([first().state, first().lastState]).toEqual([state, lastState]);
   }),
 );
+
+it('sends the stop signal again if it has failed', () =>
+  withSimulatedKubelet(async ({ world, api, apply, container, until }) => {
+    apply('a', { does: 'run' });
+    await until('running', () => container('a')?.ready);
+    const signal = vi
+      .spyOn(world.platform.processes, 'signal')
+      .mockRejectedValueOnce(new ProcessError('EOTHER', 'failed'));
+    api.delete('pods', 'a', 'default', 5);
+    await until('deleted', () => container('a') === undefined);
+    expect(signal.mock.calls.map((call) => call[2])).toEqual(['SIGTERM', 'SIGTERM']);
+  }));
