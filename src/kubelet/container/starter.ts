@@ -73,6 +73,11 @@ export class ContainerStarter {
     return this.#inPostStart;
   }
 
+  /** A `sleep` or `httpGet` hook can outlive its container, but must neither hide the exit nor delay a restart. */
+  observe(containers: readonly RuntimeContainer[]): void {
+    for (const { id, state } of containers) if (state === 'Exited') this.#inPostStart.delete(id);
+  }
+
   /**
    * Pulls images, then creates and starts one attempt of a container. `before` lists the earlier attempts.
    */

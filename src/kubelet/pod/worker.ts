@@ -471,6 +471,7 @@ export class PodWorker {
     const described = await this.#messages.addTo(own, this.#pod, this.#status);
     const containers = this.isTerminating ? described : await this.#restarts.addTo(described, this.#pod);
     this.#starts.observe(containers);
+    this.#starter.observe(containers);
     const ip = this.#pod.spec.hostNetwork === true ? hostIP : sandbox?.ip;
     // A sandbox that is not Ready may have no IP.
     const podIPs = sandbox === undefined || ip === undefined || ip === '' ? [] : [ip];
