@@ -47,7 +47,7 @@ const lifecycleFields = [
 const focus = [
   ...lifecycleFields.flatMap((one) => [`containers.${one}`, `containers.${one}`, `initContainers.${one}`]),
   ...['resources', 'resizePolicy', 'terminationMessagePolicy'].map((one) => `containers.${one}`),
-  ...['initContainers', 'initContainers.image', 'activeDeadlineSeconds', 'readinessGates', 'priority'],
+  ...'initContainers initContainers.image activeDeadlineSeconds readinessGates priority'.split(' '),
 ].map((path) => `spec.${path}`);
 const failures = ['start', 'startup', 'readiness', 'liveness'];
 

@@ -32,9 +32,9 @@ export class NoOrphanContainers implements Checker {
     if (fact.type === 'health-sampled') return this.#checkDeadlines(fact, state);
     if (fact.type === 'object-changed') return this.#checkWrite(fact, state);
     if (fact.type === 'container-changed') {
-      const key = `${fact.process.node}/${fact.process.pid}`;
-      if (fact.change === 'ended') this.#startedAt.delete(key);
-      if (fact.change === 'started') this.#startedAt.set(key, fact.atMillis);
+      const { node, pid } = fact.process;
+      if (fact.change === 'ended') this.#startedAt.delete(`${node}/${pid}`);
+      if (fact.change === 'started') this.#startedAt.set(`${node}/${pid}`, fact.atMillis);
     } else if (fact.type === 'cache-moved' && fact.informer?.component === 'kubelet')
       this.#caches.set(/spec\.nodeName=([^)]+)/.exec(fact.cache)?.[1], fact.cache);
     return undefined;
