@@ -5,6 +5,10 @@ export const exemptionTable = {
     'A daemon pod that fails on a node under pressure may stay until it is 20 s old, or 15 minutes with a guest.',
   'exempt-missed-pod-event':
     "A controller may wait for 5 minutes if a relist skips a pod's deletion, or the pod loses its owner.",
+  'exempt-namesake-history': 'A CronJob may prune the finished Jobs of a deleted CronJob with its name.',
+  'exempt-released-job-pod': 'A pod that finishes while its Job is already removing it need not be counted.',
+  'exempt-stale-surge':
+    'A Deployment may exceed `maxSurge` while its cache lacks the latest size of a ReplicaSet.',
   'exempt-surplus-daemon-pod':
     'An old daemon pod may be deleted if its node accepts no surge pod and enough others are available.',
 

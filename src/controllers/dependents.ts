@@ -117,7 +117,8 @@ export class Dependents<O extends ApiObject, D extends ApiObject> {
       throw conflict(this.#relation.owners, name, 'it has been deleted, so it cannot adopt');
     const adopted: D[] = [];
     await forEachParallel(orphans, async (object) => {
-      const owners = [...(object.metadata.ownerReferences ?? []), controllerReference(owner)];
+      const others = (object.metadata.ownerReferences ?? []).filter((one) => one.uid !== uid);
+      const owners = [...others, controllerReference(owner)];
       const patched = await this.#patchOwners(object, owners);
       if (patched !== undefined) adopted.push(patched);
     });

@@ -64,7 +64,13 @@ const readyPod = (name: string, metadata: Partial<ObjectMeta> = {}): Pod =>
   podOf(name, { nodeName: 'a' }, metadata, readyStatus);
 const selector = { matchLabels: { app: 'web' } };
 const template = { metadata: { labels: { app: 'web' } }, spec: podOf('').spec };
-const one = { replicas: 1, readyReplicas: 1, availableReplicas: 1, updatedReplicas: 1 };
+const one = {
+  replicas: 1,
+  fullyLabeledReplicas: 1,
+  readyReplicas: 1,
+  availableReplicas: 1,
+  updatedReplicas: 1,
+};
 const workload = (
   kind: string,
   spec: object,
@@ -320,6 +326,7 @@ describe('cluster-converges', () => {
       const available = isReady ? 1 : 0;
       const counts = (total: number, ready: number) => ({
         replicas: total,
+        fullyLabeledReplicas: 1,
         readyReplicas: ready,
         availableReplicas: ready,
       });

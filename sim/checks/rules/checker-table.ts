@@ -50,7 +50,8 @@ export const checkerTable = {
     'ca-rotation': 'Hosts trust each other throughout a CA rotation, and no old key or token stays in use.',
   }),
   ...defineRules('Workloads', {
-    'rollout-bounds': 'A Deployment has one ReplicaSet per template, and sizes them within its strategy.',
+    'rollout-bounds':
+      'A Deployment sizes one ReplicaSet per template within its strategy, and no pod counts as available early.',
     'replica-counts': 'Only missing pods are created, and only surplus ones are deleted, unready ones first.',
     'daemonset-rules': 'Each eligible node gets one daemon pod, and updates stay within their bounds.',
     'statefulset-rules': "A StatefulSet's identities, order, updates and claim retention follow its spec.",
@@ -95,7 +96,12 @@ export const actorsOfCheckers: Partial<Record<keyof typeof checkerTable, readonl
   'no-hot-loop': ['*'],
 
   'ownership-rules': ['*'],
-  'rollout-bounds': ['deployment-controller'],
+  'rollout-bounds': [
+    'replicaset-controller',
+    'replicationcontroller-controller',
+    'statefulset-controller',
+    'daemonset-controller',
+  ],
   'replica-counts': ['replicaset-controller', 'replicationcontroller-controller'],
   'daemonset-rules': ['daemonset-controller'],
   'statefulset-rules': ['statefulset-controller'],

@@ -1,13 +1,26 @@
-import { replicaSetDiscrepancies } from '../checkers/cluster/convergence/replica-sets.ts';
-import { deploymentDiscrepancies } from '../checkers/cluster/convergence/deployments.ts';
-import { statefulSetDiscrepancies } from '../checkers/cluster/convergence/stateful-sets.ts';
+import { deployments, jobs, pods, statefulSets } from '../../../src/client/resources.ts';
+import { activeJobDiscrepancies, scheduleDiscrepancies } from '../checkers/cluster/convergence/cron-jobs.ts';
 import { daemonSetDiscrepancies } from '../checkers/cluster/convergence/daemon-sets.ts';
-import { jobDiscrepancies } from '../checkers/cluster/convergence/jobs.ts';
+import {
+  deploymentDiscrepancies,
+  rolloutReportDiscrepancies,
+} from '../checkers/cluster/convergence/deployments.ts';
 import { withGuestWaits } from '../checkers/cluster/convergence/guest-waits.ts';
+import { jobDiscrepancies, trackingDiscrepancies } from '../checkers/cluster/convergence/jobs.ts';
+import { replicaSetDiscrepancies } from '../checkers/cluster/convergence/replica-sets.ts';
+import {
+  memberDiscrepancies,
+  statefulSetDiscrepancies,
+} from '../checkers/cluster/convergence/stateful-sets.ts';
+import { historyDiscrepancies } from '../checkers/cluster/convergence/workloads.ts';
+import { checkScheduledTime } from '../checkers/workloads/cronjob-rules.ts';
+import { dependentRules } from '../checkers/workloads/dependent-rules.ts';
+import { checkBackoff } from '../checkers/workloads/job-rules.ts';
+import { checkPodWrite } from '../checkers/workloads/pod-decision.ts';
+import { checkProgress } from '../checkers/workloads/rollout-bounds.ts';
+import { checkClaimHandover, checkCurrentRevision } from '../checkers/workloads/statefulset-rules.ts';
 import { defineGoal } from './goal.ts';
-
-/** The backoff after the second failed pod, which is the last one that is awaited. */
-const jobBackoffMillis = 20_000;
+import { defineWriteRule } from './write-rule.ts';
 
 export const workloadRules = [
   defineGoal({
@@ -44,6 +57,81 @@ export const workloadRules = [
     of: ['job-controller'],
     isPublic: true,
     find: jobDiscrepancies,
-    waitMillis: () => jobBackoffMillis,
   }),
+  defineGoal({
+    name: 'cronjobs-converge',
+    requires: 'A CronJob lists no finished or deleted Job as active.',
+    of: ['cronjob-controller'],
+    isPublic: true,
+    find: activeJobDiscrepancies,
+  }),
+  defineGoal({
+    name: 'cronjobs-keep-schedule',
+    requires: 'A CronJob starts each due run, reports its Jobs, and keeps its history limits.',
+    of: ['cronjob-controller'],
+    find: scheduleDiscrepancies,
+  }),
+  defineGoal({
+    name: 'jobs-track-pods',
+    requires: 'Exactly the pods that a Job must still count are tracked, and its status is current.',
+    of: ['job-controller'],
+    find: trackingDiscrepancies,
+  }),
+  defineGoal({
+    name: 'rollouts-are-reported',
+    requires: "A Deployment's conditions, revisions and history follow its ReplicaSets and its deadline.",
+    of: ['deployment-controller'],
+    find: rolloutReportDiscrepancies,
+  }),
+  defineGoal({
+    name: 'statefulsets-keep-members',
+    requires: 'A StatefulSet adopts its pods, owns their claims by its policy, and completes updates.',
+    of: ['statefulset-controller'],
+    find: memberDiscrepancies,
+  }),
+  defineGoal({
+    name: 'revisions-converge',
+    requires: 'The newest ControllerRevision has the template, and unused ones stay within the limit.',
+    of: ['statefulset-controller', 'daemonset-controller'],
+    find: historyDiscrepancies,
+  }),
+  defineWriteRule({
+    name: 'reports-true-progress',
+    requires: 'A rollout is reported as advancing, complete or timed out only if it is.',
+    of: ['deployment-controller'],
+    ref: deployments,
+    check: checkProgress,
+  }),
+  defineWriteRule({
+    name: 'hands-over-claims',
+    requires: 'No new pod gets a claim that is going away, and `whenScaled` is applied before a pod goes.',
+    of: ['statefulset-controller'],
+    ref: pods,
+    verbs: ['create', 'delete'],
+    check: checkClaimHandover,
+  }),
+  defineWriteRule({
+    name: 'keeps-current-revision',
+    requires: 'A StatefulSet keeps its current revision until all its pods are updated and ready.',
+    of: ['statefulset-controller'],
+    ref: statefulSets,
+    check: checkCurrentRevision,
+  }),
+  defineWriteRule({
+    name: 'waits-for-backoff',
+    requires: 'A failed pod is replaced after 10 s, doubled for each further failure since a success.',
+    of: ['job-controller'],
+    ref: pods,
+    verbs: ['create'],
+    check: (write) => checkPodWrite(write, jobs, checkBackoff, checkBackoff),
+  }),
+  defineWriteRule({
+    name: 'starts-latest-run',
+    requires: 'A CronJob starts only its latest scheduled run, and only within its starting deadline.',
+    of: ['cronjob-controller'],
+    ref: jobs,
+    verbs: ['create'],
+    check: checkScheduledTime,
+  }),
+  ...dependentRules,
 ];

@@ -1,16 +1,16 @@
 import { formatTime } from '../../../src/api/formats/time.ts';
 import { isPodReady, isPodTerminal, isPodTerminating, readyCondition } from '../../../src/api/pods/state.ts';
-import type { Pod } from '../../../src/api/types/pod.ts';
+import type { Container, Pod } from '../../../src/api/types/pod.ts';
 import { keyOf } from '../../../src/client/informer.ts';
 import { pods } from '../../../src/client/resources.ts';
-import { nodeOf } from '../../../src/controllers/workloads/daemonset-decision.ts';
+import { nodeOf } from '../../checks/checkers/workloads/daemonset-rules.ts';
 import { choose } from '../actions.ts';
 import type { Actions } from '../component.ts';
 import type { Choice } from '../plan.ts';
 import type { Run } from '../run.ts';
 import { choiceSchema, countSchema, keysSchema } from '../value-schemas.ts';
 
-type PodState = 'ready' | 'unready' | 'succeeded' | 'failed';
+type PodState = keyof typeof phases;
 
 interface PodRunnerOptions {
   /** The longest time for each of binding, starting and terminating a pod. Defaults to 2 seconds. */
@@ -21,7 +21,14 @@ interface PodRunnerOptions {
   readonly startsAs?: (pod: Pod) => PodState | undefined;
 }
 
-const phases = { ready: 'Running', unready: 'Running', succeeded: 'Succeeded', failed: 'Failed' } as const;
+const phases = {
+  ready: 'Running',
+  unready: 'Running',
+  restarted: 'Running',
+  succeeded: 'Succeeded',
+  disrupted: 'Failed',
+  failed: 'Failed',
+} as const;
 
 export const podRunnerActions = {
   'pod-state': keysSchema(
@@ -52,7 +59,7 @@ export class PodRunner {
   }
 
   /** Writes a status as a kubelet would. Does nothing if the pod is gone, unbound or finished. */
-  setState(known: Pod, state: PodState, exitCode = state === 'failed' ? 1 : 0): void {
+  setState(known: Pod, state: PodState, exitCode = phases[state] === 'Failed' ? 1 : 0): void {
     const { api } = this.#run;
     const pod = this.#current(known);
     if (pod?.spec.nodeName === undefined || isPodTerminal(pod)) return;
@@ -64,25 +71,30 @@ export class PodRunner {
       phases[state] === 'Running'
         ? { running: { startedAt: startTime } }
         : { terminated: { exitCode, startedAt: startTime, finishedAt: now } };
+    const restartCount =
+      (pod.status?.containerStatuses?.[0]?.restartCount ?? 0) + Number(state === 'restarted');
+    const statusOf = ({ name, image }: Container) => ({
+      name,
+      state: containerState,
+      lastState: {},
+      ready,
+      restartCount,
+      image,
+      imageID: '',
+    });
     const status = {
       ...pod.status,
       phase: phases[state],
       conditions: [
         ...conditions.filter(({ type }) => type !== 'Ready'),
+        ...(state === 'disrupted' ? [{ type: 'DisruptionTarget', status: 'True' }] : []),
         { type: 'Ready', status: ready ? 'True' : 'False', lastProbeTime: null, lastTransitionTime },
       ],
       podIP,
       podIPs: pod.status?.podIPs ?? [{ ip: podIP }],
       startTime,
-      containerStatuses: pod.spec.containers.map(({ name, image }) => ({
-        name,
-        state: containerState,
-        lastState: {},
-        ready,
-        restartCount: 0,
-        image,
-        imageID: '',
-      })),
+      containerStatuses: pod.spec.containers.map(statusOf),
+      initContainerStatuses: pod.spec.initContainers?.map(statusOf),
     };
     api.put(pods, { ...pod, status });
   }
@@ -95,10 +107,11 @@ export class PodRunner {
     if (pod === undefined) return;
     if (isPodTerminating(pod)) {
       if (isPodTerminal(pod)) api.delete(pods, keyOf(pod), { gracePeriodSeconds: 0 });
+      else if (world.random.stream('pod-runner/exits').chance(0.3)) this.setState(pod, 'succeeded');
       else this.setState(pod, 'failed', 143);
     } else if (pod.spec.nodeName === undefined) {
       const pinned = nodeOf(pod);
-      const nodes = pinned === undefined ? nodesFor(pod) : [pinned];
+      const nodes = pinned === '' ? nodesFor(pod) : [pinned];
       if (nodes.length > 0)
         api.put(pods, {
           ...pod,

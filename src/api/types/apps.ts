@@ -94,6 +94,7 @@ export interface DaemonSet extends RevisionedOwner {
 }
 
 export interface DaemonSetStatus {
+  readonly conditions?: readonly Condition[];
   readonly currentNumberScheduled: number;
   readonly numberMisscheduled: number;
   readonly desiredNumberScheduled: number;
@@ -126,6 +127,7 @@ export interface StatefulSet extends RevisionedOwner {
 }
 
 export interface StatefulSetStatus {
+  readonly conditions?: readonly Condition[];
   readonly observedGeneration?: number;
   readonly replicas: number;
   readonly readyReplicas?: number;

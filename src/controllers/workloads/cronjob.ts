@@ -66,7 +66,7 @@ class CronJobReconciler {
     if (!equalJson(status, cronJob.status ?? {})) await this.#cronJobs.updateStatus({ ...cronJob, status });
     // After the write, which fails for a stale CronJob, so that each Job is reported once.
     this.#recordInactiveJobs(cronJob, ownedJobs);
-    const next = schedule && nextRun(schedule, timeZone, nowMillis);
+    const next = schedule && nextRun(schedule, timeZone, alignToInterval(cronJob, schedule, nowMillis));
     if (next !== undefined) this.#queue.addAfter(key, next - nowMillis + 100);
     if (this.#unobserved.has(key)) recheckCreation(this.#queue, key);
   }
@@ -201,14 +201,14 @@ class CronJobReconciler {
  * deadline.
  */
 function mostRecentScheduleTime(
-  { spec, metadata, status }: CronJob,
+  cronJob: CronJob,
   schedule: Schedule,
   timeZone: string,
   nowMillis: number,
 ): number | undefined {
-  const { startingDeadlineSeconds } = spec;
+  const { startingDeadlineSeconds } = cronJob.spec;
   const earliest = startingDeadlineSeconds === undefined ? 0 : nowMillis - startingDeadlineSeconds * 1000;
-  const since = Math.max(earliest, parseTime(status?.lastScheduleTime ?? metadata.creationTimestamp) ?? 0);
+  const since = alignToInterval(cronJob, schedule, Math.max(earliest, lastRunMillis(cronJob)));
   const first = nextRun(schedule, timeZone, since);
   if (first === undefined || first > nowMillis) return undefined;
   if ('everyMillis' in schedule) return nowMillis - ((nowMillis - first) % schedule.everyMillis);
@@ -221,6 +221,17 @@ function mostRecentScheduleTime(
     else end = middle;
   }
   return due;
+}
+
+function lastRunMillis({ metadata, status }: CronJob): number {
+  return parseTime(status?.lastScheduleTime ?? metadata.creationTimestamp) ?? 0;
+}
+
+/** For `@every`, returns the start of the interval that contains `millis`. Intervals count from the last run. */
+function alignToInterval(cronJob: CronJob, schedule: Schedule, millis: number): number {
+  return 'everyMillis' in schedule
+    ? millis - ((millis - lastRunMillis(cronJob)) % schedule.everyMillis)
+    : millis;
 }
 
 function statusOf({ status = {} }: CronJob, ownedJobs: readonly Job[]): CronJobStatus {

@@ -175,7 +175,8 @@ export function nextSteps(
   if (type === 'OnDelete') return { create, remove };
   for (const { node, pod } of old) {
     if (surge > 0 && shouldRunOn(set, node, false)) {
-      if (surging++ < surge) create.push(node.metadata.name);
+      // A node whose old pod is unavailable does not wait for its turn.
+      if (!isAvailable(pod) || surging++ < surge) create.push(node.metadata.name);
     } else if (!isAvailable(pod)) {
       // An unavailable old pod can be replaced without reducing availability.
       remove.push(pod);

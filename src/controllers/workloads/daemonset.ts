@@ -116,14 +116,19 @@ class DaemonSetReconciler {
       await writeStatus(this.#sets, set, (current) => {
         // A stale copy of the set must not restore an older count.
         const collisionCount = Math.max(templates.collisionCount, current.status?.collisionCount ?? 0);
-        const status = calculateStatus(set, placement, { hash, collisionCount }, nowMillis);
+        const status = {
+          ...current.status,
+          ...calculateStatus(set, placement, { hash, collisionCount }, nowMillis),
+        };
         return isSameStatus(current.status ?? {}, status) ? undefined : { ...current, status };
       });
+      const hashes = new Set(pods.flatMap((pod) => pod.metadata.labels?.[revisionLabel] ?? []));
+      const inUse = templates.all.filter(({ metadata }) =>
+        hashes.has(metadata.labels?.[revisionLabel] ?? ''),
+      );
+      const names = [templates.update, ...inUse].map(({ metadata }) => metadata.name);
+      await this.#history.prune(set, templates, new Set(names));
     }
-    const hashes = new Set(pods.flatMap((pod) => pod.metadata.labels?.[revisionLabel] ?? []));
-    const inUse = templates.all.filter(({ metadata }) => hashes.has(metadata.labels?.[revisionLabel] ?? ''));
-    const names = [templates.update, ...inUse].map(({ metadata }) => metadata.name);
-    await this.#history.prune(set, templates, new Set(names));
   }
 
   async #syncPods(

@@ -63,7 +63,7 @@ export const deployment: Controller = reconcilingController(
 interface DeploymentReplicaSets {
   readonly newest: ReplicaSet | undefined;
   readonly old: readonly ReplicaSet[];
-  /** The condition to record if the newest ReplicaSet was just created. */
+  /** The condition to record if the newest ReplicaSet was just created or found. */
   readonly conditionUpdate?: ConditionUpdate | undefined;
 }
 
@@ -90,8 +90,14 @@ class DeploymentReconciler {
     this.#setLister = informers.get(replicaSets).lister;
     const pods = informers.get(podResource);
     this.#podLister = pods.lister;
-    // The Recreate strategy waits until the last old pod is deleted.
-    pods.addHandler({ deleted: (pod) => this.#onPodDelete(pod) });
+    // The Recreate strategy waits until the last old pod has finished, is deleted or has another owner.
+    pods.addHandler({
+      updated: (before, after) => {
+        if (isPodTerminal(after) || controllerOf(before)?.uid !== controllerOf(after)?.uid)
+          this.#onPodGone(before);
+      },
+      deleted: (pod) => this.#onPodGone(pod),
+    });
   }
 
   async reconcile(key: ObjectKey): Promise<void> {
@@ -128,7 +134,7 @@ class DeploymentReconciler {
     const newest = await this.#ensureNewest(deployment, sets);
     if (newest === undefined) return undefined;
     await this.#resize(deployment, rollingStep(deployment, newest, sets.old));
-    return { newest, old: sets.old, conditionUpdate: creationCondition(sets, newest) };
+    return { newest, old: sets.old, conditionUpdate: startCondition(deployment, sets, newest) };
   }
 
   /** Runs one step of the Recreate strategy, which starts no new pod until all old ones are gone. */
@@ -148,7 +154,7 @@ class DeploymentReconciler {
     const newest = await this.#ensureNewest(deployment, sets);
     if (newest === undefined) return undefined;
     await this.#resize(deployment, [{ set: newest, replicas: deployment.spec.replicas ?? 1 }]);
-    return { newest, old: sets.old, conditionUpdate: creationCondition(sets, newest) };
+    return { newest, old: sets.old, conditionUpdate: startCondition(deployment, sets, newest) };
   }
 
   /**
@@ -378,10 +384,12 @@ class DeploymentReconciler {
   }
 
   #haveRunningPods(sets: readonly ReplicaSet[]): boolean {
+    // The pod cache may lag behind the status.
+    if (sets.some(({ status }) => (status?.replicas ?? 0) > 0)) return true;
     return sets.some((set) => findControlled(this.#podLister, set).some((pod) => !isPodTerminal(pod)));
   }
 
-  #onPodDelete(pod: Pod): void {
+  #onPodGone(pod: Pod): void {
     const namespace = pod.metadata.namespace ?? '';
     const set = this.#setLister.get(`${namespace}/${controllerOf(pod)?.name ?? ''}`);
     const owner = set === undefined ? undefined : controllerOf(set);
@@ -400,15 +408,22 @@ function isNewestOf(deployment: Deployment, set: ReplicaSet): boolean {
   return owned.length + adopt.length > 0 && hasTemplateOf(deployment, set);
 }
 
-/** Returns the condition for a newly created ReplicaSet, or undefined if it existed before. */
-function creationCondition(
+/** Returns the condition from which the progress deadline counts, unless the rollout already has one. */
+function startCondition(
+  { status }: Deployment,
   before: DeploymentReplicaSets,
   { metadata: { name } }: ReplicaSet,
 ): ConditionUpdate | undefined {
   const type = 'Progressing';
-  return before.newest === undefined
-    ? { type, status: 'True', reason: 'NewReplicaSetCreated', message: `Created new replica set "${name}"` }
-    : undefined;
+  if (before.newest === undefined)
+    return {
+      type,
+      status: 'True',
+      reason: 'NewReplicaSetCreated',
+      message: `Created new replica set "${name}"`,
+    };
+  if (status?.conditions?.some((one) => one.type === type)) return undefined;
+  return { type, status: 'True', reason: 'FoundNewReplicaSet', message: `Found new replica set "${name}"` };
 }
 
 /** Reports whether the desired replica count has changed since the ReplicaSets were last scaled. */

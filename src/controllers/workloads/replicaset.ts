@@ -7,8 +7,9 @@ import type { WorkQueue } from '../../client/work-queue.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { Controller, ControllerContext } from '../controller.ts';
 import { Dependents } from '../dependents.ts';
+import { claimsOf } from '../ownership.ts';
 import { PodControl, podFromTemplate } from '../pod-control.ts';
-import { isPodActive, isPodTerminating } from '../../api/pods/state.ts';
+import { isPodActive, isPodTerminal, isPodTerminating } from '../../api/pods/state.ts';
 import { reconcilingController, type Reconcile } from '../reconcile-loop.ts';
 import { writeStatus } from '../status.ts';
 import {
@@ -95,12 +96,17 @@ class ReplicasReconciler<O extends ReplicaOwner> {
     const nowMillis = this.#clock.wallMillis();
     const failed = mayScale ? await this.#scale(owner, scale(owner, pods, nowMillis)) : undefined;
     const terminating = this.#variant.countsTerminating
-      ? { terminatingCount: this.#pods.controlledBy(owner).filter(isPodTerminating).length }
+      ? { terminatingCount: this.#countTerminating(owner) }
       : {};
     await this.#writeStatus(owner, { pods, ...terminating, failure: failed?.failure });
     const waitMillis = nextAvailabilityMillis(owner, pods, this.#clock.wallMillis());
     if (waitMillis !== undefined) this.#queue.addAfter(key, waitMillis);
     if (failed !== undefined) throw failed.cause;
+  }
+
+  #countTerminating(owner: O): number {
+    const { owned } = claimsOf(owner, this.#variant.selectorOf(owner), this.#pods.controlledBy(owner));
+    return owned.filter((pod) => isPodTerminating(pod) && !isPodTerminal(pod)).length;
   }
 
   async #scale(

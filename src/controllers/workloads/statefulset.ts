@@ -84,7 +84,7 @@ class StatefulSetReconciler {
     try {
       if (expectationsSatisfied) await this.#syncPods(key, set, pods, templates, nowMillis);
     } finally {
-      // The status is also written if a pod cannot be created, for example while a namesake terminates.
+      // These steps also run if a pod cannot be created, for example while a namesake terminates.
       await writeStatus(this.#sets, set, (current) => {
         // These values carry over from the previous status, so a stale copy must not restore older ones.
         const revisions = {
@@ -92,14 +92,14 @@ class StatefulSetReconciler {
           updateRevision,
           collisionCount: Math.max(templates.collisionCount, current.status?.collisionCount ?? 0),
         };
-        const status = calculateStatus(set, pods, revisions, nowMillis);
+        const status = { ...current.status, ...calculateStatus(set, pods, revisions, nowMillis) };
         return isSameStatus(current.status ?? {}, status) ? undefined : { ...current, status };
       });
+      const inUse = pods.flatMap((pod) => pod.metadata.labels?.[revisionLabel] ?? []);
+      await this.#history.prune(set, templates, new Set([currentRevision, updateRevision, ...inUse]));
+      const waitMillis = nextAvailabilityMillis(set, pods, nowMillis);
+      if (waitMillis !== undefined) this.#queue.addAfter(key, waitMillis);
     }
-    const inUse = pods.flatMap((pod) => pod.metadata.labels?.[revisionLabel] ?? []);
-    await this.#history.prune(set, templates, new Set([currentRevision, updateRevision, ...inUse]));
-    const waitMillis = nextAvailabilityMillis(set, pods, nowMillis);
-    if (waitMillis !== undefined) this.#queue.addAfter(key, waitMillis);
   }
 
   async #syncPods(
@@ -146,7 +146,7 @@ class StatefulSetReconciler {
   async #createClaims(set: StatefulSet, ordinal: number): Promise<boolean> {
     const { namespace = '' } = set.metadata;
     const podName = `${set.metadata.name}-${ordinal}`;
-    for (const { metadata, spec } of set.spec.volumeClaimTemplates ?? []) {
+    for (const { metadata, spec } of claimTemplatesOf(set)) {
       const name = `${metadata.name}-${podName}`;
       const labels = { ...metadata.labels, ...set.spec.selector.matchLabels };
       const claimMetadata = {
@@ -182,7 +182,7 @@ class StatefulSetReconciler {
    */
   async #syncClaimOwners(set: StatefulSet, pod: Pod): Promise<void> {
     const isOurs = ({ uid }: OwnerReference): boolean => uid === set.metadata.uid || uid === pod.metadata.uid;
-    for (const { metadata } of set.spec.volumeClaimTemplates ?? []) {
+    for (const { metadata } of claimTemplatesOf(set)) {
       const claim = this.#claims.get(`${set.metadata.namespace ?? ''}/${metadata.name}-${pod.metadata.name}`);
       if (claim === undefined) continue;
       const { ownerReferences: before = [] } = claim.metadata;
@@ -196,6 +196,11 @@ class StatefulSetReconciler {
       });
     }
   }
+}
+
+/** Validation accepts several claim templates with one name. The last one applies, as in Kubernetes. */
+function claimTemplatesOf({ spec: { volumeClaimTemplates = [] } }: StatefulSet) {
+  return [...new Map(volumeClaimTemplates.map((one) => [one.metadata.name, one])).values()];
 }
 
 /** Returns the name of the revision that the set's pods had before the update. */
@@ -222,7 +227,7 @@ function newPod(
     'apps.kubernetes.io/pod-index': `${ordinal}`,
   };
   const pod = podFromTemplate(set, template, { name, generateName: `${set.metadata.name}-`, labels });
-  const claims = (set.spec.volumeClaimTemplates ?? []).map(({ metadata }) => ({
+  const claims = claimTemplatesOf(set).map(({ metadata }) => ({
     name: metadata.name,
     persistentVolumeClaim: { claimName: `${metadata.name}-${name}` },
   }));

@@ -91,7 +91,10 @@ export class AuthorView {
     knowledge: 'expectations' | 'batch',
     notBeforeRevision = 0,
   ): Generator<Snapshot<T>> {
-    const tracks = tracksOfKind(this.#history.ownedBy(ownerUid), ref);
+    const { namespace } = this.#request;
+    const tracks = tracksOfKind(this.#history.ownedBy(ownerUid), ref).filter(
+      ([first]) => first!.object.metadata.namespace === namespace,
+    );
     const isOwn = knowledge === 'batch' ? this.#isSameBatch : this.#ownWrites(ref, tracks);
     for (const { objects, revision } of this.#snapshots(ref, tracks, isOwn, notBeforeRevision)) {
       const controlled = objects.filter((object) => controllerUidOf(object) === ownerUid);
@@ -258,20 +261,24 @@ export class AuthorView {
     if (list === undefined) return this.#isSameBatch;
     const isOfThisTerm = (version: Version): boolean =>
       this.wasAcknowledged(version) && version.request!.sentAtMillis >= list.atMillis;
+    const sinceMillis = this.#request.sentAtMillis - expectationMillis;
+    const cached = this.#positions(kind.resource).findLast(({ atMillis }) => atMillis <= sinceMillis);
+    const hasExpired = ({ revision, atMillis }: Version): boolean =>
+      atMillis < sinceMillis && revision > (cached?.revision ?? 0);
     // Expected creations are only counted. One that was not expected, such as a late write, takes another's place.
     const isMiscounted = tracks.some(
       ([first]) =>
         first!.revision > list.revision &&
         first!.request !== this.#request &&
-        !isOfThisTerm(first!) &&
+        (!isOfThisTerm(first!) || hasExpired(first!)) &&
         !this.#isSameBatch(first!),
     );
-    const sinceMillis = this.#request.sentAtMillis - expectationMillis;
+
     return (version) =>
       this.#isSameBatch(version) ||
       (isOfThisTerm(version) &&
         isAwaited(version.request!) &&
-        version.request!.sentAtMillis > sinceMillis &&
+        version.request!.decidedAfterMillis > sinceMillis &&
         !(isMiscounted && version.request!.verb === 'create'));
   }
 

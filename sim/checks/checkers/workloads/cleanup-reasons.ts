@@ -1,23 +1,27 @@
 /** The reasons for which controllers delete objects that are no longer needed. */
 
 import { formatTime } from '../../../../src/api/formats/time.ts';
+import { isPodActive } from '../../../../src/api/pods/state.ts';
 import type { ControllerRevision, ReplicaSet, RevisionedOwner } from '../../../../src/api/types/apps.ts';
 import type { ApiObject } from '../../../../src/api/types/meta.ts';
+import type { Pod } from '../../../../src/api/types/pod.ts';
 import type { PersistentVolume, PersistentVolumeClaim } from '../../../../src/api/types/storage.ts';
 import {
   certificateSigningRequests,
   controllerRevisions,
+  daemonSets,
   deployments,
   jobs,
   namespaces,
   persistentVolumes,
   pods,
   replicaSets,
+  statefulSets,
 } from '../../../../src/client/resources.ts';
 import { isKind, objectLabel } from '../../../cluster/cluster-state.ts';
 import { expiryOf } from '../../rules/expiry.ts';
+import { selects } from '../cluster/scheduling-rules.ts';
 import {
-  controllerUidOf,
   controllerUidsOf,
   currentReplicaSet,
   hasWaitedFor,
@@ -26,7 +30,10 @@ import {
   isTerminating,
   ownerOf,
   replicasOf,
+  revisionOf,
+  selectorOf,
   templateOfRevision,
+  usesRevision,
 } from './objects.ts';
 import { isFrom, unlessAny, type Problem, type Write } from './workload-checker.ts';
 
@@ -86,8 +93,6 @@ function checkNamespace({ object: { kind, metadata }, request, state }: Write): 
 }
 
 function checkOldReplicaSet({ object, view, state }: Write<ReplicaSet>): Problem {
-  const revisionOf = ({ metadata }: ReplicaSet): number =>
-    Number(metadata.annotations?.['deployment.kubernetes.io/revision']) || 0;
   return unlessAny(
     controllerUidsOf(state.history, object).flatMap((uid) => view.versions(deployments, uid)),
     (deployment) =>
@@ -107,19 +112,38 @@ function checkOldReplicaSet({ object, view, state }: Write<ReplicaSet>): Problem
   );
 }
 
-function checkOldRevision({ object, state: { history } }: Write<ControllerRevision>): Problem {
-  const owners = history.track<RevisionedOwner>(controllerUidOf(object) ?? '') ?? [];
-  const template = templateOfRevision(object);
-  const revisionCount = [...history.ownedBy(controllerUidOf(object) ?? '')].filter(([first]) =>
-    isKind(first!.object, controllerRevisions),
-  ).length;
-  return unlessAny(owners, ({ object: owner }) => {
-    const { revisionHistoryLimit: limit = 10 } = owner.spec;
-    if (isSameTemplate(template, owner.spec.template))
+function checkOldRevision({ object, view, state }: Write<ControllerRevision>): Problem {
+  const owners = controllerUidsOf(state.history, object).flatMap((uid) => [
+    ...view.versions(statefulSets, uid),
+    ...view.versions(daemonSets, uid),
+  ]);
+  const check = (
+    owner: RevisionedOwner,
+    all: readonly ControllerRevision[],
+    own: readonly Pod[],
+  ): Problem => {
+    const { revisionHistoryLimit: limit = 10, template } = owner.spec;
+    const current = all.filter((one) => isSameTemplate(templateOfRevision(one), template));
+    if (current.length === 1 && isSameObject(current[0]!, object))
       return `it has the current template of ${objectLabel(owner)}`;
-    if (revisionCount - 1 > limit) return undefined;
-    return `${objectLabel(owner)} has only ${revisionCount - 1} old revisions, and revisionHistoryLimit is ${limit}`;
-  });
+    const selected = own.filter((pod) => isPodActive(pod) && selects(selectorOf(owner), pod.metadata.labels));
+    if (usesRevision(owner, selected, object)) return `${objectLabel(owner)} still uses it`;
+    const { revision } = all.find((one) => isSameObject(one, object)) ?? object;
+    const kept = all.filter(
+      (one) => one.revision >= revision || current.includes(one) || usesRevision(owner, own, one),
+    );
+    const count = kept.length - Math.min(1, current.length);
+    return count > limit
+      ? undefined
+      : `${objectLabel(owner)} has only ${count} old revisions, and revisionHistoryLimit is ${limit}`;
+  };
+  return unlessAny(owners, (owner) =>
+    unlessAny(view.dependents(controllerRevisions, owner.metadata.uid, 'batch'), (all) =>
+      unlessAny(view.dependents(pods, owner.metadata.uid, 'batch'), (own) =>
+        check(owner, all.objects, own.objects),
+      ),
+    ),
+  );
 }
 
 function checkReclaim({ object, view, state }: Write<PersistentVolume>): Problem {

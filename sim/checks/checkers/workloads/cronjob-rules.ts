@@ -1,4 +1,5 @@
 import { parseTime } from '../../../../src/api/formats/time.ts';
+import { parseSchedule } from '../../../../src/api/jobs/schedule.ts';
 import type { CronJob, Job } from '../../../../src/api/types/batch.ts';
 import { cronJobs, jobs } from '../../../../src/client/resources.ts';
 import { isKind, objectLabel } from '../../../cluster/cluster-state.ts';
@@ -21,7 +22,8 @@ export class CronJobRules extends WorkloadChecker {
     // Kubernetes finds a CronJob's history by the owner's name, so it also prunes that of a deleted namesake.
     const ownerUid = controllerUidOf(job);
     const isGarbage = ownerUid !== undefined && state.byUid(ownerUid) === undefined;
-    if (isDeletion && isGarbage && finishOf(job) !== undefined) return undefined;
+    const isInherited = isDeletion && isGarbage && finishOf(job) !== undefined;
+    if (state.exemptions.grant('exempt-namesake-history', job.metadata.uid, isInherited)) return undefined;
     const knowledge = isDeletion ? 'batch' : 'expectations';
     const problem = unlessAny(
       controllerUidsOf(state.history, job).flatMap((uid) => view.versions(cronJobs, uid)),
@@ -96,4 +98,56 @@ function finishOf(job: Job): string | undefined {
 
 function scheduledTimeOf({ metadata }: Job): string {
   return metadata.annotations?.['batch.kubernetes.io/cronjob-scheduled-timestamp'] ?? '';
+}
+
+export function checkScheduledTime({ object: job, request, view }: Write<Job>): Problem {
+  const millis = Date.parse(scheduledTimeOf(job));
+  const isDue = (cronJob: CronJob): boolean => {
+    const runs = runsOf(cronJob, millis - 1, Math.max(millis, request.sentAtWallMillis));
+    const deadline = millis + 1000 * (cronJob.spec.startingDeadlineSeconds ?? Infinity);
+    return runs[0] === millis && view.mayBeBefore(Math.min(deadline, runs[1] ?? Infinity));
+  };
+  return view.versions(cronJobs, controllerUidOf(job)).some(isDue)
+    ? undefined
+    : `created ${objectLabel(job)} for ${scheduledTimeOf(job)}`;
+}
+
+/** Returns the scheduled wall-clock times in a period that are later than the CronJob's last run. */
+export function runsOf(
+  { metadata, spec, status }: CronJob,
+  afterMillis: number,
+  untilMillis: number,
+): number[] {
+  const parsed = parseSchedule(spec.schedule);
+  if (!parsed.ok) return [];
+  const schedule = parsed.value;
+  const lastMillis = Date.parse(status?.lastScheduleTime ?? metadata.creationTimestamp);
+  const [origin, step] = 'fields' in schedule ? [0, 60_000] : [lastMillis, schedule.everyMillis];
+  const fires = (millis: number): boolean => {
+    if (!('fields' in schedule)) return true;
+    const timeZone = schedule.timeZone ?? spec.timeZone;
+    const date = new Date(timeZone ? localMillis(millis, timeZone) : millis);
+    const parts = [
+      date.getUTCMinutes(),
+      date.getUTCHours(),
+      date.getUTCDate(),
+      date.getUTCMonth() + 1,
+      date.getUTCDay(),
+    ];
+    const [minute, hour, day, month, weekday] = schedule.fields.map(({ values }, i) => values.has(parts[i]!));
+    const needsBoth = schedule.fields[2].isWildcard || schedule.fields[4].isWildcard;
+    return Boolean(minute && hour && month && (needsBoth ? day && weekday : day || weekday));
+  };
+  const [first, last] = [Math.max(afterMillis, lastMillis), untilMillis].map((millis) =>
+    Math.floor((millis - origin) / step),
+  ) as [number, number];
+  return Array.from({ length: last - first }, (_, i) => origin + (first + i + 1) * step).filter(fires);
+}
+
+/** By time zone, because creating a format is slow. */
+const formats: Record<string, Intl.DateTimeFormat> = {};
+
+function localMillis(millis: number, timeZone: string): number {
+  formats[timeZone] ??= new Intl.DateTimeFormat('sv', { timeZone, dateStyle: 'short', timeStyle: 'medium' });
+  return Date.parse(`${formats[timeZone].format(millis)}Z`);
 }

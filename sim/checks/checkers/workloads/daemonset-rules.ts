@@ -1,24 +1,16 @@
-import { matchesNodeSelector, matchesRequiredNodeAffinity } from '../../../../src/api/nodes/node-selector.ts';
-import { isTolerated } from '../../../../src/api/nodes/toleration.ts';
 import { isPodActive, isPodTerminal } from '../../../../src/api/pods/state.ts';
 import type { DaemonSet } from '../../../../src/api/types/apps.ts';
-import type { Node, Taint } from '../../../../src/api/types/node.ts';
-import type { Pod } from '../../../../src/api/types/pod.ts';
+import type { Node, Taint, Toleration } from '../../../../src/api/types/node.ts';
+import type { Pod, PodSpec } from '../../../../src/api/types/pod.ts';
 import { daemonSets, nodes, pods } from '../../../../src/client/resources.ts';
 import { isKind, objectLabel } from '../../../cluster/cluster-state.ts';
+import { nodeAffinityProblem, taintProblem } from '../cluster/scheduling-rules.ts';
 import { isSameObject, isTerminating, isUpdated, resolveCount, revisionLabel } from './objects.ts';
 import { checkPodWrite, type PodDecision } from './pod-decision.ts';
 import { isFrom, WorkloadChecker, type Problem, type Write } from './workload-checker.ts';
 
-/** The taints that every DaemonSet pod tolerates, as `KEY:EFFECT` without the key's prefix. */
-const toleratedTaints: ReadonlySet<string> = new Set([
-  'not-ready:NoExecute',
-  'unreachable:NoExecute',
-  'disk-pressure:NoSchedule',
-  'memory-pressure:NoSchedule',
-  'pid-pressure:NoSchedule',
-  'unschedulable:NoSchedule',
-]);
+const evictingProblems = ['not-ready', 'unreachable'];
+const blockingProblems = ['disk-pressure', 'memory-pressure', 'pid-pressure', 'unschedulable'];
 
 /** The names of the nodes that can have appeared to be in each state. */
 interface Eligibility {
@@ -51,11 +43,11 @@ function checkCreation(decision: PodDecision<DaemonSet>): Problem {
   const eligibility = eligibilityOf(decision);
   const present = siblings.filter((one) => nodeOf(one) === node && !isPodTerminal(one));
   if (isUpdated(state.history, set, pod) === false) return 'has another template';
-  const { maxSurge } = boundsOf(set, eligibility);
+  const { maxSurge } = daemonBounds(set, eligibility.mayStart.size);
   const active = present.filter(isPodActive);
+  if (!eligibility.mayStart.has(node)) return `should not run on ${node}`;
   // With maxSurge, a replacement need not wait for a terminating pod.
-  if ((maxSurge > 0 ? active : present).length === 0)
-    return eligibility.mayStart.has(node) ? undefined : `should not run on ${node}`;
+  if ((maxSurge > 0 ? active : present).length === 0) return undefined;
   const hash = pod.metadata.labels?.[revisionLabel];
   const isNew = (one: Pod): boolean => one.metadata.labels?.[revisionLabel] === hash;
   if (maxSurge === 0 || active.some(isNew))
@@ -88,7 +80,7 @@ function checkDeletion(decision: PodDecision<DaemonSet>): Problem {
   );
   const isReplacement = (other: Pod): boolean =>
     isCurrent !== true && view.mayBeAvailable(other, minReadySeconds);
-  const { maxSurge, maxUnavailable } = boundsOf(set, eligibility);
+  const { maxSurge, maxUnavailable } = daemonBounds(set, eligibility.mayStart.size);
   // Without maxSurge, a second pod on a node is a duplicate whatever its template.
   const isDuplicate = (other: Pod): boolean =>
     maxSurge === 0 || (isUpdated(state.history, set, other) === true) === (isCurrent === true);
@@ -120,14 +112,11 @@ function checkDeletion(decision: PodDecision<DaemonSet>): Problem {
   return `already has no available pod on ${unavailable.length} nodes (${unavailable.join(', ')}), and maxUnavailable is ${maxUnavailable}`;
 }
 
-function boundsOf(
-  { spec: { updateStrategy } }: DaemonSet,
-  { mayStart }: Eligibility,
-): { readonly maxSurge: number; readonly maxUnavailable: number } {
+export function daemonBounds({ spec: { updateStrategy } }: DaemonSet, nodeCount: number) {
   const { maxSurge = 0, maxUnavailable = 1 } = updateStrategy?.rollingUpdate ?? {};
   return {
-    maxSurge: updateStrategy?.type === 'OnDelete' ? 0 : resolveCount(maxSurge, mayStart.size, 'up'),
-    maxUnavailable: Math.max(1, resolveCount(maxUnavailable, mayStart.size, 'up')),
+    maxSurge: updateStrategy?.type === 'OnDelete' ? 0 : resolveCount(maxSurge, nodeCount, 'up'),
+    maxUnavailable: Math.max(1, resolveCount(maxUnavailable, nodeCount, 'up')),
   };
 }
 
@@ -145,25 +134,31 @@ function eligibilityOf({ owner: set, view }: PodDecision<DaemonSet>): Eligibilit
 }
 
 /** Reports whether the DaemonSet selects the node and tolerates its taints with these effects. */
-function allows(set: DaemonSet, node: Node | undefined, effects: readonly Taint['effect'][]): boolean {
-  if (node === undefined) return false;
-  const { nodeName, nodeSelector = {}, affinity, tolerations = [], hostNetwork } = set.spec.template.spec;
-  const { name, labels = {} } = node.metadata;
-  const isHarmless = (taint: Taint): boolean =>
-    !effects.includes(taint.effect) ||
-    isTolerated(taint, tolerations) ||
-    toleratedTaints.has(`${taint.key.replace('node.kubernetes.io/', '')}:${taint.effect}`) ||
-    (hostNetwork === true && taint.key === 'node.kubernetes.io/network-unavailable');
-  return (
-    (nodeName ?? name) === name &&
-    matchesNodeSelector(nodeSelector, { name, labels }) &&
-    matchesRequiredNodeAffinity(affinity?.nodeAffinity, { name, labels }) &&
-    (node.spec.taints ?? []).every(isHarmless)
-  );
+export function allows(set: DaemonSet, node: Node | undefined, effects: readonly Taint['effect'][]): boolean {
+  const { spec } = set.spec.template;
+  if (node === undefined || (spec.nodeName ?? node.metadata.name) !== node.metadata.name) return false;
+  const taints = (node.spec.taints ?? []).filter(({ effect }) => effects.includes(effect));
+  const tolerations = daemonTolerations(spec) as Toleration[];
+  return (nodeAffinityProblem(spec, node) ?? taintProblem({ ...spec, tolerations }, taints)) === undefined;
+}
+
+/** Every daemon pod tolerates the problems of nodes, without a time limit. */
+export function daemonTolerations({ hostNetwork, tolerations = [] }: PodSpec): readonly object[] {
+  const added = [
+    ...evictingProblems,
+    ...blockingProblems,
+    ...(hostNetwork ? ['network-unavailable'] : []),
+  ].map((name) => ({
+    key: `node.kubernetes.io/${name}`,
+    operator: 'Exists',
+    effect: evictingProblems.includes(name) ? 'NoExecute' : 'NoSchedule',
+    tolerationSeconds: null,
+  }));
+  return [...added, ...tolerations.map((one) => ({ ...one, tolerationSeconds: undefined }))];
 }
 
 /** Returns the node that a pod is bound or pinned to. */
-function nodeOf({ spec }: Pod): string {
+export function nodeOf({ spec }: Pod): string {
   const [term] =
     spec.affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution?.nodeSelectorTerms ?? [];
   return spec.nodeName ?? term?.matchFields?.[0]?.values?.[0] ?? '';

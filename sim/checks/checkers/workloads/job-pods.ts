@@ -1,6 +1,6 @@
 import { isPodActive, isPodTerminal } from '../../../../src/api/pods/state.ts';
+import type { Deployment, ReplicaSet } from '../../../../src/api/types/apps.ts';
 import type { Job } from '../../../../src/api/types/batch.ts';
-import type { Condition } from '../../../../src/api/types/meta.ts';
 import type { Pod } from '../../../../src/api/types/pod.ts';
 import { containersOf, failureActionOf, type FailureAction } from './job-policies.ts';
 import { hasFinalizer, isTerminating, sumOf } from './objects.ts';
@@ -79,6 +79,6 @@ export function indexOf({ metadata }: Pod): number {
 }
 
 /** Returns the first of these conditions that is true. */
-export function conditionOf({ status }: Job, ...types: readonly string[]): Condition | undefined {
+export function conditionOf({ status }: Job | Deployment | ReplicaSet, ...types: readonly string[]) {
   return status?.conditions?.find(({ type, status: is }) => is === 'True' && types.includes(type));
 }

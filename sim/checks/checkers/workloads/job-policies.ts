@@ -33,7 +33,7 @@ export function containersOf({ status }: Pod): readonly ContainerStatus[] {
 export function meetsSuccessPolicy({ spec }: Job, succeeded: readonly number[]): boolean {
   return (spec.successPolicy?.rules ?? []).some(({ succeededIndexes: list, succeededCount }) => {
     const counted = new Set(succeeded.filter((index) => list === undefined || listsIndex(list, index)));
-    return counted.size >= (succeededCount ?? countIndexes(list));
+    return counted.size >= Math.max(1, succeededCount ?? countIndexes(list));
   });
 }
 
@@ -76,4 +76,13 @@ function rangesOf(list = ''): readonly (readonly [number, number])[] {
     const [first = 0, last = first] = range.split('-').map(Number);
     return [first, last];
   });
+}
+
+export function isManaged({ spec: { managedBy } }: Job): boolean {
+  return managedBy === undefined || managedBy === 'kubernetes.io/job-controller';
+}
+
+/** The backoff is 10 seconds, and doubles with each further failure. */
+export function backoffMillis(failures: number): number {
+  return Math.min(600_000, 5000 * 2 ** failures);
 }

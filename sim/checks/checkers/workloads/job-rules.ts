@@ -1,3 +1,4 @@
+import { formatTime, parseTime } from '../../../../src/api/formats/time.ts';
 import { isPodActive, isPodTerminal } from '../../../../src/api/pods/state.ts';
 import type { Job } from '../../../../src/api/types/batch.ts';
 import type { Pod } from '../../../../src/api/types/pod.ts';
@@ -13,15 +14,18 @@ import {
   type PodOutcome,
 } from './job-pods.ts';
 import {
+  backoffMillis,
+  containersOf,
   deadlineOf,
   failureActionOf,
   indexFailureOf,
+  isManaged,
   listsIndex,
   meetsSuccessPolicy,
 } from './job-policies.ts';
 import { checkStatus, mayEndEarly } from './job-status.ts';
 import { controllerUidOf, hasFinalizer, isTerminating } from './objects.ts';
-import { checkPodWrite, type PodDecision } from './pod-decision.ts';
+import { checkDeletionOrder, checkPodWrite, type PodDecision } from './pod-decision.ts';
 import { isFrom, WorkloadChecker, type Problem, type Write } from './workload-checker.ts';
 
 /**
@@ -66,6 +70,7 @@ export class JobRules extends WorkloadChecker {
     const job = jobOf(pod, state)!;
     const hasOutcome = conditionOf(job, ...outcomeConditions) !== undefined;
     if (!hasOutcome && this.#checkDecision({ ...write, isDeletion: true }) !== undefined) return problem;
+    state.exemptions.grant('exempt-released-job-pod', pod.metadata.uid, true);
     this.#pods.exempt(job, pod);
     return undefined;
   }
@@ -83,6 +88,7 @@ export class JobRules extends WorkloadChecker {
 function checkCreation(decision: PodDecision<Job>, outcomes: readonly PodOutcome[]): Problem {
   const { owner: job, pod, siblings, revision } = decision;
   const { suspend, parallelism = 1, completions } = job.spec;
+  if (!isManaged(job)) return 'is managed by another controller';
   if (suspend === true) return 'is suspended';
   const outcome = conditionOf(job, ...outcomeConditions);
   if (outcome !== undefined) return `has the condition ${outcome.type}`;
@@ -146,6 +152,29 @@ function checkRetry({ owner: job, pod, siblings }: PodDecision<Job>): Problem {
   return `has ${most} failures of index ${index}, and the new pod records ${failureCountOf(pod)}`;
 }
 
+export function checkBackoff({ owner: job, pod, siblings, view }: PodDecision<Job>): Problem {
+  const endOf = (one: Pod): number =>
+    Math.max(
+      ...containersOf(one).map(({ state }) => parseTime(state?.terminated?.finishedAt ?? '') ?? -Infinity),
+    );
+  const isPerIndex = job.spec.backoffLimitPerIndex !== undefined;
+  const finished = siblings.filter(
+    (one) =>
+      isPodTerminal(one) &&
+      (!isPerIndex || (indexOf(one) === indexOf(pod) && hasFinalizer(one, trackingFinalizer))),
+  );
+  const successMillis = Math.max(
+    ...finished.filter(({ status }) => status?.phase === 'Succeeded').map(endOf),
+  );
+  const ends = finished.map(endOf).filter((millis) => millis > successMillis);
+  const dueMillis = isPerIndex
+    ? Math.min(...ends) + backoffMillis(failureCountOf(pod))
+    : Math.max(...ends) + backoffMillis(ends.length);
+  return ends.length === 0 || view.mayBeAfter(dueMillis)
+    ? undefined
+    : `must back off until ${formatTime(dueMillis)}`;
+}
+
 function failureCountOf({ metadata }: Pod): number {
   return Number(metadata.annotations?.['batch.kubernetes.io/job-index-failure-count']) || 0;
 }
@@ -170,10 +199,12 @@ function checkDeletion(
   const succeeded = outcomes.filter(
     ({ uid, phase }) => phase === 'Succeeded' && uid !== pod.metadata.uid,
   ).length;
-  if (active.length > Math.min(parallelism, completions - succeeded)) return undefined;
   const index = indexOf(pod);
   const isDuplicate = active.some((other) => other !== pod && indexOf(other) === index);
   if (completionMode === 'Indexed' && (isDuplicate || !isIndexOpen(job, index))) return undefined;
+  const kept = Math.min(parallelism, completions - succeeded);
+  if (active.length > kept)
+    return completionMode === 'Indexed' ? undefined : checkDeletionOrder(pod, active, kept);
   return `is still running, with only ${active.length} active pods and parallelism ${parallelism}`;
 }
 

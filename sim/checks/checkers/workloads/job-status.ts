@@ -41,10 +41,12 @@ function checkCounts({ object: job, previous }: Write<Job>, outcomes: readonly P
   // Once a Job fails, its remaining pods count as failed.
   if (failed > (hasFailed(job) ? outcomes.length - succeeded : failures))
     return `has ${failed} failed pods, but only ${failures} count as failed`;
-  const before = previous?.status ?? {};
-  if (failed < (before.failed ?? 0)) return `has ${failed} failed pods, after ${before.failed} before`;
-  if (succeeded < (before.succeeded ?? 0) && job.spec.completionMode !== 'Indexed')
-    return `has ${succeeded} succeeded pods, after ${before.succeeded} before`;
+  for (const field of ['failed', 'succeeded'] as const) {
+    const totalOf = ({ status }: Job): number =>
+      (status?.[field] ?? 0) + (status?.uncountedTerminatedPods?.[field]?.length ?? 0);
+    if (totalOf(job) < totalOf(previous!) && (field === 'failed' || job.spec.completionMode !== 'Indexed'))
+      return `has ${totalOf(job)} ${field} pods, after ${totalOf(previous!)} before`;
+  }
   return undefined;
 }
 

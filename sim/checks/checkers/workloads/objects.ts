@@ -1,6 +1,7 @@
 /** Reads fields of API objects, independently of the controllers that the checkers check. */
 
 import { equalJson, mapOf } from '../../../../src/api/formats/json.ts';
+import { isPodTerminal } from '../../../../src/api/pods/state.ts';
 import type {
   ControllerRevision,
   Deployment,
@@ -8,7 +9,7 @@ import type {
   ReplicaSet,
   RevisionedOwner,
 } from '../../../../src/api/types/apps.ts';
-import type { ApiObject, OwnerReference } from '../../../../src/api/types/meta.ts';
+import type { ApiObject, LabelSelector, OwnerReference } from '../../../../src/api/types/meta.ts';
 import type { Pod, PodTemplateSpec } from '../../../../src/api/types/pod.ts';
 import { compareStrings } from '../../../../src/base/order.ts';
 import type { ClusterState } from '../../../cluster/cluster-state.ts';
@@ -28,6 +29,10 @@ export function isTerminating({ metadata }: ApiObject): boolean {
   return metadata.deletionTimestamp !== undefined;
 }
 
+export function isStopping(pod: Pod): boolean {
+  return isTerminating(pod) && !isPodTerminal(pod);
+}
+
 export function hasFinalizer({ metadata }: ApiObject, finalizer: string): boolean {
   return metadata.finalizers?.includes(finalizer) === true;
 }
@@ -38,6 +43,11 @@ export function isSameObject(a: ApiObject, b: ApiObject): boolean {
 
 export function replicasOf({ spec }: { readonly spec: { readonly replicas?: number } }): number {
   return spec.replicas ?? 1;
+}
+
+export function selectorOf(owner: ApiObject): LabelSelector {
+  const selector = mapOf(mapOf(mapOf(owner)['spec'])['selector']);
+  return (owner.kind === 'ReplicationController' ? { matchLabels: selector } : selector) as LabelSelector;
 }
 
 /** Resolves a count or a percentage of `total`. */
@@ -68,6 +78,24 @@ export function currentReplicaSet({ spec }: Deployment, sets: readonly ReplicaSe
     .toSorted((a, b) => compareStrings(ageOf(a), ageOf(b)))[0];
 }
 
+export function revisionOf({ metadata }: Deployment | ReplicaSet): number {
+  return Number(metadata.annotations?.['deployment.kubernetes.io/revision']) || 0;
+}
+
+/** The pod's label is the revision's name for a StatefulSet, and its last part for a DaemonSet. */
+export function hasRevision({ metadata }: Pod, name: string | undefined): boolean {
+  return `-${name}`.endsWith(`-${metadata.labels?.[revisionLabel] ?? ' '}`);
+}
+
+export function usesRevision(
+  { status }: RevisionedOwner,
+  pods: readonly Pod[],
+  revision: ApiObject,
+): boolean {
+  const { name } = revision.metadata;
+  return mapOf(status)['currentRevision'] === name || pods.some((pod) => hasRevision(pod, name));
+}
+
 export function templateOfRevision({ data }: ControllerRevision): PodTemplateSpec {
   return mapOf(mapOf(data)['spec'])['template'] as PodTemplateSpec;
 }
@@ -77,11 +105,9 @@ export function templateOfRevision({ data }: ControllerRevision): PodTemplateSpe
  * the ControllerRevision that the pod names is unknown.
  */
 export function isUpdated(history: ObjectHistory, owner: RevisionedOwner, pod: Pod): boolean | undefined {
-  const label = pod.metadata.labels?.[revisionLabel];
   for (const [first] of history.ownedBy(owner.metadata.uid)) {
     const { object } = first!;
-    if (object.kind !== 'ControllerRevision') continue;
-    if (object.metadata.name === label || object.metadata.name === `${owner.metadata.name}-${label}`)
+    if (object.kind === 'ControllerRevision' && hasRevision(pod, object.metadata.name))
       return isSameTemplate(templateOfRevision(object as ControllerRevision), owner.spec.template);
   }
   return undefined;

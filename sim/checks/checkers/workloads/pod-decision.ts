@@ -1,10 +1,14 @@
+import { isPodReady } from '../../../../src/api/pods/state.ts';
 import type { ApiObject } from '../../../../src/api/types/meta.ts';
 import type { Pod } from '../../../../src/api/types/pod.ts';
 import type { ResourceRef } from '../../../../src/client/api-client.ts';
 import { pods } from '../../../../src/client/resources.ts';
 import { objectLabel } from '../../../cluster/cluster-state.ts';
-import { controllerUidsOf, isSameObject, isTerminating } from './objects.ts';
+import { selects } from '../cluster/scheduling-rules.ts';
+import { controllerRefOf, controllerUidsOf, isSameObject, isTerminating, selectorOf } from './objects.ts';
 import { unlessAny, type Problem, type Write } from './workload-checker.ts';
+
+const costAnnotation = 'controller.kubernetes.io/pod-deletion-cost';
 
 /** One state in which a controller can have decided to create or delete a pod. */
 export interface PodDecision<O extends ApiObject> extends Pick<Write, 'view' | 'state'> {
@@ -37,10 +41,22 @@ export function checkPodWrite<O extends ApiObject>(
     controllerUidsOf(state.history, object).flatMap((uid) => view.versions(owners, uid)),
     (owner) =>
       unlessAny(view.dependents(pods, owner.metadata.uid, 'expectations'), ({ objects, revision }) => {
-        const reason = checkIn(owner, objects, revision);
+        const selected = objects.filter(({ metadata }) => selects(selectorOf(owner), metadata.labels));
+        const reason = checkIn(owner, selected, revision);
         return reason && `${objectLabel(owner)} ${reason}`;
       }),
     `it belongs to no ${owners.kind}`,
   );
   return problem && `${isDeletion ? 'deleted' : 'created'} ${objectLabel(object)}, but ${problem}`;
+}
+
+/** Checks that at least `kept` other pods have come as far as a deleted one, or cost as much. */
+export function checkDeletionOrder(pod: Pod, active: readonly Pod[], kept: number): Problem {
+  const costOf = (one: Pod): number =>
+    controllerRefOf(one)?.kind === 'Job' ? 0 : Number(one.metadata.annotations?.[costAnnotation]) || 0;
+  const stageOf = (one: Pod): number =>
+    [one.spec.nodeName, one.status?.phase === 'Running', isPodReady(one)].filter(Boolean).length;
+  const { length } = active.filter((one) => (stageOf(one) - stageOf(pod) || costOf(one) - costOf(pod)) < 0);
+  if (active.length - length > kept) return undefined;
+  return `must first delete the ${length} that are not ready or have a lower deletion cost`;
 }

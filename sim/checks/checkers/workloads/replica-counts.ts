@@ -1,13 +1,11 @@
-import { matchesLabelSelector } from '../../../../src/api/meta/selector.ts';
-import { isPodActive, isPodReady } from '../../../../src/api/pods/state.ts';
+import { isPodActive } from '../../../../src/api/pods/state.ts';
 import type { ReplicaSet } from '../../../../src/api/types/apps.ts';
 import type { ReplicationController } from '../../../../src/api/types/core.ts';
-import type { LabelSelector } from '../../../../src/api/types/meta.ts';
 import type { Pod } from '../../../../src/api/types/pod.ts';
 import { pods, replicaSets, replicationControllers } from '../../../../src/client/resources.ts';
 import { isKind } from '../../../cluster/cluster-state.ts';
 import { replicasOf } from './objects.ts';
-import { checkPodWrite, type PodDecision } from './pod-decision.ts';
+import { checkDeletionOrder, checkPodWrite, type PodDecision } from './pod-decision.ts';
 import { isFrom, WorkloadChecker, type Problem, type Write } from './workload-checker.ts';
 
 type Owner = ReplicaSet | ReplicationController;
@@ -31,23 +29,14 @@ export class ReplicaCounts extends WorkloadChecker {
 
 function checkCreation(decision: PodDecision<Owner>): Problem {
   const replicas = replicasOf(decision.owner);
-  const { length } = activePods(decision);
+  const { length } = decision.siblings.filter(isPodActive);
   return length < replicas ? undefined : `already has ${length} active pods for ${replicas} replicas`;
 }
 
 function checkDeletion(decision: PodDecision<Owner>): Problem {
   const replicas = replicasOf(decision.owner);
-  const active = activePods(decision);
+  const active = decision.siblings.filter(isPodActive);
   if (!active.includes(decision.pod)) return 'does not have it among its active pods';
   if (active.length <= replicas) return `has only ${active.length} active pods for ${replicas} replicas`;
-  const isReady = (pod: Pod): boolean => isPodReady(pod) && pod.status?.phase === 'Running';
-  const ready = active.filter(isReady).length;
-  if (!isReady(decision.pod) || ready > replicas) return undefined;
-  return `has only ${ready} ready pods for ${replicas} replicas, and must first delete the ${active.length - ready} that are not ready`;
-}
-
-function activePods({ owner, siblings }: PodDecision<Owner>): readonly Pod[] {
-  const { selector = {} } = owner.spec;
-  const labels = (owner.kind === 'ReplicaSet' ? selector : { matchLabels: selector }) as LabelSelector;
-  return siblings.filter((pod) => isPodActive(pod) && matchesLabelSelector(labels, pod.metadata.labels));
+  return checkDeletionOrder(decision.pod, active, replicas);
 }

@@ -1,7 +1,17 @@
+import { equalJson, mapOf } from '../../../../src/api/formats/json.ts';
 import { isPodActive, isPodTerminal } from '../../../../src/api/pods/state.ts';
-import type { Deployment, ReplicaSet } from '../../../../src/api/types/apps.ts';
-import { deployments, pods, replicaSets } from '../../../../src/client/resources.ts';
+import type { Deployment, DeploymentCondition, ReplicaSet } from '../../../../src/api/types/apps.ts';
+import type { ApiObject } from '../../../../src/api/types/meta.ts';
+import {
+  daemonSets,
+  deployments,
+  pods,
+  replicaSets,
+  replicationControllers,
+  statefulSets,
+} from '../../../../src/client/resources.ts';
 import { isKind, objectLabel } from '../../../cluster/cluster-state.ts';
+import { isFromControlPlane } from '../control-plane-users.ts';
 import {
   controllerUidOf,
   currentReplicaSet,
@@ -24,10 +34,11 @@ export class RolloutBounds extends WorkloadChecker {
   readonly name = 'rollout-bounds';
 
   protected check(change: Write): Problem {
+    if (isFromControlPlane(change.request) && !isFrom(change.request, 'deployment-controller'))
+      return checkReport(change);
     if (!isKind(change.object, replicaSets) || change.isRemoval) return undefined;
     const write = change as Write<ReplicaSet>;
     const { object: set, previous, request, view } = write;
-    if (isFrom(request, 'replicaset-controller')) return checkAvailableReplicas(write);
     if (!isFrom(request, 'deployment-controller')) return undefined;
     if (previous !== undefined && replicasOf(previous) === replicasOf(set)) return undefined;
     this.exercised = true;
@@ -39,6 +50,7 @@ export class RolloutBounds extends WorkloadChecker {
       view.versions(deployments, controllerUidOf(set)),
       (deployment) => {
         const reason = checkResize(write, deployment);
+        if (reason === undefined) countStaleSurge(write, deployment);
         return reason && `${objectLabel(deployment)} ${reason}`;
       },
       'it belongs to no Deployment',
@@ -67,7 +79,10 @@ function checkResize(write: Write<ReplicaSet>, deployment: Deployment): Problem 
       const isScaling = deployment.spec.paused === true || active.some((one) => wasResized(deployment, one));
       // Proportional scaling resizes several ReplicaSets at once, whatever their availability.
       if (isScaling && (active.length > 1 || (before === 0 && active.length > 0)))
-        return checkSurge(deployment, replicasOf(set));
+        return (
+          checkSurge(deployment, replicasOf(set) > before ? replicasOf(set) : 0) ??
+          checkProportion(write, deployment, active)
+        );
       if (replicasOf(set) < before) return checkAvailability(deployment, set, before, others, isScaling);
       if (deployment.spec.strategy?.type !== 'Recreate')
         return replicasOf(set) === 0
@@ -106,6 +121,39 @@ function checkSurge(deployment: Deployment, total: number): Problem {
   return `then has ${total} replicas, and may have only ${replicas + maxSurge} (replicas ${replicas}, maxSurge ${maxSurge})`;
 }
 
+function countStaleSurge({ object: set, previous, state }: Write<ReplicaSet>, deployment: Deployment): void {
+  const { uid } = deployment.metadata;
+  const stored = state.list(replicaSets).filter((one) => controllerUidOf(one) === uid);
+  if (replicasOf(set) > (previous?.spec.replicas ?? 0))
+    state.exemptions.grant(
+      'exempt-stale-surge',
+      uid,
+      checkSurge(deployment, sumOf(stored, replicasOf)) !== undefined,
+    );
+}
+
+/** The shares refer to the recorded total. One ReplicaSet absorbs the rounding of each other one. */
+function checkProportion(
+  { object, previous }: Write<ReplicaSet>,
+  deployment: Deployment,
+  active: readonly ReplicaSet[],
+): Problem {
+  const total = sumOf(active, replicasOf);
+  const isRecorded = active.every(
+    ({ metadata }) => metadata.annotations?.['deployment.kubernetes.io/max-replicas'] === `${total}`,
+  );
+  const replicas = replicasOf(deployment);
+  const isReplaced =
+    replicasOf(object) === 0 &&
+    (deployment.spec.strategy?.type === 'Recreate' ||
+      active.some(({ status }) => status?.availableReplicas === replicas));
+  if (previous === undefined || !isRecorded || isReplaced) return undefined;
+  const share = (replicasOf(previous) * (replicas && replicas + boundsOf(deployment).maxSurge)) / total;
+  return Math.abs(replicasOf(object) - share) <= (active.length - 1) / 2
+    ? undefined
+    : `must scale it in proportion, to about ${share}`;
+}
+
 function checkAvailability(
   deployment: Deployment,
   set: ReplicaSet,
@@ -129,7 +177,8 @@ function checkAvailability(
 function checkRecreate({ view }: Write, old: readonly ReplicaSet[]): Problem {
   for (const set of old) {
     const still = `uses the Recreate strategy, and ${objectLabel(set)} still has`;
-    if (replicasOf(set) > 0) return `${still} ${replicasOf(set)} replicas`;
+    const replicas = replicasOf(set) || set.status?.replicas;
+    if (replicas) return `${still} ${replicas} replicas`;
     const problem = unlessAny(view.dependents(pods, set.metadata.uid, 'batch'), ({ objects }) => {
       const running = objects.filter((pod) => !isPodTerminal(pod)).length;
       return running === 0 ? undefined : `${still} ${running} pods that have not stopped`;
@@ -139,16 +188,24 @@ function checkRecreate({ view }: Write, old: readonly ReplicaSet[]): Problem {
   return undefined;
 }
 
-function checkAvailableReplicas({ object: set, previous, view }: Write<ReplicaSet>): Problem {
-  const reported = set.status?.availableReplicas ?? 0;
-  if (reported <= (previous?.status?.availableReplicas ?? 0)) return undefined;
-  const { uid } = set.metadata;
-  const minReadySeconds = Math.min(
-    ...[set, ...view.versions(replicaSets, uid)].map(({ spec }) => spec.minReadySeconds ?? 0),
+/** Rollouts, and the clients that wait for them, trust the number of available pods of a workload. */
+function checkReport({ object: set, previous, view }: Write): Problem {
+  const ref = [replicaSets, replicationControllers, statefulSets, daemonSets].find((one) =>
+    isKind<ApiObject>(set, one),
   );
+  const field = ref === daemonSets ? 'numberAvailable' : 'availableReplicas';
+  const [before, reported] = [previous, set].map((one) =>
+    Number(mapOf(mapOf(one)['status'])[field] ?? 0),
+  ) as [number, number];
+  if (ref === undefined || reported <= before) return undefined;
+  const { uid } = set.metadata;
+  const versions = [set, ...view.versions<ApiObject>(ref, uid)] as ReplicaSet[];
+  const minReadySeconds = Math.min(...versions.map(({ spec }) => spec.minReadySeconds ?? 0));
   // A reconcile reports the pods that it saw before it deleted any.
   return unlessAny(view.dependents(pods, uid, 'batch'), ({ objects }) => {
-    const available = objects.filter((pod) => isPodActive(pod) && view.mayBeAvailable(pod, minReadySeconds));
+    const available = objects.filter(
+      (pod) => (isPodActive(pod) || ref === statefulSets) && view.mayBeAvailable(pod, minReadySeconds),
+    );
     if (available.length >= reported) return undefined;
     return `reported ${reported} available pods of ${objectLabel(set)}, but only ${available.length} have been ready for minReadySeconds (${minReadySeconds})`;
   });
@@ -160,10 +217,43 @@ function wasResized(deployment: Deployment, { metadata }: ReplicaSet): boolean {
   return desired !== undefined && Number(desired) !== replicasOf(deployment);
 }
 
-function boundsOf(deployment: Deployment): { readonly maxSurge: number; readonly maxUnavailable: number } {
+export function boundsOf(deployment: Deployment) {
   const { type, rollingUpdate } = deployment.spec.strategy ?? {};
   if (type === 'Recreate') return { maxSurge: 0, maxUnavailable: 0 };
   const maxSurge = resolveCount(rollingUpdate?.maxSurge ?? '25%', replicasOf(deployment), 'up');
   const maxUnavailable = resolveCount(rollingUpdate?.maxUnavailable ?? '25%', replicasOf(deployment), 'down');
   return { maxSurge, maxUnavailable: maxSurge === 0 ? Math.max(1, maxUnavailable) : maxUnavailable };
+}
+
+export function progressOf({ status }: Deployment): DeploymentCondition | undefined {
+  return status?.conditions?.find(({ type }) => type === 'Progressing');
+}
+
+export function isRolledOut({ spec, status = {} }: Deployment): boolean {
+  return [status.replicas, status.updatedReplicas, status.availableReplicas].every(
+    (count = 0) => count === spec.replicas,
+  );
+}
+
+export function checkProgress({ object, previous, view }: Write<Deployment>): Problem {
+  const [before, after] = [previous!, object].map(progressOf);
+  const stepsOf = ({
+    status: { replicas = 0, updatedReplicas = 0, readyReplicas = 0, availableReplicas = 0 } = {},
+  }: Deployment) => [updatedReplicas, updatedReplicas - replicas, readyReplicas, availableReplicas];
+  const isJustified = (seen: Deployment): boolean => {
+    const hasAdvanced = stepsOf(object).some((count, i) => count > stepsOf(seen)[i]!);
+    const sinceMillis = Date.parse(before?.lastUpdateTime ?? '');
+    if (after?.reason === 'ProgressDeadlineExceeded')
+      return (
+        !hasAdvanced &&
+        !seen.spec.paused &&
+        before?.reason !== 'NewReplicaSetAvailable' &&
+        view.mayBeAfter(sinceMillis + 1000 * seen.spec.progressDeadlineSeconds!)
+      );
+    if (after?.reason === 'NewReplicaSetAvailable') return isRolledOut({ ...object, spec: seen.spec });
+    return after?.reason !== 'ReplicaSetUpdated' || hasAdvanced;
+  };
+  if (equalJson(before, after) || view.versions(deployments, object.metadata.uid).some(isJustified))
+    return undefined;
+  return `reported ${after?.reason} for ${objectLabel(object)}`;
 }

@@ -10,8 +10,11 @@ import {
   statefulSets,
 } from '../../../../src/client/resources.ts';
 import { isKind, objectLabel } from '../../../cluster/cluster-state.ts';
+import { selects } from '../cluster/scheduling-rules.ts';
 import {
+  controllerRefOf,
   controllerUidOf,
+  controllerUidsOf,
   isTerminating,
   isUpdated,
   replicasOf,
@@ -164,7 +167,7 @@ function firstOrdinalOf({ spec }: StatefulSet): number {
   return spec.ordinals?.start ?? 0;
 }
 
-function ordinalsOf(set: StatefulSet): readonly number[] {
+export function ordinalsOf(set: StatefulSet): readonly number[] {
   return Array.from({ length: replicasOf(set) }, (_, i) => firstOrdinalOf(set) + i);
 }
 
@@ -178,7 +181,58 @@ function nameOf({ metadata }: StatefulSet, ordinal: number): string {
 }
 
 /** Returns NaN if the name does not belong to the set. */
-function ordinalOf(set: StatefulSet, podName: string): number {
+export function ordinalOf(set: StatefulSet, podName: string): number {
   const ordinal = Number(podName.slice(set.metadata.name.length + 1));
   return podName === nameOf(set, ordinal) ? ordinal : Number.NaN;
+}
+
+export function claimNamesOf({ spec }: StatefulSet, podName: string): readonly string[] {
+  return (spec.volumeClaimTemplates ?? []).map(({ metadata }) => `${metadata.name}-${podName}`);
+}
+
+/** A claim that is being deleted, or that goes with an earlier pod, must not get a new pod. */
+export function isDoomed(claim: ApiObject | undefined, podName: string): boolean {
+  return claim !== undefined && (isTerminating(claim) || controllerRefOf(claim)?.name === podName);
+}
+
+export function checkClaimHandover({ object: pod, previous, view, state }: Write<Pod>): Problem {
+  const { name, namespace, uid } = pod.metadata;
+  return unlessAny(view.versions(statefulSets, controllerUidOf(pod)), (set) => {
+    const isReleased =
+      set.spec.persistentVolumeClaimRetentionPolicy?.whenScaled === 'Delete' &&
+      !ordinalsOf(set).includes(ordinalOf(set, name));
+    const staysBehind = (claim: ApiObject | undefined): boolean =>
+      claim !== undefined &&
+      [undefined, set.metadata.uid].includes(controllerUidOf(claim)) &&
+      !controllerUidsOf(state.history, claim).includes(uid);
+    const claim = claimNamesOf(set, name).find((one) =>
+      previous === undefined
+        ? view.read(persistentVolumeClaims, namespace, one).every((read) => isDoomed(read, name))
+        : isReleased && view.named(persistentVolumeClaims, namespace, one).every(staysBehind),
+    );
+    return (
+      claim &&
+      `${previous ? 'deleted' : 'created'} ${objectLabel(pod)} before its claim ${claim} was ready for that`
+    );
+  });
+}
+
+export function isUpdateComplete({ spec, status }: StatefulSet): boolean {
+  const counts = [status?.replicas, status?.updatedReplicas, status?.readyReplicas];
+  return spec.updateStrategy?.type !== 'OnDelete' && counts.every((count = 0) => count === spec.replicas);
+}
+
+export function checkCurrentRevision({ object: set, previous, view }: Write<StatefulSet>): Problem {
+  const { uid, namespace } = set.metadata;
+  const before = previous?.status?.currentRevision;
+  const isLost = (one: ApiObject | undefined): boolean =>
+    !one || controllerUidOf(one) !== uid || !selects(set.spec.selector, one.metadata.labels);
+  if (
+    set.status?.currentRevision === before ||
+    view.named(controllerRevisions, namespace, before).some(isLost)
+  )
+    return undefined;
+  if (view.versions(statefulSets, uid).some(({ spec }) => isUpdateComplete({ ...set, spec })))
+    return undefined;
+  return `changed the currentRevision of ${objectLabel(set)} during an update`;
 }

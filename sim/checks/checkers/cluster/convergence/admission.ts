@@ -3,12 +3,13 @@
 import { listOf, mapOf } from '../../../../../src/api/formats/json.ts';
 import { mustParseQuantity } from '../../../../../src/api/formats/quantity.ts';
 import { builtinResources } from '../../../../../src/api/meta/resources.ts';
+import type { StatefulSet } from '../../../../../src/api/types/apps.ts';
 import type { ApiObject } from '../../../../../src/api/types/meta.ts';
-import type { PodTemplateSpec } from '../../../../../src/api/types/pod.ts';
+import type { Pod, PodTemplateSpec } from '../../../../../src/api/types/pod.ts';
 import { namespaces, resourceQuotas, serviceAccounts } from '../../../../../src/client/resources.ts';
-import { quotaUsage } from '../quota-usage.ts';
 import { isTerminating } from '../../workloads/objects.ts';
-import { type Snapshot } from './snapshot.ts';
+import { quotaUsage } from '../quota-usage.ts';
+import type { Snapshot } from './snapshot.ts';
 
 const dynamicAdmissionKinds = [
   'MutatingWebhookConfiguration',
@@ -35,12 +36,14 @@ export function mayBeRejected(namespace: string | undefined, kind: string, snaps
 
 /** Reports whether the creation of another pod from the template may be rejected. */
 export function mayRejectPod(
-  { metadata: { namespace } }: ApiObject,
+  owner: ApiObject,
   template: PodTemplateSpec | undefined,
   snapshot: Snapshot,
 ): boolean {
   const { state } = snapshot;
+  const { namespace } = owner.metadata;
   if (template === undefined) return true;
+  if (state.rejectedAtMillis.has(`${namespace}/pods`) && isInvalidPod(owner, template)) return true;
   const { serviceAccountName = 'default', priorityClassName, runtimeClassName } = template.spec;
   const level = state.get(namespaces, undefined, namespace ?? '')?.metadata.labels?.[
     'pod-security.kubernetes.io/enforce'
@@ -49,6 +52,7 @@ export function mayRejectPod(
     name !== undefined && state.get({ group, kind }, undefined, name) === undefined;
   const isRestricted = (level ?? 'privileged') !== 'privileged' || runtimeClassName !== undefined;
   if (isBlocked(namespace, 'pods', isRestricted, snapshot)) return true;
+  if (!snapshot.runs('kube-apiserver')) return false;
   if (isMissing('scheduling.k8s.io', 'PriorityClass', priorityClassName)) return true;
   if (
     serviceAccountName !== 'default' &&
@@ -82,6 +86,21 @@ export function mayRejectPod(
   });
 }
 
+/** The API validates a pod more strictly than a template. */
+function isInvalidPod(owner: ApiObject, { metadata, spec }: PodTemplateSpec): boolean {
+  const { strategy } = builtinResources.find(({ kind }) => kind === 'Pod')!;
+  const claims = ((owner as StatefulSet).spec.volumeClaimTemplates ?? []).map(({ metadata: { name } }) => ({
+    name,
+    persistentVolumeClaim: { claimName: name },
+  }));
+  const volumes = [...new Map([...(spec.volumes ?? []), ...claims].map((one) => [one.name, one])).values()];
+  const { name, namespace } = owner.metadata;
+  const pod = { metadata: { ...metadata, name, namespace }, spec: { ...spec, volumes } } as unknown as Pod;
+  return (
+    strategy.validate(strategy.prepareForCreate(strategy.applyDefaults(pod), { nowMillis: 0 })).length > 0
+  );
+}
+
 /** A rule that is not modelled here counts only after a request for the resource was rejected in the namespace. */
 function isBlocked(
   namespace: string | undefined,
@@ -91,7 +110,8 @@ function isBlocked(
 ): boolean {
   const { state, nowMillis } = snapshot;
   const object = state.get(namespaces, undefined, namespace ?? '');
-  if (object === undefined || isTerminating(object)) return true;
+  // The API model of a component accepts objects in namespaces that do not exist.
+  if (object === undefined ? snapshot.runs('kube-apiserver') : isTerminating(object)) return true;
   const dynamic = dynamicAdmissionKinds.flatMap((kind) =>
     state.list({ group: 'admissionregistration.k8s.io', kind }),
   );

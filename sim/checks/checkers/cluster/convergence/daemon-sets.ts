@@ -1,18 +1,14 @@
 import { isPodActive, isPodReady, isPodTerminal } from '../../../../../src/api/pods/state.ts';
 import type { DaemonSet } from '../../../../../src/api/types/apps.ts';
-import type { Node, Taint } from '../../../../../src/api/types/node.ts';
+import type { Node } from '../../../../../src/api/types/node.ts';
 import type { Pod } from '../../../../../src/api/types/pod.ts';
 import { daemonSets } from '../../../../../src/client/resources.ts';
-import { nodeAffinityProblem, taintProblem } from '../scheduling-rules.ts';
+import { allows, daemonBounds, nodeOf } from '../../workloads/daemonset-rules.ts';
+import { isTerminating } from '../../workloads/objects.ts';
 import { mayBeRejected, mayRejectPod } from './admission.ts';
 import { afterExpectations } from './expectations.ts';
-import { isTerminating } from '../../workloads/objects.ts';
 import { discrepancy, statusDiscrepancies, type Discrepancy, type Snapshot } from './snapshot.ts';
 import { availabilityProgress, currentPodTest, ownershipDiscrepancies } from './workloads.ts';
-
-/** The taints that every daemon pod tolerates. */
-const toleratedTaints =
-  /^node\.kubernetes\.io\/((not-ready|unreachable):NoExecute|((disk|memory|pid)-pressure|unschedulable):NoSchedule)$/;
 
 /** How long the built-in controller, with a skewed clock, and Kubernetes' own keep a failed pod. */
 const backoffMillisMax = { builtIn: 20_000, guest: 900_000 };
@@ -33,44 +29,31 @@ function* setDiscrepancies(
   isCurrent: (pod: Pod) => boolean,
   snapshot: Snapshot,
 ): Iterable<Discrepancy> {
-  const { template, selector, minReadySeconds, updateStrategy } = set.spec;
+  const { template, minReadySeconds } = set.spec;
   const pods = snapshot.controlledBy(set);
   const active = pods.filter(isPodActive);
   const mayBeBlocked = mayRejectPod(set, template, snapshot);
-  const eligible = [...snapshot.nodes.values()].filter((node) =>
-    isEligible(set, node, ['NoSchedule', 'NoExecute']),
+  const eligible = [...snapshot.nodes.keys()].filter((name) =>
+    allows(set, snapshot.nodes.get(name), ['NoSchedule', 'NoExecute']),
   );
-  const problems: string[] = [];
-  for (const {
-    metadata: { name },
-  } of eligible)
-    if (!mayBeBlocked && !pods.some((pod) => nodeOf(pod) === name)) problems.push(`has no pod for ${name}`);
+  const problems = eligible
+    .filter((name) => !mayBeBlocked && !pods.some((pod) => nodeOf(pod) === name))
+    .map((name) => `has no pod for ${name}`);
   const kept = pods.filter((pod) => !isTerminating(pod));
   for (const pod of kept) {
-    const node = snapshot.nodes.get(nodeOf(pod) ?? '');
+    const node = snapshot.nodes.get(nodeOf(pod));
     const isDuplicate = active.some(
       (other) => other !== pod && nodeOf(other) === nodeOf(pod) && isCurrent(other) === isCurrent(pod),
     );
     if (pod.status?.phase === 'Failed' && node !== undefined && isBackingOff(pod, node, snapshot)) continue;
-    if (node === undefined || !isEligible(set, node, ['NoExecute']) || isPodTerminal(pod) || isDuplicate)
+    if (!allows(set, node, ['NoExecute']) || isPodTerminal(pod) || isDuplicate)
       problems.push(`has not deleted the pod ${pod.metadata.name}`);
   }
-  const counted = kept.filter((pod) => eligible.some(({ metadata }) => metadata.name === nodeOf(pod)));
-  const isAvailable =
-    snapshot.availableCount(pods, minReadySeconds) === pods.length && active.length === pods.length;
-  const outdated = counted.find((pod) => !isCurrent(pod));
-  // A lost node that has no pod may count as unavailable.
-  const isComplete = [...snapshot.nodes.keys()].every((name) => snapshot.isLive(name));
-  if (
-    outdated !== undefined &&
-    updateStrategy?.type !== 'OnDelete' &&
-    isAvailable &&
-    isComplete &&
-    !mayBeBlocked
-  )
-    problems.push(`has not updated the pod ${outdated.metadata.name}`);
+  const counted = kept.filter((pod) => eligible.includes(nodeOf(pod)));
+  const outdated = mayBeBlocked ? undefined : nextToUpdate(set, eligible, isCurrent, snapshot);
+  if (outdated !== undefined) problems.push(`has not updated the pod ${outdated.metadata.name}`);
   for (const problem of problems) yield discrepancy(set, problem, afterExpectations(set, snapshot));
-  yield* ownershipDiscrepancies(set, selector, snapshot);
+  yield* ownershipDiscrepancies(set, snapshot);
   yield* availabilityProgress(set, active, minReadySeconds, snapshot);
   // During a surge, a node has two pods and counts once.
   if (new Set(counted.map(nodeOf)).size < counted.length) return;
@@ -80,30 +63,34 @@ function* setDiscrepancies(
     currentNumberScheduled: counted.length,
     numberReady: counted.filter(isPodReady).length,
     numberAvailable: snapshot.availableCount(counted, minReadySeconds),
+    numberUnavailable: eligible.length - (set.status?.numberAvailable ?? 0),
+    numberMisscheduled: new Set([...eligible, ...kept.map(nodeOf)]).size - eligible.length,
     updatedNumberScheduled: counted.filter(isCurrent).length,
   });
 }
 
-/** Reports whether the node matches the template, and has no untolerated taint with one of `effects`. */
-function isEligible(
-  {
-    spec: {
-      template: { spec },
-    },
-  }: DaemonSet,
-  node: Node,
-  effects: readonly Taint['effect'][],
-): boolean {
-  const taints = (node.spec.taints ?? []).filter(
-    ({ key, effect }) =>
-      effects.includes(effect) &&
-      !toleratedTaints.test(`${key}:${effect}`) &&
-      !(spec.hostNetwork === true && key === 'node.kubernetes.io/network-unavailable'),
+/** Returns an outdated pod that the update's bounds allow the controller to replace. */
+function nextToUpdate(
+  set: DaemonSet,
+  eligible: readonly string[],
+  isCurrent: (pod: Pod) => boolean,
+  snapshot: Snapshot,
+) {
+  if (set.spec.updateStrategy?.type === 'OnDelete') return undefined;
+  const pods = snapshot.controlledBy(set);
+  const { maxSurge, maxUnavailable } = daemonBounds(set, eligible.length);
+  const isAvailable = (pod: Pod): boolean =>
+    isPodActive(pod) && snapshot.availableCount([pod], set.spec.minReadySeconds) === 1;
+  const byNode = [...new Set([...eligible, ...pods.map(nodeOf)])].map((name) =>
+    pods.filter((pod) => nodeOf(pod) === name),
   );
-  return (
-    (spec.nodeName ?? node.metadata.name) === node.metadata.name &&
-    (nodeAffinityProblem(spec, node) ?? taintProblem(spec, taints)) === undefined
-  );
+  const busy = byNode.filter((own) => own.length !== 1 || !isAvailable(own[0]!)).length;
+  return pods.filter(isPodActive).find((pod) => {
+    if (isCurrent(pod)) return false;
+    const others = pods.filter((one) => one !== pod && nodeOf(one) === nodeOf(pod));
+    if (others.length > 0) return others.some(isAvailable);
+    return !isPodReady(pod) || busy < (eligible.includes(nodeOf(pod)) ? maxSurge || maxUnavailable : 1);
+  });
 }
 
 /** Under pressure, a kubelet rejects each replacement too, so the controller backs off. */
@@ -113,10 +100,4 @@ function isBackingOff({ metadata: { uid } }: Pod, { status }: Node, { state, now
   const { atMillis, request } = state.history.track(uid)![0]!;
   const dueMillis = atMillis + backoffMillisMax[request?.guest === undefined ? 'builtIn' : 'guest'];
   return state.exemptions.grant('exempt-failed-daemon-pod', uid, nowMillis < dueMillis);
-}
-
-/** An unscheduled daemon pod names its node in its affinity. */
-function nodeOf({ spec }: Pod): string | undefined {
-  const required = spec.affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution;
-  return spec.nodeName ?? required?.nodeSelectorTerms[0]?.matchFields?.[0]?.values?.[0];
 }

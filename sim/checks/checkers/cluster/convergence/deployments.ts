@@ -1,9 +1,19 @@
 import { isPodTerminal } from '../../../../../src/api/pods/state.ts';
 import type { Deployment, ReplicaSet } from '../../../../../src/api/types/apps.ts';
-import { deployments } from '../../../../../src/client/resources.ts';
+import { deployments, replicaSets } from '../../../../../src/client/resources.ts';
+import { conditionOf } from '../../workloads/job-pods.ts';
+import {
+  currentReplicaSet,
+  isStopping,
+  isTerminating,
+  replicasOf,
+  revisionOf,
+  sumOf,
+} from '../../workloads/objects.ts';
+import { boundsOf, isRolledOut, progressOf } from '../../workloads/rollout-bounds.ts';
 import { mayBeRejected } from './admission.ts';
-import { currentReplicaSet, isTerminating, resolveCount } from '../../workloads/objects.ts';
-import { discrepancy, statusDiscrepancies, type Discrepancy, type Snapshot } from './snapshot.ts';
+import { discrepancy, mismatch, statusDiscrepancies, type Discrepancy, type Snapshot } from './snapshot.ts';
+import { ownershipDiscrepancies } from './workloads.ts';
 
 /** A Deployment has finished its rollout, or cannot take another step, and reports its ReplicaSets' pods. */
 export function* deploymentDiscrepancies(snapshot: Snapshot): Iterable<Discrepancy> {
@@ -17,55 +27,90 @@ export function* deploymentDiscrepancies(snapshot: Snapshot): Iterable<Discrepan
     if (problem !== undefined) yield discrepancy(deployment, problem);
     yield* statusDiscrepancies(deployment, {
       observedGeneration: metadata.generation,
-      replicas: sum(sets, ({ status }) => status?.replicas),
+      replicas: sumOf(sets, ({ status }) => status?.replicas ?? 0),
       updatedReplicas: current?.status?.replicas ?? 0,
-      readyReplicas: sum(sets, ({ status }) => status?.readyReplicas),
-      availableReplicas: sum(sets, availableOf),
+      readyReplicas: sumOf(sets, ({ status }) => status?.readyReplicas ?? 0),
+      availableReplicas: sumOf(sets, availableOf),
     });
   }
 }
 
 function rolloutProblem(
-  { spec }: Deployment,
+  deployment: Deployment,
   current: ReplicaSet | undefined,
   sets: readonly ReplicaSet[],
   snapshot: Snapshot,
 ): string | undefined {
-  const { replicas = 1, paused, strategy } = spec;
+  const { replicas = 1, paused, strategy } = deployment.spec;
   const old = sets.filter((set) => set !== current);
-  const size = current === undefined ? 0 : sizeOf(current);
-  const oldSize = sum(old, sizeOf);
+  const size = current === undefined ? 0 : replicasOf(current);
+  const oldSize = sumOf(old, replicasOf);
   const stalled = `has ReplicaSets for ${size} new and ${oldSize} old pods instead of ${replicas} new ones, and could proceed`;
   if (paused === true) {
-    const isScalable = sets.length > 0 && sets.filter((set) => sizeOf(set) > 0).length <= 1;
+    const isScalable = sets.length > 0 && sets.filter((set) => replicasOf(set) > 0).length <= 1;
     return isScalable && size + oldSize !== replicas
       ? `is paused with ${size + oldSize} replicas instead of ${replicas}`
       : undefined;
   }
   if (strategy?.type === 'Recreate') {
     if (oldSize > 0) return stalled;
-    if (old.some((set) => !snapshot.controlledBy(set).every(isPodTerminal))) return undefined;
+    if (old.some((set) => set.status?.replicas || !snapshot.controlledBy(set).every(isPodTerminal)))
+      return undefined;
   }
   if (current === undefined) return 'has no ReplicaSet for its template';
   if (oldSize === 0 || size > replicas) return size === replicas ? undefined : stalled;
-  const surge = resolveCount(strategy?.rollingUpdate?.maxSurge ?? '25%', replicas, 'up');
-  const unavailable = resolveCount(strategy?.rollingUpdate?.maxUnavailable ?? '25%', replicas, 'down');
-  const availableMin = replicas - (surge + unavailable === 0 ? 1 : unavailable);
-  const canGrow = size < replicas && size + oldSize < replicas + surge;
+  const { maxSurge, maxUnavailable } = boundsOf(deployment);
+  const availableMin = replicas - maxUnavailable;
+  const canGrow = size < replicas && size + oldSize < replicas + maxSurge;
   // Kubernetes scales nothing down while an old ReplicaSet still has more available pods than replicas.
   const canShrink =
-    oldSize + availableOf(current) > availableMin && old.every((set) => availableOf(set) <= sizeOf(set));
+    oldSize + availableOf(current) > availableMin && old.every((set) => availableOf(set) <= replicasOf(set));
   return canGrow || canShrink ? stalled : undefined;
-}
-
-function sizeOf({ spec }: ReplicaSet): number {
-  return spec.replicas ?? 1;
 }
 
 function availableOf({ status }: ReplicaSet): number {
   return status?.availableReplicas ?? 0;
 }
 
-function sum(sets: readonly ReplicaSet[], count: (set: ReplicaSet) => number | undefined): number {
-  return sets.reduce((total, set) => total + (count(set) ?? 0), 0);
+export function* rolloutReportDiscrepancies(snapshot: Snapshot): Iterable<Discrepancy> {
+  for (const deployment of snapshot.state.list(deployments).filter((one) => !isTerminating(one))) {
+    const { metadata, spec } = deployment;
+    const sets = snapshot.controlledBy<ReplicaSet>(deployment, 'ReplicaSet');
+    const current = currentReplicaSet(deployment, sets);
+    yield* ownershipDiscrepancies(deployment, snapshot, snapshot.state.list(replicaSets));
+    if (current === undefined) continue;
+    const available = sumOf(sets, availableOf);
+    yield* statusDiscrepancies(deployment, {
+      unavailableReplicas: Math.max(0, sumOf(sets, replicasOf) - available),
+      terminatingReplicas: sumOf(sets, (set) => set.status?.terminatingReplicas ?? 0),
+    });
+    const isAvailable = available >= replicasOf(deployment) - boundsOf(deployment).maxUnavailable;
+    yield* mismatch(deployment, 'being Available', !!conditionOf(deployment, 'Available'), isAvailable);
+    const { reason, lastUpdateTime } = progressOf(deployment) ?? {};
+    if (reason !== 'ProgressDeadlineExceeded')
+      yield* mismatch(deployment, 'being paused', reason === 'DeploymentPaused', spec.paused === true);
+    const old = sets.filter((set) => set !== current);
+    const idle = old.filter((set) => !isTerminating(set) && replicasOf(set) === 0 && !set.status?.replicas);
+    if ((spec.paused || isRolledOut(deployment)) && idle.length > spec.revisionHistoryLimit!)
+      yield discrepancy(deployment, 'has more old ReplicaSets than its revisionHistoryLimit');
+    if (spec.paused) continue;
+    const hasFailure = sets.some((set) => conditionOf(set, 'ReplicaFailure'));
+    yield* mismatch(deployment, 'ReplicaFailure', !!conditionOf(deployment, 'ReplicaFailure'), hasFailure);
+    if (isRolledOut(deployment))
+      yield* mismatch(deployment, 'its progress', reason, 'NewReplicaSetAvailable');
+    else if (reason !== 'NewReplicaSetAvailable' && reason !== 'ProgressDeadlineExceeded') {
+      const isProgress =
+        (snapshot.millisSince(lastUpdateTime) ?? Infinity) < 1000 * spec.progressDeadlineSeconds!;
+      yield discrepancy(deployment, 'has not reported that its rollout has timed out', { isProgress });
+    }
+    if (spec.strategy?.type === 'Recreate' && old.some((set) => snapshot.controlledBy(set).some(isStopping)))
+      continue;
+    if (old.some((set) => revisionOf(set) >= revisionOf(current)))
+      yield discrepancy(current, 'is not the newest revision');
+    yield* mismatch(deployment, 'its revision', revisionOf(deployment), revisionOf(current));
+    yield* mismatch(current, 'minReadySeconds', current.spec.minReadySeconds ?? 0, spec.minReadySeconds ?? 0);
+    for (const [key, value] of Object.entries(metadata.annotations ?? {}))
+      if (!key.startsWith('kubectl.'))
+        yield* mismatch(current, key, current.metadata.annotations?.[key], value);
+  }
 }

@@ -1,45 +1,9 @@
 import { isPodActive } from '../../../../../src/api/pods/state.ts';
-import { deployments, statefulSets } from '../../../../../src/client/resources.ts';
-import { isTerminating } from '../../workloads/objects.ts';
 import { discrepancy, type Discrepancy, type Snapshot } from './snapshot.ts';
 
 /** What components derive from other objects equals a new computation from the store. */
 export function* derivedDiscrepancies(snapshot: Snapshot): Iterable<Discrepancy> {
-  yield* rolloutDiscrepancies(snapshot);
   yield* podDiscrepancies(snapshot);
-}
-
-/** A finished rollout is reported as finished, and its history is pruned. */
-function* rolloutDiscrepancies(snapshot: Snapshot): Iterable<Discrepancy> {
-  for (const deployment of snapshot.state.list(deployments)) {
-    const { metadata, spec, status = {} } = deployment;
-    if (
-      isTerminating(deployment) ||
-      spec.paused === true ||
-      status.observedGeneration !== metadata.generation
-    )
-      continue;
-    if (
-      [status.replicas, status.updatedReplicas, status.availableReplicas].some(
-        (count = 0) => count !== spec.replicas,
-      )
-    )
-      continue;
-    if (status.conditions?.find(({ type }) => type === 'Available')?.status !== 'True')
-      yield discrepancy(deployment, 'is not Available although all its pods are');
-    const sets = snapshot.controlledBy(deployment, 'ReplicaSet').filter((set) => !isTerminating(set));
-    if (sets.length - 1 > (spec.revisionHistoryLimit ?? 10))
-      yield discrepancy(deployment, 'has more old ReplicaSets than its revisionHistoryLimit');
-  }
-  for (const set of snapshot.state.list(statefulSets)) {
-    const { spec, status } = set;
-    if (isTerminating(set) || status === undefined || spec.updateStrategy?.type === 'OnDelete') continue;
-    const isComplete = [status.replicas, status.updatedReplicas, status.readyReplicas].every(
-      (count) => count === spec.replicas,
-    );
-    if (isComplete && status.currentRevision !== status.updateRevision)
-      yield discrepancy(set, 'has not advanced its currentRevision although all its pods are updated');
-  }
 }
 
 function* podDiscrepancies(snapshot: Snapshot): Iterable<Discrepancy> {

@@ -1,22 +1,29 @@
 import { isPodActive, isPodReady, isPodTerminal } from '../../../../../src/api/pods/state.ts';
 import type { Job } from '../../../../../src/api/types/batch.ts';
 import type { Pod } from '../../../../../src/api/types/pod.ts';
-import { cronJobs, jobs } from '../../../../../src/client/resources.ts';
+import { jobs, pods as podResource } from '../../../../../src/client/resources.ts';
+import { tracksOfKind } from '../../../../cluster/cluster-state.ts';
+import { conditionOf, trackingFinalizer } from '../../workloads/job-pods.ts';
+import {
+  backoffMillis,
+  containersOf,
+  expandIndexes,
+  indexFailureOf,
+  isManaged,
+  meetsSuccessPolicy,
+} from '../../workloads/job-policies.ts';
+import {
+  controllerRefOf,
+  controllerUidOf,
+  hasFinalizer,
+  isStopping,
+  isTerminating,
+  sumOf,
+} from '../../workloads/objects.ts';
 import { mayRejectPod } from './admission.ts';
 import { afterExpectations } from './expectations.ts';
-import { conditionOf, trackingFinalizer } from '../../workloads/job-pods.ts';
-import { expandIndexes, indexFailureOf, meetsSuccessPolicy } from '../../workloads/job-policies.ts';
-import { isTerminating } from '../../workloads/objects.ts';
-import {
-  discrepancy,
-  statusDiscrepancies,
-  waitMillisMax,
-  type Discrepancy,
-  type Snapshot,
-} from './snapshot.ts';
-
-/** After more failures, the backoff of 10 s, doubling each time, is too long to await the next pod. */
-const awaitedFailuresMax = 2;
+import { discrepancy, mismatch, statusDiscrepancies, type Discrepancy, type Snapshot } from './snapshot.ts';
+import { ownershipDiscrepancies } from './workloads.ts';
 
 export function isFinished(job: Job): boolean {
   return conditionOf(job, 'Complete', 'Failed') !== undefined;
@@ -26,8 +33,7 @@ export function isFinished(job: Job): boolean {
 export function* jobDiscrepancies(snapshot: Snapshot): Iterable<Discrepancy> {
   const { state } = snapshot;
   for (const job of state.list(jobs)) {
-    const { managedBy = 'kubernetes.io/job-controller' } = job.spec;
-    if (isTerminating(job) || managedBy !== 'kubernetes.io/job-controller') continue;
+    if (isTerminating(job) || !isManaged(job)) continue;
     const pods = snapshot.controlledBy(job);
     const active = pods.filter(isPodActive);
     // With a limit per index, a failed pod is retained until its replacement exists.
@@ -41,66 +47,99 @@ export function* jobDiscrepancies(snapshot: Snapshot): Iterable<Discrepancy> {
         `has not counted the pod ${uncounted.metadata.name}`,
         afterExpectations(job, snapshot),
       );
-    const problem = isFinished(job)
-      ? finishedProblem(job, active, snapshot)
-      : unfinishedProblem(job, pods, snapshot);
-    // The backoff counts from a timestamp of the failed pod's node.
-    const hasFailed = (job.status?.failed ?? 0) > 0 || pods.some(({ status }) => status?.phase === 'Failed');
-    const extraMillis = hasFailed ? Math.min(snapshot.health.clockErrorMillis, waitMillisMax) : 0;
-    if (problem !== undefined)
-      yield discrepancy(job, problem, { extraMillis, ...afterExpectations(job, snapshot) });
-    if (mayRejectPod(job, job.spec.template, snapshot)) continue;
+    for (const one of sizeDiscrepancies(job, pods, snapshot))
+      yield { ...one, ...afterExpectations(job, snapshot) };
+    if (isFinished(job) || mayRejectPod(job, job.spec.template, snapshot)) continue;
     // The controller writes no status while it still expects a pod that it has created.
     const actual = { active: active.length, ready: active.filter(isPodReady).length };
     for (const one of statusDiscrepancies(job, actual)) yield { ...one, ...afterExpectations(job, snapshot) };
   }
-  for (const cronJob of state.list(cronJobs).filter((one) => !isTerminating(one))) {
-    for (const { uid, name } of cronJob.status?.active ?? []) {
-      const job = state.byUid(uid) as Job | undefined;
-      if (job === undefined || isFinished(job))
-        yield discrepancy(cronJob, `still lists the Job ${name} as active`);
-    }
-  }
 }
 
-function finishedProblem(job: Job, active: readonly Pod[], snapshot: Snapshot): string | undefined {
-  if (active.length > 0) return `is finished but has ${active.length} active pods`;
-  const { ttlSecondsAfterFinished = Infinity } = job.spec;
-  const ageMillis = snapshot.millisSince(conditionOf(job, 'Complete', 'Failed')?.lastTransitionTime) ?? -1;
-  return ageMillis > 1000 * ttlSecondsAfterFinished ? 'has outlived ttlSecondsAfterFinished' : undefined;
-}
-
-function unfinishedProblem(job: Job, pods: readonly Pod[], snapshot: Snapshot): string | undefined {
-  const {
-    parallelism = 1,
-    completions,
-    backoffLimit = 6,
-    activeDeadlineSeconds = Infinity,
-    suspend,
-    template,
-  } = job.spec;
+function* sizeDiscrepancies(job: Job, pods: readonly Pod[], snapshot: Snapshot): Iterable<Discrepancy> {
+  const { parallelism = 1, completions, backoffLimit = 6, suspend, template } = job.spec;
   const { succeeded = 0, failed = 0, startTime } = job.status ?? {};
   const active = pods.filter(isPodActive).length;
+  if (isFinished(job)) {
+    if (active > 0) yield discrepancy(job, `is finished but has ${active} active pods`);
+    return;
+  }
+  const restarts = sumOf(pods.filter(isPodActive).flatMap(containersOf), (one) => one.restartCount);
   const isOver =
+    (template.spec.restartPolicy === 'OnFailure' && restarts >= Math.max(1, backoffLimit)) ||
     conditionOf(job, 'FailureTarget', 'SuccessCriteriaMet') !== undefined ||
     failed > backoffLimit ||
     indexFailureOf(job) !== undefined ||
     meetsSuccessPolicy(job, expandIndexes(job.status?.completedIndexes)) ||
     (completions === undefined ? succeeded > 0 && active === 0 : succeeded >= completions) ||
-    (suspend !== true && (snapshot.millisSince(startTime) ?? 0) > 1000 * activeDeadlineSeconds);
-  const hasTerminating = pods.some((pod) => isTerminating(pod) && !isPodTerminal(pod));
-  if (isOver) return hasTerminating && active === 0 ? undefined : 'is done but not marked Complete or Failed';
-  const needed = suspend === true ? 0 : Math.min(parallelism, (completions ?? Infinity) - succeeded);
-  const failures = Math.max(failed, pods.filter(({ status }) => status?.phase === 'Failed').length);
-  const mayLack =
-    hasTerminating ||
-    (completions === undefined && succeeded > 0) ||
-    failures >
-      (snapshot.health.clockErrorMillis <= waitMillisMax && job.spec.backoffLimitPerIndex === undefined
-        ? awaitedFailuresMax
-        : 0) ||
-    mayRejectPod(job, template, snapshot);
-  return active > needed || (active < needed && !mayLack)
-    ? `has ${active} active pods instead of ${needed}`
-    : undefined;
+    (suspend !== true &&
+      (snapshot.millisSince(startTime) ?? 0) > 1000 * (job.spec.activeDeadlineSeconds ?? Infinity));
+  const stopping = pods.filter(isStopping).length;
+  if (isOver) {
+    if (stopping === 0 || active > 0) yield discrepancy(job, 'is done but not marked Complete or Failed');
+    return;
+  }
+  const open = (completions ?? Infinity) - succeeded - expandIndexes(job.status?.failedIndexes).length;
+  const needed = suspend === true ? 0 : Math.min(parallelism, open);
+  const present = active + (job.spec.podReplacementPolicy === 'Failed' ? stopping : 0);
+  const problem = `has ${active} active pods instead of ${needed}`;
+  if (active > needed) yield discrepancy(job, problem);
+  if (
+    present < needed &&
+    (completions !== undefined || succeeded === 0) &&
+    !mayRejectPod(job, template, snapshot)
+  )
+    yield discrepancy(job, problem, { isProgress: snapshot.nowMillis < latestRetryMillis(job, snapshot) });
+}
+
+/** Returns when the backoff ends at the latest. It counts from a timestamp of the failed pod's node. */
+function latestRetryMillis(job: Job, { state, health: { clockErrorMillis } }: Snapshot): number {
+  const tracks = tracksOfKind(state.history.ownedBy(job.metadata.uid), podResource);
+  const ends = tracks.flatMap(
+    (track) =>
+      track.find(({ object }) => isPodTerminal(object)) ??
+      track.find(({ object }) => isTerminating(object)) ??
+      [],
+  );
+  const resets = ends.filter(
+    ({ object }) =>
+      object.status?.phase === 'Succeeded' &&
+      job.spec.backoffLimitPerIndex === undefined &&
+      controllerUidOf(state.byUid(object.metadata.uid) ?? job) === job.metadata.uid,
+  );
+  // Timestamps have whole seconds.
+  const sinceMillis = Math.max(...resets.map(({ atMillis }) => atMillis)) - clockErrorMillis - 1000;
+  const failures = ends
+    .filter((one) => one.atMillis > sinceMillis && !resets.includes(one))
+    .map(({ atMillis }) => atMillis);
+  const count = Math.max(failures.length, job.status?.succeeded ? 0 : (job.status?.failed ?? 0));
+  return Math.max(...failures) + backoffMillis(count) + clockErrorMillis;
+}
+
+export function* trackingDiscrepancies(snapshot: Snapshot): Iterable<Discrepancy> {
+  for (const pod of snapshot.pods) {
+    const { kind = 'Job', uid = '' } = controllerRefOf(pod) ?? {};
+    const job = snapshot.state.byUid(uid) as Job | undefined;
+    if (kind !== 'Job' || (job !== undefined && !isManaged(job))) continue;
+    const isCounted = job !== undefined && !isTerminating(job) && !isFinished(job);
+    if (hasFinalizer(pod, trackingFinalizer) ? !isCounted : isCounted && isPodActive(pod))
+      yield discrepancy(
+        pod,
+        `${isCounted ? 'lacks' : 'keeps'} the tracking finalizer`,
+        job && afterExpectations(job, snapshot),
+      );
+  }
+  for (const job of snapshot.state.list(jobs)) {
+    if (isTerminating(job) || !isManaged(job) || isFinished(job)) continue;
+    const { suspend = false, activeDeadlineSeconds } = job.spec;
+    const found = [
+      ...ownershipDiscrepancies(job, snapshot),
+      ...statusDiscrepancies(job, { terminating: snapshot.controlledBy(job).filter(isStopping).length }),
+      ...mismatch(job, 'being Suspended', !!conditionOf(job, 'Suspended'), suspend),
+      ...(suspend ? [] : mismatch(job, 'having a startTime', !!job.status?.startTime, true)),
+    ];
+    for (const one of found) yield { ...one, ...afterExpectations(job, snapshot) };
+    if (!suspend && activeDeadlineSeconds)
+      yield discrepancy(job, 'awaits its deadline', { isProgress: true });
+  }
 }

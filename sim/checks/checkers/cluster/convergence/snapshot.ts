@@ -113,7 +113,10 @@ export class Snapshot {
   /** Returns the objects of a kind whose controller is `owner`. */
   controlledBy<T extends ApiObject = Pod>(owner: ApiObject, kind = 'Pod'): readonly T[] {
     return this.dependentsOf(owner).filter(
-      (one) => one.kind === kind && controllerUidOf(one) === owner.metadata.uid,
+      (one) =>
+        one.kind === kind &&
+        one.metadata.namespace === (owner.metadata.namespace ?? one.metadata.namespace) &&
+        controllerUidOf(one) === owner.metadata.uid,
     ) as T[];
   }
 

@@ -6,18 +6,25 @@ import {
   pods as podResource,
   statefulSets,
 } from '../../../../../src/client/resources.ts';
+import { controllerUidOf, hasRevision, isTerminating } from '../../workloads/objects.ts';
+import {
+  claimNamesOf,
+  isDoomed,
+  isUpdateComplete,
+  ordinalOf,
+  ordinalsOf,
+} from '../../workloads/statefulset-rules.ts';
 import { mayBeRejected, mayRejectPod } from './admission.ts';
 import { afterExpectations } from './expectations.ts';
-import { isTerminating } from '../../workloads/objects.ts';
-import { discrepancy, statusDiscrepancies, type Discrepancy, type Snapshot } from './snapshot.ts';
-import { availabilityProgress, currentPodTest } from './workloads.ts';
+import { discrepancy, mismatch, statusDiscrepancies, type Discrepancy, type Snapshot } from './snapshot.ts';
+import { availabilityProgress, currentPodTest, ownershipDiscrepancies } from './workloads.ts';
 
 /** A StatefulSet has a current pod for each ordinal and no others, unless an unhealthy pod blocks it. */
 export function* statefulSetDiscrepancies(snapshot: Snapshot): Iterable<Discrepancy> {
   for (const set of snapshot.state.list(statefulSets)) {
     if (isTerminating(set)) continue;
     const { metadata, spec } = set;
-    const pods = snapshot.controlledBy(set);
+    const pods = membersOf(set, snapshot.controlledBy(set));
     const isCurrent = currentPodTest(set, snapshot, set.status?.updateRevision);
     if (isCurrent === undefined) {
       if (!mayBeRejected(metadata.namespace, 'ControllerRevision', snapshot))
@@ -44,11 +51,8 @@ function nextStep(
   isCurrent: (pod: Pod) => boolean,
   snapshot: Snapshot,
 ): string | undefined {
-  const { replicas = 1, ordinals, podManagementPolicy, updateStrategy, minReadySeconds } = set.spec;
-  const names = Array.from(
-    { length: replicas },
-    (_, i) => `${set.metadata.name}-${(ordinals?.start ?? 0) + i}`,
-  );
+  const { podManagementPolicy, updateStrategy, minReadySeconds } = set.spec;
+  const names = ordinalsOf(set).map((ordinal) => `${set.metadata.name}-${ordinal}`);
   const byName = new Map(pods.map((pod) => [pod.metadata.name, pod]));
   const isHealthy = (pod: Pod | undefined): boolean =>
     pod !== undefined && isPodActive(pod) && snapshot.availableCount([pod], minReadySeconds) === 1;
@@ -90,12 +94,42 @@ function mayNotCreate(set: StatefulSet, snapshot: Snapshot): boolean {
   );
 }
 
-/** A pod must wait for its claims if they are being deleted. */
 function canCreate(set: StatefulSet, name: string, snapshot: Snapshot): boolean {
-  const { state } = snapshot;
-  const { namespace } = set.metadata;
-  const claims = (set.spec.volumeClaimTemplates ?? []).flatMap(
-    ({ metadata }) => state.get(persistentVolumeClaims, namespace, `${metadata.name}-${name}`) ?? [],
+  return (
+    !claimsOf(set, name, snapshot).some((claim) => isDoomed(claim, name)) && !mayNotCreate(set, snapshot)
   );
-  return !claims.some(isTerminating) && !mayNotCreate(set, snapshot);
+}
+
+function claimsOf(set: StatefulSet, podName: string, { state }: Snapshot) {
+  return claimNamesOf(set, podName).map((name) =>
+    state.get(persistentVolumeClaims, set.metadata.namespace, name),
+  );
+}
+
+function membersOf(set: StatefulSet, pods: readonly Pod[]): readonly Pod[] {
+  return pods.filter(({ metadata }) => ordinalOf(set, metadata.name) >= 0);
+}
+
+export function* memberDiscrepancies(snapshot: Snapshot): Iterable<Discrepancy> {
+  for (const set of snapshot.state.list(statefulSets)) {
+    const { metadata, spec, status } = set;
+    if (isTerminating(set) || status === undefined || mayNotCreate(set, snapshot)) continue;
+    yield* ownershipDiscrepancies(set, snapshot, membersOf(set, snapshot.pods));
+    const pods = membersOf(set, snapshot.controlledBy(set)).filter((pod) => !isTerminating(pod));
+    yield* statusDiscrepancies(set, {
+      currentReplicas: pods.filter((pod) => hasRevision(pod, status.currentRevision)).length,
+    });
+    if (isUpdateComplete(set))
+      yield* mismatch(set, 'currentRevision', status.currentRevision, status.updateRevision);
+    const owner =
+      spec.persistentVolumeClaimRetentionPolicy?.whenDeleted === 'Delete' ? metadata.uid : undefined;
+    for (const pod of pods) {
+      const { name, uid } = pod.metadata;
+      const claims = ordinalsOf(set).includes(ordinalOf(set, name)) ? claimsOf(set, name, snapshot) : [];
+      const wrongOwners = [undefined, uid, metadata.uid].filter((one) => one !== owner);
+      const isWaiting = pod.status?.phase === 'Pending' && canCreate(set, name, snapshot);
+      if (claims.some((claim) => (claim ? wrongOwners.includes(controllerUidOf(claim)) : isWaiting)))
+        yield discrepancy(pod, 'lacks a claim with the right owner', afterExpectations(set, snapshot));
+    }
+  }
 }

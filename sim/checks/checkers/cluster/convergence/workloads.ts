@@ -1,28 +1,37 @@
 /** Rules that several kinds of workload share. */
 
-import { equalJson, mapOf } from '../../../../../src/api/formats/json.ts';
 import { isPodActive } from '../../../../../src/api/pods/state.ts';
 import type { ControllerRevision, RevisionedOwner } from '../../../../../src/api/types/apps.ts';
-import type { ApiObject, LabelSelector } from '../../../../../src/api/types/meta.ts';
+import type { ApiObject } from '../../../../../src/api/types/meta.ts';
 import type { Pod } from '../../../../../src/api/types/pod.ts';
+import { controllerRevisions, daemonSets, statefulSets } from '../../../../../src/client/resources.ts';
+import {
+  controllerUidOf,
+  hasRevision,
+  isSameTemplate,
+  isTerminating,
+  selectorOf,
+  templateOfRevision,
+  usesRevision,
+} from '../../workloads/objects.ts';
 import { selects } from '../scheduling-rules.ts';
-import { controllerUidOf } from '../../workloads/objects.ts';
 import { discrepancy, waitMillisMax, type Discrepancy, type Snapshot } from './snapshot.ts';
 
-/** An owner adopts the active orphans that its selector matches, and releases the pods that it does not. */
+/** An owner adopts the active orphans that its selector matches, and releases the dependents that it does not. */
 export function* ownershipDiscrepancies(
   owner: ApiObject,
-  selector: LabelSelector,
   snapshot: Snapshot,
+  all: readonly ApiObject[] = snapshot.pods,
 ): Iterable<Discrepancy> {
-  for (const pod of snapshot.podsIn(owner.metadata.namespace).filter(isPodActive)) {
-    const controller = controllerUidOf(pod);
-    if (controller !== undefined && controller !== owner.metadata.uid) continue;
-    if (selects(selector, pod.metadata.labels) === (controller === undefined))
-      yield discrepancy(
-        owner,
-        `has not ${controller === undefined ? 'adopted' : 'released'} the pod ${pod.metadata.name}`,
-      );
+  for (const one of all) {
+    const { name, namespace, labels } = one.metadata;
+    const controller = controllerUidOf(one);
+    if (namespace !== owner.metadata.namespace || !isPodActive(one as Pod)) continue;
+    if (controller !== (selects(selectorOf(owner), labels) ? undefined : owner.metadata.uid)) continue;
+    yield discrepancy(
+      owner,
+      `has not ${controller ? 'released' : 'adopted'} the ${one.kind.toLowerCase()} ${name}`,
+    );
   }
 }
 
@@ -34,7 +43,10 @@ export function* availabilityProgress(
   snapshot: Snapshot,
 ): Iterable<Discrepancy> {
   const isDueSoon = snapshot.health.clockErrorMillis + 1000 * (minReadySeconds ?? 0) <= waitMillisMax;
-  if (isDueSoon && snapshot.availableCount(pods, minReadySeconds) === undefined)
+  if (
+    (isDueSoon || !snapshot.runs('kubelet')) &&
+    snapshot.availableCount(pods, minReadySeconds) === undefined
+  )
     yield discrepancy(owner, 'waits for minReadySeconds', { isProgress: true });
 }
 
@@ -47,15 +59,38 @@ export function currentPodTest(
   snapshot: Snapshot,
   chosen?: string,
 ): ((pod: Pod) => boolean) | undefined {
-  const matching = snapshot
-    .controlledBy<ControllerRevision>(owner, 'ControllerRevision')
-    .filter(({ data }) =>
-      equalJson(mapOf(mapOf(data)['spec'])['template'], { ...owner.spec.template, $patch: 'replace' }),
-    )
+  // As in Kubernetes, an orphan that has the revision's name is used even if it cannot be adopted.
+  const isUsable = (one: ApiObject): boolean =>
+    one.metadata.namespace === owner.metadata.namespace &&
+    (controllerUidOf(one) ?? owner.metadata.uid) === owner.metadata.uid;
+  const matching = snapshot.state
+    .list(controllerRevisions)
+    .filter(isUsable)
+    .filter((one) => isSameTemplate(templateOfRevision(one), owner.spec.template))
     .map(({ metadata }) => metadata.name);
   if (matching.length === 0) return undefined;
   const names = chosen !== undefined && matching.includes(chosen) ? [chosen] : matching;
-  // The label is the revision's name for a StatefulSet, and its last part for a DaemonSet.
-  return ({ metadata }) =>
-    names.some((name) => name.endsWith(metadata.labels?.['controller-revision-hash'] ?? ' '));
+  return (pod) => names.some((name) => hasRevision(pod, name));
+}
+
+export function* historyDiscrepancies(snapshot: Snapshot): Iterable<Discrepancy> {
+  const { state } = snapshot;
+  for (const owner of [...state.list(statefulSets), ...state.list(daemonSets)]) {
+    if (isTerminating(owner)) continue;
+    yield* ownershipDiscrepancies(owner, snapshot, state.list(controllerRevisions));
+    const all = snapshot.controlledBy<ControllerRevision>(owner, 'ControllerRevision');
+    const newest = all.filter(({ revision }) => all.every((other) => other.revision <= revision));
+    const isCurrent = (one: ControllerRevision) =>
+      isSameTemplate(templateOfRevision(one), owner.spec.template);
+    if (all.some(isCurrent) && !newest.some(isCurrent))
+      yield discrepancy(owner, 'does not have its template as its newest revision');
+    const unused = all.filter(
+      (one) =>
+        !newest.includes(one) &&
+        !isTerminating(one) &&
+        !usesRevision(owner, snapshot.controlledBy(owner), one),
+    );
+    if (unused.length > owner.spec.revisionHistoryLimit!)
+      yield discrepancy(owner, 'exceeds its revisionHistoryLimit');
+  }
 }
