@@ -91,7 +91,7 @@ describe('shared rules', () => {
     let seen;
     const work = async (one, run) => {
       if (run.phase !== 'faults') return;
-      const put = (v) => run.api.put(configMaps, { metadata: { name: 'b' }, data: { v } });
+      const put = (v) => run.api.put(configMaps, { metadata: { namespace: 'default', name: 'b' }, data: { v } });
       run.rules.onWrite(expires, configMaps, ({ view, state }) => {
         seen = [view.named(configMaps, 'default', 'b').map(({ data }) => data.v), view.listed(configMaps)];
         state.exemptions.grant('exempt-retired-key', 'b', true);
