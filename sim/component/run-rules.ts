@@ -133,7 +133,11 @@ export class RunRules {
     for (const goal of this.#goals) run.check(goal, late?.goal !== goal, () => overdueText(late!));
     // A long interval must not count towards a deadline, because the goal may have held in between.
     const countsInMillis = dues.map(({ workingSinceMillis }) => workingSinceMillis - world.now);
-    const idleMillis = Math.min(sampleMillis.most, world.now - this.#changedAtMillis, ...countsInMillis);
+    const idleMillis = Math.min(
+      sampleMillis.most,
+      (world.now - this.#changedAtMillis) / 4,
+      ...countsInMillis,
+    );
     this.#sampleWithin(Math.max(sampleMillis.least, idleMillis));
     return dues;
   }

@@ -70,7 +70,7 @@ describe('shared rules', () => {
       'the start of the process',
       frequent,
       () => 100_000,
-      [expect.stringMatching(/expires at 11\d/), `  requires   ${expires.requires}`],
+      [expect.stringMatching(/expires at 1[123]\d/), `  requires   ${expires.requires}`],
     ],
   ])('check the deadline of a timer that counts from %s', async (_, timeline, delayOf, lines) => {
     const work = async (one, { api, rules, world, instances }) => {
@@ -91,7 +91,8 @@ describe('shared rules', () => {
     let seen;
     const work = async (one, run) => {
       if (run.phase !== 'faults') return;
-      const put = (v) => run.api.put(configMaps, { metadata: { namespace: 'default', name: 'b' }, data: { v } });
+      const put = (v) =>
+        run.api.put(configMaps, { metadata: { namespace: 'default', name: 'b' }, data: { v } });
       run.rules.onWrite(expires, configMaps, ({ view, state }) => {
         seen = [view.named(configMaps, 'default', 'b').map(({ data }) => data.v), view.listed(configMaps)];
         state.exemptions.grant('exempt-retired-key', 'b', true);

@@ -19,6 +19,7 @@ import { defineReconciler } from '../reconcilers/reconciler.ts';
 
 const rules = defineRules('access-control', {
   'fills-token-secrets': "A token Secret holds its namespace, the CA and its account's current token.",
+  'keeps-current-tokens': 'A token is replaced only if its signing key was.',
   'checks-current-policy': "A policy's warnings name exactly its expressions that do not fit a matched kind.",
 });
 
@@ -35,13 +36,13 @@ export const accessControlComponent = defineReconciler({
   name: 'access-control',
   weight: 0.5,
   writes: [secrets, serviceAccounts, clusterRoles, validatingAdmissionPolicies],
-  calls: ['paths', 'paths'],
+  calls: ['paths', 'paths', 'serviceaccounts:get'],
   unversioned: ['secrets:delete'],
   users(random, plan) {
     const secret = () => ({
       metadata: { annotations: { [accountAnnotation]: random.pick(['robot', 'robot', 'other']) } },
       type: secretTokenType,
-      data: { token: random.pick([null, encode('replaced')]) },
+      data: { token: random.pick([null, encode('replaced'), encode('supplied')]) },
     });
     const role = (name: string) => ({
       metadata: { labels: { app: random.pick(['web', null]) } },
@@ -54,7 +55,9 @@ export const accessControlComponent = defineReconciler({
     const policy = () => ({
       spec: { matchConstraints: { resourceRules }, validations: [{ expression: random.pick(expressions) }] },
     });
+    const focus = ['spec.validations', 'spec.paramKind', 'spec'];
     const values = {
+      paramKind: [{ apiVersion: 'v1', kind: 'Secret' }],
       'validations.expression': expressions,
       messageExpression: ["'a'", 'string(object.typo)'],
     };
@@ -64,7 +67,7 @@ export const accessControlComponent = defineReconciler({
         { ref: secrets, names: ['s', 't'], base: secret, edits: ['data'] },
       ],
       [{ ref: clusterRoles, names: ['view', 'x', 'y'], base: role, edits: ['metadata', 'rules'] }],
-      [{ ref: validatingAdmissionPolicies, names: ['p'], base: policy, values, edits: ['spec'] }],
+      [{ ref: validatingAdmissionPolicies, names: ['p'], base: policy, values, focus, edits: ['spec'] }],
     ]);
     return populations.flatMap((one) => populate(plan, one));
   },
@@ -96,6 +99,10 @@ export const accessControlComponent = defineReconciler({
           yield* mismatch(secret, 'its data', secret.data, { ...secret.data, ...filled });
         }
       },
+    });
+    run.rules.onWrite(rules['keeps-current-tokens'], secrets, ({ previous, object }) => {
+      const kept = ['', encode('replaced'), object.data?.['token']];
+      return kept.includes(previous?.data?.['token'] ?? '') ? undefined : 'replaced a current token';
     });
     run.rules.onWrite(rules['checks-current-policy'], validatingAdmissionPolicies, ({ object }) => {
       const { matchConstraints, validations = [] } = object.spec;
