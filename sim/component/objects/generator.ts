@@ -24,6 +24,8 @@ export interface GeneratorOptions {
   readonly focus?: readonly string[];
   /** Takes precedence over the shared vocabulary. */
   readonly values?: Vocabulary;
+  /** Enables few fields, for small kinds whose objects must often match each other. */
+  readonly isSparse?: boolean;
   /** Adds what stand-ins need to an object before it is validated. It must be idempotent. */
   adapt?(object: Draft): object;
 }
@@ -36,6 +38,7 @@ interface Edit {
 }
 
 const fieldCounts = [1, 3, 5, 8, 12, 16];
+const sparseFieldCounts = [0, 0, 1, 1, 2, 4];
 const drawAttemptsMax = 4;
 const editAttemptsMax = 12;
 
@@ -56,8 +59,9 @@ export class ObjectGenerator {
     const starts = focus.map((path) =>
       must(findPath(this.resource.schema, path), () => `${ref.kind} has no field ${path}`),
     );
-    this.#enabled = Array.from({ length: random.pick(fieldCounts) }, () =>
-      this.#descend(starts.length > 0 && random.chance(0.75) ? random.pick(starts) : []),
+    this.#enabled = Array.from(
+      { length: random.pick(options.isSparse ? sparseFieldCounts : fieldCounts) },
+      () => this.#descend(starts.length > 0 && random.chance(0.75) ? random.pick(starts) : []),
     ).filter((path) => path.length > 0);
   }
 
