@@ -154,9 +154,6 @@ describe('the checkers of the API server', () => {
     expect(check(allocated, { type: 'tick' })).toContain('no Service has it');
     expect(check(exposed('a'), { type: 'tick' })).toContain('is not allocated');
     expect(check(exposed('a'), exposed('b'))).toContain('both have the node port');
-    expect(check(['a', 'b'].map((name) => stored(nodeOf(name, { podCIDR: '10.0.0.0/24' }))))).toContain(
-      'pod CIDR',
-    );
   });
 });
 

@@ -215,8 +215,8 @@ describe('the other checkers', () => {
   it('let only the endpoints on a suspect node be withdrawn', () => {
     const check = (...facts) => checking('endpoints-match')(allNodes(), from(0), stored(suspect()), ...facts);
     expect(check(web(), published(false, true))).toBeUndefined();
-    expect(check(web(), published(true, false))).toContain('lists web-b');
-    expect(check(web({ publishNotReadyAddresses: true }), published(false, true))).toContain('lists web-a');
+    expect(check(web(), published(true, false))).toContain('listed web-b');
+    expect(check(web({ publishNotReadyAddresses: true }), published(false, true))).toContain('listed web-a');
   });
 
   it('let a Lease be taken early only from a fenced holder that was lost', () => {

@@ -23,6 +23,10 @@ export const loadBalancerRules = [
         const { ingress = [] } = service.status?.loadBalancer ?? {};
         // Another controller has written these addresses.
         if (ingress.length > 0 && reasonOf(service) === undefined) continue;
+        // Only the API model, which has no allocator, lets two Services share a node port.
+        const own = service.spec.ports?.filter(({ port }) => nodePortsOf(service).includes(port));
+        if (own?.some(({ port }) => all.some((one) => one !== service && nodePortsOf(one).includes(port))))
+          continue;
         const isDue = isManaged(service) && !isTaken(service, all, isGranted, snapshot.state);
         yield* mismatch(service, 'having its ports', isGranted(service), isDue);
         const serving = [...snapshot.nodes.values()].filter(
@@ -59,6 +63,10 @@ function portsOf({ ports = [] }: Service['spec'] | LoadBalancerIngress): string[
 
 const reasonOf = ({ status }: Service) =>
   status?.conditions?.find(({ type }) => type === 'drydock.dev/LoadBalancerReady')?.reason;
+const nodePortsOf = ({ spec }: Service) => [
+  spec.healthCheckNodePort,
+  ...(spec.ports ?? []).map((one) => one.nodePort),
+];
 const isManaged = ({ spec }: Service) => spec.type === 'LoadBalancer' && spec.loadBalancerClass === undefined;
 const isGranted = (service: Service) => (reasonOf(service) ?? 'PortUnavailable') !== 'PortUnavailable';
 const isServed = ({ spec, status }: Service) =>

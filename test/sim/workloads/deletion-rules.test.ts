@@ -141,7 +141,7 @@ describe('justified-deletions', () => {
     const conditions = [{ type: 'Complete', status: 'True', lastTransitionTime: formatTime(0) }];
     const job = object('Job', 'j', { spec: { ttlSecondsAfterFinished: 5 }, status: { conditions } });
     expect(cluster(job).at(5000).delete('ttl-after-finished-controller', job)).toBeUndefined();
-    expect(cluster(job).at(4000).delete('ttl-after-finished-controller', job)).toContain('has not passed');
+    expect(cluster(job).at(4000).delete('ttl-after-finished-controller', job)).toContain('expires only at');
   });
 });
 
