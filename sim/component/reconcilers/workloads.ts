@@ -1,6 +1,5 @@
 /** What the components of the controllers that own pods have in common. */
 
-import { mapOf } from '../../../src/api/formats/json.ts';
 import type { ApiObject } from '../../../src/api/types/meta.ts';
 import type { Pod } from '../../../src/api/types/pod.ts';
 import type { ResourceRef } from '../../../src/client/api-client.ts';
@@ -8,18 +7,15 @@ import { keyOf } from '../../../src/client/informer.ts';
 import { pods } from '../../../src/client/resources.ts';
 import { discrepancy } from '../../checks/checkers/cluster/convergence/snapshot.ts';
 import { controllerUidOf } from '../../checks/checkers/workloads/objects.ts';
-import type { RandomStream } from '../../engine/core/random-streams.ts';
 import { generalRules } from '../general-rules.ts';
 import { populate, type Operation } from '../objects/population.ts';
 import type { Plan } from '../plan.ts';
 import type { Run } from '../run.ts';
 import { PodRunner } from '../stand-ins/pod-runner.ts';
-import { variantOf, type Expect } from './reconciler.ts';
+import { variantOf } from './reconciler.ts';
 
 /** How long an unready pod takes to recover. No other step of a stand-in takes longer. */
 const recoveryMillis = 20_000;
-
-const labels = { app: 'web' };
 
 /** A template that changes often among few values, so that rollouts overlap and roll back. */
 export function rolloutsOf(
@@ -103,31 +99,10 @@ export function runWorkload(
   return { actions: runner.actions };
 }
 
-export function rolloutSpec(random: RandomStream, podSpec: object = {}): object {
-  const containers = [{ name: 'main', image: `app:${random.integer(3)}` }];
-  return {
-    selector: { matchLabels: labels },
-    template: { metadata: { labels }, spec: { containers, ...podSpec } },
-    minReadySeconds: random.pick([0, 0, 5]),
-    revisionHistoryLimit: random.pick([0, 1, 10]),
-  };
-}
-
 export function ownerUidOf(object: ApiObject | undefined): string | undefined {
   return object?.metadata.ownerReferences?.find(({ controller }) => controller)?.uid;
 }
 
 export function ownedBy<T extends ApiObject>({ metadata }: ApiObject, all: readonly T[]): T[] {
   return all.filter((one) => ownerUidOf(one) === metadata.uid);
-}
-
-/** An absent count stands for 0. */
-export function expectCounts(
-  expect: Expect,
-  object: ApiObject,
-  counts: Readonly<Record<string, number | undefined>>,
-): void {
-  const status = mapOf(mapOf(object)['status']);
-  for (const [field, count] of Object.entries(counts))
-    expect(object, `status.${field}`, status[field] ?? 0, count);
 }

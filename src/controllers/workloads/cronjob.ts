@@ -41,10 +41,11 @@ class CronJobReconciler {
     this.#cronJobs = client.resource(cronJobs);
     this.#jobs = client.resource(jobs);
     this.#cronJobLister = enqueueFrom(informers.get(cronJobs), queue);
-    this.#jobLister = enqueueFrom(informers.get(jobs), queue, (job) => {
-      const owner = controllerOf(job);
-      return owner?.kind === 'CronJob' ? [`${job.metadata.namespace ?? ''}/${owner.name}`] : [];
-    });
+    this.#jobLister = enqueueFrom(informers.get(jobs), queue, ownerKeysOf);
+    // A Job that loses its owner no longer counts as active.
+    informers
+      .get(jobs)
+      .addHandler({ updated: (before) => ownerKeysOf(before).forEach((key) => queue.add(key)) });
   }
 
   async reconcile(key: ObjectKey): Promise<void> {
@@ -221,6 +222,11 @@ function mostRecentScheduleTime(
     else end = middle;
   }
   return due;
+}
+
+function ownerKeysOf(job: Job): readonly ObjectKey[] {
+  const owner = controllerOf(job);
+  return owner?.kind === 'CronJob' ? [`${job.metadata.namespace ?? ''}/${owner.name}`] : [];
 }
 
 function lastRunMillis({ metadata, status }: CronJob): number {

@@ -85,7 +85,7 @@ class JobReconciler {
     if (job === undefined || (job.spec.managedBy ?? controllerName) !== controllerName) return;
     // Check expectations before reading the cache, so that an event in between is not missed.
     const expectationsSatisfied = this.#pods.expectationsSatisfied(key);
-    const pods = await this.#pods.claim(job);
+    const pods = isJobFinished(job) ? this.#pods.controlledBy(job) : await this.#pods.claim(job);
     // A pod that reached the cache only after its Job had finished would otherwise keep running.
     const late = isJobFinished(job) ? pods.filter((pod) => isTracked(pod) && isPodActive(pod)) : [];
     if (late.length > 0) return this.#podControl.delete(job, late);

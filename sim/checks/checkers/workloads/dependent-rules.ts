@@ -19,7 +19,7 @@ import { defineWriteRule } from '../../rules/write-rule.ts';
 import { mayBeMutated } from '../api/mutating-admission.ts';
 import { selects } from '../cluster/scheduling-rules.ts';
 import { daemonTolerations } from './daemonset-rules.ts';
-import { indexOf, trackingFinalizer } from './job-pods.ts';
+import { conditionOf, indexOf, trackingFinalizer } from './job-pods.ts';
 import { controllerUidOf, hasRevision, isTerminating, selectorOf, templateOfRevision } from './objects.ts';
 import { ordinalOf } from './statefulset-rules.ts';
 import { unlessAny, type Write } from './workload-checker.ts';
@@ -42,6 +42,7 @@ export const dependentRules = [
         metadata.ownerReferences?.filter((one) => one.uid !== uid) ?? [];
       const isJustified = (owner: ApiObject): boolean =>
         !isTerminating(owner) &&
+        !conditionOf(owner as Job, 'Complete', 'Failed') &&
         owner.metadata.namespace === object.metadata.namespace &&
         selects(selectorOf(owner), object.metadata.labels) === (after !== undefined);
       const action = `${after === undefined ? 'released' : 'adopted'} ${objectLabel(object)}`;

@@ -61,7 +61,13 @@ function* sizeDiscrepancies(job: Job, pods: readonly Pod[], snapshot: Snapshot):
   const { succeeded = 0, failed = 0, startTime } = job.status ?? {};
   const active = pods.filter(isPodActive).length;
   if (isFinished(job)) {
-    if (active > 0) yield discrepancy(job, `is finished but has ${active} active pods`);
+    // A pod can be given to a Job that has just finished.
+    const isOwn = ({ metadata }: Pod) =>
+      snapshot.state.history
+        .track(metadata.uid)!
+        .every(({ object }) => controllerUidOf(object) === job.metadata.uid);
+    if (pods.filter(isPodActive).some(isOwn))
+      yield discrepancy(job, `is finished but has ${active} active pods`);
     return;
   }
   const restarts = sumOf(pods.filter(isPodActive).flatMap(containersOf), (one) => one.restartCount);
