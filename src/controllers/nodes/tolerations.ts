@@ -7,8 +7,8 @@ export const defaultTolerationSeconds = 300;
 
 /**
  * Returns how long a pod may stay on a node with these taints: 0 means evict now, and undefined means
- * indefinitely. Every NoExecute taint must be tolerated, and the shortest toleration applies (tainteviction's
- * getMinTolerationTime).
+ * indefinitely. Every NoExecute taint must be tolerated. Each uses the first toleration that matches it, and the
+ * shortest of those applies (GetMatchingTolerations and getMinTolerationTime in Kubernetes).
  *
  * `defaultMillis` replaces the default toleration for node health taints, and also applies to pods without
  * one.
@@ -21,18 +21,13 @@ export function minTolerationMillis(
   let shortest: number | undefined;
   for (const taint of taints) {
     if (taint.effect !== 'NoExecute') continue;
-    const matching = tolerations.filter((toleration) => tolerates(toleration, taint));
+    const matching = tolerations.find((toleration) => tolerates(toleration, taint));
     const isNodeHealthTaint = taint.key === notReadyTaint || taint.key === unreachableTaint;
-    if (matching.length === 0) {
-      if (!isNodeHealthTaint) return 0;
-      shortest = Math.min(shortest ?? Infinity, defaultMillis);
-    }
-    for (const { tolerationSeconds } of matching) {
-      if (tolerationSeconds === undefined) continue;
-      const isDefault = isNodeHealthTaint && tolerationSeconds === defaultTolerationSeconds;
-      const millis = isDefault ? defaultMillis : Math.max(0, tolerationSeconds * 1000);
-      shortest = Math.min(shortest ?? Infinity, millis);
-    }
+    if (matching === undefined && !isNodeHealthTaint) return 0;
+    const seconds = matching === undefined ? defaultTolerationSeconds : matching.tolerationSeconds;
+    if (seconds === undefined) continue;
+    const isDefault = isNodeHealthTaint && seconds === defaultTolerationSeconds;
+    shortest = Math.min(shortest ?? Infinity, isDefault ? defaultMillis : Math.max(0, seconds * 1000));
   }
   return shortest;
 }

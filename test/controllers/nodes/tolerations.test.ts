@@ -64,9 +64,15 @@ describe('minTolerationMillis', () => {
       0,
     ],
     [
-      'uses the shortest toleration',
-      [defaultToleration, { ...defaultToleration, tolerationSeconds: 1 }],
+      'uses only the first toleration that matches a taint',
+      [{ operator: 'Exists' }, defaultToleration],
       [unreachable],
+      undefined,
+    ],
+    [
+      'uses the shortest toleration of several taints',
+      [defaultToleration, { operator: 'Exists', tolerationSeconds: 1 }],
+      [unreachable, dedicated],
       1_000,
     ],
   ])('%s', (_name, tolerations, taints, expected) => {
