@@ -156,7 +156,7 @@ async function attachVolume(count) {
     h.server.put('/api/v1/nodes', node(name));
     h.server.put('/api/v1/persistentvolumes', {
       metadata: { name },
-      spec: { csi, accessModes: ['ReadWriteOnce'] },
+      spec: { csi, claimRef: { namespace: 'default', name }, accessModes: ['ReadWriteOnce'] },
     });
     h.server.put('/api/v1/persistentvolumeclaims', { metadata: meta(name), spec: { volumeName: name } });
     const user = pod(name, { node: name, ready: true });

@@ -5,6 +5,7 @@ import {
   claimsOf,
   ephemeralClaimsOf,
   isClaimForPod,
+  isVolumeBoundToClaim,
   parseCsiVolumeName,
   uniqueVolumeName,
 } from '../../api/storage/binding.ts';
@@ -69,7 +70,12 @@ export const attachDetach: Controller = reconcilingController(
           .map(({ spec }) => spec.nodeName),
       ],
     );
-    const drivers = informers.get(csiDrivers).lister;
+    const drivers = enqueueFrom(informers.get(csiDrivers), queue, ({ metadata }) =>
+      volumes
+        .list()
+        .filter(({ spec }) => spec.csi?.driver === metadata.name)
+        .flatMap(({ spec: { claimRef } }) => nodesUsing(`${claimRef?.namespace}/${claimRef?.name}`)),
+    );
 
     const usersOf = ({ source }: VolumeAttachment['spec']): readonly Pod[] => {
       const { namespace, name = '' } = volumes.get(source.persistentVolumeName ?? '')?.spec.claimRef ?? {};
@@ -114,6 +120,8 @@ export const attachDetach: Controller = reconcilingController(
           if (volume === undefined) queue.addAfter(nodeName, unboundMillis);
           const csi = volume?.spec.csi;
           if (volume === undefined || csi === undefined) continue;
+          // A claim can name any volume, including one that belongs to another claim.
+          if (claim === undefined || !isVolumeBoundToClaim(volume, claim)) continue;
           if (drivers.get(csi.driver)?.spec.attachRequired === false) continue;
           const source = { persistentVolumeName: volume.metadata.name };
           needed.set(attachmentName(csi, nodeName), { attacher: csi.driver, nodeName, source });

@@ -23,7 +23,10 @@ it('a CSI volume is attached for its pod, and detached when its kubelet has unmo
     ['shared', 'files.example.com'],
   ] as const) {
     const csi = { driver, volumeHandle: 'disk-7' };
-    server.put('/api/v1/persistentvolumes', { metadata: { name: `pv-${name}` }, spec: { csi } });
+    server.put('/api/v1/persistentvolumes', {
+      metadata: { name: `pv-${name}` },
+      spec: { csi, claimRef: { namespace: 'default', name } },
+    });
     server.put('/api/v1/persistentvolumeclaims', {
       metadata: meta(name),
       spec: { volumeName: `pv-${name}` },
@@ -75,11 +78,14 @@ it('leaves the attachments of other clients, and detaches its own after the volu
 });
 
 /** Starts the controller with a pod on each of two nodes, which use the same volume. */
-async function contend(accessMode: string): Promise<() => readonly VolumeAttachment[]> {
+async function contend(
+  accessMode: string,
+  namespace = 'default',
+): Promise<() => readonly VolumeAttachment[]> {
   lab = new ControllerHarness(attachDetach);
   const { server } = lab;
   const csi = { driver: 'disks.example.com', volumeHandle: 'disk-7' };
-  const spec = { csi, accessModes: [accessMode], claimRef: { namespace: 'default', name: 'data' } };
+  const spec = { csi, accessModes: [accessMode], claimRef: { namespace, name: 'data' } };
   server.put('/api/v1/persistentvolumes', { metadata: { name: 'pv' }, spec });
   server.put('/api/v1/persistentvolumeclaims', { metadata: meta('data'), spec: { volumeName: 'pv' } });
   const volumes = [{ name: 'data', persistentVolumeClaim: { claimName: 'data' } }];
@@ -90,6 +96,22 @@ async function contend(accessMode: string): Promise<() => readonly VolumeAttachm
   await lab.advanceSeconds(2);
   return () => server.objects<VolumeAttachment>(attachments);
 }
+
+it('does not attach a volume that belongs to another claim', async () => {
+  expect((await contend('ReadWriteOnce', 'other'))()).toEqual([]);
+});
+
+it('follows a CSIDriver that is created or deleted after the pods', async () => {
+  const stored = await contend('ReadWriteMany');
+  await lab.advanceSeconds(15);
+  const drivers = '/apis/storage.k8s.io/v1/csidrivers';
+  lab.server.put(drivers, { metadata: { name: 'disks.example.com' }, spec: { attachRequired: false } });
+  await lab.advanceSeconds(2);
+  expect(stored()).toEqual([]);
+  lab.server.remove(`${drivers}/disks.example.com`);
+  await lab.advanceSeconds(2);
+  expect(stored()).toHaveLength(2);
+});
 
 it('attaches a ReadWriteMany volume to several nodes', async () => {
   expect((await contend('ReadWriteMany'))()).toHaveLength(2);

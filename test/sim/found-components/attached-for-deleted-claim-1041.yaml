@@ -5,7 +5,7 @@ instances: 2
 settings: { variant: 8 }
 timeline:
   - { at: 0ms, create: { resource: nodes, object: { metadata: { labels: { stuck: kubelet }, name: "b" }, spec: {}, status: { conditions: [{ type: "Ready", status: "True" }] } } } }
-  - { at: 0ms, create: { resource: persistentvolumes, object: { spec: { csi: { driver: disks.example.com, volumeHandle: "m" }, capacity: { storage: "1Gi" }, accessModes: ["ReadWriteMany"] }, metadata: { name: m1 } } } }
+  - { at: 0ms, create: { resource: persistentvolumes, object: { spec: { csi: { driver: disks.example.com, volumeHandle: "m" }, claimRef: { namespace: default, name: m1 }, capacity: { storage: "1Gi" }, accessModes: ["ReadWriteMany"] }, metadata: { name: m1 } } } }
   - { at: 0ms, create: { resource: persistentvolumeclaims, object: { spec: { accessModes: ["ReadWriteOnce"], resources: { requests: { storage: "1Gi" } }, volumeName: m1 }, metadata: { name: m1 } } } }
   - { at: 42ms, delete: { resource: persistentvolumes, object: x1 } }
   - { at: 326ms, stale: { resource: persistentvolumeclaims, for: 19235ms, end: compact } }
