@@ -7,6 +7,7 @@ import {
   isBound,
   isVolumeBoundToClaim,
   noProvisioner,
+  provisionedByAnnotation,
   selectedNodeAnnotation,
   satisfiesClaim,
 } from '../../api/storage/binding.ts';
@@ -14,6 +15,7 @@ import { classAnnotation, storageClassOf } from '../../api/kinds/volumes.ts';
 import { defaultClassOf } from '../../api/meta/default-class.ts';
 import { isApiError } from '../../api/meta/status.ts';
 import type {
+  ClaimReference,
   PersistentVolume,
   PersistentVolumeClaim,
   StorageClass,
@@ -219,11 +221,12 @@ class VolumeBinder {
     const { claimRef, persistentVolumeReclaimPolicy: policy } = volume.spec;
     if (claimRef?.uid === undefined) return this.#writeVolume(volume, 'Available');
     const claim = await this.#claimOf(volume);
-    // Unless the claim is bound to another volume, its own reconcile completes the binding.
-    if (claim !== undefined && (!isBound(claim) || claim.spec.volumeName === name)) return;
-    if (claim !== undefined && volume.metadata.annotations?.[boundByControllerAnnotation] !== undefined) {
-      const { claimRef: _taken, ...spec } = volume.spec;
-      await this.#volumeClient.update({ ...volume, spec });
+    // Unless the claim names another volume, its own reconcile completes the binding.
+    if (claim !== undefined && (claim.spec.volumeName || name) === name) return;
+    const isDisposable =
+      volume.metadata.annotations?.[provisionedByAnnotation] !== undefined && policy === 'Delete';
+    if (claim !== undefined && !isDisposable) {
+      await this.#volumeClient.update(withoutBinding(volume, claimRef));
       return;
     }
     await this.#writeVolume(volume, 'Released');
@@ -279,6 +282,18 @@ class VolumeBinder {
   ): void {
     this.#context.recorder.record(claim, type, reason, message);
   }
+}
+
+/** Undoes a binding, but keeps a reservation that a user made. */
+function withoutBinding(
+  volume: PersistentVolume,
+  { uid: _uid, ...claimRef }: ClaimReference,
+): PersistentVolume {
+  const { [boundByControllerAnnotation]: mark, ...annotations } = volume.metadata.annotations ?? {};
+  const { claimRef: _taken, ...spec } = volume.spec;
+  return mark === undefined
+    ? { ...volume, spec: { ...spec, claimRef } }
+    : { ...volume, metadata: { ...volume.metadata, annotations }, spec };
 }
 
 function byClaimUid({ spec }: PersistentVolume): readonly string[] {

@@ -87,6 +87,18 @@ describe('the volume binder', () => {
     expect(volumeNamed('new')?.status?.phase).toBe('Released');
   });
 
+  it("keeps only a user's reservation of a volume whose claim names another one", async () => {
+    lab = new ControllerHarness(volumeBinder);
+    claim('a', { volumeName: 'other' });
+    const claimRef = { namespace: 'default', name: 'a' };
+    volume('v', '10Gi', { claimRef: { ...claimRef, uid: claimNamed('a')!.metadata.uid } });
+    await lab.advanceSeconds(3);
+    expect([volumeNamed('v')?.spec.claimRef, volumeNamed('v')?.status?.phase]).toEqual([
+      claimRef,
+      'Available',
+    ]);
+  });
+
   it('respects pre-bound volumes and claims', async () => {
     lab = new ControllerHarness(volumeBinder);
     volume('kept', '10Gi', { claimRef: { namespace: 'default', name: 'b' } });
