@@ -129,11 +129,14 @@ class ClaimReconciler {
     const { name, namespace = '', uid, deletionTimestamp } = claim.metadata;
     const { reservedFor = [], allocation } = claim.status ?? {};
     const gone = new Set<string>();
-    for (const { resource, name: user, uid: userUid } of reservedFor)
-      if (resource === 'pods' && (await this.#isPodDone(key, namespace, user, userUid))) gone.add(userUid);
+    for (const { apiGroup, resource, name: user, uid: userUid } of reservedFor)
+      if (!apiGroup && resource === 'pods' && (await this.#isPodDone(key, namespace, user, userUid)))
+        gone.add(userUid);
     const isFree = gone.size === reservedFor.length;
+    // An allocation without the finalizer belongs to another allocator.
+    const isProtected = (claim.metadata.finalizers ?? []).includes(finalizer);
     const deallocates =
-      isFree && allocation !== undefined && (gone.size > 0 || deletionTimestamp !== undefined);
+      isFree && isProtected && allocation !== undefined && (gone.size > 0 || deletionTimestamp !== undefined);
     if (gone.size > 0 || deallocates) {
       // The update requeues the claim.
       return writeStatus(
@@ -141,7 +144,7 @@ class ClaimReconciler {
         claim,
         ({ status: { allocation: currentAllocation, ...rest } = {}, ...current }) => {
           const remaining = (rest.reservedFor ?? []).filter((user) => !gone.has(user.uid));
-          const keepsAllocation = remaining.length > 0 && currentAllocation !== undefined;
+          const keepsAllocation = (remaining.length > 0 || !isProtected) && currentAllocation !== undefined;
           return {
             ...current,
             status: {
@@ -153,13 +156,12 @@ class ClaimReconciler {
         },
       );
     }
-    if (isFree && allocation === undefined && (claim.metadata.finalizers ?? []).includes(finalizer))
-      return removeFinalizer(client, claim, finalizer);
+    if (isFree && allocation === undefined && isProtected) return removeFinalizer(client, claim, finalizer);
     const owner = controllerOf(claim);
     if (!isFree || owner?.kind !== 'Pod' || deletionTimestamp !== undefined) return;
     const pod = this.#pods.get(`${namespace}/${owner.name}`);
     // If the pod is gone, the garbage collector deletes the claim.
-    if (pod === undefined || pod.metadata.uid !== owner.uid || !isPodTerminal(pod)) return;
+    if (pod === undefined || pod.metadata.uid !== owner.uid || !willNeverRun(pod)) return;
     try {
       await client.delete(name, { namespace, uid });
     } catch (error) {
@@ -182,9 +184,14 @@ class ClaimReconciler {
         return true;
       }
     }
-    const neverStarts = pod.metadata.deletionTimestamp !== undefined && pod.spec.nodeName === undefined;
-    return pod.metadata.uid !== uid || isPodTerminal(pod) || neverStarts;
+    return pod.metadata.uid !== uid || willNeverRun(pod);
   }
+}
+
+function willNeverRun(pod: Pod): boolean {
+  return (
+    isPodTerminal(pod) || (pod.metadata.deletionTimestamp !== undefined && pod.spec.nodeName === undefined)
+  );
 }
 
 /** Returns the queue keys of a pod and of the claims that it uses. */

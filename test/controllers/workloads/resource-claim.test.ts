@@ -78,3 +78,23 @@ it('a shared claim drops only the reservations of deleted pods', async () => {
   await lab.advanceSeconds(2);
   expect(storedClaims()[0]?.status).toEqual({ ...status, reservedFor: reservedFor.slice(0, 1) });
 });
+
+it("keeps another allocator's allocation, and the reservations of other API groups", async () => {
+  lab = new ControllerHarness(resourceClaim);
+  const [allocation, gone] = [{ devices: {} }, { resource: 'pods', name: 'gone', uid: 'x' }];
+  for (const [name, user] of Object.entries({ a: gone, b: { ...gone, apiGroup: 'example.com' } }))
+    lab.server.put(claims, { metadata: meta(name), spec: {}, status: { allocation, reservedFor: [user] } });
+  await lab.advanceSeconds(2);
+  expect(storedClaims().map(({ status }) => status?.reservedFor?.length ?? 0)).toEqual([0, 1]);
+  expect(storedClaims()[0]?.status?.allocation).toEqual(allocation);
+});
+
+it('deletes the claim of a pod that is deleted before it is scheduled', async () => {
+  lab = new ControllerHarness(resourceClaim);
+  const metadata = meta('p', { deletionTimestamp: '2026-01-01T00:00:00Z' });
+  const { uid } = lab.server.put<Pod>('/api/v1/pods', { metadata, spec: { containers: [] } }).metadata;
+  const ownerReferences = [{ apiVersion: 'v1', kind: 'Pod', name: 'p', uid, controller: true }];
+  lab.server.put(claims, { metadata: meta('c', { ownerReferences }), spec: {} });
+  await lab.advanceSeconds(2);
+  expect(storedClaims()).toEqual([]);
+});
