@@ -280,5 +280,16 @@ describe('a pod with volumes', () => {
     expect(host.decide()).toEqual(['first → b']);
     host.pod('p', using('of-w'));
     expect(host.decide()).toEqual([unschedulableMessage('3 node(s) exceed max volume count')]);
+    setObject(host, { kind: 'volumeLimits', name: 'b', value: { 'x.io/disk': 0 } });
+    host.pod('sharing', using('of-v'));
+    expect(host.decide()).toContain('sharing → b');
+  });
+
+  it("matches a volume's deprecated zone label with the current label of nodes", () => {
+    const host = world();
+    volume(host, 'v', 'a', { nodeAffinity: {} }, { 'failure-domain.beta.kubernetes.io/zone': 'zone-c' });
+    claim(host, 'data', 'v');
+    host.pod('p', using('data'));
+    expect(host.decide()).toEqual(['p → c']);
   });
 });

@@ -16,10 +16,13 @@ export const nodeVolumeLimits: Plugin = {
       filter(node) {
         const limits = objects.volumeLimits.get(node.name);
         if (limits === undefined) return undefined;
-        const all = new Map(podVolumes);
+        const all = new Map<string, string>();
         for (const other of node.pods.values())
           for (const [volume, driver] of volumesOf(other, objects)) all.set(volume, driver);
-        for (const driver of new Set(podVolumes.values())) {
+        for (const [volume, driver] of podVolumes) {
+          // A volume that the node already has needs no room, even if the node is above its limit.
+          if (all.has(volume)) continue;
+          all.set(volume, driver);
           let count = 0;
           for (const each of all.values()) if (each === driver) count++;
           if (count > (limits[driver] ?? Infinity)) return volumeLimitExceeded;

@@ -31,7 +31,10 @@ export const volumeZone: Plugin = {
       filter({ labels }) {
         // A node without any topology label passes.
         if (topologyLabels.every((label) => labels[label] === undefined)) return undefined;
-        const matches = topologies.every(({ label, values }) => values.includes(labels[label] ?? ''));
+        // A volume's deprecated label also matches the node's current one.
+        const matches = topologies.every(({ label, values }) =>
+          values.includes(labels[label] ?? labels[label.replace('failure-domain.beta', 'topology')] ?? ''),
+        );
         return matches ? undefined : zoneConflict;
       },
     };
