@@ -1,11 +1,10 @@
-import { selectorWithKeys } from '../../api/pods/label-keys.ts';
 import { matchesLabelSelector } from '../../api/meta/selector.ts';
 import type { LabelSelector } from '../../api/types/meta.ts';
 import type { PodAffinity, PodAffinityTerm } from '../../api/types/pod.ts';
 import type { ClusterObjects } from '../state/cluster-objects.ts';
 import type { PodShape } from '../state/pod-view.ts';
 
-/** A pod affinity term, with its namespaces and label keys resolved against the pod that owns it. */
+/** A pod affinity term, with its namespaces resolved against the pod that owns it. */
 export interface AffinityTerm {
   readonly topologyKey: string;
   readonly namespaces: readonly string[];
@@ -65,13 +64,13 @@ export function matchesTerm(
   );
 }
 
-function termOf(term: PodAffinityTerm, { namespace, labels }: PodShape): AffinityTerm {
+function termOf(term: PodAffinityTerm, { namespace }: PodShape): AffinityTerm {
   const { topologyKey, namespaces = [], namespaceSelector } = term;
   return {
     topologyKey,
     // Without namespaces or a namespace selector, the term applies to the pod's own namespace.
     namespaces: namespaces.length === 0 && namespaceSelector === undefined ? [namespace] : namespaces,
     namespaceSelector,
-    selector: selectorWithKeys(term, labels),
+    selector: term.labelSelector,
   };
 }

@@ -1,5 +1,6 @@
 import type { JsonMap } from '../../api/formats/json.ts';
 import { hostPortsOf, type HostPort } from '../../api/pods/host-ports.ts';
+import { withKeysInSelectors } from '../../api/pods/label-keys.ts';
 import { podTotals, type Totals } from '../../api/pods/totals.ts';
 import { mustParseQuantity } from '../../api/formats/quantity.ts';
 import { claimsOf, ephemeralClaimsOf } from '../../api/storage/binding.ts';
@@ -133,6 +134,15 @@ export class PodViews {
   }
 }
 
+/**
+ * An API server merges the label keys of affinity terms when it sets a pod's first generation, and later labels must
+ * not change them. The pods of a trace may never have been stored.
+ */
+function affinityOf(pod: Pick<Pod, 'metadata' | 'spec'>): Affinity {
+  const { spec } = pod.metadata.generation === undefined ? (withKeysInSelectors(pod) as typeof pod) : pod;
+  return spec.affinity ?? {};
+}
+
 function shapeOf({ metadata, spec }: Pod): PodShape {
   const { containers, initContainers = [] } = spec;
   const requests = podTotals(spec as unknown as JsonMap, 'requests');
@@ -153,7 +163,7 @@ function shapeOf({ metadata, spec }: Pod): PodShape {
     preempts: spec.preemptionPolicy !== 'Never',
     schedulerName: spec.schedulerName ?? 'default-scheduler',
     nodeSelector: spec.nodeSelector ?? {},
-    affinity: spec.affinity ?? {},
+    affinity: affinityOf({ metadata, spec }),
     topologySpreadConstraints: spec.topologySpreadConstraints ?? [],
     tolerations: spec.tolerations ?? [],
     images: [...initContainers, ...containers].map(({ image }) => image),

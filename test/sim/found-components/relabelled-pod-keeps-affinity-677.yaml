@@ -1,0 +1,11 @@
+# The label keys of an affinity term keep the values that the pod had at its creation.
+name: relabelled-pod-keeps-affinity
+component: scheduler
+settings: { extender: required }
+limits: { client.event-burst: 3, client.list-page-objects: 1, client.similar-events: 4, client.watch-seconds: 4, scheduler.cached-evaluators: 4, scheduler.cached-pod-kinds: 1, scheduler.in-flight-events: 1, scheduler.interned-shapes: 1, scheduler.sampled-nodes: 1 }
+timeline:
+  - { at: 50ms, create: { resource: nodes, object: { spec: {}, metadata: { labels: { kubernetes.io/hostname: node-2, topology.kubernetes.io/zone: "b" }, name: node-2, finalizers: [example.com/hold] }, status: { allocatable: { cpu: "2", memory: "2Gi", pods: "8", alibabacloud.com/gpu-count: "2" } } } } }
+  - { at: 50ms, create: { resource: nodes, object: { spec: {}, metadata: { labels: { kubernetes.io/hostname: node-3, topology.kubernetes.io/zone: "b" }, name: node-3, finalizers: [example.com/hold] }, status: { allocatable: { cpu: "4", memory: "2Gi", pods: "2", alibabacloud.com/gpu-count: "2" } } } } }
+  - { at: 56ms, create: { resource: pods, object: { spec: { containers: [{ name: main, image: app, resources: { requests: { cpu: "1" } }, livenessProbe: { exec: { command: ["true"] }, periodSeconds: 30 } }], volumes: [], priority: 1, initContainers: [{ name: setup, image: app, resources: { requests: { cpu: "100m" } }, envFrom: [{ configMapRef: { name: "b" } }] }], affinity: { podAntiAffinity: { preferredDuringSchedulingIgnoredDuringExecution: [{ weight: 2, podAffinityTerm: { topologyKey: topology.kubernetes.io/zone, labelSelector: { matchLabels: { app: "db" } }, namespaceSelector: { matchExpressions: [{ key: app, operator: "In", values: [web] }] } } }] }, podAffinity: { requiredDuringSchedulingIgnoredDuringExecution: [{ topologyKey: topology.kubernetes.io/zone, labelSelector: { matchLabels: { app: "db" } }, mismatchLabelKeys: [app] }] } }, hostPID: true }, metadata: { labels: { app: web, tres: invalid, tier: "a" }, annotations: { drydock.dev/tenant: "b", drydock.dev/estimate-seconds: "77", alibabacloud.com/gpu-milli: "1000" }, name: pod-0 } } } }
+  - { at: 26852ms, patch: { resource: pods, object: default/pod-0, patch: { metadata: { labels: { app: "db" } } } } }
+duration: 60000ms
