@@ -89,6 +89,8 @@ export interface SchedulerOptions
 
 /** Maximum number of API requests in flight. Further decisions wait. */
 const requestsOutstandingMax = defineLimit('scheduler.outstanding-requests', 64, [1, 4]);
+/** A PreBind effect that takes longer waits for something, such as a volume, and must not hold up other pods. */
+const preBindRequestMillis = 1000;
 
 const defaultProfiles: CoreOptions['profiles'] = new Map([['default-scheduler', defaultPolicy]]);
 
@@ -178,6 +180,8 @@ class SchedulingTerm {
   readonly #extenders: Extenders;
   readonly #writer: PodWriter;
   readonly #metrics: SchedulerMetrics | undefined;
+  /** The PreBind effects that no longer count as requests. Each has assumed a pod, so the nodes bound their number. */
+  readonly #waitingPreBinds = new Set<AbortController>();
   #requestsOutstanding = 0;
   #decidedAtMillis = 0;
   #wake = (): void => {};
@@ -287,7 +291,7 @@ class SchedulingTerm {
     const { clock } = this.#platform;
     let busyMillis = 0;
     while (!this.#signal.aborted) {
-      if (this.#requestsOutstanding >= requestsOutstandingMax.value) {
+      if (this.#requestsOutstanding - this.#waitingPreBinds.size >= requestsOutstandingMax.value) {
         await this.#wait(undefined);
         continue;
       }
@@ -439,9 +443,15 @@ class SchedulingTerm {
     if (this.#signal.aborted) return this.#run(effect);
     const abort = new AbortController();
     this.#preBindAborts.add(abort);
+    const timer = this.#platform.clock.setTimer(preBindRequestMillis, () => {
+      this.#waitingPreBinds.add(abort);
+      this.#wake();
+    });
     try {
       await effect(this.#client, abort.signal);
     } finally {
+      timer.cancel();
+      this.#waitingPreBinds.delete(abort);
       this.#preBindAborts.delete(abort);
     }
   }

@@ -77,6 +77,19 @@ it('gives each PreBind effect its own signal, because Node warns about one with 
   expect(signals.size).toBe(2);
 });
 
+it('keeps scheduling while more pods wait in PreBind than it may have requests', async () => {
+  const { platform, server, bound, start, put } = setup({
+    preBind: ({ name }) => (name === 'last' ? undefined : () => new Promise(() => {})),
+  });
+  server.put('/api/v1/nodes', node('b', { allocatable: { cpu: '100', memory: '8Gi', pods: '100' } }));
+  for (let i = 0; i < 70; i++) put(`waiting-${i}`);
+  start();
+  await platform.clock.advance(500);
+  put('last');
+  await platform.clock.advance(2000);
+  expect(bound).toEqual(['last']);
+});
+
 it.each(['filter', 'score'])('schedules on the other nodes when %s throws for one node', async (point) => {
   const { platform, server, bound, start, put, contained } = setup({
     [point](_, { name }) {

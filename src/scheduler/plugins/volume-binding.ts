@@ -100,7 +100,13 @@ export function volumeBinding({ bindTimeoutSeconds = 600 }: VolumeBindingArgs = 
       return async (client, signal) => {
         await startBinding(plan, nodeName, client);
         for (const claim of [...plan.toBind.map((each) => each.claim), ...plan.toProvision]) {
-          const bound = await waitUntilBound(claim, client, bindTimeoutSeconds, signal);
+          const bound = await waitUntilBound(
+            claim,
+            plan.toProvision.includes(claim),
+            client,
+            bindTimeoutSeconds,
+            signal,
+          );
           await checkAccessible(bound, plan.node, client);
         }
         reservations?.delete(uid);
@@ -227,6 +233,7 @@ async function checkAccessible(
 
 async function waitUntilBound(
   { metadata }: PersistentVolumeClaim,
+  isProvisioned: boolean,
   client: ApiClient,
   timeoutSeconds: number,
   signal: AbortSignal,
@@ -235,12 +242,13 @@ async function waitUntilBound(
   const claims = client.resource(persistentVolumeClaims);
   const isDone = (current: PersistentVolumeClaim): boolean => {
     // The plan may come from a cached predecessor. Nothing would bind this claim, while the pod held its node.
-    if (current.metadata.uid === uid) return isBound(current);
-    throw conflict(
-      { group: '', resource: 'persistentvolumeclaims' },
-      name,
-      'it was deleted and created again',
-    );
+    if (current.metadata.uid !== uid)
+      throw conflict(persistentVolumeClaims, name, 'it was deleted and created again');
+    if (isBound(current)) return true;
+    // A provisioner removes the annotation to request another node.
+    if (isProvisioned && current.metadata.annotations?.[selectedNodeAnnotation] === undefined)
+      throw conflict(persistentVolumeClaims, name, 'its provisioner rejected the selected node');
+    return false;
   };
   const claim = await claims.get(name, namespace);
   if (isDone(claim)) return claim;
