@@ -27,6 +27,16 @@ export const exemptionTable = {
   // Scheduling, nodes and volumes
   'exempt-missed-untaint':
     'A toleration may count from an earlier taint whose absence the controller has seen for less than 1 s.',
+  'exempt-changed-gang':
+    'A queue policy keeps the nodes that it selected for a gang whose pods or nodes then change.',
+  'exempt-permit-timeout':
+    'A pod whose wait at Permit has timed out may wait for the periodic retry although it fits.',
+  'exempt-held-by-policy':
+    'Pods that fit may wait if a policy, a blocked job or the order within a gang can hold them.',
+  'exempt-periodic-retry':
+    'After a failed eviction or a useless nomination, pods may wait for the retry after five minutes.',
+  'exempt-unbound-by-user':
+    'A claim may lose a volume whose claimRef or protection finalizer the administrator has changed.',
   'exempt-reserved-volume':
     'After an attachment with an unknown result, pods that use the volume on other nodes may wait for 150 s.',
 

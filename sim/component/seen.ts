@@ -2,6 +2,7 @@ import type { ApiObject, WatchEvent } from '../../src/api/types/meta.ts';
 import type { ResourceRef } from '../../src/client/api-client.ts';
 import { keyOf, type ObjectKey } from '../../src/client/informer.ts';
 import type { InspectedInformer } from '../../src/client/shared-informer.ts';
+import type { Objects } from '../checks/checkers/cluster/placement.ts';
 
 /** One version of an object that an instance has received. */
 export interface Sighting<T extends ApiObject = ApiObject> {
@@ -27,6 +28,15 @@ export class Seen {
   cached<T extends ApiObject>({ resource }: ResourceRef<T>): readonly T[] {
     return (this.informers.findLast(({ ref }) => ref.resource === resource)?.lister.list() ?? []) as T[];
   }
+
+  /** The informers, with the interface of the store. */
+  readonly objects: Objects = {
+    list: (ref) => this.cached(ref as never),
+    get: (ref, namespace, name) =>
+      this.objects
+        .list(ref)
+        .find(({ metadata }) => metadata.name === name && metadata.namespace === namespace),
+  };
 
   /** Returns everything received under a key, from watches, lists and responses, in order of arrival. */
   history<T extends ApiObject>(

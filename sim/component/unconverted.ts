@@ -4,6 +4,5 @@ export const unconverted: readonly string[] = [
 
   // Objects
   // Scheduling
-  ...'node-lifecycle pod-eviction attach-detach volume-binder claim-protection resource-claim'.split(' '),
   // Access
 ];

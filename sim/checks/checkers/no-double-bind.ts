@@ -2,22 +2,16 @@ import type { Pod } from '../../../src/api/types/pod.ts';
 import { objectLabel } from '../../cluster/cluster-state.ts';
 import type { Checker, FactType, Observation, Violation } from '../../cluster/observations.ts';
 
-/** Checks that a pod's spec.nodeName never changes once it is set. */
 export class NoDoubleBind implements Checker {
   readonly name = 'no-double-bind';
   readonly factTypes: readonly FactType[] = ['object-changed'];
   exercised = false;
-  readonly #nodes = new Map<string, string>();
 
   observe(observation: Observation): Violation | undefined {
     if (observation.type !== 'object-changed' || observation.object.kind !== 'Pod') return undefined;
     const { metadata, spec } = observation.object as Pod;
-    if (observation.change === 'DELETED') {
-      this.#nodes.delete(metadata.uid);
-      return undefined;
-    }
-    const bound = this.#nodes.get(metadata.uid);
-    if (spec.nodeName !== undefined && spec.nodeName !== '') this.#nodes.set(metadata.uid, spec.nodeName);
+    const previous = observation.previous as Pod | undefined;
+    const bound = previous?.metadata.uid === metadata.uid ? previous.spec.nodeName : undefined;
     this.exercised ||= bound !== undefined;
     if (bound === undefined || bound === spec.nodeName) return undefined;
     const message = `pod ${metadata.namespace}/${metadata.name} was bound to ${bound} and is now on ${spec.nodeName ?? 'no node'}`;
@@ -27,9 +21,5 @@ export class NoDoubleBind implements Checker {
       message,
       objects: [objectLabel(observation.object)],
     };
-  }
-
-  finish(): undefined {
-    return undefined;
   }
 }

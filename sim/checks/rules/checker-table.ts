@@ -115,9 +115,6 @@ export const actorsOfCheckers: Partial<Record<keyof typeof checkerTable, readonl
   'proxy-rules': ['kube-proxy'],
 
   'no-double-bind': ['kube-scheduler'],
-  'no-overcommit': ['kube-scheduler'],
-  'valid-placement': ['kube-scheduler'],
-  'queue-order': ['kube-scheduler'],
   'claims-stay-bound': ['persistentvolume-binder-controller'],
 
   'pod-lifecycle': ['kubelet'],

@@ -1,35 +1,186 @@
-import { nodeDiscrepancies } from '../checkers/cluster/convergence/nodes.ts';
-import { pendingPodDiscrepancies } from '../checkers/cluster/convergence/pending-pods.ts';
-import { volumeDiscrepancies } from '../checkers/cluster/convergence/volumes.ts';
+import * as resources from '../../../src/client/resources.ts';
+import * as attachments from '../checkers/cluster/attachment-rules.ts';
+import * as nodes from '../checkers/cluster/convergence/nodes.ts';
+import {
+  pendingPodDiscrepancies,
+  podScheduledDiscrepancies,
+} from '../checkers/cluster/convergence/pending-pods.ts';
+import * as volumes from '../checkers/cluster/convergence/volumes.ts';
+import { checkNodeWrite, checkUnreadyPod } from '../checkers/cluster/node-rules.ts';
+import { checkResourceClaim, resourceClaimDiscrepancies } from '../checkers/cluster/resource-claim-rules.ts';
+import * as storage from '../checkers/cluster/storage-writes.ts';
+import { checkDisruptionMark } from '../checkers/workloads/pod-deletion-reasons.ts';
 import { defineGoal } from './goal.ts';
+import { defineWriteRule } from './write-rule.ts';
 
-const plannedStopGraceMillis = 50_000;
-const volumeRetryMillis = 60_000;
+export const plannedStopGraceMillis = 50_000;
+const claimRetryMillis = 15_000;
+const protectors = ['persistentvolume', 'persistentvolumeclaim', 'volumeattributesclass'];
 
 export const schedulingRules = [
   defineGoal({
     name: 'nodes-converge',
-    requires: 'The conditions, taints and pods of a node follow the state of its host.',
+    requires: 'A node is Ready while its kubelet runs, and otherwise Unknown after the grace period.',
     of: ['node-lifecycle-controller'],
+    find: nodes.healthDiscrepancies,
     isPublic: true,
-    find: nodeDiscrepancies,
     waitMillis: ({ controllers }) =>
       Math.max(plannedStopGraceMillis, controllers.nodeStartupGraceMillis) +
-      controllers.podCollectPeriodMillis,
+      controllers.nodeMonitorPeriodMillis,
+  }),
+  defineGoal({
+    name: 'nodes-get-tainted',
+    requires: "A node's taints and the readiness of its pods follow its conditions.",
+    of: ['node-lifecycle-controller'],
+    find: nodes.taintDiscrepancies,
+    isPublic: true,
+  }),
+  defineWriteRule({
+    name: 'taints-with-cause',
+    requires: 'A taint changes only with its condition, and other taints and conditions stay.',
+    of: ['node-lifecycle-controller'],
+    ref: resources.nodes,
+    check: checkNodeWrite,
+  }),
+  defineWriteRule({
+    name: 'marks-pods-of-lost-nodes',
+    requires: 'The control plane marks a pod as not Ready only if its node is not Ready.',
+    of: ['node-lifecycle-controller'],
+    ref: resources.pods,
+    check: checkUnreadyPod,
+  }),
+  defineGoal({
+    name: 'pods-get-evicted',
+    requires: 'A pod is deleted when its toleration of a NoExecute taint ends.',
+    of: ['taint-eviction-controller'],
+    find: nodes.evictionDiscrepancies,
+    isPublic: true,
+  }),
+  defineGoal({
+    name: 'pods-get-collected',
+    requires: 'A pod whose deletion no kubelet will confirm is failed and deleted by force.',
+    of: ['pod-garbage-collector-controller'],
+    find: nodes.abandonedPodDiscrepancies,
+    isPublic: true,
+    waitMillis: ({ controllers }) => 2 * controllers.podCollectPeriodMillis,
+  }),
+  defineWriteRule({
+    name: 'marks-disrupted-pods',
+    requires: 'A pod gets DisruptionTarget before an eviction, and is failed before a forced deletion.',
+    of: ['taint-eviction-controller', 'pod-garbage-collector-controller', 'kube-scheduler'],
+    ref: resources.pods,
+    verbs: ['delete'],
+    check: checkDisruptionMark,
   }),
   defineGoal({
     name: 'pods-get-scheduled',
-    requires: 'No pod stays pending while it fits on a node.',
+    requires: 'No pod stays pending while it fits on a node, after preemption if necessary.',
     of: ['kube-scheduler'],
-    isPublic: true,
     find: pendingPodDiscrepancies,
+    isPublic: true,
+  }),
+  defineGoal({
+    name: 'reports-unschedulable-pods',
+    requires: 'A pod has the condition PodScheduled=False while it fits nowhere, and not once it runs.',
+    of: ['kube-scheduler'],
+    find: podScheduledDiscrepancies,
   }),
   defineGoal({
     name: 'volumes-converge',
-    requires: 'Claims get their volumes, and released volumes are reclaimed.',
+    requires: 'A claim gets a matching volume or a provisioner, and the phases show who has which.',
     of: ['persistentvolume-binder-controller'],
+    find: volumes.bindingDiscrepancies,
     isPublic: true,
-    find: volumeDiscrepancies,
-    waitMillis: () => volumeRetryMillis,
+    waitMillis: () => claimRetryMillis,
+  }),
+  defineWriteRule({
+    name: 'keeps-bindings',
+    requires: 'A volume is not released or given away while its claim exists and names no other.',
+    of: ['persistentvolume-binder-controller', 'kube-scheduler'],
+    ref: resources.persistentVolumes,
+    check: storage.checkKeptBinding,
+  }),
+  defineWriteRule({
+    name: 'binds-best-volume',
+    requires: 'A claim gets the volume that is reserved for it, or else the smallest that matches.',
+    of: ['persistentvolume-binder-controller'],
+    ref: resources.persistentVolumes,
+    check: storage.checkChosenVolume,
+  }),
+  defineWriteRule({
+    name: 'binds-volume-first',
+    requires: 'A claim is bound only after its volume, whose capacity and access modes it reports.',
+    of: ['persistentvolume-binder-controller'],
+    ref: resources.persistentVolumeClaims,
+    check: storage.checkBoundClaim,
+  }),
+  defineGoal({
+    name: 'local-volumes-converge',
+    requires: 'A local volume is provisioned once its node is known, and reclaimed after its claim.',
+    of: ['local-path-provisioner'],
+    find: volumes.localVolumeDiscrepancies,
+    isPublic: true,
+  }),
+  defineWriteRule({
+    name: 'cleans-before-deleting',
+    requires: 'A local volume is deleted only after its data or its node.',
+    of: ['local-path-provisioner'],
+    ref: resources.persistentVolumes,
+    verbs: ['delete'],
+    check: storage.checkCleanedVolume,
+  }),
+  defineGoal({
+    name: 'ephemeral-claims-exist',
+    requires: 'An active pod has a claim for each ephemeral volume.',
+    of: ['ephemeral-volume-controller'],
+    find: volumes.ephemeralDiscrepancies,
+    isPublic: true,
+  }),
+  defineGoal({
+    name: 'protection-ends',
+    requires: 'A deleted claim, volume or VolumeAttributesClass loses its finalizer once it is unused.',
+    of: protectors.map((kind) => `${kind}-protection-controller`),
+    find: volumes.protectionDiscrepancies,
+    isPublic: true,
+  }),
+  defineWriteRule({
+    name: 'protects-storage',
+    requires: 'A protection finalizer is removed only from an object that is deleted and unused.',
+    of: protectors.map((kind) => `${kind}-protection-controller`),
+    check: storage.checkProtection,
+  }),
+  defineGoal({
+    name: 'volumes-get-attached',
+    requires: "A free disk is attached for its pods, and a node's status lists its attached disks.",
+    of: ['persistentvolume-attach-detach-controller'],
+    find: attachments.attachmentDiscrepancies,
+  }),
+  defineGoal({
+    name: 'volumes-get-detached',
+    requires: 'An unneeded disk is detached once it is unmounted, or from a lost node after six minutes.',
+    of: ['persistentvolume-attach-detach-controller'],
+    find: attachments.detachmentDiscrepancies,
+    isPublic: true,
+  }),
+  defineWriteRule({
+    name: 'attaches-to-one-node',
+    requires: 'A disk for one node is attached only while no other node has it.',
+    of: ['persistentvolume-attach-detach-controller'],
+    ref: resources.volumeAttachments,
+    verbs: ['create'],
+    check: attachments.checkNewAttachment,
+  }),
+  defineGoal({
+    name: 'resource-claims-converge',
+    requires: 'A pod gets the ResourceClaims of its templates, and loses its devices when it ends.',
+    of: ['resourceclaim-controller'],
+    find: resourceClaimDiscrepancies,
+  }),
+  defineWriteRule({
+    name: 'keeps-used-devices',
+    requires: 'A pod that may still run keeps its ResourceClaims and its reservations.',
+    of: ['resourceclaim-controller'],
+    ref: resources.resourceClaims,
+    check: checkResourceClaim,
   }),
 ];

@@ -1,28 +1,35 @@
-import { equalJson } from '../../../src/api/formats/json.ts';
 import { formatTime } from '../../../src/api/formats/time.ts';
 import { isNodeReady } from '../../../src/api/nodes/node-state.ts';
 import { plannedStopAnnotation } from '../../../src/api/nodes/planned-stop.ts';
-import { isPodReady } from '../../../src/api/pods/state.ts';
 import type { Node } from '../../../src/api/types/node.ts';
 import { keyOf } from '../../../src/client/informer.ts';
 import { leases, nodes, pods } from '../../../src/client/resources.ts';
 import { nodeLifecycle } from '../../../src/controllers/nodes/node-lifecycle.ts';
 import { defaultControllerTiming, fastControllerTiming } from '../../../src/controllers/timing.ts';
-import type { Call } from '../instance.ts';
-import { clockErrorMillis, firstSeenMillis, type Decision, type View } from '../reconcilers/decisions.ts';
-import { containers } from '../reconcilers/population.ts';
-import { defineReconciler, type Expect } from '../reconcilers/reconciler.ts';
+import { isEvicting, mayEvict, statusOf, zoneOf } from '../../checks/checkers/cluster/node-rules.ts';
+import { hasWaited } from '../../checks/checkers/workloads/pod-deletion-reasons.ts';
+import type { Write } from '../../checks/checkers/workloads/workload-checker.ts';
+import { defineRules } from '../../checks/rules/rule.ts';
+import { plannedStopGraceMillis } from '../../checks/rules/scheduling.ts';
+import { populate } from '../objects/population.ts';
+import { defineReconciler } from '../reconcilers/reconciler.ts';
 import type { Run } from '../run.ts';
 
-const [heartbeatMillis, graceMillis, plannedStopMillis, evictionGapMillis] = [9000, 20_000, 50_000, 10_000];
+/** These rules need the nodes' Leases, which a cluster's history omits. */
+const rules = defineRules('node-lifecycle', {
+  'waits-grace-period': 'A node becomes Unknown only after a grace period without a heartbeat.',
+  'limits-evictions':
+    'The nodes of a zone get NoExecute taints 10 s apart, and none while too many are down.',
+});
+const heartbeatMillis = 9000;
 const timing = {
   ...fastControllerTiming,
   nodeMonitorPeriodMillis: 4000,
-  nodeMonitorGraceMillis: graceMillis,
+  nodeMonitorGraceMillis: 20_000,
   nodeStartupGraceMillis: 30_000,
   evictions: defaultControllerTiming.evictions,
 };
-const zoneLabel = 'topology.kubernetes.io/zone';
+const conditionTypes = ['MemoryPressure', 'DiskPressure', 'PIDPressure', 'NetworkUnavailable'];
 
 /** A node's label `kubelet` is the Ready status that its kubelet reports, or `dead` or `stopped`. */
 export const nodeLifecycleComponent = defineReconciler({
@@ -31,95 +38,83 @@ export const nodeLifecycleComponent = defineReconciler({
   durationsMillis: [60_000, 200_000],
   writes: [nodes, pods],
   reads: [leases],
-  users(random) {
-    const names = ['a1', 'a2', 'b1', 'a3', 'a4'].slice(0, 2 + random.integer(4));
-    const node = (name: string) => ({
-      metadata: {
-        labels: {
-          [zoneLabel]: name[0],
-          kubelet: random.pick(['True', 'True', 'True', 'False', 'dead', 'stopped']),
-          pressure: random.pick(['False', 'False', 'True']),
-        },
-      },
-      spec: { unschedulable: random.pick([null, true]), taints: [{ key: 'own', effect: 'NoExecute' }] },
+  users(random, plan) {
+    const names = Array.from({ length: 2 + random.integer(4) }, (_, i) => `node-${i + 1}`);
+    const node = () => ({
+      metadata: { labels: { kubelet: random.pick(['True', 'True', 'True', 'False', 'dead', 'stopped']) } },
+      status: { conditions: [{ type: random.pick(conditionTypes), status: random.pick(['True', 'False']) }] },
     });
     const pod = () => ({
-      spec: { containers, nodeName: random.pick(names) },
-      status: { conditions: [{ type: 'Ready', status: 'True' }] },
+      spec: { nodeName: random.pick(names) },
+      status: { conditions: ['Ready', 'Initialized'].map((type) => ({ type, status: 'True' })) },
     });
-    const edits = ['metadata.labels.kubelet', 'metadata.labels.kubelet', 'metadata.labels.pressure', 'spec'];
+    const focus = ['metadata.labels', 'spec.taints', 'spec.unschedulable'];
     return [
-      { ref: nodes, names, draft: node, edits, isStable: true },
-      { ref: pods, names: ['p', 'q'], draft: pod, edits: ['status'] },
+      ...populate(plan, {
+        ref: nodes,
+        names,
+        base: node,
+        focus,
+        edits: Array(4).fill('metadata'),
+        isStable: true,
+        isSparse: random.chance(0.7),
+      }),
+      ...populate(plan, { ref: pods, names: ['p', 'q'], base: pod, edits: ['status'], isSparse: true }),
+      (at) => plan.merge(at, nodes, random.integer(12), { status: node().status }),
     ];
   },
-  setUp(run, decisions) {
+  setUp(run) {
     sendHeartbeats(run);
-    decisions.rule('waits-grace-period', nodes, ({ before }, { call, views }) =>
-      call.verb === 'update' ? views.some((view) => isSilent(call, view, before!)) : undefined,
+    run.rules.onWrite(rules['waits-grace-period'], nodes, (write) =>
+      write.request.verb !== 'update' || mayBeSilent(write, write.previous!)
+        ? undefined
+        : `marked ${keyOf(write.object)} as Unknown`,
     );
-    decisions.rule('marks-pods-of-lost-nodes', pods, ({ before, key, object: { spec } }, { call, views }) =>
-      views.some((view) => {
-        const node = view.find(nodes, spec.nodeName);
-        return view.find(pods, key) === before && node && (!isNodeReady(node) || isSilent(call, view, node));
-      }),
-    );
-    const evictions = new Map<string, Decision>();
-    decisions.rule('limits-evictions', nodes, ({ before, object, key }, decision) => {
-      if (isEvicting(before!) || !isEvicting(object)) return undefined;
-      const { call, views } = decision;
-      const limiter = [
-        run.instances.indexOf(call.instance),
-        call.instance.seen.informers.length,
-        key[0],
-      ].join();
+    const evictions = new Map<string, Write>();
+    run.rules.onWrite(rules['limits-evictions'], nodes, (write) => {
+      const { object: node, previous, request, view } = write;
+      if (isEvicting(previous!) || !isEvicting(node)) return undefined;
+      const limiter = [request.host, view.lastList('nodes')?.atMillis, zoneOf(node)].join();
       const last = evictions.get(limiter);
-      evictions.set(limiter, decision);
-      const times = [...views, ...(last?.views ?? [])].map(({ atMillis }) => atMillis);
-      const isSpaced =
-        !last || Math.max(...times) - Math.min(...times) > evictionGapMillis - clockErrorMillis;
-      return (
-        isSpaced &&
-        views.some((view) => view.list(nodes).some((one) => keyOf(one) !== key && isNodeReady(one)))
-      );
+      evictions.set(limiter, write);
+      const follows = (a: Write, b: Write) =>
+        hasWaited(a, b.request.decidedAfterMillis, 1000 / timing.evictions.usual);
+      const isUp = (one: Node) => isNodeReady(one) && keyOf(one) !== keyOf(node);
+      const isHeard = (one: Node) => isUp(one) && !(zoneOf(one) === zoneOf(node) && mayBeSilent(write, one));
+      const isSafe = view
+        .lists(nodes)
+        .some((all) => mayEvict(node, all, isUp) || mayEvict(node, all, isHeard));
+      return isSafe && (!last || follows(write, last) || follows(last, write))
+        ? undefined
+        : `tainted ${keyOf(node)}`;
     });
     return {
       controllers: [nodeLifecycle],
       options: { timing },
-      waitMillis: () => 2 * plannedStopMillis,
+      waitMillis: () => 2 * plannedStopGraceMillis,
       settlesEarly: true,
       quietMillis: 35_000,
-      settled: (expect) => expectHealth(run, expect),
     };
   },
 });
 
-function statusOf({ status }: Node, type: string): string | undefined {
-  return status?.conditions?.find((one) => one.type === type)?.status;
-}
-
-function isEvicting({ spec }: Node): boolean {
-  return (spec.taints ?? []).some(({ key, effect }) => key !== 'own' && effect === 'NoExecute');
-}
-
-function isSilent(call: Call, view: View, node: Node): boolean {
-  const lease = view.find(leases, `kube-node-lease/${keyOf(node)}`);
-  const heardMillis = Math.max(
-    firstSeenMillis(call, nodes, node, 'uid'),
-    lease ? firstSeenMillis(call, leases, lease, 'resourceVersion') : 0,
-  );
-  return (
-    view.atMillis - heardMillis + clockErrorMillis >
-    (lease?.metadata.annotations ? plannedStopMillis : graceMillis)
-  );
+function mayBeSilent(write: Write, node: Node): boolean {
+  const { view } = write;
+  const graceMillis = statusOf(node, 'Ready') ? timing.nodeMonitorGraceMillis : timing.nodeStartupGraceMillis;
+  return view.named(leases, 'kube-node-lease', keyOf(node)).some((lease) => {
+    const renewedMillis = lease ? view.firstSeenMillis(leases, lease, 'resourceVersion') : 0;
+    const heardMillis = Math.max(view.firstSeenMillis(nodes, node, 'uid'), renewedMillis);
+    return hasWaited(write, heardMillis, lease?.metadata.annotations ? plannedStopGraceMillis : graceMillis);
+  });
 }
 
 function sendHeartbeats(run: Run): void {
   const { api } = run;
   run.after(heartbeatMillis, () => sendHeartbeats(run));
   for (const node of api.list(nodes)) {
-    const { name, labels: { kubelet, pressure } = {} } = node.metadata;
+    const { name, labels: { kubelet = 'True', pressure } = {} } = node.metadata;
     const isStopped = kubelet === 'stopped';
+    run.rules.liveNodes[isStopped || kubelet === 'dead' ? 'delete' : 'add'](name);
     if (
       kubelet === 'dead' ||
       (isStopped && api.find(leases, `kube-node-lease/${name}`)?.metadata.annotations)
@@ -129,35 +124,9 @@ function sendHeartbeats(run: Run): void {
     const renewTime = formatTime(api.wallMillis() - 3_600_000);
     const stop = isStopped && { annotations: { [plannedStopAnnotation]: renewTime } };
     api.put(leases, { metadata: { name, namespace: 'kube-node-lease', ...stop }, spec: { renewTime } });
-    const conditions = [
-      { type: 'Ready', status: kubelet },
-      { type: 'DiskPressure', status: pressure },
-    ];
-    if (!isStopped && !equalJson(conditions, node.status?.conditions))
-      api.put(nodes, { ...node, status: { conditions } });
-  }
-}
-
-function expectHealth({ api }: Run, expect: Expect): void {
-  const all = api.list(nodes);
-  for (const node of all) {
-    const { name, labels = {} } = node.metadata;
-    const ready = labels['kubelet']!.replace(/dead|stopped/, 'Unknown');
-    expect(node, 'Ready', statusOf(node, 'Ready'), ready);
-    const zone = all.filter((one) => one.metadata.labels?.[zoneLabel] === labels[zoneLabel]);
-    const downCount = zone.filter((one) => !isNodeReady(one)).length;
-    const evicts = all.some(isNodeReady) && (downCount < 3 || downCount === zone.length || isEvicting(node));
-    const health = ready === 'False' ? 'not-ready' : 'unreachable';
-    const expected = [
-      'own:NoExecute',
-      ready !== 'True' && `${health}:NoSchedule`,
-      ready !== 'True' && evicts && `${health}:NoExecute`,
-      ready !== 'Unknown' && labels['pressure'] === 'True' && 'disk-pressure:NoSchedule',
-      node.spec.unschedulable && 'unschedulable:NoSchedule',
-    ];
-    const taints = node.spec.taints?.map(({ key, effect }) => `${key.split('/').at(-1)}:${effect}`);
-    expect(node, 'taints', taints, expected.filter(Boolean));
-    for (const pod of api.list(pods))
-      if (pod.spec.nodeName === name && ready !== 'True') expect(pod, 'Ready', isPodReady(pod), false);
+    const conditions = Object.entries({ Ready: kubelet, DiskPressure: pressure }).flatMap(([type, status]) =>
+      isStopped || status === undefined || status === statusOf(node, type) ? [] : { type, status },
+    );
+    if (conditions.length > 0) api.patch(nodes, name, { status: { conditions } }, 'status', 'strategic');
   }
 }

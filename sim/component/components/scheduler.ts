@@ -8,20 +8,21 @@ import { createCore } from '../../../src/scheduler/create-core.ts';
 import { queuePolicies } from '../../../src/scheduler/jobs/policies/registry.ts';
 import { policies } from '../../../src/scheduler/policies/registry.ts';
 import { Scheduler } from '../../../src/scheduler/scheduler.ts';
+import { flushMillis } from '../../checks/checkers/cluster/convergence/pending-pods.ts';
+import { capacityProblem } from '../../checks/checkers/cluster/placement.ts';
 import { volumeProblem } from '../../checks/checkers/cluster/scheduling-rules.ts';
 import { durationMillis } from '../../cluster/input/schema.ts';
 import { generateQueuePolicy } from '../../scenario/scheduling/generate-queue-policy.ts';
 import type { Component, Contract } from '../component.ts';
 import { electionOf } from '../controller-contract.ts';
 import type { Run } from '../run.ts';
-import { CheckedCore } from '../scheduler/checked-core.ts';
+import { CheckedCore, schedulerRules } from '../scheduler/checked-core.ts';
 import { extenderConfiguration, extenderOf } from '../scheduler/extender.ts';
 import { FaultyPolicy, pluginFaults, queueFaults } from '../scheduler/faulty-policy.ts';
 import { generateSteps } from '../scheduler/generate.ts';
-import { capacityProblem } from '../scheduler/placement.ts';
 import { traitsOf } from '../scheduler/policy-traits.ts';
 import { startSurroundings, surroundingActions } from '../scheduler/surroundings.ts';
-import { gangOfPod, priorityOf, Term, unitOf } from '../scheduler/term.ts';
+import { Term, unitOf } from '../scheduler/term.ts';
 import { withContainment } from '../stand-ins/containment.ts';
 import type { PodRunner } from '../stand-ins/pod-runner.ts';
 import { withResponder } from '../stand-ins/remote-calls.ts';
@@ -33,8 +34,6 @@ interface Settings {
   readonly extender: (typeof extenderModes)[number];
 }
 
-/** Only the periodic retry of unschedulable pods repeats a failed eviction, or ends a useless nomination. */
-const flushMillis = 300_000;
 /** The time in which a queue policy must run all jobs. It waits two minutes for pods that do not come back. */
 const drainMillis = 600_000;
 /** How long a pod runs under a queue policy after the faults. */
@@ -84,6 +83,7 @@ export const schedulerQueueComponent: Component<Settings> = {
 
 function setUp(run: Run, { extender }: Settings): Contract {
   const traits = traitsOf(run.policy);
+  run.rules.enable(['kube-scheduler']);
   const election = electionOf(run);
   const { runner, actions } = startSurroundings(run);
   const faulty = new FaultyPolicy(run);
@@ -94,9 +94,12 @@ function setUp(run: Run, { extender }: Settings): Contract {
   let mayStartLater = false;
   checkWrites(run, (decision) => cores.some(({ decided }) => decided.has(decision)));
   if (traits.hasQueue) finishPods(run, runner, (uid) => cores.at(-1)?.term.preempted.has(uid) === true);
-  run.calls.onOutcome.add(({ verb, key, body, outcome }) => {
-    if (outcome?.error === undefined) return;
-    needsFlush ||= verb === 'delete' || key === '/preempt' || /DisruptionTarget/.test(JSON.stringify(body));
+  run.calls.onOutcome.add(({ verb, key, outcome }) => {
+    const isRetriedLate = verb === 'delete' || verb === 'patch' || key === '/preempt';
+    if (!run.exemptions.grant('exempt-periodic-retry', key, isRetriedLate && outcome?.error !== undefined))
+      return;
+    needsFlush = true;
+    run.rules.excuseUntil(run.world.now + flushMillis);
   });
   return {
     actions: { ...actions, 'break-hook': faulty.breakHook },
@@ -143,7 +146,8 @@ function setUp(run: Run, { extender }: Settings): Contract {
       for (const unit of core.term.fittingUnits(traits.hasQueue))
         yield `there is room for ${unit.map(keyOf)}, which did not start`;
       if (traits.hasQueue) return;
-      yield* missedPreemptions(core.term);
+      for (const pod of core.term.pending())
+        if (core.term.nominated.has(pod.metadata.uid)) yield `${keyOf(pod)} is nominated, but not bound`;
       mayStartLater = mayFitInOtherOrder(core.term);
     },
     settleMillis() {
@@ -153,7 +157,7 @@ function setUp(run: Run, { extender }: Settings): Contract {
       return election.settleMillis + (needsFlush ? flushMillis : 0) + (traits.hasQueue ? drainMillis : 0);
     },
     notices: () =>
-      mayStartLater
+      run.exemptions.grant('exempt-held-by-policy', '', mayStartLater)
         ? ['waiting pods were not checked, because the policy or a blocked job may hold them']
         : [],
     backoffMillisMax: 10_000,
@@ -165,31 +169,26 @@ function setUp(run: Run, { extender }: Settings): Contract {
 
 /** Checks that each stored write carries out a decision about that very object. */
 function checkWrites(run: Run, wasDecided: (decision: string) => boolean): void {
-  const check = (holds: boolean, message: string): void => run.check('intended-writes', holds, () => message);
+  const check = (holds: boolean, message: string): void =>
+    run.check(schedulerRules['intended-writes'], holds, () => message);
   run.onChange(pods, ({ key, object: pod }, call) => {
     const { uid } = pod.metadata;
     const isMarked = pod.status?.conditions?.some(({ type }) => type === 'DisruptionTarget') === true;
     if (isMarked) check(wasDecided(uid), `${key} was marked for preemption, but is not a victim`);
-    if (call?.verb === 'delete') check(isMarked, `${key} was deleted without the condition DisruptionTarget`);
     if (call?.subresource !== 'binding') return;
     check(
       wasDecided(`${uid} ${pod.spec.nodeName}`),
       `${key} was bound to a node that was not selected for it`,
     );
     const { seen } = call.instance;
-    const node = seen.history(nodes, pod.spec.nodeName!)[0]!.object;
+    const versions = seen.history(nodes, pod.spec.nodeName!);
     for (const name of claimsOf(pod)) {
       const isUsable = seen
         .history(persistentVolumeClaims, `${pod.metadata.namespace}/${name}`)
-        .flatMap(({ object }) => run.api.find(persistentVolumes, object.spec.volumeName ?? '') ?? [])
-        .some((volume) => volumeProblem(volume, node) === undefined);
+        .flatMap(({ object }) => seen.history(persistentVolumes, object.spec.volumeName ?? ''))
+        .some((volume) => versions.some((node) => !volumeProblem(volume.object, node.object)));
       check(isUsable, `${key} was bound before its claim had a volume on its node`);
     }
-  });
-  run.onChange(persistentVolumes, ({ key, before, object }, call) => {
-    const owner = before?.spec.claimRef?.uid;
-    if (call && owner)
-      check(owner === object.spec.claimRef?.uid, `the volume ${key} was taken from its claim`);
   });
 }
 
@@ -201,18 +200,6 @@ function finishPods(run: Run, runner: PodRunner, isPreempted: (uid: string) => b
     run.after(runMillis, finish);
   };
   run.after(durationMillis(run.scenario.duration) + runMillis, finish);
-}
-
-function* missedPreemptions(term: Term): Iterable<string> {
-  const placed = term.placed();
-  for (const pod of term.pending()) {
-    if (term.nominated.has(pod.metadata.uid)) yield `${keyOf(pod)} is nominated, but not bound`;
-    if (pod.spec.preemptionPolicy === 'Never' || gangOfPod(pod) !== undefined) continue;
-    for (const node of term.seen.cached(nodes)) {
-      const kept = placed.filter((one) => one.node !== keyOf(node) || priorityOf(one.pod) >= priorityOf(pod));
-      if (term.fits(pod, node, kept)) yield `${keyOf(pod)} could preempt on ${keyOf(node)}`;
-    }
-  }
 }
 
 /** A gang whose pods differ and each fit alone may start at any attempt that begins with another pod. */

@@ -2,16 +2,34 @@ import { equalJson } from '../../../src/api/formats/json.ts';
 import { isPodActive } from '../../../src/api/pods/state.ts';
 import type { Pod } from '../../../src/api/types/pod.ts';
 import { keyOf } from '../../../src/client/informer.ts';
-import { nodes, pods } from '../../../src/client/resources.ts';
+import { nodes, podDisruptionBudgets, pods } from '../../../src/client/resources.ts';
 import type { Action, Input } from '../../../src/scheduler/core.ts';
 import type { ClusterCore, SchedulerAction } from '../../../src/scheduler/create-core.ts';
 import { elasticAnnotations } from '../../../src/scheduler/jobs/annotations.ts';
-import { resourceProblem } from '../../checks/checkers/cluster/scheduling-rules.ts';
+import { placementProblem, withDevice } from '../../checks/checkers/cluster/placement.ts';
+import { resourceProblem, selects, type Placed } from '../../checks/checkers/cluster/scheduling-rules.ts';
+import { checkerTable } from '../../checks/rules/checker-table.ts';
+import { defineRules } from '../../checks/rules/rule.ts';
 import type { Run } from '../run.ts';
 import { cacheProblem, type InspectedCore } from './cache-rules.ts';
-import { findCached, placementProblem, withDevice } from './placement.ts';
 import type { PolicyTraits } from './policy-traits.ts';
 import { gangOfPod, priorityOf, unitOf, type Term } from './term.ts';
+
+/** These rules need the decisions of the core, which a cluster shows only as later requests. */
+export const schedulerRules = {
+  ...checkerTable,
+  ...defineRules('scheduler', {
+    'whole-gangs': 'A gang is placed with at least its minimum number of pods.',
+    'valid-victims':
+      'A pod preempts only pods of lower priority whose room it needs, sparing budgets and higher priorities if it can, and a queue policy only pods that it manages.',
+    'no-missed-event': 'The scheduler is not idle while a pending pod fits.',
+    'intended-writes':
+      'A write affects only the pod for which it was decided, and a binding follows its volumes.',
+  }),
+};
+
+/** A change of these ends a pod's wait. */
+const constraintsOf = ({ metadata, spec }: Pod) => [metadata.labels ?? {}, spec.tolerations ?? []];
 
 /** Wraps the core of one term, because a binding can be sent long after the decision that must be checked. */
 export class CheckedCore implements ClusterCore {
@@ -21,8 +39,8 @@ export class CheckedCore implements ClusterCore {
   readonly #run: Run;
   readonly #core: InspectedCore;
   readonly #traits: PolicyTraits;
-  /** The spec with which each pod was last tried. */
-  readonly #tried = new Map<string, Pod['spec']>();
+  /** The constraints with which each pod was last tried. */
+  readonly #tried = new Map<string, unknown>();
   /** The pods for which, or for whose gang, a binding has failed. A change of the spec does not end their backoff. */
   readonly #backingOff = new Set<string>();
   /** The pods whose last attempt reached a wait at Permit. After its timeout, they wait although they fit. */
@@ -79,7 +97,7 @@ export class CheckedCore implements ClusterCore {
       this.#backingOff.delete(uid);
     }
     for (const each of term.pending())
-      if (unitOf(each) === unitOf(pod)) this.#tried.set(each.metadata.uid, each.spec);
+      if (unitOf(each) === unitOf(pod)) this.#tried.set(each.metadata.uid, constraintsOf(each));
     if (action.type === 'ask') return;
     if (action.type === 'hold') this.#held.add(uid);
     else if (!term.assumed.has(uid)) this.#held.delete(uid);
@@ -117,7 +135,7 @@ export class CheckedCore implements ClusterCore {
       one.node === name ? one.pod : [],
     );
     const problem =
-      placementProblem(term.seen, pod, node, placed, this.#traits.hasQueue) ??
+      placementProblem(term.seen.objects, pod, node, placed, this.#traits.hasQueue) ??
       resourceProblem(pod, node, neighbours);
     this.#report('valid-placement', problem && `${keyOf(pod)} was placed on ${name}, but ${problem}`);
     term.assumed.set(uid, { pod, node: name });
@@ -129,17 +147,18 @@ export class CheckedCore implements ClusterCore {
     const gang = pod && gangOfPod(pod);
     if (pod === undefined || gang === undefined) return;
     const { hasQueue, hasOwnRules } = this.#traits;
-    if (hasQueue ? !this.#isAsPlanned(pod) : hasOwnRules) return;
+    if (
+      hasQueue
+        ? this.#run.exemptions.grant('exempt-changed-gang', gang.key, !this.#isAsPlanned(pod))
+        : hasOwnRules
+    )
+      return;
     const others = term.placed().filter((one) => one.pod !== pod && unitOf(one.pod) === gang.key);
     this.#report('whole-gangs', others.length + 1 < gang.podCountMin && `${key} was placed without its gang`);
     if (!hasQueue) return;
     const { affinity: _, ...spec } = pod.spec;
-    const problem = placementProblem(
-      term.seen,
-      { ...pod, spec },
-      findCached(term.seen, nodes, node)!,
-      others,
-    );
+    const { objects } = term.seen;
+    const problem = placementProblem(objects, { ...pod, spec }, objects.get(nodes, undefined, node)!, others);
     this.#report('valid-placement', problem && `the gang of ${key} was placed, but ${problem}`);
   }
 
@@ -161,7 +180,9 @@ export class CheckedCore implements ClusterCore {
       .pending()
       .filter(({ metadata }) => !this.#backingOff.has(metadata.uid))
       .find(
-        (one) => priorityOf(one) > priorityOf(pod) && !equalJson(this.#tried.get(one.metadata.uid), one.spec),
+        (one) =>
+          priorityOf(one) > priorityOf(pod) &&
+          !equalJson(this.#tried.get(one.metadata.uid), constraintsOf(one)),
       );
     this.#report('queue-order', passed && `${keyOf(pod)} was tried before ${keyOf(passed)}`);
   }
@@ -171,7 +192,7 @@ export class CheckedCore implements ClusterCore {
     for (const { uid } of victims) this.decided.add(uid);
     if (this.#traits.hasOwnRules) return;
     const pod = term.find(preemptor.uid)!;
-    const node = findCached(term.seen, nodes, name);
+    const node = term.seen.objects.get(nodes, undefined, name);
     const placed = term.placed();
     const evicted = placed.filter((one) => victims.some(({ uid }) => uid === one.pod.metadata.uid));
     const kept = placed.filter((one) => !evicted.includes(one));
@@ -181,9 +202,31 @@ export class CheckedCore implements ClusterCore {
       const text = `${preemptor.key} preempted ${keyOf(victim.pod)}`;
       const isAllowed = pod.spec.preemptionPolicy !== 'Never' && priorityOf(victim.pod) < priorityOf(pod);
       this.#report('valid-victims', !isAllowed && `${text}, which its priority or preemption policy forbids`);
-      if (!hasGang)
-        this.#report('valid-victims', term.fits(pod, node!, [...kept, victim]) && `${text}, but both fit`);
+      if (hasGang) continue;
+      this.#report('valid-victims', term.fits(pod, node!, [...kept, victim]) && `${text}, but both fit`);
+      const cheaper = this.#findCheaperNode(pod, victim.pod);
+      this.#report('valid-victims', cheaper && `${text}, but ${keyOf(cheaper)} has less important victims`);
     }
+  }
+
+  #findCheaperNode(pod: Pod, victim: Pod) {
+    const { term } = this;
+    const budgetsOf = ({ metadata: { namespace, labels } }: Pod) =>
+      term.seen
+        .cached(podDisruptionBudgets)
+        .filter(({ metadata, spec }) => metadata.namespace === namespace && selects(spec.selector, labels));
+    // The scheduler ignores a budget with an empty selector.
+    const isProtected = budgetsOf(victim).some(
+      ({ spec, status }) => !status?.disruptionsAllowed && !selects(spec.selector),
+    );
+    const isLower = (one: Placed) => priorityOf(one.pod) < priorityOf(pod);
+    const isCheaper = (one: Placed) =>
+      priorityOf(one.pod) < priorityOf(isProtected ? pod : victim) && budgetsOf(one.pod).length === 0;
+    const without = (node: string, goes: typeof isLower) =>
+      term.placed().filter((one) => one.node !== node || !goes(one));
+    return term.seen
+      .cached(nodes)
+      .find((node) => [isLower, isCheaper].every((goes) => term.fits(pod, node, without(keyOf(node), goes))));
   }
 
   /** Checks at once that no event was missed, because the retry after five minutes would hide that. */
@@ -196,14 +239,19 @@ export class CheckedCore implements ClusterCore {
     if (term.placed().some(({ pod }) => pod.spec.nodeName === undefined)) return;
     const unit = term
       .fittingUnits()
-      .find((all) => all.every(({ metadata }) => !this.#held.has(metadata.uid)));
+      .find((all) =>
+        all.every(
+          ({ metadata }) =>
+            !this.#run.exemptions.grant('exempt-permit-timeout', metadata.uid, this.#held.has(metadata.uid)),
+        ),
+      );
     this.#report(
       'no-missed-event',
       unit && `there is room for ${unit.map(keyOf)}, but the scheduler is idle`,
     );
   }
 
-  #report(rule: string, problem: string | false | undefined): void {
-    this.#run.check(rule, !problem, () => `${problem}`);
+  #report(rule: keyof typeof schedulerRules, problem: string | false | undefined): void {
+    this.#run.check(schedulerRules[rule], !problem, () => `${problem}`);
   }
 }

@@ -1,6 +1,7 @@
 import type { PolicySource, Profile } from '../../../src/scheduler/framework.ts';
 import { guardPlugin } from '../../../src/scheduler/loading/guards.ts';
 import { defaultPolicy } from '../../../src/scheduler/policies/registry.ts';
+import { flushMillis } from '../../checks/checkers/cluster/convergence/pending-pods.ts';
 import type { Run } from '../run.ts';
 import { injectedMark } from '../stand-ins/containment.ts';
 
@@ -39,6 +40,7 @@ export class FaultyPolicy implements PolicySource {
       this.enter('permit');
       if (!this.#fails('wait')) return undefined;
       this.hasHeldPods = true;
+      this.#run.rules.excuseUntil(this.#run.world.now + flushMillis);
       return { waitMillis: 2000 };
     };
     const plugins = profile.plugins.map(({ plugin, weight }) => ({
@@ -53,7 +55,9 @@ export class FaultyPolicy implements PolicySource {
 
   /** Throws if this call of the hook fails. */
   enter(hook: string): void {
-    if (this.#fails(hook)) throw new Error(`${injectedMark} in ${hook}`);
+    if (!this.#fails(hook)) return;
+    this.#run.rules.excuseUntil(this.#run.world.now);
+    throw new Error(`${injectedMark} in ${hook}`);
   }
 
   #fails(hook: string): boolean {

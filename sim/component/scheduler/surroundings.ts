@@ -6,12 +6,14 @@ import { bindPod } from '../../../src/apiserver/subresources/binding.ts';
 import { keyOf } from '../../../src/client/informer.ts';
 import {
   jobs,
+  nodes,
   persistentVolumeClaims as claims,
   persistentVolumes as volumes,
   pods,
 } from '../../../src/client/resources.ts';
 import { gangLabels } from '../../../src/scheduler/cycle/gang.ts';
 import { elasticAnnotations, jobAnnotations } from '../../../src/scheduler/jobs/annotations.ts';
+import { withDevice } from '../../checks/checkers/cluster/placement.ts';
 import { choose } from '../actions.ts';
 import type { ApiModel } from '../api/api-model.ts';
 import type { Actions } from '../component.ts';
@@ -19,7 +21,6 @@ import type { Choice } from '../plan.ts';
 import type { Run } from '../run.ts';
 import { PodRunner, podRunnerActions } from '../stand-ins/pod-runner.ts';
 import { choiceSchema, keysSchema, textSchema } from '../value-schemas.ts';
-import { withDevice } from './placement.ts';
 
 export const hostLabel = 'kubernetes.io/hostname';
 /** The name of the only CSI driver, and of its storage class. */
@@ -41,7 +42,7 @@ export function volumeOn(node: string, name: string, claimRef?: object) {
     csi: { driver, volumeHandle: name },
     nodeAffinity: { required: { nodeSelectorTerms } },
     volumeMode: 'Filesystem',
-    claimRef,
+    ...(claimRef && { claimRef }),
   };
   return { metadata: { name }, spec, status: { phase: 'Available' } };
 }
@@ -55,7 +56,7 @@ export function startSurroundings(run: Run): { runner: PodRunner; actions: Actio
   run.onChange(volumes, () => soon(() => bindClaims(api)));
   run.onChange(jobs, ({ key }) => soon(() => syncJob(api, key)));
   run.onChange(pods, ({ after, object: { metadata } }) => {
-    const [owner] = metadata.ownerReferences ?? [];
+    const owner = metadata.ownerReferences?.find(({ apiVersion }) => apiVersion === 'batch/v1');
     if (after !== undefined || owner === undefined) return;
     const key = `default/${owner.name}`;
     const size = owner.kind === 'Job' ? undefined : metadata.annotations?.[jobAnnotations.nextPods];
@@ -66,11 +67,8 @@ export function startSurroundings(run: Run): { runner: PodRunner; actions: Actio
     ...runner.actions,
     bind: ({ pod, node }: { pod: Choice; node: string }) =>
       api.put(pods, bindPod(withDevice(choose(api, pods, pod), '0'), node, {}, api.wallMillis())),
-    relabel({ pod, app }: { pod: Choice; app: string }) {
-      const chosen = choose(api, pods, pod);
-      if (chosen.spec.nodeName !== undefined)
-        api.patch(pods, keyOf(chosen), { metadata: { labels: { app } } });
-    },
+    relabel: ({ pod, app }: { pod: Choice; app: string }) =>
+      api.patch(pods, keyOf(choose(api, pods, pod)), { metadata: { labels: { app } } }),
     'take-volume'(volume: Choice) {
       const { metadata, spec } = choose(api, volumes, volume);
       const { claimRef = { namespace: 'other', name: 'other', uid: 'other' } } = spec;
@@ -86,7 +84,9 @@ function syncJob(api: ApiModel, key: string): void {
   if (job === undefined) return;
   const { name, uid } = job.metadata;
   const { parallelism = 1, template } = job.spec;
-  const own = api.list(pods).filter(({ metadata }) => metadata.ownerReferences?.[0]?.uid === uid);
+  const own = api
+    .list(pods)
+    .filter(({ metadata }) => metadata.ownerReferences?.some((one) => one.uid === uid));
   if (own.some(({ status }) => status?.phase === 'Succeeded')) return;
   // Such a Job stands for a custom resource whose controller follows the annotation `nextPods`.
   const isCustom = template.metadata?.annotations?.[elasticAnnotations.requested] !== undefined;
@@ -101,7 +101,8 @@ function syncJob(api: ApiModel, key: string): void {
   for (const pod of own)
     if (!missing.delete(pod.metadata.name) && isPodActive(pod)) api.delete(pods, keyOf(pod));
   for (const each of missing)
-    api.create(pods, { metadata: { ...metadata, name: each }, spec: template.spec });
+    if (!api.find(pods, `default/${each}`))
+      api.create(pods, { metadata: { ...metadata, name: each }, spec: template.spec });
 }
 
 function bindClaims(api: ApiModel): void {
@@ -114,6 +115,8 @@ function bindClaims(api: ApiModel): void {
         metadata: { annotations: { [bindCompletedAnnotation]: 'yes' } },
         spec: { volumeName: volume.metadata.name },
       });
+    else if (node !== undefined && !api.find(nodes, node))
+      api.patch(claims, keyOf(claim), { metadata: { annotations: { [selectedNodeAnnotation]: null } } });
     else if (node !== undefined) api.put(volumes, volumeOn(node, `for-${uid}`, { name, namespace, uid }));
   }
 }

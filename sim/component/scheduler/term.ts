@@ -3,9 +3,15 @@ import type { Node } from '../../../src/api/types/node.ts';
 import type { Pod } from '../../../src/api/types/pod.ts';
 import { nodes, pods } from '../../../src/client/resources.ts';
 import { gangOf } from '../../../src/scheduler/cycle/gang.ts';
+import {
+  canProvision,
+  claimObjectsOf,
+  freeDevice,
+  placementProblem,
+  withDevice,
+} from '../../checks/checkers/cluster/placement.ts';
 import type { Placed } from '../../checks/checkers/cluster/scheduling-rules.ts';
 import type { Seen } from '../seen.ts';
-import { freeDevice, placementProblem, withDevice } from './placement.ts';
 
 export const priorityOf = ({ spec }: Pod): number => spec.priority ?? 0;
 export const gangOfPod = ({ metadata: { namespace = '', labels = {} } }: Pod) =>
@@ -61,8 +67,11 @@ export class Term {
 
   /** Reports whether the pod fits on a node that is not reserved for a rival. */
   readonly fits = (pod: Pod, node: Node, others: readonly Placed[]): boolean =>
-    placementProblem(this.seen, pod, node, others) === undefined &&
-    placementProblem(this.seen, pod, node, [...others, ...this.rivalsOf(pod)]) === undefined &&
+    placementProblem(this.seen.objects, pod, node, others) === undefined &&
+    placementProblem(this.seen.objects, pod, node, [...others, ...this.rivalsOf(pod)]) === undefined &&
+    claimObjectsOf(this.seen.objects, pod).every(
+      (one) => one.spec.volumeName || canProvision(this.seen.objects, one, node),
+    ) &&
     this.rivalsOf(pod).every((rival) => rival.node !== node.metadata.name);
 
   /** Reports whether the pods fit one after the other, whichever feasible node each one gets. */

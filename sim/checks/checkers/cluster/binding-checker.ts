@@ -119,10 +119,6 @@ export abstract class BindingChecker implements Checker {
     }
   }
 
-  finish(): undefined {
-    return undefined;
-  }
-
   #relisted({ cache, informer }: Observation & { type: 'cache-moved' }): void {
     if (informer !== undefined && informer.resource !== 'pods') return;
     for (const attempt of [...this.#attempts.values()].flat()) {

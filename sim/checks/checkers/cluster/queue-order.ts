@@ -5,7 +5,6 @@ import { isKind, objectLabel, type ClusterState } from '../../../cluster/cluster
 import type { Checker, FactType, Observation, Violation } from '../../../cluster/observations.ts';
 import { hasKnownRules } from './convergence/pending-pods.ts';
 
-/** Checks that the scheduler binds no pod before it has tried each older pod with a higher priority. */
 export class QueueOrder implements Checker {
   readonly name = 'queue-order';
   readonly factTypes: readonly FactType[];
@@ -45,9 +44,5 @@ export class QueueOrder implements Checker {
     const objects = [pod, passed].map(objectLabel);
     const message = `the scheduler bound ${objects[0]} before it had tried ${objects[1]}, which is older and has a higher priority`;
     return { checker: this.name, atMillis: fact.atMillis, message, objects };
-  }
-
-  finish(): undefined {
-    return undefined;
   }
 }

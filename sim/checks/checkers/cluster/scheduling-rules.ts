@@ -101,6 +101,17 @@ export function volumeProblem({ metadata, spec }: PersistentVolume, node: Node):
     : `the node does not match the node affinity of its volume ${metadata.name}`;
 }
 
+export function zoneProblem({ metadata }: PersistentVolume, { metadata: { labels = {} } }: Node) {
+  const topology = /^(?:topology|failure-domain\.beta)(\.kubernetes\.io\/(?:zone|region))$/;
+  const isOutside = ([key, values]: [string, string]): boolean =>
+    topology.test(key) &&
+    !values.split('__').includes(labels[key] ?? labels[key.replace(topology, 'topology$1')] ?? '');
+  return Object.keys(labels).some((key) => topology.test(key)) &&
+    Object.entries(metadata.labels ?? {}).some(isOutside)
+    ? `the node is outside the zones of its volume ${metadata.name}`
+    : undefined;
+}
+
 /** Returns the tolerations that match a taint. */
 export function tolerationsOf(taint: Taint, tolerations: readonly Toleration[] = []): readonly Toleration[] {
   return tolerations.filter(
@@ -270,10 +281,11 @@ function spreadProblem(pod: Pod, node: Node, neighbours: Neighbours): string | u
 /** Counts the pods that a constraint selects, in each domain that has an eligible node. */
 function countsByDomain(
   { metadata, spec }: Pod,
-  { topologyKey, labelSelector = {}, nodeAffinityPolicy, nodeTaintsPolicy }: TopologySpreadConstraint,
+  constraint: TopologySpreadConstraint,
   nodes: readonly Node[],
   placed: readonly Placed[],
 ): Map<string, number> {
+  const { topologyKey, labelSelector = {}, nodeAffinityPolicy, nodeTaintsPolicy } = constraint;
   const domains = new Map<string, string>();
   for (const node of nodes) {
     if (nodeAffinityPolicy !== 'Ignore' && nodeAffinityProblem(spec, node) !== undefined) continue;
@@ -283,11 +295,13 @@ function countsByDomain(
   const uids = new Map([...domains.values()].map((domain) => [domain, new Set<string>()]));
   // Unlike elsewhere, an empty selector counts no pods.
   const { matchLabels = {}, matchExpressions = [] } = labelSelector;
-  const isEmpty = Object.keys(matchLabels).length + matchExpressions.length === 0;
+  const keys = (constraint.matchLabelKeys ?? []).filter((key) => metadata.labels?.[key] !== undefined);
+  const isEmpty = keys.length + Object.keys(matchLabels).length + matchExpressions.length === 0;
   for (const { pod, node } of isEmpty ? [] : placed) {
     const { namespace, deletionTimestamp, labels, uid } = pod.metadata;
     const domain = domains.get(node);
     if (domain === undefined || namespace !== metadata.namespace || deletionTimestamp !== undefined) continue;
+    if (keys.some((key) => labels?.[key] !== metadata.labels![key])) continue;
     if (selects(labelSelector, labels)) uids.get(domain)!.add(uid);
   }
   return new Map([...uids].map(([domain, ofDomain]) => [domain, ofDomain.size]));

@@ -2,7 +2,13 @@ import { persistentVolumeClaims, persistentVolumes } from '../../../../src/clien
 import type { ClusterState } from '../../../cluster/cluster-state.ts';
 import { isForeignClaim } from '../workloads/objects.ts';
 import { BindingChecker, type Decision, type Misplacement } from './binding-checker.ts';
-import { hostPortConflict, nodeProblem, topologyConflict, volumeProblem } from './scheduling-rules.ts';
+import {
+  hostPortConflict,
+  nodeProblem,
+  topologyConflict,
+  volumeProblem,
+  zoneProblem,
+} from './scheduling-rules.ts';
 
 /**
  * Checks that the scheduler respects node selectors, required node and pod affinity and anti-affinity, topology
@@ -26,7 +32,8 @@ export class ValidPlacement extends BindingChecker {
     );
     const problems = nodeVersions.map(
       (version) =>
-        nodeProblem(pod, version) ?? volumes.map((volume) => volumeProblem(volume, version)).find(Boolean),
+        nodeProblem(pod, version) ??
+        volumes.map((volume) => volumeProblem(volume, version) ?? zoneProblem(volume, version)).find(Boolean),
     );
     if (!problems.includes(undefined)) return { detail: `but ${problems.at(-1)}`, others: [] };
     const conflict =

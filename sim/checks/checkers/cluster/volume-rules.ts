@@ -9,9 +9,7 @@ import { disksOf, isReachableFrom, needsAttachment } from '../../../cluster/clou
 import type { VolumeFact } from '../../../cluster/cloud/volume-facts.ts';
 import { isKind, type ClusterState, type ContainerProcess } from '../../../cluster/cluster-state.ts';
 import type { Checker, FactType, Observation, Violation } from '../../../cluster/observations.ts';
-
-/** How long a node that is not ready keeps a mounted volume. */
-const forcedDetachMillis = 360_000;
+import { forcedDetachMillis } from './attachment-rules.ts';
 
 /** A volume that is staged on a node. */
 interface Mount extends Pick<VolumeFact, 'node' | 'volume' | 'isLost'> {
@@ -47,10 +45,6 @@ export class VolumeRules implements Checker {
     return message === undefined
       ? undefined
       : { checker: this.name, atMillis: observation.atMillis, message };
-  }
-
-  finish(): undefined {
-    return undefined;
   }
 
   #check(fact: Observation, state: ClusterState): string | undefined {

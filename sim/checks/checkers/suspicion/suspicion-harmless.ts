@@ -1,12 +1,11 @@
 import { equalJson } from '../../../../src/api/formats/json.ts';
 import { isNodeReady, isNodeSuspect, suspectConditionType } from '../../../../src/api/nodes/node-state.ts';
-import { isPodReady } from '../../../../src/api/pods/state.ts';
 import type { Node } from '../../../../src/api/types/node.ts';
 import type { Pod } from '../../../../src/api/types/pod.ts';
 import { nodes, pods } from '../../../../src/client/resources.ts';
 import { isKind } from '../../../cluster/cluster-state.ts';
 import { isFromControlPlane } from '../control-plane-users.ts';
-import { nodeTracksOf } from '../workloads/pod-deletion-reasons.ts';
+import { checkUnreadyPod } from '../cluster/node-rules.ts';
 import { WorkloadChecker, type Problem, type Write } from '../workloads/workload-checker.ts';
 
 /** After this time without faults, a kubelet renews its Lease regularly. */
@@ -61,12 +60,6 @@ function checkGrace({ object: node, previous, request, state: { contacts } }: Wr
 }
 
 function checkPod(write: Write<Pod>): Problem {
-  const { object: pod, previous, request, isDeletion, view } = write;
-  const { name } = pod.metadata;
-  if (isDeletion && !isFromControlPlane(request)) return `deleted the pod ${name}`;
-  if (isPodReady(pod) || !isPodReady(previous!)) return undefined;
-  const seen = nodeTracksOf(write).flatMap((track) => view.versionsOf(nodes, track));
-  return seen.length > 0 && seen.every((node) => node !== undefined && isNodeReady(node))
-    ? `marked the pod ${name} as not Ready, although its node was Ready`
-    : undefined;
+  const isDeletedByServer = write.isDeletion && !isFromControlPlane(write.request);
+  return isDeletedByServer ? `deleted the pod ${write.object.metadata.name}` : checkUnreadyPod(write);
 }

@@ -14,7 +14,6 @@ const recoveryMillis = 4000;
 const noticeMillis = 2500;
 const suspicionsPerMinuteMax = 4;
 
-/** Checks which node is suspected, by which server and how often. */
 export class SuspicionJustified extends WorkloadChecker {
   readonly name = 'suspicion-justified';
   /** When each node was suspected in the last minute, by its UID. */

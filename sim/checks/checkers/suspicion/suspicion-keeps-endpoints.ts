@@ -10,7 +10,6 @@ import {
 } from '../cluster/endpoint-rules.ts';
 import { isFrom, WorkloadChecker, type Problem, type Write } from '../workloads/workload-checker.ts';
 
-/** Checks that no write withdraws a ready pod from a Service that then has none, or a load balancer's last address. */
 export class SuspicionKeepsEndpoints extends WorkloadChecker {
   readonly name = 'suspicion-keeps-endpoints';
 

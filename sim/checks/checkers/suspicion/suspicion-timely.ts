@@ -17,7 +17,6 @@ const afterElectionMillis = 2500;
 /** A node that was suspected repeatedly may stay suspect for longer. `no-stalls` has the deadline for it. */
 const restoreMillis = 20_000;
 
-/** Checks that a silent host is avoided within a deadline, and that it is used again after its return. */
 export class SuspicionTimely implements Checker {
   readonly name = 'suspicion-timely';
   readonly factTypes: readonly FactType[] = ['health-sampled'];
@@ -48,10 +47,6 @@ export class SuspicionTimely implements Checker {
     ];
     const message = `${problem}, ${secondsText(sameMillis)} after the last host ${isCalm(now) ? 'returned' : 'fell silent'}`;
     return problem === undefined ? undefined : { checker: this.name, atMillis, message };
-  }
-
-  finish(): undefined {
-    return undefined;
   }
 }
 

@@ -1,24 +1,20 @@
 /** Each function returns why a component was not allowed to delete a pod, or undefined if it was. */
 
-import { tolerates } from '../../../../src/api/nodes/toleration.ts';
+import { isNodeReady, isOutOfService } from '../../../../src/api/nodes/node-state.ts';
 import { isPodTerminal } from '../../../../src/api/pods/state.ts';
-import type { Node, Taint } from '../../../../src/api/types/node.ts';
+import type { Node } from '../../../../src/api/types/node.ts';
 import type { Pod } from '../../../../src/api/types/pod.ts';
 import { nodes, pods } from '../../../../src/client/resources.ts';
+import type { ControllerTiming } from '../../../../src/controllers/timing.ts';
 import { cacheNameOf } from '../../../cluster/api-request.ts';
 import type { Track } from '../../../cluster/object-history.ts';
-import { leastEvictionDelayMillis } from './eviction-delay.ts';
-import { isTerminating, versionsSince } from './objects.ts';
+import { managedTaints } from '../cluster/node-rules.ts';
+import { leastEvictionDelayMillis, toleratedMillis } from './eviction-delay.ts';
+import { isTerminating } from './objects.ts';
 import { unlessAny, type Problem, type Write } from './workload-checker.ts';
 
 /** kube-controller-manager's --terminated-pod-gc-threshold. */
 const terminatedPodsMax = 12_500;
-const healthTaints: ReadonlySet<string> = new Set([
-  'node.kubernetes.io/not-ready',
-  'node.kubernetes.io/unreachable',
-]);
-/** The toleration of `healthTaints` that admission adds. The eviction delay replaces it. */
-const defaultTolerationSeconds = 300;
 /** How much faster than simulated time a host's clock can run without faults. */
 const clockRateMax = 1.001;
 /** A work queue can merge the events of a node that are closer together than this. */
@@ -42,47 +38,80 @@ export function checkPreemption({ object: victim, view }: Write<Pod>): Problem {
 }
 
 export function checkPodCollection(write: Write<Pod>): Problem {
-  const { object: pod, isDeletion, request, view, state } = write;
+  const { object: pod, isDeletion, view, state } = write;
   const { nodeName } = pod.spec;
   if (isPodTerminal(pod) && state.list(pods).length > terminatedPodsMax) return undefined;
   if (nodeName === undefined) return isDeletion ? 'it is unscheduled and was not being deleted' : undefined;
-  const tracks = nodeTracksOf(write);
+  const timing = state.model?.timing.controllers;
   // The collector must confirm with the API server that the node is gone.
-  if (!tracks.some((track) => !versionsSince(track, request.decidedAfterMillis).includes(undefined)))
-    return undefined;
-  const isOutOfService = (node: Node | undefined): boolean =>
-    node?.spec.taints?.some(({ key }) => key === 'node.kubernetes.io/out-of-service') === true;
-  if (!isDeletion && tracks.some((track) => view.versionsOf(nodes, track).some(isOutOfService)))
-    return undefined;
-  return `its node ${nodeName} exists, and ${isDeletion ? 'the pod was not being deleted' : 'is not out of service'}`;
+  if (view.read(nodes, undefined, nodeName).includes(undefined)) {
+    const neighbours = view
+      .tracks(pods)
+      .flat()
+      .filter(({ object }) => object.spec.nodeName === nodeName);
+    const sinceMillis = Math.min(
+      ...neighbours.map(({ object }) => view.firstSeenMillis(pods, object, 'uid')),
+    );
+    if (hasWaited(write, sinceMillis, timing?.missingNodeQuarantineMillis ?? 0)) return undefined;
+  }
+  const deleted = state.history.track(pod.metadata.uid)!.find(({ object }) => isTerminating(object));
+  const isStranded = (node?: Node) => hasWaited(write, deleted?.atMillis ?? 0, strandedMillis(node, timing));
+  if (!isDeletion && view.named(nodes, undefined, nodeName).some(isStranded)) return undefined;
+  return `its node ${nodeName} exists or was only just deleted, and ${isDeletion ? 'the pod was not being deleted' : 'is not out of service'}`;
+}
+
+/** Returns how long a terminating pod waits for the node's kubelet. */
+export function strandedMillis(node: Node | undefined, timing: ControllerTiming | undefined): number {
+  if (node !== undefined && isOutOfService(node) && !isNodeReady(node)) return 0;
+  const isUnreachable = node && managedTaints(node).includes('node.kubernetes.io/unreachable:NoExecute');
+  return (isUnreachable ? timing?.forceDeleteUnreachableAfterMillis : undefined) ?? Infinity;
+}
+
+/** Reports whether the author's clock can have measured this wait. */
+export function hasWaited({ request }: Write, sinceMillis: number, waitMillis: number): boolean {
+  return (request.sentAtMillis - sinceMillis) * clockRateMax + request.clockDriftMillis >= waitMillis;
+}
+
+export function checkDisruptionMark({ object: { metadata }, request, state }: Write<Pod>): Problem {
+  const track = state.history.track<Pod>(metadata.uid)!;
+  const end = track.find(({ object }) => isPodTerminal(object));
+  if (!end && request.deletion?.gracePeriodSeconds === 0)
+    return `forced out ${metadata.name} without failing it`;
+  // Its author has not disrupted a pod that had ended or was being deleted already.
+  if (end && (end.request?.user !== request.user || isTerminating(end.object))) return undefined;
+  const types = track.flatMap(({ object }) => object.status?.conditions?.map(({ type }) => type) ?? []);
+  return types.includes('DisruptionTarget') ? undefined : `deleted ${metadata.name} without DisruptionTarget`;
 }
 
 export function checkTaintEviction(write: Write<Pod>): Problem {
   const { object, request, view, state } = write;
-  const tracks = nodeTracksOf(write);
   const seenPods = view.versions(pods, object.metadata.uid).filter((pod) => !isTerminating(pod));
   const createdMillis = state.history.track(object.metadata.uid)![0]!.atMillis;
   const check = (node: Node, pod: Pod): Problem => {
-    const limitMillis = tolerationMillis(pod, node, leastEvictionDelayMillis(write));
+    const limitMillis = toleratedMillis(pod, node, leastEvictionDelayMillis(write));
     if (limitMillis === Infinity) return `it tolerates all NoExecute taints of ${node.metadata.name}`;
-    const taintedMillis = taintedSince(pod, write);
-    const elapsedMillis = request.sentAtMillis - Math.max(taintedMillis, createdMillis);
-    const measuredMillis = elapsedMillis * clockRateMax + request.clockDriftMillis;
-    if (measuredMillis >= limitMillis || !state.history.isRetained('Node', 0)) return undefined;
-    return `it tolerates the taints of ${node.metadata.name} for ${limitMillis} ms, and only ${Math.round(elapsedMillis)} ms have passed`;
+    const sinceMillis = Math.max(taintedSince(write), createdMillis);
+    if (hasWaited(write, sinceMillis, limitMillis) || !state.history.isRetained('Node', 0)) return undefined;
+    return `it tolerates the taints of ${node.metadata.name} for ${limitMillis} ms, and only ${Math.round(request.sentAtMillis - sinceMillis)} ms have passed`;
   };
   return unlessAny(
-    tracks.flatMap((track) => view.versionsOf(nodes, track)).filter((node) => node !== undefined),
+    view.named(nodes, undefined, object.spec.nodeName ?? '').filter((node) => node !== undefined),
     (node) => unlessAny(seenPods, (pod) => check(node, pod), 'it did not exist when the request was sent'),
     'it is not on a node with a NoExecute taint',
   );
 }
 
 /** Returns when the pod's toleration began. A new taint restarts it if the controller saw the old one removed. */
-function taintedSince(pod: Pod, write: Write<Pod>): number {
-  const { request, view, state } = write;
-  const versions = nodeTracksOf(write).flat();
-  const tainted = versions.map(({ object }) => tolerationMillis(pod, object, 0) < Infinity);
+function taintedSince({ object: pod, request, view, state }: Write<Pod>): number {
+  const versions = view
+    .tracks(nodes)
+    .flat()
+    .filter(({ object }) => object.metadata.name === pod.spec.nodeName);
+  const track = state.history.track<Pod>(pod.metadata.uid)!;
+  const tainted = versions.map(
+    ({ object, isRemoval }) =>
+      !isRemoval && track.some((one) => toleratedMillis(one.object, object, 0) < Infinity),
+  );
   const positions = state.history.positionsOf(cacheNameOf(request, 'nodes'));
   return versions.findLast(({ revision, atMillis }, i) => {
     if (!tainted[i] || tainted[i - 1]) return false;
@@ -92,25 +121,4 @@ function taintedSince(pod: Pod, write: Write<Pod>): number {
     const isMissed = seen < removal.revision || view.oldestRevision(nodes) < revision;
     return !state.exemptions.grant('exempt-missed-untaint', pod.metadata.uid, isMissed);
   })!.atMillis;
-}
-
-/** Returns the shortest time for which the pod may stay on the node. */
-function tolerationMillis(
-  { spec: { tolerations = [] } }: Pod,
-  { spec: { taints = [] } }: Node,
-  delayMillis: number,
-): number {
-  const limitsOf = (taint: Taint): readonly number[] => {
-    const matching = tolerations.filter((toleration) => tolerates(toleration, taint));
-    if (matching.length === 0) return [0];
-    return matching.map(({ tolerationSeconds: seconds = Infinity }) =>
-      seconds === defaultTolerationSeconds && healthTaints.has(taint.key) ? delayMillis : seconds * 1000,
-    );
-  };
-  return Math.min(...taints.filter(({ effect }) => effect === 'NoExecute').flatMap(limitsOf));
-}
-
-/** Returns the tracks of the Nodes that have had the name of the pod's node. */
-export function nodeTracksOf({ object: pod, view }: Write<Pod>): readonly Track<Node>[] {
-  return view.tracks(nodes).filter(([first]) => first!.object.metadata.name === pod.spec.nodeName);
 }

@@ -14,7 +14,5 @@ function* podDiscrepancies(snapshot: Snapshot): Iterable<Discrepancy> {
       yield discrepancy(pod, 'has outlived activeDeadlineSeconds', {
         extraMillis: 1000 * terminationGracePeriodSeconds,
       });
-    if (pod.status?.conditions?.some(({ type, status }) => type === 'PodScheduled' && status === 'False'))
-      yield discrepancy(pod, 'is bound but reported as not scheduled');
   }
 }

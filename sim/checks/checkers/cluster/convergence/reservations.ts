@@ -4,7 +4,7 @@ import { disksOf } from '../../../../cluster/cloud/disks.ts';
 import type { Discrepancy, Snapshot } from './snapshot.ts';
 
 /** How long a volume stays reserved after its attachment had an unknown result, including the next retry. */
-const reservationMillis = 150_000;
+export const reservationMillis = 150_000;
 
 /** Lets a pod wait while one of its volumes is reserved for another node. */
 export function afterReservations(
