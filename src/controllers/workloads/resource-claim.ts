@@ -42,15 +42,13 @@ class ClaimReconciler {
     const { informers } = context;
     this.#context = context;
     this.#queue = queue;
-    this.#pods = enqueueFrom(informers.get(podResource), queue, keysOfPod);
-    this.#claims = enqueueFrom(informers.get(resourceClaims), queue);
-    // A claim that is deleted while its pod still needs it is created again.
-    informers.get(resourceClaims).addHandler({
-      deleted: (claim) => {
-        const owner = controllerOf(claim);
-        if (owner?.kind === 'Pod') queue.add(`pod ${claim.metadata.namespace ?? ''}/${owner.name}`);
-      },
-    });
+    const pods = enqueueFrom(informers.get(podResource), queue, keysOfPod);
+    this.#pods = pods;
+    // A deleted claim that its pod still needs is created again, and a new one may be missing from the pod's status.
+    this.#claims = enqueueFrom(informers.get(resourceClaims), queue, (claim) => [
+      keyOf(claim),
+      ...pods.indexKeys(keysOfPod, keyOf(claim)).map((key) => `pod ${key}`),
+    ]);
     // Pods may be waiting for the template.
     this.#templates = enqueueFrom(informers.get(resourceClaimTemplates), queue, ({ metadata }) =>
       this.#pods.list().flatMap((pod) => {

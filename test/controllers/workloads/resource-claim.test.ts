@@ -50,7 +50,7 @@ it('a pod gets one claim from its template, which is deallocated when the pod fi
   expect(requests).toEqual([`PUT /${name}/status`, `PUT /${name}`, `DELETE /${name}`]);
 });
 
-it("a pod's claim is created again after its deletion", async () => {
+it("a pod's claim is created again after its deletion, even if it had lost its owner", async () => {
   lab = new ControllerHarness(resourceClaim);
   const { server } = lab;
   server.put('/apis/resource.k8s.io/v1/resourceclaimtemplates', {
@@ -61,6 +61,11 @@ it("a pod's claim is created again after its deletion", async () => {
   server.put('/api/v1/pods', pod('train', { spec: { resourceClaims } }));
   await lab.advanceSeconds(3);
   const { name } = storedClaims()[0]!.metadata;
+  server.put(claims, {
+    ...storedClaims()[0]!,
+    metadata: { ...storedClaims()[0]!.metadata, ownerReferences: [] },
+  });
+  await lab.advanceSeconds(15);
   server.remove(`/apis/resource.k8s.io/v1/namespaces/default/resourceclaims/${name}`);
   await lab.advanceSeconds(2);
   expect(storedClaims()).toMatchObject([{ metadata: { name } }]);
