@@ -94,12 +94,13 @@ function setUp(run: Run, { extender }: Settings): Contract {
   let mayStartLater = false;
   checkWrites(run, (decision) => cores.some(({ decided }) => decided.has(decision)));
   if (traits.hasQueue) finishPods(run, runner, (uid) => cores.at(-1)?.term.preempted.has(uid) === true);
-  run.calls.onOutcome.add(({ verb, key, outcome }) => {
-    const isRetriedLate = verb === 'delete' || verb === 'patch' || key === '/preempt';
-    if (!run.exemptions.grant('exempt-periodic-retry', key, isRetriedLate && outcome?.error !== undefined))
-      return;
-    needsFlush = true;
-    run.rules.excuseUntil(run.world.now + flushMillis);
+  run.calls.onOutcome.add(({ verb, key, body, outcome }) => {
+    if (outcome?.error === undefined) return;
+    const isEviction =
+      verb === 'delete' || key === '/preempt' || /DisruptionTarget/.test(JSON.stringify(body));
+    needsFlush ||= isEviction || verb === 'patch';
+    if (run.exemptions.grant('exempt-periodic-retry', key, isEviction))
+      run.rules.excuseUntil(run.world.now + flushMillis);
   });
   return {
     actions: { ...actions, 'break-hook': faulty.breakHook },

@@ -72,7 +72,8 @@ export function generateSteps(plan: Plan, jobShare: number, hooks: readonly stri
   const operations = populations.map((one) =>
     populate(plan, { isSparse: isSparse || one.ref !== pods, ...one }),
   );
-  const generator = new ObjectGenerator(random, { ref: pods, focus, values, isSparse });
+  const adapt = (pod: object) => applyMergePatch(pod, { spec: { restartPolicy: 'Never' } }) as object;
+  const generator = new ObjectGenerator(random, { ref: pods, focus, values, isSparse, adapt });
   const submit = (at: number): void =>
     addSubmission(plan, at, generator, hasVolumes, random.chance(jobShare));
   for (let left = 1 + random.integer(4); left > 0; left--) submit(random.pick([0, plan.time(), plan.time()]));
@@ -156,6 +157,9 @@ function addSubmission(
     plan.add(at, 'fault', { effect: 'fail', target: 'jobs', for: '60s', chance: 0.5, times: 2 });
   const metadata = { name, annotations, labels: isGang ? gangLabels(name, parallelism) : {} };
   const pod = generator.create(applyMergePatch(podOf(plan, hasVolumes), { metadata }) as object);
-  const template = applyMergePatch(pod, { spec: { restartPolicy: 'Never' } });
-  plan.create(at, isJob ? jobs : pods, isJob ? { metadata: { name }, spec: { parallelism, template } } : pod);
+  plan.create(
+    at,
+    isJob ? jobs : pods,
+    isJob ? { metadata: { name }, spec: { parallelism, template: pod } } : pod,
+  );
 }
