@@ -62,8 +62,6 @@ interface ActiveFault extends CallFault {
 
 /** Decides which calls and watch events the active faults hit. */
 export class CallFaults {
-  /** The resources of which a watch has skipped events. */
-  readonly compacted = new Set<string>();
   /** The `fault` and `stale` values that have hit a call or an event. */
   readonly used = new Set<unknown>();
   /** The time until which a fault has held back a watch event. */
@@ -119,7 +117,6 @@ export class CallFaults {
     hits.hit(fault.end === 'compact' ? 'events-skipped' : 'event-delayed');
     if (fault.end === 'break') return { millis, error: new NetworkError('ECONNRESET', injected) };
     if (fault.end !== 'compact') return { millis };
-    this.compacted.add(resource);
     return { millis, error: expired('too old resource version') };
   }
 }

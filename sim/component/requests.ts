@@ -2,9 +2,19 @@ import { ApiError, isApiError } from '../../src/api/meta/status.ts';
 import type { ApiList, ApiObject } from '../../src/api/types/meta.ts';
 import { keyOf } from '../../src/client/informer.ts';
 import type { ApiRequest, SenderKnowledge } from '../cluster/api-request.ts';
+import type { ObservationBus } from '../cluster/observations.ts';
+import type { World } from '../engine/world.ts';
+import type { ApiModel } from './api/api-model.ts';
 import type { Change } from './api/object-history.ts';
+import type { Calls } from './calls.ts';
 import type { Call, Instance } from './instance.ts';
-import type { Run } from './run.ts';
+
+export interface ObservedRun {
+  readonly world: World;
+  readonly api: ApiModel;
+  readonly calls: Calls;
+  readonly bus: ObservationBus;
+}
 
 /** A call, with the revisions of its sender's informers at that time. */
 interface Sent {
@@ -20,29 +30,18 @@ export class Requests {
   readonly users = new WeakMap<object, string>();
   /** The number of commands that the instances are serving. */
   commands = 0;
-  readonly #run: Run;
+  readonly #run: ObservedRun;
   /** For each call, the calls whose responses led to it, and then the call itself. */
   readonly #chains = new Map<Call, readonly Sent[]>();
   readonly #requests = new Map<Call, ApiRequest>();
   /** The chains of the calls that have ended at an instance's latest instant. */
   readonly #ended = new Map<Instance, { readonly atMillis: number; readonly chain: readonly Sent[] }>();
-  #acting: Partial<ApiRequest> | undefined;
 
-  constructor(run: Run) {
+  constructor(run: ObservedRun) {
     this.#run = run;
     run.calls.onSend.add((call) => this.#sent(call));
     run.calls.onOutcome.add((call) => this.#returned(call));
     run.api.listeners.add((change) => change.resource !== 'events' && this.#changed(change));
-  }
-
-  /** Attributes the writes of `act` to a request with these fields, instead of to the administrator. */
-  actAs<T>(request: Partial<ApiRequest>, act: () => T): T {
-    this.#acting = request;
-    try {
-      return act();
-    } finally {
-      this.#acting = undefined;
-    }
   }
 
   /** A call that is sent at the instant at which others end may continue their reconciles. */
@@ -94,8 +93,9 @@ export class Requests {
         ? !before!.metadata.finalizers?.length
         : after.metadata.deletionTimestamp !== before?.metadata.deletionTimestamp;
     const verb = before === undefined ? 'create' : isDeletion ? 'delete' : 'update';
-    const sent = this.#acting === undefined ? calls.current && this.#requests.get(calls.current) : undefined;
-    const request = sent ?? { ...this.#requestOf(verb, resource, key), ...this.#acting };
+    // Steps and stand-ins count as the administrator.
+    const request =
+      (calls.current && this.#requests.get(calls.current)) ?? this.#requestOf(verb, resource, key);
     const change = before === undefined ? 'ADDED' : after === undefined ? 'DELETED' : 'MODIFIED';
     bus.emit({ type: 'object-changed', change, object, request, revision });
   }

@@ -12,8 +12,18 @@ import { goals, writeRules } from '../checks/rules/registry.ts';
 import type { Rule } from '../checks/rules/rule.ts';
 import { WriteChecker, type WriteRule } from '../checks/rules/write-rule.ts';
 import type { ClusterModel } from '../cluster/cluster-model.ts';
-import type { Run } from './run.ts';
-import { unconverted } from './unconverted.ts';
+import type { CallFaults } from './call-faults.ts';
+import type { Instance } from './instance.ts';
+import type { ObservedRun, Requests } from './requests.ts';
+
+interface CheckedRun extends ObservedRun {
+  readonly requests: Requests;
+  readonly faults: CallFaults;
+  readonly hosts: readonly Instance['host'][];
+  readonly instances: readonly Instance[];
+  readonly policy: { readonly hasOwnRules?: boolean } | undefined;
+  check(rule: Rule, holds: boolean, message: () => string): void;
+}
 
 /** Samples become rarer while nothing changes, so that idle hours stay cheap. */
 const sampleMillis = { least: 2000, most: 60_000 };
@@ -34,7 +44,7 @@ export class RunRules {
   readonly liveNodes = new Set<string>();
   /** How long there may be no leader after an instance was interrupted. */
   failoverMillis = 0;
-  readonly #run: Run;
+  readonly #run: CheckedRun;
   readonly #goals: Goal[] = [];
   readonly #deadlines = new Deadlines<DueGoal>();
   #actors: readonly string[] = [];
@@ -42,7 +52,7 @@ export class RunRules {
   #changedAtMillis = 0;
   #next: { readonly timer: Timer; readonly atMillis: number } | undefined;
 
-  constructor(run: Run) {
+  constructor(run: CheckedRun) {
     this.#run = run;
     const general = ['no-swallowed-error', 'no-repeated-calls', 'caches-match'] as const;
     run.bus.add(general.map((name) => checkers[name]()));
@@ -55,7 +65,6 @@ export class RunRules {
     this.process = actors.find((one) => /^kube(let$|-)/.test(one)) ?? 'kube-controller-manager';
     this.model = { ...this.model, hasOwnSchedulingRules: policy?.hasOwnRules === true };
     requests.user = `system:${this.process}`;
-    if (unconverted.includes(this.#run.scenario.component)) return;
     const applies = (of: readonly string[]): boolean => of.some((one) => one === '*' || actors.includes(one));
     for (const [name, of] of Object.entries(actorsOfCheckers))
       if (applies(of)) bus.add([checkers[name as CheckerName](this.model)]);

@@ -78,8 +78,7 @@ export class Run {
   }
 
   /** Fails the run unless the rule holds. */
-  check(rule: Rule | string, holds: boolean, message: () => string): void {
-    const name = typeof rule === 'string' ? rule : rule.name;
+  check({ name }: Rule, holds: boolean, message: () => string): void {
     this.exercised.add(name);
     if (!holds && this.violations.length === 0)
       this.violations.push({ checker: name, atMillis: this.world.now, message: message() });

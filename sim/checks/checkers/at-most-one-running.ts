@@ -63,10 +63,6 @@ export class AtMostOneRunning implements Checker {
     };
   }
 
-  finish(): undefined {
-    return undefined;
-  }
-
   #objectChanged({ object, change, request }: Observation & { type: 'object-changed' }): void {
     if (isKind(object, nodes)) {
       const isOutOfService = object.spec.taints?.some(

@@ -44,10 +44,6 @@ export class QuotaEnforced implements Checker {
     return undefined;
   }
 
-  finish(): undefined {
-    return undefined;
-  }
-
   #track(
     quota: ResourceQuota,
     { change, revision, atMillis }: Observation & { type: 'object-changed' },

@@ -7,7 +7,6 @@ import {
   validatingAdmissionPolicies,
 } from '../../../src/client/resources.ts';
 import { objectLabel } from '../../cluster/cluster-state.ts';
-import { derivedDiscrepancies } from '../checkers/cluster/convergence/derived-state.ts';
 import {
   discrepancy,
   statusDiscrepancies,
@@ -22,12 +21,6 @@ import { defineWriteRule } from './write-rule.ts';
 export const accountAnnotation = 'kubernetes.io/service-account.name';
 
 export const accessRules = [
-  defineGoal({
-    name: 'derived-state',
-    requires: 'What components derive from other objects equals a new computation from the store.',
-    of: [],
-    find: derivedDiscrepancies,
-  }),
   defineWriteRule({
     name: 'keeps-valid-tokens',
     requires: 'A token Secret is deleted only after a live read has shown that its service account is gone.',

@@ -6,11 +6,19 @@ import { kubeletRules } from './kubelet.ts';
 import { objectRules } from './objects.ts';
 import { withRequirement } from './rule.ts';
 import { schedulingRules } from './scheduling.ts';
+import { writesWhatItRead } from './versions.ts';
 import { workloadRules } from './workloads.ts';
 import { WriteChecker } from './write-rule.ts';
 
 /** Likely causes come before their effects. */
-const rules = [...kubeletRules, ...schedulingRules, ...workloadRules, ...objectRules, ...accessRules];
+const rules = [
+  ...kubeletRules,
+  ...schedulingRules,
+  ...workloadRules,
+  ...objectRules,
+  ...accessRules,
+  writesWhatItRead,
+];
 
 export const writeRules = rules.filter((rule) => 'check' in rule);
 export const goals = rules.filter((rule) => 'find' in rule);

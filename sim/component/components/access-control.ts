@@ -37,7 +37,6 @@ export const accessControlComponent = defineReconciler({
   weight: 0.5,
   writes: [secrets, serviceAccounts, clusterRoles, validatingAdmissionPolicies],
   calls: ['paths', 'paths', 'serviceaccounts:get'],
-  unversioned: ['secrets:delete'],
   users(random, plan) {
     const secret = () => ({
       metadata: { annotations: { [accountAnnotation]: random.pick(['robot', 'robot', 'other']) } },

@@ -28,7 +28,6 @@ export const attachDetachComponent = defineReconciler({
   durationsMillis: [20_000, 100_000, 900_000],
   writes: [volumeAttachments, nodes],
   reads: [pods, persistentVolumes, persistentVolumeClaims, csiDrivers],
-  unversioned: ['volumeattachments:delete'],
   users(random, plan) {
     const lateWrite = { effect: 'late', target: 'volumeattachments', delay: '30s', for: '900s' };
     if (random.chance(0.2)) plan.add(0, 'fault', { ...lateWrite, verb: 'delete', times: 15 });

@@ -69,7 +69,6 @@ export const certificatesComponent = defineReconciler({
   writes: [requests],
   reads: [nodes],
   calls: ['subjectaccessreviews', 'signer'],
-  unversioned: ['certificatesigningrequests:delete'],
   actions: { request: { enum: Object.keys(kinds) } },
   users(random, plan) {
     const request: Operation = (at) =>

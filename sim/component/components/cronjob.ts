@@ -24,7 +24,6 @@ export const cronJobComponent = defineReconciler({
   weight: 0.4,
   durationsMillis: [130_000, 400_000],
   writes: [cronJobs, jobs],
-  unversioned: ['jobs:delete'],
   actions: { 'finish-job': choiceSchema, 'fail-job': choiceSchema },
   users(random, plan) {
     const finish: Operation = (at) =>

@@ -14,7 +14,6 @@ export const daemonSetComponent = defineReconciler({
   weight: 0.8,
   writes,
   reads: [nodes],
-  unversioned: ['pods:delete', 'controllerrevisions:delete'],
   actions: podRunnerActions,
   users: (random, plan) => [
     ...rolloutsOf(

@@ -10,7 +10,6 @@ export const deploymentComponent = defineReconciler({
   name: 'deployment',
   writes: [deployments, replicaSets],
   reads: [pods],
-  unversioned: ['replicasets:delete'],
   actions: podRunnerActions,
   users(random, plan) {
     const strategy = random.pick([null, null, { type: 'Recreate' }]);

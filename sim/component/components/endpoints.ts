@@ -21,7 +21,6 @@ export const endpointsComponent = defineReconciler({
   weight: 1.2,
   writes: [endpointSlices, endpoints],
   reads: [pods, services, nodes],
-  unversioned: ['endpoints:delete'],
   users(random, plan) {
     const [names, isManual] = [['a', 'b'], random.chance(0.25)];
     const base = () => ({

@@ -9,7 +9,6 @@ import { podRunnerActions } from '../stand-ins/pod-runner.ts';
 export const jobComponent = defineReconciler({
   name: 'job',
   writes: [jobs, pods],
-  unversioned: ['pods:delete'],
   actions: podRunnerActions,
   users: (random, plan) => [
     ...populate(plan, {

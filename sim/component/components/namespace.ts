@@ -26,7 +26,6 @@ export const namespaceComponent = defineReconciler({
   durationsMillis: [10_000, 60_000],
   writes: [namespaces, ...content],
   calls: ['paths'],
-  unversioned: content.map(({ resource }) => `${resource}:delete`),
   actions: { 'discovery-outage': durationSchema },
   users: (random, plan) => [
     ...populate(plan, { ref: namespaces, names: ['a', 'a', 'b'] }),

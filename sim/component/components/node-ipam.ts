@@ -15,7 +15,6 @@ export const nodeIpamComponent = defineReconciler({
   // Only fencing stops the late write of a previous instance.
   twoInstancesShare: 1,
   writes: [nodes],
-  unversioned: ['nodes:patch'],
   users(random, plan) {
     const base = () => ({ metadata: { annotations: { [previousPodCidrAnnotation]: random.pick(cidrs) } } });
     const values = each('podCIDR podCIDRs', cidrs);

@@ -17,7 +17,6 @@ export const podEvictionComponent = defineReconciler({
   weight: 0.6,
   writes: [pods],
   reads: [nodes],
-  unversioned: ['pods:patch', 'pods:delete'],
   users(random, plan) {
     const names = ['node-1', 'node-2'];
     const node = () => ({

@@ -17,7 +17,6 @@ function reconcilerOf({ isLegacy, stepMillisMax }: Settings) {
     name: 'replicaset',
     writes: [pods, replicaSets, replicationControllers],
     calls: ['pods:create', 'pods:delete', 'pods:patch'],
-    unversioned: ['pods:delete'],
     actions: podRunnerActions,
     users: (random, plan) => [
       ...rolloutsOf(plan, owners, () => ({ replicas: random.integer(7) })),

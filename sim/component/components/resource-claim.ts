@@ -17,7 +17,6 @@ export const resourceClaimComponent = defineReconciler({
   weight: 0.3,
   writes: [resourceClaims, pods],
   reads: [resourceClaimTemplates],
-  unversioned: ['pods:patch', 'resourceclaims:delete'],
   actions: { reserve: choiceSchema },
   users(random, plan) {
     const source = (name: string) => ({

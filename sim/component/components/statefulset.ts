@@ -18,7 +18,6 @@ export const statefulSetComponent = defineReconciler({
   name: 'statefulset',
   weight: 0.8,
   writes,
-  unversioned: ['pods:delete', 'controllerrevisions:delete'],
   actions: podRunnerActions,
   users(random, plan) {
     const podManagementPolicy = random.pick(['OrderedReady', 'Parallel']);

@@ -17,7 +17,6 @@ export const volumeBinderComponent = defineReconciler({
   weight: 1.2,
   writes: [persistentVolumes, persistentVolumeClaims, pods],
   reads: [nodes, storageClasses],
-  unversioned: ['persistentvolumes:delete', 'pods:delete'],
   users(random, plan) {
     const names = ['a', 'b', 'c'];
     const isLocal = random.chance(0.5);

@@ -64,8 +64,4 @@ export class DnsRecords implements Checker {
     const actual = addresses.toSorted().join(' ');
     return actual === expected ? undefined : violation(`to [${actual}] instead of [${expected}]`);
   }
-
-  finish(): undefined {
-    return undefined;
-  }
 }

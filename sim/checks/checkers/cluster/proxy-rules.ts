@@ -63,10 +63,6 @@ export class ProxyRules implements Checker {
     return undefined;
   }
 
-  finish(): undefined {
-    return undefined;
-  }
-
   #changed(
     { node, change, isAlive, pausedUntilMillis, atMillis }: Observation & { type: 'proxy-changed' },
     state: ClusterState,

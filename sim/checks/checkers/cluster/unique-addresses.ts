@@ -31,10 +31,6 @@ export class UniqueAddresses implements Checker {
       : { checker: this.name, atMillis: observation.atMillis, message };
   }
 
-  finish(): undefined {
-    return undefined;
-  }
-
   #check(fact: Observation, state: ClusterState): string | undefined {
     if (fact.type === 'object-changed') return this.#objectChanged(fact);
     if (fact.type === 'tick') return this.#checkAllocations();
