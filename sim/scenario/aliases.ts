@@ -1,5 +1,6 @@
 /** Released names that have been replaced. Scenarios accept them and JSON keeps them, but text omits them. */
 
+import { checkerTable } from '../checks/rules/checker-table.ts';
 import { withRequirement } from '../checks/rules/rule.ts';
 import type { SimulationReport } from './report.ts';
 
@@ -40,7 +41,8 @@ export function withAliases<R extends Pick<SimulationReport, Field | 'violations
       ),
     );
   const violations = report.violations.map((one) => ({
-    ...withRequirement(one),
+    // A user's assertion may have the name of an internal rule.
+    ...(one.checker in checkerTable ? withRequirement(one) : one),
     checker: aliasesOf('checkers', one.checker)[0] ?? one.checker,
   }));
   return {

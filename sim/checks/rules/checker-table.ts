@@ -67,6 +67,12 @@ export const checkerTable = {
     'suspicion-keeps-endpoints': 'No Service loses its last ready endpoint or address to a suspicion.',
     'suspicion-timely': 'A silent host is avoided within 4 s, and used again within 20 s of its return.',
   }),
+  ...defineRules('Other checks', {
+    liveness: 'A healthy majority of the store commits a write within `expect.liveness`.',
+    converged: 'All members of the store reach the same state in the end.',
+    'leases-expired': 'Every lease that is no longer renewed expires in the end.',
+    policy: 'A scheduling policy throws no exception, and does not misuse its interface.',
+  }),
   ...defineRules('Internal checkers', {
     'no-stalls': 'Components reach each goal within its deadline, throughout the run.',
     'component-rules': 'Each write of a component follows the write rules.',

@@ -1,7 +1,12 @@
 import { repairNodePorts } from '../../../src/apiserver/services/port-repair.ts';
 import { EtcdError } from '../../../src/etcd/errors.ts';
+import { defineRules } from '../../checks/rules/rule.ts';
 import type { Run } from '../run.ts';
 import type { ApiServers } from './api-servers.ts';
+
+const rules = defineRules('API servers', {
+  'ports-repaired': 'A repair allocates exactly the node ports that stored Services use.',
+});
 
 const bitmapKey = 'ranges/servicenodeports';
 /** They are outside the range from which the servers allocate. */
@@ -30,7 +35,7 @@ export async function leaveForeignPorts(
         await repairNodePorts(etcd);
         const claimed = [used, released].filter((port) => objects.has(`${bitmapKey}/${port}`)).join();
         run.check(
-          'ports-repaired',
+          rules['ports-repaired'],
           claimed === `${used}`,
           () => `[${claimed}] are allocated instead of [${used}]`,
         );

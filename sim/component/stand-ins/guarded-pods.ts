@@ -1,7 +1,7 @@
 import { mapOf } from '../../../src/api/formats/json.ts';
 import type { RandomStream } from '../../engine/core/random-streams.ts';
 import { defineRules } from '../../checks/rules/rule.ts';
-import { containers } from '../reconcilers/population.ts';
+import { containers } from '../objects/vocabulary.ts';
 import type { Run } from '../run.ts';
 import type { ApiServers, ApiStep } from './api-servers.ts';
 

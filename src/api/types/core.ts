@@ -34,6 +34,7 @@ export interface ResourceQuota extends ApiObject {
 }
 
 export interface Secret extends ApiObject {
+  readonly immutable?: boolean;
   readonly type?: string;
   /** The values are base64-encoded. */
   readonly data?: Readonly<Record<string, string>>;
