@@ -89,18 +89,20 @@ export const kubeletComponent: Component<void> = {
         2,
         [nodes, leases].flatMap((ref) => populate(plan, { ref })),
       );
+    const fail = (at: number): void =>
+      plan.add(at, 'unhealthy', {
+        kind: random.pick([...failures, 'liveness']),
+        for: `${random.integer(60)}s`,
+      });
+    if (random.chance(0.3)) fail(plan.time());
     plan.mix(6, [
-      (at) =>
-        plan.add(at, 'unhealthy', {
-          kind: random.pick([...failures, 'liveness']),
-          for: `${random.integer(60)}s`,
-        }),
+      fail,
       (at) => plan.add(at, 'edit', { pod: any(), image: `app:${random.integer(3)}` }),
       (at) => {
         mayFail(at, 'runtime', 'updateContainerResources');
         plan.add(at, 'edit', {
           pod: any(),
-          resources: { requests: { cpu: random.pick(['250m', '1', '1500m']) } },
+          resources: { requests: { cpu: random.pick(['250m', '1500m', '2']) } },
         });
       },
       (at) => {
@@ -222,15 +224,17 @@ export const kubeletComponent: Component<void> = {
   },
 };
 
-/** The requests fill the node, and the action `fill-volume` needs the volume. */
+/** Returns what the actions need: requests that fill the node, a volume, and a reaction to a failure. */
 function generateSpec(plan: Plan): object {
-  const resources = { requests: { cpu: plan.random.pick(['250m', '250m', '1']) } };
-  const main = { ...generateContainer(plan), ...(plan.random.chance(0.8) && { resources }) };
-  const volumeMounts = [{ name: 'scratch', mountPath: '/scratch' }];
-  return plan.random.pick([
-    { containers: [main] },
-    { volumes: [scratch], containers: [{ ...main, volumeMounts }] },
-  ]);
+  const { random } = plan;
+  const restartAll = { action: 'RestartAllContainers', exitCodes: { operator: 'In', values: [1, 2] } };
+  const features = [
+    { resources: { requests: { cpu: random.pick(['250m', '1']) } } },
+    { resources: { requests: { cpu: '750m' } }, volumeMounts: [{ name: 'scratch', mountPath: '/scratch' }] },
+    { [`${random.pick(failures.slice(1))}Probe`]: random.pick(valuesOf(plan).Probe) },
+    random.pick([{}, { restartPolicy: 'Never', restartPolicyRules: [restartAll] }]),
+  ].filter(() => random.chance(0.5));
+  return { volumes: [scratch], containers: [Object.assign(generateContainer(plan), ...features)] };
 }
 
 function valuesOf(plan: Plan) {

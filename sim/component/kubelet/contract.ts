@@ -63,9 +63,12 @@ export function generatePods(plan: Plan, generateSpec: () => object, options: Po
   create(startMillis + random.pick([0, 500]), 'a');
   if (startMillis > 0) create(startMillis + plan.time(), 'b');
   plan.mix(4, populate(plan, { ...population, base, names: podNames.slice(1) }));
+  const exit = (at: number): void =>
+    plan.add(at, 'exit', { container: random.integer(6), code: random.pick([0, 0, 1, 2]) });
+  if (random.chance(0.4)) exit(random.integer(plan.durationMillis));
   plan.mix(5, [
     (at) => plan.delete(at, pods, random.integer(6)),
-    (at) => plan.add(at, 'exit', { container: random.integer(6), code: random.pick([0, 0, 1, 2]) }),
+    exit,
     (at) =>
       plan.add(at, 'restart', { how: random.pick(['kill', 'kill', 'crash']), after: generateLength(plan) }),
     () => plan.add(plan.timeOfAnyStep(), 'crash-after-events', plan.magnitude(5, 300)),

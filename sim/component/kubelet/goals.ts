@@ -24,7 +24,7 @@ import { hookOutcome, nodeName, restartsForever } from './processes.ts';
 
 const rules = defineRules('kubelet', {
   'processes-match-pods': "A container gets its pod's current image and resources, and its status follows.",
-  'node-is-tidy': 'The Node is healthy and not overcommitted, and keeps nothing of pods that have ended.',
+  'node-is-tidy': 'The Node is healthy and not overcommitted, and keeps only the files that its pods need.',
 });
 
 /** The directories whose entries have the UID of a pod in their names. Only the first two outlive a pod's end. */
@@ -89,7 +89,10 @@ function checkContainer({ run, processes }: Machine, pod: Pod, container: Contai
   const [attempt] = processes.running(localUidOf(pod), name);
   if (attempt === undefined) {
     const { reason = '', message = '' } = status?.state?.waiting ?? {};
-    const isInvalid = /^CreateContainer|NeverPull/.test(reason) && !/injected|E[A-Z]{2,}/.test(message);
+    // The spec can name a missing key or path, or a feature that the node lacks.
+    const hasPath =
+      container.volumeDevices ?? container.volumeMounts?.some((one) => one.subPath || one.subPathExpr);
+    const isInvalid = /ConfigError|NeverPull/.test(reason) && (hasPath || !message.startsWith('failed to'));
     const isDue = message !== '' || (role === 'ephemeral' && !status?.state?.terminated);
     return isDue && !isInvalid && !lacksVolume(pod, snapshot) ? 'does not run' : undefined;
   }
@@ -123,7 +126,8 @@ export function fitsNode(some: readonly Pod[]): boolean {
   return sumOf('cpu') <= 2 && sumOf('memory') <= 8e9;
 }
 
-function* nodeProblems({ run, host, processes }: Machine, snapshot: Snapshot): Iterable<string> {
+function* nodeProblems(machine: Machine, snapshot: Snapshot): Iterable<string> {
+  const { run, host, processes } = machine;
   const { fileSystem } = host.disk;
   const running = processes.running().map(({ uid }) => uid);
   // If the runtime cannot undo the creation of a sandbox, its next process does.
@@ -142,6 +146,14 @@ function* nodeProblems({ run, host, processes }: Machine, snapshot: Snapshot): I
         yield `${directory}/${name} is left`;
     }
   }
+  for (const pod of machine.isCalmSince(0) && !machine.hadLocalFault ? snapshot.pods : [])
+    for (const attempt of processes.of(pod.metadata.uid)) {
+      const { uid, name, plan } = attempt;
+      const path = `pods/${plan.pod.namespace}_${plan.pod.name}_${uid}/${name}/${plan.config.attempt}.log`;
+      const isKept = processes.of(uid, name).slice(-2).includes(attempt) && pod.status?.reason !== 'Evicted';
+      const exists = ['/data', '/data/log'].some((root) => fileSystem.exists(`${root}/${path}`));
+      if (exists !== isKept && !isTerminating(pod)) yield `${path} is ${exists ? 'left' : 'lost'}`;
+    }
   const granted = activePods(snapshot).filter(
     (pod) => !isCritical(pod) && !pod.status?.conditions?.some(({ type }) => type === 'PodResizePending'),
   );

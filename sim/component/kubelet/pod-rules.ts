@@ -183,14 +183,18 @@ function checkSignal(machine: Machine, attempt: Attempt, isKill: boolean): void 
 
 function checkStatus(machine: Machine, before: Pod, pod: Pod): void {
   const { uid } = pod.metadata;
-  const isEvicted = ['Evicted', 'Terminated'].includes(pod.status?.reason ?? '');
+  const { phase, reason } = pod.status ?? {};
+  const isJustified = reason === before.status?.reason || mayFail(machine, pod, reason);
+  const hasRegressed =
+    before.status?.phase === 'Running' &&
+    phase === 'Pending' &&
+    machine.isCalmSince(0) &&
+    !machine.hadLocalFault;
   machine.run.check(
     rules['own-status'],
-    !isEvicted || machine.evictable.has(uid),
-    () => `${uid} was evicted`,
+    isJustified && !hasRegressed,
+    () => `${uid} became ${reason ?? phase}`,
   );
-  if (pod.status?.reason === 'OutOfcpu' && isPodActive(before))
-    machine.run.check(rules['own-status'], !fitsNode(rivalsOf(machine, pod)), () => `${uid} was rejected`);
   for (const { name, containerID, ready, started, restartCount, state } of allContainerStatuses(pod.status)) {
     const attempt = machine.processes.attempts.find(({ plan }) => containerID?.endsWith(plan.id));
     if (attempt === undefined) continue;
@@ -219,6 +223,13 @@ function checkStatus(machine: Machine, before: Pod, pod: Pod): void {
       isExact ? 'ended during its restart' : 'has a wrong exit code or restart count',
     );
   }
+}
+
+function mayFail(machine: Machine, pod: Pod, reason = ''): boolean {
+  if (reason === 'Evicted' || reason === 'Terminated') return machine.evictable.has(pod.metadata.uid);
+  if (reason === 'OutOfcpu' || reason === 'OutOfmemory') return !fitsNode(rivalsOf(machine, pod));
+  if (reason === 'NodeAffinity') return (pod.spec.nodeSelector ?? pod.spec.affinity) !== undefined;
+  return reason !== 'UnexpectedAdmissionError' || machine.processes.programs.has('plugin');
 }
 
 /** Returns each spec of the pods that had not ended when this one was created. */
