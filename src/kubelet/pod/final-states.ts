@@ -48,8 +48,13 @@ export function endingWaitingContainers(status: PodStatus): PodStatus {
   const { phase, conditions, initContainerStatuses: inits, containerStatuses } = status;
   if ((phase !== 'Succeeded' && phase !== 'Failed') || containerStatuses === undefined) return status;
   const message = 'The container could not be located when the pod was terminated';
-  const state = { terminated: { exitCode: 137, reason: 'ContainerStatusUnknown', message } };
-  const end = (one: ContainerStatus): ContainerStatus => (one.state?.waiting ? { ...one, state } : one);
+  const unknown = { exitCode: 137, reason: 'ContainerStatusUnknown', message };
+  const end = (one: ContainerStatus): ContainerStatus => {
+    // A sidecar can be waiting for its restart when the other containers finish.
+    const last = one.lastState?.terminated;
+    const terminated = last !== undefined && last.containerID === one.containerID ? last : unknown;
+    return one.state?.waiting ? { ...one, state: { terminated } } : one;
+  };
   const isInitialized = conditions?.some((one) => one.type === 'Initialized' && one.status === 'True');
   // Those after the first incomplete init container were never due.
   const due = inits?.find((one) => one.state?.terminated?.exitCode !== 0);

@@ -344,7 +344,8 @@ export class PodWorker {
       const changed = plan.actions.some((action) => action.type !== 'stopContainer');
       const retryAtMillis = nowMillis + this.#context.timing.podSyncRetryMillis;
       const retriesResize =
-        now.resizing.condition?.reason === 'Deferred' || this.#cgroup?.needsRetry === true;
+        ['Deferred', 'Error'].includes(now.resizing.condition?.reason ?? '') ||
+        this.#cgroup?.needsRetry === true;
       const resizeAtMillis = retriesResize ? retryAtMillis : Infinity;
       if (!changed)
         return Math.min(plan.wakeAtMillis, resizeAtMillis, finished ? Infinity : nowMillis + remainingMillis);
