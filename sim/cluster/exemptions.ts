@@ -48,7 +48,6 @@ export const exemptionTable = {
     'A container whose probe fails before the runtime reports its exit may run again, although it exited with 0.',
   'exempt-forgotten-stop':
     'A kubelet that restarts while it stops a container for a failed hook or probe may leave it running.',
-  'exempt-failed-resize': 'A resize that the runtime has rejected may wait for the periodic sync.',
   'exempt-abandoned-sandbox':
     'The files of a sandbox whose creation could not be undone may stay until the next restart.',
   'exempt-untainted-pressure':

@@ -201,11 +201,11 @@ function* fileProblems({ run, host, processes }: Machine, snapshot: Snapshot): I
       const { data, immutable } = mapOf(
         snapshot.state.get(secret ? secrets : configMaps, pod.metadata.namespace, textOf(source)),
       );
-      for (const { key, path } of source && !immutable ? listOf(items).map(mapOf) : []) {
-        const [actual, expected] = [
-          read(`${root}/${path}`, secret ? encodeBase64 : decodeUtf8),
-          mapOf(data)[textOf(key)],
-        ];
+      const files = new Map<unknown, unknown>();
+      for (const { key, path } of source && !immutable ? listOf(items).map(mapOf) : [])
+        files.set(path, mapOf(data)[textOf(key)] ?? files.get(path));
+      for (const [path, expected] of files) {
+        const actual = read(`${root}/${path}`, secret ? encodeBase64 : decodeUtf8);
         if (actual !== expected && path !== token && (expected !== undefined || sources.length === 1))
           yield `${root}/${path} is outdated`;
       }

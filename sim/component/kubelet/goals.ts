@@ -54,7 +54,7 @@ export function addGoals(machine: Machine, mayWait: (pod: Pod) => boolean): void
           if (problem === undefined) continue;
           const subject = `${container.name}#r${statusOf(pod, container.name)?.restartCount}`;
           yield discrepancy(pod, `has ${subject}, which ${problem}`, {
-            extraMillis: waitMillisOf(machine, pod),
+            extraMillis: waitMillisOf(pod),
           });
         }
       }
@@ -69,9 +69,7 @@ function activePods(snapshot: Snapshot): readonly Pod[] {
 }
 
 /** Sums the timers that can hold up a container of the pod. */
-function waitMillisOf({ run }: Machine, pod: Pod): number {
-  const hasError = pod.status?.conditions?.some(({ reason }) => reason === 'Error') === true;
-  if (run.exemptions.grant('exempt-failed-resize', pod.metadata.uid, hasError)) return timing.syncMillis;
+function waitMillisOf(pod: Pod): number {
   let millis = timing.restartBackoff.maxMillis + graceMillisOf(pod);
   for (const container of allContainers(pod.spec)) {
     millis += hookOutcome(container, 'postStart').millis;

@@ -7,6 +7,7 @@ import { configMaps, persistentVolumeClaims, secrets } from '../../../../../src/
 import { millisBounds } from '../../../../cluster/input/ranges.ts';
 import type { ContainerProcess } from '../../../../cluster/cluster-state.ts';
 import { findBehaviour } from '../../../../cluster/containers/behaviour.ts';
+import { servedPorts } from '../../../../cluster/containers/pod-ports.ts';
 import { isTerminating } from '../../workloads/objects.ts';
 import { graceMillisOf, localUidOf, outcomeOf, restartAfter, statusOf } from '../pod-policies.ts';
 import { afterReservations } from './reservations.ts';
@@ -105,11 +106,14 @@ function* running(
   if (isInit) return;
   const probes = [readinessProbe, startupProbe].filter((probe) => probe !== undefined);
   const isDeclared = (port: number | string | undefined): boolean =>
-    typeof port !== 'string' || container.ports?.some((one) => one.name === port) === true;
+    typeof port === 'number'
+      ? servedPorts(pod, name, snapshot.model.behaviours, []).includes(port)
+      : port === undefined || container.ports?.some((one) => one.name === port) === true;
   // The probes of a simulator's program, or of a port that the container may not serve, have no known result.
   const isModelled = (image !== 'host' || behaviour !== undefined) && behaviour?.port === undefined;
   const isKnown =
-    isModelled && probes.every(({ httpGet, tcpSocket }) => isDeclared((httpGet ?? tcpSocket)?.port));
+    isModelled &&
+    probes.every(({ httpGet, tcpSocket, grpc }) => isDeclared((httpGet ?? tcpSocket ?? grpc)?.port));
   if (probes.length > 0 && (!isKnown || (readinessProbe === undefined && !actual.ready))) return;
   const isReady = probes.length === 0 || actual.ready;
   const extraMillis = probes.reduce(
