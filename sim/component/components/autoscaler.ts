@@ -27,7 +27,7 @@ const rules = defineRules('autoscaler', {
 export const autoscalerComponent = defineReconciler({
   name: 'autoscaler',
   weight: 0.7,
-  durationsMillis: [60_000, 200_000],
+  durationsMillis: [30_000, 60_000, 200_000],
   writes: [horizontalPodAutoscalers],
   reads: [pods],
   calls: ['paths', 'deployments', 'deployments:write'],
@@ -41,7 +41,12 @@ export const autoscalerComponent = defineReconciler({
       ...each('averageValue MetricTarget.value', ['1', '3']),
       ...each('resource.name containerResource.name', ['cpu', 'memory']),
     };
-    const focus = ['spec.metrics', 'spec.behavior', 'spec.behavior.scaleDown.stabilizationWindowSeconds'];
+    const focus = [
+      'spec.metrics',
+      'spec.minReplicas',
+      'spec.behavior',
+      'spec.behavior.scaleDown.stabilizationWindowSeconds',
+    ];
     const spec = () => ({
       containers: [{ ...containers[0], resources: { requests: { cpu: '4', memory: '4' } } }],
     });
@@ -62,7 +67,7 @@ export const autoscalerComponent = defineReconciler({
         focus,
         isStable: true,
       }),
-      ...populateReportedPods(plan, {}, spec),
+      ...populateReportedPods(plan, { focus: ['spec.containers.resources'] }, spec),
     ];
   },
   setUp(run) {
@@ -87,8 +92,10 @@ export const autoscalerComponent = defineReconciler({
           const last = evaluationsIn(keyOf(one)).at(-1);
           if (!last || !equalJson(last.autoscaler.spec, one.spec)) continue;
           if (world.now > last.atMillis + periodMillis) yield discrepancy(one, 'is not evaluated');
+          const current = last.scale?.spec.replicas ?? 0;
+          if (current > 0 && last.proposals.length === 0 && one.spec.metrics?.some(({ object }) => !object))
+            yield discrepancy(one, 'does not read its metrics', { extraMillis: periodMillis });
           if (!last.scale || last.wanted === undefined) continue;
-          const current = last.scale.spec.replicas ?? 0;
           const wanted = Math.min(one.spec.maxReplicas, Math.max(one.spec.minReplicas ?? 1, last.wanted));
           const { selectPolicy, policies = [], windowMillis } = rulesOf(one, wanted > current);
           const extraMillis =

@@ -33,12 +33,13 @@ export const disruptionComponent = defineReconciler({
     const owner = { resource: owners[1]!.resource, object: 0 };
     if (random.chance(0.4))
       plan.add(1 + plan.time(), 'set-owner', { resource: 'replicasets', object: 0, owner, controller: true });
-    for (const choice of [0, 1, 2]) plan.add(1 + plan.time(), 'adopt', choice);
+    for (const choice of [0, 1, 2]) plan.add(random.pick([1, plan.time()]), 'adopt', choice);
+    plan.mix(2, [(at) => plan.patch(at, random.pick(owners), 0, { spec: { replicas: random.integer(5) } })]);
     return [
       ...owners.flatMap((ref) =>
         populate(plan, { ref, names: ['web'], focus: ['spec.replicas'], isStable: true }),
       ),
-      ...populateReportedPods(plan, { owners }),
+      ...populateReportedPods(plan, { owners, focus: ['metadata.labels'] }),
       ...populate(plan, { ref: podDisruptionBudgets, names: ['a', 'b'], base, edits: ['status', 'status'] }),
     ];
   },

@@ -33,7 +33,14 @@ export const namespaceComponent = defineReconciler({
     ...populate(plan, { ref: controllerRevisions, names: ['a/r', 'a/s'] }),
     ...populate(plan, { ref: configMaps, base: () => ({ data: { 'ca.crt': 'forged' } }), edits: ['data'] }),
     ...populate(plan, { ref: serviceAccounts }),
-    (at) => plan.delete(at, namespaces, 'a'),
+    (at) => {
+      // The cache may still show the deleted namespace when its namesake has content.
+      const laterMillis = at + plan.magnitude(100, 8000);
+      plan.delete(at, namespaces, 'a');
+      plan.add(at + plan.magnitude(5, 2000), 'stale', { resource: 'namespaces', for: '10s' });
+      plan.create(laterMillis, namespaces, { metadata: { name: 'a' } });
+      plan.create(laterMillis, configMaps, { metadata: { name: 'new', namespace: 'a' } });
+    },
     (at) => plan.delete(at, namespaces, random.integer(2)),
     planDiscoveryOutage(plan),
   ],

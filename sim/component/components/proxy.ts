@@ -55,10 +55,13 @@ export const proxyComponent: Component<void> = {
       'spec.internalTrafficPolicy',
       'metadata.labels',
     ];
+    const zoned = () => ({
+      metadata: { labels: { 'topology.kubernetes.io/zone': random.pick(['a', 'b']) } },
+    });
     plan.mix(15, [
-      ...populate(plan, { ref: services, names: ['a', 'b'], base, values, focus }),
+      ...populate(plan, { ref: services, names: ['a', 'b'], base, values, focus, isStable: true }),
       ...populateSlices(plan, addresses, nodeName),
-      ...populate(plan, { ref: nodes, names: [nodeName], focus: ['metadata.labels'] }),
+      ...populate(plan, { ref: nodes, names: [nodeName], base: zoned, edits: ['metadata'] }),
     ]);
     for (const port of ports.filter(() => random.chance(0.4)))
       plan.add(plan.timeOfAnyStep(), 'occupy', { port, for: `${plan.magnitude(100, 60_000)}ms` });

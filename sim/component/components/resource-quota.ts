@@ -42,20 +42,29 @@ export const resourceQuotaComponent = defineReconciler({
   name: 'resource-quota',
   weight: 0.8,
   // A run must end before the periodic recount hides a missed event.
-  durationsMillis: [10_000, 60_000, 120_000],
+  durationsMillis: [10_000, 60_000, 60_000],
   writes: [resourceQuotas],
   reads: [...counted.keys()],
   calls: ['paths'],
   actions: { 'discovery-outage': durationSchema },
   users(random, plan) {
     const [ref, limits] = random.pick([...counted].slice(1));
-    const base = () => ({ spec: { hard: random.pick([{ pods: '9' }, each(limits.join(' '), '9')]) } });
+    const base = () => ({
+      spec: random.pick([
+        { hard: { pods: '9' }, scopes: ['NotTerminating'] },
+        { hard: each(`pods ${limits.join(' ')}`, '9') },
+      ]),
+    });
     const values = { hard: [...counted.get(pods)!, ...limits].map((limit) => ({ [limit]: '8' })) };
     const focus = ['spec.containers.resources', 'spec.activeDeadlineSeconds', 'spec.priorityClassName'];
     if (random.chance(0.15)) planDiscoveryOutage(plan)(plan.time());
+    plan.mix(3, [
+      (at) => plan.patch(at, pods, random.integer(6), { spec: { activeDeadlineSeconds: 1 } }),
+      (at) => plan.patch(at, pods, random.integer(6), { status: { phase: 'Succeeded' } }, 'status'),
+    ]);
     if (random.chance(0.3)) planPodTurnover(plan);
     return [
-      ...populateReportedPods(plan, { focus, edits: ['status.phase'] }),
+      ...populateReportedPods(plan, { names: ['p', 'q'], focus, edits: ['status.phase'] }),
       ...populate(plan, {
         ref,
         names: ['a', 'b'],
@@ -66,7 +75,6 @@ export const resourceQuotaComponent = defineReconciler({
         names: ['a', 'b'],
         base,
         values,
-        edits: ['spec'],
         isStable: true,
       }),
     ];
@@ -85,6 +93,7 @@ export const resourceQuotaComponent = defineReconciler({
     return {
       controllers: [resourceQuota],
       actions: outage.actions,
+      quietMillis: 45_000,
       // As in Kubernetes, the discovery of a resource does not start a recount.
       waitMillis: () => (outage.hasOccurred() ? recountMillis : 0),
     };

@@ -2,7 +2,7 @@ import { endpointSlices, nodes, pods, services } from '../../../src/client/resou
 import { serviceLb } from '../../../src/controllers/network/service-lb.ts';
 import { fastControllerTiming } from '../../../src/controllers/timing.ts';
 import { populate } from '../objects/population.ts';
-import { each } from '../objects/vocabulary.ts';
+import { containers, each } from '../objects/vocabulary.ts';
 import { defineReconciler } from '../reconcilers/reconciler.ts';
 import {
   populateReportedNodes,
@@ -39,11 +39,14 @@ export const serviceLbComponent = defineReconciler({
       },
     });
     const focus = ['spec', 'spec', 'spec.ports', 'spec.type', 'status.loadBalancer.ingress.ip'];
+    const spec = () => ({
+      containers: [{ ...containers[0], ports: [{ containerPort: 80, hostPort: port() }] }],
+    });
     if (random.chance(0.15)) plan.add(plan.time(), 'reserve-port', port());
     return [
       ...populate(plan, { ref: services, names: ['a', 'b', 'c'], base, focus, values, edits: ['spec'] }),
       ...populateReportedNodes(plan, values),
-      ...populateReportedPods(plan, { names: ['p'], focus: ['spec.containers.ports'], values }),
+      ...populateReportedPods(plan, { names: ['p'], focus: ['spec.containers.ports'], values }, spec),
       ...populateSlices(plan, ['10.42.0.1']),
     ];
   },

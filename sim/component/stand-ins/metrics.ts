@@ -32,7 +32,7 @@ export interface Evaluation {
   wanted?: number;
 }
 
-/** Other pods have no metrics. */
+/** The second pod uses half as much as the first, and other pods have no metrics. */
 const measured = ['p', 'q'];
 const milli = (text: string) => quantityMilliValue(mustParseQuantity(text));
 
@@ -40,19 +40,14 @@ const milli = (text: string) => quantityMilliValue(mustParseQuantity(text));
 export function serveMetrics(run: Run) {
   const { api, calls, world } = run;
   const loads = [2, 3];
-  const respond = (metric: number, names: readonly string[]) => () => {
-    const [value, timestamp] = [`${loads[metric]}`, formatTime(api.wallMillis() + 1000)];
-    const sample = {
-      value,
-      timestamp,
-      window: '0s',
-      containers: [{ name: 'main', usage: { cpu: value, memory: value } }],
-    };
-    return {
-      metadata: {},
-      items: names.map((name) => ({ ...sample, metadata: { name }, describedObject: { name } })),
-    };
-  };
+  const respond = (metric: number, names: readonly string[]) => () => ({
+    metadata: {},
+    items: names.map((name, i) => {
+      const [value, timestamp] = [`${loads[metric]! / (i + 1)}`, formatTime(api.wallMillis() + 1000)];
+      const containers = [{ name: 'main', usage: { cpu: value, memory: value } }];
+      return { value, timestamp, window: '0s', containers, metadata: { name }, describedObject: { name } };
+    }),
+  });
   api.handlers.set('/apis/external.metrics.k8s.io', respond(0, ['total']));
   api.handlers.set(`/apis/custom.metrics.k8s.io/v1beta${1 + (variantOf(run) % 2)}`, respond(1, measured));
   api.handlers.set(podMetrics.group, respond(1, measured));
@@ -104,7 +99,7 @@ export function serveMetrics(run: Run) {
   return { loads, evaluationsIn };
 }
 
-/** Returns the replicas for a metric of which each series has `value`, as Kubernetes documents it. */
+/** Returns the replicas for a metric whose first series has `value`, as Kubernetes documents it. */
 function propose(
   { autoscaler, scale, targets = [], atMillis }: Evaluation,
   metric: MetricSpec,
@@ -133,7 +128,9 @@ function propose(
     targets.map((pod) => [pod.metadata.name, averageValue ? goal : requestOf(pod, metric)]),
   );
   const usage = new Map(
-    measured.filter((name) => averageValue ?? requests.has(name)).map((name) => [name, value]),
+    measured
+      .filter((name) => averageValue ?? requests.has(name))
+      .map((name) => [name, name === 'p' ? value : value / 2]),
   );
   const groups = new Map(
     targets.map((pod) => [pod.metadata.name, groupOf(pod, resource?.name === 'cpu', atMillis)]),

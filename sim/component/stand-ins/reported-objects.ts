@@ -52,7 +52,15 @@ export function populateReportedNodes(plan: Plan, values: Vocabulary = {}): Oper
     ['metadata.labels', 'status.addresses'],
     ['metadata', 'status.conditions'],
   ];
-  return populate(plan, { ref: nodes, names: ['node-1', 'node-2'], base, focus, values, edits });
+  return populate(plan, {
+    ref: nodes,
+    names: ['node-1', 'node-2'],
+    base,
+    focus,
+    values,
+    edits,
+    isStable: true,
+  });
 }
 
 /** Populates slices of the Services `a` and `b`, with endpoints on those nodes. */
@@ -75,6 +83,7 @@ export function populateSlices(plan: Plan, addresses: readonly string[], node = 
     names: ['a', 'b'],
     base,
     values,
-    edits: ['endpoints', 'metadata'],
+    edits: ['endpoints', 'endpoints', 'metadata'],
+    isStable: random.chance(0.6),
   });
 }

@@ -72,12 +72,17 @@ function published(targetRef: EndpointAddress['targetRef'], entry: string): Publ
 }
 
 /** Returns the entry that a publication of this kind must have for the pod, or undefined if it must have none. */
-export function expectedEntry(kind: string, { metadata, spec }: Service, pod: Pod, family = 'IPv4') {
-  const ips = pod.status?.podIPs?.map(({ ip }) => ip) ?? [pod.status?.podIP];
-  const ip = ips.find((one) => one && familyOf(one) === family);
+export function expectedEntry(kind: string, { metadata, spec }: Service, pod: Pod) {
+  const ip = (pod.status?.podIPs?.map((one) => one.ip) ?? [pod.status?.podIP]).find((one) =>
+    one?.includes('.'),
+  );
   if (ip === undefined || isPodTerminal(pod) || pod.metadata.namespace !== metadata.namespace)
     return undefined;
-  if (spec.selector === undefined || !selects({ matchLabels: spec.selector }, pod.metadata.labels))
+  if (
+    !spec.selector ||
+    spec.type === 'ExternalName' ||
+    !selects({ matchLabels: spec.selector }, pod.metadata.labels)
+  )
     return undefined;
   const sidecars = (pod.spec.initContainers ?? []).filter(({ restartPolicy }) => restartPolicy === 'Always');
   const declared = [...pod.spec.containers, ...sidecars].flatMap(({ ports = [] }) => ports);
@@ -94,8 +99,8 @@ export function expectedEntry(kind: string, { metadata, spec }: Service, pod: Po
   return hasNoPort || (terminating && !ready) ? undefined : entryOf(ip, ports, { ready });
 }
 
-export function familyOf(entry: string): 'IPv4' | 'IPv6' {
-  return /^\S*:/.test(entry) ? 'IPv6' : 'IPv4';
+export function familyOf(ip: string): 'IPv4' | 'IPv6' {
+  return ip.includes(':') ? 'IPv6' : 'IPv4';
 }
 
 export function isReadyEntry(entry: string | undefined): boolean {
@@ -110,10 +115,10 @@ export function mayWithdraw({ metadata, spec }: Service, pod: Pod): boolean {
 }
 
 /** Returns the entries that are correct for a pod. Its usual entry is the last. */
-export function allowedEntries(kind: string, service: Service, pod: Pod, isSuspect: boolean, family: string) {
+export function allowedEntries(kind: string, service: Service, pod: Pod, isSuspect: boolean) {
   const unready =
     isSuspect && mayWithdraw(service, pod) ? [{ ...pod, status: { ...pod.status, conditions: [] } }] : [];
-  return [...unready, pod].map((one) => expectedEntry(kind, service, one, family));
+  return [...unready, pod].map((one) => expectedEntry(kind, service, one));
 }
 
 function entryOf(

@@ -2,7 +2,7 @@ import { isNodeSuspect } from '../../../../src/api/nodes/node-state.ts';
 import { nodes, pods, services } from '../../../../src/client/resources.ts';
 import { objectLabel } from '../../../cluster/cluster-state.ts';
 import { isFrom, WorkloadChecker, type Problem, type Write } from '../workloads/workload-checker.ts';
-import { allowedEntries, familyOf, isPublication, publishedIn, serviceKeyOf } from './endpoint-rules.ts';
+import { allowedEntries, isPublication, publishedIn, serviceKeyOf } from './endpoint-rules.ts';
 
 /** Checks each entry that a controller writes against the pods, Services and nodes that it can have seen. */
 export class EndpointsMatch extends WorkloadChecker {
@@ -19,7 +19,7 @@ export class EndpointsMatch extends WorkloadChecker {
         const isSuspect =
           !request.guest &&
           view.named(nodes, undefined, pod.spec.nodeName).some((one) => one && isNodeSuspect(one));
-        return specs.flatMap((one) => allowedEntries(object.kind, one, pod, isSuspect, familyOf(entry)));
+        return specs.flatMap((one) => allowedEntries(object.kind, one, pod, isSuspect));
       });
       if (allowed.includes(entry)) continue;
       const instead = allowed[0] === undefined ? 'should not be listed' : `should be "${allowed[0]}"`;

@@ -170,6 +170,14 @@ function checkOrphaning({ object, previous, request, state }: Write): Problem {
   for (const reference of previous?.metadata.ownerReferences ?? []) {
     if (object.metadata.ownerReferences?.some(({ uid }) => uid === reference.uid) === true) continue;
     const owner = ownerOf(object, reference, state);
+    const known = state.history.track(reference.uid)?.[0]!.object;
+    if (
+      known &&
+      !request.guest &&
+      !object.metadata.ownerReferences?.length &&
+      !hasWaitedFor('orphan', known, state)
+    )
+      return `orphaned ${objectLabel(object)} instead of deleting it`;
     if (
       owner !== undefined &&
       !Object.values(cascadeFinalizers).some((one) => hasWaitedFor(one, owner, state))

@@ -1,5 +1,7 @@
+import { isNodeSuspect } from '../../../../../src/api/nodes/node-state.ts';
+import { isSuspectEndpoint } from '../../../../../src/api/services/suspect-addresses.ts';
 import type { Pod } from '../../../../../src/api/types/pod.ts';
-import type { EndpointSlice, Service } from '../../../../../src/api/types/service.ts';
+import type { Endpoint, EndpointSlice, Service } from '../../../../../src/api/types/service.ts';
 import { endpoints, endpointSlices, services } from '../../../../../src/client/resources.ts';
 import { objectLabel } from '../../../../cluster/cluster-state.ts';
 import { defineGoal } from '../../../rules/goal.ts';
@@ -7,7 +9,6 @@ import { defineWriteRule } from '../../../rules/write-rule.ts';
 import { controllerUidOf, isSameObject, isTerminating } from '../../workloads/objects.ts';
 import {
   allowedEntries,
-  familyOf,
   isPublication,
   publishedIn,
   serviceKeyOf,
@@ -35,7 +36,7 @@ export const serviceRules = [
   defineGoal({
     name: 'slices-describe-pods',
     requires:
-      "A Service owns its slices, which have its labels, its pods' topology, and no needless empty one.",
+      "A Service owns its slices, which have its labels, its pods' topology and suspicion, and no needless empty one.",
     of: ['endpointslice-controller'],
     *find(snapshot) {
       for (const service of snapshot.state.list(services).filter(selectsPods))
@@ -92,7 +93,7 @@ export const serviceRules = [
 ];
 
 function selectsPods({ spec }: Service): boolean {
-  return spec.selector !== undefined && spec.type !== 'ExternalName';
+  return spec.selector !== undefined && spec.type !== 'ExternalName' && spec.ipFamilies?.[0] !== 'IPv6';
 }
 
 function isMirror(slice: EndpointSlice): boolean {
@@ -129,18 +130,14 @@ function* entryDiscrepancies(
   const listed = new Set(own.flatMap(publishedIn));
   // A terminating Service gets no further slices.
   const mayLack = kind === 'Endpoints' ? listed.size >= addressesMax : isTerminating(service);
-  for (const family of (service.spec.ipFamilies ?? ['IPv4']).slice(0, kind === 'Endpoints' ? 1 : 2))
-    for (const pod of snapshot.pods) {
-      const allowed = allowedEntries(kind, service, pod, snapshot.isOnSuspectNode(pod), family);
-      if (allowed.at(-1) === undefined) continue;
-      const found = [...listed].find((one) => one.podUid === pod.metadata.uid && allowed.includes(one.entry));
-      if (found !== undefined) listed.delete(found);
-      else if (!mayLack)
-        yield discrepancy(
-          service,
-          `does not list ${pod.metadata.name} in its ${kind} as "${allowed.at(-1)}"`,
-        );
-    }
+  for (const pod of snapshot.pods) {
+    const allowed = allowedEntries(kind, service, pod, snapshot.isOnSuspectNode(pod));
+    if (allowed.at(-1) === undefined) continue;
+    const found = [...listed].find((one) => one.podUid === pod.metadata.uid && allowed.includes(one.entry));
+    if (found !== undefined) listed.delete(found);
+    else if (!mayLack)
+      yield discrepancy(service, `does not list ${pod.metadata.name} in its ${kind} as "${allowed.at(-1)}"`);
+  }
   for (const { podName, entry } of listed)
     yield discrepancy(service, `wrongly lists ${podName} as "${entry}" in its ${kind}`);
 }
@@ -148,10 +145,20 @@ function* entryDiscrepancies(
 function* sliceDiscrepancies(service: Service, snapshot: Snapshot): Iterable<Discrepancy> {
   const { metadata, spec } = service;
   const slices = managedSlicesOf(service, snapshot);
-  const filled = slices.filter((one) => one.endpoints?.length).map(({ addressType }) => addressType);
-  const empty = (spec.ipFamilies ?? ['IPv4']).filter((family) => !filled.includes(family));
-  yield* mismatch(service, 'the number of slices', slices.length, filled.length + empty.length);
+  const filled = slices.filter((one) => one.endpoints?.length);
+  yield* mismatch(service, 'the number of slices', slices.length, filled.length || 1);
   const isAuto = Object.keys(metadata.annotations ?? {}).some((key) => key.includes('.io/topology-'));
+  const listed = slices.flatMap((slice) => (slice.endpoints ?? []).map((one) => ({ slice, ...one })));
+  const isOnSuspect = ({ nodeName = '' }: Endpoint) => isNodeSuspect(snapshot.nodes.get(nodeName) ?? {});
+  const mayAvoid = !spec.publishNotReadyAddresses && spec.internalTrafficPolicy !== 'Local';
+  for (const one of listed) {
+    const trusted = listed.filter((other) => other.conditions?.ready && !isOnSuspect(other));
+    const isDue = mayAvoid && one.conditions?.ready && trusted.some(({ slice }) => slice === one.slice);
+    const isWrong = isSuspectEndpoint(one.slice, one)
+      ? !isOnSuspect(one) || trusted.length === 0
+      : isOnSuspect(one) && isDue;
+    if (isWrong) yield discrepancy(one.slice, `has the wrong suspicion of ${one.addresses[0]}`);
+  }
   for (const slice of slices) {
     yield* mismatch(slice, 'its owner', controllerUidOf(slice), metadata.uid);
     yield* mismatch(slice, 'its labels', slice.metadata.labels, {
@@ -184,7 +191,7 @@ function* routeDiscrepancies(service: Service, snapshot: Snapshot): Iterable<Dis
       name,
       node,
     ))
-      if (protocol === 'TCP' && familyOf(ip) === 'IPv4') {
+      if (protocol === 'TCP') {
         const routed = snapshot.model.serviceRulesOf(name).find(ip, port)?.endpoints ?? [];
         yield* mismatch(service, `its routes on ${name}`, routed.map(addressOf), internal);
       }
