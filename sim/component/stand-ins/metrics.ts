@@ -5,7 +5,6 @@ import { parseLabelSelector } from '../../../src/api/meta/selector.ts';
 import { isApiError } from '../../../src/api/meta/status.ts';
 import { isPodReady, readyCondition } from '../../../src/api/pods/state.ts';
 import { podTotals } from '../../../src/api/pods/totals.ts';
-import type { Deployment, ReplicaSet, StatefulSet } from '../../../src/api/types/apps.ts';
 import type { HorizontalPodAutoscaler, MetricSpec } from '../../../src/api/types/autoscaling.ts';
 import type { Scale } from '../../../src/api/types/core.ts';
 import type { ApiObject } from '../../../src/api/types/meta.ts';
