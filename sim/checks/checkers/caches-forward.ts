@@ -1,5 +1,6 @@
-import type { Checker, FactType, Observation, Violation } from '../../cluster/observations.ts';
+import type { FactType, Observation } from '../../cluster/observations.ts';
 import { Fifo } from '../../../src/base/fifo.ts';
+import { FactChecker } from './store/fact-checker.ts';
 
 /** The number of recent changes against which a list is checked. */
 const changesMax = 1000;
@@ -10,15 +11,14 @@ const changesMax = 1000;
  * change that was stored before it was requested, because a restarted component has no other way to detect a stale
  * server.
  */
-export class CachesForward implements Checker {
+export class CachesForward extends FactChecker {
   readonly name = 'caches-forward';
   readonly factTypes: readonly FactType[] = ['cache-moved', 'object-changed'];
-  exercised = false;
   readonly #newest = new Map<string, { readonly version: number; readonly atMillis: number }>();
 
   readonly #changes = new Fifo<{ readonly revision: number; readonly atMillis: number }>();
 
-  observe(observation: Observation): Violation | undefined {
+  protected check(observation: Observation): string | undefined {
     if (observation.type === 'object-changed') {
       this.#changes.push({ revision: observation.revision, atMillis: observation.atMillis });
       if (this.#changes.size > changesMax) this.#changes.shift();
@@ -27,8 +27,7 @@ export class CachesForward implements Checker {
     const { cache, resourceVersion, relisted, listedAtMillis, atMillis } = observation;
     const required = listedAtMillis === undefined ? 0 : this.#revisionBefore(listedAtMillis);
     if (resourceVersion < required) {
-      const message = `the cache of ${cache} was filled from a stale list: it has version ${resourceVersion}, but revision ${required} was stored before the list was requested`;
-      return { checker: this.name, atMillis, message };
+      return `the cache of ${cache} was filled from a stale list: it has version ${resourceVersion}, but revision ${required} was stored before the list was requested`;
     }
     const newest = this.#newest.get(cache);
     // A watch without a list feeds no cache, and several may run at once.
@@ -36,8 +35,7 @@ export class CachesForward implements Checker {
     this.#newest.set(cache, { version: resourceVersion, atMillis });
     this.exercised ||= !relisted;
     if (relisted || newest === undefined || resourceVersion >= newest.version) return undefined;
-    const message = `the cache of ${cache} went back in time without a relist: it received version ${resourceVersion}, but had been at ${newest.version} since ${newest.atMillis.toFixed(0)} ms`;
-    return { checker: this.name, atMillis, message };
+    return `the cache of ${cache} went back in time without a relist: it received version ${resourceVersion}, but had been at ${newest.version} since ${newest.atMillis.toFixed(0)} ms`;
   }
 
   #revisionBefore(millis: number): number {

@@ -7,9 +7,10 @@ import {
   type MemberId,
   type Term,
 } from '../../../src/raft/types.ts';
-import type { Checker, FactType, Observation, Violation } from '../../cluster/observations.ts';
+import type { FactType, Observation } from '../../cluster/observations.ts';
 import { MemberLogs } from './member-log.ts';
 import { missingMajority } from './raft/majority.ts';
+import { FactChecker } from './store/fact-checker.ts';
 
 type DiskRead = Observation & { readonly type: 'disk-read' };
 
@@ -25,7 +26,7 @@ type DiskRead = Observation & { readonly type: 'disk-read' };
  * - remove log segments only if the others hold its term, its vote, a snapshot and the entries after that;
  * - restart only with the term, the vote and the log that are durable.
  */
-export class DurableBeforeAck implements Checker {
+export class DurableBeforeAck extends FactChecker {
   readonly name = 'durable-before-ack';
   readonly factTypes: readonly FactType[] = [
     ...MemberLogs.factTypes,
@@ -35,7 +36,6 @@ export class DurableBeforeAck implements Checker {
     'segments-removed',
     'disk-read',
   ];
-  exercised = false;
   readonly #logs = new MemberLogs();
   /** The term of the last entry of each append, by the leader's term and the entry's index. */
   readonly #sentTerms = new Map<number, Map<number, Term>>();
@@ -46,13 +46,10 @@ export class DurableBeforeAck implements Checker {
   #currentConf: ConfState | undefined;
   #newestApplied = 0;
 
-  observe(observation: Observation): Violation | undefined {
+  protected check(observation: Observation): string | undefined {
     const loss = this.#checkWrite(observation);
     this.#logs.observe(observation);
-    const message = loss ?? this.#check(observation);
-    return message === undefined
-      ? undefined
-      : { checker: this.name, atMillis: observation.atMillis, message };
+    return loss ?? this.#check(observation);
   }
 
   /** Checks a write against the durable state that it replaces. */

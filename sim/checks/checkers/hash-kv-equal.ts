@@ -1,17 +1,17 @@
 import type { MemberId } from '../../../src/raft/types.ts';
-import type { Checker, FactType, Observation, Violation } from '../../cluster/observations.ts';
+import type { FactType, Observation } from '../../cluster/observations.ts';
+import { FactChecker } from './store/fact-checker.ts';
 
 /**
  * Checks that members with the same compact revision have the same HashKV at a revision (etcd's corruption
  * check).
  */
-export class HashKvEqual implements Checker {
+export class HashKvEqual extends FactChecker {
   readonly name = 'hash-kv-equal';
   readonly factTypes: readonly FactType[] = ['kv-hashed'];
-  exercised = false;
   readonly #first = new Map<string, { readonly member: MemberId; readonly hash: number }>();
 
-  observe(observation: Observation): Violation | undefined {
+  protected check(observation: Observation): string | undefined {
     if (observation.type !== 'kv-hashed') return undefined;
     const { member, revision, compactRevision, hash } = observation;
     const key = `${revision}/${compactRevision}`;
@@ -20,9 +20,9 @@ export class HashKvEqual implements Checker {
     else this.exercised = true;
     if (first === undefined || first.hash === hash) return undefined;
     const compacted = compactRevision > 0 ? `compacted at ${compactRevision}` : 'never compacted';
-    const message =
+    return (
       `the histories of ${first.member} and ${member} differ: at revision ${revision}, ${compacted}, ` +
-      `HashKV is ${first.hash} and ${hash}`;
-    return { checker: this.name, atMillis: observation.atMillis, message };
+      `HashKV is ${first.hash} and ${hash}`
+    );
   }
 }

@@ -1,7 +1,8 @@
 import type { Entry, Index, MemberId, Term } from '../../../src/raft/types.ts';
 import { hashBytes } from '../../engine/core/hash.ts';
-import type { Checker, FactType, Observation, Violation } from '../../cluster/observations.ts';
+import type { FactType, Observation } from '../../cluster/observations.ts';
 import { MemberLogs } from './member-log.ts';
+import { FactChecker } from './store/fact-checker.ts';
 
 interface KnownEntry {
   readonly member: MemberId;
@@ -15,15 +16,14 @@ interface KnownEntry {
  * Checks that two logs with an entry of the same index and term are identical up to that entry (Raft, figure
  * 3). By induction, it is enough to compare the entries' data and the terms of their predecessors.
  */
-export class LogMatching implements Checker {
+export class LogMatching extends FactChecker {
   readonly name = 'log-matching';
   readonly factTypes: readonly FactType[] = MemberLogs.factTypes;
-  exercised = false;
   /** For each index, one item per term that had an entry there. */
   readonly #known: KnownEntry[][] = [];
   readonly #logs = new MemberLogs();
 
-  observe(observation: Observation): Violation | undefined {
+  protected check(observation: Observation): string | undefined {
     this.#logs.observe(observation);
     if (observation.type !== 'log-opened' && observation.type !== 'entries-saved') return undefined;
     const { member, entries } = observation;
@@ -31,7 +31,7 @@ export class LogMatching implements Checker {
     let previousTerm = before === 'covered' ? undefined : before;
     for (const entry of entries) {
       const message = this.#compare(member, entry, previousTerm);
-      if (message !== undefined) return { checker: this.name, atMillis: observation.atMillis, message };
+      if (message !== undefined) return message;
       previousTerm = entry.term;
     }
     return undefined;

@@ -1,6 +1,7 @@
 import { decodeUtf8 } from '../../../src/base/bytes.ts';
 import type { Event } from '../../../src/mvcc/types.ts';
-import type { Checker, FactType, Observation, Violation } from '../../cluster/observations.ts';
+import type { FactType, Observation } from '../../cluster/observations.ts';
+import { FactChecker } from './store/fact-checker.ts';
 
 interface Acquisition {
   readonly holder: string;
@@ -13,10 +14,9 @@ interface Acquisition {
  * write to a guarded key may take effect after one with a newer token, even if the old holder thinks that it
  * still has the lock.
  */
-export class MutualExclusion implements Checker {
+export class MutualExclusion extends FactChecker {
   readonly name = 'mutual-exclusion';
   readonly factTypes: readonly FactType[] = ['lock-acquired', 'revision-applied'];
-  exercised = false;
   /** The existing keys under each lock, with their create revisions. */
   readonly #lockKeys = new Map<string, Map<string, number>>();
   readonly #guarded = new Map<
@@ -24,16 +24,12 @@ export class MutualExclusion implements Checker {
     { readonly value: string; readonly fence: number; readonly revision: number }
   >();
 
-  observe(observation: Observation): Violation | undefined {
-    const message =
-      observation.type === 'revision-applied'
-        ? this.#changed(observation.events)
-        : observation.type === 'lock-acquired'
-          ? this.#acquired(observation.lock, observation)
-          : undefined;
-    return message === undefined
-      ? undefined
-      : { checker: this.name, atMillis: observation.atMillis, message };
+  protected check(observation: Observation): string | undefined {
+    return observation.type === 'revision-applied'
+      ? this.#changed(observation.events)
+      : observation.type === 'lock-acquired'
+        ? this.#acquired(observation.lock, observation)
+        : undefined;
   }
 
   #acquired(

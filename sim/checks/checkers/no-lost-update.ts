@@ -1,16 +1,16 @@
 import type { ConfigMap } from '../../../src/api/types/core.ts';
-import type { Checker, FactType, Observation, Violation } from '../../cluster/observations.ts';
+import type { FactType, Observation } from '../../cluster/observations.ts';
+import { FactChecker } from './store/fact-checker.ts';
 
 /**
  * Checks optimistic concurrency: each update of a counter in a ConfigMap must increment it by exactly one.
  */
-export class NoLostUpdate implements Checker {
+export class NoLostUpdate extends FactChecker {
   readonly name = 'no-lost-update';
   readonly factTypes: readonly FactType[] = ['object-changed'];
-  exercised = false;
   readonly #counts = new Map<string, number>();
 
-  observe(observation: Observation): Violation | undefined {
+  protected check(observation: Observation): string | undefined {
     if (observation.type !== 'object-changed' || observation.object.kind !== 'ConfigMap') return undefined;
     const { data, metadata } = observation.object as ConfigMap;
     if (data?.['count'] === undefined) return undefined;
@@ -23,7 +23,6 @@ export class NoLostUpdate implements Checker {
     const count = Number(data['count']);
     this.#counts.set(metadata.uid, count);
     if (count === before + 1) return undefined;
-    const message = `lost update: ${metadata.name} went from ${before} to ${count} at revision ${observation.revision}; the write was based on a stale read`;
-    return { checker: this.name, atMillis: observation.atMillis, message };
+    return `lost update: ${metadata.name} went from ${before} to ${count} at revision ${observation.revision}; the write was based on a stale read`;
   }
 }

@@ -1,6 +1,7 @@
 import type { Entry, Index, MemberId, Term } from '../../../src/raft/types.ts';
 import { hashBytes, RollingHash } from '../../engine/core/hash.ts';
-import type { Checker, FactType, Observation, Violation } from '../../cluster/observations.ts';
+import type { FactType, Observation } from '../../cluster/observations.ts';
+import { FactChecker } from './store/fact-checker.ts';
 
 /** One applied entry in the cluster's hash chain. */
 interface Link {
@@ -22,7 +23,7 @@ interface State {
  * entries form one hash chain, and each member's next entry must be the chain's next link. The stores'
  * revisions and hashes are also compared, periodically and after each installed snapshot.
  */
-export class StateMachineSafety implements Checker {
+export class StateMachineSafety extends FactChecker {
   readonly name = 'state-machine-safety';
   readonly factTypes: readonly FactType[] = [
     'entry-applied',
@@ -30,7 +31,6 @@ export class StateMachineSafety implements Checker {
     'snapshot-installed',
     'log-opened',
   ];
-  exercised = false;
   readonly #chain = new Map<Index, Link>();
   readonly #states = new Map<Index, State>();
   /** The last index that each member applied in its current incarnation, if any. */
@@ -43,27 +43,20 @@ export class StateMachineSafety implements Checker {
     return { index: this.#newest, chain: this.#newest === 0 ? '' : this.#hash.digest() };
   }
 
-  observe(observation: Observation): Violation | undefined {
+  protected check(observation: Observation): string | undefined {
     switch (observation.type) {
       case 'log-opened':
         this.#applied.delete(observation.member);
         return undefined;
       case 'entry-applied':
-        return this.#violation(
-          observation.atMillis,
-          this.#apply(observation.member, observation.entry, observation.revision),
-        );
+        return this.#apply(observation.member, observation.entry, observation.revision);
       case 'state-hashed':
-        return this.#violation(
-          observation.atMillis,
-          this.#compare(observation.member, observation.index, observation),
-        );
+        return this.#compare(observation.member, observation.index, observation);
       case 'snapshot-installed':
         this.#applied.set(observation.member, observation.index);
-        return this.#violation(
-          observation.atMillis,
+        return (
           this.#installed(observation.member, observation.index, observation.revision) ??
-            this.#compare(observation.member, observation.index, observation),
+          this.#compare(observation.member, observation.index, observation)
         );
       default:
         return undefined;
@@ -121,9 +114,5 @@ export class StateMachineSafety implements Checker {
       `${first.member} and ${member} have different state after the same ${index} entries: ` +
       `${first.hash} of revision ${first.revision} and ${hash} of revision ${revision}`
     );
-  }
-
-  #violation(atMillis: number, message: string | undefined): Violation | undefined {
-    return message === undefined ? undefined : { checker: this.name, atMillis, message };
   }
 }

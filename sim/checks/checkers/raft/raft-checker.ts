@@ -5,28 +5,20 @@
 
 import type { Message } from '../../../../src/raft/messages.ts';
 import type { ConfState, Index, MemberId } from '../../../../src/raft/types.ts';
-import type { Checker, FactType, Observation, Violation } from '../../../cluster/observations.ts';
+import type { FactType, Observation } from '../../../cluster/observations.ts';
 import { MemberLogs } from '../member-log.ts';
+import { FactChecker } from '../store/fact-checker.ts';
 
 /** Tracks each member's durable log and applied configuration, for a checker of the messages that it sends. */
-export abstract class RaftChecker implements Checker {
-  abstract readonly name: string;
+export abstract class RaftChecker extends FactChecker {
   readonly factTypes: readonly FactType[] = [
     ...MemberLogs.factTypes,
     'entry-applied',
     'message-sent',
     'role-changed',
   ];
-  exercised = false;
   protected readonly logs = new MemberLogs();
   readonly #configurations = new Map<MemberId, ConfState>();
-
-  observe(observation: Observation): Violation | undefined {
-    const message = this.#check(observation);
-    return message === undefined
-      ? undefined
-      : { checker: this.name, atMillis: observation.atMillis, message };
-  }
 
   /** Returns the rule that sending the message breaks, if any. */
   protected abstract checkMessage(message: Message): string | undefined;
@@ -47,7 +39,7 @@ export abstract class RaftChecker implements Checker {
     return typeof found === 'number' && found < term ? found : undefined;
   }
 
-  #check(observation: Observation): string | undefined {
+  protected check(observation: Observation): string | undefined {
     switch (observation.type) {
       case 'message-sent':
         return this.checkMessage(observation.message);

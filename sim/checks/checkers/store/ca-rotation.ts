@@ -10,7 +10,8 @@ import {
 import { decodeKeyring, keyringKey, type Keyring } from '../../../../src/cluster/encryption/keyring.ts';
 import type { Event } from '../../../../src/mvcc/types.ts';
 import { withoutSimulatedCipher } from '../../../cluster/credentials/simulated-ciphers.ts';
-import type { Checker, FactType, Observation, Violation } from '../../../cluster/observations.ts';
+import type { FactType, Observation } from '../../../cluster/observations.ts';
+import { FactChecker } from './fact-checker.ts';
 
 type HostTrust = Extract<Observation, { type: 'trust-changed' }>;
 
@@ -20,10 +21,9 @@ const nodesPrefix = '/registry/minions/';
  * Checks that servers and nodes accept each other's certificates throughout a CA rotation, also those that are down.
  * Checks that the old CA key never decrypts a new token, and that nothing of it is valid once the rotation is complete.
  */
-export class CaRotation implements Checker {
+export class CaRotation extends FactChecker {
   readonly name = 'ca-rotation';
   readonly factTypes: readonly FactType[] = ['revision-applied', 'trust-changed', 'server-removal-requested'];
-  exercised = false;
   #rotation: Rotation | undefined;
   #keyring: Keyring | undefined;
   readonly #hosts = new Map<string, HostTrust>();
@@ -37,7 +37,7 @@ export class CaRotation implements Checker {
   /** The keys of the join tokens, each with the pin of the CA that was the only trusted one at its creation. */
   readonly #joinTokens = new Map<string, string | undefined>();
 
-  observe(fact: Observation): Violation | undefined {
+  protected check(fact: Observation): string | undefined {
     let message: string | undefined;
     if (fact.type === 'revision-applied')
       message = fact.events.map((event) => this.#changed(event)).find(Boolean);
@@ -46,7 +46,7 @@ export class CaRotation implements Checker {
       this.#hosts.set(fact.host, fact);
       message = this.#findRejection();
     }
-    return message === undefined ? undefined : { checker: this.name, atMillis: fact.atMillis, message };
+    return message;
   }
 
   #members(): readonly HostTrust[] {
