@@ -1,4 +1,4 @@
-import { deployments, jobs, pods, statefulSets } from '../../../src/client/resources.ts';
+import { cronJobs, deployments, jobs, pods, statefulSets } from '../../../src/client/resources.ts';
 import { activeJobDiscrepancies, scheduleDiscrepancies } from '../checkers/cluster/convergence/cron-jobs.ts';
 import { daemonSetDiscrepancies } from '../checkers/cluster/convergence/daemon-sets.ts';
 import {
@@ -13,7 +13,7 @@ import {
   statefulSetDiscrepancies,
 } from '../checkers/cluster/convergence/stateful-sets.ts';
 import { historyDiscrepancies } from '../checkers/cluster/convergence/workloads.ts';
-import { checkScheduledTime } from '../checkers/workloads/cronjob-rules.ts';
+import { checkLastRuns, checkScheduledTime } from '../checkers/workloads/cronjob-rules.ts';
 import { dependentRules } from '../checkers/workloads/dependent-rules.ts';
 import { checkBackoff } from '../checkers/workloads/job-rules.ts';
 import { checkPodWrite } from '../checkers/workloads/pod-decision.ts';
@@ -132,6 +132,13 @@ export const workloadRules = [
     ref: jobs,
     verbs: ['create'],
     check: checkScheduledTime,
+  }),
+  defineWriteRule({
+    name: 'reports-last-runs',
+    requires: "The times in a CronJob's status only advance, and only to those of its Jobs.",
+    of: ['cronjob-controller'],
+    ref: cronJobs,
+    check: checkLastRuns,
   }),
   ...dependentRules,
 ];

@@ -7,6 +7,7 @@ import { podRunnerActions } from '../stand-ins/pod-runner.ts';
 
 const writes = [daemonSets, pods, controllerRevisions];
 const problems = ['not-ready', 'unreachable', 'unschedulable', 'disk-pressure', 'network-unavailable'];
+const taintKeys = problems.map((name) => `node.kubernetes.io/${name}`);
 const placement = ['nodeSelector', 'nodeName', 'tolerations', 'affinity.nodeAffinity', 'hostNetwork'];
 
 export const daemonSetComponent = defineReconciler({
@@ -15,31 +16,29 @@ export const daemonSetComponent = defineReconciler({
   writes,
   reads: [nodes],
   actions: podRunnerActions,
-  users: (random, plan) => [
-    ...rolloutsOf(
-      plan,
-      daemonSets,
-      () => {
-        const maxSurge = random.integer(2);
-        return { updateStrategy: { rollingUpdate: { maxSurge, maxUnavailable: 1 - maxSurge } } };
-      },
-      ['spec.updateStrategy', ...placement.map((field) => `spec.template.spec.${field}`)],
-    ),
-    ...populate(plan, {
-      ref: nodes,
-      names: ['node-1', 'node-2', 'node-3', 'node-4'],
-      focus: ['metadata.labels', 'spec.taints'],
-      values: {
-        'Taint.key': [
-          'dedicated',
-          'dedicated',
-          'maintenance',
-          ...problems.map((name) => `node.kubernetes.io/${name}`),
-        ],
-      },
-    }),
-    ...podsOf(plan, daemonSets, ['unready', 'failed', 'succeeded']),
-    ...populate(plan, { ref: controllerRevisions }),
-  ],
+  users(random, plan) {
+    const tolerations = [
+      { key: taintKeys[0], operator: 'Exists', effect: 'NoExecute', tolerationSeconds: 5 },
+    ];
+    const spec = random.pick([{}, { nodeSelector: { disk: 'ssd' } }, { tolerations }]);
+    const special = () => {
+      const maxSurge = random.pick([0, 0, 0, 1, 1, '34%']);
+      const maxUnavailable = maxSurge === 0 ? random.pick([1, 2, '34%']) : 0;
+      return { updateStrategy: { rollingUpdate: { maxSurge, maxUnavailable } }, template: { spec } };
+    };
+    const base = () => {
+      const taints = [{ key: random.pick(taintKeys), effect: random.pick(['NoSchedule', 'NoExecute']) }];
+      const labels = { disk: random.pick(['ssd', 'ssd', 'ssd', 'hdd']) };
+      return { metadata: { labels }, spec: { taints: random.chance(0.4) ? taints : null } };
+    };
+    const focus = placement.map((field) => `spec.template.spec.${field}`);
+    const edits = ['metadata.labels', 'spec.taints', 'spec.taints'];
+    return [
+      ...rolloutsOf(plan, daemonSets, special, focus),
+      ...populate(plan, { ref: nodes, names: ['node-1', 'node-2', 'node-3', 'node-4'], base, edits }),
+      ...podsOf(plan, daemonSets, ['unready', 'failed', 'succeeded']),
+      ...populate(plan, { ref: controllerRevisions }),
+    ];
+  },
   setUp: (run) => ({ ...runWorkload(run, writes), controllers: [daemonSet] }),
 });

@@ -12,7 +12,7 @@ export const deploymentComponent = defineReconciler({
   reads: [pods],
   actions: podRunnerActions,
   users(random, plan) {
-    const strategy = random.pick([null, null, { type: 'Recreate' }]);
+    const strategy = random.pick([null, null, { rollingUpdate: { maxSurge: 0 } }, { type: 'Recreate' }]);
     return [
       ...rolloutsOf(
         plan,
@@ -25,6 +25,12 @@ export const deploymentComponent = defineReconciler({
         names: random.chance(0.15) ? ['stray'] : [],
         owners: [deployments],
       }),
+      // Scales in the middle of a rollout.
+      (at) => {
+        const containers = [{ name: 'main', image: 'app:2' }];
+        plan.patch(at, deployments, 0, { spec: { template: { spec: { containers } } } });
+        plan.patch(at + plan.magnitude(100, 8000), deployments, 0, { spec: { replicas: random.integer(7) } });
+      },
       ...podsOf(plan, replicaSets, ['unready', 'failed']),
     ];
   },

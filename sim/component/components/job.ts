@@ -6,6 +6,21 @@ import { defineReconciler } from '../reconcilers/reconciler.ts';
 import { podsOf, runWorkload } from '../reconcilers/workloads.ts';
 import { podRunnerActions } from '../stand-ins/pod-runner.ts';
 
+const policies = [
+  'podFailurePolicy',
+  'podFailurePolicy',
+  'backoffLimit',
+  'maxFailedIndexes',
+  'successPolicy',
+];
+/** Each of these excludes many other fields, so a seed starts from one of them. */
+const modes = [
+  {},
+  { podReplacementPolicy: 'Failed' },
+  { completionMode: 'Indexed', completions: 3 },
+  { backoffLimit: 2, template: { spec: { restartPolicy: 'OnFailure' } } },
+];
+
 export const jobComponent = defineReconciler({
   name: 'job',
   writes: [jobs, pods],
@@ -16,20 +31,23 @@ export const jobComponent = defineReconciler({
       names: ['work'],
       base() {
         const parallelism = 1 + random.integer(3);
-        return { spec: { parallelism, completions: random.pick([null, parallelism, parallelism, 4]) } };
+        return {
+          spec: {
+            parallelism,
+            completions: random.pick([null, parallelism, parallelism, 4]),
+            ...random.pick(modes),
+          },
+        };
       },
-      edits: ['spec', 'spec.parallelism'],
-      focus: [
-        'spec',
-        'spec',
-        'spec',
-        'spec.podFailurePolicy',
-        'spec.backoffLimit',
-        'spec.template.spec.restartPolicy',
-      ],
+      edits: ['spec.parallelism'],
+      focus: policies.flatMap((field) => ['spec', `spec.${field}`]),
       isStable: true,
     }),
     ...podsOf(plan, jobs, ['succeeded', 'succeeded', 'failed', 'failed', 'disrupted', 'restarted']),
+    (at) => {
+      const size = random.integer(5);
+      plan.patch(at, jobs, 0, { spec: { parallelism: size, completions: size } });
+    },
     (at) => {
       plan.patch(at, jobs, 0, { spec: { suspend: true } });
       plan.patch(at + plan.magnitude(1, 10_000), jobs, 0, { spec: { suspend: false } });

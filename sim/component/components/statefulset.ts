@@ -24,6 +24,7 @@ export const statefulSetComponent = defineReconciler({
     const retention = () => random.pick(['Retain', 'Delete']);
     const special = () => ({
       replicas: random.integer(5),
+      updateStrategy: { type: 'RollingUpdate', rollingUpdate: { partition: random.pick([0, 0, 1, 2]) } },
       podManagementPolicy,
       persistentVolumeClaimRetentionPolicy: { whenDeleted: retention(), whenScaled: retention() },
       volumeClaimTemplates,

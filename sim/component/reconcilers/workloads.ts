@@ -1,10 +1,12 @@
 /** What the components of the controllers that own pods have in common. */
 
+import { applyMergePatch } from '../../../src/api/patch/merge-patch.ts';
 import type { ApiObject } from '../../../src/api/types/meta.ts';
 import type { Pod } from '../../../src/api/types/pod.ts';
 import type { ResourceRef } from '../../../src/client/api-client.ts';
 import { keyOf } from '../../../src/client/informer.ts';
 import { pods } from '../../../src/client/resources.ts';
+import { expectationMillis } from '../../checks/checkers/cluster/convergence/expectations.ts';
 import { discrepancy } from '../../checks/checkers/cluster/convergence/snapshot.ts';
 import { controllerUidOf } from '../../checks/checkers/workloads/objects.ts';
 import { generalRules } from '../general-rules.ts';
@@ -31,7 +33,7 @@ export function rolloutsOf(
   return populate(plan, {
     ref,
     names: random.chance(0.2) ? ['web', 'web-1'] : ['web'],
-    base: () => ({ spec: { template: templateOf(), ...common, ...special() } }),
+    base: () => ({ spec: applyMergePatch({ template: templateOf(), ...common }, special()) }),
     edits: ['spec', 'spec', 'spec.template', 'spec.template', `spec.${Object.keys(special())[0]}`],
     focus: ['spec', ...focus.flatMap((path) => ['spec', path])],
     isStable: true,
@@ -45,12 +47,15 @@ export function podsOf(plan: Plan, owner: ResourceRef<ApiObject>, states: readon
     (state: string): Operation =>
     (at) => {
       const exit = state === 'failed' && { exitCode: random.pick([1, 1, 2, 137]) };
-      plan.add(at, 'pod-state', { pod: random.integer(12), state, ...exit });
+      // Limits and backoffs need the same event several times.
+      for (const delay of random.pick([[0], [0], [0, 5, 10], [0, 12_000, 12_005, 35_000]]))
+        plan.add(at + delay, 'pod-state', { pod: random.integer(12), state, ...exit });
     };
   const strays = populate(plan, {
     ref: pods,
-    names: random.chance(0.25) ? ['web-1', 'web-01'] : [],
-    base: () => ({ metadata: { labels: { app: 'web' } } }),
+    names: random.chance(0.35) ? ['web-1', 'web-01'] : [],
+    base: () => ({ metadata: { labels: { app: random.pick(['web', 'web', 'db']) } } }),
+    edits: ['metadata.labels'],
     focus: ['metadata', 'spec.nodeName'],
     owners: [owner],
   });
@@ -64,10 +69,10 @@ export function runWorkload(
   stepMillisMax = [10, 300, 2000][variantOf(run) % 3]!,
 ) {
   const { api } = run;
-  const isBroken = ({ spec }: Pod): boolean => variantOf(run) >= 8 && spec.containers[0]!.image === 'app:2';
+  const isBroken = ({ spec }: Pod): boolean => variantOf(run) >= 6 && spec.containers[0]!.image === 'app:2';
   const runner = new PodRunner(run, {
     stepMillisMax,
-    startsAs: (pod) => (isBroken(pod) ? 'unready' : 'ready'),
+    startsAs: (pod) => (!isBroken(pod) ? 'ready' : variantOf(run) % 2 ? 'unready' : undefined),
   });
   run.onChange(pods, ({ object }) => {
     if (object.status?.containerStatuses?.[0]?.ready === false && !isBroken(object))
@@ -96,13 +101,9 @@ export function runWorkload(
         .slice(0, 1)
         .map(({ object }) => discrepancy(object, 'is changing', { isProgress: true })),
   });
-  return { actions: runner.actions };
-}
-
-export function ownerUidOf(object: ApiObject | undefined): string | undefined {
-  return object?.metadata.ownerReferences?.find(({ controller }) => controller)?.uid;
-}
-
-export function ownedBy<T extends ApiObject>({ metadata }: ApiObject, all: readonly T[]): T[] {
-  return all.filter((one) => ownerUidOf(one) === metadata.uid);
+  // Only a pod whose events were skipped may leave the controller waiting for its expectations to expire.
+  return {
+    actions: runner.actions,
+    waitMillis: () => (run.bus.state.history.relistGapsOf('pods').length > 0 ? expectationMillis : 0),
+  };
 }

@@ -1,4 +1,5 @@
 import { formatTime } from '../../../src/api/formats/time.ts';
+import { allContainers } from '../../../src/api/pods/all-containers.ts';
 import { isPodReady, isPodTerminal, isPodTerminating, readyCondition } from '../../../src/api/pods/state.ts';
 import type { Container, Pod } from '../../../src/api/types/pod.ts';
 import { keyOf } from '../../../src/client/informer.ts';
@@ -67,15 +68,18 @@ export class PodRunner {
     const ready = state === 'ready';
     const { startTime = now, podIP = this.#nextAddress(), conditions = [] } = pod.status ?? {};
     const lastTransitionTime = (isPodReady(pod) === ready && readyCondition(pod)?.lastTransitionTime) || now;
-    const containerState =
+    const culprit = this.#run.world.random.stream('pod-runner/exits').pick(allContainers(pod.spec)).name;
+    const stateOf = (name: string) =>
       phases[state] === 'Running'
         ? { running: { startedAt: startTime } }
-        : { terminated: { exitCode, startedAt: startTime, finishedAt: now } };
+        : {
+            terminated: { exitCode: name === culprit ? exitCode : 0, startedAt: startTime, finishedAt: now },
+          };
     const restartCount =
       (pod.status?.containerStatuses?.[0]?.restartCount ?? 0) + Number(state === 'restarted');
     const statusOf = ({ name, image }: Container) => ({
       name,
-      state: containerState,
+      state: stateOf(name),
       lastState: {},
       ready,
       restartCount,

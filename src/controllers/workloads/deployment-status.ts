@@ -82,7 +82,7 @@ export function calculateRolloutStatus(deployment: Deployment, rollout: Rollout)
     .flatMap(({ status }) => status?.conditions ?? [])
     .find(({ type }) => type === 'ReplicaFailure');
   const conditionsWithFailure =
-    failure === undefined ? conditions : withCondition(conditions, failure, nowMillis);
+    failure === undefined ? conditions : withCondition(calculated.conditions ?? [], failure, nowMillis);
   if (progressDeadlineSeconds === noDeadline) {
     return { ...calculated, conditions: conditionsWithFailure.filter(({ type }) => type !== 'Progressing') };
   }

@@ -112,6 +112,19 @@ export function checkScheduledTime({ object: job, request, view }: Write<Job>): 
     : `created ${objectLabel(job)} for ${scheduledTimeOf(job)}`;
 }
 
+export function checkLastRuns({ object, previous, view }: Write<CronJob>): Problem {
+  const field = (['lastScheduleTime', 'lastSuccessfulTime'] as const).find((one) => {
+    const [before = '', time = ''] = [previous?.status?.[one], object.status?.[one]];
+    const name = `${object.metadata.name}-${Math.floor(Date.parse(time) / 60_000)}`;
+    const hasTime = (job: Job) =>
+      one === 'lastScheduleTime' ? job.metadata.name === name : job.status?.completionTime === time;
+    return (
+      time < before || (time > before && !view.tracks(jobs).some((track) => hasTime(track.at(-1)!.object)))
+    );
+  });
+  return field && `reported a wrong ${field} for ${objectLabel(object)}`;
+}
+
 /** Returns the scheduled wall-clock times in a period that are later than the CronJob's last run. */
 export function runsOf(
   { metadata, spec, status }: CronJob,

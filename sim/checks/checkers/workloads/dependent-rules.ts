@@ -69,16 +69,17 @@ export const dependentRules = [
   }),
   defineWriteRule({
     name: 'keeps-foreign-state',
-    requires: 'A workload controller keeps the finalizers and conditions of other controllers.',
+    requires: 'A workload controller keeps the finalizers, owners and conditions of other controllers.',
     of,
     verbs: ['update', 'patch'],
     check({ object, previous }) {
       const namesOf = ({ metadata, status }: Job): string[] => [
         ...(metadata.finalizers ?? []),
+        ...(metadata.ownerReferences ?? []).map(({ apiVersion }) => apiVersion),
         ...(status?.conditions ?? []).map(({ type }) => type),
       ];
       const lost = namesOf(previous as Job).find(
-        (name) => name.includes('/') && name !== trackingFinalizer && !namesOf(object as Job).includes(name),
+        (name) => name.includes('.') && name !== trackingFinalizer && !namesOf(object as Job).includes(name),
       );
       return lost && `removed ${lost} from ${objectLabel(object)}`;
     },

@@ -3,8 +3,9 @@ import { isPodActive, isPodTerminal } from '../../../../src/api/pods/state.ts';
 import type { Job } from '../../../../src/api/types/batch.ts';
 import type { Pod } from '../../../../src/api/types/pod.ts';
 import { jobs, pods } from '../../../../src/client/resources.ts';
-import { isKind, objectLabel, type ClusterState } from '../../../cluster/cluster-state.ts';
+import { isKind, objectLabel, tracksOfKind, type ClusterState } from '../../../cluster/cluster-state.ts';
 import type { Observation, Violation } from '../../../cluster/observations.ts';
+import { selects } from '../cluster/scheduling-rules.ts';
 import {
   conditionOf,
   indexOf,
@@ -24,7 +25,7 @@ import {
   meetsSuccessPolicy,
 } from './job-policies.ts';
 import { checkStatus, mayEndEarly } from './job-status.ts';
-import { controllerUidOf, hasFinalizer, isTerminating } from './objects.ts';
+import { controllerUidOf, hasFinalizer, isTerminating, selectorOf } from './objects.ts';
 import { checkDeletionOrder, checkPodWrite, type PodDecision } from './pod-decision.ts';
 import { isFrom, WorkloadChecker, type Problem, type Write } from './workload-checker.ts';
 
@@ -38,10 +39,14 @@ export class JobRules extends WorkloadChecker {
 
   override observe(observation: Observation, state: ClusterState): Violation | undefined {
     if (observation.type === 'object-changed') {
-      const { object, change, revision } = observation;
+      const { object, previous, change, revision } = observation;
       if (isKind(object, jobs) && change === 'DELETED') this.#pods.forget(object);
       const job = isKind(object, pods) ? jobOf(object, state) : undefined;
       if (job !== undefined) this.#pods.update(job, object as Pod, revision);
+      // A Job cannot count a pod that a user takes away from it.
+      const former = previous && isKind(previous, pods) ? jobOf(previous, state) : undefined;
+      if (former && (former !== job || !selects(selectorOf(former), object.metadata.labels)))
+        this.#pods.exempt(former, object as Pod);
     }
     return super.observe(observation, state);
   }
@@ -65,7 +70,8 @@ export class JobRules extends WorkloadChecker {
    */
   #checkRelease(write: Write<Pod>): Problem {
     const { object: pod, view, state } = write;
-    const problem = checkRecorded(write);
+    if (controllerUidOf(pod) !== controllerUidOf(write.previous!)) return undefined;
+    const problem = checkRecorded(write) ?? checkReplaced(write);
     if (problem === undefined || view.versions(pods, pod.metadata.uid).every(isPodTerminal)) return problem;
     const job = jobOf(pod, state)!;
     const hasOutcome = conditionOf(job, ...outcomeConditions) !== undefined;
@@ -221,12 +227,34 @@ function checkRecorded({ object: pod, previous, isRemoval, state }: Write<Pod>):
   return `removed the tracking finalizer of ${objectLabel(pod)}, which has ${pod.status?.phase?.toLowerCase()}, but ${objectLabel(job)} has not recorded it`;
 }
 
-function isIndexOpen({ spec, status }: Job, index: number): boolean {
+/** With `backoffLimitPerIndex`, the last failed pod of an open index holds its failure count. */
+function checkReplaced({ object: pod, view, state }: Write<Pod>): Problem {
+  const job = jobOf(pod, state);
+  if (
+    job?.spec.backoffLimitPerIndex === undefined ||
+    pod.status?.phase !== 'Failed' ||
+    hasFinalizer(pod, trackingFinalizer)
+  )
+    return undefined;
+  const isOpen = (one: Job) =>
+    isIndexOpen(one, indexOf(pod)) && !isTerminating(one) && !conditionOf(one, ...outcomeConditions);
+  const isLast =
+    tracksOfKind(state.history.ownedBy(job.metadata.uid), pods).filter(
+      ([first]) => indexOf(first!.object) === indexOf(pod),
+    ).length === 1;
+  return isLast && [job, ...view.versions(jobs, job.metadata.uid)].every(isOpen)
+    ? `released ${objectLabel(pod)} before its index had a replacement`
+    : undefined;
+}
+
+export function isIndexOpen({ spec, status }: Job, index: number): boolean {
   const isFinished = listsIndex(status?.completedIndexes, index) || listsIndex(status?.failedIndexes, index);
   return index < (spec.completions ?? 0) && !isFinished;
 }
 
-function jobOf(pod: Pod, state: ClusterState): Job | undefined {
+export function jobOf(pod: Pod, state: ClusterState): Job | undefined {
   const owner = state.byUid(controllerUidOf(pod) ?? '');
-  return owner !== undefined && isKind(owner, jobs) ? owner : undefined;
+  return owner !== undefined && isKind(owner, jobs) && owner.metadata.namespace === pod.metadata.namespace
+    ? owner
+    : undefined;
 }

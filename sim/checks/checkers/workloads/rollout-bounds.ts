@@ -212,7 +212,7 @@ function checkReport({ object: set, previous, view }: Write): Problem {
 }
 
 /** Reports whether the Deployment was scaled after the controller last resized the ReplicaSet. */
-function wasResized(deployment: Deployment, { metadata }: ReplicaSet): boolean {
+export function wasResized(deployment: Deployment, { metadata }: ReplicaSet): boolean {
   const desired = metadata.annotations?.['deployment.kubernetes.io/desired-replicas'];
   return desired !== undefined && Number(desired) !== replicasOf(deployment);
 }

@@ -64,7 +64,9 @@ function* setDiscrepancies(
     numberReady: counted.filter(isPodReady).length,
     numberAvailable: snapshot.availableCount(counted, minReadySeconds),
     numberUnavailable: eligible.length - (set.status?.numberAvailable ?? 0),
-    numberMisscheduled: new Set([...eligible, ...kept.map(nodeOf)]).size - eligible.length,
+    numberMisscheduled:
+      new Set([...eligible, ...kept.map(nodeOf).filter((name) => snapshot.nodes.has(name))]).size -
+      eligible.length,
     updatedNumberScheduled: counted.filter(isCurrent).length,
   });
 }

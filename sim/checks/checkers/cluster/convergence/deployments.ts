@@ -10,7 +10,7 @@ import {
   revisionOf,
   sumOf,
 } from '../../workloads/objects.ts';
-import { boundsOf, isRolledOut, progressOf } from '../../workloads/rollout-bounds.ts';
+import { boundsOf, isRolledOut, progressOf, wasResized } from '../../workloads/rollout-bounds.ts';
 import { mayBeRejected } from './admission.ts';
 import { discrepancy, mismatch, statusDiscrepancies, type Discrepancy, type Snapshot } from './snapshot.ts';
 import { ownershipDiscrepancies } from './workloads.ts';
@@ -94,6 +94,8 @@ export function* rolloutReportDiscrepancies(snapshot: Snapshot): Iterable<Discre
     if ((spec.paused || isRolledOut(deployment)) && idle.length > spec.revisionHistoryLimit!)
       yield discrepancy(deployment, 'has more old ReplicaSets than its revisionHistoryLimit');
     if (spec.paused) continue;
+    const unscaled = sets.find((set) => replicasOf(set) > 0 && wasResized(deployment, set));
+    if (unscaled !== undefined) yield discrepancy(unscaled, 'has not been scaled with its Deployment');
     const hasFailure = sets.some((set) => conditionOf(set, 'ReplicaFailure'));
     yield* mismatch(deployment, 'ReplicaFailure', !!conditionOf(deployment, 'ReplicaFailure'), hasFailure);
     if (isRolledOut(deployment))

@@ -5,7 +5,7 @@ import { controllerUidOf, isTerminating } from '../../workloads/objects.ts';
 import type { Discrepancy, Snapshot } from './snapshot.ts';
 
 /** How long a controller waits for a pod that it has created or deleted to change in its cache. */
-const expectationMillis = 300_000;
+export const expectationMillis = 300_000;
 
 /**
  * Grants that wait only if the run can have withheld the event from the owner's controller: a relist skipped the

@@ -3,7 +3,7 @@ import type { Job } from '../../../../../src/api/types/batch.ts';
 import type { Pod } from '../../../../../src/api/types/pod.ts';
 import { jobs, pods as podResource } from '../../../../../src/client/resources.ts';
 import { tracksOfKind } from '../../../../cluster/cluster-state.ts';
-import { conditionOf, trackingFinalizer } from '../../workloads/job-pods.ts';
+import { conditionOf, indexOf, trackingFinalizer } from '../../workloads/job-pods.ts';
 import {
   backoffMillis,
   containersOf,
@@ -12,6 +12,7 @@ import {
   isManaged,
   meetsSuccessPolicy,
 } from '../../workloads/job-policies.ts';
+import { isIndexOpen, jobOf } from '../../workloads/job-rules.ts';
 import {
   controllerRefOf,
   controllerUidOf,
@@ -89,6 +90,14 @@ function* sizeDiscrepancies(job: Job, pods: readonly Pod[], snapshot: Snapshot):
   const needed = suspend === true ? 0 : Math.min(parallelism, open);
   const present = active + (job.spec.podReplacementPolicy === 'Failed' ? stopping : 0);
   const problem = `has ${active} active pods instead of ${needed}`;
+  const indexes = new Set(
+    pods
+      .filter(isPodActive)
+      .map(indexOf)
+      .filter((index) => isIndexOpen(job, index)),
+  );
+  if (job.spec.completionMode === 'Indexed' && indexes.size < active)
+    yield discrepancy(job, 'runs an index that it does not need');
   if (active > needed) yield discrepancy(job, problem);
   if (
     present < needed &&
@@ -124,8 +133,8 @@ function latestRetryMillis(job: Job, { state, health: { clockErrorMillis } }: Sn
 
 export function* trackingDiscrepancies(snapshot: Snapshot): Iterable<Discrepancy> {
   for (const pod of snapshot.pods) {
-    const { kind = 'Job', uid = '' } = controllerRefOf(pod) ?? {};
-    const job = snapshot.state.byUid(uid) as Job | undefined;
+    const { kind = 'Job' } = controllerRefOf(pod) ?? {};
+    const job = jobOf(pod, snapshot.state);
     if (kind !== 'Job' || (job !== undefined && !isManaged(job))) continue;
     const isCounted = job !== undefined && !isTerminating(job) && !isFinished(job);
     if (hasFinalizer(pod, trackingFinalizer) ? !isCounted : isCounted && isPodActive(pod))
