@@ -20,8 +20,8 @@ export const regressionMutants: readonly Mutant[] = [
     edits: [
       {
         file: 'src/scheduler/plugins/volume-binding.ts',
-        find: 'if (current.metadata.uid === uid) return',
-        replace: 'return',
+        find: 'current.metadata.uid !== uid',
+        replace: 'false',
       },
     ],
     witnesses: ['test/sim/found/claim-replaced-while-binding.yaml'],

@@ -136,6 +136,13 @@ export const schedulingRules = [
     find: volumes.ephemeralDiscrepancies,
     isPublic: true,
   }),
+  defineWriteRule({
+    name: 'claims-follow-templates',
+    requires: "A claim that is created for a pod has its template's labels, and an active pod controls it.",
+    of: ['ephemeral-volume-controller', 'resourceclaim-controller'],
+    verbs: ['create'],
+    check: storage.checkTemplatedClaim,
+  }),
   defineGoal({
     name: 'protection-ends',
     requires: 'A deleted claim, volume or VolumeAttributesClass loses its finalizer once it is unused.',

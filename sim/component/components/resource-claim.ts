@@ -30,14 +30,19 @@ export const resourceClaimComponent = defineReconciler({
       },
     });
     const reserve = (at: number): void => plan.add(at, 'reserve', random.integer(12));
-    for (let left = 4; left > 0; left--) reserve(plan.time());
+    for (let left = 8; left > 0; left--) reserve(plan.time());
     return [
       ...populate(plan, {
         ref: resourceClaimTemplates,
         names: ['a', 'b'],
         base: () => ({ spec: { spec: claimSpec } }),
       }),
-      ...populate(plan, { ref: resourceClaims, names: ['a'], base: () => ({ spec: claimSpec }) }),
+      ...populate(plan, {
+        ref: resourceClaims,
+        names: ['a'],
+        base: () => ({ spec: claimSpec }),
+        isStable: true,
+      }),
       ...populate(plan, { ref: pods, names: ['p', 'q', 'r'], base, isSparse: true }),
       (at) => plan.patch(at, pods, random.integer(12), { status: { phase: 'Succeeded' } }, 'status'),
       reserve,

@@ -8,7 +8,10 @@ const claimSpec = { accessModes: ['ReadWriteOnce'], resources: { requests: { sto
 /** The choices for a pod's volumes. */
 export const podVolumes = [
   ...['a', 'b'].map((name) => ({ name, persistentVolumeClaim: { claimName: name } })),
-  { name: 'data', ephemeral: { volumeClaimTemplate: { spec: claimSpec } } },
+  {
+    name: 'data',
+    ephemeral: { volumeClaimTemplate: { metadata: { labels: { app: 'db' } }, spec: claimSpec } },
+  },
 ];
 
 export function podsWithClaims(random: RandomStream, volumes = podVolumes): Population {

@@ -1,7 +1,8 @@
 /** Checks the writes that bind and protect volumes. */
 
-import { equalJson } from '../../../../src/api/formats/json.ts';
+import { equalJson, mapOf } from '../../../../src/api/formats/json.ts';
 import { storageClassOf } from '../../../../src/api/kinds/volumes.ts';
+import { isPodActive } from '../../../../src/api/pods/state.ts';
 import { isBound, selectedNodeAnnotation } from '../../../../src/api/storage/binding.ts';
 import type { ApiObject } from '../../../../src/api/types/meta.ts';
 import type {
@@ -10,7 +11,7 @@ import type {
 } from '../../../../src/api/types/storage.ts';
 import * as resources from '../../../../src/client/resources.ts';
 import { isKind, type ClusterState } from '../../../cluster/cluster-state.ts';
-import { isTerminating } from '../workloads/objects.ts';
+import { controllerUidOf, isTerminating } from '../workloads/objects.ts';
 import type { Problem, Write } from '../workloads/workload-checker.ts';
 import { isReservedFor, mayBind, sizeOf } from './volume-matching.ts';
 
@@ -68,6 +69,24 @@ export function checkCleanedVolume({ object: { metadata }, view }: Write<Volume>
   const cleaners = view.named(pods, 'kube-system', `remove-${metadata.name}`);
   if (isGone || cleaners.some((pod) => pod?.status?.phase === 'Succeeded')) return undefined;
   return `deleted ${metadata.name}, whose data is still on ${node}`;
+}
+
+export function checkTemplatedClaim({ object: claim, view }: Write): Problem {
+  if (!claim.kind?.endsWith('Claim')) return undefined;
+  const { name, namespace, labels } = claim.metadata;
+  const templates = view
+    .versions(pods, controllerUidOf(claim))
+    .filter(isPodActive)
+    .flatMap(({ spec }) => [
+      ...(spec.volumes ?? []).map(({ ephemeral }) => mapOf(ephemeral)['volumeClaimTemplate']),
+      ...(spec.resourceClaims ?? [])
+        .flatMap((one) =>
+          view.named(resources.resourceClaimTemplates, namespace, one.resourceClaimTemplateName),
+        )
+        .map((template) => template?.spec),
+    ]);
+  const isSource = (one: unknown) => one && equalJson(mapOf(mapOf(one)['metadata'])['labels'], labels);
+  return templates.some(isSource) ? undefined : `created ${name} from no template of an active pod`;
 }
 
 export function usesAttributes(
