@@ -27,8 +27,8 @@ export interface Decision {
   readonly neighbours: Neighbours;
   /** Whether it certainly saw the current labels of the pod, and the current labels and taints of all nodes. */
   readonly knewTopology: boolean;
-  /** The names of the pod's claims, except those of which it may have seen a deleted namesake. */
-  readonly claims: readonly string[];
+  /** False if it may have seen a deleted namesake of one of the pod's claims. */
+  readonly knewClaims: boolean;
 }
 
 /** Why a decision was wrong. `detail` continues the sentence "POD was bound to NODE, ". */
@@ -235,8 +235,8 @@ export abstract class BindingChecker implements Checker {
         equalJson(metadata.labels, pod.metadata.labels),
       );
     const neighbours = this.#neighbours(uid, host, known, state);
-    const claims = this.#changedAt.claims <= known.claims ? claimsOf(pod) : [];
-    const wrong = this.check({ pod, node, nodeVersions, neighbours, knewTopology, claims }, state);
+    const knewClaims = this.#changedAt.claims <= known.claims;
+    const wrong = this.check({ pod, node, nodeVersions, neighbours, knewTopology, knewClaims }, state);
     if (wrong === undefined) return;
     const involved = [...wrong.others.slice(-shownOthersMax), pod];
     const suspect = {

@@ -130,7 +130,7 @@ export function taintProblem({ tolerations }: PodSpec, taints: readonly Taint[] 
   return taint && `it does not tolerate the taint ${taint.key}:${taint.effect}`;
 }
 
-export const cordonTaint: Taint = { key: 'node.kubernetes.io/unschedulable', effect: 'NoSchedule' };
+const cordonTaint: Taint = { key: 'node.kubernetes.io/unschedulable', effect: 'NoSchedule' };
 
 /** Checks the constraints that depend only on the node. */
 export function nodeProblem({ spec }: Pod, node: Node): string | undefined {

@@ -1,7 +1,7 @@
-import { persistentVolumeClaims, persistentVolumes } from '../../../../src/client/resources.ts';
 import type { ClusterState } from '../../../cluster/cluster-state.ts';
 import { isForeignClaim } from '../workloads/objects.ts';
 import { BindingChecker, type Decision, type Misplacement } from './binding-checker.ts';
+import { claimObjectsOf, volumeOf } from './placement.ts';
 import {
   hostPortConflict,
   nodeProblem,
@@ -19,17 +19,13 @@ export class ValidPlacement extends BindingChecker {
   readonly name = 'valid-placement';
 
   protected check(decision: Decision, state: ClusterState): Misplacement | undefined {
-    const { pod, node, nodeVersions, neighbours, knewTopology, claims } = decision;
+    const { pod, node, nodeVersions, neighbours, knewTopology, knewClaims } = decision;
     this.exercised = true;
-    const stored = claims.flatMap(
-      (name) => state.get(persistentVolumeClaims, pod.metadata.namespace, name) ?? [],
-    );
+    const stored = knewClaims ? claimObjectsOf(state, pod) : [];
     const foreign = stored.find((claim) => isForeignClaim(pod, claim));
     if (foreign !== undefined)
       return { detail: `but it does not own the ephemeral claim ${foreign.metadata.name}`, others: [] };
-    const volumes = stored.flatMap(
-      ({ spec }) => state.get(persistentVolumes, undefined, spec.volumeName ?? '') ?? [],
-    );
+    const volumes = stored.flatMap((claim) => volumeOf(state, claim) ?? []);
     const problems = nodeVersions.map(
       (version) =>
         nodeProblem(pod, version) ??

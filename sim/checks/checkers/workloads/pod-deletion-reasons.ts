@@ -7,7 +7,6 @@ import type { Pod } from '../../../../src/api/types/pod.ts';
 import { nodes, pods } from '../../../../src/client/resources.ts';
 import type { ControllerTiming } from '../../../../src/controllers/timing.ts';
 import { cacheNameOf } from '../../../cluster/api-request.ts';
-import type { Track } from '../../../cluster/object-history.ts';
 import { managedTaints } from '../cluster/node-rules.ts';
 import { leastEvictionDelayMillis, toleratedMillis } from './eviction-delay.ts';
 import { isTerminating } from './objects.ts';
@@ -95,7 +94,7 @@ export function checkTaintEviction(write: Write<Pod>): Problem {
     return `it tolerates the taints of ${node.metadata.name} for ${limitMillis} ms, and only ${Math.round(request.sentAtMillis - sinceMillis)} ms have passed`;
   };
   return unlessAny(
-    view.named(nodes, undefined, object.spec.nodeName ?? '').filter((node) => node !== undefined),
+    view.named(nodes, undefined, object.spec.nodeName).filter((node) => node !== undefined),
     (node) => unlessAny(seenPods, (pod) => check(node, pod), 'it did not exist when the request was sent'),
     'it is not on a node with a NoExecute taint',
   );

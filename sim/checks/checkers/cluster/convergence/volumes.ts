@@ -50,14 +50,12 @@ function* pendingDiscrepancies(claim: PersistentVolumeClaim, state: Objects): It
 
 export function* localVolumeDiscrepancies(snapshot: Snapshot): Iterable<Discrepancy> {
   const { state, nodes } = snapshot;
-  const awaited = snapshot.pods
-    .filter(
-      (pod) => isPodActive(pod) && pod.status?.phase === 'Pending' && nodes.has(pod.spec.nodeName ?? ''),
-    )
-    .flatMap((pod) => claimObjectsOf(state, pod));
+  const starting = snapshot.pods.filter((pod) => isPodActive(pod) && pod.status?.phase === 'Pending');
+  const placed = starting.filter(({ spec }) => nodes.has(spec.nodeName ?? ''));
+  const awaited = new Set(placed.flatMap((pod) => claimObjectsOf(state, pod)));
   for (const claim of state.list(claims).filter((one) => !one.spec.volumeName && !isTerminating(one))) {
     const { uid, annotations = {} } = claim.metadata;
-    const isDue = binding.selectedNodeAnnotation in annotations || awaited.includes(claim);
+    const isDue = binding.selectedNodeAnnotation in annotations || awaited.has(claim);
     if (isDue && isProvisionable(claim, state) && !state.get(volumes, undefined, `pvc-${uid}`))
       yield discrepancy(claim, 'has not been provisioned');
   }
