@@ -45,7 +45,7 @@ function endOf({ state, containerID }: ContainerStatus): Terminated | undefined 
  * for count as terminated, because kubectl would otherwise show a reason such as ContainerCreating.
  */
 export function endingWaitingContainers(status: PodStatus): PodStatus {
-  const { phase, conditions, initContainerStatuses: inits, containerStatuses } = status;
+  const { phase, conditions, initContainerStatuses, containerStatuses } = status;
   if ((phase !== 'Succeeded' && phase !== 'Failed') || containerStatuses === undefined) return status;
   const message = 'The container could not be located when the pod was terminated';
   const unknown = { exitCode: 137, reason: 'ContainerStatusUnknown', message };
@@ -56,6 +56,7 @@ export function endingWaitingContainers(status: PodStatus): PodStatus {
     return one.state?.waiting ? { ...one, state: { terminated } } : one;
   };
   const isInitialized = conditions?.some((one) => one.type === 'Initialized' && one.status === 'True');
+  const inits = initContainerStatuses?.map((one) => (one.containerID === undefined ? one : end(one)));
   // Those after the first incomplete init container were never due.
   const due = inits?.find((one) => one.state?.terminated?.exitCode !== 0);
   return {

@@ -559,7 +559,12 @@ export class PodWorker {
         );
       }
       case 'stopContainer':
-        if (action.reason === 'outdated') this.#starts.resetBackoff(action.name);
+        // The restart for a failed probe is also completed as `outdated`, but must keep its backoff.
+        if (
+          action.reason === 'outdated' &&
+          !containers.some((one) => one.id === action.id && one.forcedRestart)
+        )
+          this.#starts.resetBackoff(action.name);
         await this.#restarts.beforeStop(this.#pod, action);
         return this.#stopper.stop(this.#pod, podIPs[0] ?? '', action);
     }

@@ -1,0 +1,9 @@
+# A liveness probe that succeeds again during the grace period must not reset the restart backoff.
+name: "kubelet-2367"
+component: "kubelet"
+limits: {"client.event-attempts": 1, "client.queued-events": 8, "client.recorded-events": 2, "client.watch-seconds": 4, "kubelet.image-check-millis": 3580, "kubelet.log-file-bytes": 680, "kubelet.status-delay-millis": 62}
+duration: "10000ms"
+timeline:
+  - {"at": "500ms", "create": {"resource": "pods", "object": {"spec": {"containers": [{"name": "main", "image": "app:1", "env": [{"name": "STOP_MILLIS", "value": "0"}], "resources": {"requests": {"cpu": "750m"}}, "volumeMounts": [{"name": "scratch", "mountPath": "/scratch"}], "startupProbe": {"failureThreshold": 1, "grpc": {"port": 80}}, "restartPolicy": "Never", "restartPolicyRules": [{"action": "RestartAllContainers", "exitCodes": {"operator": "In", "values": [1, 2]}}, {"action": "Restart", "exitCodes": {"operator": "In", "values": [1]}}]}, {"name": "helper", "image": "app", "resources": {"limits": {"memory": "64Mi"}}}], "nodeName": "node", "restartPolicy": "OnFailure", "volumes": [{"name": "scratch", "emptyDir": {"sizeLimit": "10Ki"}}], "initContainers": [{"name": "setup", "image": "app:1", "env": [{"name": "STOP_MILLIS", "value": "3000"}], "restartPolicy": "Always", "readinessProbe": {"httpGet": {"port": 80}, "failureThreshold": 2}, "livenessProbe": {"exec": {"command": ["true"]}, "failureThreshold": 1, "periodSeconds": 2}, "startupProbe": {"httpGet": {"port": 80}, "failureThreshold": 1, "terminationGracePeriodSeconds": 30}, "command": ["b"]}], "imagePullSecrets": [{"name": "a"}]}, "metadata": {"name": "a"}}}}
+  - {"at": "639ms", "fault": {"effect": "late", "for": "143ms", "target": "disk", "chance": 0.5, "times": 4, "sticky": true, "delay": "593ms"}}
+  - {"at": "4867ms", "unhealthy": {"kind": "liveness", "for": "33s"}}
