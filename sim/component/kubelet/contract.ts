@@ -170,9 +170,10 @@ export function kubeletContract(machine: Machine, parts: ContractParts): Contrac
       // A fresh kubelet may correct details, such as an exit that the runtime failed to persist.
       const summaryOf = ({ status }: Pod) =>
         allContainerStatuses(status)
+          .filter(({ containerID }) => containerID !== undefined)
           .map(({ ready, restartCount, state, lastState }) => [
             status?.phase,
-            ready,
+            ready && !state?.terminated,
             restartCount,
             machine.hadLocalFault ? '' : (state?.terminated ?? lastState?.terminated)?.message,
           ])

@@ -188,7 +188,11 @@ function lacksVolumeSource({ metadata, spec }: Pod, { state }: Snapshot): boolea
     .filter((volume) => mounts.some(({ name }) => name === volume.name))
     .flatMap((volume) => [volume, ...listOf(mapOf(mapOf(volume)['projected'])['sources'])].map(mapOf))
     .some(({ configMap, secret, ...others }) => {
-      if (!configMap && !secret) return Object.keys(others).length === 0;
+      const lacksContainer = listOf(mapOf(others['downwardAPI'])['items']).some((item) => {
+        const { containerName } = mapOf(mapOf(item)['resourceFieldRef']);
+        return containerName !== undefined && !allContainers(spec).some(({ name }) => name === containerName);
+      });
+      if (!configMap && !secret) return lacksContainer || Object.keys(others).length === 0;
       const { secretName, name = secretName, optional, items } = mapOf(configMap ?? secret);
       if (name === undefined || optional === true) return false;
       const source = state.get(secret === undefined ? configMaps : secrets, metadata.namespace, textOf(name));
