@@ -33,7 +33,6 @@ export const exemptionTable = {
     'A pod whose wait at Permit has timed out may wait for the periodic retry although it fits.',
   'exempt-held-by-policy':
     'Pods that fit may wait if a policy, a blocked job or the order within a gang can hold them.',
-  'exempt-periodic-retry': 'After a failed eviction, pods may wait for the retry after five minutes.',
   'exempt-unbound-by-user':
     'A claim may lose a volume whose claimRef or protection finalizer the administrator has changed.',
   'exempt-reserved-volume':

@@ -33,6 +33,8 @@ export type Input = { readonly atMillis: number } & (
   /** The results of a `bind` action: the binding succeeded or failed. */
   | { readonly type: 'bound'; readonly uid: string }
   | { readonly type: 'binding-failed'; readonly uid: string }
+  /** An `evict` action for the preemptor with this UID has failed. */
+  | { readonly type: 'eviction-failed'; readonly uid: string }
   /** The extenders' response to an `ask` action. */
   | { readonly type: 'extended'; readonly answer: ExtenderResults }
 );
@@ -89,6 +91,8 @@ export class SchedulerCore {
   readonly #pending: SchedulerState['pending'];
   readonly #placer: Placer;
   readonly #views = new PodViews();
+  /** The UIDs of the pending pods for which an eviction has failed. */
+  readonly #failedPreemptors = new Set<string>();
   #attempt: Attempt | undefined;
   /** The entries that the current cycle took from the queue. */
   #popped: readonly QueuedPod[] = [];
@@ -193,6 +197,10 @@ export class SchedulerCore {
       case 'bound':
         this.#placer.reservations.confirm(input.uid);
         return [];
+      case 'eviction-failed':
+        if (this.#pending.has(input.uid)) this.#failedPreemptors.add(input.uid);
+        this.#retryAfterBackoff(input.uid, now);
+        return [];
       case 'binding-failed':
         this.#onBindingFailed(input.uid, now);
         return [];
@@ -270,6 +278,7 @@ export class SchedulerCore {
     if (nodeName !== undefined) {
       const assumedOn = this.#cache.nodeOf(uid);
       this.#queue.remove(uid);
+      this.#failedPreemptors.delete(uid);
       // The response to the binding may have ended the reservation already.
       const wasPending = this.#pending.delete(uid) && this.#options.hasVersion4Fixes !== false;
       this.#gangs.placed(view);
@@ -301,6 +310,7 @@ export class SchedulerCore {
   #removePending(pod: PodView): void {
     this.#queue.remove(pod.uid);
     this.#pending.delete(pod.uid);
+    this.#failedPreemptors.delete(pod.uid);
     if (!this.#cache.has(pod.uid)) this.#gangs.remove(pod);
     this.#cache.nominate(pod, undefined);
   }
@@ -314,6 +324,9 @@ export class SchedulerCore {
     this.#cache.remove(pod.uid);
     this.#gangs.remove(pod);
     this.#state.notifyPodLeft(pod, nodeName, now);
+    // A preemptor repeats a failed eviction only after its other victims have left.
+    for (const { uid } of this.#cache.node(nodeName)?.nominated ?? [])
+      if (this.#failedPreemptors.has(uid)) this.#retryAfterBackoff(uid, now);
   }
 
   /** Retries the pods that wait for a deleted node: its nominees, and those that need a claim of one of its pods. */
@@ -338,11 +351,14 @@ export class SchedulerCore {
   /** An attempt for any member includes the whole gang, so it would end the backoff of a member that has failed. */
   #backOffGang({ shape }: PodView, now: number): void {
     const gang = gangOf(shape);
-    for (const { uid } of gang === undefined ? [] : this.#gangs.state(gang).waiting) {
-      const entry = this.#queue.take(uid);
-      if (entry !== undefined)
-        this.#queue.returnFailed({ ...entry, attempts: Math.max(1, entry.attempts - 1) }, now);
-    }
+    for (const { uid } of gang === undefined ? [] : this.#gangs.state(gang).waiting)
+      this.#retryAfterBackoff(uid, now);
+  }
+
+  #retryAfterBackoff(uid: string, now: number): void {
+    const entry = this.#queue.take(uid);
+    if (entry !== undefined)
+      this.#queue.returnFailed({ ...entry, attempts: Math.max(1, entry.attempts - 1) }, now);
   }
 
   #decide(now: number): readonly Action[] {

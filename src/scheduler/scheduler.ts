@@ -398,7 +398,9 @@ class SchedulingTerm {
       victims: objects,
     });
     const evicted = victims.filter(({ uid }) => accepted?.has(uid) === true);
-    await Promise.all(evicted.map((victim) => this.#writer.evict(victim, preemptor, node)));
+    const results = await Promise.all(evicted.map((victim) => this.#writer.evict(victim, preemptor, node)));
+    if ((accepted === undefined || results.includes(false)) && !this.#signal.aborted)
+      this.#handleInput({ type: 'eviction-failed', uid: preemptor.uid });
   }
 
   /**

@@ -123,3 +123,23 @@ describe('Permit', () => {
     expect(calls).toEqual(['+one', '+two', '-three', '-two', '-one']);
   });
 });
+
+it('repeats a failed eviction after a backoff, and after the other victims have left', () => {
+  const host = new CoreDriver();
+  const victim = { nodeName: 'a', requests: { cpu: '1' } };
+  const evictions = () => {
+    host.now += 10_000;
+    return host.decide().filter((action) => action.includes('evicts'));
+  };
+  host.node('a', { allocatable: { cpu: '2', pods: '10' } });
+  for (const name of ['x', 'y']) host.pod(name, victim);
+  host.pod('p', { priority: 1, requests: { cpu: '2' } }, { uid: 'p' });
+  expect(evictions()).toHaveLength(2);
+  host.send({ type: 'eviction-failed', uid: 'p' });
+  expect(evictions()).toHaveLength(2);
+  host.pod('x', victim, { deletionTimestamp: '2026-01-01T00:00:00Z' });
+  host.send({ type: 'eviction-failed', uid: 'p' });
+  expect(evictions()).toEqual([]);
+  host.gone('x', victim);
+  expect(evictions()).toEqual(['p evicts y']);
+});

@@ -104,7 +104,7 @@ describe('extenders', () => {
     expect(await agreed({ NodeNameToMetaVictims: { a: { Pods: [{ UID: 'uid-of-w' }] } } })).toEqual([
       'uid-of-w',
     ]);
-    expect(await agreed({ NodeNameToMetaVictims: {} })).toBeUndefined();
+    expect(await agreed({ NodeNameToMetaVictims: {} })).toEqual([]);
     expect(await agreed(undefined)).toBeUndefined();
   });
 });

@@ -94,13 +94,8 @@ function setUp(run: Run, { extender }: Settings): Contract {
   let mayStartLater = false;
   checkWrites(run, (decision) => cores.some(({ decided }) => decided.has(decision)));
   if (traits.hasQueue) finishPods(run, runner, (uid) => cores.at(-1)?.term.preempted.has(uid) === true);
-  run.calls.onOutcome.add(({ verb, key, body, outcome }) => {
-    if (outcome?.error === undefined) return;
-    const isEviction =
-      verb === 'delete' || key === '/preempt' || /DisruptionTarget/.test(JSON.stringify(body));
-    needsFlush ||= isEviction || verb === 'patch';
-    if (run.exemptions.grant('exempt-periodic-retry', key, isEviction))
-      run.rules.excuseUntil(run.world.now + flushMillis);
+  run.calls.onOutcome.add(({ body, outcome }) => {
+    needsFlush ||= outcome?.error !== undefined && /PodScheduled/.test(JSON.stringify(body));
   });
   return {
     actions: { ...actions, 'break-hook': faulty.breakHook },

@@ -41,7 +41,7 @@ export class CheckedCore implements ClusterCore {
   readonly #traits: PolicyTraits;
   /** The constraints with which each pod was last tried. */
   readonly #tried = new Map<string, unknown>();
-  /** The pods for which, or for whose gang, a binding has failed. A change of the spec does not end their backoff. */
+  /** The pods for which, or for whose gang, a binding or eviction has failed. A change of the spec does not end their backoff. */
   readonly #backingOff = new Set<string>();
   /** The pods whose last attempt reached a wait at Permit. After its timeout, they wait although they fit. */
   readonly #held = new Set<string>();
@@ -60,8 +60,8 @@ export class CheckedCore implements ClusterCore {
   step(input: Input): readonly SchedulerAction[] {
     const { assumed, nominated } = this.term;
     const actions = this.#core.step(input);
-    if (input.type === 'binding-failed') {
-      assumed.delete(input.uid);
+    if (input.type === 'binding-failed') assumed.delete(input.uid);
+    if (input.type === 'binding-failed' || input.type === 'eviction-failed') {
       const failed = this.term.find(input.uid);
       for (const pod of this.term.pending())
         if (failed && unitOf(pod) === unitOf(failed)) this.#backingOff.add(pod.metadata.uid);

@@ -71,10 +71,10 @@ export class PodWriter {
     });
   }
 
-  /** Deletes a victim to make room for a pod of higher priority. */
-  async evict(victim: PodView, preemptor: PodView, node: string): Promise<void> {
+  /** Deletes a victim to make room for a pod of higher priority. Reports whether it succeeded. */
+  async evict(victim: PodView, preemptor: PodView, node: string): Promise<boolean> {
     const message = `${preemptor.shape.schedulerName}: preempting to accommodate a higher priority pod`;
-    if (!(await this.#deleteVictim(victim, message))) return;
+    if (!(await this.#deleteVictim(victim, message))) return false;
     this.#recordEvent(
       victim,
       preemptor,
@@ -82,6 +82,7 @@ export class PodWriter {
       'Preempted',
       `Preempted by pod ${preemptor.uid} on node ${node}`,
     );
+    return true;
   }
 
   /** Deletes a pod of a job that a queue policy has preempted. */

@@ -83,10 +83,7 @@ export class Extenders {
     return { nodes: names, extenders: results.map((response, i) => ({ ...response, scores: scores[i]! })) };
   }
 
-  /**
-   * Returns the uids of the victims that the extenders accept, or undefined if they reject preemption on this
-   * node.
-   */
+  /** Returns the uids of the victims that the extenders accept, or undefined if a required extender fails. */
   async processPreemption(
     pod: Pod,
     shape: PodShape,
@@ -98,7 +95,7 @@ export class Extenders {
       try {
         const accepted = await extender.preempt(pod, { ...eviction, victims });
         this.#clearFailure(extender, 'preempt');
-        if (accepted === undefined) return undefined;
+        if (accepted === undefined) return new Set();
         uids = new Set(accepted);
       } catch (error) {
         if (!(error instanceof NetworkError)) throw error;
