@@ -7,10 +7,6 @@ import { conditionOf } from './job-pods.ts';
 import { controllerUidOf, controllerUidsOf, isSameObject, isTerminating, versionsSince } from './objects.ts';
 import { isFrom, unlessAny, WorkloadChecker, type Problem, type Write } from './workload-checker.ts';
 
-/**
- * Checks that a CronJob starts at most one Job for each scheduled time and not before it, and keeps its
- * suspension, its concurrency policy and its history limits.
- */
 export class CronJobRules extends WorkloadChecker {
   readonly name = 'cronjob-rules';
 

@@ -22,10 +22,6 @@ interface Eligibility {
   readonly mustKeep: ReadonlySet<string>;
 }
 
-/**
- * Checks that a DaemonSet has one pod on each eligible node, deletes a pod only for a reason, and stays within
- * maxUnavailable and maxSurge during an update.
- */
 export class DaemonSetRules extends WorkloadChecker {
   readonly name = 'daemonset-rules';
 

@@ -29,10 +29,6 @@ import { controllerUidOf, hasFinalizer, isTerminating, selectorOf } from './obje
 import { checkDeletionOrder, checkPodWrite, type PodDecision } from './pod-decision.ts';
 import { isFrom, WorkloadChecker, type Problem, type Write } from './workload-checker.ts';
 
-/**
- * Checks that a Job keeps its parallelism, completions, indexes, limits, policies and suspension, and that its
- * counts and its outcome match the pods that really finished.
- */
 export class JobRules extends WorkloadChecker {
   readonly name = 'job-rules';
   readonly #pods = new JobPods();

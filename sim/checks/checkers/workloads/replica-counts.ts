@@ -10,10 +10,6 @@ import { isFrom, WorkloadChecker, type Problem, type Write } from './workload-ch
 
 type Owner = ReplicaSet | ReplicationController;
 
-/**
- * Checks that ReplicaSets and ReplicationControllers create only missing pods, and delete only surplus ones,
- * starting with those that are not ready.
- */
 export class ReplicaCounts extends WorkloadChecker {
   readonly name = 'replica-counts';
 

@@ -24,12 +24,7 @@ import {
 } from './objects.ts';
 import { isFrom, unlessAny, WorkloadChecker, type Problem, type Write } from './workload-checker.ts';
 
-/**
- * Checks that a Deployment's rollout stays within maxSurge and maxUnavailable, and that Recreate starts no new
- * pod before the old ones have stopped. The controller resizes ReplicaSets according to their
- * `availableReplicas`, so this also compares that count with the pods. `replica-counts` checks that the
- * ReplicaSets then delete the right pods.
- */
+/** The controller resizes ReplicaSets by their `availableReplicas`, so this also checks that count. */
 export class RolloutBounds extends WorkloadChecker {
   readonly name = 'rollout-bounds';
 

@@ -24,10 +24,6 @@ import {
 import { checkPodWrite, type PodDecision } from './pod-decision.ts';
 import { isFrom, unlessAny, WorkloadChecker, type Problem, type Write } from './workload-checker.ts';
 
-/**
- * Checks a StatefulSet's identity (names, host names and claims), the order in which it creates, deletes and
- * updates pods, its partition and maxUnavailable, and its claim retention policy.
- */
 export class StatefulSetRules extends WorkloadChecker {
   readonly name = 'statefulset-rules';
 

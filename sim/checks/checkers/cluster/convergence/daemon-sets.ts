@@ -13,7 +13,6 @@ import { availabilityProgress, currentPodTest, ownershipDiscrepancies } from './
 /** How long the built-in controller, with a skewed clock, and Kubernetes' own keep a failed pod. */
 const backoffMillisMax = { builtIn: 20_000, guest: 900_000 };
 
-/** A DaemonSet has one current pod on each eligible node and none elsewhere, unless an unavailable pod blocks it. */
 export function* daemonSetDiscrepancies(snapshot: Snapshot): Iterable<Discrepancy> {
   for (const set of snapshot.state.list(daemonSets)) {
     if (isTerminating(set)) continue;

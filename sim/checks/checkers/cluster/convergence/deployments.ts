@@ -15,7 +15,8 @@ import { mayBeRejected } from './admission.ts';
 import { discrepancy, mismatch, statusDiscrepancies, type Discrepancy, type Snapshot } from './snapshot.ts';
 import { ownershipDiscrepancies } from './workloads.ts';
 
-/** A Deployment has finished its rollout, or cannot take another step, and reports its ReplicaSets' pods. */
+const noDeadline = 2 ** 31 - 1;
+
 export function* deploymentDiscrepancies(snapshot: Snapshot): Iterable<Discrepancy> {
   for (const deployment of snapshot.state.list(deployments)) {
     const sets = snapshot.controlledBy<ReplicaSet>(deployment, 'ReplicaSet');
@@ -98,7 +99,9 @@ export function* rolloutReportDiscrepancies(snapshot: Snapshot): Iterable<Discre
     if (unscaled !== undefined) yield discrepancy(unscaled, 'has not been scaled with its Deployment');
     const hasFailure = sets.some((set) => conditionOf(set, 'ReplicaFailure'));
     yield* mismatch(deployment, 'ReplicaFailure', !!conditionOf(deployment, 'ReplicaFailure'), hasFailure);
-    if (isRolledOut(deployment))
+    if (spec.progressDeadlineSeconds === noDeadline)
+      yield* mismatch(deployment, 'its progress', reason, undefined);
+    else if (isRolledOut(deployment))
       yield* mismatch(deployment, 'its progress', reason, 'NewReplicaSetAvailable');
     else if (reason !== 'NewReplicaSetAvailable' && reason !== 'ProgressDeadlineExceeded') {
       const isProgress =

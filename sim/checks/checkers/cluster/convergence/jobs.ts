@@ -30,31 +30,24 @@ export function isFinished(job: Job): boolean {
   return conditionOf(job, 'Complete', 'Failed') !== undefined;
 }
 
-/** A Job runs the pods that it still needs, counts the finished ones, and is marked when it is done. */
 export function* jobDiscrepancies(snapshot: Snapshot): Iterable<Discrepancy> {
-  const { state } = snapshot;
-  for (const job of state.list(jobs)) {
-    if (isTerminating(job) || !isManaged(job)) continue;
+  for (const job of snapshot.state.list(jobs).filter((one) => isManaged(one) && !isTerminating(one))) {
     const pods = snapshot.controlledBy(job);
-    const active = pods.filter(isPodActive);
-    // With a limit per index, a failed pod is retained until its replacement exists.
-    const mayRetain = job.spec.backoffLimitPerIndex !== undefined && !isFinished(job);
-    const uncounted = pods
-      .filter((pod) => !mayRetain || (pod.status?.phase === 'Succeeded' && !isTerminating(pod)))
-      .find((pod) => isPodTerminal(pod) && pod.metadata.finalizers?.includes(trackingFinalizer));
-    if (uncounted !== undefined)
-      yield discrepancy(
-        job,
-        `has not counted the pod ${uncounted.metadata.name}`,
-        afterExpectations(job, snapshot),
-      );
-    for (const one of sizeDiscrepancies(job, pods, snapshot))
+    // The controller also writes no status while it still expects a pod that it has created.
+    for (const one of [...sizeDiscrepancies(job, pods, snapshot), ...countDiscrepancies(job, pods, snapshot)])
       yield { ...one, ...afterExpectations(job, snapshot) };
-    if (isFinished(job) || mayRejectPod(job, job.spec.template, snapshot)) continue;
-    // The controller writes no status while it still expects a pod that it has created.
-    const actual = { active: active.length, ready: active.filter(isPodReady).length };
-    for (const one of statusDiscrepancies(job, actual)) yield { ...one, ...afterExpectations(job, snapshot) };
   }
+}
+
+function* countDiscrepancies(job: Job, pods: readonly Pod[], snapshot: Snapshot): Iterable<Discrepancy> {
+  // With a limit per index, a failed pod is retained until its replacement exists.
+  const mayRetain = job.spec.backoffLimitPerIndex !== undefined && !isFinished(job);
+  for (const pod of pods.filter((one) => isPodTerminal(one) && hasFinalizer(one, trackingFinalizer)))
+    if (!mayRetain || (pod.status?.phase === 'Succeeded' && !isTerminating(pod)))
+      yield discrepancy(job, `has not counted the pod ${pod.metadata.name}`);
+  if (isFinished(job) || mayRejectPod(job, job.spec.template, snapshot)) return;
+  const active = pods.filter(isPodActive);
+  yield* statusDiscrepancies(job, { active: active.length, ready: active.filter(isPodReady).length });
 }
 
 function* sizeDiscrepancies(job: Job, pods: readonly Pod[], snapshot: Snapshot): Iterable<Discrepancy> {

@@ -7,7 +7,6 @@ import { afterExpectations } from './expectations.ts';
 import { discrepancy, statusDiscrepancies, type Discrepancy, type Snapshot } from './snapshot.ts';
 import { availabilityProgress, ownershipDiscrepancies } from './workloads.ts';
 
-/** ReplicaSets and ReplicationControllers have as many active pods as they specify, and report them. */
 export function* replicaSetDiscrepancies(snapshot: Snapshot): Iterable<Discrepancy> {
   const { state } = snapshot;
   for (const owner of [...state.list(replicaSets), ...state.list(replicationControllers)]) {

@@ -19,7 +19,6 @@ import { afterExpectations } from './expectations.ts';
 import { discrepancy, mismatch, statusDiscrepancies, type Discrepancy, type Snapshot } from './snapshot.ts';
 import { availabilityProgress, currentPodTest, ownershipDiscrepancies } from './workloads.ts';
 
-/** A StatefulSet has a current pod for each ordinal and no others, unless an unhealthy pod blocks it. */
 export function* statefulSetDiscrepancies(snapshot: Snapshot): Iterable<Discrepancy> {
   for (const set of snapshot.state.list(statefulSets)) {
     if (isTerminating(set)) continue;
@@ -121,14 +120,13 @@ export function* memberDiscrepancies(snapshot: Snapshot): Iterable<Discrepancy> 
     });
     if (isUpdateComplete(set))
       yield* mismatch(set, 'currentRevision', status.currentRevision, status.updateRevision);
-    const owner =
-      spec.persistentVolumeClaimRetentionPolicy?.whenDeleted === 'Delete' ? metadata.uid : undefined;
+    const isOwned = spec.persistentVolumeClaimRetentionPolicy?.whenDeleted === 'Delete';
     for (const pod of pods) {
       const { name, uid } = pod.metadata;
       const claims = ordinalsOf(set).includes(ordinalOf(set, name)) ? claimsOf(set, name, snapshot) : [];
-      const wrongOwners = [undefined, uid, metadata.uid].filter((one) => one !== owner);
+      const wrongOwners = new Set([uid, isOwned ? undefined : metadata.uid]);
       const isWaiting = pod.status?.phase === 'Pending' && canCreate(set, name, snapshot);
-      if (claims.some((claim) => (claim ? wrongOwners.includes(controllerUidOf(claim)) : isWaiting)))
+      if (claims.some((claim) => (claim ? wrongOwners.has(controllerUidOf(claim)) : isWaiting)))
         yield discrepancy(pod, 'lacks a claim with the right owner', afterExpectations(set, snapshot));
     }
   }
