@@ -187,7 +187,8 @@ function lacksVolumeSource({ metadata, spec }: Pod, { state }: Snapshot): boolea
   return (spec.volumes ?? [])
     .filter((volume) => mounts.some(({ name }) => name === volume.name))
     .flatMap((volume) => [volume, ...listOf(mapOf(mapOf(volume)['projected'])['sources'])].map(mapOf))
-    .some(({ configMap, secret, ...others }) => {
+    .some((entry) => {
+      const { configMap, secret = mapOf(entry['csi'])['nodePublishSecretRef'], ...others } = entry;
       const lacksContainer = listOf(mapOf(others['downwardAPI'])['items']).some((item) => {
         const { containerName } = mapOf(mapOf(item)['resourceFieldRef']);
         return containerName !== undefined && !allContainers(spec).some(({ name }) => name === containerName);
