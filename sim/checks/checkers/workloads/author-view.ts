@@ -95,7 +95,10 @@ export class AuthorView {
     const tracks = tracksOfKind(this.#history.ownedBy(ownerUid), ref).filter(
       ([first]) => first!.object.metadata.namespace === namespace,
     );
-    const isOwn = knowledge === 'batch' ? this.#isSameBatch : this.#ownWrites(ref, tracks);
+    const isKnown = knowledge === 'batch' ? this.#isSameBatch : this.#ownWrites(ref, tracks);
+    // Another worker of the same controller can patch a dependent that has lost its owner.
+    const isOwn = (one: Version): boolean =>
+      isKnown(one) && (one.request!.verb !== 'patch' || controllerUidOf(one.object) === ownerUid);
     for (const { objects, revision } of this.#snapshots(ref, tracks, isOwn, notBeforeRevision)) {
       const controlled = objects.filter((object) => controllerUidOf(object) === ownerUid);
       yield { objects: controlled, revision };
