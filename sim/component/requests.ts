@@ -1,3 +1,4 @@
+import { listOf, mapOf } from '../../src/api/formats/json.ts';
 import { ApiError, isApiError } from '../../src/api/meta/status.ts';
 import type { ApiList, ApiObject } from '../../src/api/types/meta.ts';
 import { keyOf } from '../../src/client/informer.ts';
@@ -79,11 +80,19 @@ export class Requests {
     if (request !== undefined) request.outcome = { atMillis, status };
     const user = (ref && this.users.get(ref)) ?? this.user;
     const sender = { user, host: instance.host.name, commands: this.commands };
+    // Calls to a dependency differ in their options too, such as a count and a list of the same range.
+    const options = Object.keys(mapOf(listOf(call.body)[0]));
     const path =
       ref?.namespaced && key.includes('/')
         ? `/namespaces/${key.replace('/', `/${target}/`)}`
         : `/${target}/${key}`;
-    this.#run.bus.emit({ type: 'request-ended', ...sender, method, path: `${path}/${subresource}`, status });
+    this.#run.bus.emit({
+      type: 'request-ended',
+      ...sender,
+      method,
+      path: `${path}/${subresource}?${options}`,
+      status,
+    });
   }
 
   #changed({ resource, key, revision, before, after, object }: Change): void {
