@@ -14,6 +14,8 @@ export const exemptionTable = {
 
   // Other objects
   'exempt-immutable-info': 'An immutable ConfigMap cluster-info keeps its old signatures.',
+  'exempt-repeated-port-name':
+    'As in Kubernetes, Endpoints that repeat a port name in a subset are not mirrored, because a slice may not repeat one.',
   'exempt-several-autoscalers':
     'Autoscalers that share a namespace are not compared with their metrics, because the requests do not name them.',
   'exempt-unavailable-api': 'While an aggregated API exists, a namespace may stay terminating.',

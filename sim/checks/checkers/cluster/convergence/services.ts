@@ -66,7 +66,11 @@ export const serviceRules = [
         // An address that is listed as both ready and unready is mirrored as either.
         const isLost = (entry: string) => !mirrors.some((other) => other.startsWith(entry.split(']')[0]!));
         const wrong = wanted.find(isLost) ?? mirrors.find((entry) => !wanted.includes(entry));
-        if (wrong && !mayBeRejected(namespace, 'EndpointSlice', snapshot))
+        if (!wrong || mayBeRejected(namespace, 'EndpointSlice', snapshot)) continue;
+        const repeatsName = (one.subsets ?? []).some(
+          ({ ports = [] }) => new Set(ports.map((port) => port.name)).size < ports.length,
+        );
+        if (!snapshot.state.exemptions.grant('exempt-repeated-port-name', one.metadata.uid, repeatsName))
           yield discrepancy(one, `differs from its mirror in "${wrong}"`);
       }
     },
