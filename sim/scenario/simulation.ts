@@ -218,7 +218,9 @@ class Simulation {
     // A lean control plane does not test the store, so its invariants are checked only at the end.
     if (!this.#cluster.store.isLean) this.#scheduleInvariants();
     if (this.#scenario.cluster.agents !== undefined) this.#scheduleTick();
-    if (this.#bus.wants('leader-sampled')) this.#sampleLeader();
+    // A recording receives every observation, but must not add events to the run.
+    if (this.#bus.checkers.some(({ factTypes }) => factTypes?.includes('leader-sampled')))
+      this.#sampleLeader();
     const result = await world.run({
       until: () => this.#hasFailed || this.#isOver() || this.#isCutShort,
     });

@@ -122,7 +122,7 @@ const destinations = [
   [nodes, 2, 30_001],
 ];
 
-/** Of several Services with one external address, the first gets it. */
+/** If several Services have one external address, the first gets it. */
 function ownerOf(drafts, protocol, [net, host, port]) {
   return drafts.find((draft, i) => {
     if (draft?.protocol !== protocol) return false;

@@ -34,7 +34,7 @@ export async function plantConditions(
   return { edits, names };
 }
 
-/** Stryker's own switches are not used, because they cannot tell whether a mutant has changed a decision. */
+/** Stryker's own switches are not used, because they do not report whether a mutant has changed a decision. */
 async function conditionsOf(name: string, content: string) {
   const { mutants } = await new Instrumenter(silent).instrument([{ name, content, mutate: true }], {
     plugins: null,

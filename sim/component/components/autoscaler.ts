@@ -120,7 +120,7 @@ export const autoscalerComponent = defineReconciler({
       backoffMillisMax: periodMillis,
       settlesEarly: true,
       quietMillis: 20_000,
-      // Recommendations change with the age of the pods, and each change is judged.
+      // Recommendations change with the age of the pods, and each change is checked.
       isRoutine: () => run.phase !== 'settling',
     };
   },

@@ -112,7 +112,7 @@ export class ProxyRules implements Checker {
     const all = known.flatMap((service) => routesOf(service, slices, node, own));
     for (const route of all) {
       surplus.delete(route.key);
-      // Of the Services that claim one address, any may get it.
+      // If several Services claim one address, any of them may get it.
       const rivals = all.filter(({ key }) => key === route.key);
       const problem = unlessAny(rivals, (one) => checkRule(rules.get(one.key), one, all));
       if (problem !== undefined) return `${problem} for port ${route.port} of ${objectLabel(route.service)}`;
