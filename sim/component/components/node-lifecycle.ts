@@ -114,12 +114,13 @@ function sendHeartbeats(run: Run): void {
   for (const node of api.list(nodes)) {
     const { name, labels: { kubelet = 'True', pressure } = {} } = node.metadata;
     const isStopped = kubelet === 'stopped';
-    run.rules.liveNodes[isStopped || kubelet === 'dead' ? 'delete' : 'add'](name);
+    run.rules.liveNodes.delete(name);
     if (
       kubelet === 'dead' ||
       (isStopped && api.find(leases, `kube-node-lease/${name}`)?.metadata.annotations)
     )
       continue;
+    run.rules.liveNodes.add(name);
     // The controller must not depend on the node's clock, which is an hour behind.
     const renewTime = formatTime(api.wallMillis() - 3_600_000);
     const stop = isStopped && { annotations: { [plannedStopAnnotation]: renewTime } };
