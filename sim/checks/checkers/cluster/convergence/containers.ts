@@ -3,7 +3,12 @@ import { allContainers, isSidecar } from '../../../../../src/api/pods/all-contai
 import { isMirror } from '../../../../../src/api/pods/annotations.ts';
 import { isPodReady, isPodTerminal } from '../../../../../src/api/pods/state.ts';
 import type { Container, ContainerStatus, Pod } from '../../../../../src/api/types/pod.ts';
-import { configMaps, persistentVolumeClaims, secrets } from '../../../../../src/client/resources.ts';
+import {
+  configMaps,
+  persistentVolumeClaims,
+  secrets,
+  serviceAccounts,
+} from '../../../../../src/client/resources.ts';
 import { millisBounds } from '../../../../cluster/input/ranges.ts';
 import type { ContainerProcess } from '../../../../cluster/cluster-state.ts';
 import { findBehaviour } from '../../../../cluster/containers/behaviour.ts';
@@ -182,12 +187,16 @@ export function lacksVolume(pod: Pod, snapshot: Snapshot): boolean {
 }
 
 /** Reports whether a mounted volume requires a source or key that is missing. Pod status does not show this. */
-function lacksVolumeSource({ metadata, spec }: Pod, { state }: Snapshot): boolean {
+function lacksVolumeSource({ metadata, spec }: Pod, snapshot: Snapshot): boolean {
+  const { state } = snapshot;
   const mounts = allContainers(spec).flatMap(({ volumeMounts = [] }) => volumeMounts);
   return (spec.volumes ?? [])
     .filter((volume) => mounts.some(({ name }) => name === volume.name))
     .flatMap((volume) => [volume, ...listOf(mapOf(mapOf(volume)['projected'])['sources'])].map(mapOf))
     .some((entry) => {
+      // Without this controller, a stand-in issues tokens for any account.
+      if ('serviceAccountToken' in entry && snapshot.runs('serviceaccount-controller'))
+        return state.get(serviceAccounts, metadata.namespace, spec.serviceAccountName ?? '') === undefined;
       const { configMap, secret = mapOf(entry['csi'])['nodePublishSecretRef'], ...others } = entry;
       const lacksContainer = listOf(mapOf(others['downwardAPI'])['items']).some((item) => {
         const { containerName } = mapOf(mapOf(item)['resourceFieldRef']);
