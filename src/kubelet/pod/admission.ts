@@ -183,8 +183,13 @@ function allocatedTo({ spec, status }: Pod): PodSpec {
   const statuses = allContainerStatuses(status);
   if (statuses.length === 0) return spec;
   const allocated = (container: Container): Container => {
-    const resources = statuses.find(({ name }) => name === container.name)?.resources;
-    return resources === undefined ? container : { ...container, resources };
+    const { resources, allocatedResources: requests } =
+      statuses.find(({ name }) => name === container.name) ?? {};
+    if (resources !== undefined) return { ...container, resources };
+    // A container that is not running has no applied resources.
+    return requests === undefined
+      ? container
+      : { ...container, resources: { ...container.resources, requests } };
   };
   return {
     ...spec,
