@@ -59,7 +59,8 @@ export class SimulatedKeptProcess implements DetachedProcess {
   readonly #incarnation: Incarnation;
   readonly #program: LaunchedProgram;
   readonly #exit = deferred<DetachedExit | undefined>();
-  #changed: () => void = () => {};
+  #hasUnreportedOutput = false;
+  #changed = (): void => void (this.#hasUnreportedOutput = true);
   #notifyPending = false;
 
   constructor(incarnation: Incarnation, program: LaunchedProgram) {
@@ -97,6 +98,7 @@ export class SimulatedKeptProcess implements DetachedProcess {
 
   onOutput(changed: () => void): void {
     this.#changed = changed;
+    if (this.#hasUnreportedOutput) changed();
   }
 
   /** Simulated programs have no standard input. */
