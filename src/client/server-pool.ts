@@ -1,5 +1,5 @@
 import { must } from '../base/assert.ts';
-import { emptyBytes, readAllBytes } from '../base/bytes.ts';
+import { decodeUtf8, emptyBytes, readAllBytes } from '../base/bytes.ts';
 import { NetworkError } from '../platform/errors.ts';
 import type { HttpRequest, HttpRequestOptions, HttpResponse } from '../platform/http.ts';
 import type { Address } from '../platform/network.ts';
@@ -88,7 +88,7 @@ export class ServerPool {
         if (faults.rare('client.reconnect'))
           this.#fail(server, new NetworkError('ECONNRESET', 'injected reconnect'));
         if (!cannotServe(response.status)) return response;
-        this.#failOver(server, `status ${response.status}`);
+        if (!followsNewLeader(response)) this.#failOver(server, `status ${response.status}`);
         if (!idempotent || attemptsLeft === 0) return response;
       } catch (error) {
         if (!(error instanceof NetworkError)) throw error;
@@ -291,6 +291,11 @@ export class ServerPool {
 /** Reports whether the status means that the server is up but has lost its store or upstream. */
 function cannotServe(status: number): boolean {
   return status === 502 || status === 503 || status === 504;
+}
+
+/** Such a server has just heard from the store's majority, whereas the next one may be the leader that was lost. */
+function followsNewLeader({ body }: BufferedResponse): boolean {
+  return decodeUtf8(body).includes('etcdserver: leader changed');
 }
 
 async function* nothing(): AsyncGenerator<Uint8Array, void> {}

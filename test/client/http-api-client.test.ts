@@ -189,6 +189,13 @@ describe('several servers', () => {
     expect(http.requests.at(-1)).toMatch(/^2 GET/);
   });
 
+  it('stays on a server that lost a write to a change of leader', async () => {
+    const { client, http } = setup([1, 2]);
+    http.handlers.set(1, async () => failure(504, 'Timeout', 'Timeout: etcdserver: leader changed'));
+    for (let i = 0; i < 2; i++) await outcomeOf(client.resource(configMaps).create(settings));
+    expect(http.requests).toEqual(Array(2).fill('1 POST /api/v1/namespaces/default/configmaps'));
+  });
+
   it('gives up a read after one try per server', async () => {
     const { client, http, clock } = setup([1, 2, 3]);
     for (const port of [1, 2, 3]) http.silent.add(port);

@@ -37,7 +37,7 @@ const cases: Readonly<Record<string, { seeds: readonly number[]; reaches: readon
   'join-under-faults.yaml': { seeds: [1], reaches: ['crash'] },
   'leader-crash.yaml': { seeds: [7], reaches: ['crash', 'packet-cut', 'leader-stepped-down'] },
   'leader-partition.yaml': { seeds: [1], reaches: ['leader-stepped-down', 'log-tail-replaced'] },
-  'lossy-link.yaml': { seeds: [2], reaches: ['packet-lost', 'leader-stepped-down'] },
+  'lossy-link.yaml': { seeds: [1], reaches: ['packet-lost', 'leader-stepped-down'] },
   'lost-disk.yaml': { seeds: [1], reaches: ['disk-wiped'] },
   'maintenance.yaml': { seeds: [1], reaches: ['disk-full'] },
   'membership-across-terms.yaml': {
