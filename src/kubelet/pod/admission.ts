@@ -179,17 +179,18 @@ function rejected(failure: PodFailure): PodFailure {
  * Returns the pod's spec with the resources in its status, which is the only record of allocations after a
  * kubelet restart.
  */
-function allocatedTo({ spec, status }: Pod): PodSpec {
+function allocatedTo({ metadata, spec, status }: Pod): PodSpec {
   const statuses = allContainerStatuses(status);
   if (statuses.length === 0) return spec;
   const allocated = (container: Container): Container => {
-    const { resources, allocatedResources: requests } =
-      statuses.find(({ name }) => name === container.name) ?? {};
-    if (resources !== undefined) return { ...container, resources };
-    // A container that is not running has no applied resources.
-    return requests === undefined
-      ? container
-      : { ...container, resources: { ...container.resources, requests } };
+    const reported = statuses.find(({ name }) => name === container.name);
+    if (reported?.resources !== undefined) return { ...container, resources: reported.resources };
+    if (reported === undefined || (metadata.generation ?? 1) === 1) return container;
+    // A container that is not running has no applied resources, and its spec may have changed since the grant.
+    return {
+      ...container,
+      resources: { ...container.resources, requests: reported.allocatedResources ?? {} },
+    };
   };
   return {
     ...spec,
