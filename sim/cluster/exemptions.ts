@@ -44,7 +44,7 @@ export const exemptionTable = {
   'exempt-delayed-pod-status':
     "A status patch has no precondition, so it may replace a pod's status that the kubelet has not received.",
   'exempt-lost-container-run':
-    'After a power cut or a fault of the disk or runtime, the record of a container run may be lost or count as failed.',
+    'After a power cut, an unreported end of a pod, or a fault of the disk or runtime, the record of a container run may be lost or count as failed.',
   'exempt-probed-after-exit':
     'A container whose probe fails before the runtime reports its exit may run again, although it exited with 0.',
   'exempt-forgotten-stop':

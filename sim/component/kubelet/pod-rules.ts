@@ -111,7 +111,7 @@ function mayRestart(machine: Machine, last: Attempt, listed: Pod): boolean {
   const { uid, name, container, plan, exitCode, endedAtMillis = 0, probedAtMillis = -Infinity } = last;
   const { exemptions } = machine.run;
   if (restartAfter(listed, container, exitCode!) !== undefined) return true;
-  if (last.powerCuts !== machine.host.powerCuts) {
+  if (last.powerCuts !== machine.host.powerCuts || mayHaveForgottenEnd(machine, listed)) {
     const { state: { terminated, waiting } = {}, containerID = '' } = statusOf(listed, name) ?? {};
     const isLost = waiting !== undefined || !containerID.endsWith(plan.id) || roleOf(listed, name) === 'init';
     const restarts = restartAfter(listed, container, terminated?.exitCode ?? 137) !== undefined;
@@ -123,6 +123,17 @@ function mayRestart(machine: Machine, last: Attempt, listed: Pod): boolean {
   const isUnreported =
     probedAtMillis > endedAtMillis - 50 || machine.run.calls.faultyUntilMillis > endedAtMillis;
   return exemptions.grant('exempt-probed-after-exit', uid, isProbed && isUnreported);
+}
+
+/** A kubelet that has stopped a pod can exit before it reports that. The next one then replaces the sandbox. */
+function mayHaveForgottenEnd(
+  { run, evictable, processes }: Machine,
+  { metadata: { uid }, spec }: Pod,
+): boolean {
+  const wasStopped = processes
+    .of(uid)
+    .some((one) => one.isSignalled && one.instance !== run.instances.at(-1));
+  return wasStopped && (evictable.has(uid) || spec.activeDeadlineSeconds !== undefined);
 }
 
 function checkProbe(machine: Machine, attempt: Attempt, kind: ProbeKind): void {
@@ -216,7 +227,11 @@ function checkStatus(machine: Machine, before: Pod, pod: Pod): void {
       !machine.evictable.has(uid) &&
       !machine.hookHasFailed(attempt);
     if (isExact && !wasRestarting) continue;
-    const isExempt = machine.run.exemptions.grant('exempt-lost-container-run', uid, machine.hadLocalFault);
+    const isExempt = machine.run.exemptions.grant(
+      'exempt-lost-container-run',
+      uid,
+      machine.hadLocalFault || mayHaveForgottenEnd(machine, pod),
+    );
     check(
       'own-status',
       isExempt,
