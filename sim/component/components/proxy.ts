@@ -40,6 +40,7 @@ export const proxyComponent: Component<void> = {
     const base = (name: string, _at: number, namespace: string) => ({
       spec: {
         clusterIP: `10.43.${Number(namespace !== 'default')}.${name === 'a' ? 9 : 10}`,
+        sessionAffinity: random.pick(['None', 'ClientIP']),
         ...(random.chance(0.5) && {
           type: 'LoadBalancer',
           externalTrafficPolicy: 'Local',
@@ -58,9 +59,9 @@ export const proxyComponent: Component<void> = {
     const zoned = () => ({
       metadata: { labels: { 'topology.kubernetes.io/zone': random.pick(['a', 'b']) } },
     });
-    plan.mix(15, [
+    plan.mix(12, populateSlices(plan, addresses, nodeName));
+    plan.mix(8, [
       ...populate(plan, { ref: services, names: ['a', 'b'], base, values, focus, isStable: true }),
-      ...populateSlices(plan, addresses, nodeName),
       ...populate(plan, { ref: nodes, names: [nodeName], base: zoned, edits: ['metadata'] }),
     ]);
     for (const port of ports.filter(() => random.chance(0.4)))
@@ -89,6 +90,9 @@ export const proxyComponent: Component<void> = {
           usesTopology: true,
         });
         const poll = async (): Promise<void> => {
+          // Connections between the changes leave state behind, such as a client's affinity.
+          while (run.phase === 'faults' && (await platform.clock.sleep(500, signal)))
+            await exchange(platform, 80);
           while (await platform.clock.sleep(15_000, signal)) problems = await findProblems(run, platform);
         };
         await Promise.all([runWithStatusPages(platform, proxy, host, signal), poll()]);
