@@ -5,9 +5,10 @@ import type { ApiObject } from '../../../src/api/types/meta.ts';
 import type { Pod } from '../../../src/api/types/pod.ts';
 import type { ResourceRef } from '../../../src/client/api-client.ts';
 import { keyOf } from '../../../src/client/informer.ts';
-import { pods } from '../../../src/client/resources.ts';
+import { nodes, pods } from '../../../src/client/resources.ts';
 import { expectationMillis } from '../../checks/checkers/cluster/convergence/expectations.ts';
 import { discrepancy } from '../../checks/checkers/cluster/convergence/snapshot.ts';
+import { nodeOf } from '../../checks/checkers/workloads/daemonset-rules.ts';
 import { controllerUidOf } from '../../checks/checkers/workloads/objects.ts';
 import { generalRules } from '../general-rules.ts';
 import { populate, type Operation } from '../objects/population.ts';
@@ -72,6 +73,12 @@ export function runWorkload(
   const isBroken = ({ spec }: Pod): boolean => variantOf(run) >= 6 && spec.containers[0]!.image === 'app:2';
   const runner = new PodRunner(run, {
     stepMillisMax,
+    fits(pod) {
+      const pinned = nodeOf(pod);
+      if (pinned !== '' && api.find(nodes, pinned) === undefined) return false;
+      // In some variants, nodes are full.
+      return variantOf(run) % 4 !== 2 || !(isBroken(pod) || pinned >= 'node-3');
+    },
     startsAs: (pod) => (!isBroken(pod) ? 'ready' : variantOf(run) % 2 ? 'unready' : undefined),
   });
   run.onChange(pods, ({ object }) => {

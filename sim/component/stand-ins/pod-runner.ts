@@ -18,6 +18,8 @@ interface PodRunnerOptions {
   readonly stepMillisMax?: number;
   /** Returns the nodes for a pod that is not pinned to one. Without any, it stays pending. Defaults to three. */
   readonly nodesFor?: (pod: Pod) => readonly string[];
+  /** Reports whether a pod can be bound at all, even if it is pinned. Defaults to true. */
+  readonly fits?: (pod: Pod) => boolean;
   /** Returns the state in which a pod starts, or undefined to leave it pending. Defaults to `ready`. */
   readonly startsAs?: (pod: Pod) => PodState | undefined;
 }
@@ -116,7 +118,7 @@ export class PodRunner {
     } else if (pod.spec.nodeName === undefined) {
       const pinned = nodeOf(pod);
       const nodes = pinned === '' ? nodesFor(pod) : [pinned];
-      if (nodes.length > 0)
+      if (nodes.length > 0 && this.#options.fits?.(pod) !== false)
         api.put(pods, {
           ...pod,
           spec: { ...pod.spec, nodeName: world.random.stream('pod-runner/nodes').pick(nodes) },
