@@ -8,7 +8,7 @@ export interface WatchPlan {
   readonly prevKv?: boolean;
   readonly filters?: readonly ('no-put' | 'no-delete')[];
   readonly progressNotify?: boolean;
-  /** Replays this many already seen revisions. 0 or unset resumes after the last one seen. */
+  /** Replays this many seen revisions, or skips ahead if negative. 0 or unset resumes after the last one seen. */
   readonly back?: number;
   /** Interval between progress requests. */
   readonly progressIntervalMillis?: number;
@@ -87,7 +87,7 @@ function watchOnce(
           if (ended) return;
           started = true;
           const afterRevision = startRevision === 0 ? revision : startRevision - 1;
-          seen = Math.max(seen ?? 0, afterRevision);
+          seen = Math.max(seen ?? 0, Math.min(afterRevision, revision));
           bus.emit({ type: 'watch-started', watch, range, afterRevision, ...options });
         },
         events: (events, revision) => {
@@ -120,7 +120,8 @@ function watchOnce(
     }
     const drain = async (): Promise<void> => {
       isDraining = true;
-      lacksProgress = progressIntervalMillis !== undefined;
+      // A watch gets no progress before its start revision.
+      lacksProgress = progressIntervalMillis !== undefined && back >= 0;
       handle.resume();
       let revision: number | undefined;
       for (let reads = 0; reads < drainReads; reads++) {

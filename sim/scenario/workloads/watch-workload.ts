@@ -27,6 +27,8 @@ export interface WatchWorkload {
   readonly multiplex?: number;
   /** Whether each watch must catch up with its member before it is cancelled. */
   readonly drain?: boolean;
+  /** Whether some watches start at a revision that the store has not reached. */
+  readonly future?: boolean;
 }
 
 const keysDefault = 3;
@@ -43,6 +45,7 @@ export const watchWorkload: Workload = {
       keys: { type: 'integer', minimum: 1 },
       client: clientSchema,
       drain: { type: 'boolean' },
+      future: { type: 'boolean' },
       multiplex: { type: 'integer', minimum: 1, maximum: 100 },
     },
     ['watchers'],
@@ -62,11 +65,12 @@ export const watchWorkload: Workload = {
       client = 'link',
       multiplex,
       drain = false,
+      future = false,
     } = value as WatchWorkload;
     return actorsNamed('observer', watchers, (platform, context) =>
       multiplex === undefined
-        ? watchRepeatedly(platform, context, client, () => ({ ...randomPlan(platform, keys), drain }))
-        : watchOnOneStream(platform, context, multiplex, keys),
+        ? watchRepeatedly(platform, context, client, () => ({ ...randomPlan(platform, keys, future), drain }))
+        : watchOnOneStream(platform, context, multiplex, () => randomPlan(platform, keys, future)),
     );
   },
 };
@@ -75,7 +79,7 @@ async function watchOnOneStream(
   platform: Platform,
   context: WorkloadContext,
   length: number,
-  keys: number,
+  planOf: () => WatchPlan,
 ): Promise<void> {
   const etcd = new GrpcEtcdClient(platform, { endpoints: context.grpcAddresses, ...grpcTimeouts });
   // It has no `close`, so that the end of one watch leaves the others running.
@@ -83,14 +87,12 @@ async function watchOnOneStream(
   const shared = { ...context, connect: () => Promise.resolve(connection) };
   await Promise.all(
     Array.from({ length }, (_, i) =>
-      watchRepeatedly({ ...platform, hostname: `${platform.hostname}/${i}` }, shared, 'grpc', () =>
-        randomPlan(platform, keys),
-      ),
+      watchRepeatedly({ ...platform, hostname: `${platform.hostname}/${i}` }, shared, 'grpc', planOf),
     ),
   );
 }
 
-function randomPlan({ random }: Platform, keys: number): WatchPlan {
+function randomPlan({ random }: Platform, keys: number, future: boolean): WatchPlan {
   const chance = (): boolean => random.integer(3) === 0;
   const key = `${kvPrefix}${random.integer(keys)}`;
   const range =
@@ -103,6 +105,7 @@ function randomPlan({ random }: Platform, keys: number): WatchPlan {
     range,
     endAfterMillis: 50 + random.float() * watchMillisMax,
     ...(chance() ? { back: random.integer(backRevisionsMax) } : {}),
+    ...(future && chance() ? { back: -(2 ** random.integer(9)) } : {}),
     ...(random.integer(2) === 0 ? { prevKv: true } : {}),
     ...(chance() ? { filters: [random.integer(2) === 0 ? 'no-put' : 'no-delete'] as const } : {}),
     ...(chance() ? { progressNotify: true } : {}),

@@ -130,7 +130,7 @@ export const storeFocuses: Readonly<Record<string, StoreFocus>> = {
     workloads: (random) => ({
       watch: random.chance(0.4)
         ? { watchers: 2, client: 'grpc', multiplex: 2 + random.integer(5) }
-        : { watchers: 6 + random.integer(10), drain: random.chance(0.6) },
+        : { watchers: 6 + random.integer(10), drain: random.chance(0.6), future: true },
       ...(random.chance(0.6) && frequentCompaction(random)),
     }),
     settings: (random) => (random.chance(0.6) ? frequentSnapshots(random) : {}),
@@ -144,7 +144,7 @@ export const storeFocuses: Readonly<Record<string, StoreFocus>> = {
     faults: [laggingMember],
     standingFaults: [standing.leaseCheckpoints],
     workloads: (random) => ({
-      watch: { watchers: 9, drain: random.chance(0.5) },
+      watch: { watchers: 9, drain: random.chance(0.5), future: true },
       lease: { holders: 3 },
       ...(random.chance(0.7) && frequentCompaction(random)),
     }),
