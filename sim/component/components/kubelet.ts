@@ -49,6 +49,10 @@ const focus = [
   ...['resources', 'resizePolicy', 'terminationMessagePolicy'].map((one) => `containers.${one}`),
   ...'initContainers initContainers.image activeDeadlineSeconds readinessGates priority'.split(' '),
 ].map((path) => `spec.${path}`);
+const handoverCalls = [
+  ...['delete', 'delete', 'patch'].map((verb) => `pods:${verb}`),
+  ...['runPodSandbox', 'createContainer', 'startContainer'].map((verb) => `runtime:${verb}`),
+];
 const failures = ['start', 'startup', 'readiness', 'liveness'];
 
 /** The kubelet with probes, hooks, resizes, ephemeral containers, static pods, evictions and shutdowns. */
@@ -83,7 +87,7 @@ export const kubeletComponent: Component<void> = {
       if (random.chance(0.3))
         plan.add(at, 'fault', { target, verb, effect: 'fail', for: generateLength(plan) });
     };
-    generatePods(plan, () => generateSpec(plan), { focus, values: valuesOf(plan) });
+    generatePods(plan, () => generateSpec(plan), { focus, values: valuesOf(plan), handoverCalls });
     if (random.chance(0.2))
       plan.mix(
         2,

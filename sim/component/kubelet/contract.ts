@@ -102,11 +102,15 @@ function generateHandover(plan: Plan, call: string, create: (at: number, name: s
   const [target, verb] = call.split(':');
   const at = random.integer(plan.durationMillis);
   const gapMillis = plan.magnitude(500, 10_000);
-  const effect = random.pick(['fail', 'lose-response', 'lose-response', 'slow-response']);
-  plan.add(at, 'fault', { target, verb, effect, for: `${gapMillis + plan.magnitude(100, 5000)}ms` });
+  const effect = random.pick(['fail', 'lose-response', 'lose-response', 'slow-response', 'slow-request']);
+  const length = `${gapMillis + plan.magnitude(100, 5000)}ms`;
+  plan.add(at, 'fault', { target, verb, effect, for: length, delay: length });
   for (const name of podNames)
-    plan.delete(at, pods, `default/${name}`, { gracePeriodSeconds: random.pick([0, 2]) });
-  create(at + gapMillis, 'successor');
+    plan.delete(at, pods, `default/${name}`, { gracePeriodSeconds: random.pick([0, 1, 2]) });
+  const name = random.pick(['successor', 'a', 'a']);
+  if (random.chance(0.4)) plan.add(at + gapMillis, 'stale', { resource: 'pods', for: '20s' });
+  if (name === 'a') plan.delete(at + gapMillis, pods, 'default/a', { gracePeriodSeconds: 0 });
+  create(at + gapMillis, name);
 }
 
 export function generateLength(plan: Plan): string {
