@@ -27,6 +27,7 @@ export const kubeletRules = [
     check(write) {
       const { object: pod, previous, state } = write;
       if (isMirror(pod) || previous === undefined) return undefined;
+      if (write.isDeletion) return `deleted ${objectLabel(pod)}, which was not terminating`;
       const problem = checkProgress(previous, pod) ?? checkEnd(previous, write);
       if (problem === undefined || hadDelayedStatus(pod, state) || missedEnd(write)) return undefined;
       return `${problem}: ${objectLabel(pod)}`;
@@ -69,8 +70,7 @@ function checkProgress(previous: Pod, pod: Pod): Problem {
   return isPodTerminal(previous) && phase !== previous.status?.phase ? 'changed a terminal phase' : undefined;
 }
 
-function checkEnd(previous: Pod, { object: pod, request, isDeletion }: Write<Pod>): Problem {
-  if (isDeletion) return 'deleted a pod that was not terminating';
+function checkEnd(previous: Pod, { object: pod, request }: Write<Pod>): Problem {
   if (isPodTerminal(previous) || !isPodTerminal(pod)) return undefined;
   const { phase, reason = '', startTime = '' } = pod.status!;
   const activeMillis = request.sentAtWallMillis + request.clockErrorMillis - Date.parse(startTime);
