@@ -123,6 +123,8 @@ export class ContainerStarter {
       this.#inPostStart.delete(id);
       if (!(error instanceof RuntimeError)) throw error;
       if (pod.spec.hostUsers === false) this.#context.userNamespaces.metrics?.errors.add();
+      // The container may still be in the state Created, which has no backoff.
+      if (error.code === 'Unavailable') return this.#failAndHold(name, 'RunContainerError', error.message);
       // The runtime reports the container as exited, so the restart policy and backoff apply.
       events.record('Warning', 'Failed', `Error: ${error.message}`);
       return;

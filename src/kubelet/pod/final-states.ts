@@ -29,6 +29,14 @@ export function lostContainers(
   return lost;
 }
 
+/** Restores an exit code that the runtime has reported and then lost, as after a full disk and a power cut. */
+export function withReportedExit(attempt: Attempt, reported: PodStatus | undefined): Attempt {
+  const end = allContainerStatuses(reported).find(({ name }) => name === attempt.name)?.state?.terminated;
+  if (attempt.state !== 'Exited' || !end?.containerID?.endsWith(`//${attempt.id}`)) return attempt;
+  const { exitCode, reason = '', message = '' } = end;
+  return exitCode === attempt.exitCode ? attempt : { ...attempt, exitCode, reason, message };
+}
+
 function endOf({ state, containerID }: ContainerStatus): Terminated | undefined {
   if (state?.running === undefined) return state?.terminated;
   return {

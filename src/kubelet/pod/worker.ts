@@ -23,7 +23,7 @@ import { checkPodSafety } from './admission.ts';
 import { PodCgroup, removePodCgroups } from './cgroups.ts';
 import type { PodEvents } from './events.ts';
 import { PodFiles } from './files.ts';
-import { endingWaitingContainers, lostContainers } from './final-states.ts';
+import { endingWaitingContainers, lostContainers, withReportedExit } from './final-states.ts';
 import { ForcedRestarts } from './forced-restarts.ts';
 import type { PodObjects } from './objects.ts';
 import { uidSegmentOf } from './paths.ts';
@@ -469,7 +469,8 @@ export class PodWorker {
     const sandbox = sandboxes.find((candidate) => candidate.config.uid === uid);
     if (sandbox === undefined) admission.readmitStarted(sandboxes);
     const own = sandbox === undefined ? [] : await runtime.listContainers(sandbox.id);
-    const described = await this.#messages.addTo(own, this.#pod, this.#status);
+    const restored = own.map((each) => withReportedExit(each, this.#status));
+    const described = await this.#messages.addTo(restored, this.#pod, this.#status);
     const containers = this.isTerminating ? described : await this.#restarts.addTo(described, this.#pod);
     this.#starts.observe(containers);
     this.#starter.observe(containers);
