@@ -1,6 +1,8 @@
 /** The situations in which a rule accepts what it otherwise rejects. Reports count them among the probes. */
 export const exemptionTable = {
   // Workloads
+  'exempt-blocked-ordinal':
+    'A StatefulSet may postpone its later steps while one of its pods cannot be created.',
   'exempt-failed-daemon-pod':
     'A daemon pod that fails on a node under pressure may stay until it is 20 s old, or 15 minutes with a guest.',
   'exempt-missed-pod-event':

@@ -56,16 +56,16 @@ function nextStep(
   const isHealthy = (pod: Pod | undefined): boolean =>
     pod !== undefined && isPodActive(pod) && snapshot.availableCount([pod], minReadySeconds) === 1;
   const isOrdered = podManagementPolicy !== 'Parallel';
-  // Pods are created in batches, and a failed batch cancels the later ones.
-  let isCreationBlocked = false;
   for (const name of names) {
     const pod = byName.get(name);
     if (pod === undefined) {
-      isCreationBlocked ||= snapshot.state.get(podResource, set.metadata.namespace, name) !== undefined;
-      if (!isCreationBlocked && canCreate(set, name, snapshot)) return `has not created the pod ${name}`;
+      const isTaken = snapshot.state.get(podResource, set.metadata.namespace, name) !== undefined;
+      const isBlocked = isTaken || !canCreate(set, name, snapshot);
+      if (snapshot.state.exemptions.grant('exempt-blocked-ordinal', set.metadata.uid, isBlocked))
+        return undefined;
+      return `has not created the pod ${name}`;
     }
-    if (pod !== undefined && isPodTerminal(pod) && !isTerminating(pod))
-      return `has not replaced the finished pod ${name}`;
+    if (isPodTerminal(pod) && !isTerminating(pod)) return `has not replaced the finished pod ${name}`;
     if (isOrdered && !isHealthy(pod)) return undefined;
   }
   const condemned = pods.filter(({ metadata }) => !names.includes(metadata.name));
