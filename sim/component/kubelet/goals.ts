@@ -105,9 +105,12 @@ function checkContainer({ run, processes }: Machine, pod: Pod, container: Contai
   if (!isCurrent || pod.status?.podIP !== ip) return 'has an outdated status';
   if (role === 'ephemeral' || !fitsNode(activePods(snapshot))) return undefined;
   const shared = pod.spec.resources;
-  const shares = Math.max(2, Math.floor(1024 * amountOf(requests['cpu'] ?? shared?.requests?.['cpu'])));
+  const shares = Math.max(2, Math.floor(1024 * amountOf(requests['cpu'])));
   const bytes = Math.ceil(amountOf(limits['memory'] ?? shared?.limits?.['memory']));
-  const isApplied = resources?.cpuShares === shares && (resources.memoryLimitBytes ?? 0) === bytes;
+  // A pod-level request is enforced by the pod's cgroup, so its resize changes no container.
+  const inherits = requests['cpu'] === undefined && shared !== undefined;
+  const isApplied =
+    (inherits || resources?.cpuShares === shares) && (resources?.memoryLimitBytes ?? 0) === bytes;
   const isResizing = pod.status.conditions?.some(({ type }) => type.startsWith('PodResize'));
   return isApplied && !isResizing ? undefined : 'is not resized';
 }
