@@ -210,6 +210,9 @@ export class SchedulerCore {
   #helps(event: ClusterEvent, shape: PodShape, rejectors: ReadonlySet<string>): boolean {
     const cycle = this.#state.cycleOf(shape);
     if (this.#options.retriesPreemption !== false && cycle.mayAllowPreemption(event, shape)) return true;
+    // A pod that waits for a suspect node instead of preempting may have lost its room there.
+    const filled = event.type === 'pod-placed' ? this.#cache.node(event.pod.nodeName ?? '') : undefined;
+    if (shape.preempts && filled?.isSuspect === true) return true;
     if (!rejectors.has(gangScheduling)) return cycle.helps(event, shape, rejectors);
     // A claim that the members cannot share may have stopped the gang's preemption, which names no rejectors.
     const isClaim = event.type === 'object-changed' && event.kind === 'claims';
