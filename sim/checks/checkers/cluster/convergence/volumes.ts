@@ -23,7 +23,7 @@ export function* bindingDiscrepancies({ state }: Snapshot): Iterable<Discrepancy
     else if (binding.isBound(claim)) {
       const isKept = volume !== undefined && (!volume.spec.claimRef || isReservedFor(volume, claim));
       yield* mismatch(claim, 'the phase', phase, isKept ? 'Bound' : 'Lost');
-      if (hasVolume) yield* mismatch(volume, 'the phase', volume.status?.phase, 'Bound');
+      if (hasVolume && isKept) yield* mismatch(volume, 'the phase', volume.status?.phase, 'Bound');
     } else if (!isTerminating(claim)) yield* pendingDiscrepancies(claim, state);
   }
   for (const volume of state.list(volumes)) {
