@@ -85,12 +85,12 @@ class JobReconciler {
     if (job === undefined || (job.spec.managedBy ?? controllerName) !== controllerName) return;
     // Check expectations before reading the cache, so that an event in between is not missed.
     const expectationsSatisfied = this.#pods.expectationsSatisfied(key);
-    const pods = isJobFinished(job) ? this.#pods.controlledBy(job) : await this.#pods.claim(job);
+    const isOver = isJobFinished(job) || job.metadata.deletionTimestamp !== undefined;
+    const pods = isOver ? this.#pods.controlledBy(job) : await this.#pods.claim(job);
     // A pod that reached the cache only after its Job had finished would otherwise keep running.
     const late = isJobFinished(job) ? pods.filter((pod) => isTracked(pod) && isPodActive(pod)) : [];
     if (late.length > 0) return this.#podControl.delete(job, late);
-    if (isJobFinished(job) || job.metadata.deletionTimestamp !== undefined)
-      return this.#setTracked(pods.filter(isTracked), false);
+    if (isOver) return this.#setTracked(pods.filter(isTracked), false);
     if (!expectationsSatisfied) return;
     const plan = planJob(job, pods, this.#context.platform.clock.wallMillis());
     // Write the status first, without retrying on conflict, because it records which pods have been counted.
