@@ -1,7 +1,7 @@
-import { describe, expect, it } from 'vitest';
+import { afterAll, describe, expect, it } from 'vitest';
 
 import { discrepancy } from '../../sim/checks/checkers/cluster/convergence/snapshot.ts';
-import { defineRules } from '../../sim/checks/rules/rule.ts';
+import { declaredRules, defineRules } from '../../sim/checks/rules/rule.ts';
 import { parseComponentScenario } from '../../sim/component/parse-scenario.ts';
 import { ComponentSimulation } from '../../sim/component/simulation.ts';
 import { nodeEngine } from '../../sim/runner/node-engine.ts';
@@ -58,6 +58,7 @@ describe('the general rules', () => {
 
 describe('shared rules', () => {
   const { expires } = defineRules('toy', { expires: 'The ConfigMap is deleted after 100 s.' });
+  afterAll(() => void declaredRules.delete(expires.name));
   const restarts = (after: string, ...seconds: number[]) =>
     seconds.map((at) => ({ at: `${at}s`, restart: { how: 'kill', after } }));
   // No instance lives for a whole deadline after the deletion has become due.
