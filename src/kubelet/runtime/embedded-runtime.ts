@@ -605,12 +605,13 @@ export class EmbeddedRuntime implements Runtime {
         saving: Promise.resolve(),
       };
       this.#sandboxes.set(sandbox.id, sandbox);
+      for (const container of sandbox.containers) {
+        this.#containers.set(container.id, container);
+        if (container.state === 'Running') await this.#adopt(container);
+      }
+      if (sandbox.state !== 'Ready') continue;
       const { uid } = sandbox.config;
       const hasItsAddress = attached.get(uid)?.ips[0] === sandbox.ip;
-      for (const container of sandbox.containers) this.#containers.set(container.id, container);
-      for (const container of sandbox.containers.filter(({ state }) => state === 'Running'))
-        await this.#adopt(container, hasItsAddress);
-      if (sandbox.state !== 'Ready') continue;
       if (hasItsAddress) {
         attached.delete(uid);
       } else {
@@ -634,14 +635,10 @@ export class EmbeddedRuntime implements Runtime {
     }
   }
 
-  async #adopt(container: ContainerRecord, hasItsAddress: boolean): Promise<void> {
-    const { clock, disk, processes } = this.#platform;
+  async #adopt(container: ContainerRecord): Promise<void> {
+    const { clock, processes } = this.#platform;
     const program = await processes.find(this.#runDirectory(container));
     if (program === undefined) {
-      // A power cut can also erase the shim's files. The container then has a log, or its sandbox has no address.
-      const { directory, name } = this.#logFile(container);
-      if (hasItsAddress && !(await disk.exists(`${directory}/${name}`)))
-        return await this.#discard(container);
       const message = 'the agent exited before the process was launched';
       const end = { exitCode: 128, reason: 'StartError', message, atMillis: clock.wallMillis() };
       await this.#recordExit(container, end);
@@ -651,14 +648,6 @@ export class EmbeddedRuntime implements Runtime {
       container.user ??= await readBundleUser(this.#platform.disk, this.#runDirectory(container));
     const log = await ContainerLog.resume({ ...this.#logOptions(container), program });
     this.#follow(container, program, log);
-  }
-
-  /** Removes a container that was never launched, so that it counts as neither a failure nor a restart. */
-  async #discard(container: ContainerRecord): Promise<void> {
-    await this.#attempt('clean up', container, () => this.#options.isolation.finish(must(container.place)));
-    await this.#platform.disk.removeTree(this.#runDirectory(container));
-    container.state = 'Created';
-    await this.removeContainer(container.id);
   }
 
   /** Persists the sandbox. Writes for one sandbox are serialized. */
