@@ -34,9 +34,12 @@ export function findOnPath(name: string): string | undefined {
   return directories.map((directory) => join(directory, name)).find((path) => existsSync(path));
 }
 
-/** Returns the path of a program from its variable (such as $ETCD), the PATH or the tool cache, in that order. */
+/**
+ * Returns the path of a program from its variable (such as $ETCD), the tool cache or the PATH, in that order. The PATH
+ * may have an old kubectl, which can drop the first messages of an exec.
+ */
 export function findTool(name: 'etcd' | 'etcdctl' | 'etcdutl' | 'kubectl' | 'helm'): string | undefined {
-  return process.env[name.toUpperCase()] ?? findOnPath(name) ?? findCachedTool(name);
+  return process.env[name.toUpperCase()] ?? findCachedTool(name) ?? findOnPath(name);
 }
 
 /** Returns the path of Chromium from $CHROMIUM or the PATH. */
