@@ -1,5 +1,7 @@
 /** Runs programs on this host. The embedded runtime uses it to run containers. */
 export interface Processes {
+  /** Changes whenever the host boots. It is absent if the system has no such ID. */
+  readonly bootId?: string | undefined;
   /**
    * Starts a program in its own process group, so that signals also reach its children. Rejects with a
    * ProcessError: ENOENT if the program does not exist, or EACCES if it is not executable.

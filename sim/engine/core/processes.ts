@@ -56,6 +56,7 @@ export class ProcessTable {
   supervisor: ProcessSupervisor | undefined;
   /** Programs started with `launch`, by directory. */
   readonly launched = new Map<string, LaunchedProgram>();
+  powerLosses = 0;
   readonly #processes = new Map<number, SimulatedProcess>();
   #lastPid = 100;
 
@@ -92,6 +93,7 @@ export class ProcessTable {
       this.#remove(pid);
     }
     this.launched.clear();
+    this.powerLosses++;
   }
 
   #remove(pid: number): void {
@@ -224,6 +226,10 @@ export class SimulatedProcesses implements Processes {
       const launched = this.#table.launched.get(directory);
       return launched && new SimulatedKeptProcess(this.#incarnation, launched);
     });
+  }
+
+  get bootId(): string {
+    return String(this.#table.powerLosses);
   }
 
   isAlive(pid: number, startId: string): Promise<boolean> {

@@ -269,7 +269,7 @@ export class EmbeddedRuntime implements Runtime {
   }
 
   async #start(containerId: string): Promise<void> {
-    const { clock, disk } = this.#platform;
+    const { clock, disk, processes } = this.#platform;
     const container = this.#container(containerId);
     const { config, imageMounts = [] } = container;
     if (container.state !== 'Created' || config === undefined) {
@@ -285,6 +285,7 @@ export class EmbeddedRuntime implements Runtime {
       const plan = await this.#plan(container, sandbox, { config, imageMounts });
       const { launch, handle } = await this.#options.isolation.prepare(plan);
       container.state = 'Running';
+      container.bootId = processes.bootId;
       container.startedAtMillis = clock.wallMillis();
       const { input, terminal = false } = config;
       container.place = { ...handle, ...(input !== undefined && { input }), ...(terminal && { terminal }) };
@@ -605,10 +606,9 @@ export class EmbeddedRuntime implements Runtime {
         saving: Promise.resolve(),
       };
       this.#sandboxes.set(sandbox.id, sandbox);
-      for (const container of sandbox.containers) {
-        this.#containers.set(container.id, container);
-        if (container.state === 'Running') await this.#adopt(container);
-      }
+      for (const container of sandbox.containers) this.#containers.set(container.id, container);
+      for (const container of sandbox.containers.filter(({ state }) => state === 'Running'))
+        await this.#adopt(container);
       if (sandbox.state !== 'Ready') continue;
       const { uid } = sandbox.config;
       const hasItsAddress = attached.get(uid)?.ips[0] === sandbox.ip;
@@ -639,6 +639,9 @@ export class EmbeddedRuntime implements Runtime {
     const { clock, processes } = this.#platform;
     const program = await processes.find(this.#runDirectory(container));
     if (program === undefined) {
+      // A power cut can erase the shim's files, so a container of an earlier boot may have run.
+      if (container.bootId !== undefined && container.bootId === processes.bootId)
+        return await this.#discard(container);
       const message = 'the agent exited before the process was launched';
       const end = { exitCode: 128, reason: 'StartError', message, atMillis: clock.wallMillis() };
       await this.#recordExit(container, end);
@@ -648,6 +651,15 @@ export class EmbeddedRuntime implements Runtime {
       container.user ??= await readBundleUser(this.#platform.disk, this.#runDirectory(container));
     const log = await ContainerLog.resume({ ...this.#logOptions(container), program });
     this.#follow(container, program, log);
+  }
+
+  /** Removes a container that was never launched, so that it counts as neither a failure nor a restart. */
+  async #discard(container: ContainerRecord): Promise<void> {
+    await this.#attempt('clean up', container, () => this.#options.isolation.finish(must(container.place)));
+    await this.#writableLayers?.remove(this.#runDirectory(container));
+    await this.#platform.disk.removeTree(this.#runDirectory(container));
+    container.state = 'Created';
+    await this.removeContainer(container.id);
   }
 
   /** Persists the sandbox. Writes for one sandbox are serialized. */

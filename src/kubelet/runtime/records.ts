@@ -18,6 +18,8 @@ export interface ContainerRecord {
   readonly logRoot?: string;
   readonly createdAtMillis: number;
   state: RuntimeContainer['state'];
+  /** The host's boot in which the container was started, if it is known. */
+  bootId?: string | undefined;
   startedAtMillis?: number;
   finishedAtMillis?: number;
   exitCode?: number;
@@ -47,6 +49,7 @@ export interface SandboxRecord extends StoredSandbox {
 
 export function publicContainer(container: ContainerRecord): RuntimeContainer {
   const {
+    bootId: _bootId,
     place: _place,
     config: _config,
     imageMounts: _mounts,

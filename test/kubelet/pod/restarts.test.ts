@@ -3,6 +3,7 @@ import { afterEach, expect, it, vi } from 'vitest';
 import { EmbeddedRuntime } from '../../../src/kubelet/runtime/embedded-runtime.ts';
 import { ProcessError } from '../../../src/platform/errors.ts';
 import { withSimulatedKubelet } from '../kubelet-fixture.ts';
+import { openEmbedded } from '../runtime/embedded.ts';
 
 const runtime = EmbeddedRuntime.prototype;
 const { createContainer, listContainers } = runtime;
@@ -134,6 +135,22 @@ it.each([
     expect(new Set(written.map(({ podIP }) => podIP).filter(Boolean)).size).toBe(1);
   }),
 );
+
+it('starts a container that the previous agent recorded but never launched, and counts no restart', () =>
+  withSimulatedKubelet(async ({ world, apply, container, until, restart }) => {
+    await restart(async () => {
+      const earlier = await openEmbedded(world);
+      const launch = vi.spyOn(world.platform.processes, 'launch').mockReturnValueOnce(new Promise(() => {}));
+      const sandboxId = await earlier.runPodSandbox({ uid: 'u', name: 'job', namespace: 'default' });
+      const config = { name: 'main', attempt: 0, image: 'host', command: ['run'], args: [], environment: {} };
+      void earlier.startContainer(await earlier.createContainer(sandboxId, config));
+      await world.platform.clock.sleep(1000);
+      expect(launch).toHaveBeenCalledOnce();
+      apply('job', { does: 'run' }, { metadata: { uid: 'u' }, spec: { restartPolicy: 'Never' } });
+    });
+    await until('started', () => container('job')?.containerID);
+    expect(container('job')).toMatchObject({ restartCount: 0, state: { running: {} } });
+  }));
 
 const unknownEnd = { exitCode: 137, reason: 'ContainerStatusUnknown' };
 const lacksVolume = { volumes: [{ name: 'v', configMap: { name: 'missing' } }] };

@@ -1,5 +1,5 @@
 import { spawn } from 'node:child_process';
-import { accessSync, constants, statSync } from 'node:fs';
+import { accessSync, constants, readFileSync, statSync } from 'node:fs';
 import { open, readFile } from 'node:fs/promises';
 import { delimiter, join, resolve } from 'node:path';
 
@@ -76,7 +76,7 @@ export async function findLaunched(directory: string): Promise<DetachedProcess |
   }
   if (report === undefined) return undefined;
   // PIDs and start times are meaningful only within one boot.
-  const isOfThisBoot = report.bootId === (await currentBootId());
+  const isOfThisBoot = report.bootId === (currentBootId() ?? '');
   return new OsDetachedProcess(
     directory,
     isOfThisBoot ? report : { pid: report.pid, startId: 'of another boot' },
@@ -150,11 +150,11 @@ async function readReport(directory: string): Promise<Report | undefined> {
   return { pid: Number(pid), bootId, startId, ...(rest !== undefined && { outcome }) };
 }
 
-async function currentBootId(): Promise<string> {
+export function currentBootId(): string | undefined {
   try {
-    return (await readFile('/proc/sys/kernel/random/boot_id', 'latin1')).trim();
+    return readFileSync('/proc/sys/kernel/random/boot_id', 'latin1').trim();
   } catch {
-    return '';
+    return undefined;
   }
 }
 

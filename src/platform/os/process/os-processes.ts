@@ -18,7 +18,7 @@ import type {
   ProcessUsage,
   Signal,
 } from '../../processes.ts';
-import { findLaunched, launch } from './launcher.ts';
+import { currentBootId, findLaunched, launch } from './launcher.ts';
 import { isProcessAlive, readGroupUsage, readProcessStat } from './process-stat.ts';
 import { signalGroup } from './signal-group.ts';
 import { messageOf, trySpawn, systemCode } from '../system-errors.ts';
@@ -28,6 +28,8 @@ const outputGraceMillis = 500;
 
 /** Runs child processes on this host, each as the leader of its own process group. */
 export class OsProcesses implements Processes {
+  readonly bootId = currentBootId();
+
   async spawn(spec: ProcessSpec): Promise<ChildProcess> {
     const [program, ...programArguments] = spec.command;
     requireDirectory(spec.workingDirectory, program);
