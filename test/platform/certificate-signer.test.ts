@@ -2,13 +2,21 @@ import { KeyObject, subtle, X509Certificate } from 'node:crypto';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import * as fc from 'fast-check';
 import { afterAll, expect, it } from 'vitest';
 
 import { expiryMillis } from '../../src/api/certificates/certificate.ts';
 import { readRequest, requestBytes } from '../../src/api/certificates/request.ts';
 import { must } from '../../src/base/assert.ts';
 import { certificateSignerOf } from '../../src/platform/os/crypto/certificate-signer.ts';
-import { authorityOf, createAuthority } from '../../src/platform/os/crypto/pki.ts';
+import {
+  authorityOf,
+  createAuthority,
+  createSelfSigned,
+  generateAuthority,
+  issueCertificate,
+  requestCertificate,
+} from '../../src/platform/os/crypto/pki.ts';
 import { certificateRequest } from '../controllers/certificates/requests.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'drydock-signer-'));
@@ -61,4 +69,36 @@ it('signs with an RSA CA such as kubeadm creates', async () => {
   const request = must(requestBytes(await certificateRequest('CN=kim', [])));
   const pem = await sign(request, { usages: ['client auth'], notBeforeMillis: 0, notAfterMillis: 1000 });
   expect(new X509Certificate(pem).verify(KeyObject.from(keys.publicKey))).toBe(true);
+});
+
+it('certifies exactly the requested user, groups and hosts, as OpenSSL reads them', async () => {
+  const { cert, key } = await generateAuthority('ca');
+  const authority = await authorityOf(cert, key);
+  const names = fc.string({ unit: fc.constantFrom(...'aé:#""\\,+='), minLength: 1, maxLength: 6 });
+  const subjects = fc.record({
+    commonName: names,
+    organizations: fc.array(names, { maxLength: 2 }),
+    holder: fc.option(names, { nil: undefined }),
+    hosts: fc.tuple(fc.domain(), fc.ipV4(), fc.ipV6()),
+  });
+  await fc.assert(
+    fc.asyncProperty(subjects, async (subject) => {
+      const { commonName, organizations, holder, hosts } = subject;
+      const request = requestBytes(btoa((await requestCertificate(subject)).request));
+      expect(readRequest(request)).toMatchObject({ commonName, organizations });
+      const terms = { usages: [], notBeforeMillis: 0, notAfterMillis: 1000, holder };
+      for (const [pem, unit] of [
+        [await certificateSignerOf(authority)(request, terms), holder],
+        [(await issueCertificate(authority, subject)).cert, holder],
+        [(await createSelfSigned({ ...subject, days: 1 })).cert, undefined],
+      ]) {
+        const certificate = new X509Certificate(pem);
+        const { CN, O = [], OU } = certificate.toLegacyObject().subject;
+        expect([CN, [O].flat(), OU, certificate.ca]).toEqual([commonName, organizations, unit, false]);
+        expect(hosts.map((host, i) => certificate[i === 0 ? 'checkHost' : 'checkIP'](host))).toEqual(hosts);
+        expect(certificate.subjectAltName.split(', ')).toHaveLength(hosts.length);
+      }
+    }),
+    { numRuns: 15, endOnFailure: true },
+  );
 });

@@ -7,7 +7,6 @@ import {
   ExtendedKeyUsageExtension,
   KeyUsageFlags,
   KeyUsagesExtension,
-  type JsonName,
   type Name,
   Pkcs10CertificateRequest,
   SubjectAlternativeNameExtension,
@@ -15,7 +14,7 @@ import {
 } from '@peculiar/x509';
 
 import type { SignCertificate } from '../../credentials.ts';
-import { certificatePemOf, randomSerialNumber, signingAlgorithm, type Authority } from './pki.ts';
+import { certificatePemOf, randomSerialNumber, signingAlgorithm, subjectOf, type Authority } from './pki.ts';
 
 /** Maps certificates.k8s.io usages to KeyUsage bits (RFC 5280 §4.2.1.3). */
 const keyUsages: Readonly<Record<string, KeyUsageFlags>> = {
@@ -55,9 +54,8 @@ const alternativeNames = '2.5.29.17';
 const supportedNameTypes: ReadonlySet<string> = new Set(['dns', 'email', 'ip', 'url']);
 
 /** Keeps only the user and the groups of a subject, so that the requester cannot add a second OU. */
-function withHolder(subject: Name, holder: string): JsonName {
-  const kept = ['O', 'CN'].flatMap((type) => subject.getField(type).map((value) => ({ [type]: [value] })));
-  return [...kept, { OU: [holder] }];
+function withHolder(subject: Name, holder: string): Name {
+  return subjectOf({ O: subject.getField('O'), CN: subject.getField('CN'), OU: holder });
 }
 
 /** Returns a signer that uses the CA's key. */

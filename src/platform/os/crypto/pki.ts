@@ -14,6 +14,7 @@ import {
   ExtendedKeyUsageExtension,
   KeyUsageFlags,
   KeyUsagesExtension,
+  Name,
   PemConverter,
   Pkcs10CertificateRequestGenerator,
   SubjectAlternativeNameExtension,
@@ -158,11 +159,7 @@ export async function issueCertificate(
   ];
   const certificate = await X509CertificateGenerator.create({
     serialNumber: randomSerialNumber(),
-    subject: [
-      { CN: [request.commonName] },
-      ...request.organizations.map((name) => ({ O: [name] })),
-      ...(request.holder === undefined ? [] : [{ OU: [request.holder] }]),
-    ],
+    subject: subjectOf({ CN: request.commonName, O: request.organizations, OU: request.holder }),
     issuer: authority.certificate.subjectName,
     ...validity(certificateDays),
     publicKey: keys.publicKey,
@@ -191,7 +188,7 @@ export async function requestCertificate({
 }: CertificateRequest): Promise<{ readonly request: string; readonly key: string }> {
   const keys = await subtle.generateKey(signingAlgorithm, true, ['sign', 'verify']);
   const request = await Pkcs10CertificateRequestGenerator.create({
-    name: [...organizations.map((name) => ({ O: [name] })), { CN: [commonName] }],
+    name: subjectOf({ O: organizations, CN: commonName }),
     keys,
     signingAlgorithm,
     extensions: hosts.length === 0 ? [] : [new SubjectAlternativeNameExtension(hosts.map(generalName))],
@@ -214,10 +211,7 @@ export async function createSelfSigned(
   const keys = await subtle.generateKey(signingAlgorithm, true, ['sign', 'verify']);
   const certificate = await X509CertificateGenerator.createSelfSigned({
     serialNumber: randomSerialNumber(),
-    name: [
-      ...(commonName === undefined ? [] : [{ CN: [commonName] }]),
-      ...organizations.map((name) => ({ O: [name] })),
-    ],
+    name: subjectOf({ CN: commonName, O: organizations }),
     ...validity(days),
     keys,
     signingAlgorithm,
@@ -250,7 +244,24 @@ async function writeKeyPair(
   await disk.syncDirectory(dirname(certPath));
 }
 
+/**
+ * Builds a subject with exactly these values. In a plain string, the library would interpret quotes, backslashes
+ * and a leading `#`, and so certify another name than the approved one.
+ */
+export function subjectOf(fields: Readonly<Record<string, string | readonly string[] | undefined>>): Name {
+  const literal = (text: string) =>
+    Name.isPrintableString(text) ? { printableString: text } : { utf8String: text };
+  return new Name(
+    Object.entries(fields).flatMap(([type, values = []]) =>
+      [values].flat().map((value) => ({ [type]: [literal(value)] })),
+    ),
+  );
+}
+
 function generalName(host: string): { type: 'ip' | 'dns'; value: string } {
+  // The library misreads an IPv6 address that ends in dotted decimal, which a URL converts to hexadecimal.
+  const url = `https://[${host}]`;
+  if (URL.canParse(url)) return { type: 'ip', value: new URL(url).hostname.slice(1, -1) };
   return { type: isIP(host) === 0 ? 'dns' : 'ip', value: host };
 }
 
