@@ -12,14 +12,19 @@ import {
   parseSnapshotName,
 } from '../../src/cluster/backup/snapshot-names.ts';
 import { findClockProblems } from '../../src/host/admin/clock-problems.ts';
+import { runSchedule } from '../../src/host/backup/snapshot-schedule.ts';
 import { commandLine } from '../../src/host/command-line.ts';
+import { loadKubeconfig } from '../../src/host/files/kubeconfig-file.ts';
+import { kubeconfig } from '../../src/host/files/kubeconfig.ts';
 import { applyRetention, backupPathOf } from '../../src/host/files/log-backups.ts';
+import { YamlField } from '../../src/host/files/yaml-field.ts';
 import { tracePacket } from '../../src/host/firewall/filter-rules.ts';
 import { readIptablesRules } from '../../src/host/firewall/iptables-rules.ts';
 import { readNftablesRules } from '../../src/host/firewall/nftables-rules.ts';
 import { quorumOf } from '../../src/host/store/quorum.ts';
 import { renderUnit } from '../../src/host/systemd.ts';
 import { readEnvironment, renderEnvironment, selectVariables } from '../../src/host/unit-environment.ts';
+import { generateAuthority } from '../../src/platform/os/crypto/pki.ts';
 import { NftModel } from '../linux/nft-model.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'drydock-decisions-'));
@@ -267,5 +272,101 @@ it("predicts a firewall's verdict from the listings of iptables and of nft", () 
         ]);
       }
     }),
+  );
+});
+
+describe('kubeconfigs', () => {
+  function write(text, i = 0) {
+    const path = join(directory, `kubeconfig-${i}`);
+    writeFileSync(path, text);
+    return path;
+  }
+
+  it('gives each server a context that leads to it, whatever its name', async () => {
+    const client = await generateAuthority('admin');
+    const ca = (await generateAuthority('ca')).cert;
+    const names = fc.shuffledSubarray(['drydock', 'drydock-server', 'no', '1e3', 'null'], { minLength: 1 });
+    fc.assert(
+      fc.property(names, fc.constantFrom('10.0.0.1', '[fd00::1]'), fc.boolean(), (list, host, hasFront) => {
+        const at = (port) => ({ host: host.replaceAll(/[[\]]/g, ''), port });
+        const servers = list.map((name, i) => ({ name, apiListen: at(i + 1) }));
+        const urls = list.map((_, i) => `https://${host}:${i + 1}/`);
+        const text = kubeconfig(servers, { ...client, ca }, hasFront ? at(99) : undefined);
+        const files = [write(text)];
+        const current = loadKubeconfig({ files });
+        expect(current).toMatchObject({ ca, client });
+        expect([current.server, ...current.otherServers].map(String)).toEqual(
+          hasFront ? [`https://${host}:99/`, ...urls] : [urls[0]],
+        );
+        const [, ...contexts] = YamlField.read(files[0]).field('contexts').items();
+        expect(
+          contexts.map((item) => loadKubeconfig({ files, context: item.field('name').text() }).server.href),
+        ).toEqual(urls);
+      }),
+      { numRuns: 15, endOnFailure: true },
+    );
+  });
+
+  it('takes each entry from the first file that has it, and sends no token without TLS', () => {
+    const names = fc.constantFrom('a', 'b');
+    const drafts = (requiredKeys) => {
+      const entries = (fields) => fc.record({ a: fc.record(fields), b: fc.record(fields) }, { requiredKeys });
+      return fc.record({
+        current: requiredKeys.length > 0 ? names : fc.constantFrom('', 'a', 'b'),
+        context: entries({ cluster: names, user: names }),
+        cluster: entries({ server: fc.constantFrom('https://x/', 'https://y/', 'http://z/') }),
+        user: entries({ token: fc.constantFrom('', 's', 't') }),
+      });
+    };
+    fc.assert(
+      fc.property(fc.tuple(drafts([]), drafts([]), drafts(['a', 'b'])), (list) => {
+        const files = list.map(({ current, ...kinds }, i) => {
+          const config = { 'current-context': current };
+          for (const [kind, entries] of Object.entries(kinds))
+            config[`${kind}s`] = Object.entries(entries).map(([name, entry]) => ({ name, [kind]: entry }));
+          return write(JSON.stringify(config), i);
+        });
+        const first = (read) => list.map(read).find(Boolean);
+        const chosen = first(({ context }) => context[first(({ current }) => current)]);
+        const { server } = first(({ cluster }) => cluster[chosen.cluster]);
+        const { token } = first(({ user }) => user[chosen.user]);
+        const loaded = loadKubeconfig({ files });
+        expect([loaded.server.href, loaded.loadCredentials().authorization]).toEqual([
+          server,
+          token && server.startsWith('https') ? `Bearer ${token}` : '',
+        ]);
+      }),
+      { numRuns: 30 },
+    );
+  });
+});
+
+it('saves a snapshot at each scheduled time, and otherwise only to retry or to catch up', async () => {
+  const minutes = fc.uniqueArray(fc.nat(59), { minLength: 1, maxLength: 3 });
+  const outcomes = fc.array(fc.nat(9)).map((runs) => runs.flatMap((n) => [...Array(n).fill(false), true]));
+  const [start, end] = [600, 900];
+  await fc.assert(
+    fc.asyncProperty(minutes, fc.integer({ min: 500, max: 800 }), outcomes, async (list, last, results) => {
+      const [saves, stop] = [[], new AbortController()];
+      let now = start;
+      const clock = {
+        wallMillis: () => now * 60_000,
+        monotonicMillis: () => (now - start) * 60_000,
+        async sleep(millis) {
+          now += millis / 60_000;
+          if (now > end) stop.abort();
+        },
+      };
+      const save = async () => results[saves.push(now) - 1] ?? true;
+      await runSchedule(clock, `CRON_TZ=UTC ${list.join()} * * * *`, last * 60_000, save, stop.signal);
+      const scheduled = Array.from({ length: end + 1 }, (_, at) => at).filter((at) => list.includes(at % 60));
+      const due = scheduled.filter((at) => at > start);
+      if (scheduled.some((at) => at > last && at <= start)) due.push(start + 1);
+      expect(saves).toEqual(expect.arrayContaining(due));
+      expect(saves.filter((at, i) => !due.includes(at) && results[i - 1] !== false)).toEqual([]);
+      expect(saves.filter((at, i) => results[i] === false && (saves[i + 1] ?? end) > at + 15)).toEqual([]);
+      expect(new Set(saves).size).toBe(saves.length);
+    }),
+    { numRuns: 30 },
   );
 });

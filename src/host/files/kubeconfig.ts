@@ -22,8 +22,10 @@ export function kubeconfig(
     server: httpsUrl(address),
     'certificate-authority-data': base64(tls.ca),
   });
+  let alias = defaultName;
+  while (servers.some(({ name }) => name === alias)) alias += '-server';
   const clusters = servers.map(({ name, apiListen }) => ({
-    name: name === defaultName ? `${name}-server` : name,
+    name: name === defaultName ? alias : name,
     cluster: clusterAt(apiListen),
   }));
   // kubectl ignores the extension. drydock's own commands try its URLs if `server` does not respond.
