@@ -8,6 +8,7 @@ import { parseReference } from '../../src/kubelet/runtime/images/reference.ts';
 import { boundingSet, ociCapabilities } from '../../src/kubelet/runtime/isolation/capabilities.ts';
 import { findMountOf } from '../../src/kubelet/runtime/isolation/mount-table.ts';
 import { formatLogEntry, LineSplitter, parseLogEntry } from '../../src/kubelet/runtime/log-format.ts';
+import { buildBundleConfig } from '../../src/kubelet/runtime/oci/bundle-config.ts';
 import { compareRuntimeVersions } from '../../src/kubelet/runtime/oci/oci-versions.ts';
 
 const paths = (...names) =>
@@ -115,6 +116,64 @@ it('orders the versions of OCI runtimes by number, with a release after its cand
       expect(versions.toSorted(compareRuntimeVersions)).toEqual(
         ascending.filter((each) => versions.includes(each)),
       );
+    }),
+  );
+});
+
+it('gives an OCI container only the access to its host that it requests', () => {
+  const features = 'privileged unmasked pid ipc network users unified'.split(' ');
+  const requests = fc.record(Object.fromEntries(features.map((name) => [name, fc.boolean()])));
+  const mounts = fc.record({
+    containerPath: fc.constantFrom('/data', '/dev', '/dev/shm', '/sys/fs/cgroup'),
+    hostPath: fc.constant('/volume'),
+    readOnly: fc.boolean(),
+    flags: fc.subarray(['nosuid', 'nodev']),
+    propagation: fc.constantFrom(undefined, 'HostToContainer', 'Bidirectional'),
+  });
+  const lists = fc.uniqueArray(mounts, { selector: ({ containerPath }) => containerPath, maxLength: 3 });
+  fc.assert(
+    fc.property(requests, lists, (has, list) => {
+      const volumes = list.toSorted((a, b) => a.containerPath.length - b.containerPath.length);
+      const spec = {
+        base: { capabilityMask: 2n ** 41n - 1n, hasMessageQueues: true },
+        isPrivileged: has.privileged,
+        shares: { pid: has.pid, ipc: has.ipc },
+        networkPath: has.network ? undefined : '/pod/net',
+        pod: { shmDirectory: '/pod/shm', users: has.users ? { firstHostId: 65_536 } : undefined },
+        cgroup: { isUnified: has.unified },
+        privileges: {},
+        environment: {},
+        volumes,
+      };
+      const security = { privileged: has.privileged, hasUnmaskedProc: has.unmasked };
+      const { linux, mounts: table } = buildBundleConfig({ spec, security, devices: [], granted: [] });
+      const shares = (name) => !linux.namespaces.some(({ type }) => type === name);
+      expect(['mount', 'pid', 'ipc', 'network', 'user'].map(shares)).toEqual([
+        false,
+        has.pid,
+        has.ipc,
+        has.network,
+        !has.users,
+      ]);
+      expect(linux.resources.devices.some(({ allow }) => allow)).toBe(has.privileged);
+      expect(linux.maskedPaths?.includes('/proc/kcore') ?? false).toBe(!has.privileged && !has.unmasked);
+      for (const [i, { destination, source, options }] of table.entries()) {
+        const hiding = table
+          .slice(i + 1)
+          .filter((later) => `${destination}/`.startsWith(`${later.destination}/`));
+        expect(hiding).toEqual([]);
+        const isWritable = !options.includes('ro') && !options.includes('rro');
+        expect(['sysfs', 'cgroup', '/sys'].includes(source) && isWritable && !has.privileged).toBe(false);
+        expect(source === '/dev/shm' && !has.ipc).toBe(false);
+      }
+      for (const { containerPath, readOnly, flags, propagation } of volumes) {
+        const { options } = table.find(({ destination }) => destination === containerPath);
+        expect(options).toEqual(expect.arrayContaining(flags));
+        expect(options.includes('ro')).toBe(readOnly);
+        expect(options.includes('rshared') && linux.rootfsPropagation === 'rshared').toBe(
+          propagation === 'Bidirectional',
+        );
+      }
     }),
   );
 });

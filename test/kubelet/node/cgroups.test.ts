@@ -1,6 +1,8 @@
 /** Covers cgroup v2 and the systemd driver on any machine. cgroups.system.test.ts uses the machine's kernel. */
+import * as fc from 'fast-check';
 import { expect, it, vi } from 'vitest';
 
+import { containerResourcesOf } from '../../../src/kubelet/container/resources.ts';
 import { NodeCgroups } from '../../../src/kubelet/node/cgroups.ts';
 import { PodCgroup } from '../../../src/kubelet/pod/cgroups.ts';
 import { resourcesMessage } from '../../../src/kubelet/runtime/cri/configs.ts';
@@ -97,4 +99,39 @@ it('writes the classes twice for any number of pods that start together, with th
     2,
   );
   expect(files['kubepods/burstable/cpu.weight']).toBe('39');
+});
+
+it("keeps a pod's limits above those of its containers during resizes, and ends at their sum", async () => {
+  const amounts = fc.integer({ min: 10, max: 4000 });
+  const limits = fc.record({ cpu: amounts, memory: amounts });
+  const sizes = fc.array(fc.tuple(limits, limits), { minLength: 2, maxLength: 4 });
+  const path = 'kubepods/burstable/podu1';
+  await fc.assert(
+    fc.asyncProperty(sizes, async (steps) => {
+      const { files, platform, openNode } = fakeHost();
+      const [node, cgroups] = [await openNode(), await Cgroups.detect(platform)];
+      const read = (child) =>
+        ['cpu', 'memory'].map((name) => parseInt(files[`${path}${child}/${name}.max`] ?? '0', 10));
+      const spare = () => read('').map((limit, i) => limit - read('/0')[i] - read('/1')[i]);
+      let cgroup;
+      for (const step of steps) {
+        const containers = step.map(({ cpu, memory }, i) => ({
+          name: `${i}`,
+          resources: { requests: { cpu: '1m' }, limits: { cpu: `${cpu}m`, memory: `${memory}M` } },
+        }));
+        const pod = { ...podWith('9M'), spec: { containers } };
+        cgroup ??= new PodCgroup(node, pod, pod.spec, {});
+        await cgroup.sync(pod.spec, async () => {
+          const before = spare();
+          for (const each of containers)
+            await cgroups.update(`/${path}/${each.name}`, containerResourcesOf(pod, each, {}));
+          expect(Math.min(...before, ...spare())).toBeGreaterThanOrEqual(0);
+          return resized();
+        });
+        expect([read('/0'), read('/1')]).toEqual(step.map(({ cpu, memory }) => [cpu * 100, memory * 1e6]));
+        expect(spare()).toEqual([0, 0]);
+      }
+    }),
+    { numRuns: 20 },
+  );
 });
