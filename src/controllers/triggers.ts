@@ -4,6 +4,7 @@ import type { WorkQueue } from '../client/work-queue.ts';
 
 /**
  * Enqueues keys for every event of `informer`: by default the object's own, or those that `keysOf` returns.
+ * An update enqueues the keys of both versions, so that a former owner or user is reconciled too.
  * Deletions are included, so a reconcile may find no object. Returns the informer's lister.
  */
 export function enqueueFrom<T extends ApiObject>(
@@ -11,10 +12,10 @@ export function enqueueFrom<T extends ApiObject>(
   queue: WorkQueue,
   keysOf: (object: T) => Iterable<ObjectKey> = (object) => [keyOf(object)],
 ): Indexer<T> {
-  const enqueue = (object: T): void => {
-    for (const key of keysOf(object)) queue.add(key);
+  const enqueue = (...versions: T[]): void => {
+    for (const key of new Set(versions.flatMap((object) => [...keysOf(object)]))) queue.add(key);
   };
-  informer.addHandler({ added: enqueue, updated: (_before, object) => enqueue(object), deleted: enqueue });
+  informer.addHandler({ added: enqueue, updated: enqueue, deleted: enqueue });
   return informer.lister;
 }
 

@@ -42,10 +42,6 @@ class CronJobReconciler {
     this.#jobs = client.resource(jobs);
     this.#cronJobLister = enqueueFrom(informers.get(cronJobs), queue);
     this.#jobLister = enqueueFrom(informers.get(jobs), queue, ownerKeysOf);
-    // A Job that loses its owner no longer counts as active.
-    informers
-      .get(jobs)
-      .addHandler({ updated: (before) => ownerKeysOf(before).forEach((key) => queue.add(key)) });
   }
 
   async reconcile(key: ObjectKey): Promise<void> {
