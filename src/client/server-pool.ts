@@ -1,5 +1,6 @@
 import { must } from '../base/assert.ts';
 import { decodeUtf8, emptyBytes, readAllBytes } from '../base/bytes.ts';
+import { leaderChangedMessage } from '../base/leader-changed.ts';
 import { NetworkError } from '../platform/errors.ts';
 import type { HttpRequest, HttpRequestOptions, HttpResponse } from '../platform/http.ts';
 import type { Address } from '../platform/network.ts';
@@ -293,9 +294,9 @@ function cannotServe(status: number): boolean {
   return status === 502 || status === 503 || status === 504;
 }
 
-/** Such a server has just heard from the store's majority, whereas the next one may be the leader that was lost. */
+/** Such a server is connected to the store's new leader, whereas the next one may be the leader that was lost. */
 function followsNewLeader({ body }: BufferedResponse): boolean {
-  return decodeUtf8(body).includes('etcdserver: leader changed');
+  return decodeUtf8(body).includes(leaderChangedMessage);
 }
 
 async function* nothing(): AsyncGenerator<Uint8Array, void> {}

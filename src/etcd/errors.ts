@@ -1,3 +1,4 @@
+import { leaderChangedMessage } from '../base/leader-changed.ts';
 import type { AuthErrorCode } from '../mvcc/auth/auth-types.ts';
 import type { MvccErrorCode } from '../mvcc/types.ts';
 import type { MembershipError } from './membership/membership.ts';
@@ -122,7 +123,7 @@ export function throwIfDenied(code: AuthErrorCode | undefined): void {
 const errorFactory = (code: GrpcCode, message: string) => (): EtcdError => new EtcdError(code, message);
 
 export const noLeaderError = errorFactory('unavailable', 'etcdserver: no leader');
-export const leaderChangedError = errorFactory('unavailable', 'etcdserver: leader changed');
+export const leaderChangedError = errorFactory('unavailable', leaderChangedMessage);
 export const stoppedError = errorFactory('unavailable', 'etcdserver: server stopped');
 export const timeoutError = errorFactory('unavailable', 'etcdserver: request timed out');
 export const unhealthyError = errorFactory('unavailable', 'etcdserver: unhealthy cluster');

@@ -1,3 +1,4 @@
+import { leaderChangedMessage } from '../../base/leader-changed.ts';
 import { defineLimit } from '../../base/limits.ts';
 import type { ClientCall } from '../../grpc/client-call.ts';
 import { GrpcError, grpcCode, type GrpcStatus } from '../../grpc/status.ts';
@@ -75,7 +76,6 @@ const backoffWaitMillisMax = 500;
 const requestMillisDefault = 10_000;
 const connectMillisDefault = 2_000;
 const keepaliveDefault = { intervalMillis: 10_000, timeoutMillis: 5_000 };
-const leaderChanged = 'etcdserver: leader changed';
 const learner = 'etcdserver: rpc not supported for learner';
 /** Status codes that another endpoint would return too, so the stream is not retried. */
 const terminalCodes = new Set<number>([
@@ -304,7 +304,7 @@ export function isTokenRejection(message: string): boolean {
 function isEndpointFailure({ code, message }: GrpcStatus): boolean {
   switch (code) {
     case grpcCode.unavailable:
-      return message !== leaderChanged;
+      return message !== leaderChangedMessage;
     case grpcCode.deadlineExceeded:
     case grpcCode.unimplemented:
     case grpcCode.internal:
