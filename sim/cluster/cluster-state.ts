@@ -143,7 +143,6 @@ export class ClusterState {
   }
 
   applyRejection({ object: { metadata }, cause }: InspectedRejection): void {
-    // Admission also sees objects that are not stored, such as reviews, which need no metadata.
     if (metadata === undefined) return;
     // The claims of a StatefulSet have no owner, but the labels of its selector.
     const owner =

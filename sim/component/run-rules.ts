@@ -96,11 +96,13 @@ export class RunRules {
       this.#changedAtMillis = world.now;
       this.#sampleWithin(sampleMillis.least);
     });
+    const failuresOf = new Map<Instance, number>();
     calls.onOutcome.add(({ instance, target, fault, outcome }) => {
       if (fault !== undefined)
         this.excuseUntil(world.now + reconnectMillis + (target === 'leases' ? this.failoverMillis : 0));
       if (outcome?.error === undefined) return;
-      const failures = instance.calls.filter((call) => call.outcome?.error !== undefined).length;
+      const failures = (failuresOf.get(instance) ?? 0) + 1;
+      failuresOf.set(instance, failures);
       this.excuseUntil(world.now + exponentialDelayMillis(backoff.baseMillis, backoff.maxMillis, failures));
     });
     this.#sampleWithin(sampleMillis.least);

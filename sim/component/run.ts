@@ -78,10 +78,10 @@ export class Run {
   }
 
   /** Fails the run unless the rule holds. */
-  check({ name }: Rule, holds: boolean, message: () => string): void {
+  check({ name, requires: requirement }: Rule, holds: boolean, message: () => string): void {
     this.exercised.add(name);
     if (!holds && this.violations.length === 0)
-      this.violations.push({ checker: name, atMillis: this.world.now, message: message() });
+      this.violations.push({ checker: name, atMillis: this.world.now, message: message(), requirement });
   }
 
   /** Calls `listener` during each write to a resource. `call` is set if the component wrote. Do not write in it. */

@@ -57,10 +57,11 @@ export class ComponentSimulation {
     });
     run.policy?.dispose();
     this.#notices.push(...(run.policy?.notices ?? []));
-    if (result.failure !== undefined) run.violations.push(violationOfFailure(result.failure));
+    if (result.failure !== undefined)
+      run.violations.push(withRequirement(violationOfFailure(result.failure)));
     if (result.reason === 'events' || result.reason === 'idle')
       run.check(generalRules.settles, false, () => `the run had not ended after ${result.events} events`);
-    const violations = [...(isOver ? bus.finish() : bus.violations), ...run.violations].map(withRequirement);
+    const violations = [...(isOver ? bus.finish() : bus.violations).map(withRequirement), ...run.violations];
     return {
       scenario: run.scenario.name,
       component: run.scenario.component,

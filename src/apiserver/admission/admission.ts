@@ -16,7 +16,8 @@ export interface AdmissionOptions extends AdmissionConfiguration {
 /** What the simulator sees of a rejected creation. Clients get the same facts only as a message. */
 export interface InspectedRejection {
   readonly type: 'rejection';
-  readonly object: ApiObject;
+  /** An object that is not stored, such as a review, needs no metadata. */
+  readonly object: Partial<ApiObject>;
   /** The `cause` of the error: an unreachable webhook, or a quota and its exceeded resources. */
   readonly cause: {
     readonly webhook?: string;
