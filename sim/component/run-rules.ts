@@ -44,8 +44,10 @@ export class RunRules {
   readonly liveNodes = new Set<string>();
   /** How long there may be no leader after an instance was interrupted. */
   failoverMillis = 0;
+  readonly goals: Goal[] = [];
   readonly #run: CheckedRun;
-  readonly #goals: Goal[] = [];
+  /** The goals for which the run has had an object. */
+  readonly #applicable = new Set<Goal>();
   readonly #deadlines = new Deadlines<DueGoal>();
   #actors: readonly string[] = [];
   #excusedUntilMillis = 0;
@@ -69,7 +71,7 @@ export class RunRules {
     for (const [name, of] of Object.entries(actorsOfCheckers))
       if (applies(of)) bus.add([checkers[name as CheckerName](this.model)]);
     bus.add(writeRules.filter(({ of }) => applies(of)).map((rule) => new WriteChecker(rule)));
-    this.#goals.push(...goals.filter(({ of }) => applies(of)));
+    this.goals.push(...goals.filter(({ of }) => applies(of)));
   }
 
   /** Adds a rule on the component's writes that needs the state of a stand-in. */
@@ -79,7 +81,7 @@ export class RunRules {
 
   /** Adds a goal that needs the state of a stand-in. */
   addGoal(goal: Goal): void {
-    this.#goals.push(goal);
+    this.goals.push(goal);
   }
 
   /** Pauses all deadlines, because the component cannot work until that time. */
@@ -91,8 +93,14 @@ export class RunRules {
   start(backoff: { readonly baseMillis: number; readonly maxMillis: number }): void {
     const { api, calls, world, bus } = this.#run;
     bus.state.model = this.model;
-    api.listeners.add(({ resource }) => {
+    const findGoals = (object: ApiObject): void => {
+      for (const goal of this.goals)
+        if (!this.#applicable.has(goal) && goal.appliesTo?.(object)) this.#applicable.add(goal);
+    };
+    for (const object of bus.state.all()) findGoals(object);
+    api.listeners.add(({ resource, object }) => {
       if (resource === 'leases') return;
+      findGoals(object);
       this.#changedAtMillis = world.now;
       this.#sampleWithin(sampleMillis.least);
     });
@@ -139,9 +147,10 @@ export class RunRules {
       nowMillis: world.now,
       actors: this.#actors,
     });
-    const dues = this.#goals.flatMap((goal) => duesOf(goal, snapshot, calmAtMillis));
+    const dues = this.goals.flatMap((goal) => duesOf(goal, snapshot, calmAtMillis));
     const late = this.#deadlines.sample(world.now, dues);
-    for (const goal of this.#goals) run.check(goal, late?.goal !== goal, () => overdueText(late!));
+    for (const { goal } of dues) this.#applicable.add(goal);
+    for (const goal of this.#applicable) run.check(goal, late?.goal !== goal, () => overdueText(late!));
     // A long interval must not count towards a deadline, because the goal may have held in between.
     const countsInMillis = dues.map(({ workingSinceMillis }) => workingSinceMillis - world.now);
     const idleMillis = Math.min(

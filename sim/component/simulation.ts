@@ -62,13 +62,15 @@ export class ComponentSimulation {
     if (result.reason === 'events' || result.reason === 'idle')
       run.check(generalRules.settles, false, () => `the run had not ended after ${result.events} events`);
     const violations = [...(isOver ? bus.finish() : bus.violations).map(withRequirement), ...run.violations];
+    const names = [...run.exercised, ...run.rules.goals.map(({ name }) => name)];
+    const rules = names.map((name) => ({ name, exercised: run.exercised.has(name) }));
     return {
       scenario: run.scenario.name,
       component: run.scenario.component,
       seed,
       verdict: violations.length === 0 ? 'passed' : 'failed',
       violations,
-      checkers: outcomesOf([...bus.checkers, ...[...run.exercised].map((name) => ({ name }))], violations),
+      checkers: outcomesOf([...bus.checkers, ...rules], violations),
       simulatedMillis: result.nowMillis,
       events: result.events,
       traceHash: result.traceHash,

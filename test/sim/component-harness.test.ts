@@ -88,6 +88,18 @@ describe('shared rules', () => {
     expect(violationLines(await runToy(work, { ...base, timeline, duration: '300s' }))).toEqual(lines);
   });
 
+  it.each([
+    ['ConfigMap', 'held'],
+    ['Secret', 'not-exercised'],
+  ])('report a goal for each %s as %s', async (kind, outcome) => {
+    const goal = { ...expires, appliesTo: (one) => one.kind === kind, find: () => [] };
+    const work = (one, { rules }) => {
+      rules.addGoal(goal);
+      return create(one);
+    };
+    expect((await runToy(work)).checkers.expires).toBe(outcome);
+  });
+
   it('show a write rule exactly what the cache held, and count its exemptions', async () => {
     let seen;
     const work = async (one, run) => {

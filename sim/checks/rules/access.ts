@@ -6,7 +6,7 @@ import {
   serviceAccounts,
   validatingAdmissionPolicies,
 } from '../../../src/client/resources.ts';
-import { objectLabel } from '../../cluster/cluster-state.ts';
+import { isKind, objectLabel } from '../../cluster/cluster-state.ts';
 import {
   discrepancy,
   statusDiscrepancies,
@@ -40,6 +40,7 @@ export const accessRules = [
     name: 'tokens-follow-accounts',
     requires: 'A token Secret has a token while its service account exists, and is deleted otherwise.',
     of: ['serviceaccount-token-controller'],
+    appliesTo: (one) => isKind(one, secrets) && one.type === 'kubernetes.io/service-account-token',
     *find({ state }) {
       for (const secret of state.list(secrets)) {
         if (secret.type !== 'kubernetes.io/service-account-token' || isTerminating(secret)) continue;
@@ -54,12 +55,14 @@ export const accessRules = [
     name: 'roles-aggregate',
     requires: 'An aggregated ClusterRole has exactly the rules of the other roles that it selects.',
     of: ['clusterrole-aggregation-controller'],
+    appliesTo: (one) => 'aggregationRule' in one,
     find: aggregationDiscrepancies,
   }),
   defineGoal({
     name: 'policies-get-checked',
     requires: 'Each generation of a ValidatingAdmissionPolicy is type checked.',
     of: ['validatingadmissionpolicy-status-controller'],
+    appliesTo: ({ kind }) => kind === 'ValidatingAdmissionPolicy',
     *find({ state }) {
       for (const policy of state.list(validatingAdmissionPolicies))
         yield* statusDiscrepancies(policy, { observedGeneration: policy.metadata.generation });

@@ -41,6 +41,7 @@ export const cidrRules = [
     name: 'nodes-initialized',
     requires: 'A node gets its TTL annotation, and a pod CIDR while one is free.',
     of: ['node-ipam-controller'],
+    appliesTo: ({ kind }) => kind === 'Node',
     *find(snapshot) {
       const all = [...snapshot.nodes.values()];
       const used = all.flatMap(({ spec }) => spec.podCIDRs ?? []);
@@ -72,6 +73,7 @@ export const cidrRules = [
     name: 'ranges-converge',
     requires: 'A ServiceCIDR is Ready and protected until it is deleted, and is released once it is unused.',
     of: ['service-cidr-controller'],
+    appliesTo: ({ kind }) => kind === 'ServiceCIDR',
     *find({ state }) {
       for (const range of state.list(serviceCidrs)) {
         const ready = range.status?.conditions?.find(({ type }) => type === 'Ready')?.status;

@@ -23,6 +23,7 @@ export const expiryRules = [
     name: 'objects-expire',
     requires: 'A finished Job, a bootstrap token and a certificate request are deleted when they expire.',
     of: ['ttl-after-finished-controller', 'certificatesigningrequest-cleaner-controller'],
+    appliesTo: (one) => expiryOf(one) < Infinity,
     isPublic: true,
     *find(snapshot) {
       for (const one of [jobs, secrets, requests].flatMap((ref) => snapshot.state.list<ApiObject>(ref)))
@@ -37,6 +38,7 @@ export const expiryRules = [
     name: 'cluster-info-signed',
     requires: 'The ConfigMap cluster-info has a signature for each valid signing token, and no other.',
     of: ['bootstrap-signer-controller'],
+    appliesTo: ({ metadata }) => metadata.name === 'cluster-info',
     *find(snapshot) {
       const { state } = snapshot;
       const info = state.get(configMaps, 'kube-public', 'cluster-info');

@@ -1,3 +1,4 @@
+import type { ApiObject } from '../../../src/api/types/meta.ts';
 import type { Timing } from '../../../src/cluster/timing.ts';
 import { secondsText } from '../../engine/core/seconds-text.ts';
 import type { Discrepancy, Snapshot } from '../checkers/cluster/convergence/snapshot.ts';
@@ -13,6 +14,8 @@ const reactionMillis = 13_000;
  */
 export interface Goal extends Rule {
   readonly find: (snapshot: Snapshot) => Iterable<Discrepancy>;
+  /** Selects its objects. A component's run exercises the goal only with one of them, or with a discrepancy. */
+  appliesTo?(object: ApiObject): boolean;
   /** Returns the longest timer for which the component waits by design, and again after each restart. */
   readonly waitMillis?: (timing: Timing) => number;
   /** Set if `cluster-converges` waits for it, so that it also applies to users' scenarios and to guests. */

@@ -16,6 +16,7 @@ export const kubeletRules = [
     name: 'containers-converge',
     requires: 'A node runs the containers that its pods specify, and reports their state.',
     of: ['kubelet'],
+    appliesTo: ({ kind }) => kind === 'Pod',
     isPublic: true,
     find: containerDiscrepancies,
   }),

@@ -6,7 +6,7 @@ import type { LoadBalancerIngress, Service } from '../../../src/api/types/servic
 import { parseIp } from '../../../src/base/ip.ts';
 import { keyOf } from '../../../src/client/informer.ts';
 import { endpointSlices, nodes, services } from '../../../src/client/resources.ts';
-import { objectLabel, type ClusterState } from '../../cluster/cluster-state.ts';
+import { isKind, objectLabel, type ClusterState } from '../../cluster/cluster-state.ts';
 import { mismatch, type Snapshot } from '../checkers/cluster/convergence/snapshot.ts';
 import { familyOf, slicesOf } from '../checkers/cluster/endpoint-rules.ts';
 import { defineGoal } from './goal.ts';
@@ -17,6 +17,7 @@ export const loadBalancerRules = [
     name: 'load-balancers-assigned',
     requires: 'A load balancer whose ports are free has the addresses of all nodes that can serve it.',
     of: ['service-lb-controller'],
+    appliesTo: (one) => isKind(one, services) && one.spec.type === 'LoadBalancer',
     *find(snapshot) {
       const all = snapshot.state.list(services);
       for (const service of all) {

@@ -16,6 +16,7 @@ export const objectRules = [
     name: 'autoscalers-keep-bounds',
     requires: 'An autoscaler brings a target that has replicas within its bounds.',
     of: ['horizontal-pod-autoscaler-controller'],
+    appliesTo: ({ kind }) => kind === 'HorizontalPodAutoscaler',
     waitMillis: () => 15_000,
     *find({ state }) {
       for (const one of state.list(horizontalPodAutoscalers)) {

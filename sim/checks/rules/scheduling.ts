@@ -1,4 +1,6 @@
+import { localPathProvisioner, provisionedByAnnotation } from '../../../src/api/storage/binding.ts';
 import * as resources from '../../../src/client/resources.ts';
+import { isKind } from '../../cluster/cluster-state.ts';
 import * as attachments from '../checkers/cluster/attachment-rules.ts';
 import * as nodes from '../checkers/cluster/convergence/nodes.ts';
 import {
@@ -9,6 +11,7 @@ import * as volumes from '../checkers/cluster/convergence/volumes.ts';
 import { checkNodeWrite, checkUnreadyPod } from '../checkers/cluster/node-rules.ts';
 import { checkResourceClaim, resourceClaimDiscrepancies } from '../checkers/cluster/resource-claim-rules.ts';
 import * as storage from '../checkers/cluster/storage-writes.ts';
+import { isTerminating } from '../checkers/workloads/objects.ts';
 import { checkDisruptionMark } from '../checkers/workloads/pod-deletion-reasons.ts';
 import { defineGoal } from './goal.ts';
 import { defineWriteRule } from './write-rule.ts';
@@ -22,6 +25,7 @@ export const schedulingRules = [
     name: 'nodes-converge',
     requires: 'A node is Ready while its kubelet runs, and otherwise Unknown after the grace period.',
     of: ['node-lifecycle-controller'],
+    appliesTo: ({ kind }) => kind === 'Node',
     find: nodes.healthDiscrepancies,
     isPublic: true,
     waitMillis: ({ controllers }) =>
@@ -32,6 +36,7 @@ export const schedulingRules = [
     name: 'nodes-get-tainted',
     requires: "A node's taints and the readiness of its pods follow its conditions.",
     of: ['node-lifecycle-controller'],
+    appliesTo: ({ kind }) => kind === 'Node',
     find: nodes.taintDiscrepancies,
     isPublic: true,
   }),
@@ -76,6 +81,7 @@ export const schedulingRules = [
     name: 'pods-get-scheduled',
     requires: 'No pod stays pending while it fits on a node, after preemption if necessary.',
     of: ['kube-scheduler'],
+    appliesTo: ({ kind }) => kind === 'Pod',
     find: pendingPodDiscrepancies,
     isPublic: true,
   }),
@@ -83,12 +89,14 @@ export const schedulingRules = [
     name: 'reports-unschedulable-pods',
     requires: 'A pod has the condition PodScheduled=False while it fits nowhere, and not once it runs.',
     of: ['kube-scheduler'],
+    appliesTo: ({ kind }) => kind === 'Pod',
     find: podScheduledDiscrepancies,
   }),
   defineGoal({
     name: 'volumes-converge',
     requires: 'A claim gets a matching volume or a provisioner, and the phases show who has which.',
     of: ['persistentvolume-binder-controller'],
+    appliesTo: ({ kind }) => kind === 'PersistentVolumeClaim' || kind === 'PersistentVolume',
     find: volumes.bindingDiscrepancies,
     isPublic: true,
     waitMillis: () => claimRetryMillis,
@@ -118,6 +126,7 @@ export const schedulingRules = [
     name: 'local-volumes-converge',
     requires: 'A local volume is provisioned once its node is known, and reclaimed after its claim.',
     of: ['local-path-provisioner'],
+    appliesTo: ({ metadata }) => metadata.annotations?.[provisionedByAnnotation] === localPathProvisioner,
     find: volumes.localVolumeDiscrepancies,
     isPublic: true,
   }),
@@ -133,6 +142,7 @@ export const schedulingRules = [
     name: 'ephemeral-claims-exist',
     requires: 'An active pod has a claim for each ephemeral volume.',
     of: ['ephemeral-volume-controller'],
+    appliesTo: (one) => isKind(one, resources.pods) && !!one.spec.volumes?.some((each) => each.ephemeral),
     find: volumes.ephemeralDiscrepancies,
     isPublic: true,
   }),
@@ -147,6 +157,7 @@ export const schedulingRules = [
     name: 'protection-ends',
     requires: 'A deleted claim, volume or VolumeAttributesClass loses its finalizer once it is unused.',
     of: protectors.map((kind) => `${kind}-protection-controller`),
+    appliesTo: (one) => isTerminating(one) && protectors.includes(one.kind!.toLowerCase()),
     find: volumes.protectionDiscrepancies,
     isPublic: true,
   }),
@@ -160,12 +171,14 @@ export const schedulingRules = [
     name: 'volumes-get-attached',
     requires: "A free disk is attached for its pods, and a node's status lists its attached disks.",
     of: ['persistentvolume-attach-detach-controller'],
+    appliesTo: ({ kind }) => kind === 'VolumeAttachment',
     find: attachments.attachmentDiscrepancies,
   }),
   defineGoal({
     name: 'volumes-get-detached',
     requires: 'An unneeded disk is detached once it is unmounted, or from a lost node after six minutes.',
     of: ['persistentvolume-attach-detach-controller'],
+    appliesTo: (one) => one.kind === 'VolumeAttachment' && isTerminating(one),
     find: attachments.detachmentDiscrepancies,
     isPublic: true,
   }),
@@ -181,6 +194,7 @@ export const schedulingRules = [
     name: 'resource-claims-converge',
     requires: 'A pod gets the ResourceClaims of its templates, and loses its devices when it ends.',
     of: ['resourceclaim-controller'],
+    appliesTo: ({ kind }) => kind === 'ResourceClaim',
     find: resourceClaimDiscrepancies,
   }),
   defineWriteRule({

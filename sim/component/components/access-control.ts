@@ -82,6 +82,7 @@ export const accessControlComponent = defineReconciler({
     };
     run.rules.addGoal({
       ...rules['fills-token-secrets'],
+      appliesTo: (one) => 'type' in one && one.type === secretTokenType,
       *find() {
         for (const secret of api.list(secrets)) {
           const { namespace, annotations = {}, deletionTimestamp } = secret.metadata;

@@ -87,6 +87,7 @@ export const autoscalerComponent = defineReconciler({
     });
     run.rules.addGoal({
       ...rules['follows-metrics'],
+      appliesTo: ({ kind }) => kind === 'HorizontalPodAutoscaler',
       *find() {
         for (const one of api.list(horizontalPodAutoscalers)) {
           const last = evaluationsIn(keyOf(one)).at(-1);

@@ -108,6 +108,7 @@ export const certificatesComponent = defineReconciler({
     );
     run.rules.addGoal({
       ...rules['requests-answered'],
+      appliesTo: (one) => one.kind === requests.kind && keyOf(one) in kinds,
       *find() {
         for (const one of api.list(requests).filter((request) => keyOf(request) in kinds)) {
           const isDue = has(one, 'Approved') || (keyOf(one) in approvable && isAuthorized());

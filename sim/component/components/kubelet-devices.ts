@@ -89,7 +89,7 @@ export const kubeletDevicesComponent: Component<void> = {
       return object;
     };
     checkAssignments(machine);
-    machine.addGoal(rules['reports-devices'], 15_000, function* () {
+    machine.addGoal({ ...rules['reports-devices'], appliesTo: () => true }, 15_000, function* () {
       const { capacity, allocatable } = api.find(nodes, nodeName)?.status ?? {};
       if ([capacity, allocatable].some((list) => list?.[resourceName] !== `${ids.length}`))
         yield 'not all devices are offered';

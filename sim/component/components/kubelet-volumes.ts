@@ -112,7 +112,7 @@ export const kubeletVolumesComponent: Component<void> = {
         () => `${key} was deleted before its volumes were unpublished`,
       );
     });
-    machine.addGoal(rules['volumes-current'], 50_000, (snapshot) => [
+    machine.addGoal({ ...rules['volumes-current'], appliesTo: () => true }, 50_000, (snapshot) => [
       ...csiProblems(machine, csi),
       ...fileProblems(machine, snapshot),
     ]);

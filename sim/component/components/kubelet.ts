@@ -147,7 +147,7 @@ export const kubeletComponent: Component<void> = {
       if (world.now < measuredUntilMillis || stopping?.incarnation.alive === true) allowEvictions();
     });
     const fileSystem = () => machine.host.disk.fileSystem;
-    machine.addGoal(rules['static-pods-mirrored'], 60_000, function* (snapshot) {
+    machine.addGoal({ ...rules['static-pods-mirrored'], appliesTo: isMirror }, 60_000, function* (snapshot) {
       const mirror = snapshot.pods.find(isMirror);
       if (mirror?.metadata.deletionTimestamp && mirror.metadata.finalizers?.length) return;
       const image = mirror && isPodActive(mirror) ? mirror.spec.containers[0]!.image : '';

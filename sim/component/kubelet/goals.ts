@@ -31,11 +31,14 @@ const rules = defineRules('kubelet', {
 const podDirectories = ['pods', 'log/pods', 'addresses', 'volumes', 'memory', 'devices/pods', 'kubelet/pods'];
 
 export function addGoals(machine: Machine, mayWait: (pod: Pod) => boolean): void {
-  machine.addGoal(rules['node-is-tidy'], timing.statusUpdateMillis, (snapshot) =>
-    nodeProblems(machine, snapshot),
+  machine.addGoal(
+    { ...rules['node-is-tidy'], appliesTo: () => true },
+    timing.statusUpdateMillis,
+    (snapshot) => nodeProblems(machine, snapshot),
   );
   machine.run.rules.addGoal({
     ...rules['processes-match-pods'],
+    appliesTo: ({ kind }) => kind === 'Pod',
     *find(snapshot) {
       for (const pod of snapshot.pods.filter(
         (one) => isTerminating(one) && snapshot.isLive(one.spec.nodeName),

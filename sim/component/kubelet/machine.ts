@@ -14,7 +14,7 @@ import { RuntimeError } from '../../../src/kubelet/runtime/runtime.ts';
 import { DiskError, ProcessError } from '../../../src/platform/errors.ts';
 import type { Platform } from '../../../src/platform/platform.ts';
 import type { Snapshot } from '../../checks/checkers/cluster/convergence/snapshot.ts';
-import type { Rule } from '../../checks/rules/rule.ts';
+import type { Goal } from '../../checks/rules/goal.ts';
 import { adaptPod, probeProgram } from '../../cluster/containers/adapt-pod.ts';
 import { mapReads } from '../../cluster/containers/override-resource.ts';
 import { openSimulatedRuntime } from '../../cluster/containers/open-runtime.ts';
@@ -108,7 +108,11 @@ export class Machine {
   }
 
   /** Adds a goal for the whole node. `extraMillis` covers the period with which the kubelet polls. */
-  addGoal(rule: Rule, extraMillis: number, problemsOf: (snapshot: Snapshot) => Iterable<string>): void {
+  addGoal(
+    rule: Omit<Goal, 'find'>,
+    extraMillis: number,
+    problemsOf: (snapshot: Snapshot) => Iterable<string>,
+  ): void {
     const subject = { label: 'on the node,', namespace: undefined, extraMillis };
     const find = (snapshot: Snapshot) =>
       Array.from(problemsOf(snapshot), (problem) => ({ ...subject, uid: problem, problem }));

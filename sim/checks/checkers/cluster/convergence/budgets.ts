@@ -21,6 +21,7 @@ export const budgetRules = [
     requires:
       'A disruption budget counts its healthy and expected pods, and forgets an eviction after 2 minutes.',
     of: ['disruption-controller'],
+    appliesTo: ({ kind }) => kind === 'PodDisruptionBudget',
     isPublic: true,
     find: (snapshot) =>
       snapshot.state.list(podDisruptionBudgets).flatMap((one) => [...disruptionDiscrepancies(one, snapshot)]),
@@ -29,6 +30,7 @@ export const budgetRules = [
     name: 'quotas-converge',
     requires: 'A resource quota reports its limits and the usage of the objects that exist.',
     of: ['resourcequota-controller'],
+    appliesTo: ({ kind }) => kind === 'ResourceQuota',
     isPublic: true,
     waitMillis: () => discoveryMillis,
     find: ({ state }) => state.list(resourceQuotas).flatMap((one) => [...quotaDiscrepancies(one, state)]),

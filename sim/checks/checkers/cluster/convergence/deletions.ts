@@ -20,6 +20,7 @@ export const deletionRules = [
     name: 'deletions-complete',
     requires: 'A deletion completes unless something holds it up, and no object keeps an owner that is gone.',
     of: ['garbage-collector-controller'],
+    appliesTo: (one) => isTerminating(one) || one.metadata.ownerReferences !== undefined,
     isPublic: true,
     waitMillis: () => discoveryMillis,
     *find(snapshot) {
@@ -36,6 +37,7 @@ export const deletionRules = [
     name: 'namespaces-converge',
     requires: 'A namespace has a default service account, and once deleted is emptied and finalized.',
     of: ['namespace-controller'],
+    appliesTo: ({ kind }) => kind === 'Namespace',
     isPublic: true,
     find: (snapshot) =>
       snapshot.state.list(namespaces).flatMap((one) => [...namespaceDiscrepancies(one, snapshot)]),
@@ -44,6 +46,7 @@ export const deletionRules = [
     name: 'root-ca-published',
     requires: 'Each namespace has the ConfigMap kube-root-ca.crt with the CA.',
     of: ['root-ca-certificate-publisher-controller'],
+    appliesTo: ({ kind }) => kind === 'Namespace',
     *find(snapshot) {
       for (const one of snapshot.state.list(namespaces)) {
         const ca = snapshot.state.get(configMaps, keyOf(one), 'kube-root-ca.crt')?.data?.['ca.crt'];

@@ -3,7 +3,7 @@ import { isSuspectEndpoint } from '../../../../../src/api/services/suspect-addre
 import type { Pod } from '../../../../../src/api/types/pod.ts';
 import type { Endpoint, EndpointSlice, Service } from '../../../../../src/api/types/service.ts';
 import { endpoints, endpointSlices, services } from '../../../../../src/client/resources.ts';
-import { objectLabel } from '../../../../cluster/cluster-state.ts';
+import { isKind, objectLabel } from '../../../../cluster/cluster-state.ts';
 import { defineGoal } from '../../../rules/goal.ts';
 import { defineWriteRule } from '../../../rules/write-rule.ts';
 import { controllerUidOf, isSameObject, isTerminating } from '../../workloads/objects.ts';
@@ -30,6 +30,7 @@ export const serviceRules = [
     requires:
       'EndpointSlices and Endpoints list exactly the pods of their Service, and each live node routes to them.',
     of: ['endpointslice-controller'],
+    appliesTo: (one) => isKind(one, services) && selectsPods(one),
     isPublic: true,
     find: withGuestWaits(serviceDiscrepancies),
   }),
@@ -38,6 +39,7 @@ export const serviceRules = [
     requires:
       "A Service owns its slices, which have its labels, its pods' topology and suspicion, and no needless empty one.",
     of: ['endpointslice-controller'],
+    appliesTo: (one) => isKind(one, services) && selectsPods(one),
     *find(snapshot) {
       for (const service of snapshot.state.list(services).filter(selectsPods))
         if (!isTerminating(service) && !mayBeRejected(service.metadata.namespace, 'EndpointSlice', snapshot))
@@ -48,6 +50,7 @@ export const serviceRules = [
     name: 'endpoints-mirrored',
     requires: 'The Endpoints of a Service without a selector, and no others, are mirrored to EndpointSlices.',
     of: ['endpointslice-mirroring-controller'],
+    appliesTo: ({ kind }) => kind === 'Endpoints',
     *find(snapshot) {
       const addressesIn = (one: Publication) =>
         publishedIn(one).flatMap(({ entry }) => {
