@@ -5,6 +5,7 @@ export const exemptionTable = {
     'A StatefulSet may postpone its later steps while one of its pods cannot be created.',
   'exempt-failed-daemon-pod':
     'A daemon pod that fails on a node under pressure may stay until it is 20 s old, or 15 minutes with a guest.',
+  'exempt-guest-backoff': "A guest's controller may back off for 1,000 s without a failed request.",
   'exempt-missed-pod-event':
     "A controller may wait for 5 minutes if a relist skips a pod's deletion, or the pod loses its owner.",
   'exempt-namesake-history': 'A CronJob may prune the finished Jobs of a deleted CronJob with its name.',
@@ -41,6 +42,9 @@ export const exemptionTable = {
     'A claim may lose a volume whose claimRef or protection finalizer the administrator has changed.',
   'exempt-reserved-volume':
     'After an attachment with an unknown result, pods that use the volume on other nodes may wait for 150 s.',
+  'exempt-slow-attachment':
+    'A free disk may stay unattached for 150 s, until a reservation for another node expires.',
+  'exempt-late-pod-condition': 'A pod may lack the reason Unschedulable for 330 s, until its periodic retry.',
 
   // Kubelet
   'exempt-delayed-pod-status':
@@ -67,7 +71,7 @@ export const exemptionTable = {
     'The labels and data of an object that a mutating webhook or policy selects may differ from the request.',
 } satisfies Record<`exempt-${string}`, `${string}.`>;
 
-type Exemption = keyof typeof exemptionTable;
+export type Exemption = keyof typeof exemptionTable;
 
 /** Counts the distinct subjects, such as object UIDs, to which each exemption was granted in a run. */
 export class Exemptions {

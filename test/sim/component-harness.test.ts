@@ -100,6 +100,22 @@ describe('shared rules', () => {
     expect((await runToy(work)).checkers.expires).toBe(outcome);
   });
 
+  it.each([
+    [5000, {}],
+    [50_000, { 'exempt-slow-attachment': 1 }],
+  ])('count the exemption of a wait of %d ms only if it is needed', async (millis, probes) => {
+    const wait = { extraMillis: 60_000, exemption: 'exempt-slow-attachment' };
+    const work = async (one, { rules, world }) => {
+      const object = await create(one);
+      rules.addGoal({
+        ...expires,
+        find: () => (world.now < millis ? [discrepancy(object, 'waits', wait)] : []),
+      });
+    };
+    const report = await runToy(work);
+    expect([report.verdict, report.probes]).toEqual(['passed', probes]);
+  });
+
   it('show a write rule exactly what the cache held, and count its exemptions', async () => {
     let seen;
     const work = async (one, run) => {

@@ -2,7 +2,7 @@ import type { ApiObject } from '../../../src/api/types/meta.ts';
 import type { Timing } from '../../../src/cluster/timing.ts';
 import { secondsText } from '../../engine/core/seconds-text.ts';
 import type { Discrepancy, Snapshot } from '../checkers/cluster/convergence/snapshot.ts';
-import type { Due } from './deadlines.ts';
+import type { Deadlines, Due } from './deadlines.ts';
 import { declareRule, type Rule, type SharedRule } from './rule.ts';
 
 /** How long a component may take to act. It covers the rechecks and fixed retry delays of up to 10 s. */
@@ -41,6 +41,14 @@ export function duesOf(goal: Goal, snapshot: Snapshot, calmAtMillis: number): Du
       waitMillis: extraMillis + (goal.waitMillis?.(snapshot.model.timing) ?? 0),
     };
   });
+}
+
+/** Counts the exemptions of the discrepancies that would be overdue without them. */
+export function countExemptions({ open }: Deadlines<DueGoal>, { state, nowMillis }: Snapshot): void {
+  for (const { due, sinceMillis } of open.values()) {
+    const isNeeded = nowMillis > Math.max(sinceMillis, due.workingSinceMillis) + due.withinMillis;
+    if (due.discrepancy.exemption) state.exemptions.grant(due.discrepancy.exemption, due.key, isNeeded);
+  }
 }
 
 export function overdueText({ discrepancy: { label, problem }, withinMillis, waitMillis }: DueGoal): string {

@@ -14,6 +14,7 @@ import { isReservedFor } from './volume-matching.ts';
 
 /** How long a node that is not ready keeps a mounted volume. */
 export const forcedDetachMillis = 360_000;
+const reserved = { extraMillis: reservationMillis, exemption: 'exempt-slow-attachment' } as const;
 
 export const diskOf = ({ spec }: PersistentVolume): string => (spec.csi ? csiVolumeName(spec.csi) : '');
 const isShared = ({ spec }: PersistentVolume) => spec.accessModes?.some((mode) => mode.endsWith('Many'));
@@ -71,7 +72,7 @@ export function* attachmentDiscrepancies({ state, nodes }: Snapshot): Iterable<D
       if (listed.includes(disk) !== (own?.status?.attached === true && !isTerminating(own)))
         yield discrepancy(node, `is wrong about ${disk} in status.volumesAttached`);
       else if (!own && (holders.length === 0 || needed.every((one) => diskOf(one) !== disk || isShared(one))))
-        yield discrepancy(node, `has no attachment of ${disk}`, { extraMillis: reservationMillis });
+        yield discrepancy(node, `has no attachment of ${disk}`, reserved);
     }
   }
 }

@@ -25,6 +25,7 @@ export function withGuestWaits(find: Find): Find {
       const { excusedUntilMillis = 0 } = afterExpectations(track[0]!.object, snapshot);
       const retryAtMillis =
         Math.max(health.informersLagUntilMillis, track.at(-1)!.atMillis) + backoffMillisMax;
+      state.exemptions.grant('exempt-guest-backoff', discrepancy.label, excusedUntilMillis <= 0);
       yield {
         ...discrepancy,
         excusedUntilMillis: excusedUntilMillis > 0 ? excusedUntilMillis : retryAtMillis,

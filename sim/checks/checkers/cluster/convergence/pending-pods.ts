@@ -10,6 +10,7 @@ import { isProvisionable } from './volumes.ts';
 
 /** Only the periodic retry of unschedulable pods repeats a failed write, or ends a useless nomination. */
 export const flushMillis = 330_000;
+const untilFlush = { extraMillis: flushMillis, exemption: 'exempt-late-pod-condition' } as const;
 const gangLabel = 'pod-group.scheduling.sigs.k8s.io/name';
 /** The volume sources whose conflicts no rule describes. drydock cannot mount them. */
 const inlineDisks = ['awsElasticBlockStore', 'gcePersistentDisk', 'iscsi', 'rbd'];
@@ -55,7 +56,7 @@ export function* podScheduledDiscrepancies(snapshot: Snapshot): Iterable<Discrep
     if (snapshot.isLive(pod.spec.nodeName) && condition?.status === 'False')
       yield discrepancy(pod, 'is bound but reported as not scheduled');
     else if (pod.spec.nodeName === undefined && isTried && condition?.reason !== 'Unschedulable')
-      yield discrepancy(pod, 'is not reported as unschedulable', { extraMillis: flushMillis });
+      yield discrepancy(pod, 'is not reported as unschedulable', untilFlush);
   }
 }
 

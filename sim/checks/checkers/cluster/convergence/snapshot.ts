@@ -9,6 +9,7 @@ import { nodes, pods } from '../../../../../src/client/resources.ts';
 import type { ClusterHealth } from '../../../../cluster/cluster-health.ts';
 import type { ClusterModel } from '../../../../cluster/cluster-model.ts';
 import { objectLabel, type ClusterState, type ContainerProcess } from '../../../../cluster/cluster-state.ts';
+import type { Exemption } from '../../../../cluster/exemptions.ts';
 import { worldStartMillis } from '../../../../engine/core/clock.ts';
 import { controllerUidOf } from '../../workloads/objects.ts';
 
@@ -25,6 +26,8 @@ export interface Discrepancy {
   readonly withinMillis?: number;
   /** The usual timeout starts no earlier than this time, because a fault explains the wait until then. */
   readonly excusedUntilMillis?: number;
+  /** Counted if the discrepancy outlasts the usual timeout. A wait that is not a documented timer needs one. */
+  readonly exemption?: Exemption;
   /** Set for normal progress, which is awaited but is never a violation. */
   readonly isProgress?: boolean;
 }
@@ -35,7 +38,7 @@ export const waitMillisMax = 60_000;
 export function discrepancy(
   object: ApiObject,
   problem: string,
-  rest: Pick<Discrepancy, 'extraMillis' | 'withinMillis' | 'excusedUntilMillis' | 'isProgress'> = {},
+  rest: Omit<Discrepancy, 'label' | 'uid' | 'namespace' | 'problem'> = {},
 ): Discrepancy {
   const { uid, namespace } = object.metadata;
   return { label: objectLabel(object), uid, namespace, problem, ...rest };
