@@ -50,6 +50,8 @@ export interface Contract {
   unsettled?(): Iterable<string>;
   /** Returns the time allowed for that after the faults, without retry backoff. Keep it below periodic resyncs. */
   settleMillis(): number;
+  /** Set if `unsettled` also applies during the timeline, where that much working time is its deadline. */
+  readonly settlesThroughout?: boolean;
   /** The longest retry backoff, which is granted only after enough failed calls. Defaults to a work queue's. */
   readonly backoffMillisMax?: number;
   /** How long the settled instance, and then a fresh one, must change nothing. Defaults to 2 minutes. */

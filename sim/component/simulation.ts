@@ -88,6 +88,7 @@ export class ComponentSimulation {
     const run = this.#run;
     const { world, scenario } = run;
     const contract = await this.#component.setUp(run, scenario.settings);
+    if (contract.settlesThroughout) this.#addDeadline(contract);
     run.rules.start({ ...backoff, maxMillis: contract.backoffMillisMax ?? backoff.maxMillis });
     run.api.listeners.add((change) => {
       world.trace('change', undefined, change.key);
@@ -123,6 +124,18 @@ export class ComponentSimulation {
     await run.sleep(quietMillis);
     this.#checkSettled(generalRules['fresh-instance'], contract);
     this.#notices.push(...(contract.notices?.() ?? []));
+  }
+
+  #addDeadline(contract: Contract): void {
+    const run = this.#run;
+    const subject = { label: 'during the timeline,', namespace: undefined };
+    run.rules.addGoal({
+      ...generalRules.settles,
+      *find() {
+        for (const problem of run.phase === 'faults' ? contract.unsettled!() : [])
+          yield { ...subject, uid: problem, problem, withinMillis: contract.settleMillis() };
+      },
+    });
   }
 
   /** Performs a step, or skips it if the API rejects it. */

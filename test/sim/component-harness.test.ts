@@ -20,7 +20,7 @@ const create = ({ client }, metadata: object = { name: 'a' }) =>
     .catch(() => undefined);
 
 /** Runs a component that does `work` at each start, and is settled once a ConfigMap exists. */
-function runToy(work, scenario: object = base) {
+function runToy(work, scenario: object = base, contract = {}) {
   const setUp = (run) => ({
     async start(instance, signal) {
       await work(instance, run);
@@ -28,6 +28,7 @@ function runToy(work, scenario: object = base) {
     },
     settleMillis: () => 1000,
     unsettled: () => (run.api.list(configMaps).length > 0 ? [] : ['no ConfigMap']),
+    ...contract,
   });
   return new ComponentSimulation({ setUp }, scenario, { seed: 1, engine: nodeEngine }).run();
 }
@@ -114,6 +115,16 @@ describe('shared rules', () => {
     };
     const report = await runToy(work);
     expect([report.verdict, report.probes]).toEqual(['passed', probes]);
+  });
+
+  it('check unsettled work during the timeline, across restarts', async () => {
+    const work = (one) => void one.platform.clock.setTimer(12_000, () => create(one));
+    const scenario = { ...base, timeline: restarts('100ms', 10, 20, 30), duration: '60s' };
+    expect((await runToy(work, scenario)).violations).toEqual([]);
+    const { violations } = await runToy(work, scenario, { settlesThroughout: true });
+    expect(violations).toMatchObject([
+      { checker: 'settles', message: expect.stringContaining('no ConfigMap') },
+    ]);
   });
 
   it('show a write rule exactly what the cache held, and count its exemptions', async () => {

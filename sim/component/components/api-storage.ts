@@ -41,7 +41,7 @@ const defaults = {
   calls: ['store', 'store:txn', 'store:txn', 'store:range'],
   limits: ['apiserver.'],
   twoInstancesShare: 0.6,
-  durationsMillis: [1000, 5000, 20_000],
+  durationsMillis: [1000, 1000, 5000, 5000, 20_000, 20_000, 180_000],
   actions: { request: apiStepSchema },
 };
 

@@ -194,6 +194,7 @@ export const apiWebhooks: Component<{ readonly mode: AuditMode; readonly batchMa
           if (ids.filter((id) => !delivered.has(id)).length > lost.value)
             yield 'an audit event was neither delivered nor counted as lost';
       },
+      settlesThroughout: true,
       settleMillis: () => 60_000,
     };
   },

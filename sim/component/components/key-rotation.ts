@@ -64,7 +64,7 @@ export const keyRotation: Component<{ readonly isNew: boolean; readonly lagMilli
   watches: ['secrets-encryption', 'ca-rotation'],
   limits: ['cluster.page-secrets', 'apiserver.key-guard'],
   twoInstancesShare: 0.8,
-  durationsMillis: [5000, 20_000, 40_000],
+  durationsMillis: [5000, 5000, 20_000, 20_000, 40_000, 40_000, 240_000],
   settings: { isNew: flagSchema, lagMillis: countSchema },
   actions: {
     elect: instanceSchema,
@@ -104,6 +104,7 @@ export const keyRotation: Component<{ readonly isNew: boolean; readonly lagMilli
 
 class Rotations implements Contract {
   readonly store: StoreModel;
+  readonly settlesThroughout = true;
   readonly settlesEarly = true;
   readonly quietMillis = 6000;
   readonly backoffMillisMax = 5000;

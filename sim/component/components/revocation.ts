@@ -114,6 +114,7 @@ function planInterruptedRemoval(plan: Plan): void {
 class Revocations implements Contract {
   readonly quietMillis = 5000;
   readonly backoffMillisMax = 5000;
+  readonly settlesThroughout = true;
   readonly settlesEarly = true;
   /** The record of a failed removal expires after a minute. */
   readonly settleMillis = () => (this.#removalMillis === undefined ? 20_000 : 80_000);

@@ -130,6 +130,7 @@ export class ApiServers {
       actions: { request: (step: ApiStep) => this.send(step) },
       unsettled: () => this.#unsettled(),
       settleMillis: () => 45_000,
+      settlesThroughout: true,
       backoffMillisMax: 1000,
       quietMillis: 2000,
     };
@@ -200,7 +201,9 @@ export class ApiServers {
     try {
       for await (const chunk of body instanceof Uint8Array ? [body] : body) {
         text += decodeUtf8(chunk);
-        if (run.phase === 'faults' && step.readMillis) await platform.clock.sleep(step.readMillis);
+        if (run.phase !== 'faults' || !step.readMillis) continue;
+        run.rules.excuseUntil(run.world.now + step.readMillis);
+        await platform.clock.sleep(step.readMillis);
       }
     } catch (error) {
       requireInjected(error);
