@@ -2,6 +2,7 @@ import { hasCondition } from '../../../src/api/custom/definition.ts';
 import { type JsonMap, listOf, mapOf } from '../../../src/api/formats/json.ts';
 import { configMaps, secrets, services } from '../../../src/client/resources.ts';
 import { rotatePath } from '../../../src/cluster/encryption/encryption-status.ts';
+import { UniqueAddresses } from '../../checks/checkers/cluster/unique-addresses.ts';
 import { checkerRules } from '../../checks/checkers/registry.ts';
 import { defineRules } from '../../checks/rules/rule.ts';
 import type { Component } from '../component.ts';
@@ -27,7 +28,6 @@ import {
 
 const rules = defineRules('API servers', {
   'live-parent': 'A new object has a live namespace and definition, and none outlives its definition.',
-  'allocations-match': "A Service's addresses are allocated and released in the transaction that stores it.",
 });
 
 const namespacePath = '/api/v1/namespaces/app';
@@ -248,21 +248,10 @@ export const apiAllocation: Component<{ readonly hard: Readonly<Record<string, s
         spec: { hard },
         status: { hard, used: usage() },
       });
-    store.onRevision.add(() => {
-      const owned = specs().flatMap((spec) => [
-        spec['clusterIP'] !== 'None' && spec['clusterIP'],
-        spec['healthCheckNodePort'],
-        ...new Set(portsOf(spec)),
-      ]);
-      const claimed = [...objects.keys()]
-        .map((key) => /^(ipaddresses|ranges\/).*\/(.+)/.exec(key)?.[2])
-        .filter((name) => !Object.values(foreignPorts).includes(Number(name)));
-      const [left, right] = [owned, claimed].map((all) => all.filter(Boolean).map(String).toSorted().join());
-      run.check(
-        rules['allocations-match'],
-        left === right,
-        () => `Services have [${left}], but [${right}] are allocated`,
-      );
+    run.bus.add([new UniqueAddresses(Object.values(foreignPorts))]);
+    store.onRevision.add((events, revision) => {
+      run.bus.emit({ type: 'revision-applied', member: store.members[0]!.id, revision, events });
+      run.bus.emit({ type: 'tick' });
       const now = { actual: usage(), used: mapOf(mapOf(objects.get(quotaKey)?.['status'])['used']) };
       for (const [name, limit] of Object.entries(hard)) {
         const rise = (part: keyof typeof now) =>

@@ -23,6 +23,12 @@ export class UniqueAddresses implements Checker {
   readonly #changed = new Set<string>();
   /** By node and IP, the process that was last started with it. */
   readonly #podIps = new Map<string, { readonly podUid: string; readonly pid: number }>();
+  /** The node ports that another API server has allocated in its own way. */
+  readonly #foreignPorts: readonly number[];
+
+  constructor(foreignPorts: readonly number[] = []) {
+    this.#foreignPorts = foreignPorts;
+  }
 
   observe(observation: Observation, state: ClusterState): Violation | undefined {
     const message = this.#check(observation, state);
@@ -76,6 +82,7 @@ export class UniqueAddresses implements Checker {
 
   /** A Service and its allocations change in one transaction, so they agree between any two. */
   #checkAllocations(): string | undefined {
+    for (const port of this.#foreignPorts) this.#changed.delete(`node port ${port}`);
     const wrong = [...this.#changed].find(
       (address) => this.#holders.has(address) !== this.#allocated.has(address),
     );
