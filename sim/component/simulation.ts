@@ -10,6 +10,7 @@ import { commonActions } from './actions.ts';
 import type { ComponentScenario, Step } from './component-scenario.ts';
 import type { Actions, Component, Contract } from './component.ts';
 import { generalRules } from './general-rules.ts';
+import { withReleasedRules } from './released-rules.ts';
 import { changeText, logActivity } from './run-log.ts';
 import { Run, type RunOptions } from './run.ts';
 import { Supervisor } from './supervisor.ts';
@@ -64,13 +65,13 @@ export class ComponentSimulation {
     const violations = [...(isOver ? bus.finish() : bus.violations).map(withRequirement), ...run.violations];
     const names = [...run.exercised, ...run.rules.goals.map(({ name }) => name)];
     const rules = names.map((name) => ({ name, exercised: run.exercised.has(name) }));
+    const outcomes = outcomesOf([...bus.checkers, ...rules], violations);
     return {
       scenario: run.scenario.name,
       component: run.scenario.component,
       seed,
       verdict: violations.length === 0 ? 'passed' : 'failed',
-      violations,
-      checkers: outcomesOf([...bus.checkers, ...rules], violations),
+      ...withReleasedRules(run.scenario.component, outcomes, violations),
       simulatedMillis: result.nowMillis,
       events: result.events,
       traceHash: result.traceHash,

@@ -6,6 +6,7 @@ import { healthLines, serviceLines } from '../checks/availability/service-text.t
 import type { Probe } from '../checks/probes/probe.ts';
 import { probesByScope } from '../checks/probes/registry.ts';
 import { exemptionTable } from '../cluster/exemptions.ts';
+import { isReplacedRule } from '../component/released-rules.ts';
 import { currentName, withoutAliases } from '../scenario/aliases.ts';
 import { swarmScopes } from '../search/swarm/scopes.ts';
 import type { CheckerOutcome } from '../scenario/report.ts';
@@ -95,7 +96,7 @@ export function renderSweep(
 
 function summaryLine(report: SweepReport): string {
   const shares = Object.entries({
-    checkers: withoutAliases('checkers', report.checkers),
+    checkers: currentCheckers(report.checkers, report.scopes.component > 0),
     'fault kinds': withoutAliases('faults', report.faults),
     probes: Object.fromEntries(Object.entries(report.probes).filter(([name]) => !(name in exemptionTable))),
   }).map(([what, counts]) => {
@@ -110,7 +111,7 @@ function detailLines(report: SweepReport): readonly string[] {
     table(['step', 'runs', 'times'], withoutAliases('steps', report.steps)),
     table(['fault', 'runs', 'times'], withoutAliases('faults', report.faults)),
     table(['probe', 'runs', 'times'], report.probes),
-    reachedLine('checkers', withoutAliases('checkers', report.checkers), 'exercised'),
+    reachedLine('checkers', currentCheckers(report.checkers, report.scopes.component > 0), 'exercised'),
     reachedLine('crash points', report.points),
     reachedLine('rare branches', report.branches),
   ];
@@ -174,9 +175,14 @@ export function violationLines({ violations }: Pick<TimedReport, 'violations'>):
   );
 }
 
-function outcomeLines({ checkers }: TimedReport): readonly string[] {
+function currentCheckers<T>(checkers: Readonly<Record<string, T>>, hasComponents: boolean) {
+  const entries = Object.entries(withoutAliases('checkers', checkers));
+  return Object.fromEntries(entries.filter(([name]) => !hasComponents || !isReplacedRule(name)));
+}
+
+function outcomeLines({ checkers, component }: TimedReport): readonly string[] {
   const line = (outcome: CheckerOutcome, label: string): readonly string[] => {
-    const names = Object.keys(withoutAliases('checkers', checkers)).filter(
+    const names = Object.keys(currentCheckers(checkers, component !== undefined)).filter(
       (name) => checkers[name] === outcome,
     );
     return labelled(label, names.length === 0 ? [] : [names.join(', ')]);

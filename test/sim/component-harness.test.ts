@@ -41,7 +41,7 @@ describe('the general rules', () => {
     ['stops', (one) => one.platform.clock.setTimer(1e8, () => {})],
     ['stops', (one) => one.platform.clock.sleep(1e8)],
     [
-      'no-repeated-calls',
+      'no-hot-loop',
       async (one) => {
         for (;;) await create(one);
       },
@@ -224,6 +224,13 @@ describe('the component scope', () => {
     [{ component: 'revocation', timeline: [{ at: '1s', sign: 0 }] }, 'expected the list [instance, value]'],
   ])('rejects the scenario %j', (keys, message) => {
     expect(() => parseComponentScenario(JSON.stringify({ ...base, ...keys }), 's.yaml')).toThrow(message);
+  });
+
+  it('repeats the outcome of a rule under its released names', async () => {
+    const work = (one, run) => create(one).then(() => run.check({ name: 'job-rules' }, false, () => ''));
+    const { checkers } = await runToy(work, { ...base, component: 'job' });
+    expect(checkers).toMatchObject({ 'keeps-parallelism': 'violated', 'no-hot-loop': 'held' });
+    expect(checkers).not.toHaveProperty('adopts-orphans');
   });
 
   it('reports the faults that matched no call', async () => {

@@ -17,11 +17,11 @@ import type { Platform } from '../../../src/platform/platform.ts';
 import { defineRules } from '../../checks/rules/rule.ts';
 import type { Component } from '../component.ts';
 import type { Call } from '../instance.ts';
+import { rules as apiServerRules } from '../stand-ins/api-servers.ts';
 import { type Responder, Serving, withResponder } from '../stand-ins/remote-calls.ts';
 import { countSchema, positiveSchema, tupleSchema } from '../value-schemas.ts';
 
 const rules = defineRules('api-webhooks', {
-  'rejects-unconfirmed': 'A credential is accepted only if its issuer or webhook has recently confirmed it.',
   'accepts-valid': 'A valid credential is accepted.',
   'audit-mode': 'Only `blocking-strict` fails a request, and it does so if the audit event is lost.',
 });
@@ -146,7 +146,7 @@ export const apiWebhooks: Component<{ readonly mode: AuditMode; readonly batchMa
           );
         if (isAccepted)
           run.check(
-            rules['rejects-unconfirmed'],
+            apiServerRules['rejects-invalid'],
             isVouched && !(fetched && Number(generationOf(fetched)) > used),
             what,
           );

@@ -29,9 +29,10 @@ import { injectedMark, requireInjected, withContainment } from './containment.ts
 import { httpRequestOf, type Responder, Serving, withResponder } from './remote-calls.ts';
 import { openEncryption, StoreModel } from './store-model.ts';
 
-const rules = defineRules('API servers', {
+export const rules = defineRules('API servers', {
   recovers: 'Each server accepts writes again within 45 s after the faults.',
-  'rejects-invalid': 'An invalid or truncated request is rejected.',
+  'rejects-invalid':
+    'A request is rejected if it is invalid or truncated, or its credential was not recently confirmed.',
   'no-effect': 'A dry run or a rejected request stores nothing.',
   'events-expire': 'Each stored Event has a lease.',
 });
