@@ -142,7 +142,7 @@ export const schedulingRules = [
     name: 'ephemeral-claims-exist',
     requires: 'An active pod has a claim for each ephemeral volume.',
     of: ['ephemeral-volume-controller'],
-    appliesTo: (one) => isKind(one, resources.pods) && !!one.spec.volumes?.some((each) => each.ephemeral),
+    appliesTo: (one) => isKind(one, resources.pods) && !!one.spec.volumes?.some((each) => each['ephemeral']),
     find: volumes.ephemeralDiscrepancies,
     isPublic: true,
   }),

@@ -48,7 +48,9 @@ export class DisruptionBudgets extends WorkloadChecker {
     if (!isKind(object, podDisruptionBudgets) || previous === undefined || isRemoval) return undefined;
     const budget = write as Write<PodDisruptionBudget>;
     if (isEviction) return checkDecrement(budget);
-    return isFrom(request, 'disruption-controller') ? checkAllowance(budget) : undefined;
+    if (!isFrom(request, 'disruption-controller')) return undefined;
+    this.exercised ||= budget.previous!.status?.disruptedPods !== undefined;
+    return checkAllowance(budget);
   }
 
   #checkEviction({ object: pod, request, view, state }: Write<Pod>): Problem {

@@ -29,8 +29,11 @@ export class RolloutBounds extends WorkloadChecker {
   readonly name = 'rollout-bounds';
 
   protected check(change: Write): Problem {
-    if (isFromControlPlane(change.request) && !isFrom(change.request, 'deployment-controller'))
+    if (isFromControlPlane(change.request) && !isFrom(change.request, 'deployment-controller')) {
+      // In a cluster, only a rollout counts. A component's run, whose history is complete, may have only reports.
+      this.exercised ||= change.state.history.isComplete && change.request.subresource === 'status';
       return checkReport(change);
+    }
     if (!isKind(change.object, replicaSets) || change.isRemoval) return undefined;
     const write = change as Write<ReplicaSet>;
     const { object: set, previous, request, view } = write;
