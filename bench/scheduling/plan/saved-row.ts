@@ -52,7 +52,8 @@ export function renderSavedRow(row: Row, warn: (line: string) => void): string {
       if (owner === undefined || dump.find(owner.kind, owner.name, pods[0]!.metadata.namespace)) return pods;
       const isStateless = owner.kind.startsWith('Replica');
       const savedAs = isStateless ? 'a Deployment with the default strategy' : 'pods that nothing replaces';
-      warn(`the dump lacks ${name}, so it is saved as ${savedAs}`);
+      const reason = owner.kind in dumpedKinds ? 'the dump lacks' : 'the simulator has no controller for';
+      warn(`${reason} ${name}, so it is saved as ${savedAs}`);
       return isStateless ? [inferDeployment(name.split('/')[1]!, pods), ...pods.map(markPlanOnly)] : pods;
     },
   );

@@ -70,7 +70,9 @@ describe('the cheapest cluster', () => {
   });
 
   it('does not protect an application that the loss takes down today', async () => {
-    const { row, most } = await cheapest([nodes('a1', 'a2', 'a3'), pods('web', 1, ['a1', 'a1'])], 'node');
+    const result = await cheapest([nodes('a1', 'a2', 'a3'), pods('web', 1, ['a1', 'a1'])], 'node');
+    const { row, most } = result;
+    expect(renderPlanText(result)).toMatch(/The loss of one node can still take down \w+ default\/web,/);
     expect(row.cheapest.obstacles).toEqual([]);
     expect(most).toMatchObject({ nodes: 2, moved: 0, nodeLossReplicated: 1 });
   });

@@ -2,6 +2,7 @@
 
 import { groupedBy } from '../../../../src/base/lists.ts';
 import { listOf } from '../../../../src/base/text.ts';
+import { risksByLevel } from '../../plan/new-risks.ts';
 import type { Obstacle, PlanRow } from '../../plan/plan-types.ts';
 import type { Detail } from '../page.ts';
 
@@ -16,17 +17,32 @@ const obstacleLabels: Readonly<Record<Obstacle['kind'], string>> = {
 const subjectOf = ({ pod, application }: Obstacle): string => pod ?? application;
 
 /** `answer` describes the change. It is returned as it is for other rows. */
-export function withCheapestVerdict({ cheapest, metrics }: PlanRow, answer: string): string {
+export function withCheapestVerdict(row: PlanRow, answer: string): string {
+  const { cheapest, metrics } = row;
   if (cheapest === undefined) return answer;
   const { survive, lowerBound, obstacles } = cheapest;
   const cost = metrics.cost!.max;
   const above = lowerBound > 0 ? `${(100 * (cost / lowerBound - 1)).toFixed(1)}% above` : 'above';
   const bound = `${cost > lowerBound ? above : 'at'} the lower bound of ${lowerBound.toFixed(2)}`;
   const loss = survive.includes('=') ? survive : `any one ${survive}`;
+  const down = findStillDown(row, survive, obstacles);
+  const caveat =
+    down.length === 0
+      ? ''
+      : ` The loss of ${survive.includes('=') ? survive : `one ${survive}`} can still take down ${listOf(down, 3)}, as it can now: spread those replicas.`;
   if (obstacles.length === 0)
-    return `${answer} Every pod has room${survive === 'none' ? '' : `, even after the loss of ${loss}`}. The cost is ${bound}.`;
+    return `${answer} Every pod has room${survive === 'none' ? '' : `, even after the loss of ${loss}`}.${caveat} The cost is ${bound}.`;
   const names = listOf([...new Set(obstacles.map(subjectOf))], 3);
-  return `No cluster was found that qualifies, because of ${names}. This is the cheapest that otherwise does, ${bound}. ${answer}`;
+  return `No cluster was found that qualifies, because of ${names}. This is the cheapest that otherwise does, ${bound}. ${answer}${caveat}`;
+}
+
+/** Returns the replicated applications that the search did not protect, because the present cluster does not. */
+function findStillDown(row: PlanRow, survive: string, obstacles: readonly Obstacle[]): readonly string[] {
+  const { losses = [] } = new Map(risksByLevel(row)).get(survive) ?? {};
+  const replicated = losses.flatMap(({ down }) => down).filter(({ isSingle }) => !isSingle);
+  return [...new Set(replicated.map(({ application }) => application))].filter(
+    (name) => !obstacles.some(({ kind, application }) => kind === 'down' && application === name),
+  );
 }
 
 export function cheapestDetails({ cheapest }: PlanRow): readonly Detail[] {
