@@ -76,7 +76,9 @@ export class ApplicationInput {
     if (pullCharts === true && charts === undefined)
       throw usageError('--pull-charts needs a directory for the charts; add --charts DIR');
     if (charts !== undefined && !isDirectory(charts) && (pullCharts !== true || existsSync(charts)))
-      throw usageError(`invalid --charts ${JSON.stringify(charts)}: expected a directory of charts`);
+      throw usageError(
+        `invalid --charts ${JSON.stringify(charts)}: expected an existing directory of charts, or a new one with --pull-charts`,
+      );
     const chart = {
       ...(values && { values }),
       ...(set && { set }),

@@ -43,7 +43,7 @@ export function renderTest(report: TestReport, details = false): string {
           ? id
           : `${cause} ${severity} ${basis} ${remedy?.isVerified} ${remedy?.condition}`,
     ).map((group, _, { length }) => causeLines(group, !details && length > fullCausesMax));
-  const gaps = openGaps(report).filter(({ id }) => id !== undefined);
+  const gaps = openGaps(report);
   const paragraphs = [
     report.groups.length > plainGroupsMax ? overviewLines(report) : [],
     blocks(findings).flat(),
@@ -68,7 +68,11 @@ export function renderTest(report: TestReport, details = false): string {
     ],
     section(
       'Incomplete; fix these, or accept them with --write-baseline:',
-      gaps.map(({ text }) => text),
+      gaps.filter(({ id }) => id !== undefined).map(({ text }) => text),
+    ),
+    section(
+      'Incomplete; a baseline cannot accept these:',
+      gaps.filter(({ id }) => id === undefined).map(({ text }) => text),
     ),
     summaryLines(report),
   ];

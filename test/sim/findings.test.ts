@@ -200,6 +200,7 @@ describe('findings', () => {
       const { report } = summarize(runs, { failOn });
       expect(report.outcome).toBe(outcomes[i]);
       expect(renderTest(report).trim().split('\n').at(-1)).toContain(outcomes[i]);
+      expect(renderTest(report).includes('a baseline cannot accept')).toBe('spot' in runs);
       expect(junitText(report).includes('<failure')).toBe(outcomes[i] === 'failed');
     }
   });
