@@ -62,6 +62,10 @@ describe('the manual', { timeout: 900_000 }, () => {
           const [stdout] = await Promise.all<string>(
             (step.hosts ?? ['h1']).map((name) => run(hostNamed(name), script)),
           );
+          if (step.script.includes('Suspect node/h1')) {
+            expect(stdout).toMatch(/^Suspect, but still counted as ready with their pods: h1$/m);
+            expect(stdout).not.toMatch(/agent tunnels.*h1/);
+          }
           token ||= readFileSync(h1.pathOf('/var/lib/drydock/server/server-token'), 'utf8').trim();
           if (step.script === 'drydock token create --server\n') [token] = stdout.match(/\w{6}\.\w{16}\.\w+/);
           exports += step.script.match(/^export .*\n/m) ?? '';

@@ -1,3 +1,4 @@
+import { listOf } from '../../base/text.ts';
 import { podStateLabels, podStates } from '../../console/pod-states.ts';
 import { lostQuorumText, snapshotsText } from './backup-text.ts';
 import { textTable } from './tables.ts';
@@ -37,7 +38,7 @@ function summaryText({ servers, work, lostQuorum, snapshots = [], problems }: Cl
   if (lostQuorum !== undefined) return `${members}\n\n${lostQuorumText(lostQuorum)}`;
   if (work === undefined)
     return `${members}\n\nThe API is unavailable: a majority of the servers must be running.`;
-  const { nodesReady, nodeCount, tunnelled, pods, rollouts, needing } = work;
+  const { nodesReady, nodeCount, suspect, tunnelled, pods, rollouts, needing } = work;
   const counts = podStates
     .filter((state) => pods[state] > 0)
     .map((state) => `${pods[state]} ${podStateLabels[state]}`);
@@ -45,6 +46,8 @@ function summaryText({ servers, work, lostQuorum, snapshots = [], problems }: Cl
     members,
     `${nodesReady} of ${nodeCount} nodes ready; pods: ${counts.length === 0 ? 'none' : counts.join(', ')}`,
   ];
+  if (suspect.length > 0)
+    parts.push(`Suspect, but still counted as ready with their pods: ${listOf(suspect, rowsMax)}`);
   const levels = Object.entries(work.isolation).map(
     ([level, count]) => `${level} on ${count} ${count === 1 ? 'node' : 'nodes'}`,
   );
@@ -52,8 +55,7 @@ function summaryText({ servers, work, lostQuorum, snapshots = [], problems }: Cl
   if (work.eviction !== undefined) parts.push(`Eviction delay: ${work.eviction.delaySeconds} s`);
   if (snapshots.length > 0) parts.push(snapshotsText(snapshots));
   if (tunnelled.length > 0) {
-    const more = tunnelled.length - rowsMax;
-    const names = `${tunnelled.slice(0, rowsMax).join(', ')}${more > 0 ? ` and ${more} more` : ''}`;
+    const names = listOf(tunnelled, rowsMax);
     parts.push(
       `Nodes reached through agent tunnels, because the servers cannot connect to the kubelet port: ${names}`,
     );

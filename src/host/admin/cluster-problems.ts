@@ -220,7 +220,8 @@ function nodeProblems(node: Node, isUnreached: boolean): readonly Finding[] {
       host,
       verdict: 'lacking',
       found: `the node is not Ready${isUnreached ? ', and was not asked for its errors' : ''}: ${ready?.message ?? 'it has not reported its status'}${suspicion}`,
-      remedy: 'on that host, run `drydock status`, `drydock check` and `drydock certs check`',
+      remedy:
+        "check that host's power and network; then run `drydock status`, `drydock check` and `drydock certs check` on it",
     });
   }
   return problems;

@@ -1,6 +1,6 @@
 import { join, relative, resolve } from 'node:path';
 
-import { isNodeReady } from '../../api/nodes/node-state.ts';
+import { isNodeReady, isNodeSuspect } from '../../api/nodes/node-state.ts';
 import { ApiError } from '../../api/meta/status.ts';
 import { type StoreMember, storeMembers } from '../../api/meta/store-members.ts';
 import type { ApiObject } from '../../api/types/meta.ts';
@@ -67,6 +67,8 @@ export interface ClusterStatus {
 interface WorkloadSummary {
   readonly nodesReady: number;
   readonly nodeCount: number;
+  /** The Ready nodes whose heartbeats have stopped. The states of their pods may be outdated. */
+  readonly suspect: readonly string[];
   /** The number of nodes at each isolation level, or with containerd. */
   readonly isolation: Readonly<Record<string, number>>;
   /** Nodes whose kubelet at least one server can reach only through the agent's tunnel. */
@@ -250,15 +252,19 @@ export async function queryWorkloads(
       ...daemonSets.map(daemonSetRollout),
     ];
     const levels = nodes.map(({ metadata }) => metadata.labels?.['drydock.dev/isolation'] ?? 'unknown');
+    const ready = nodes.filter(isNodeReady);
+    const live = new Set(ready.filter((node) => !isNodeSuspect(node)).map(keyOf));
     return {
-      nodesReady: nodes.filter(isNodeReady).length,
+      nodesReady: ready.length,
       nodeCount: nodes.length,
+      suspect: ready.filter(isNodeSuspect).map(keyOf),
       isolation: Object.fromEntries(
         [...new Set(levels)]
           .toSorted()
           .map((level) => [level, levels.filter((each) => each === level).length]),
       ),
-      tunnelled,
+      // A server also tries the tunnel of a host that is down.
+      tunnelled: tunnelled.filter((name) => live.has(name)),
       pods: countPodStates(pods),
       eviction,
       rollouts: rollouts.filter(({ state }) => state !== 'done'),
