@@ -16,6 +16,7 @@ export const upstreamBugs: Readonly<Record<string, RegExp>> = {
   'status-of-predecessor': /reported \d+ available pods of ReplicaSet/,
   'rollout-trusts-old-status': /then has \d+ available pods, and needs/,
   'second-replicaset': /already has ReplicaSet \S+ for this template/,
+  'namespace-skips-pods': /but its namespace still has pods/,
 };
 
 /** Intended differences, in violations or in lines of the form `PATH of GROUP: OURS -> UPSTREAM`. */
