@@ -18,6 +18,22 @@ const revisionsOf = (owner: ApiObject): ApiObject[] =>
   );
 const labelled = (revision: string): object => ({ labels: { 'controller-revision-hash': revision } });
 
+it.each([
+  ['DaemonSet', 'app', undefined],
+  ['DaemonSet', undefined, 'rollout-bounds'],
+  ['ReplicaSet', 'app', 'rollout-bounds'],
+])('checks a %s for which the guest %s counts a terminating pod as available', (kind, guest, violated) => {
+  const owner = object(kind, 'web');
+  const fed = new FedCluster(
+    new RolloutBounds(),
+    owner,
+    terminating(object('Pod', 'a', { owner, status: ready() })),
+  );
+  const author = kind === 'DaemonSet' ? 'daemon-set-controller' : 'replicaset-controller';
+  fed.write(author, { ...owner, status: { numberAvailable: 1, availableReplicas: 1 } }, { guest });
+  expect(fed.violation?.checker).toBe(violated);
+});
+
 describe('replica-counts', () => {
   const author = 'replicaset-controller';
   const set = (replicas: number): ApiObject =>
