@@ -10,7 +10,7 @@ export const upstreamBugs: Readonly<Record<string, RegExp>> = {
     /has \d+ active pods instead of|is done but not marked|DaemonSet \S+ has (status\.|no pod|not deleted)/,
   'job-inherits-expectation': /Job \S+ has \d+ active pods instead of/,
   'daemonset-counts-twice': /DaemonSet \S+ already has no available pod on/,
-  'slice-tracker-stays-stale': /Service \S+ .*EndpointSlice/,
+  'slice-tracker-stays-stale': /Service \S+ (.*EndpointSlice|differs in the number of slices)/,
   'affinity-waits-for-flush': /is not scheduled although it fits/,
   'job-counts-pod-again': /has \d+ (failed|succeeded) pods, but only/,
   'status-of-predecessor': /reported \d+ available pods of ReplicaSet/,
