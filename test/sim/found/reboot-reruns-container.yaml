@@ -14,7 +14,8 @@ objects:
     metadata: {name: deleted}
     spec:
       restartPolicy: OnFailure
-      initContainers: [{name: init, image: init}, {name: second, image: init}]
+      # The next container that is due counts as terminated once the pod has ended, so only the third stays waiting.
+      initContainers: [{name: init, image: init}, {name: second, image: init}, {name: third, image: init}]
       containers: [{name: main, image: server}]
 behaviours:
   - {image: server, exit: never}
