@@ -2,7 +2,8 @@
 
 /** The violations of Kubernetes' code, by the name of their scenario in examples/upstream-controllers/findings. */
 export const upstreamBugs: Readonly<Record<string, RegExp>> = {
-  'cronjob-forgets-job': /CronJob \S+ has the concurrency policy \w+, and Job \S+ is still running/,
+  'cronjob-forgets-job':
+    /CronJob \S+ (has the concurrency policy \w+, and Job \S+ is still running|differs in its active Jobs)/,
   'collector-misses-owner': /has outlived its owner/,
   'collector-misses-dependent': /is still held by the finalizer (orphan|foregroundDeletion)/,
   'collector-misses-finalizer': /is still held by the finalizer (orphan|foregroundDeletion)/,
@@ -17,6 +18,7 @@ export const upstreamBugs: Readonly<Record<string, RegExp>> = {
   'rollout-trusts-old-status': /then has \d+ available pods, and needs/,
   'second-replicaset': /already has ReplicaSet \S+ for this template/,
   'namespace-skips-pods': /but its namespace still has pods/,
+  'job-keeps-finalizer': /keeps the tracking finalizer/,
 };
 
 /** Intended differences, in violations or in lines of the form `PATH of GROUP: OURS -> UPSTREAM`. */
