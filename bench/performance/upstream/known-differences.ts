@@ -14,7 +14,7 @@ export const upstreamBugs: Readonly<Record<string, RegExp>> = {
   'slice-tracker-stays-stale': /Service \S+ (.*EndpointSlice|differs in the number of slices)/,
   'affinity-waits-for-flush': /is not scheduled although it fits/,
   'job-counts-pod-again': /has \d+ (failed|succeeded) pods, but only/,
-  'status-of-predecessor': /reported \d+ available pods of ReplicaSet/,
+  'status-of-predecessor': /reported \d+ available pods of (ReplicaSet|DaemonSet)/,
   'rollout-trusts-old-status': /then has \d+ available pods, and needs/,
   'second-replicaset': /already has ReplicaSet \S+ for this template/,
   'namespace-skips-pods': /but its namespace still has pods/,
