@@ -14,8 +14,7 @@ objects:
     metadata: {name: deleted}
     spec:
       restartPolicy: OnFailure
-      # The next container that is due counts as terminated once the pod has ended, so only the third stays waiting.
-      initContainers: [{name: init, image: init}, {name: second, image: init}, {name: third, image: init}]
+      initContainers: [{name: init, image: init}, {name: second, image: init}]
       containers: [{name: main, image: server}]
 behaviours:
   - {image: server, exit: never}
@@ -25,7 +24,12 @@ timeline:
   - {at: +1s, restart: agent-1}
   - {at: +1s, delete: {pod: deleted}}
 expect:
-  always: [cluster-converges]
+  always:
+    - cluster-converges
+    # The pod is deleted while its init containers run again. It is still Ready only if that status was rejected.
+    - cel: >-
+        pods.all(p, !has(p.metadata.deletionTimestamp) ||
+        p.status.conditions.exists(c, c.type == 'Ready' && c.status == 'False'))
   finally:
     - cel: size(pods) == 1 && pods[0].status.containerStatuses.map(c, c.restartCount) == [0, 1]
 duration: 15s
