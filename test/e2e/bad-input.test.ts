@@ -29,6 +29,8 @@ import { drydock, eventually, runCommand } from './live-cluster.ts';
  */
 
 const basePort = 17_640;
+/** Only ends a wait that hangs. Beside tests of several hosts, a server can take over 10 s to start. */
+const waitMillisMax = 45_000;
 const scenarios = resolve(import.meta.dirname, '../../scenarios');
 const directory = mkdtempSync(join(tmpdir(), 'drydock-bad-'));
 const template = join(directory, 'template');
@@ -116,7 +118,7 @@ async function startServer(
   started.push(child);
   let log = '';
   child.stderr.on('data', (chunk: Buffer) => (log += chunk.toString()));
-  await eventually('the server to serve', 10_000, () => {
+  await eventually('the server to serve', waitMillisMax, () => {
     if (child.exitCode !== null) throw new Error(log);
     return log.includes('ready to serve client requests');
   });
@@ -144,7 +146,7 @@ beforeAll(async () => {
   const { child } = await startServer(template);
   // Wait for enough records that one in the middle can be corrupted.
   const segment = segmentOf(template);
-  await eventually('records', 10_000, () => frameOffsets(readFileSync(segment)).length > 8);
+  await eventually('records', waitMillisMax, () => frameOffsets(readFileSync(segment)).length > 8);
   await stop(child);
 });
 
@@ -513,7 +515,7 @@ describe('a data directory', () => {
     );
     expect(await expectFailure(1, serverOf(copy))).toMatch(/etcd is in use by process \d+: stop it/);
     writeFileSync(join(copy, 'server-1/server.json'), config);
-    await eventually('a record at the offset of the torn one', 10_000, () =>
+    await eventually('a record at the offset of the torn one', waitMillisMax, () =>
       frameOffsets(readFileSync(segmentOf(copy))).includes(end),
     );
     await stop(child);
