@@ -30,6 +30,8 @@ export class ComponentSimulation {
   readonly #run: Run;
   readonly #steps: Record<string, number> = {};
   readonly #notices: string[] = [];
+  /** The steps that did not happen, which make the run incomplete. */
+  readonly #untested: string[] = [];
 
   constructor(component: Component, scenario: ComponentScenario, options: RunOptions) {
     this.#component = component;
@@ -80,7 +82,8 @@ export class ComponentSimulation {
       points: Object.fromEntries(world.hits.points),
       branches: Object.fromEntries(world.hits.branches),
       probes: run.exemptions.counts,
-      notices: this.#notices,
+      notices: [...this.#untested, ...this.#notices],
+      ...(this.#untested.length > 0 && { untested: this.#untested }),
       podProblems: [],
     };
   }
@@ -106,7 +109,7 @@ export class ComponentSimulation {
     for (const step of scenario.timeline)
       for (const name of ['fault', 'stale'])
         if (name in step && !run.faults.used.has(step[name]))
-          this.#notices.push(`the ${name} step at ${step.at} had no effect, because nothing matched it`);
+          this.#untested.push(`the ${name} step at ${step.at} had no effect, because nothing matched it`);
 
     this.#enter('settling');
     for (const host of run.hosts) world.clearFaults(host);
@@ -151,7 +154,7 @@ export class ComponentSimulation {
         await actions[name]!(value as never);
         this.#steps[name] = (this.#steps[name] ?? 0) + 1;
       } catch (error) {
-        if (error instanceof ApiError) this.#notices.push(`skipped ${name} at ${at}: ${error.message}`);
+        if (error instanceof ApiError) this.#untested.push(`skipped ${name} at ${at}: ${error.message}`);
         else this.world.loop.fail(undefined, error);
       }
     }

@@ -43,7 +43,10 @@ export function renderRun(scenario: Pick<Scenario, 'name'>, report: TimedReport)
         ({ name, starts, requests }) => `${name}: starts ${starts}, requests ${requests}`,
       ),
     ),
-    ...labelled('notice', report.notices),
+    ...labelled(
+      'notice',
+      report.notices.filter((text) => report.untested?.includes(text) !== true),
+    ),
     ...podProblemLines(report),
     ...violationLines(report),
   ];

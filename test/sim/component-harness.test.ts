@@ -235,7 +235,8 @@ describe('the component scope', () => {
 
   it('reports the faults that matched no call', async () => {
     const timeline = [fault('slow-response'), { ...fault('fail', { target: 'typo' }), at: '2s' }];
-    const { notices } = await runToy((one) => create(one), { ...base, timeline });
+    const { notices, untested } = await runToy((one) => create(one), { ...base, timeline });
+    expect(untested).toEqual(notices);
     expect(notices).toEqual(['the fault step at 2s had no effect, because nothing matched it']);
   });
 });
