@@ -9,8 +9,11 @@ import { isThorough } from '../thorough.ts';
 import { findCachedTool } from '../tools.ts';
 import { programs, releasedTraceOptions, releases, Workspace } from './builds.ts';
 
+// The operator's own tests have real deadlines, so this file cannot run at the low priority of the slow tests.
+const suiteOptions = { ...requires('release'), timeout: 900_000 };
+
 // The first release has no examples.
-describe.each(releases.slice(1))('the examples of release $commit', requires('release'), (release) => {
+describe.each(releases.slice(1))('the examples of release $commit', suiteOptions, (release) => {
   let workspace: Workspace;
   const path = (...parts: string[]) => join(workspace.directory, ...parts);
   const drydock = (args: string, program = programs.current) => [
