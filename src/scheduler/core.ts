@@ -270,9 +270,15 @@ export class SchedulerCore {
       if (pod === undefined) continue;
       this.#queue.remove(uid);
       this.#queue.returnFailed({ ...entry, pod }, now);
-      actions.push({ type: 'reject', pod, message: internalErrorMessage, nominatedNode: undefined });
+      actions.push(this.#rejectAfterError(pod, internalErrorMessage));
     }
     return actions;
+  }
+
+  /** The rejection clears the pod's nomination in the API, so no room may stay reserved for it. */
+  #rejectAfterError(pod: PodView, message: string): Action {
+    if (this.#options.endsNominationOnError !== false) this.#cache.nominate(pod, undefined);
+    return { type: 'reject', pod, message, nominatedNode: undefined };
   }
 
   /** Like the input `pod`, for a driver that has no Pod objects. The pod must not have terminated. */
@@ -416,7 +422,7 @@ export class SchedulerCore {
       const waiting = this.#pending.get(entry.pod.uid);
       if (waiting !== undefined) this.#queue.returnFailed({ ...entry, pod: waiting }, now);
     }
-    return [{ type: 'reject', pod, message, nominatedNode: undefined }];
+    return [this.#rejectAfterError(pod, message)];
   }
 
   /** Reports whether a pod has changed, or its gang has lost a placed member, while the extenders were called. */

@@ -78,6 +78,22 @@ it.each([
   },
 );
 
+it.each([
+  [true, 'q → a'],
+  [false, `q: ${noCpu(1)}`],
+])("an extender's error frees the room of a nominated pod: %s", (endsNominationOnError, action) => {
+  const world = new CoreDriver({ endsNominationOnError, needsExtenders: ({ name }) => name === 'p' });
+  world.node('a', small);
+  world.pod('victim', { ...oneCpu, nodeName: 'a' });
+  world.pod('p', { ...oneCpu, priority: 1 });
+  expect(world.decide()).toContain('p evicts victim');
+  world.gone('victim');
+  expect(world.decide()).toEqual(['p asks']);
+  world.send({ type: 'extended', answer: { nodes: ['a'], extenders: [], error: 'refused' } });
+  world.pod('q', oneCpu);
+  expect(world.decide()).toEqual(['p: refused', action]);
+});
+
 describe('Permit', () => {
   /** A Permit plugin that admits pods in pairs. */
   const inPairs: Plugin = {

@@ -27,6 +27,8 @@ export interface PlacerOptions {
    * Defaults to true. Recordings before version 4 need false.
    */
   readonly hasVersion4Fixes?: boolean;
+  /** Whether an attempt with an error ends the pod's nomination. Defaults to true. Recordings before version 5 need false. */
+  readonly endsNominationOnError?: boolean;
   /**
    * Receives an exception from a scheduling cycle or a queueing hint. If it returns, the pods concerned are retried
    * with backoff. By default the exception propagates from `step`.

@@ -7,7 +7,7 @@ import type { AdmissionSettings } from '../jobs/admission/job-admission.ts';
 /**
  * Version 2 added `version` and `admission` to TermStart, and preemption for gangs. In version 3, a pod is retried
  * when preemption may have become possible or a nomination is released. For version 4, see `hasVersion4Fixes`.
- * Version 5 added the input `eviction-failed`.
+ * Version 5 added the input `eviction-failed`, and ends a nomination after an error.
  */
 export const recordingVersion = 5;
 
@@ -82,6 +82,7 @@ export class RecordingReplayer {
         preemptsForGangs: (line.version ?? 1) > 1,
         retriesPreemption: (line.version ?? 1) > 2,
         hasVersion4Fixes: (line.version ?? 1) > 3,
+        endsNominationOnError: (line.version ?? 1) > 4,
       });
       return undefined;
     }
