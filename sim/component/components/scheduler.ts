@@ -18,7 +18,7 @@ import { electionOf } from '../controller-contract.ts';
 import type { Run } from '../run.ts';
 import { CheckedCore, schedulerRules } from '../scheduler/checked-core.ts';
 import { extenderConfiguration, extenderOf } from '../scheduler/extender.ts';
-import { FaultyPolicy, pluginFaults, queueFaults } from '../scheduler/faulty-policy.ts';
+import { backoffMillisMax, FaultyPolicy, pluginFaults, queueFaults } from '../scheduler/faulty-policy.ts';
 import { generateSteps } from '../scheduler/generate.ts';
 import { traitsOf } from '../scheduler/policy-traits.ts';
 import { startSurroundings, surroundingActions } from '../scheduler/surroundings.ts';
@@ -156,7 +156,7 @@ function setUp(run: Run, { extender }: Settings): Contract {
       run.exemptions.grant('exempt-held-by-policy', '', mayStartLater)
         ? ['waiting pods were not checked, because the policy or a blocked job may hold them']
         : [],
-    backoffMillisMax: 10_000,
+    backoffMillisMax,
     // Each attempt may report another reason why a pod waits.
     isRoutine: ({ resource, after }) =>
       mayStartLater || (resource === 'pods' && after !== undefined && !(after as Pod).spec.nodeName),

@@ -18,6 +18,8 @@ export const pluginFaults = [
   'wait',
 ];
 export const queueFaults = ['schedule', 'place'];
+/** The longest wait of a pod after a failed attempt. */
+export const backoffMillisMax = 10_000;
 
 /** The run's policy, in which half of the calls of a hook fail during a `break-hook` step. */
 export class FaultyPolicy implements PolicySource {
@@ -56,7 +58,7 @@ export class FaultyPolicy implements PolicySource {
   /** Throws if this call of the hook fails. */
   enter(hook: string): void {
     if (!this.#fails(hook)) return;
-    this.#run.rules.excuseUntil(this.#run.world.now);
+    this.#run.rules.excuseUntil(this.#run.world.now + backoffMillisMax);
     throw new Error(`${injectedMark} in ${hook}`);
   }
 
