@@ -156,7 +156,12 @@ export class CheckedCore implements ClusterCore {
     const others = term.placed().filter((one) => one.pod !== pod && unitOf(one.pod) === gang.key);
     this.#report('whole-gangs', others.length + 1 < gang.podCountMin && `${key} was placed without its gang`);
     if (!hasQueue) return;
-    const { affinity: _, ...spec } = pod.spec;
+    // The gang alone must satisfy only the constraints that no pod outside it can help to satisfy.
+    const outsiders = term.seen.cached(pods).filter((one) => unitOf(one) !== gang.key);
+    const topologySpreadConstraints = (pod.spec.topologySpreadConstraints ?? []).filter(
+      ({ labelSelector }) => !outsiders.some(({ metadata }) => selects(labelSelector, metadata.labels)),
+    );
+    const { affinity: _, ...spec } = { ...pod.spec, topologySpreadConstraints };
     const { objects } = term.seen;
     const problem = placementProblem(objects, { ...pod, spec }, objects.get(nodes, undefined, node)!, others);
     this.#report('valid-placement', problem && `the gang of ${key} was placed, but ${problem}`);
