@@ -115,6 +115,8 @@ export interface EtcdServer {
 }
 
 export interface ProposeOptions {
+  /** Fails the proposal if it still waits for Raft after this term, so that a leader's decision is never forwarded. */
+  readonly onlyInTerm?: Term;
   readonly auth?: RequestAuth | undefined;
   readonly encoded?: Uint8Array;
   /** The form of the lists of kvs in a large response. By default, and in a small one, they are decoded. */

@@ -95,7 +95,10 @@ export class MemberLeases {
 
   #proposeAsLeader(request: Request): Promise<unknown> {
     return this.#raft.leading
-      ? this.#server.propose(request, { auth: this.#server.auth.rootInfo() })
+      ? this.#server.propose(request, {
+          auth: this.#server.auth.rootInfo(),
+          onlyInTerm: this.#raft.node.term,
+        })
       : Promise.reject(leaderChangedError());
   }
 }

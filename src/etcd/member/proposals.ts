@@ -19,6 +19,7 @@ interface Pending {
   readonly done: Done<Applied>;
   readonly deadlineMillis: number;
   readonly format: KvFormat<KvList>;
+  readonly onlyInTerm: Term | undefined;
   /** Set once its entry is being applied in slices. It then no longer times out. */
   isApplying: boolean;
   /** The term in which the proposal was passed to Raft. Undefined while it waits for a leader. */
@@ -74,7 +75,13 @@ export class Proposals {
   /**
    * Adds a proposal. `done` receives the result once it has been applied locally. Sequences must increase.
    */
-  add(sequence: number, bytes: Uint8Array, done: Done<Applied>, format: KvFormat<KvList> = decodedKvs): void {
+  add(
+    sequence: number,
+    bytes: Uint8Array,
+    done: Done<Applied>,
+    format: KvFormat<KvList> = decodedKvs,
+    onlyInTerm?: Term,
+  ): void {
     if (this.full) {
       done.failed(tooManyRequestsError());
       return;
@@ -86,6 +93,7 @@ export class Proposals {
       done,
       deadlineMillis,
       format,
+      onlyInTerm,
       isApplying: false,
       term: undefined,
     };
@@ -100,6 +108,8 @@ export class Proposals {
    */
   flush(term: Term, batchBytesMax: number, propose: ProposeBatch): void {
     this.#pending = renewedMap(this.#pending, ++this.#flushCount);
+    for (const pending of this.#waiting)
+      if ((pending.onlyInTerm ?? term) !== term) this.#fail(pending, leaderChangedError());
     const waiting = this.#waiting.filter(({ sequence }) => this.#pending.has(sequence));
     this.#waiting = waiting;
     let passed = 0;

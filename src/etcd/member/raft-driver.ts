@@ -108,7 +108,7 @@ export class RaftDriver {
   /** Queues a proposal. Calls `done` once it has been applied locally or has failed. */
   submit<R extends Request>(
     request: R,
-    { auth, encoded, format }: ProposeOptions,
+    { auth, encoded, format, onlyInTerm }: ProposeOptions,
     done: Done<Applied<R>>,
   ): void {
     const { platform, options, lifecycle } = this.#context;
@@ -131,7 +131,7 @@ export class RaftDriver {
       done.failed(requestTooLargeError());
       return;
     }
-    this.proposals.add(sequence, bytes, done as Done<Applied>, format);
+    this.proposals.add(sequence, bytes, done as Done<Applied>, format, onlyInTerm);
     this.queueDrive();
   }
 

@@ -52,6 +52,23 @@ describe('proposals', () => {
     expect(passed).toEqual(['a', 'b']);
   });
 
+  it.each([
+    [1, ['revoke', 'put']],
+    [2, ['etcdserver: leader changed', 'put']],
+  ])('of the leader of term 1 are not forwarded to another: term %i', (current, expected) => {
+    const proposals = new Proposals(new FakeClock(), 1000);
+    const seen: string[] = [];
+    const done = { ok() {}, failed: (error) => seen.push(error.message) };
+    proposals.add(1, bytes('revoke'), done, undefined, term(1));
+    proposals.add(2, bytes('put'), done);
+    proposals.flush(term(1), 0, () => 'dropped');
+    proposals.flush(term(current), 0, ([data]) => {
+      seen.push(new TextDecoder().decode(data));
+      return 'accepted';
+    });
+    expect(seen).toEqual(expected);
+  });
+
   it('complete once, when they are applied', async () => {
     const proposals = new Proposals(new FakeClock(), 1000);
     const seen = outcome(add(proposals, 1, 'a'));
