@@ -60,9 +60,11 @@ export const serviceRules = [
       for (const one of snapshot.state.list(endpoints).filter((each) => !isTerminating(each))) {
         const { namespace, name, labels } = one.metadata;
         const service = snapshot.state.get(services, namespace, name);
+        // Each subset is read alone, because an address may be listed both with and without ports.
+        const listed = (one.subsets ?? []).flatMap((subset) => addressesIn({ ...one, subsets: [subset] }));
         const isSkipped =
           labels?.['endpointslice.kubernetes.io/skip-mirror'] === 'true' || isPublication(one);
-        const wanted = service && !service.spec.selector && !isSkipped ? addressesIn(one) : [];
+        const wanted = service && !service.spec.selector && !isSkipped ? listed : [];
         const mirrors = slicesOf(one, snapshot.state.list(endpointSlices))
           .filter(isMirror)
           .flatMap(addressesIn);
