@@ -34,7 +34,7 @@ export class VersionMonitor {
     const decision = decideVersion(this.#state.machine.membership, releases);
     if (decision === undefined) return;
     this.#proposing = true;
-    server.propose(decision).then(
+    server.propose(decision, { onlyInTerm: server.term }).then(
       () => {
         this.#proposing = false;
         this.reconcile();

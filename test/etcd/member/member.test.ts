@@ -1,5 +1,5 @@
 import { JournalBackends } from '../../../sim/engine/backend/journal-backend.ts';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 
 import { decodeUtf8, encodeUtf8 } from '../../../src/base/bytes.ts';
 import type { Revision, WatchEvents } from '../../../src/etcd/client/client.ts';
@@ -34,6 +34,23 @@ describe('a store of three members', () => {
     leader.kill();
     const other = cluster.hosts.find((host) => host !== leader)!;
     await cluster.settle('put', () => cluster.client(other).put(put('k', 'v')), 200);
+  });
+
+  it("limits a leader's own decisions to its term", async () => {
+    const cluster = new StoreCluster(1);
+    const member = cluster.member(await cluster.elect())!;
+    await cluster.world.run({ forMillis: 1000 });
+    const propose = vi.spyOn(member, 'propose');
+    await cluster.settle('grant', () => member.propose({ type: 'lease-grant', id: 1n, ttlSeconds: 2 }));
+    await cluster.world.run({ forMillis: 5000 });
+    const downgrade = { enabled: true, targetVersion: '3.5.0' };
+    await cluster.settle('downgrade', () => member.propose({ type: 'downgrade', downgrade }));
+    expect(propose.mock.calls.map(([{ type }, options]) => [type, options?.onlyInTerm])).toEqual([
+      ['lease-grant', undefined],
+      ['lease-revoke', member.term],
+      ['downgrade', undefined],
+      ['cluster-version', member.term],
+    ]);
   });
 
   it('ends a resignation after a timeout if no member takes over', async () => {
