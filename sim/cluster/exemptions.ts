@@ -34,6 +34,8 @@ export const exemptionTable = {
     'A toleration may count from an earlier taint whose absence the controller has seen for less than 1 s.',
   'exempt-changed-gang':
     'A queue policy keeps the nodes that it selected for a gang whose pods or nodes then change.',
+  'exempt-shared-spread':
+    'A gang alone need not satisfy a spread constraint that also matches pods outside it.',
   'exempt-permit-timeout':
     'A pod whose wait at Permit has timed out may wait for the periodic retry although it fits.',
   'exempt-held-by-policy':

@@ -156,10 +156,15 @@ export class CheckedCore implements ClusterCore {
     const others = term.placed().filter((one) => one.pod !== pod && unitOf(one.pod) === gang.key);
     this.#report('whole-gangs', others.length + 1 < gang.podCountMin && `${key} was placed without its gang`);
     if (!hasQueue) return;
-    // The gang alone must satisfy only the constraints that no pod outside it can help to satisfy.
-    const outsiders = term.seen.cached(pods).filter((one) => unitOf(one) !== gang.key);
+    // Finished pods count, because they may have run when the policy selected the nodes.
+    const outsiders = term.seen
+      .cached(pods)
+      .filter((one) => one.metadata.namespace === pod.metadata.namespace && unitOf(one) !== gang.key);
     const topologySpreadConstraints = (pod.spec.topologySpreadConstraints ?? []).filter(
-      ({ labelSelector }) => !outsiders.some(({ metadata }) => selects(labelSelector, metadata.labels)),
+      ({ labelSelector }) => {
+        const isShared = outsiders.some(({ metadata }) => selects(labelSelector, metadata.labels));
+        return !this.#run.exemptions.grant('exempt-shared-spread', gang.key, isShared);
+      },
     );
     const { affinity: _, ...spec } = { ...pod.spec, topologySpreadConstraints };
     const { objects } = term.seen;

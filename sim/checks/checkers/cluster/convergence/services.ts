@@ -1,7 +1,7 @@
 import { isNodeSuspect } from '../../../../../src/api/nodes/node-state.ts';
 import { isSuspectEndpoint } from '../../../../../src/api/services/suspect-addresses.ts';
 import type { Pod } from '../../../../../src/api/types/pod.ts';
-import type { Endpoint, EndpointSlice, Service } from '../../../../../src/api/types/service.ts';
+import type { Endpoint, Endpoints, EndpointSlice, Service } from '../../../../../src/api/types/service.ts';
 import { endpoints, endpointSlices, services } from '../../../../../src/client/resources.ts';
 import { isKind, objectLabel } from '../../../../cluster/cluster-state.ts';
 import { defineGoal } from '../../../rules/goal.ts';
@@ -57,14 +57,15 @@ export const serviceRules = [
           const [ip, ports, flags] = entry.split(/[[\]]/);
           return ports!.split(' ').map((port) => `${ip}[${port}]${flags}`);
         });
+      // Each subset is read alone, because an address may be listed both with and without ports.
+      const listedIn = (one: Endpoints) =>
+        (one.subsets ?? []).flatMap((subset) => addressesIn({ ...one, subsets: [subset] }));
       for (const one of snapshot.state.list(endpoints).filter((each) => !isTerminating(each))) {
         const { namespace, name, labels } = one.metadata;
         const service = snapshot.state.get(services, namespace, name);
-        // Each subset is read alone, because an address may be listed both with and without ports.
-        const listed = (one.subsets ?? []).flatMap((subset) => addressesIn({ ...one, subsets: [subset] }));
         const isSkipped =
           labels?.['endpointslice.kubernetes.io/skip-mirror'] === 'true' || isPublication(one);
-        const wanted = service && !service.spec.selector && !isSkipped ? listed : [];
+        const wanted = service && !service.spec.selector && !isSkipped ? listedIn(one) : [];
         const mirrors = slicesOf(one, snapshot.state.list(endpointSlices))
           .filter(isMirror)
           .flatMap(addressesIn);
