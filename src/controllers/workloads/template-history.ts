@@ -110,9 +110,11 @@ export class TemplateHistory<O extends RevisionedOwner> {
       const onCreateError = async (error: unknown): Promise<ControllerRevision | undefined> => {
         if (!isApiError(error, 'AlreadyExists') || collisionCount >= firstCount + namesMax) throw error;
         const found = await this.#client.get(`${name}-${hash}`, namespace);
-        // The cache may lag behind a revision of this owner, or behind an orphan that it is about to adopt.
-        const isUsable = (controllerOf(found)?.uid ?? uid) === uid && hasTemplate(found, template);
-        return isUsable ? found : undefined;
+        // A second hash would replace all pods, so a revision is used even if another owner has adopted it.
+        // That of a deleted namesake is not, because the garbage collector is about to delete it.
+        const controller = controllerOf(found);
+        const isOfNamesake = controller?.name === name && controller.uid !== uid;
+        return !isOfNamesake && hasTemplate(found, template) ? found : undefined;
       };
       const update = await this.#client
         .create({

@@ -59,10 +59,11 @@ export function currentPodTest(
   snapshot: Snapshot,
   chosen?: string,
 ): ((pod: Pod) => boolean) | undefined {
-  // As in Kubernetes, an orphan that has the revision's name is used even if it cannot be adopted.
+  // As in Kubernetes, a revision that has the expected name is used even if it cannot be adopted.
   const isUsable = (one: ApiObject): boolean =>
     one.metadata.namespace === owner.metadata.namespace &&
-    (controllerUidOf(one) ?? owner.metadata.uid) === owner.metadata.uid;
+    (controllerUidOf(one) === owner.metadata.uid ||
+      one.metadata.name.replace(/-\w+$/, '') === owner.metadata.name);
   const matching = snapshot.state
     .list(controllerRevisions)
     .filter(isUsable)
