@@ -57,6 +57,12 @@ export class CidrPool {
     return undefined;
   }
 
+  /** Reports whether `block` belongs to this pool and has exactly one user. */
+  isExclusive(block: string): boolean {
+    const [index] = this.#blocksOf(block);
+    return index !== undefined && this.#refCounts.get(index) === 1;
+  }
+
   occupy(cidr: string): void {
     for (const index of this.#blocksOf(cidr))
       this.#refCounts.set(index, (this.#refCounts.get(index) ?? 0) + 1);

@@ -49,8 +49,12 @@ export const nodeIpam: Controller = reconcilingController(
       const node = informer.lister.get(key);
       if (node === undefined || cidrsOf(node).length > 0) return;
       const previous = node.metadata.annotations?.[previousPodCidrAnnotation];
-      // Reuse an earlier choice for this node, because the outcome of its write may be unknown.
-      const chosen = allocated.get(node.metadata.uid) ?? pools.map((pool) => pool.findFree(previous));
+      // An earlier choice for this node stays reserved, because the outcome of its write may be unknown.
+      // It is reused unless another node has appeared with those addresses.
+      const earlier = allocated.get(node.metadata.uid) ?? [];
+      const chosen = pools.map(
+        (pool) => earlier.find((cidr) => pool.isExclusive(cidr)) ?? pool.findFree(previous),
+      );
       const podCIDRs = chosen.filter((cidr) => cidr !== undefined);
       if (podCIDRs.length < pools.length) {
         const message = `Node ${key} status is now: CIDRNotAvailable`;
@@ -58,7 +62,7 @@ export const nodeIpam: Controller = reconcilingController(
         return queue.addAfter(key, retryMillis);
       }
       const { name, uid, resourceVersion } = node.metadata;
-      recordAllocation(node, podCIDRs);
+      recordAllocation(node, [...new Set([...earlier, ...podCIDRs])]);
       const patch = { metadata: { uid, resourceVersion }, spec: { podCIDR: podCIDRs[0], podCIDRs } };
       try {
         await resource.patch(name, patch, { type: 'merge' });
