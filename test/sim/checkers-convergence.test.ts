@@ -250,6 +250,28 @@ describe('cluster-converges', () => {
     expect(outcomeOf([podOf('p', { nodeName: 'a', volumes })])).toBe('held');
   });
 
+  it.each([
+    ['Filesystem', 'volumeDevices', 'held'],
+    ['Block', 'volumeMounts', 'held'],
+    ['Filesystem', 'volumeMounts', 'has not started'],
+    ['Block', 'volumeDevices', 'has not started'],
+  ])('lets a pod wait only for a claim of the wrong mode: %s in %s', (volumeMode, field, outcome) => {
+    const pod = podOf('p', {
+      nodeName: 'a',
+      containers: [{ name: 'main', image: 'web', [field]: [{ name: 'v' }] }],
+      volumes: [{ name: 'v', persistentVolumeClaim: { claimName: 'c' } }],
+    });
+    const status = { phase: 'Bound' };
+    const claim = objectOf('v1', 'PersistentVolumeClaim', 'c', {
+      spec: { volumeMode, volumeName: 'v' },
+      status,
+    });
+    claim.metadata.annotations = { 'pv.kubernetes.io/bind-completed': 'yes' };
+    const spec = { volumeMode, claimRef: claim.metadata };
+    const volume = objectOf('v1', 'PersistentVolume', 'v', { spec, status }, { namespace: undefined });
+    expect(outcomeOf([pod, claim, volume])).toContain(outcome);
+  });
+
   it('lets a pod wait only while the source of its volume is missing', () => {
     const pod = podOf('p', {
       nodeName: 'a',

@@ -90,11 +90,14 @@ export const autoscalerComponent = defineReconciler({
       appliesTo: ({ kind }) => kind === 'HorizontalPodAutoscaler',
       *find() {
         for (const one of api.list(horizontalPodAutoscalers)) {
-          const last = evaluationsIn(keyOf(one)).at(-1);
+          const evaluations = evaluationsIn(keyOf(one));
+          const last = evaluations.at(-1);
           if (!last || !equalJson(last.autoscaler.spec, one.spec)) continue;
           if (world.now > last.atMillis + periodMillis) yield discrepancy(one, 'is not evaluated');
           const current = last.scale?.spec.replicas ?? 0;
-          if (current > 0 && last.proposals.length === 0 && one.spec.metrics?.some(({ object }) => !object))
+          // The last evaluation may still wait for its first response.
+          const hasRead = evaluations.slice(-2).some(({ proposals }) => proposals.length > 0);
+          if (current > 0 && !hasRead && one.spec.metrics?.some(({ object }) => !object))
             yield discrepancy(one, 'does not read its metrics', { extraMillis: periodMillis });
           if (!last.scale || last.wanted === undefined) continue;
           const wanted = Math.min(one.spec.maxReplicas, Math.max(one.spec.minReplicas ?? 1, last.wanted));

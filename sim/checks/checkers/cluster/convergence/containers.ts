@@ -211,15 +211,19 @@ function lacksVolumeSource({ metadata, spec }: Pod, snapshot: Snapshot): boolean
     });
 }
 
-/** Reports whether a claim is missing or unbound. It can be deleted while the scheduler binds its pod. */
+/**
+ * Reports whether a claim is missing or unbound, or has another volume mode than a container needs.
+ * It can be deleted while the scheduler binds its pod.
+ */
 function lacksClaim({ metadata, spec }: Pod, { state }: Snapshot): boolean {
   return (spec.volumes ?? []).some((volume) => {
     const ownName = 'ephemeral' in volume ? `${metadata.name}-${volume.name}` : undefined;
     const { claimName = ownName } = mapOf(mapOf(volume)['persistentVolumeClaim']);
     if (claimName === undefined) return false;
-    return (
-      state.get(persistentVolumeClaims, metadata.namespace, textOf(claimName))?.status?.phase !== 'Bound'
-    );
+    const claim = state.get(persistentVolumeClaims, metadata.namespace, textOf(claimName));
+    if (claim?.status?.phase !== 'Bound') return true;
+    const wrongField = claim.spec.volumeMode === 'Block' ? 'volumeMounts' : 'volumeDevices';
+    return allContainers(spec).some((one) => one[wrongField]?.some(({ name }) => name === volume.name));
   });
 }
 
