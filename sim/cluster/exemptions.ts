@@ -55,6 +55,8 @@ export const exemptionTable = {
     'After a power cut, an unreported end of a pod, or a fault of the disk or runtime, the record of a container run may be lost or count as failed.',
   'exempt-probed-after-exit':
     'A container whose probe fails before the runtime reports its exit may run again, although it exited with 0.',
+  'exempt-subpath-directory':
+    'As in Kubernetes, the directory that is created for a missing subPath hides a later key of that name.',
   'exempt-forgotten-stop':
     'A kubelet that restarts while it stops a container for a failed hook or probe may leave it running.',
   'exempt-abandoned-sandbox':

@@ -1,5 +1,7 @@
 import { listOf, mapOf, textOf } from '../../../src/api/formats/json.ts';
+import { allContainers } from '../../../src/api/pods/all-containers.ts';
 import { isPodActive } from '../../../src/api/pods/state.ts';
+import type { Pod } from '../../../src/api/types/pod.ts';
 import { encodeBase64 } from '../../../src/base/base64.ts';
 import { decodeUtf8 } from '../../../src/base/bytes.ts';
 import {
@@ -205,10 +207,19 @@ function* fileProblems({ run, host, processes }: Machine, snapshot: Snapshot): I
       for (const { key, path } of source && !immutable ? listOf(items).map(mapOf) : [])
         files.set(path, mapOf(data)[textOf(key)] ?? files.get(path));
       for (const [path, expected] of files) {
+        const isHidden =
+          host.disk.fileSystem.lookUp(`${root}/${path}`)?.type === 'directory' && hasSubPath(pod, name);
+        if (run.exemptions.grant('exempt-subpath-directory', uid, isHidden)) continue;
         const actual = read(`${root}/${path}`, secret ? encodeBase64 : decodeUtf8);
         if (actual !== expected && path !== token && (expected !== undefined || sources.length === 1))
           yield `${root}/${path} is outdated`;
       }
     }
   }
+}
+
+function hasSubPath({ spec }: Pod, volume: string): boolean {
+  return allContainers(spec)
+    .flatMap(({ volumeMounts = [] }) => volumeMounts)
+    .some(({ name, subPath, subPathExpr }) => name === volume && (subPath || subPathExpr));
 }
