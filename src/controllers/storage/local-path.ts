@@ -79,11 +79,10 @@ class LocalPathProvisioner {
         .map(keyOf),
     );
     this.#nodes = informers.get(nodeResource).lister;
-    informers.get(nodeResource).addHandler({
-      added: (node) => {
-        for (const key of this.#pods.byIndex(byNode, keyOf(node)).flatMap(claimsAwaitedBy)) queue.add(key);
-      },
-    });
+    const enqueueAwaited = (node: Node): void => {
+      for (const key of this.#pods.byIndex(byNode, keyOf(node)).flatMap(claimsAwaitedBy)) queue.add(key);
+    };
+    informers.get(nodeResource).addHandler({ added: enqueueAwaited, deleted: enqueueAwaited });
   }
 
   async provision(key: ObjectKey): Promise<void> {
@@ -124,7 +123,8 @@ class LocalPathProvisioner {
    */
   async #selectNodeOfBoundPod(key: ObjectKey, claim: PersistentVolumeClaim): Promise<void> {
     const { namespace = '', annotations } = claim.metadata;
-    const isWaiting = (pod: Pod): boolean => claimsAwaitedBy(pod).includes(key);
+    const isWaiting = (pod: Pod): boolean =>
+      claimsAwaitedBy(pod).includes(key) && this.#nodes.get(pod.spec.nodeName ?? '') !== undefined;
     const cached = this.#pods.byIndex(byClaim, key).find(isWaiting);
     if (cached === undefined) return;
     // The cached pod may be a deleted one that used the earlier claim.
