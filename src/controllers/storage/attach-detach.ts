@@ -130,23 +130,17 @@ export const attachDetach: Controller = reconcilingController(
       return needed;
     };
 
-    /** Whether this controller would have created the attachment. Other clients may create their own. */
-    const isManaged = ({ metadata, spec }: VolumeAttachment): boolean => {
-      const volume = volumes.get(spec.source.persistentVolumeName ?? '');
-      // A volume can be deleted before it is detached. Then only the form of the name identifies its attachment.
-      if (volume === undefined) return /^csi-[0-9a-f]{64}$/.test(metadata.name);
-      const { csi } = volume.spec;
-      return csi !== undefined && metadata.name === attachmentName(csi, spec.nodeName);
-    };
-
     return async (nodeName) => {
       const resource = client.resource(volumeAttachments);
       await waits.expireRequests((name) => getIfExists(resource, name));
       const needed = neededOn(nodeName);
       const existing = attachments.byIndex(byNode, nodeName).filter(isManaged);
       // Another PersistentVolume may need the disk of one that has been deleted.
-      const volumeOf = ({ metadata, spec }: VolumeAttachment): string | undefined =>
-        uniqueVolumeName(volumes.get((needed.get(metadata.name) ?? spec).source.persistentVolumeName ?? ''));
+      const volumeOf = ({ metadata, spec }: VolumeAttachment): string | undefined => {
+        const volume = volumes.get((needed.get(metadata.name) ?? spec).source.persistentVolumeName ?? '');
+        const csi = volume?.spec.csi;
+        return csi && attachmentName(csi, nodeName) === metadata.name ? uniqueVolumeName(volume) : undefined;
+      };
       // The cache may not show yet that the kubelet is about to mount a volume.
       const mayDetach = existing.some(
         ({ metadata }) =>
@@ -225,3 +219,11 @@ export const attachDetach: Controller = reconcilingController(
   },
   'attachdetach-controller',
 );
+
+/**
+ * Reports whether this controller can have created the attachment. Other clients may create their own. Only the form
+ * of the name counts, because its PersistentVolume may have been deleted, or replaced by one for another disk.
+ */
+function isManaged({ metadata }: VolumeAttachment): boolean {
+  return /^csi-[0-9a-f]{64}$/.test(metadata.name);
+}
