@@ -104,17 +104,14 @@ export class TemplateHistory<O extends RevisionedOwner> {
     firstCount: number,
   ): Promise<Templates> {
     const { template } = owner.spec;
-    const { name, namespace = '', uid, annotations } = owner.metadata;
+    const { name, namespace = '', annotations } = owner.metadata;
     for (let collisionCount = firstCount; ; collisionCount++) {
       const hash = templateHash(template, collisionCount);
       const onCreateError = async (error: unknown): Promise<ControllerRevision | undefined> => {
         if (!isApiError(error, 'AlreadyExists') || collisionCount >= firstCount + namesMax) throw error;
         const found = await this.#client.get(`${name}-${hash}`, namespace);
-        // A second hash would replace all pods, so a revision is used even if another owner has adopted it.
-        // That of a deleted namesake is not, because the garbage collector is about to delete it.
-        const controller = controllerOf(found);
-        const isOfNamesake = controller?.name === name && controller.uid !== uid;
-        return !isOfNamesake && hasTemplate(found, template) ? found : undefined;
+        // As in Kubernetes, its owner does not matter, because a second hash would replace all pods.
+        return hasTemplate(found, template) ? found : undefined;
       };
       const update = await this.#client
         .create({
