@@ -112,18 +112,22 @@ class StatefulSetReconciler {
     for (const pod of pods) await this.#syncClaimOwners(set, pod);
     const { create, remove } = nextSteps(set, pods, templates.update.metadata.name, nowMillis);
     if (remove.length > 0) await this.#podControl.delete(set, remove);
-    const newPods: NewObject<Pod>[] = [];
-    for (const ordinal of create) {
-      if (await this.#createClaims(set, ordinal))
-        newPods.push(newPod(set, ordinal, templates, currentRevisionOf(set, templates)));
-      else this.#queue.addAfter(key, claimRecheckMillis);
-    }
-    if (newPods.length > 0) await this.#podControl.create(set, newPods);
-    for (const pod of pods) {
-      if (!this.#lacksClaim(set, pod)) continue;
-      await this.#createClaims(set, ordinalOf(set, pod)!);
-      // A claim that the cache has not seen can be deleted without an event.
-      this.#queue.addAfter(key, claimRecheckMillis);
+    try {
+      const newPods: NewObject<Pod>[] = [];
+      for (const ordinal of create) {
+        if (await this.#createClaims(set, ordinal))
+          newPods.push(newPod(set, ordinal, templates, currentRevisionOf(set, templates)));
+        else this.#queue.addAfter(key, claimRecheckMillis);
+      }
+      if (newPods.length > 0) await this.#podControl.create(set, newPods);
+    } finally {
+      // A pod that cannot be created must not keep the others waiting for their claims.
+      for (const pod of pods) {
+        if (!this.#lacksClaim(set, pod)) continue;
+        await this.#createClaims(set, ordinalOf(set, pod)!);
+        // A claim that the cache has not seen can be deleted without an event.
+        this.#queue.addAfter(key, claimRecheckMillis);
+      }
     }
   }
 
