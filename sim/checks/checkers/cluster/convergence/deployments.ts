@@ -79,7 +79,20 @@ export function* rolloutReportDiscrepancies(snapshot: Snapshot): Iterable<Discre
     const sets = snapshot.controlledBy<ReplicaSet>(deployment, 'ReplicaSet');
     const current = currentReplicaSet(deployment, sets);
     yield* ownershipDiscrepancies(deployment, snapshot, snapshot.state.list(replicaSets));
-    if (current === undefined) continue;
+    const { reason, lastUpdateTime } = progressOf(deployment) ?? {};
+    const mayTimeOut =
+      !spec.paused &&
+      spec.progressDeadlineSeconds !== noDeadline &&
+      reason !== 'NewReplicaSetAvailable' &&
+      reason !== 'ProgressDeadlineExceeded';
+    const isProgress =
+      (snapshot.millisSince(lastUpdateTime) ?? Infinity) < 1000 * spec.progressDeadlineSeconds!;
+    if (current === undefined) {
+      // The deadline also runs while the Recreate strategy waits for old pods.
+      if (mayTimeOut && isProgress)
+        yield discrepancy(deployment, 'waits for its progress deadline', { isProgress });
+      continue;
+    }
     const available = sumOf(sets, availableOf);
     yield* statusDiscrepancies(deployment, {
       unavailableReplicas: Math.max(0, sumOf(sets, replicasOf) - available),
@@ -87,7 +100,6 @@ export function* rolloutReportDiscrepancies(snapshot: Snapshot): Iterable<Discre
     });
     const isAvailable = available >= replicasOf(deployment) - boundsOf(deployment).maxUnavailable;
     yield* mismatch(deployment, 'being Available', !!conditionOf(deployment, 'Available'), isAvailable);
-    const { reason, lastUpdateTime } = progressOf(deployment) ?? {};
     if (reason !== 'ProgressDeadlineExceeded')
       yield* mismatch(deployment, 'being paused', reason === 'DeploymentPaused', spec.paused === true);
     const old = sets.filter((set) => set !== current);
@@ -103,11 +115,8 @@ export function* rolloutReportDiscrepancies(snapshot: Snapshot): Iterable<Discre
       yield* mismatch(deployment, 'its progress', reason, undefined);
     else if (isRolledOut(deployment))
       yield* mismatch(deployment, 'its progress', reason, 'NewReplicaSetAvailable');
-    else if (reason !== 'NewReplicaSetAvailable' && reason !== 'ProgressDeadlineExceeded') {
-      const isProgress =
-        (snapshot.millisSince(lastUpdateTime) ?? Infinity) < 1000 * spec.progressDeadlineSeconds!;
+    else if (mayTimeOut)
       yield discrepancy(deployment, 'has not reported that its rollout has timed out', { isProgress });
-    }
     if (spec.strategy?.type === 'Recreate' && old.some((set) => snapshot.controlledBy(set).some(isStopping)))
       continue;
     if (old.some((set) => revisionOf(set) >= revisionOf(current)))
