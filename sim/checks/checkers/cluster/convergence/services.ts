@@ -164,8 +164,10 @@ function* sliceDiscrepancies(service: Service, snapshot: Snapshot): Iterable<Dis
   for (const one of listed) {
     const trusted = listed.filter((other) => other.conditions?.ready && !isOnSuspect(other));
     const isDue = mayAvoid && one.conditions?.ready && trusted.some(({ slice }) => slice === one.slice);
+    // The annotation lists addresses, so it cannot distinguish pods that report the same one.
+    const sharers = listed.filter(({ addresses }) => addresses[0] === one.addresses[0]);
     const isWrong = isSuspectEndpoint(one.slice, one)
-      ? !isOnSuspect(one) || trusted.length === 0
+      ? !sharers.some(isOnSuspect) || trusted.length === 0
       : isOnSuspect(one) && isDue;
     if (isWrong) yield discrepancy(one.slice, `has the wrong suspicion of ${one.addresses[0]}`);
   }
