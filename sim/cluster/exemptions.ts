@@ -10,6 +10,8 @@ export const exemptionTable = {
     "A controller may wait for 5 minutes if a relist skips a pod's deletion, or the pod loses its owner.",
   'exempt-namesake-history': 'A CronJob may prune the finished Jobs of a deleted CronJob with its name.',
   'exempt-released-job-pod': 'A pod that finishes while its Job is already removing it need not be counted.',
+  'exempt-adopted-revision':
+    "As in Kubernetes, a StatefulSet that adopts another set's revision of its own template may replace its pods.",
   'exempt-stale-surge':
     'A Deployment may exceed `maxSurge` while its cache lacks the latest size of a ReplicaSet.',
   'exempt-surplus-daemon-pod':
@@ -36,6 +38,8 @@ export const exemptionTable = {
     'A queue policy keeps the nodes that it selected for a gang whose pods or nodes then change.',
   'exempt-shared-spread':
     'A gang alone need not satisfy a spread constraint that also matches pods outside it.',
+  'exempt-abandoned-resize':
+    'A fresh scheduler may resize and start a job whose resize its predecessor gave up after 120 s.',
   'exempt-permit-timeout':
     'A pod whose wait at Permit has timed out may wait for the periodic retry although it fits.',
   'exempt-held-by-policy':

@@ -90,6 +90,7 @@ function setUp(run: Run, { extender }: Settings): Contract {
   const breaksHooks = run.scenario.timeline.some((step) => 'break-hook' in step);
   const cores: CheckedCore[] = [];
   let needsFlush = false;
+  let hasAbandonedResize = false;
   /** Set if pods may start at any later time: at the policy's timer, or in the new order of a fresh queue. */
   let mayStartLater = false;
   checkWrites(run, (decision) => cores.some(({ decided }) => decided.has(decision)));
@@ -117,11 +118,15 @@ function setUp(run: Run, { extender }: Settings): Contract {
             ],
           }),
         createCore(options) {
+          const warn = (problem: string): void => {
+            hasAbandonedResize ||= problem.endsWith('is not resized again');
+            options.warn?.(problem);
+          };
           cores.push(
             new CheckedCore(
               run,
               new Term(instance.seen, options.needsExtenders !== undefined),
-              createCore(options),
+              createCore({ ...options, warn }),
               traits,
             ),
           );
@@ -159,7 +164,9 @@ function setUp(run: Run, { extender }: Settings): Contract {
     backoffMillisMax,
     // Each attempt may report another reason why a pod waits.
     isRoutine: ({ resource, after }) =>
-      mayStartLater || (resource === 'pods' && after !== undefined && !(after as Pod).spec.nodeName),
+      mayStartLater ||
+      (resource === 'pods' && after !== undefined && !(after as Pod).spec.nodeName) ||
+      run.exemptions.grant('exempt-abandoned-resize', '', run.phase === 'fresh' && hasAbandonedResize),
   };
 }
 

@@ -15,11 +15,13 @@ import {
   controllerRefOf,
   controllerUidOf,
   controllerUidsOf,
+  isSameTemplate,
   isTerminating,
   isUpdated,
   replicasOf,
   resolveCount,
   revisionLabel,
+  templateOfRevision,
 } from './objects.ts';
 import { checkPodWrite, type PodDecision } from './pod-decision.ts';
 import { isFrom, unlessAny, WorkloadChecker, type Problem, type Write } from './workload-checker.ts';
@@ -102,7 +104,10 @@ function checkDeletion(decision: PodDecision<StatefulSet>): Problem {
 function checkUpdate(decision: PodDecision<StatefulSet>, ordinal: number): Problem {
   const { owner: set, pod, siblings, state } = decision;
   const { type, rollingUpdate } = set.spec.updateStrategy ?? {};
-  if (isUpdated(state.history, set, pod) === true)
+  if (
+    isUpdated(state.history, set, pod) === true &&
+    !state.exemptions.grant('exempt-adopted-revision', set.metadata.uid, hasAdoptedTemplate(decision))
+  )
     return `needs it for its ${replicasOf(set)} replicas, and it has the current template`;
   if (type === 'OnDelete') return 'has the OnDelete update strategy';
   if (ordinal < partitionOf(set)) return `has partition ${partitionOf(set)}`;
@@ -120,6 +125,18 @@ function checkUpdate(decision: PodDecision<StatefulSet>, ordinal: number): Probl
   if (blockers.length < maxUnavailable) return undefined;
   const names = blockers.map((one) => nameOf(set, one)).join(', ');
   return `must wait for ${names} to be updated and available, because maxUnavailable is ${maxUnavailable}`;
+}
+
+/** Reports whether the set has adopted a revision that a set of another name created for the same template. */
+function hasAdoptedTemplate({ owner: set, state }: PodDecision<StatefulSet>): boolean {
+  return [...state.history.ownedBy(set.metadata.uid)]
+    .map(([first]) => first!.object)
+    .some(
+      (one) =>
+        isKind(one, controllerRevisions) &&
+        controllerRefOf(one)?.name !== set.metadata.name &&
+        isSameTemplate(templateOfRevision(one), set.spec.template),
+    );
 }
 
 /** An owner reference makes the garbage collector delete a claim, so the retention policy must allow it. */
