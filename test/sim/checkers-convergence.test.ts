@@ -245,9 +245,11 @@ describe('cluster-converges', () => {
     );
   });
 
-  it('lets a scheduled pod wait for a claim that has been deleted', () => {
+  it('lets a scheduled pod wait for a deleted claim only if it mounts it', () => {
     const volumes = [{ name: 'v', persistentVolumeClaim: { claimName: 'c' } }];
-    expect(outcomeOf([podOf('p', { nodeName: 'a', volumes })])).toBe('held');
+    const containers = [{ name: 'main', image: 'web', volumeMounts: [{ name: 'v', mountPath: '/v' }] }];
+    expect(outcomeOf([podOf('p', { nodeName: 'a', volumes, containers })])).toBe('held');
+    expect(outcomeOf([podOf('p', { nodeName: 'a', volumes })])).toContain('has not started');
   });
 
   it.each([

@@ -212,7 +212,7 @@ function lacksVolumeSource({ metadata, spec }: Pod, snapshot: Snapshot): boolean
 }
 
 /**
- * Reports whether a claim is missing or unbound, or has another volume mode than a container needs.
+ * Reports whether a claim that a container uses is missing, unbound or of the wrong volume mode.
  * It can be deleted while the scheduler binds its pod.
  */
 function lacksClaim({ metadata, spec }: Pod, { state }: Snapshot): boolean {
@@ -221,9 +221,10 @@ function lacksClaim({ metadata, spec }: Pod, { state }: Snapshot): boolean {
     const { claimName = ownName } = mapOf(mapOf(volume)['persistentVolumeClaim']);
     if (claimName === undefined) return false;
     const claim = state.get(persistentVolumeClaims, metadata.namespace, textOf(claimName));
-    if (claim?.status?.phase !== 'Bound') return true;
-    const wrongField = claim.spec.volumeMode === 'Block' ? 'volumeMounts' : 'volumeDevices';
-    return allContainers(spec).some((one) => one[wrongField]?.some(({ name }) => name === volume.name));
+    const isIn = (field: 'volumeMounts' | 'volumeDevices'): boolean =>
+      allContainers(spec).some((one) => one[field]?.some(({ name }) => name === volume.name));
+    if (claim?.status?.phase !== 'Bound') return isIn('volumeMounts') || isIn('volumeDevices');
+    return isIn(claim.spec.volumeMode === 'Block' ? 'volumeMounts' : 'volumeDevices');
   });
 }
 
