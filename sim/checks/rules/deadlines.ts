@@ -20,9 +20,14 @@ export class Deadlines<T extends Due> {
     const earlier = this.open;
     this.open = new Map();
     for (const due of dues) {
-      const { sinceMillis = nowMillis, workedMillis = 0 } = earlier.get(due.key) ?? {};
+      const { sinceMillis = nowMillis, workedMillis = 0, due: before } = earlier.get(due.key) ?? {};
       const startMillis = Math.max(sinceMillis, due.workingSinceMillis) + (due.waitMillis ?? 0);
-      const addedMillis = Math.max(0, nowMillis - Math.max(startMillis, this.#sampledAtMillis));
+      // A pause that ended at an unknown time may have lasted until now.
+      const mayHavePaused =
+        before?.workingSinceMillis === Infinity && due.workingSinceMillis < this.#sampledAtMillis;
+      const addedMillis = mayHavePaused
+        ? 0
+        : Math.max(0, nowMillis - Math.max(startMillis, this.#sampledAtMillis));
       this.open.set(due.key, { due, sinceMillis, workedMillis: workedMillis + addedMillis });
     }
     this.#sampledAtMillis = nowMillis;
