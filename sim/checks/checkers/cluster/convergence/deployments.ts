@@ -117,8 +117,10 @@ export function* rolloutReportDiscrepancies(snapshot: Snapshot): Iterable<Discre
       yield* mismatch(deployment, 'its progress', reason, 'NewReplicaSetAvailable');
     else if (mayTimeOut)
       yield discrepancy(deployment, 'has not reported that its rollout has timed out', { isProgress });
-    if (spec.strategy?.type === 'Recreate' && old.some((set) => snapshot.controlledBy(set).some(isStopping)))
-      continue;
+    // A ReplicaSet that is being deleted does not stop its pods.
+    const holdsUp = (set: ReplicaSet): boolean =>
+      (isTerminating(set) && !!set.status?.replicas) || snapshot.controlledBy(set).some(isStopping);
+    if (spec.strategy?.type === 'Recreate' && old.some(holdsUp)) continue;
     if (old.some((set) => revisionOf(set) >= revisionOf(current)))
       yield discrepancy(current, 'is not the newest revision');
     yield* mismatch(deployment, 'its revision', revisionOf(deployment), revisionOf(current));
