@@ -154,7 +154,13 @@ function checkRetry({ owner: job, pod, siblings }: PodDecision<Job>): Problem {
   return `has ${most} failures of index ${index}, and the new pod records ${failureCountOf(pod)}`;
 }
 
-export function checkBackoff({ owner: job, pod, siblings, view }: PodDecision<Job>): Problem {
+export function checkBackoff({
+  owner: job,
+  pod,
+  siblings,
+  view,
+  state: { history },
+}: PodDecision<Job>): Problem {
   const endOf = (one: Pod): number =>
     Math.max(
       ...containersOf(one).map(({ state }) => parseTime(state?.terminated?.finishedAt ?? '') ?? -Infinity),
@@ -165,8 +171,12 @@ export function checkBackoff({ owner: job, pod, siblings, view }: PodDecision<Jo
       isPodTerminal(one) &&
       (!isPerIndex || (indexOf(one) === indexOf(pod) && hasFinalizer(one, trackingFinalizer))),
   );
+  // A success resets the backoff even if its pod is gone.
+  const removed = [...history.ownedBy(job.metadata.uid)]
+    .map((track) => track.at(-1)!)
+    .flatMap(({ object, isRemoval }) => (isRemoval && !isPerIndex && isKind(object, pods) ? object : []));
   const successMillis = Math.max(
-    ...finished.filter(({ status }) => status?.phase === 'Succeeded').map(endOf),
+    ...[...finished, ...removed].filter(({ status }) => status?.phase === 'Succeeded').map(endOf),
   );
   const ends = finished.map(endOf).filter((millis) => millis > successMillis);
   const dueMillis = isPerIndex
