@@ -166,7 +166,12 @@ export class CheckedCore implements ClusterCore {
         return !this.#run.exemptions.grant('exempt-shared-spread', gang.key, isShared);
       },
     );
-    const { affinity: _, ...spec } = { ...pod.spec, topologySpreadConstraints };
+    const { nodeAffinity } = pod.spec.affinity ?? {};
+    const spec = {
+      ...pod.spec,
+      affinity: { ...(nodeAffinity && { nodeAffinity }) },
+      topologySpreadConstraints,
+    };
     const { objects } = term.seen;
     const problem = placementProblem(objects, { ...pod, spec }, objects.get(nodes, undefined, node)!, others);
     this.#report('valid-placement', problem && `the gang of ${key} was placed, but ${problem}`);
