@@ -170,11 +170,13 @@ export class SchedulerCore {
     this.#cache.setTime(this.#options.snapshotTime?.(now) ?? now);
     switch (input.type) {
       case 'node':
+        this.#wakeIfSuspect(input.node.metadata.name, now);
         this.#cache.setNode(input.node);
         this.#emit({ type: 'node-changed', node: must(this.#cache.node(input.node.metadata.name)) }, now);
         return [];
       case 'node-gone':
         if (this.#options.hasVersion4Fixes !== false) this.#wakeWaitersOf(input.name, now);
+        this.#wakeIfSuspect(input.name, now);
         this.#cache.removeNode(input.name);
         this.#emit({ type: 'node-gone', name: input.name }, now);
         return [];
@@ -205,6 +207,12 @@ export class SchedulerCore {
         this.#onBindingFailed(input.uid, now);
         return [];
     }
+  }
+
+  /** Retries the pods that may wait for a suspect node instead of preempting. Call it before the node changes or goes. */
+  #wakeIfSuspect(name: string, now: number): void {
+    const node = this.#cache.node(name);
+    if (node?.isSuspect === true) this.#emit({ type: 'node-changed', node }, now);
   }
 
   #helps(event: ClusterEvent, shape: PodShape, rejectors: ReadonlySet<string>): boolean {
