@@ -119,15 +119,16 @@ export class ServedObjects {
   }
 
   /**
-   * Waits until all informers have synced or `syncMillisMax` passes, because an unknown object could change a
-   * decision.
+   * Waits until all informers have synced, because an unknown object could change a decision. The wait ends
+   * `syncMillisMax` after the first has synced, so that an outage of the API does not use up that time.
    */
   async waitForSync(signal: AbortSignal): Promise<void> {
     const { clock } = this.#platform;
-    const deadline = clock.monotonicMillis() + syncMillisMax;
-    const isSynced = (): boolean =>
-      this.#monitors.size > 0 && [...this.#monitors.values()].every(({ informer }) => informer.synced);
-    while (!signal.aborted && !isSynced() && clock.monotonicMillis() < deadline) {
+    let deadline = Infinity;
+    while (!signal.aborted && clock.monotonicMillis() < deadline) {
+      const synced = [...this.#monitors.values()].filter(({ informer }) => informer.synced).length;
+      if (synced > 0 && synced === this.#monitors.size) return;
+      if (synced > 0) deadline = Math.min(deadline, clock.monotonicMillis() + syncMillisMax);
       await clock.sleep(this.#timing.informerBackoff.baseMillis, signal);
     }
   }
