@@ -47,8 +47,11 @@ export function hadDelayedStatus({ metadata: { uid } }: Pod, { history, exemptio
 
 /** Reports whether the write replaces a terminal phase that its sender has not received, or restores one. */
 function missedEnd({ object: pod, request, state }: Write<Pod>): boolean {
-  const end = state.history.track<Pod>(pod.metadata.uid)?.find(({ object }) => isPodTerminal(object));
-  if (end === undefined || end.request?.user === request.user) return false;
+  const track = state.history.track<Pod>(pod.metadata.uid) ?? [];
+  const ends = track.filter(
+    ({ object }, i) => isPodTerminal(object) && object.status?.phase !== track[i - 1]?.object.status?.phase,
+  );
+  if (ends.every((end) => end.request?.user === request.user)) return false;
   const isKnown = request.knowledge
     ?.received('pods', pod)
     .some(
