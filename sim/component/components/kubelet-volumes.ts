@@ -173,7 +173,11 @@ function* csiProblems({ run: { api }, processes }: Machine, csi: CsiDriver): Ite
     const isExpanded = status?.capacity?.['storage'] === size && !status?.allocatedResourceStatuses;
     if (paths.length > 0 !== isUsed || isInUse(node, disk) !== isUsed)
       yield `${disk} is wrongly mounted or reported`;
-    if (isUsed && (!isExpanded || `${csi.bytes.get(disk) ?? 1}` !== size)) yield `${disk} is not expanded`;
+    // As in Kubernetes, a read-only mount is not expanded.
+    const isWritten = users.some(
+      (pod) => paths.some((path) => path.includes(`/${pod.metadata.uid}/`)) && !readsOnly(pod, disk),
+    );
+    if (isWritten && (!isExpanded || `${csi.bytes.get(disk) ?? 1}` !== size)) yield `${disk} is not expanded`;
   }
   if (
     api.find(csiNodes, nodeName)?.spec.drivers?.[0]?.name !== driver ||
@@ -222,4 +226,10 @@ function hasSubPath({ spec }: Pod, volume: string): boolean {
   return allContainers(spec)
     .flatMap(({ volumeMounts = [] }) => volumeMounts)
     .some(({ name, subPath, subPathExpr }) => name === volume && (subPath || subPathExpr));
+}
+
+function readsOnly({ spec: { volumes = [] } }: Pod, claim: string): boolean {
+  return volumes
+    .map((one) => mapOf(one['persistentVolumeClaim']))
+    .some(({ claimName, readOnly }) => claimName === claim && readOnly === true);
 }
