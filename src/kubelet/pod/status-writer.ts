@@ -230,7 +230,10 @@ export class PodStatusWriter {
     this.#stored = pod.status;
     this.#response = pod;
     this.#written = status;
-    this.#writtenText = text;
+    // A delayed patch may have changed the phase that this one omitted.
+    const lacksPhase =
+      keepsPhase && pod.status?.phase !== phase && (this.#isStatic || !isTerminal(pod.status));
+    this.#writtenText = lacksPhase ? '' : text;
     // A later change can arrive before the response.
     const seen = this.#observed;
     if (seen && isNewer(seen, pod)) this.observe(seen);

@@ -59,3 +59,26 @@ it.each(['Ready', 'PodScheduled'])('restores %s if it changes during a write', a
   stop.abort();
   await running;
 });
+
+it.each([
+  ['Pending', [undefined, 'Running']],
+  ['Failed', [undefined]],
+])('after a delayed write has set the phase %s, sends the phases %j', async (phase, expected) => {
+  const platform = createFakePlatform();
+  const pod = { metadata: { name: 'web', uid: 'u' }, spec: { containers: [] }, status: { phase: 'Running' } };
+  const sent = [];
+  const client = {
+    async patch(_name, { status }) {
+      sent.push(status.phase);
+      return { ...pod, status: { phase, ...status } };
+    },
+  };
+  const writer = new PodStatusWriter(platform, client, defaultKubeletTiming, pod, () => false);
+  const stop = new AbortController();
+  const running = writer.run(stop.signal);
+  writer.report(pod.status, false);
+  await platform.clock.advance(500);
+  expect(sent).toEqual(expected);
+  stop.abort();
+  await running;
+});
