@@ -3,7 +3,7 @@ import { allContainers } from '../../../src/api/pods/all-containers.ts';
 import { isPodActive } from '../../../src/api/pods/state.ts';
 import type { Pod } from '../../../src/api/types/pod.ts';
 import { encodeBase64 } from '../../../src/base/base64.ts';
-import { decodeUtf8 } from '../../../src/base/bytes.ts';
+import { decodeUtf8, encodeUtf8 } from '../../../src/base/bytes.ts';
 import {
   configMaps,
   csiDrivers,
@@ -204,17 +204,25 @@ function* fileProblems({ run, host, processes }: Machine, snapshot: Snapshot): I
         yield `${root} has no valid token`;
       const { configMap, secret } = sources.at(token ? -2 : -1)!;
       const { secretName, name: source = secretName, items = everyKey } = mapOf(configMap ?? secret);
-      const { data, immutable } = mapOf(
+      const { data, binaryData, immutable } = mapOf(
         snapshot.state.get(secret ? secrets : configMaps, pod.metadata.namespace, textOf(source)),
       );
+      const base64Of = (key: string): unknown => {
+        const value = mapOf(data)[key];
+        return value === undefined
+          ? mapOf(binaryData)[key]
+          : secret
+            ? value
+            : encodeBase64(encodeUtf8(textOf(value)));
+      };
       const files = new Map<unknown, unknown>();
       for (const { key, path } of source && !immutable ? listOf(items).map(mapOf) : [])
-        files.set(path, mapOf(data)[textOf(key)] ?? files.get(path));
+        files.set(path, base64Of(textOf(key)) ?? files.get(path));
       for (const [path, expected] of files) {
         const isHidden =
           host.disk.fileSystem.lookUp(`${root}/${path}`)?.type === 'directory' && hasSubPath(pod, name);
         if (run.exemptions.grant('exempt-subpath-directory', uid, isHidden)) continue;
-        const actual = read(`${root}/${path}`, secret ? encodeBase64 : decodeUtf8);
+        const actual = read(`${root}/${path}`, encodeBase64);
         if (actual !== expected && path !== token && (expected !== undefined || sources.length === 1))
           yield `${root}/${path} is outdated`;
       }
