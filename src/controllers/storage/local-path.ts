@@ -177,6 +177,8 @@ class LocalPathProvisioner {
     if (isUnused(volume) && volume.status?.phase === 'Bound') return this.#recordUse(volume);
     // The binder sets Released only after the server has confirmed that the claim is gone.
     if (volume.status?.phase !== 'Released' || volume.spec.persistentVolumeReclaimPolicy !== 'Delete') return;
+    // The phase lags behind an administrator who makes the volume available again.
+    if (volume.spec.claimRef?.uid === undefined) return;
     const { client, recorder } = this.#context;
     const node = await this.#findNode(annotations[selectedNodeAnnotation] ?? '');
     const podName = `remove-${name}`;
