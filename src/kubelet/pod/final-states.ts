@@ -16,17 +16,21 @@ export function lostContainers(
   containers: readonly Attempt[],
 ): ReadonlyMap<string, Terminated> {
   const lost = new Map<string, Terminated>();
-  if (containers.some(({ forcedRestart }) => forcedRestart === 'pod')) return lost;
+  let restartsAll = containers.some(({ forcedRestart }) => forcedRestart === 'pod');
   for (const status of allContainerStatuses(reported)) {
     const { name } = status;
     const end = endOf(status);
     if (end === undefined || containers.some((each) => each.name === name)) continue;
-    if (restartsAllAfter(end.exitCode, pod.spec, name)) return new Map();
+    restartsAll ||= restartsAllAfter(end.exitCode, pod.spec, name);
     const init = pod.spec.initContainers?.find((each) => each.name === name);
     const isRepeated = init !== undefined && !isSidecar(init) && end.exitCode === 0;
     if (!isRepeated && !shouldRestart(pod, name, end.exitCode)) lost.set(name, end);
   }
-  return lost;
+  if (!restartsAll) return lost;
+  // Even a restart of all containers leaves out the ephemeral ones.
+  return new Map(
+    [...lost].filter(([name]) => pod.spec.ephemeralContainers?.some((each) => each.name === name)),
+  );
 }
 
 /** Restores an exit code that the runtime has reported and then lost, as after a full disk and a power cut. */
