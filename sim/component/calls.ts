@@ -25,6 +25,8 @@ export class Calls {
   current: Call | undefined;
   /** The number of calls that have returned an error. */
   failures = 0;
+  /** When an injected fault last made a call fail. */
+  faultedAtMillis = -Infinity;
   /** When the last call that a fault has hit is over. */
   faultyUntilMillis = 0;
   readonly #world: World;
@@ -72,7 +74,10 @@ export class Calls {
           reject(outcome.error);
         });
       };
-      const fail = (): void => respond({ error: errorOf(fault!.effect, fault!.random, request) });
+      const fail = (): void => {
+        this.faultedAtMillis = world.now;
+        respond({ error: errorOf(fault!.effect, fault!.random, request) });
+      };
       const finish = (outcome: { result: T } | { error: unknown }): void => {
         if ('error' in outcome && isBug(outcome.error)) world.loop.fail(undefined, outcome.error);
         else if (effect === 'kill' && incarnation.alive) host.kill();

@@ -171,7 +171,9 @@ export class ComponentSimulation {
       const leftMillis = startMillis + contract.settleMillis() + backoffMillis - world.now;
       if (leftMillis < 1) return;
       await run.sleep(settlesEarly ? Math.min(leftMillis, quietMillis) : leftMillis);
-      const isQuiet = world.now - run.changedAtMillis >= quietMillis;
+      // A retry that still backs off may have work to do.
+      const isQuiet =
+        world.now - run.changedAtMillis >= quietMillis && world.now > calls.faultedAtMillis + backoffMillis;
       if (settlesEarly && isQuiet && [...(contract.unsettled?.() ?? []), ...run.rules.sample()].length === 0)
         return;
     }
