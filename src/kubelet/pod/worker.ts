@@ -162,6 +162,8 @@ export class PodWorker {
     this.#pod = pod;
     // A terminal phase is final, whichever client has set it.
     if (isTerminal(pod.status) && pod.status?.phase !== this.#status?.phase) this.#status = pod.status;
+    // The last write of an earlier process can take effect after this worker has started.
+    if (!this.isTerminating) this.#failure = unfinishedFailureOf(pod.status);
     this.#writer.observe(pod);
     this.#wakeup.notify();
   }
