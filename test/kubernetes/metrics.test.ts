@@ -106,6 +106,14 @@ describe(
         await cluster.kubectl('-nshop', 'create', 'configmap', 'counted');
         await cluster.kubectl('delete', '--raw=/api/v1/namespaces/shop/configmaps?labelSelector=none');
       }
+      // A family has no samples before its first event, and drydock's requests may fail on a busy machine.
+      await eventually('failed requests', 60_000, async () => {
+        await upstream
+          .kubectl('get', '--raw=/api/v1/namespaces/shop/pods/stock-0?timeout=1ns')
+          .catch(() => {});
+        const shapes = shapesOf(await upstream.kubectl('get', '--raw=/metrics'));
+        return shapes.has('apiserver_request_terminations_total') && shapes.has('etcd_request_errors_total');
+      });
     }, timeout);
 
     afterAll(async () => {
