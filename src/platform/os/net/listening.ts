@@ -32,17 +32,16 @@ export async function listenOn(server: Server, address: Address, received?: Serv
   server.on('connection', trackIn(sockets));
   server.on('secureConnection', trackIn(secured));
   const disconnect = (): void => {
-    // Resetting a TCP socket during its TLS shutdown leaks the handle, and only the TLS socket knows
-    // about the shutdown.
-    const ending = new Set<string>();
+    // Only a TLS socket knows whether its TCP socket is shutting down, and Node exposes it only after the handshake.
+    const established = new Set<string>();
     for (const socket of secured) {
-      if (!isShuttingDown(socket)) continue;
-      ending.add(peerOf(socket));
-      socket.destroy();
+      if (isShuttingDown(socket)) socket.destroy();
+      else established.add(endsOf(socket));
     }
-    // Peers of a Unix socket cannot be distinguished by address, and are never reset.
-    for (const socket of sockets)
-      if (isUnixSocket(address) || !ending.has(peerOf(socket))) breakSocket(socket);
+    for (const socket of sockets) {
+      if ('setSecureContext' in server && !established.has(endsOf(socket))) socket.destroy();
+      else breakSocket(socket);
+    }
   };
   server.on(disconnectEvent, disconnect);
   if (isUnixSocket(address)) await prepareSocketPath(address.host);
@@ -73,6 +72,6 @@ export async function listenOn(server: Server, address: Address, received?: Serv
   };
 }
 
-function peerOf({ remoteAddress, remotePort }: Socket): string {
-  return `${remoteAddress} ${remotePort}`;
+function endsOf({ localAddress, remoteAddress, remotePort }: Socket): string {
+  return `${localAddress} ${remoteAddress} ${remotePort}`;
 }

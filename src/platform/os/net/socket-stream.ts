@@ -105,7 +105,10 @@ export function breakSocket(socket: Socket): void {
   else socket.resetAndDestroy();
 }
 
-/** Reports whether a shutdown is in progress. Node 20 leaks a handle that is reset during a shutdown. */
+/**
+ * Reports whether a shutdown is in progress. Node leaks a handle that is reset during a shutdown, and its thread can
+ * then never exit.
+ */
 export function isShuttingDown(socket: Socket): boolean {
   return socket.writableEnded && !socket.writableFinished;
 }
