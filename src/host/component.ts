@@ -11,6 +11,7 @@ export async function createComponentPlatform(hostname: string, pkiDirectory: st
   return createOsPlatform({ hostname, tls, logger: new ConsoleLogger() });
 }
 
+const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 /**
  * Signals within this interval count as one, because Ctrl-C can arrive both from the terminal and through
  * npm.
@@ -37,24 +38,31 @@ export async function runUntilSignal(
   let signalledAt = 0;
   let deadlineMillis = shutdownMillisMax;
   let deadline: NodeJS.Timeout | undefined;
+  const restoreSignals = (): void => {
+    for (const name of signals) process.off(name, onSignal);
+  };
+  const exit = (code: number): void => {
+    // Node waits for all threads, and runs no handler meanwhile. If one hangs, a signal must still end the process.
+    restoreSignals();
+    process.exit(code);
+  };
   const onSignal = (): void => {
     if (stop.signal.aborted) {
-      if (performance.now() - signalledAt > sameSignalMillis) process.exit(130);
+      if (performance.now() - signalledAt > sameSignalMillis) exit(130);
       return;
     }
     signalledAt = performance.now();
     deadline = setTimeout(() => {
       process.stderr.write(`drydock: shutdown did not finish within ${deadlineMillis / 1000} s, exiting\n`);
-      process.exit(1);
+      exit(1);
     }, deadlineMillis);
     stop.abort();
   };
-  const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
   for (const name of signals) process.on(name, onSignal);
   try {
     await run(stop.signal, (millis) => (deadlineMillis += millis));
   } finally {
-    for (const name of signals) process.off(name, onSignal);
+    restoreSignals();
     clearTimeout(deadline);
     // By the time this timer fires, the caller has reported any failure and set the exit code.
     setTimeout(() => process.exit(), lingerMillisMax).unref();

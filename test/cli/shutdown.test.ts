@@ -26,6 +26,8 @@ it.each([0, 30_000])('exits when a shutdown hangs for a minute and %i ms of exte
   expect(exit).not.toHaveBeenCalled();
   vi.advanceTimersByTime(1);
   expect(exit).toHaveBeenCalledWith(1);
+  // If the exit itself hangs, only the default action of a signal can end the process.
+  expect(process.listeners('SIGHUP')).toEqual(listenersBefore);
   release();
   await running;
 });
