@@ -172,7 +172,7 @@ class LocalPathProvisioner {
 
   async syncVolume(name: ObjectKey): Promise<void> {
     const volume = this.#volumes.get(name);
-    const { annotations = {}, uid } = volume?.metadata ?? {};
+    const { annotations = {} } = volume?.metadata ?? {};
     if (volume === undefined || annotations[provisionedByAnnotation] !== localPathProvisioner) return;
     if (isUnused(volume) && volume.status?.phase === 'Bound') return this.#recordUse(volume);
     // The binder sets Released only after the server has confirmed that the claim is gone.
@@ -185,8 +185,9 @@ class LocalPathProvisioner {
     const cleaner = this.#pods.get(`${cleanerNamespace}/${podName}`);
     const phase = cleaner?.status?.phase;
     if (node === undefined || phase === 'Succeeded') {
+      const { uid, resourceVersion } = volume.metadata;
       try {
-        await client.resource(persistentVolumes).delete(name, { ...(uid !== undefined && { uid }) });
+        await client.resource(persistentVolumes).delete(name, { uid, resourceVersion });
       } catch (error) {
         if (!isApiError(error, 'NotFound')) throw error;
       }
@@ -198,7 +199,7 @@ class LocalPathProvisioner {
       this.#queue.addAfter(name, retryMillis);
       return this.#deleteFailedCleaner(cleaner);
     }
-    if (cleaner !== undefined) return;
+    if (cleaner !== undefined || !(await this.#isCurrent(volume))) return;
     recheckCreation(this.#queue, name);
     try {
       await client.resource(podResource).create(cleanerFor(volume, podName, node));
@@ -218,6 +219,13 @@ class LocalPathProvisioner {
     } catch (error) {
       if (!isApiError(error, 'NotFound')) throw error;
     }
+  }
+
+  /** Reports whether the server has this version of the volume. If not, the newer one causes another sync. */
+  async #isCurrent({ metadata: { name, resourceVersion } }: PersistentVolume): Promise<boolean> {
+    const fieldSelector = `metadata.name=${name}`;
+    const { items } = await this.#context.client.resource(persistentVolumes).list({ fieldSelector });
+    return items[0]?.metadata.resourceVersion === resourceVersion;
   }
 
   /** Reads the node from the server, because a stale cache must not decide whether data is deleted. */

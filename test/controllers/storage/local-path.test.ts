@@ -274,3 +274,21 @@ it('records an idle volume of an earlier release as used', async () => {
   await lab.advanceSeconds(2);
   expect(volumes()[0].metadata.annotations[used]).toBe('true');
 });
+
+it.each([{ claimRef: undefined }, { persistentVolumeReclaimPolicy: 'Retain' }])(
+  'removes no data of a volume that was saved with %o while the cache lags',
+  async (change) => {
+    createClaim('n1');
+    await lab.advanceSeconds(3);
+    lab.isHealthy = () => false;
+    lab.server.remove(claimPath);
+    await lab.advanceSeconds(2);
+    lab.server.holdEvents('persistentvolumes');
+    const [volume] = volumes();
+    lab.server.put('/api/v1/persistentvolumes', { ...volume, spec: { ...volume.spec, ...change } });
+    lab.server.remove(`/api/v1/namespaces/kube-system/pods/${cleaners()[0].metadata.name}`);
+    await lab.advanceSeconds(12);
+    expect(cleaners()).toEqual([]);
+    expect(volumes()).toHaveLength(1);
+  },
+);
