@@ -372,10 +372,22 @@ export function runtimeCompliance(
 
       itIfSupported('shell', 'allocates a terminal only on request', async (subject, runtime) => {
         const id = await start(subject, runtime, { does: 'run' });
-        const command = ['sh', '-c', 'if [ -t 1 ]; then echo terminal; else echo pipe; fi; exit 4'] as const;
-        expect(await exec(runtime, id, command)).toMatchObject({ exitCode: 4, stdout: 'pipe\n' });
+        const command = [
+          'sh',
+          '-c',
+          'if [ -t 1 ]; then printf terminal; else printf pipe; fi; exit 4',
+        ] as const;
+        expect(await exec(runtime, id, command)).toMatchObject({ exitCode: 4, stdout: 'pipe' });
         const seen = await exec(runtime, id, command, { terminal: true });
-        expect(seen).toMatchObject({ exitCode: 4, stdout: 'terminal\r\n' });
+        expect(seen).toMatchObject({ exitCode: 4, stdout: 'terminal' });
+      });
+
+      itIfSupported('shell', 'ends the lines of a terminal with CR LF', async (subject, runtime) => {
+        const id = await start(subject, runtime, { does: 'run' });
+        // runc sets the terminal's modes while the command already runs, but before it relays any input.
+        const command = ['sh', '-c', 'read word; echo "got $word"'] as const;
+        const { stdout } = await exec(runtime, id, command, { terminal: true, input: 'one\n' });
+        expect(stdout).toMatch(/got one\r\n$/);
       });
     });
 
