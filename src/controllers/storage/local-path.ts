@@ -15,6 +15,7 @@ import { isPodActive, isPodTerminal } from '../../api/pods/state.ts';
 import type { Node } from '../../api/types/node.ts';
 import type { Pod } from '../../api/types/pod.ts';
 import type { PersistentVolume, PersistentVolumeClaim, StorageClass } from '../../api/types/storage.ts';
+import { getIfExists } from '../../client/get-if-exists.ts';
 import { keyOf, type Indexer, type ObjectKey } from '../../client/informer.ts';
 import {
   nodes as nodeResource,
@@ -223,9 +224,8 @@ class LocalPathProvisioner {
 
   /** Reports whether the server has this version of the volume. If not, the newer one causes another sync. */
   async #isCurrent({ metadata: { name, resourceVersion } }: PersistentVolume): Promise<boolean> {
-    const fieldSelector = `metadata.name=${name}`;
-    const { items } = await this.#context.client.resource(persistentVolumes).list({ fieldSelector });
-    return items[0]?.metadata.resourceVersion === resourceVersion;
+    const current = await getIfExists(this.#context.client.resource(persistentVolumes), name);
+    return current?.metadata.resourceVersion === resourceVersion;
   }
 
   /** Reads the node from the server, because a stale cache must not decide whether data is deleted. */
