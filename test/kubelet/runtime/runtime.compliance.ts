@@ -375,9 +375,9 @@ export function runtimeCompliance(
         const command = [
           'sh',
           '-c',
-          'if [ -t 1 ]; then printf terminal; else printf pipe; fi; exit 4',
+          'if [ -t 1 ]; then printf terminal; else echo pipe; fi; exit 4',
         ] as const;
-        expect(await exec(runtime, id, command)).toMatchObject({ exitCode: 4, stdout: 'pipe' });
+        expect(await exec(runtime, id, command)).toMatchObject({ exitCode: 4, stdout: 'pipe\n' });
         const seen = await exec(runtime, id, command, { terminal: true });
         expect(seen).toMatchObject({ exitCode: 4, stdout: 'terminal' });
       });
