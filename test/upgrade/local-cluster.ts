@@ -1,4 +1,4 @@
-import { writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
 
@@ -13,6 +13,7 @@ import { requires } from '../requirements.ts';
 import { isBefore, releases, Workspace, type Build } from './builds.ts';
 import { expectReleasedFields } from './json-fields.ts';
 import { filesContaining } from './stored-files.ts';
+import { withVersion } from '../../src/host/files/directory-format.ts';
 
 const servers = ['server-1', 'server-2', 'server-3'];
 const agent = 'agent-1';
@@ -203,6 +204,25 @@ export function testUpgrade(release, { basePort, loopbackBlock }) {
         const report = JSON.parse(await workspace.run('current', ...replay));
         expect(report).toMatchObject({ decisions: 2, otherwise: 0, hashNow: report.hash });
       });
+
+      it('has directories of the current versions', () => {
+        for (const name of [...servers, agent]) {
+          const role = name === agent ? 'agent' : 'server';
+          const text = readFileSync(join(workspace.directory, 'cluster', name, `${role}.json`), 'utf8');
+          expect(JSON.parse(text)).toMatchObject(withVersion(role, {}));
+        }
+      });
+
+      if (release === releases.at(-1))
+        it('is downgraded one host at a time, and still runs pods', async () => {
+          for (const [index, name] of [...servers, agent].entries()) {
+            expect(await workspace.stop(name)).toBe(0);
+            start(name, 'released');
+            if (name !== agent) await waitUntilServing(index);
+          }
+          await runPod('downgraded');
+          expect(await readContainerStatus('before')).toMatchObject({ ready: true, restartCount: 0 });
+        });
     },
   );
 }

@@ -16,6 +16,7 @@ import {
 } from '../../host/admin/host-certificates.ts';
 import { addRevocationCommands } from './certs-revoke.ts';
 import { addRotateCaCommand } from './certs-rotate-ca.ts';
+import { checkDirectoryVersion } from '../../host/files/directory-format.ts';
 
 interface CertsOptions {
   readonly serverDir?: string;
@@ -92,5 +93,9 @@ export function addCertsCommand(program: Command): void {
 }
 
 function dataDirectoriesOf({ serverDir, agentDir }: CertsOptions): readonly string[] {
-  return [serverDir ?? defaultDataDirectory('server'), agentDir ?? defaultDataDirectory('agent')];
+  const server = serverDir ?? defaultDataDirectory('server');
+  const agent = agentDir ?? defaultDataDirectory('agent');
+  checkDirectoryVersion('server', server);
+  checkDirectoryVersion('agent', agent);
+  return [server, agent];
 }

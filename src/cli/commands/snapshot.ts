@@ -21,6 +21,7 @@ import { snapshotLocation } from '../settings/groups/snapshots.ts';
 import { SettingTable } from '../settings/setting-table.ts';
 import type { GivenSettings } from '../settings/setting.ts';
 import { addSnapshotRestoreCommand } from './snapshot-restore.ts';
+import { checkDirectoryVersion } from '../../host/files/directory-format.ts';
 
 const listTable = new SettingTable([snapshotLocation]);
 
@@ -93,6 +94,7 @@ async function findSnapshots(options: ListOptions, flags: GivenSettings): Return
   if (options.kubeconfig !== undefined || options.context !== undefined)
     return await requestSnapshotList(options);
   const dataDirectory = resolve(options.dataDir ?? defaultDataDirectory('server'));
+  checkDirectoryVersion('server', dataDirectory);
   const kubeconfig = join(dataDirectory, kubeconfigFile);
   const file = readConfigurationFile();
   if (flags.size === 0 && existsSync(kubeconfig)) {

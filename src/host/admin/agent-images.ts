@@ -9,6 +9,7 @@ import { UserError } from '../../base/user-error.ts';
 import { defaultDataDirectory, holds } from '../data-directory.ts';
 import { openImages } from '../runtime/node-runtime.ts';
 import { removeTreeSync } from '../../platform/os/disk/remove-tree.ts';
+import { checkDirectoryVersion } from '../files/directory-format.ts';
 
 /** Copies an OCI layout to `output`: as a tar archive if the path ends in .tar, otherwise as a directory. */
 export function exportLayout(layout: string, output: string): void {
@@ -26,6 +27,7 @@ export async function openAgentImageStores(
   dataDir: string | undefined,
 ): Promise<readonly (readonly [string, ImageStore])[]> {
   const agents = findAgents(dataDir);
+  for (const agent of agents) checkDirectoryVersion('agent', agent);
   const platform = createOsPlatform({ hostname: 'drydock-image' });
   return await Promise.all(
     agents.map(

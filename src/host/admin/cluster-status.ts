@@ -44,6 +44,7 @@ import { loadKubeconfig } from '../files/kubeconfig-file.ts';
 import { addressOfUrl } from '../kubeconfig/cluster-transport.ts';
 import { queryEviction, type EvictionStatus } from './eviction-delay.ts';
 import type { Finding } from './finding.ts';
+import { checkDirectoryVersion } from '../files/directory-format.ts';
 
 /** Timeout for the tunnel status request. A server may first have to probe its nodes. */
 const tunnelsMillisMax = 3_000;
@@ -195,6 +196,7 @@ async function findLocalServers(dataDirectory: string): Promise<Servers> {
     const directory = join(dataDirectory, `server-${i + 1}`);
     const remedy = 'run `drydock up` or `drydock init` again to regenerate it';
     const file = join(directory, 'server.json');
+    checkDirectoryVersion('server', directory);
     const config = readConfig(file, serverConfigSchema, remedy);
     if (config === undefined) throw new UserError(`${file} does not exist: ${remedy}`);
     return { name: config.name, apiListen: config.apiListen, directory };

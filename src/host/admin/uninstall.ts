@@ -18,6 +18,7 @@ import { kubeletRootPaths, removeKubeletRoot } from '../agent/kubelet-root.ts';
 import { memoryDirectoryFor } from '../machine.ts';
 import { unmountBelow } from '../../kubelet/volumes/removal.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';
+import { checkDirectoryVersion } from '../files/directory-format.ts';
 
 const installLink = '/usr/local/bin/drydock';
 
@@ -84,6 +85,7 @@ function outsidePaths(agentDirectory: string): readonly string[] {
 
 /** Returns the units, the data directories and the program files that `uninstall` would remove. */
 export function installedPaths({ keepProgram }: UninstallOptions): readonly string[] {
+  for (const role of roles) checkDirectoryVersion(role, defaultDataDirectory(role));
   return [
     ...outsidePaths(defaultDataDirectory('agent')),
     ...roles.flatMap((role) => [unitPath(role), environmentPath(role), ...dataPaths(role)]),

@@ -10,7 +10,7 @@ import { proxyComponent, serviceBlockDefault } from '../../cluster/settings.ts';
 import type { AgentConfig } from '../supervisor/cluster-plan.ts';
 import { createComponentPlatform } from '../component.ts';
 import { agentConfigSchema } from '../files/config-schemas.ts';
-import { readTextIfExists, writeConfig } from '../files/config-file.ts';
+import { readTextIfExists } from '../files/config-file.ts';
 import { readConfig } from '../files/read-config.ts';
 import { discoverCluster, parseServerUrl } from '../../cluster/join/discovery.ts';
 import { joinAsAgent } from '../../cluster/join/agent-join.ts';
@@ -29,6 +29,7 @@ import { removeTreeSync } from '../../platform/os/disk/remove-tree.ts';
 import { hasExternalCni } from '../../cluster/cluster-network.ts';
 import { checkNodeNetwork, type NodeNetworkOptions } from './node-network-check.ts';
 import { checkJoinedRanges } from '../range-overlap.ts';
+import { checkDirectoryVersion, writeHostConfig } from '../files/directory-format.ts';
 
 /** File name in the agent's data directory. */
 export const agentConfigFile = 'agent.json';
@@ -37,9 +38,10 @@ const agentIdFile = 'agent-id';
 /**
  * Reads the configuration of the agent in `directory`. Returns undefined if it has not joined a cluster.
  *
- * @throws UserError if the file is corrupt
+ * @throws UserError if the file is corrupt or from a newer release
  */
 export function readAgentConfig(directory: string): AgentConfig | undefined {
+  checkDirectoryVersion('agent', directory);
   const stored = readConfig(
     join(directory, agentConfigFile),
     agentConfigSchema,
@@ -54,7 +56,7 @@ export function updateAgentConfig(
   running: AgentConfig,
   changes: Partial<AgentConfig>,
 ): void {
-  writeConfig(join(directory, agentConfigFile), { ...(readAgentConfig(directory) ?? running), ...changes });
+  writeHostConfig('agent', directory, { ...(readAgentConfig(directory) ?? running), ...changes });
 }
 
 /** Returns the ID of the agent in `directory`, and sets it to `id` on first use. */
@@ -155,7 +157,7 @@ export async function openAgent(directory: string, options: AgentOptions): Promi
     failover,
     pkiDirectory,
   };
-  writeConfig(join(directory, agentConfigFile), config);
+  writeHostConfig('agent', directory, config);
   return config;
 }
 

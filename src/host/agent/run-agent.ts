@@ -48,6 +48,7 @@ import { upstreamServers } from './upstream-dns.ts';
 import { withDirectoryLocked } from '../../platform/locked-directory.ts';
 import { openKubeletRoot } from './kubelet-root.ts';
 import { nodeTrustFiles } from '../pki/node-trust-files.ts';
+import { migrateDirectory } from '../files/directory-format.ts';
 
 /** The options that agent.json does not store, so that they can change at each start. */
 export type AgentStartOptions = RuntimeChoice & {
@@ -184,6 +185,7 @@ export async function runAgent(
   }
   // Two agents with one data directory would stop each other's pods.
   await withDirectoryLocked(platform, directory, () => {
+    migrateDirectory('agent', directory);
     void diskProbe.run(signal);
     void runContained(
       platform,

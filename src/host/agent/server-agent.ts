@@ -30,6 +30,7 @@ import { nodeTrustFiles } from '../pki/node-trust-files.ts';
 import { must } from '../../base/assert.ts';
 import { certificateBlocks } from '../../base/pem.ts';
 import { setupRecordPath } from '../setup-record.ts';
+import { checkDirectoryVersion } from '../files/directory-format.ts';
 
 const controlPlaneLabel = 'node-role.kubernetes.io/control-plane';
 const retryMillis = 2000;
@@ -48,6 +49,7 @@ export async function checkServerAgent(
   if (server !== undefined && server.bindHost === undefined)
     throw new UserError('--agent cannot be used with a server of `drydock up`: use its --agents instead');
   if (!holds('agent', directory)) return;
+  checkDirectoryVersion('agent', directory);
   const agentCa = readTextIfExists(join(directory, 'pki', tlsFiles.ca));
   const keys = server && readRootKeys(server.pkiDirectory);
   const pins = server === undefined ? [] : [pinOf(caOf(server)), ...(keys === undefined ? [] : pinsOf(keys))];

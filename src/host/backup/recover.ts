@@ -10,6 +10,7 @@ import { rejectReplacedStore } from '../store/replaced-store.ts';
 import { finishReplacement, storeDirectory } from '../../cluster/backup/replace-data.ts';
 import { recoverStore, type Recovered } from '../../cluster/backup/recover.ts';
 import { stoppedServerIn } from './stopped-server.ts';
+import { withVersion } from '../files/directory-format.ts';
 
 /** Makes the stopped server in `directory` the only member. See `recoverStore`. @throws UserError */
 export async function recoverServer(directory: string, force: boolean): Promise<Recovered> {
@@ -25,5 +26,10 @@ export async function recoverServer(directory: string, force: boolean): Promise<
   rejectReplacedStore(store);
   const tls = loadCertificate(config.name, config.pkiDirectory);
   const platform = createOsPlatform({ hostname: config.name, tls });
-  return await recoverStore({ ...stopped, platform }, new LmdbBackends(), config, force);
+  return await recoverStore(
+    { ...stopped, platform },
+    new LmdbBackends(),
+    withVersion('server', config),
+    force,
+  );
 }

@@ -45,6 +45,7 @@ import { LmdbBackends } from '../../platform/os/disk/lmdb-backend.ts';
 import { makeDirectory } from '../files/atomic-file.ts';
 import { removeTreeSync } from '../../platform/os/disk/remove-tree.ts';
 import { alignRotation, isAtLeastAsRecent } from './restore-rotation.ts';
+import { withVersion } from '../files/directory-format.ts';
 
 /** A token that derives from a shared secret has no pin. */
 type GivenToken = Omit<JoinToken, 'pin'> & { readonly pin?: string };
@@ -146,7 +147,8 @@ export async function restoreServer(
       if (existsSync(join(directory, manifestsDirectory))) removeTreeSync(join(staging, manifestsDirectory));
     }
     const replacedClusters = [sealed?.clusterId, isForeign ? undefined : await readClusterId(directory)];
-    const result = await writeNewStore(stopped.platform, new LmdbBackends(), staging, config, {
+    const versioned = withVersion('server', config);
+    const result = await writeNewStore(stopped.platform, new LmdbBackends(), staging, versioned, {
       batches: readEntries(snapshot, sealed?.records),
       replacedClusters: replacedClusters.filter((id) => id !== undefined),
       edit,

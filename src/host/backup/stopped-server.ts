@@ -5,9 +5,11 @@ import type { StoppedServer } from '../../cluster/backup/replace-data.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';
 import { findMountPoints } from '../files/mount-points.ts';
 import { requireStopped } from '../server/server-files.ts';
+import { checkDirectoryVersion } from '../files/directory-format.ts';
 
-/** Returns the server in a directory of this machine, for a restore or a recovery. */
+/** Returns the server in a directory of this machine, for a restore or a recovery. @throws UserError */
 export function stoppedServerIn(directory: string): StoppedServer {
+  checkDirectoryVersion('server', directory);
   return {
     platform: createOsPlatform({ hostname: 'restore' }),
     directory,

@@ -1,14 +1,12 @@
 /** Changes the address of a server. Its peers then update the membership (etcd/membership/moved-peers.ts). */
 
-import { join } from 'node:path';
-
 import { UserError } from '../../base/user-error.ts';
 import type { Address } from '../../platform/network.ts';
 import { ConsoleLogger } from '../../platform/os/console-logger.ts';
-import { writeConfig } from '../files/config-file.ts';
 import { checkNewAddress, isOwnAddress } from '../machine-address.ts';
 import type { ServerConfig } from '../supervisor/cluster-plan.ts';
-import { requireStopped, serverConfigFile } from './server-files.ts';
+import { requireStopped } from './server-files.ts';
+import { writeHostConfig } from '../files/directory-format.ts';
 
 const wildcards = new Set(['0.0.0.0', '::']);
 
@@ -57,7 +55,7 @@ export async function moveServer(
     ),
     bindHost: bindAddress ?? (wildcards.has(keptBindHost) ? wildcard : keptBindHost),
   };
-  writeConfig(join(directory, serverConfigFile), config);
+  writeHostConfig('server', directory, config);
   logger.info('changed the advertised address', { previous, address: host });
   return config;
 }

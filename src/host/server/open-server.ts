@@ -7,7 +7,6 @@ import { UserError } from '../../base/user-error.ts';
 import { type ServerConfig } from '../supervisor/cluster-plan.ts';
 import { serverUser, type ServerMember } from '../../cluster/settings.ts';
 import { serverConfigSchema } from '../files/config-schemas.ts';
-import { writeConfig } from '../files/config-file.ts';
 import { readConfig } from '../files/read-config.ts';
 import { customNetworkOf } from '../../cluster/cluster-network.ts';
 import { httpsUrl } from '../../cluster/address.ts';
@@ -38,13 +37,15 @@ import {
 } from './fixed-settings.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';
 import { checkJoinedRanges, checkNewRanges } from '../range-overlap.ts';
+import { checkDirectoryVersion, migrateDirectory, writeHostConfig } from '../files/directory-format.ts';
 
 /**
  * Reads the configuration of the server in `directory`. Returns undefined if there is none.
  *
- * @throws UserError if the file is corrupt
+ * @throws UserError if the file is corrupt or from a newer release
  */
 export function readServerConfig(directory: string): ServerConfig | undefined {
+  checkDirectoryVersion('server', directory);
   const stored = readConfig(
     join(directory, serverConfigFile),
     serverConfigSchema,
@@ -86,8 +87,9 @@ export async function openServer(
     let config = updateAdmission(directory, await moveServer(directory, stored, options), options);
     if (policy !== undefined && policy !== config.policy) {
       config = { ...config, policy };
-      writeConfig(join(directory, serverConfigFile), config);
+      writeHostConfig('server', directory, config);
     }
+    migrateDirectory('server', directory);
     const bindHost = config.bindHost && options.bindAddress;
     return {
       config: {
@@ -227,7 +229,7 @@ function updateAdmission(directory: string, config: ServerConfig, options: Serve
     new ConsoleLogger().info('using the stored admission configuration', { file: serverConfigFile });
   if (options.admission === undefined || equalJson(options.admission, config.admission ?? {})) return config;
   const updated = { ...config, admission: admissionOf(options) };
-  writeConfig(join(directory, serverConfigFile), updated);
+  writeHostConfig('server', directory, updated);
   new ConsoleLogger().warn('changed the admission configuration of this server only', {
     remedy: 'restart every other server with the same --admission-control-config-file',
   });

@@ -32,6 +32,7 @@ import { manifestsDirectory } from './manifests.ts';
 import { serverConfigFile } from '../../cluster/backup/replace-data.ts';
 import type { RootKeys } from '../../cluster/ca-rotation/root-keys.ts';
 import { rootKeysFile, writeSigningFiles } from '../pki/root-key-files.ts';
+import { writeHostConfig } from '../files/directory-format.ts';
 
 /** File names in a server's data directory. */
 export { serverConfigFile };
@@ -54,7 +55,7 @@ export async function bootstrapCluster(directory: string, config: ServerConfig):
   if (!existsSync(join(pki, authorityKeyFile))) await createAuthority(pki);
   await ensureTokenKey(join(pki, tokenKeyFile));
   await issueServerCertificates(directory, config);
-  writeConfig(join(directory, serverConfigFile), config);
+  writeHostConfig('server', directory, config);
 }
 
 /** Writes the files of a joining server, using the keys that it received. `server.json` is written last. */
@@ -68,7 +69,7 @@ export async function saveJoinedServer(
   if (rotation === undefined) removeDurably(path);
   else writeConfig(path, keys);
   await issueServerCertificates(directory, config, keys);
-  writeConfig(join(directory, serverConfigFile), config);
+  writeHostConfig('server', directory, config);
 }
 
 /** Returns the names and addresses that a server's certificate must have. */

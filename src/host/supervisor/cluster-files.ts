@@ -28,6 +28,7 @@ import { saveNodeCertificate } from '../pki/node-certificate-files.ts';
 import { ensureTokenKey, requireTokenKey } from '../pki/token-key.ts';
 import { isValidNow } from '../pki/validity.ts';
 import { integerOption } from '../options.ts';
+import { checkDirectoryVersion, writeHostConfig } from '../files/directory-format.ts';
 
 /** The unparsed flags of `drydock up` that define the cluster. */
 export interface PlanOptions {
@@ -78,6 +79,8 @@ export function loadOrPlan(dataDirectory: string, options: PlanOptions): Cluster
     policy,
     appliesManifestSubdirectories: saved === undefined || saved.appliesManifestSubdirectories,
   });
+  for (const { name } of plan.servers) checkDirectoryVersion('server', join(dataDirectory, name));
+  for (const { nodeName } of plan.agents) checkDirectoryVersion('agent', join(dataDirectory, nodeName));
   if (saved !== undefined) rejectMissingServers(dataDirectory, plan);
   return plan;
 }
@@ -113,8 +116,8 @@ export function savePlan(dataDirectory: string, plan: ClusterPlan): void {
     for (const { name } of servers) makeDirectory(join(dataDirectory, name));
     writeConfig(join(dataDirectory, 'cluster.json'), saved);
   }
-  for (const server of plan.servers) writeConfig(join(dataDirectory, server.name, 'server.json'), server);
-  for (const agent of plan.agents) writeConfig(join(dataDirectory, agent.nodeName, 'agent.json'), agent);
+  for (const server of plan.servers) writeHostConfig('server', join(dataDirectory, server.name), server);
+  for (const agent of plan.agents) writeHostConfig('agent', join(dataDirectory, agent.nodeName), agent);
 }
 
 /** Reads the saved plan in `dataDirectory`. Returns undefined if there is no cluster. @throws UserError */

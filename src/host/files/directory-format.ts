@@ -1,0 +1,49 @@
+/** The format versions of server and agent directories, which are stored in server.json and agent.json. */
+
+import { join } from 'node:path';
+
+import { isMap } from '../../api/formats/json.ts';
+import { Format, unchanged } from '../../base/format.ts';
+import type { HostRole } from '../data-directory.ts';
+import { readTextIfExists, writeConfig } from './config-file.ts';
+
+/** The last versions that were not stored. They also read all earlier directories, which only lack optional parts. */
+const unstoredVersions = { server: 6, agent: 9 };
+
+const formats = {
+  server: new Format<object>('server directory format', unstoredVersions.server, [unchanged]),
+  agent: new Format<object>('agent directory format', unstoredVersions.agent, [unchanged]),
+};
+
+/** Call this before reading or changing anything in `directory`. @throws UserError if a newer release has used it */
+export function checkDirectoryVersion(role: HostRole, directory: string): void {
+  const stored = readVersioned(role, directory);
+  if (stored !== undefined) formats[role].check(stored.version, directory);
+}
+
+/** Brings the directory of a starting server or agent to the current version. @throws UserError, DiskError */
+export function migrateDirectory(role: HostRole, directory: string): void {
+  const stored = readVersioned(role, directory);
+  if (stored === undefined || stored.version === formats[role].version) return;
+  writeHostConfig(role, directory, formats[role].migrate(Number(stored.version), directory, stored));
+}
+
+export function withVersion<T extends object>(role: HostRole, config: T): T {
+  return { ...config, version: formats[role].version };
+}
+
+/** Writes server.json or agent.json. */
+export function writeHostConfig(role: HostRole, directory: string, config: object): void {
+  writeConfig(join(directory, `${role}.json`), withVersion(role, config));
+}
+
+/** Uses no schema, because a newer version may have other keys. A corrupt file is left to the reader of its settings. */
+function readVersioned(role: HostRole, directory: string): { readonly version: unknown } | undefined {
+  try {
+    const stored: unknown = JSON.parse(readTextIfExists(join(directory, `${role}.json`)) ?? 'null');
+    return isMap(stored) ? { version: unstoredVersions[role], ...stored } : undefined;
+  } catch (error) {
+    if (error instanceof SyntaxError) return undefined;
+    throw error;
+  }
+}
