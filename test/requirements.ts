@@ -236,6 +236,11 @@ export const requirements = {
     description: "conda-forge's runc, for the release archive",
     remedy: 'run .ci/fetch-runc',
   },
+  arm64: {
+    probe: () => areCached('arm64'),
+    description: 'Node.js and runc for ARM64',
+    remedy: 'run .ci/fetch-arm64',
+  },
   minio: { probe: () => areCached('minio'), description: 'MinIO', remedy: 'run .ci/fetch-minio' },
   gymnasium: {
     probe: () => areCached('gymnasium/bin/python'),

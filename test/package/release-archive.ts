@@ -26,6 +26,12 @@ export const shippedPrograms = {
   runc: join(toolCache, 'runc/bin/runc'),
 };
 
+/** They need the requirement `arm64`. */
+export const arm64Programs = {
+  node: join(toolCache, 'arm64/package/bin/node'),
+  runc: join(toolCache, 'arm64/usr/sbin/runc'),
+};
+
 /** Returns the directory with the release of this build. It needs the requirement `archive`. */
 export const currentArchive = () => buildOnce(root, shippedPrograms);
 

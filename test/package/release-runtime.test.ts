@@ -3,13 +3,15 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSyn
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 
 import { buildRelease } from '../../src/tools/release/archive.js';
+import { readArchitecture } from '../../src/tools/release/elf.js';
+import { inspectRunc } from '../../src/tools/release/programs.js';
 import { runCommand } from '../e2e/live-cluster.ts';
 import { requires } from '../requirements.ts';
 import { toolCache } from '../tools.ts';
-import { currentArchive, shippedPrograms } from './release-archive.ts';
+import { arm64Programs, currentArchive, shippedPrograms } from './release-archive.ts';
 
 /** Hides the machine's OCI runtimes and perl, and makes the tmpfs of cgroup v1 read-only, as systemd does. */
 const onBareHost = `set -e
@@ -29,6 +31,7 @@ describe('the release archive', { ...requires('archive'), timeout: 300_000 }, ()
     mkdirSync(join(directory, 'old'));
     writeFileSync(join(directory, 'old/runc'), '#!/bin/sh\necho runc version 1.1.5\n', { mode: 0o755 });
     writeFileSync(join(directory, 'old/LICENSE'), 'a licence');
+    writeFileSync(join(directory, 'old/truncated'), readFileSync('/bin/true').subarray(0, 4096));
   }, 300_000);
 
   afterAll(() => rmSync(directory, { recursive: true }));
@@ -71,7 +74,33 @@ describe('the release archive', { ...requires('archive'), timeout: 300_000 }, ()
     expect(Object.keys(versions)).toEqual(expect.arrayContaining(['jose', ...installed]));
   });
 
+  it('has only programs for ARM64 if it is built for that', requires('arm64'), () => {
+    vi.stubEnv('NODE_EXTRA_CA_CERTS', process.env['DRYDOCK_TEST_NPM_CA_CERTS']);
+    onTestFinished(() => void vi.unstubAllEnvs());
+    const output = join(directory, 'arm64');
+    const { archive, versions } = buildRelease(output, { ...arm64Programs, arch: 'arm64', gzipLevel: 1 });
+    expect(archive).toMatch(/-linux-arm64\.tar\.gz$/);
+    expect(versions).toEqual({
+      node: expect.stringMatching(/^24\.\d+\.\d+$/),
+      runc: expect.stringMatching(/^1\./),
+    });
+    execFileSync('tar', ['-xf', archive, '--strip-components=1'], { cwd: output });
+    const modules = readdirSync(output, { recursive: true }).filter((path) => path.endsWith('.node'));
+    const programs = ['bin/node', 'libexec/runc', ...modules].map((path) => readFileSync(join(output, path)));
+    expect(programs.map(readArchitecture)).toEqual(['arm64', 'arm64', 'arm64', 'arm64']);
+    expect(readFileSync(join(output, 'ARCHITECTURE'), 'utf8')).toBe('arm64\n');
+  });
+
+  it('finds the version that runc prints without running it', () => {
+    const { version } = inspectRunc(readFileSync(shippedPrograms.runc));
+    expect(execFileSync(shippedPrograms.runc, ['--version'], { encoding: 'utf8' })).toContain(
+      `runc version ${version}\n`,
+    );
+  });
+
   it.each([
+    ['programs of another architecture', () => ({ arch: 'arm64' }), 'it is for x64'],
+    ['a truncated program', () => ({ node: join(directory, 'old/truncated') }), 'it is truncated'],
     ['an unmaintained Node.js', () => ({ node: join(toolCache, 'node/20/bin/node') }), 'ended on 2026-04-30'],
     ['a runc with a severe escape', () => ({ runc: join(directory, 'old/runc') }), '31133 (high severity)'],
     ['another program as Node.js', () => ({ node: '/bin/true' }), 'it is not Node.js for Linux'],

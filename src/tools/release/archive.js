@@ -1,7 +1,6 @@
 /**
  * Builds the release: an archive with the program, Node.js, runc and the npm dependencies, its install script, and
- * their checksums. It needs no network, because it copies everything from this machine. The archive is therefore for
- * this machine's architecture.
+ * their checksums. It uses the network only for the native modules of another architecture.
  */
 
 import { execFileSync } from 'node:child_process';
@@ -14,6 +13,7 @@ import picomatch from 'picomatch';
 
 import { describeEscapes, findEscapes } from '../../kubelet/runtime/oci/oci-versions.ts';
 import { packageComponent, programComponents, sbomFile, writeSbom } from '../build/sbom.js';
+import { copyDependencies } from './dependencies.js';
 import { endOfLifeWarning } from './node-support.js';
 import { copyNode, copyRunc } from './programs.js';
 import { ReleaseError } from './release-error.js';
@@ -33,21 +33,24 @@ const launcher = `#!/bin/sh
  * Writes the release of the current build into `output`. `node` and `runc` are the programs to include.
  *
  * @param {string} output
- * @param {{ gzipLevel?: number, node?: string, runc?: string, strict?: boolean }} options
+ * @param {{ gzipLevel?: number, arch?: string, node?: string, runc?: string, strict?: boolean }} options
  */
-export function buildRelease(output, { gzipLevel = 6, node, runc, strict = false } = {}) {
+export function buildRelease(
+  output,
+  { gzipLevel = 6, arch = process.arch, node, runc, strict = false } = {},
+) {
   const { version, files } = readJson('package.json');
-  const name = `drydock-${version}-linux-${process.arch}`;
+  const name = `drydock-${version}-linux-${arch}`;
   const [archive, script] = [join(output, `${name}.tar.gz`), join(output, 'install.sh')];
   const scratch = fs.mkdtempSync(join(tmpdir(), 'drydock-release-'));
   try {
     const tree = join(scratch, name);
-    const { version: nodeVersion, abi } = copyNode(tree, node);
-    const versions = { node: nodeVersion, runc: copyRunc(tree, runc) };
+    const { version: nodeVersion, abi } = copyNode(tree, arch, node);
+    const versions = { node: nodeVersion, runc: copyRunc(tree, arch, runc) };
     const warnings = checkVersions(versions, strict);
     for (const path of ['package.json', 'LICENSE', 'README.md', ...files.flatMap(expandPattern)])
       fs.cpSync(join(root, path), join(tree, path), { recursive: true });
-    const dependencies = copyDependencies(tree, abi).map(packageComponent);
+    const dependencies = copyDependencies(root, tree, { arch, abi, scratch }).map(packageComponent);
     writeSbom(tree, [...readJson(sbomFile).components, ...dependencies, ...programComponents(versions)]);
     const source = fs.readFileSync(join(tree, program), 'utf8');
     fs.writeFileSync(
@@ -57,7 +60,7 @@ export function buildRelease(output, { gzipLevel = 6, node, runc, strict = false
     fs.symlinkSync(`../${program}`, join(tree, 'bin/drydock'));
     fs.copyFileSync(join(import.meta.dirname, 'install.sh'), join(tree, 'install.sh'));
     fs.chmodSync(join(tree, 'install.sh'), 0o755);
-    fs.writeFileSync(join(tree, 'ARCHITECTURE'), `${process.arch}\n`);
+    fs.writeFileSync(join(tree, 'ARCHITECTURE'), `${arch}\n`);
     const paths = fs.readdirSync(tree, { recursive: true, encoding: 'utf8' });
     writeChecksums(tree, paths.filter((path) => fs.lstatSync(join(tree, path)).isFile()).toSorted());
 
@@ -105,45 +108,6 @@ function checkVersions({ node, runc }, strict) {
   if (strict && (endOfLife !== undefined || escapes.some(({ isSevere }) => isSevere)))
     throw new ReleaseError(['--strict does not allow this archive:', ...warnings].join('\n  '));
   return warnings;
-}
-
-/**
- * Copies the installed runtime dependencies, with their licences and the native modules that Node.js will load.
- * Returns their directories.
- *
- * @param {string} tree
- * @param {string} abi
- */
-function copyDependencies(tree, abi) {
-  const copied = [];
-  for (const [path, { dev, optional }] of Object.entries(readJson('package-lock.json').packages)) {
-    if (path === '' || dev === true) continue;
-    const source = join(root, path);
-    if (!fs.existsSync(source)) {
-      // The native modules of other platforms are optional.
-      if (optional === true) continue;
-      throw new ReleaseError(`${path} is not installed: run npm ci`);
-    }
-    // Nested packages have their own entries in the lock file.
-    const filter = (/** @type {string} */ file) =>
-      file !== join(source, 'node_modules') && !file.endsWith('.map') && !isUnusedNativeModule(file, abi);
-    fs.cpSync(source, join(tree, path), { recursive: true, dereference: true, filter });
-    copied.push(source);
-  }
-  return copied;
-}
-
-/**
- * Packages have prebuilt modules for each C library and for several versions of Node.js. Their loader prefers the one
- * for its own version to the portable one.
- *
- * @param {string} file
- * @param {string} abi
- */
-function isUnusedNativeModule(file, abi) {
-  if (!/\.(musl|glibc)\.node$/.test(file)) return false;
-  const candidates = [`abi${abi}`, 'napi'].map((tag) => join(file, `../node.${tag}.glibc.node`));
-  return file !== candidates.find((path) => fs.existsSync(path));
 }
 
 /**

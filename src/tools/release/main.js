@@ -3,7 +3,7 @@
 import { readdirSync, rmSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 
-import { Command } from 'commander';
+import { Command, Option } from 'commander';
 
 import { buildRelease } from './archive.js';
 import { ReleaseError } from './release-error.js';
@@ -14,6 +14,12 @@ const callerPath = (/** @type {string} */ path) => resolve(process.env['INIT_CWD
 const command = new Command('npm run release --')
   .description('build the release archive, its install script and their checksums')
   .argument('[directory]', 'output directory (default: dist/release)', callerPath)
+  .addOption(
+    new Option('--arch <name>', "architecture of the hosts (default: this machine's)").choices([
+      'x64',
+      'arm64',
+    ]),
+  )
   .option('--node <path>', 'Node.js to include (default: the one that runs this command)', callerPath)
   .option('--runc <path>', 'runc to include (default: the first on the PATH)', callerPath)
   .option('--strict', 'refuse an unmaintained Node.js, and a runc with a known escape of high severity')

@@ -4,32 +4,33 @@ import { spawnSync } from 'node:child_process';
 import * as fs from 'node:fs';
 import { basename, delimiter, dirname, join, resolve } from 'node:path';
 
+import { isTruncated, readArchitecture, readGoStrings, readLibraries } from './elf.js';
 import { useHostLibraries } from './host-libraries.js';
 import { ReleaseError } from './release-error.js';
 
 /** The shared libraries that every distribution with glibc has. */
-const systemLibrary = /^(linux-vdso|ld-linux.*|ld64|lib(c|m|dl|rt|pthread|resolv|gcc_s|stdc\+\+))\.so/;
+const systemLibrary = /^(ld-linux.*|ld64|lib(c|m|dl|rt|pthread|resolv|gcc_s|stdc\+\+))\.so/;
 const versionMillisMax = 60_000;
+const versionLengthMax = 40;
 
 /**
  * Copies Node.js, and returns its version and that of its interface for native modules.
  *
  * @param {string} tree
+ * @param {string} arch
  */
-export function copyNode(tree, path = process.execPath) {
-  const remedy = 'pass an official Linux build of Node.js from nodejs.org with --node PATH';
+export function copyNode(tree, arch, path = process.execPath) {
+  const remedy = `pass an official build of Node.js for linux-${arch} from nodejs.org with --node PATH`;
   const node = resolveProgram(path, remedy);
   // Official builds need libatomic from version 25. The install script names it if a host lacks it.
-  requireSystemLibraries(node, 'libatomic.so.1', remedy);
-  const output = run(
-    node,
-    '-p',
-    '[process.platform, process.arch, process.version, process.versions.modules].join()',
-  );
-  const [, version, abi] = new RegExp(`^linux,${process.arch},v(\\S+),(\\d+)$`, 'm').exec(output) ?? [];
-  if (version === undefined || abi === undefined)
+  const file = readProgram(node, arch, 'libatomic.so.1', remedy);
+  const text = file.toString('latin1');
+  // These are the name that the inspector reports, and the symbol that Node.js looks up in a native module.
+  const [, version] = /node\.js\/v(\d[\w.-]+)/.exec(text) ?? [];
+  const [, abi] = /node_register_module_v(\d+)/.exec(text) ?? [];
+  if (readArchitecture(file) !== arch || version === undefined || abi === undefined)
     throw new ReleaseError(
-      `cannot include ${node}, because it is not Node.js for Linux on ${process.arch}: ${remedy}`,
+      `cannot include ${node}, because it is not Node.js for Linux on ${arch}: ${remedy}`,
     );
   if (version.localeCompare('20.19', 'en', { numeric: true }) < 0)
     throw new ReleaseError(
@@ -44,6 +45,7 @@ export function copyNode(tree, path = process.execPath) {
   ]);
   if (licence === undefined) throw missingLicence(node);
   fs.cpSync(node, join(tree, 'bin/node'));
+  fs.chmodSync(join(tree, 'bin/node'), 0o755);
   fs.writeFileSync(join(tree, 'LICENSE.node'), licence);
   return { version, abi };
 }
@@ -52,24 +54,54 @@ export function copyNode(tree, path = process.execPath) {
  * Copies runc, and returns its version.
  *
  * @param {string} tree
+ * @param {string} arch
  */
-export function copyRunc(tree, path = findRunc()) {
-  const remedy = "pass a static build of runc, or conda-forge's, with --runc PATH";
+export function copyRunc(tree, arch, path = findRunc()) {
+  const remedy = `pass a static build of runc for ${arch}, or conda-forge's, with --runc PATH`;
   const runc = resolveProgram(path, remedy);
   // Hosts have libseccomp, because systemd and apt depend on it.
-  requireSystemLibraries(runc, 'libseccomp.so.2', remedy);
+  const file = readProgram(runc, arch, 'libseccomp.so.2', remedy);
   const copy = join(tree, 'libexec/runc');
   fs.cpSync(runc, copy);
   fs.chmodSync(copy, 0o755);
   useHostLibraries(copy);
-  const output = run(copy, '--version');
-  const [, version] = /^runc version (\S+)/.exec(output) ?? [];
-  if (version === undefined)
-    throw new ReleaseError(
-      `cannot include ${runc}, because --version prints "${output.split('\n')[0]}": ${remedy}`,
-    );
+  const canRun = process.platform === 'linux' && process.arch === arch;
+  const { version, problem } = canRun ? runRunc(copy) : inspectRunc(file);
+  if (version === undefined) throw new ReleaseError(`cannot include ${runc}, because ${problem}: ${remedy}`);
   fs.writeFileSync(join(tree, 'LICENSE.runc'), readRuncLicences(runc).join('\n'));
   return version;
+}
+
+/**
+ * Returns the version that runc prints, which also shows that it runs with the host's libraries.
+ *
+ * @param {string} path
+ */
+function runRunc(path) {
+  const { error, stdout, stderr } = spawnSync(path, ['--version'], {
+    encoding: 'utf8',
+    timeout: versionMillisMax,
+  });
+  const output = error?.message ?? stdout + stderr;
+  const [, version] = /^runc version (\S+)/.exec(output) ?? [];
+  return version === undefined ? { problem: `--version prints "${output.split('\n')[0]}"` } : { version };
+}
+
+/**
+ * Returns the version of a runc that this machine cannot run, from the program's variables.
+ *
+ * @param {Buffer} file
+ */
+export function inspectRunc(file) {
+  if (!file.includes('path\tgithub.com/opencontainers/runc\n')) return { problem: 'it is not runc' };
+  const values = readGoStrings(file, versionLengthMax).map((value) => value.trim());
+  const [version, ...others] = values
+    .filter((value) => /^[1-9]\.\d+\.\d+([-+~]\S+)?$/.test(value))
+    .toSorted();
+  // A distribution may set the commit to its package's version, which extends that of runc.
+  if (version === undefined || others.some((other) => !other.startsWith(version)))
+    return { problem: 'its version cannot be determined without running it' };
+  return { version };
 }
 
 function findRunc() {
@@ -149,28 +181,22 @@ function resolveProgram(path, remedy) {
 }
 
 /**
- * Rejects a program that needs shared libraries besides `allowed` and those of every distribution.
+ * Reads a program. Rejects it if it is for another architecture, or needs shared libraries besides `allowed` and those
+ * of every distribution.
  *
  * @param {string} path
+ * @param {string} arch
  * @param {string} allowed
  * @param {string} remedy
  */
-function requireSystemLibraries(path, allowed, remedy) {
-  const libraries = run('ldd', path).match(/^\s*\S+\.so\S*/gm) ?? [];
-  const foreign = libraries
-    .map((each) => basename(each.trim()))
-    .filter((each) => each !== allowed && !systemLibrary.test(each));
+function readProgram(path, arch, allowed, remedy) {
+  const file = fs.readFileSync(path);
+  if (isTruncated(file)) throw new ReleaseError(`cannot include ${path}, because it is truncated: ${remedy}`);
+  const actual = readArchitecture(file);
+  if (actual !== undefined && actual !== arch)
+    throw new ReleaseError(`cannot include ${path}, because it is for ${actual}: ${remedy}`);
+  const foreign = readLibraries(file).filter((each) => each !== allowed && !systemLibrary.test(each));
   if (foreign.length > 0)
     throw new ReleaseError(`cannot include ${path}, because it needs ${foreign.join(', ')}: ${remedy}`);
-}
-
-/**
- * Returns the output of a program, or the reason that it did not run.
- *
- * @param {string} program
- * @param {string[]} args
- */
-function run(program, ...args) {
-  const { error, stdout, stderr } = spawnSync(program, args, { encoding: 'utf8', timeout: versionMillisMax });
-  return error?.message ?? stdout + stderr;
+  return file;
 }
