@@ -17,11 +17,12 @@ env:
 jobs:
   # What a new contributor runs: only Node.js, and no root.
   test:
-    runs-on: ubuntu-24.04
+    runs-on: ${{ matrix.os }}
     timeout-minutes: 30
     strategy:
       fail-fast: false
       matrix:
+        os: [ubuntu-24.04, ubuntu-24.04-arm]
         node: [20, 24]
     steps:
       - uses: actions/checkout@v4
@@ -54,6 +55,36 @@ jobs:
       - run: drydock sim test examples/outages/no-budget/fixed.yaml --faults drain
       - run: drydock policy new mine
       - run: drydock bench compare --policies kube-default,./mine.ts --seeds 1..2 --out results
+
+  # Builds the archive of each architecture, and tests it on Debian 13. The x86-64 guest uses the runner's KVM.
+  virtual-machine:
+    if: github.event_name != 'pull_request'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 150
+    strategy:
+      fail-fast: false
+      matrix:
+        step: [vm, vm-arm64]
+    container:
+      image: node:24-bookworm
+      options: --privileged --init --volume /dev:/dev
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
+      - run: git config --system --add safe.directory '*'
+      - run: .ci/release-check ${{ matrix.step }}
+      - if: failure()
+        uses: actions/upload-artifact@v4
+        with:
+          name: host-logs-${{ matrix.step }}
+          path: .cache/host-logs
+          include-hidden-files: true
+          if-no-files-found: ignore
 
   # The scripts in .ci/ install Debian's packages, and test hosts need namespaces, cgroups and loop devices.
   system:

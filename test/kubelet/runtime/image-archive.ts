@@ -36,8 +36,13 @@ export function writeLayout(directory: string, files: readonly ImageFile[]): voi
   for (const { path, bytes = '' } of files) writeFileSync(`${directory}/${path}`, bytes);
 }
 
-/** The files of an OCI layout with one image for amd64. `layers` are archives, starting with the lowest. */
-export function imageLayout(name: string, layers: readonly Buffer[], runConfig: object = {}): ImageFile[] {
+/** The files of an OCI layout with one image. `layers` are archives, starting with the lowest. */
+export function imageLayout(
+  name: string,
+  layers: readonly Buffer[],
+  runConfig: object = {},
+  architecture = 'amd64',
+): ImageFile[] {
   const blobs: ImageFile[] = [];
   const add = (mediaType: string, bytes: Buffer) => {
     const hash = sha256(bytes);
@@ -45,7 +50,7 @@ export function imageLayout(name: string, layers: readonly Buffer[], runConfig: 
     return { mediaType, digest: `sha256:${hash}`, size: bytes.length };
   };
   const config = {
-    architecture: 'amd64',
+    architecture,
     os: 'linux',
     config: runConfig,
     rootfs: { type: 'layers', diff_ids: layers.map((layer) => `sha256:${sha256(layer)}`) },

@@ -23,8 +23,18 @@ function write(path: string, content: string | Uint8Array): string {
 }
 
 /** Stores the image `REPOSITORY:1` as the registry's file system driver does. Returns the image's ID. */
-export function storeImage(directory: string, repository: string, layer: Buffer): string {
-  const blobs = imageLayout(repository, [layer], { Env: ['PATH=/bin', `NAME=${repository}`] }).slice(2);
+export function storeImage(
+  directory: string,
+  repository: string,
+  layer: Buffer,
+  architecture?: string,
+): string {
+  const blobs = imageLayout(
+    repository,
+    [layer],
+    { Env: ['PATH=/bin', `NAME=${repository}`] },
+    architecture,
+  ).slice(2);
   const hashes = blobs.map(({ path }) => String(path).split('/').at(-1)!);
   const root = join(directory, 'storage/docker/registry/v2');
   const link = (path: string, hash: string) =>
