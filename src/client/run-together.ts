@@ -6,3 +6,16 @@ export async function runTogether(tasks: readonly Task[], signal: AbortSignal): 
   for (const task of tasks) scope.add(task, true);
   await scope.join();
 }
+
+/** Like `runTogether`, but aborts the `supporting` tasks only after `main` has returned. */
+export async function runWithSupport(
+  main: Task,
+  supporting: readonly Task[],
+  signal: AbortSignal,
+): Promise<void> {
+  const returned = new AbortController();
+  await runTogether(
+    [(each) => main(each).finally(() => returned.abort()), () => runTogether(supporting, returned.signal)],
+    signal,
+  );
+}

@@ -74,6 +74,7 @@ export function syncEnabledUnits(): void {
  * stopping the service leaves them running. A start has no time limit, because a server waits for a quorum.
  * Logs and snapshots on a volume that hangs can occupy Node's default of four I/O threads, which the store needs too.
  * The disk of the volumes is awaited but not required, because its failure must stop only the pods that use it.
+ * A shutdown reverses `After=`, so the host's resolver, network mounts and iSCSI sessions outlast the pods.
  */
 export function renderUnit(role: ServiceRole, directory: string, flags: readonly string[]): string {
   const quoted = [process.execPath, scriptPath('drydock'), role, '--data-dir', directory, ...flags].map(
@@ -85,6 +86,7 @@ export function renderUnit(role: ServiceRole, directory: string, flags: readonly
 Description=drydock ${role}
 Wants=network-online.target
 After=network-online.target containerd.service var-lib-drydock-agent.mount var-lib-drydock-volumes.mount
+After=nss-lookup.target remote-fs.target iscsid.service open-iscsi.service
 RequiresMountsFor="${deepest.replaceAll(/["\\]/g, '\\$&').replaceAll('%', '%%')}"
 StartLimitIntervalSec=0
 

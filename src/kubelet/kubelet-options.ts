@@ -110,6 +110,8 @@ export interface KubeletOptions {
    */
   readonly isMachineStopping?: () => Promise<boolean>;
   readonly shutdownGrace?: ShutdownGrace;
+  /** Reports whether the cluster has stopped relying on these pods. If absent, a shutdown does not wait for that. */
+  readonly isWithdrawn?: (pods: readonly Pod[]) => boolean;
   readonly imageCollection?: ImageCollection;
   /** The limit on the processes and threads of each pod. By default, there is none. */
   readonly podPidsLimit?: number | undefined;
@@ -132,13 +134,21 @@ export interface KubeletOptions {
 
 /** The kubelet's shutdownGracePeriod and shutdownGracePeriodCriticalPods. */
 export interface ShutdownGrace {
-  /** The time for all pods to terminate. With 0, the kubelet does not terminate them. */
+  /** The time for ordinary and critical pods to terminate. With 0, the kubelet terminates no pod. */
   readonly totalMillis: number;
   /** The last part of that time, which is reserved for critical pods. */
   readonly criticalMillis: number;
 }
 
 export const defaultShutdownGrace: ShutdownGrace = { totalMillis: 30_000, criticalMillis: 10_000 };
+
+/** How long a shutdown waits for the control plane in total. It covers a change of the controllers' leader. */
+export const withdrawalMillisMax = 10_000;
+
+/** Returns an upper bound for the kubelet's shutdown, in which the users of storage have their own grace period. */
+export function shutdownMillisOf({ totalMillis }: ShutdownGrace): number {
+  return 2 * (totalMillis + withdrawalMillisMax);
+}
 
 export interface KubeletTiming {
   /** The duration of the node's Lease: how long the node is considered alive without a renewal. */

@@ -34,7 +34,7 @@ import { ImageCollector } from './node/image-collector.ts';
 import type { KubeletOptions } from './kubelet-options.ts';
 import { NodeLease } from './node/lease.ts';
 import { NodeRegistrar } from './node/registrar.ts';
-import { terminateAllPods, shuttingDown } from './node/shutdown.ts';
+import { NodeShutdown, shuttingDown } from './node/shutdown.ts';
 import { PodAdmission } from './pod/admission.ts';
 import { NodeObjects } from './pod/objects.ts';
 import { UserNamespaces } from './pod/user-namespaces.ts';
@@ -259,11 +259,10 @@ export class Kubelet {
         if (isMachineStopping !== true) return;
         registrar.conditions = () => [shuttingDown];
         registrar.notify();
-        await terminateAllPods(
-          this.#platform,
-          workers,
-          () => csi?.isReleasing === true,
-          this.#options.shutdownGrace,
+        const { isWithdrawn, shutdownGrace } = this.#options;
+        const isReleasingVolumes = (): boolean => csi?.isReleasing === true;
+        await new NodeShutdown(this.#platform, { workers, isReleasingVolumes, isWithdrawn }).run(
+          shutdownGrace,
         );
       } catch (error) {
         const problem = containFailure(this.#platform, 'background-task', error, { task: 'node shutdown' });

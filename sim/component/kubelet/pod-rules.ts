@@ -241,7 +241,8 @@ function checkStatus(machine: Machine, before: Pod, pod: Pod): void {
 }
 
 function mayFail(machine: Machine, pod: Pod, reason = ''): boolean {
-  if (reason === 'Evicted' || reason === 'Terminated') return machine.evictable.has(pod.metadata.uid);
+  if (reason === 'Evicted' || reason === 'Terminated' || reason === 'NodeShutdown')
+    return machine.evictable.has(pod.metadata.uid);
   if (reason === 'OutOfcpu' || reason === 'OutOfmemory') return !fitsNode(rivalsOf(machine, pod));
   if (reason === 'NodeAffinity') return (pod.spec.nodeSelector ?? pod.spec.affinity) !== undefined;
   return reason !== 'UnexpectedAdmissionError' || machine.processes.programs.has('plugin');

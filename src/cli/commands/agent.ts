@@ -6,6 +6,7 @@ import { runAgent } from '../../host/agent/run-agent.ts';
 import { runUntilSignal } from '../../host/component.ts';
 import { extendStopTimeout, installService, notifyWhenListening } from '../../host/service.ts';
 import { explainingMissingData, recordSetup, rejectMissingData } from '../../host/setup-record.ts';
+import { shutdownMillisOf } from '../../kubelet/kubelet-options.ts';
 import { configureHostCommand } from '../settings/host-command.ts';
 import { agentTable } from '../settings/tables.ts';
 
@@ -45,8 +46,8 @@ Examples:
       }
       willListen(config.kubeletListen);
       await runUntilSignal(async (signal, extendShutdown) => {
-        extendShutdown(settings.shutdownGrace.totalMillis);
-        extendStopTimeout(settings.shutdownGrace.totalMillis, signal);
+        extendShutdown(shutdownMillisOf(settings.shutdownGrace));
+        extendStopTimeout(shutdownMillisOf(settings.shutdownGrace), signal);
         await notifyWhenListening(config.kubeletListen, signal);
         await runAgent(directory, config, settings, signal);
       });

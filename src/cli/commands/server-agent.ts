@@ -13,6 +13,7 @@ import { selectConfigurationFile } from '../../host/files/configuration-file.ts'
 import { withProcessRecord } from '../../host/process-record.ts';
 import { readServerConfig } from '../../host/server/open-server.ts';
 import { recordSetup, rejectMissingData } from '../../host/setup-record.ts';
+import { shutdownMillisOf } from '../../kubelet/kubelet-options.ts';
 import { configureProcessLogging } from '../../platform/os/console-logger.ts';
 import type { GivenValue } from '../settings/setting.ts';
 import { nodeTable } from '../settings/tables.ts';
@@ -39,7 +40,7 @@ export function addServerAgentCommand(program: Command): void {
       recordSetup('agent', directory, config.nodeName);
       willListen(config.kubeletListen);
       await runUntilSignal(async (signal, extendShutdown) => {
-        extendShutdown(settings.shutdownGrace.totalMillis);
+        extendShutdown(shutdownMillisOf(settings.shutdownGrace));
         await Promise.all([
           runAgent(directory, config, options, signal),
           labelControlPlaneNode(server, config.nodeName, signal),

@@ -5,6 +5,7 @@ import type { NodeNetworkOptions } from '../../host/agent/node-network-check.ts'
 import { runUntilSignal } from '../../host/component.ts';
 import { agentDirectoryOf, holds } from '../../host/data-directory.ts';
 import { recordRunsAgent, runsAgent, runWithAgent } from '../../host/server/agent-process.ts';
+import { Handover } from '../../host/server/handover.ts';
 import { lacksInitialTokens } from '../../host/server/join-instructions.ts';
 import {
   checkNewClusterRanges,
@@ -17,6 +18,7 @@ import {
 import { runServer } from '../../host/server/run-server.ts';
 import { extendStopTimeout, notifyWhenListening } from '../../host/service.ts';
 import { explainingMissingData, forgetMissingAgent, recordSetup } from '../../host/setup-record.ts';
+import { shutdownMillisOf } from '../../kubelet/kubelet-options.ts';
 import { writeLines } from '../../platform/os/standard-streams.ts';
 import { configureHostCommand } from '../settings/host-command.ts';
 import type { GivenSettings } from '../settings/setting.ts';
@@ -75,18 +77,18 @@ Examples:
       const printInstructions = lacksInitialTokens(directory, config)
         ? (text: string) => writeLines(process.stdout, text)
         : undefined;
+      const handover = new Handover();
       const run = (signal: AbortSignal): Promise<void> =>
-        runServer(directory, config, { ...settings, printInstructions }, signal);
+        runServer(directory, config, { ...settings, printInstructions, handover }, signal);
       const ofAgent = JSON.stringify([...given].filter(([name]) => nodeTable.settings.has(name)));
       willListen(listenAddressesOf(config).api);
       await runUntilSignal(async (signal, extendShutdown) => {
-        const graceMillis = hasAgent ? settings.shutdownGrace.totalMillis : 0;
+        const graceMillis = hasAgent ? shutdownMillisOf(settings.shutdownGrace) : 0;
         extendShutdown(graceMillis);
         extendStopTimeout(graceMillis, signal);
         await notifyWhenListening(listenAddressesOf(config).api, signal);
-        await (hasAgent
-          ? runWithAgent({ directory, settings: ofAgent, graceMillis }, run, signal)
-          : run(signal));
+        const stop = handover.delay(signal);
+        await (hasAgent ? runWithAgent({ directory, settings: ofAgent, graceMillis }, run, stop) : run(stop));
       });
     },
     checkHost,

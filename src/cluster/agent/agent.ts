@@ -7,7 +7,7 @@ import { UserError } from '../../base/user-error.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import { createApiClient } from '../../client/http-api-client.ts';
 import { endpointSlices, nodes, services } from '../../client/resources.ts';
-import { runTogether } from '../../client/run-together.ts';
+import { runWithSupport } from '../../client/run-together.ts';
 import { Informers } from '../../client/shared-informer.ts';
 import { defaultEvictionThresholds, sharedEvictionThresholds } from '../../kubelet/eviction/eviction.ts';
 import type { KubeletOptions, KubeletTiming } from '../../kubelet/kubelet-options.ts';
@@ -36,6 +36,7 @@ import { runRegisteredNode, type NodeLifecycle, type NodeWatcher } from './node-
 import { withEventsOf } from './own-node.ts';
 import { ServerTracker } from './server-tracker.ts';
 import { maintainTunnels } from './tunnels.ts';
+import { isWithdrawn } from './withdrawal.ts';
 
 /** A pod whose status cannot be written keeps its node suspect for at most this long after a start. */
 const startupMillisMax = 60_000;
@@ -209,10 +210,7 @@ export async function startAgent(
       adapters,
       each,
     );
-  const tasks = [
-    runRegistered,
-    (each: AbortSignal) => runContained(platform, 'agent-maintenance', runMaintenance, each),
-  ];
+  const tasks = [(each: AbortSignal) => runContained(platform, 'agent-maintenance', runMaintenance, each)];
   if (nodeMetadata !== undefined) {
     const apply = (each: AbortSignal): Promise<void> =>
       applyNodeMetadata(platform, clients.registration, { nodeName, metadata: nodeMetadata }, each);
@@ -221,7 +219,7 @@ export async function startAgent(
   if (revocations !== undefined) tasks.push((each) => revocations.run(each));
   if (adapters.opensTunnels) tasks.push((each) => runContained(platform, 'tunnels', runTunnels, each));
   try {
-    await runTogether(tasks, signal);
+    await runWithSupport(runRegistered, tasks, signal);
   } catch (error) {
     const isHostFailure = error instanceof NetworkError || error instanceof DiskError;
     throw isHostFailure ? new UserError(error.message, { cause: error }) : error;
@@ -296,6 +294,7 @@ async function runNode(
     nodeName,
     client: clients.kubelet,
     informers: shared,
+    isWithdrawn: (pods) => isWithdrawn(pods, node.lister.get(nodeName), slices.lister.list()),
     revocations,
     componentMetrics: new Map([['kube-proxy', () => Promise.resolve(proxyMetrics?.collect() ?? [])]]),
     listen: kubeletListen,
@@ -342,13 +341,12 @@ async function runNode(
       : runWithStatusPages(proxyPlatform, proxy, kubeletListen.host, each);
   const repair = async (each: AbortSignal): Promise<void> =>
     runtime?.runtime && network.repair?.(runtime.runtime, each);
-  // The kubelet still reads the caches while it stops its pods for a shutdown of the machine.
-  const kubeletStopped = new AbortController();
-  await runTogether(
+  // Pods need DNS, the proxy and their network while the kubelet stops them for a shutdown of the machine.
+  await runWithSupport(
+    (each) => kubelet.run(each),
     [
-      (each) => kubelet.run(each).finally(() => kubeletStopped.abort()),
-      () => informers.run(kubeletStopped.signal),
-      async () => network.policies?.run(kubeletStopped.signal),
+      (each) => informers.run(each),
+      async (each) => network.policies?.run(each),
       async (each) => watcher?.(node, each),
       runProxy,
       repair,

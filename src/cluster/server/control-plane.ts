@@ -4,6 +4,7 @@ import { ApiServer, type ApiServerOptions } from '../../apiserver/api-server.ts'
 import { credentialOf } from '../../apiserver/authentication/user.ts';
 import type { BootstrapObject } from '../../apiserver/bootstrap/bootstrap-objects.ts';
 import { deferred } from '../../base/deferred.ts';
+import { eitherSignal } from '../../base/either-signal.ts';
 import { UserError } from '../../base/user-error.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import { createApiClient } from '../../client/http-api-client.ts';
@@ -110,6 +111,8 @@ export interface ControlPlaneAdapters
   readonly openDecisionLog: () => ((record: DecisionRecord) => void) | undefined;
   /** The scheduler and the controllers start once this has resolved. By default they start at once, and retry. */
   readonly componentsGate?: Promise<void> | undefined;
+  /** When it aborts, the scheduler and the controllers release their leases and stop, while the API keeps serving. */
+  readonly handover?: AbortSignal | undefined;
   /** Called once the API server listens. */
   readonly onListening?: () => void;
 }
@@ -194,10 +197,12 @@ export async function runControlPlane(
   platform.logger.info('ready to serve client requests', { port: settings.apiListen.port });
 
   if (adapters.componentsGate !== undefined) await Promise.race([adapters.componentsGate, stopped.promise]);
-  const running = runComponents(platform, server, adapters, { trust, metrics, monitor }, stop.signal);
+  const { handover } = adapters;
+  const leading = handover === undefined ? stop.signal : eitherSignal(stop.signal, handover);
+  const running = runComponents(platform, server, adapters, { trust, metrics, monitor }, leading);
   const failure = await Promise.race([
     stopped.promise,
-    running.then(() => 'the scheduler and controllers exited'),
+    running.then(() => (leading.aborted ? stopped.promise : 'the scheduler and controllers exited')),
   ]);
   stop.abort();
   // The components release their leases through the API server, so it stops after them. If the other servers stop at the

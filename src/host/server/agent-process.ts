@@ -54,6 +54,7 @@ export async function runWithAgent(
   signal: AbortSignal,
 ): Promise<void> {
   const [stopAgent, stopServer] = [new AbortController(), new AbortController()];
+  if (signal.aborted) stopAgent.abort();
   signal.addEventListener('abort', () => stopAgent.abort(), { once: true });
   const agent = superviseAgent(options, stopAgent.signal).finally(() => stopServer.abort());
   try {

@@ -44,6 +44,7 @@ import { startStoreWorker, type StoreWorker } from '../store/store-worker.ts';
 import { tokenKeyFile, type ServerConfig } from '../supervisor/cluster-plan.ts';
 import { AccessSync, type ApiAccessOptions } from './api-access/access-sync.ts';
 import { addonManifestPath, type AddonName } from './addons.ts';
+import type { Handover } from './handover.ts';
 import { printJoinInstructions } from './join-instructions.ts';
 import { removeLocalPathClass } from './local-storage.ts';
 import { runManifestLoop, manifestsDirectory } from './manifests.ts';
@@ -66,6 +67,7 @@ export interface ServerStartOptions extends ApiAccessOptions {
   readonly disablesServiceLb: boolean;
   readonly disablesLocalStorage: boolean;
   readonly disablesMetricsApi: boolean;
+  readonly handover: Handover;
   /** Set on the first start of a new cluster. Prints the instructions for joining it. */
   readonly printInstructions: ((text: string) => void) | undefined;
 }
@@ -112,7 +114,13 @@ export async function runServer(
         ? serve(each)
         : access.run(
             platform,
-            { client, listening: listening.promise, reloadCertificate: reloadCertificates, serve },
+            {
+              client,
+              listening: listening.promise,
+              reloadCertificate: reloadCertificates,
+              serve,
+              handover: options.handover.signal,
+            },
             each,
           ),
     (each: AbortSignal) => backups.run(listening.promise, each),
@@ -214,12 +222,13 @@ async function prepareServer(
       });
       void store.failed.then((failure) => recordIfReplaced(join(directory, 'etcd'), failure));
       backups.attach(store);
+      options.handover.store = store.administration;
       relayStoreErrors(platform, store.administration);
       return store;
     },
     async loadControlPlane() {
       const { prepareControlPlane } = await import('./control-plane.ts');
-      return prepareControlPlane({
+      const { run, adapters } = prepareControlPlane({
         platform,
         directory,
         config,
@@ -238,6 +247,7 @@ async function prepareServer(
         rootKeys,
         ...credentials,
       });
+      return { run, adapters: { ...adapters, handover: options.handover.signal } };
     },
     certificates,
   };

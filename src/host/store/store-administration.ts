@@ -19,6 +19,8 @@ export interface StoreAdministration extends StoreMembership {
   /** Estimates the size of a snapshot. */
   snapshotBytes(): Promise<number>;
   quorum(): Promise<Quorum>;
+  /** Transfers leadership, if the member has it. */
+  resign(): Promise<void>;
   /** Removes compacted data from the member's files. */
   purge(): Promise<void>;
   /** Closes and rejects the links of the peers that `list` revokes. */
@@ -39,6 +41,7 @@ export const administrationMethods = [
   'saveSnapshot',
   'snapshotBytes',
   'quorum',
+  'resign',
   'purge',
   'enforceRevocations',
   'reloadCertificates',
@@ -54,6 +57,7 @@ export function administrationOf(
     ...membershipOf(member),
     collectMetrics: () => Promise.resolve(metrics.collect()),
     listErrors: () => Promise.resolve(member.platform.lastingErrors?.list() ?? []),
+    resign: () => member.resign(),
     purge: () => member.purge(),
     enforceRevocations: (list) => Promise.resolve(gate.enforce(matcherOf(list))),
     reloadCertificates,

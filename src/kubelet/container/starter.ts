@@ -36,6 +36,8 @@ export interface StarterDependencies {
   readonly resizer: ContainerResizer;
   readonly files: PodFiles;
   readonly events: PodEvents;
+  /** Reports whether a shutdown forbids starts. One can begin during a pull. */
+  readonly isWithdrawn: () => boolean;
   /** Called when a container's postStart hook has succeeded or failed. */
   readonly changed: () => void;
 }
@@ -100,6 +102,7 @@ export class ContainerStarter {
     if (problem !== undefined) return this.#holdForDevices(name, problem);
     const config = await this.#configOf(pod, container, attempt, placement, imageRefs);
     if (typeof config === 'string') return this.#failAndHold(name, 'CreateContainerConfigError', config);
+    if (this.#dependencies.isWithdrawn()) return;
     let id: string;
     try {
       const target = this.#findTarget(pod, container, before);

@@ -1,12 +1,25 @@
+/** The kubelet's part of a host's shutdown. docs/reference/nodes.md#shutdown has the whole order. */
+
+import type { Pod } from '../../api/types/pod.ts';
+import { exponentialDelayMillis } from '../../base/exponential-delay.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { disruptionCondition, isEvictable } from '../eviction/eviction.ts';
-import { defaultShutdownGrace } from '../kubelet-options.ts';
-import type { NodeConditionState } from './status.ts';
+import { defaultShutdownGrace, withdrawalMillisMax } from '../kubelet-options.ts';
+import type { PodWorker } from '../pod/worker.ts';
 import type { PodWorkers } from '../pod/workers.ts';
+import { csiPlugin } from '../volumes/volume.ts';
+import type { NodeConditionState } from './status.ts';
 
 const pollMillis = 100;
+/** The time for the proxies of other nodes to apply a change of endpoints that this node has observed. */
+const propagationMillis = 1000;
+/** The time to unmount the volumes of a pod that was killed at the end of its grace period. */
+const unmountMillisMax = 5000;
+const rejectionDelayMillis = { base: 1000, max: 30_000 };
 
 const message = 'Pod was terminated in response to imminent node shutdown.';
+const terminated = { reason: 'Terminated', message, condition: disruptionCondition(message) };
+const rejected = { reason: 'NodeShutdown', message: 'Pod was rejected as the node is shutting down.' };
 
 /** The NotReady condition that stops new pods from being scheduled during shutdown. */
 export const shuttingDown: NodeConditionState = {
@@ -16,29 +29,114 @@ export const shuttingDown: NodeConditionState = {
   message: 'node is shutting down',
 };
 
-/**
- * Terminates all pods gracefully before the machine shuts down, critical pods last. Resolves when their final
- * statuses are written and their CSI volumes can move to another node, or when the grace period expires.
- */
-export async function terminateAllPods(
-  { clock, logger }: Platform,
-  workers: PodWorkers,
-  isReleasingVolumes: () => boolean,
-  { totalMillis, criticalMillis } = defaultShutdownGrace,
-): Promise<void> {
-  if (totalMillis === 0) return;
-  logger.info('node is shutting down, terminating pods');
-  const untilMillis = clock.monotonicMillis() + totalMillis;
-  for (const isCritical of [false, true]) {
-    const chosen = workers.list().filter(({ pod }) => isEvictable(pod) !== isCritical);
-    const remainingMillis = Math.max(criticalMillis, untilMillis - clock.monotonicMillis());
-    const limitMillis = isCritical ? remainingMillis : remainingMillis - criticalMillis;
-    const failure = { reason: 'Terminated', message, condition: disruptionCondition(message) };
-    for (const worker of chosen) worker.fail(failure, limitMillis);
-    const endMillis = clock.monotonicMillis() + limitMillis;
-    // Drivers are critical pods, so they cannot unmount anything in the second round.
-    const isBusy = (): boolean =>
-      chosen.some(({ isTerminated }) => !isTerminated) || (!isCritical && isReleasingVolumes());
-    while (isBusy() && clock.monotonicMillis() < endMillis) await clock.sleep(pollMillis);
+interface StoppingNode {
+  readonly workers: PodWorkers;
+  readonly isReleasingVolumes: () => boolean;
+  readonly isWithdrawn: ((pods: readonly Pod[]) => boolean) | undefined;
+}
+
+export class NodeShutdown {
+  readonly #platform: Platform;
+  readonly #node: StoppingNode;
+  /** The workers that existed when the shutdown began. */
+  readonly #known: ReadonlySet<PodWorker>;
+  #withdrawalMillisLeft = withdrawalMillisMax;
+  #rejections = 0;
+  #rejectAtMillis = -Infinity;
+
+  constructor(platform: Platform, node: StoppingNode) {
+    this.#platform = platform;
+    this.#node = node;
+    this.#known = new Set(node.workers.list());
   }
+
+  /**
+   * Rejects new pods, and terminates the others group by group. Resolves when their final statuses are written and
+   * their CSI volumes can move to another node, or when the grace periods expire.
+   */
+  async run({ totalMillis, criticalMillis } = defaultShutdownGrace): Promise<void> {
+    if (totalMillis === 0) return;
+    const { clock, logger } = this.#platform;
+    logger.info('node is shutting down, terminating pods');
+    this.#node.workers.holdNewPods();
+    const all = [...this.#known];
+    for (const worker of all) if (worker.isPending) worker.withdraw();
+    // Any pod may provide storage, whatever its priority, so the users of storage stop before all others.
+    const users = all.filter(usesStorage);
+    const others = all.filter((worker) => !users.includes(worker));
+    const ordinary = others.filter(({ pod }) => isEvictable(pod));
+    const critical = others.filter(({ pod }) => !isEvictable(pod));
+    const ordinaryMillis = totalMillis - criticalMillis;
+
+    await this.#withdraw(users);
+    const usersMillis = Math.max(ordinaryMillis, criticalMillis);
+    for (const worker of users) worker.shutDown(terminated, usersMillis);
+    const isReleased = (): boolean => areTerminated(users) && !this.#node.isReleasingVolumes();
+    await this.#waitUntil(isReleased, usersMillis + unmountMillisMax);
+
+    await this.#withdraw(ordinary);
+    const endMillis = clock.monotonicMillis() + totalMillis;
+    await this.#terminate(ordinary, ordinaryMillis);
+    const remainingMillis = Math.max(criticalMillis, endMillis - clock.monotonicMillis());
+
+    await this.#withdraw(critical);
+    await this.#terminate(critical, remainingMillis);
+  }
+
+  /** Marks pods as not ready, and waits until they get no new connections. */
+  async #withdraw(group: readonly PodWorker[]): Promise<void> {
+    const { clock, logger } = this.#platform;
+    const { isWithdrawn } = this.#node;
+    for (const worker of group) worker.withdraw();
+    if (isWithdrawn === undefined || areTerminated(group)) return;
+    const pods = group.map(({ pod }) => pod);
+    const startMillis = clock.monotonicMillis();
+    await this.#waitUntil(() => isWithdrawn(pods), this.#withdrawalMillisLeft);
+    this.#withdrawalMillisLeft -= clock.monotonicMillis() - startMillis;
+    if (!isWithdrawn(pods))
+      logger.warn('timed out waiting for the control plane to withdraw pods', { pods: pods.length });
+    await this.#waitUntil(() => false, propagationMillis);
+  }
+
+  async #terminate(group: readonly PodWorker[], graceMillis: number): Promise<void> {
+    for (const worker of group) worker.shutDown(terminated, graceMillis);
+    await this.#waitUntil(() => areTerminated(group), graceMillis);
+  }
+
+  /** Rejects new pods while it waits. */
+  async #waitUntil(isDone: () => boolean, millisMax: number): Promise<void> {
+    const { clock } = this.#platform;
+    const endMillis = clock.monotonicMillis() + millisMax;
+    while (!isDone() && clock.monotonicMillis() < endMillis) {
+      this.#rejectNewPods();
+      await clock.sleep(pollMillis);
+    }
+  }
+
+  /** Pods with an owner are rejected with backoff, because the owner may replace them on this node at once. */
+  #rejectNewPods(): void {
+    const nowMillis = this.#platform.clock.monotonicMillis();
+    const due = this.#node.workers
+      .list()
+      .filter((worker) => !this.#known.has(worker) && !worker.isTerminating)
+      .filter((worker) => !hasOwner(worker) || nowMillis >= this.#rejectAtMillis);
+    // A kubelet that has just started also learns of pods that already run.
+    for (const worker of due) worker.fail(worker.isPending ? rejected : terminated, Infinity);
+    if (!due.some(hasOwner)) return;
+    const { base, max } = rejectionDelayMillis;
+    this.#rejectAtMillis = nowMillis + exponentialDelayMillis(base, max, this.#rejections++);
+  }
+}
+
+/** Reports whether a pod has a CSI or NFS volume. */
+function usesStorage(worker: PodWorker): boolean {
+  return worker.volumeStates().some(({ plugin, mayHang }) => plugin === csiPlugin || mayHang);
+}
+
+function hasOwner({ pod }: PodWorker): boolean {
+  return (pod.metadata.ownerReferences ?? []).length > 0;
+}
+
+function areTerminated(workers: readonly PodWorker[]): boolean {
+  return workers.every(({ isTerminated }) => isTerminated);
 }

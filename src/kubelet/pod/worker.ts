@@ -82,6 +82,8 @@ export class PodWorker {
   #vanished = false;
   #isRunning = false;
   #isSyncing = false;
+  #isWithdrawn = false;
+  #shutdownGraceMillis = Infinity;
   /** Why the kubelet has failed the pod, and the maximum grace period for stopping it. */
   #failure: (PodFailure & { readonly graceMillis?: number }) | undefined;
 
@@ -148,6 +150,7 @@ export class PodWorker {
       resizer: this.#resizer,
       files,
       events,
+      isWithdrawn: () => this.#isWithdrawn,
       changed,
     });
     this.#stopper = new ContainerStopper(platform, runtime, events, () =>
@@ -188,6 +191,23 @@ export class PodWorker {
     this.#wakeup.notify();
   }
 
+  /** Reports the pod as not ready from now on, and starts no more containers. */
+  withdraw(): void {
+    this.#isWithdrawn = true;
+    this.#wakeup.notify();
+  }
+
+  /** Like `fail`, but also limits the grace period of a pod that is already terminating. */
+  shutDown(failure: PodFailure, graceMillis: number): void {
+    this.#shutdownGraceMillis = graceMillis;
+    this.fail(failure, graceMillis);
+    this.#wakeup.notify();
+  }
+
+  get isPending(): boolean {
+    return this.#pendingSinceMillis !== undefined;
+  }
+
   /** Whether the pod is terminating or finished, so that no container may start. */
   get isTerminating(): boolean {
     return isTerminal(this.#status) || this.#vanished || this.#failure !== undefined || this.#isDeleted;
@@ -205,7 +225,7 @@ export class PodWorker {
 
   /** Whether the worker is working on the pod's first start. */
   get isStarting(): boolean {
-    return this.#isSyncing && this.#pendingSinceMillis !== undefined;
+    return this.#isSyncing && this.isPending;
   }
 
   get pod(): Pod {
@@ -308,6 +328,7 @@ export class PodWorker {
     for (let pass = 0; ; pass++) {
       const now = await this.#observe();
       const { sandbox, containers } = now;
+      if (this.#isWithdrawn && !this.isTerminating && sandbox === undefined) return Infinity;
       if (!this.isTerminating) await this.#admit(now);
       this.#checkDeviceWait(now);
       const remainingMillis = this.#millisToDeadline();
@@ -320,7 +341,7 @@ export class PodWorker {
         pod: this.#pod,
         vanished: this.#vanished,
         finished,
-        graceMillis: this.#failure?.graceMillis,
+        graceMillis: Math.min(this.#failure?.graceMillis ?? Infinity, this.#shutdownGraceMillis),
         sandbox,
         containers,
         lost: lostContainers(this.#pod, this.#status, containers),
@@ -328,7 +349,9 @@ export class PodWorker {
         unhealthy: this.#probers.unhealthy,
         started: this.#probers.started,
         startableAtMillis: (name) =>
-          this.#isHookRunning ? Infinity : this.#starts.startableAtMillis(name, containers),
+          this.#isHookRunning || this.#isWithdrawn
+            ? Infinity
+            : this.#starts.startableAtMillis(name, containers),
         nowMillis,
       });
       const isRunning = containers.some(({ state }) => state === 'Running');
@@ -515,7 +538,7 @@ export class PodWorker {
       containers: containers.map((each) => (inPostStart.has(each.id) ? { ...each, state: 'Created' } : each)),
       waiting: this.#starts.waiting(this.#pod, containers),
       resizing,
-      ready: this.#probers.ready,
+      ready: this.#isWithdrawn ? new Set() : this.#probers.ready,
       started: this.#probers.started,
       terminated,
       failure: this.#failure,

@@ -25,6 +25,7 @@ export class PodWorkers {
   /** Workers by pod UID. */
   readonly #workers = new Map<string, PodWorker>();
   #isFollowing = false;
+  #holdsNewPods = false;
 
   constructor(context: PodWorkerContext, scope: TaskScope) {
     this.#context = context;
@@ -41,6 +42,11 @@ export class PodWorkers {
 
   get hasConfirmedReadiness(): boolean {
     return this.#isFollowing && !this.list().some((worker) => worker.hasUnconfirmedReadiness);
+  }
+
+  /** Keeps every pod that arrives from now on from starting. */
+  holdNewPods(): void {
+    this.#holdsNewPods = true;
   }
 
   wake(uid: string): void {
@@ -100,6 +106,7 @@ export class PodWorkers {
       contain(error);
       return undefined;
     }
+    if (this.#holdsNewPods) worker.withdraw();
     this.#workers.set(uid, worker);
     this.#scope.add(async (signal) => {
       await worker.run(signal).catch(contain);

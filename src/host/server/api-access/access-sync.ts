@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 
 import { ApiError, isApiError } from '../../../api/meta/status.ts';
+import { eitherSignal } from '../../../base/either-signal.ts';
 import { UserError } from '../../../base/user-error.ts';
 import type { ApiClient } from '../../../client/api-client.ts';
 import { tryHttpGet } from '../../../client/http-get.ts';
@@ -19,6 +20,7 @@ import { ConsoleLogger } from '../../../platform/os/console-logger.ts';
 import { tlsFiles } from '../../../platform/os/net/tls.ts';
 import type { Platform } from '../../../platform/platform.ts';
 import { Wakeup } from '../../../platform/wakeup.ts';
+import { aborted } from '../../component.ts';
 import { loadCertificate } from '../../pki/certificates.ts';
 import { readClusterCa } from '../../pki/derived-cas.ts';
 import { isDue } from '../../pki/node-certificate-files.ts';
@@ -54,6 +56,8 @@ export interface AccessAdapters {
   /** Runs the server until `signal` aborts. */
   readonly serve: (signal: AbortSignal) => Promise<void>;
   readonly client: ApiClient;
+  /** Aborts when the server must give up the virtual IP, but keep running. */
+  readonly handover: AbortSignal;
   /** Resolves once the API server listens. */
   readonly listening: Promise<void>;
   /** Makes the API server present the certificate that is now on disk. */
@@ -109,7 +113,17 @@ export class AccessSync {
       const stop = (): void => stopServer.abort();
       const stopLater = (): void => void setTimeout(stop, releaseMillisMax).unref();
       each.addEventListener('abort', stopLater, { once: true });
-      await this.#followVirtualIp(platform, adapters.client, applied, each).finally(stop);
+      try {
+        await this.#followVirtualIp(
+          platform,
+          adapters.client,
+          applied,
+          eitherSignal(each, adapters.handover),
+        );
+        await aborted(each);
+      } finally {
+        stop();
+      }
     };
     await runTogether(
       [
