@@ -1,35 +1,25 @@
 import { statSync } from 'node:fs';
-import { basename } from 'node:path';
+import { basename, relative } from 'node:path';
 
-import { resourceOf } from '../../api/custom/custom-resource.ts';
-import { withoutNulls } from '../../api/custom/nulls.ts';
-import { mapOf } from '../../api/formats/json.ts';
-import { parseManifests } from '../../api/manifests/manifest.ts';
-import { apiVersionOf } from '../../api/meta/resource.ts';
 import { ApiError } from '../../api/meta/status.ts';
 import type { ApiClient } from '../../client/api-client.ts';
-import { discoverResources } from '../../client/discovery.ts';
 import { DiskError, NetworkError } from '../../platform/errors.ts';
 import { causeOf } from '../../platform/lasting-errors.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { readTextIfExists } from '../files/config-file.ts';
 import { selectManifests, type ManifestFailure, type ManifestSelection } from './manifest-files.ts';
+import { applyObjects, ManifestError, parseObjects } from './manifest-objects.ts';
+import { hashOf, isOutdated, ManifestRecords, type ManifestCopy } from './manifest-records.ts';
 
 /** Subdirectory of a server's data directory whose files are applied whenever they change. */
 export const manifestsDirectory = 'manifests';
 
-const fieldManager = 'drydock-manifests';
 const pollMillis = 5_000;
-const definitionsPath = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions';
-/** The error for a null that the schema of a custom resource does not allow. */
-const invalidNull = /must be of type \S+: "null"/;
-const withheld =
-  'the message may quote a Secret, so get it with `kubectl apply --server-side --dry-run=server`';
 
 /**
  * Applies the add-ons, and then the YAML and JSON files of a directory in name order. Reapplies a file after it
- * changes or fails. Objects are never deleted, because a server with an empty directory must not remove what another
- * server applied.
+ * changes or fails, but never over a newer copy from another server. Objects are never deleted, because a server with
+ * an empty directory must not remove what another server applied.
  */
 export async function runManifestLoop(
   platform: Platform,
@@ -39,18 +29,23 @@ export async function runManifestLoop(
   selection: ManifestSelection = {},
 ): Promise<void> {
   const { clock, lastingErrors, logger } = platform;
-  const applied = new Map<string, number>();
+  const files = new Map<string, ManifestFile>();
   let logged: readonly ManifestFailure[] = [];
   while (!signal.aborted) {
     const selected = selectManifests(directory, selection);
     const failures = [...selected.failures];
+    let records: Promise<ManifestRecords> | undefined;
+    let hasAppliedAddon = false;
     for (const path of selected.paths) {
+      const isAddon = selection.addonFiles?.includes(path) === true;
+      const name = isAddon ? `add-on ${basename(path)}` : relative(directory, path);
+      const file = files.get(path) ?? new ManifestFile(platform, client, path, name);
+      files.set(path, file);
       try {
-        const changedMillis = statSync(path, { throwIfNoEntry: false })?.mtimeMs;
-        if (changedMillis === undefined || applied.get(path) === changedMillis) continue;
-        const count = await apply(client, path);
-        applied.set(path, changedMillis);
-        logger.info('applied a manifest', { path, objects: count });
+        records ??= ManifestRecords.read(client);
+        const isApplied = await file.sync(await records, { followsAddon: hasAppliedAddon });
+        if (isAddon && isApplied) hasAppliedAddon = true;
+        failures.push(...file.differences(await records));
       } catch (error) {
         // A failure in one file must not block the later ones.
         if (![ApiError, NetworkError, DiskError, ManifestError].some((type) => error instanceof type))
@@ -70,55 +65,73 @@ export async function runManifestLoop(
   }
 }
 
-class ManifestError extends Error {
-  override readonly name = 'ManifestError';
-}
+/** This server's copy of one file. */
+class ManifestFile {
+  readonly #platform: Platform;
+  readonly #client: ApiClient;
+  readonly #path: string;
+  readonly #name: string;
+  #copy: ManifestCopy | undefined;
+  #text = '';
+  /** A file is `edited` if it changed while this process ran. That shows the intent to apply it, whatever its age. */
+  #state: 'found' | 'edited' | 'settled' = 'found';
 
-async function apply(client: ApiClient, path: string): Promise<number> {
-  const text = readTextIfExists(path);
-  if (text === undefined) throw new ManifestError(`failed to read ${path}: it does not exist`);
-  const objects = parseManifests(text, path);
-  if (!objects.ok) {
-    const location = /^.*?:\d+/.exec(objects.error)?.[0] ?? path;
-    throw new ManifestError(/\bSecret\b/.test(text) ? `${location} is invalid; ${withheld}` : objects.error);
+  constructor(platform: Platform, client: ApiClient, path: string, name: string) {
+    this.#platform = platform;
+    this.#client = client;
+    this.#path = path;
+    this.#name = name;
   }
-  // Discovery is repeated for an unknown kind, because an earlier object may have defined it.
-  let { served } = await discoverResources(client);
-  for (const object of objects.value) {
-    const find = () =>
-      served.find(
-        (candidate) => candidate.kind === object.kind && apiVersionOf(candidate) === object.apiVersion,
-      );
-    if (find() === undefined) ({ served } = await discoverResources(client));
-    const resource = find();
-    if (resource === undefined) {
-      throw new ManifestError(
-        `${path}: unknown kind ${object.kind} in ${object.apiVersion}: correct it, or define the kind first`,
-      );
+
+  /** Applies the file if that is due, and reports whether it did. A file that follows an add-on may override it. */
+  async sync(
+    records: ManifestRecords,
+    { followsAddon }: { readonly followsAddon: boolean },
+  ): Promise<boolean> {
+    const copy = this.#read();
+    if (copy === undefined || this.#state === 'settled') return false;
+    const record = this.#state === 'edited' ? undefined : records.get(this.#name);
+    const isRecorded = record?.hash === copy.hash;
+    if (record !== undefined && !isRecorded && isOutdated(copy, record)) {
+      this.#state = 'settled';
+      return false;
     }
-    const { name, namespace = 'default' } = object.metadata;
-    if (name === undefined)
-      throw new ManifestError(
-        `${path}: the ${object.kind} has no metadata.name, which is required to apply it`,
-      );
-    const write = (body: object) =>
-      client
-        .resource(resource)
-        .patch(name, body, { type: 'apply', fieldManager, ...(resource.namespaced && { namespace }) });
-    try {
-      await write(object).catch(async (error: unknown) => {
-        // Files that were written for other tools can have nulls that only server-side apply rejects.
-        if (!(error instanceof ApiError && invalidNull.test(error.message))) throw error;
-        const definition = await client.read(`${definitionsPath}/${resource.resource}.${resource.group}`);
-        const { publishedSchema = {} } = resourceOf(mapOf(definition), resource.version);
-        await write(withoutNulls(mapOf(object), publishedSchema));
-      });
-    } catch (error) {
-      if (!(error instanceof ApiError)) throw error;
-      const mayQuote = object.kind === 'Secret' && error.reason !== 'NotFound';
-      const cause = mayQuote ? `it was rejected (${error.reason}); ${withheld}` : error.message;
-      throw new ManifestError(`${object.kind} ${name}: ${cause}`, { cause: error });
+    const objects = parseObjects(this.#text, this.#path);
+    // The record comes first, so that no other server reverts a file that was applied only in part.
+    if (!isRecorded) await records.save(copy, { isComplete: false });
+    this.#state = 'found';
+    const keepsExisting = isRecorded && record.isComplete && !followsAddon;
+    await applyObjects(this.#client, this.#path, objects, { keepsExisting });
+    if (!keepsExisting) {
+      await records.save(copy, { isComplete: true });
+      this.#platform.logger.info('applied a manifest', { path: this.#path, objects: objects.length });
     }
+    this.#state = 'settled';
+    return !keepsExisting;
   }
-  return objects.value.length;
+
+  differences(records: ManifestRecords): readonly ManifestFailure[] {
+    const record = records.get(this.#name);
+    if (record === undefined || this.#copy === undefined || record.hash === this.#copy.hash) return [];
+    return [
+      {
+        object: this.#path,
+        cause: `it is not applied, because it differs from the newer ${this.#name} that ${record.server} applied`,
+        remedy:
+          'give all servers the same file, or for an add-on the same release; to apply this copy instead, touch it',
+      },
+    ];
+  }
+
+  #read(): ManifestCopy | undefined {
+    const modifiedMillis = statSync(this.#path, { throwIfNoEntry: false })?.mtimeMs;
+    if (modifiedMillis === undefined) return undefined;
+    if (modifiedMillis === this.#copy?.modifiedMillis) return this.#copy;
+    const text = readTextIfExists(this.#path);
+    if (text === undefined) return undefined;
+    if (this.#copy !== undefined) this.#state = 'edited';
+    this.#text = text;
+    this.#copy = { file: this.#name, server: this.#platform.hostname, hash: hashOf(text), modifiedMillis };
+    return this.#copy;
+  }
 }
