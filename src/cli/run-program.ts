@@ -86,6 +86,8 @@ if (requested === 'describe-commands') {
   (await import('./commands/describe-commands.ts')).addDescribeCommandsCommand(program);
 }
 if (requested === 'server-agent') (await import('./commands/server-agent.ts')).addServerAgentCommand(program);
+if (requested === 'install-check')
+  (await import('./commands/install-check.ts')).addInstallCheckCommand(program);
 
 // Loaded before the command runs, because an import may fail afterwards, such as when descriptors run out.
 const errors = requested === undefined ? undefined : await import('../host/environment-error.ts');

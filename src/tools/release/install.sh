@@ -6,10 +6,11 @@ umask 022
 target=/usr/local/lib/drydock
 link=/usr/local/bin/drydock
 units=/etc/systemd/system
+quorum_seconds_max=60
 
 usage() {
   cat <<EOF
-Usage: sh install.sh [--archive FILE] [server|agent [FLAGS...]]
+Usage: sh install.sh [--archive FILE] [--require-quorum] [server|agent [FLAGS...]]
 
 Installs drydock in $target and links it as $link.
 With "server" or "agent", it also writes that systemd unit and starts it. FLAGS are
@@ -18,6 +19,10 @@ Without them, it keeps the units as they are and restarts those that were runnin
 Pods keep running during an upgrade.
 
 The archive is looked for next to this script, unless --archive names it.
+
+If a cluster of three or more servers would have no quorum while this host's server
+restarts, or if that cannot be determined, the script asks on a terminal and warns
+otherwise. With --require-quorum, it changes nothing and exits with status 1.
 
 Examples:
   sh install.sh server --agent
@@ -137,12 +142,46 @@ replace_program() {
   rm -rf "$staged" "$target.old"
 }
 
+# Fails if the staged program cannot open this host's data. Status 2 is from a release that lacks this check.
+check_directories() {
+  output=$("$staged/bin/drydock" install-check directories 2>&1) || [ $? = 2 ] ||
+    fail "cannot install $version: ${output#drydock: }"
+}
+
+# Returns if this host's server may be stopped.
+check_quorum() {
+  status=0
+  output=$(timeout $quorum_seconds_max "$staged/bin/drydock" install-check quorum 2>&1 </dev/null) || status=$?
+  unknown='cannot determine whether the quorum needs this server'
+  case $status in
+  0) return ;;
+  2) problem="$unknown: release $version has no such check" ;;
+  3) problem=$output ;;
+  124) problem="$unknown: the servers did not respond within $quorum_seconds_max s" ;;
+  *) problem="$unknown: ${output#drydock: }" ;;
+  esac
+  unchanged='Nothing was changed: repair the servers that "drydock status" names, and run this script again'
+  [ -z "$requires_quorum" ] || fail "$problem. $unchanged"
+  printf 'install.sh: warning: %s\n' "$problem" >&2
+  [ -t 0 ] || return 0
+  # The question must be visible even if the output goes to a file.
+  question='The cluster may have no quorum until this server is back. Stop it anyway? [y/N] '
+  printf %s "$question" 2>/dev/null >/dev/tty || printf %s "$question" >&2
+  read -r answer || answer=
+  case $answer in
+  [yY] | [yY][eE][sS]) ;;
+  *) fail "cancelled. $unchanged" ;;
+  esac
+}
+
 main() {
+  requires_quorum=
   source=
   role=
   while [ $# -gt 0 ] && [ -z "$role" ]; do
     case $1 in
     server | agent) role=$1 ;;
+    --require-quorum) requires_quorum=true ;;
     --archive=*) source=${1#*=} ;;
     --archive)
       [ $# -gt 1 ] || fail '--archive requires a file' 2
@@ -155,7 +194,10 @@ main() {
     shift
   done
   for argument; do
-    case $argument in -h | --help) usage && exit ;; esac
+    case $argument in
+    -h | --help) usage && exit ;;
+    --require-quorum) fail "--require-quorum must come before \"$role\"" 2 ;;
+    esac
   done
 
   [ "$(uname -s)" = Linux ] || fail "drydock needs Linux, but this host runs $(uname -s)"
@@ -185,6 +227,7 @@ main() {
   stage
   # Nothing has changed so far, and a mistake in the flags or the configuration file leaves it that way.
   [ -z "$role" ] || "$staged/bin/drydock" "$role" "$@" --systemd --check-config >/dev/null
+  check_directories
   sync_disk "$staged"
 
   # A running process loads code on demand, so it must stop before its files are replaced. Its pods keep running.
@@ -195,6 +238,7 @@ main() {
     active | activating) running="drydock-$each $running" ;;
     esac
   done
+  case $running in *drydock-server*) check_quorum ;; esac
   # From here on, a lost terminal must not leave the services stopped.
   trap '' HUP
   [ -z "$running" ] || systemctl stop $running
