@@ -19,7 +19,7 @@ import type { ProxyBackend } from '../proxy/proxy-backend.ts';
 import { ServiceProxy } from '../proxy/service-proxy.ts';
 import { metricsPages, plainHealth, servePages, type Pages } from '../proxy/status-pages.ts';
 import { UserspaceBackend } from '../proxy/userspace-backend.ts';
-import { checkNftables } from '../cluster/agent/network.ts';
+import { probeNftables } from '../cluster/agent/nftables-probe.ts';
 import { UserError } from '../base/user-error.ts';
 import type { Address } from '../platform/network.ts';
 
@@ -76,16 +76,19 @@ async function openBackend(
   signal: AbortSignal,
 ): Promise<{ readonly mode: string; readonly backend: ProxyBackend; readonly monitor?: NftMonitor }> {
   const commands = new NetworkCommands(platform);
-  const problem = requested === 'userspace' ? undefined : await checkNftables(commands);
+  const problem =
+    requested === 'userspace' ? undefined : await probeNftables(commands, { needsBridge: false });
   if (requested === 'nftables' && problem !== undefined)
-    throw new UserError(`--proxy-mode nftables: ${problem.message}`, { cause: problem });
+    throw new UserError(
+      `--proxy-mode nftables: ${problem.cause}: ${problem.remedy}; or pass --proxy-mode userspace`,
+    );
   if (requested === 'userspace' || problem !== undefined) {
     if (problem !== undefined)
       platform.logger.warn(
         'nftables is unavailable, relaying only node ports and locally assigned cluster IPs',
         {
-          problem: problem.message,
-          remedy: 'run the proxy as root, with nftables installed',
+          problem: problem.cause,
+          remedy: problem.remedy,
         },
       );
     const backend = new UserspaceBackend(platform, { serviceAddress: (ip) => ip, nodePortHost: bindAddress });

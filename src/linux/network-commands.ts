@@ -107,7 +107,10 @@ export class NetworkCommands {
 
   /** Runs a program until it exits and returns its standard output. */
   async run(
-    [program, ...args]: readonly ['ip' | 'bridge' | 'nft' | 'conntrack' | 'sh', ...CommandValue[]],
+    [program, ...args]: readonly [
+      'ip' | 'bridge' | 'nft' | 'conntrack' | 'sh' | 'unshare',
+      ...CommandValue[],
+    ],
     input = cmd``,
   ): Promise<string> {
     const command = [program, ...args.map(singleLine)] as const;

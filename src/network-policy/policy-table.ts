@@ -82,7 +82,7 @@ export class PolicyTable {
   }
 }
 
-function tableScript(
+export function tableScript(
   objects: NftObjects,
   replies: NftObjects | undefined,
   nameserver: IpAddress | undefined,

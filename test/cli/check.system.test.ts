@@ -11,6 +11,12 @@ it("isolates containers with the PATH of Debian's non-root users", requires('use
   expect(stdout).toMatch(/isolation: (oci|(user-)?namespaces): /);
 });
 
+it('finds that the kernel accepts what an agent loads', requires('test-hosts'), async () => {
+  const { stdout } = await runCommand(process.execPath, [drydock, 'check'], tmpdir());
+  for (const what of ['namespaces', 'overlay files', 'nft', 'conntrack'])
+    expect(stdout).toMatch(new RegExp(`^ok +${what}: `, 'm'));
+});
+
 it.each([
   ['--kubeconfig file', '--kubeconfig requires --cluster'],
   ['--timeout 60', '--timeout requires --cluster'],

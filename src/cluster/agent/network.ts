@@ -11,15 +11,14 @@ import { NodeRoutes } from '../../kubelet/network/node-routes.ts';
 import { findUnderlay } from '../../kubelet/network/vxlan.ts';
 import type { PodNetwork } from '../../kubelet/runtime/pod-network.ts';
 import type { Runtime } from '../../kubelet/runtime/runtime.ts';
-import { cmd, joinScripts } from '../../linux/command-text.ts';
+import { joinScripts } from '../../linux/command-text.ts';
 import { parseIpAddress, parseIpPrefix } from '../../linux/command-values.ts';
-import { NetworkCommandError, NetworkCommands } from '../../linux/network-commands.ts';
+import { NetworkCommands } from '../../linux/network-commands.ts';
 import { deleteTableScript } from '../../linux/nft-family.ts';
 import { NftMonitor } from '../../linux/nft-monitor.ts';
 import { SavedState } from '../../linux/saved-state.ts';
 import { tableName as policyTable } from '../../network-policy/policy-rules.ts';
 import { PolicyEnforcer } from '../../network-policy/policy-enforcer.ts';
-import { ProcessError } from '../../platform/errors.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { LoopbackPorts, loopbackTable } from '../../proxy/loopback-ports.ts';
 import { NftablesBackend } from '../../proxy/nftables-backend.ts';
@@ -30,6 +29,7 @@ import { UserError } from '../../base/user-error.ts';
 import { must } from '../../base/assert.ts';
 import { hasExternalCni } from '../cluster-network.ts';
 import type { AgentSettings } from '../settings.ts';
+import { probeNftables } from './nftables-probe.ts';
 import {
   openLoopbackDns,
   openPodNetworkDns,
@@ -97,7 +97,7 @@ export async function openAgentNetwork(
 ): Promise<AgentNetwork> {
   const { podCidr, clusterCidr = podCidr, serviceCidr, client, nodeName, network = {} } = options;
   const commands = new NetworkCommands(platform);
-  if (hasExternalCni(network) || network.disableKubeProxy === true) await requireNftables(commands);
+  if (hasExternalCni(network) || network.disableKubeProxy === true) await requireNftables(commands, options);
   else if (!(await usesNftables(platform, commands, adapters.proxyMode, options)))
     return openRelayedNetwork(platform, options, adapters);
   const monitor = new NftMonitor(platform, commands);
@@ -222,7 +222,7 @@ async function usesNftables(
   platform: Platform,
   commands: NetworkCommands,
   proxy: ProxyMode,
-  { podCidr, podNetwork }: Pick<AgentNetworkOptions, 'podCidr' | 'podNetwork'>,
+  { podCidr, podNetwork, network }: NetworkSettings,
 ): Promise<boolean> {
   const isLoopback = podNetwork === 'loopback';
   if (proxy === 'userspace' || (proxy === 'auto' && isLoopback)) return false;
@@ -231,35 +231,27 @@ async function usesNftables(
       `--proxy nftables requires a pod network, but this node's pods use loopback addresses (${podCidr}): use --proxy userspace`,
     );
   }
-  const problem = await checkNftables(commands);
+  const problem = await probeNftables(commands, { needsBridge: !hasExternalCni(network) });
   if (problem === undefined) return true;
-  if (proxy === 'nftables') throw new UserError(`--proxy nftables: ${problem.message}`, { cause: problem });
-  platform.logger.warn(
-    'nftables is unavailable, using the userspace proxy and not enforcing NetworkPolicies',
-    {
-      problem: problem.message,
-      remedy: 'run the agent as root, with nftables installed',
-    },
-  );
+  const { cause } = problem;
+  const remedy = `${problem.remedy}; or pass --proxy userspace, which does not enforce NetworkPolicies`;
+  if (proxy === 'nftables') throw new UserError(`--proxy nftables: ${cause}: ${remedy}`);
+  const outcome = 'nftables is unavailable, using the userspace proxy and not enforcing NetworkPolicies';
+  platform.logger.warn(outcome, { problem: cause, remedy });
+  platform.lastingErrors?.publish({
+    component: 'pod network',
+    object: outcome,
+    cause,
+    remedy,
+    isImmediate: true,
+  });
   return false;
 }
 
-async function requireNftables(commands: NetworkCommands): Promise<void> {
-  const problem = await checkNftables(commands);
+async function requireNftables(commands: NetworkCommands, { network }: NetworkSettings): Promise<void> {
+  const problem = await probeNftables(commands, { needsBridge: !hasExternalCni(network) });
   if (problem === undefined) return;
   throw new UserError(
-    `the nodes of a cluster with --flannel-backend none or --disable-kube-proxy require nftables (${problem.message}): run the agent as root, with nftables installed`,
-    { cause: problem },
+    `the nodes of a cluster with --flannel-backend none or --disable-kube-proxy require nftables (${problem.cause}): ${problem.remedy}`,
   );
-}
-
-/** Returns the error that prevents this process from using nftables, or undefined if it can. */
-export async function checkNftables(commands: NetworkCommands): Promise<Error | undefined> {
-  try {
-    await commands.run(['nft', cmd`list`, cmd`tables`]);
-    return undefined;
-  } catch (error) {
-    if (error instanceof ProcessError || error instanceof NetworkCommandError) return error;
-    throw error;
-  }
 }

@@ -1,4 +1,4 @@
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import {
   accessSync,
   closeSync,
@@ -7,7 +7,6 @@ import {
   fsyncSync,
   mkdtempSync,
   openSync,
-  readFileSync,
   writeSync,
 } from 'node:fs';
 import { totalmem, tmpdir } from 'node:os';
@@ -19,6 +18,8 @@ import { chooseIsolation } from '../../kubelet/runtime/isolation/choose-isolatio
 import type { IsolationProblems } from '../../kubelet/runtime/isolation/choose-isolation.ts';
 import { probeLayerCount } from '../../kubelet/runtime/isolation/isolation-probe.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';
+import { NetworkCommands } from '../../linux/network-commands.ts';
+import { probeNftables } from '../../cluster/agent/nftables-probe.ts';
 import { httpsUrl } from '../../cluster/address.ts';
 import { DirectoryInUseError } from '../../platform/locked-directory.ts';
 import { defaultDataDirectory, type HostRole } from '../data-directory.ts';
@@ -43,7 +44,7 @@ const clockSkewSecondsMax = 60;
 export async function checkHost(serverUrl: string | undefined): Promise<readonly Finding[]> {
   return [
     ...checkMachine(),
-    ...checkKernel(),
+    ...(await checkKernel()),
     ...(await checkIsolation()),
     ...checkImageTools(),
     ...(await checkFirewalls(serverUrl)),
@@ -78,8 +79,7 @@ function checkMachine(): readonly Finding[] {
   ];
 }
 
-function checkKernel(): readonly Finding[] {
-  const filesystems = readIfExists('/proc/filesystems');
+async function checkKernel(): Promise<readonly Finding[]> {
   const cgroups = existsSync('/sys/fs/cgroup/cgroup.controllers')
     ? 'version 2'
     : existsSync('/sys/fs/cgroup/memory')
@@ -87,33 +87,20 @@ function checkKernel(): readonly Finding[] {
       : '';
   // With version 1, systemd mounts the writable hierarchies on a read-only tmpfs.
   const isWritable = canWrite(cgroups === 'version 1' ? '/sys/fs/cgroup/memory' : '/sys/fs/cgroup');
-  const namespaces = ['pid', 'mnt', 'net', 'ipc', 'uts'].filter(
-    (name) => !existsSync(`/proc/self/ns/${name}`),
-  );
   const sockets = ['/run/containerd/containerd.sock', '/run/k3s/containerd/containerd.sock'];
   const socket = sockets.find((path) => existsSync(path));
   return [
-    finding(
-      'namespaces',
-      namespaces.length === 0 ? 'good' : 'lacking',
-      namespaces.length === 0 ? 'all' : `no ${namespaces.join(', ')}`,
-      'pods will not be isolated from each other: boot a kernel with CONFIG_NAMESPACES',
-    ),
-    finding(
-      'overlay files',
-      filesystems.includes('overlay') ? 'good' : 'lacking',
-      filesystems.includes('overlay') ? 'available' : 'not available',
-      'images cannot share layers: run `modprobe overlay`',
-    ),
+    checkNamespaces(),
+    checkOverlay(),
     finding(
       'cgroups',
       cgroups !== '' && isWritable ? 'good' : 'lacking',
       cgroups === '' ? 'none' : `${cgroups}${isWritable ? '' : ', read-only'}`,
       'pod limits will not be enforced: mount /sys/fs/cgroup writable for root',
     ),
-    checkTool('nft', ['list', 'tables'], 'nftables', "Services will use the agent's userspace proxy"),
+    await checkNftables(),
     checkTool('ip', ['-brief', 'link'], 'iproute2', 'pods will not have their own network'),
-    checkTool('conntrack', ['--version'], 'conntrack', 'UDP clients will keep sending to deleted pods'),
+    checkConntrack(),
     finding(
       'containerd',
       socket === undefined ? 'lacking' : 'good',
@@ -121,6 +108,60 @@ function checkKernel(): readonly Finding[] {
       "containerd is optional: pods will run in drydock's embedded runtime",
     ),
   ];
+}
+
+/** Runs `unshare`, in a user namespace if this process is not root. Returns the error, or undefined. */
+function tryUnshared(args: readonly string[], cwd = '/'): string | undefined {
+  const asRoot = process.getuid?.() === 0 ? [] : ['--map-root-user'];
+  const env = { PATH: hostToolPath() };
+  const { status, stderr, error } = spawnSync('unshare', [...asRoot, ...args], {
+    cwd,
+    env,
+    encoding: 'utf8',
+  });
+  return status === 0 ? undefined : (error?.message ?? stderr.split('\n', 1).join(''));
+}
+
+function checkNamespaces(): Finding {
+  const problem = tryUnshared(['--pid', '--mount', '--net', '--ipc', '--uts', 'true']);
+  return finding(
+    'namespaces',
+    problem === undefined ? 'good' : 'lacking',
+    problem === undefined ? 'all' : `not available (${problem})`,
+    'pods will not be isolated from each other: run as root, on a kernel with CONFIG_NAMESPACES',
+  );
+}
+
+/** A mount loads the module on demand, and also tests the file system below it. */
+function checkOverlay(): Finding {
+  const directory = mkdtempSync(temporaryPrefix());
+  const script = `mkdir lower upper work root
+mount -n -t overlay -o lowerdir=lower,upperdir=upper,workdir=work overlay root`;
+  const problem = tryUnshared(['--mount', 'sh', '-ec', script], directory);
+  removeTreeSync(directory);
+  return finding(
+    'overlay files',
+    problem === undefined ? 'good' : 'lacking',
+    problem === undefined ? 'available' : `not available (${problem})`,
+    'images cannot share layers: run as root, on a kernel with CONFIG_OVERLAY_FS and a file system such as ext4',
+  );
+}
+
+async function checkNftables(): Promise<Finding> {
+  const commands = new NetworkCommands(createOsPlatform({ hostname: machineName() }));
+  const problem = await probeNftables(commands, { needsBridge: true });
+  const remedy = `the agent will run as with --proxy userspace, without NetworkPolicies: ${problem?.remedy}`;
+  return finding('nft', problem === undefined ? 'good' : 'lacking', problem?.cause ?? 'works', remedy);
+}
+
+/** Lists the flows of a new namespace, because the host can have very many. */
+function checkConntrack(): Finding {
+  const consequence = 'UDP clients will keep sending to deleted pods';
+  const installed = checkTool('conntrack', ['--version'], 'conntrack', consequence);
+  const problem = installed.verdict === 'good' ? tryUnshared(['--net', 'conntrack', '-L']) : undefined;
+  if (problem === undefined) return installed;
+  const remedy = `${consequence}: run as root, on a kernel with CONFIG_NF_CT_NETLINK`;
+  return finding('conntrack', 'lacking', `not usable (${problem})`, remedy);
 }
 
 /** Probes container isolation in the same way as an agent does at startup. */
@@ -292,8 +333,4 @@ function canWrite(path: string): boolean {
   } catch {
     return false;
   }
-}
-
-function readIfExists(path: string): string {
-  return existsSync(path) ? readFileSync(path, 'utf8') : '';
 }
