@@ -1,9 +1,10 @@
 import type { Disk } from '../../platform/disk.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { readKernelFile, runScript } from './isolation/host-access.ts';
-import type { ContainerSecurity } from './runtime.ts';
+import { RuntimeError, type ContainerSecurity } from './runtime.ts';
 
 const defaultName = 'drydock-default';
+const policyDirectory = '/sys/kernel/security/apparmor';
 /** A runtime that has a profile of its own stacks it onto the container's. */
 const containers = `"${defaultName}{,//&*}"`;
 
@@ -41,22 +42,52 @@ export async function isAppArmorEnabled(disk: Disk): Promise<boolean> {
 }
 
 /** Loads or replaces the embedded runtime's default profile. Returns whether containers can use AppArmor. */
-export async function loadDefaultProfile(
+export async function loadDefaultProfile(platform: Platform, toolPath: string): Promise<boolean> {
+  if (!(await isAppArmorEnabled(platform.disk))) return false;
+  const problem = await runParser(platform, toolPath);
+  if (problem !== undefined)
+    platform.logger.warn('failed to load the default AppArmor profile, so containers run without AppArmor', {
+      problem,
+    });
+  return problem === undefined;
+}
+
+/** Loads the default profile again if a program such as aa-remove-unknown has removed it. Rejects with a RuntimeError. */
+export async function restoreDefaultProfile(platform: Platform, toolPath: string): Promise<void> {
+  if (await isLoaded(platform.disk)) return;
+  platform.logger.warn('the default AppArmor profile was removed, restoring it', {
+    remedy: 'restart the running pods, which the kernel no longer confines',
+  });
+  const problem = await runParser(platform, toolPath);
+  if (problem !== undefined)
+    throw new RuntimeError('StartFailed', `cannot load the AppArmor profile ${defaultName}: ${problem}`);
+}
+
+/** Removes the default profile, unless it confines a process, such as a container of another agent. */
+export async function unloadDefaultProfile(
   { disk, logger, processes }: Platform,
   toolPath: string,
-): Promise<boolean> {
-  if (!(await isAppArmorEnabled(disk))) return false;
+): Promise<void> {
+  if (!(await isLoaded(disk))) return;
+  const script = `grep -qs "$1" /proc/[0-9]*/attr/current || printf %s "$1" >${policyDirectory}/.remove`;
+  const { exitCode, stderr } = await runScript(processes, toolPath, script, defaultName);
+  if (exitCode !== 0) logger.warn('failed to remove the default AppArmor profile', { problem: stderr });
+}
+
+async function isLoaded(disk: Disk): Promise<boolean> {
+  const profiles = (await readKernelFile(disk, `${policyDirectory}/profiles`)) ?? '';
+  return profiles.split('\n').some((line) => line.startsWith(`${defaultName} (`));
+}
+
+/** Returns the parser's error, or undefined if it has loaded the default profile. */
+async function runParser({ disk, processes }: Platform, toolPath: string): Promise<string | undefined> {
   // Later ABIs deny operations for which older parsers have no rule, such as creating a user namespace.
   // AppArmor 2 has no ABI files.
   const hasAbi = (await readKernelFile(disk, '/etc/apparmor.d/abi/3.0')) !== undefined;
   const profile = hasAbi ? `abi <abi/3.0>,\n${defaultProfile}` : defaultProfile;
   const script = 'printf %s "$1" | apparmor_parser --replace --skip-cache';
   const { exitCode, stderr } = await runScript(processes, toolPath, script, profile);
-  if (exitCode !== 0)
-    logger.warn('failed to load the default AppArmor profile, so containers run without AppArmor', {
-      problem: stderr,
-    });
-  return exitCode === 0;
+  return exitCode === 0 ? undefined : stderr;
 }
 
 /** Returns the name of the container's profile on a host with AppArmor, or undefined if it is unconfined. */

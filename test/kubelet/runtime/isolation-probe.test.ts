@@ -13,6 +13,7 @@ import {
   chooseIsolation,
   isolationForStopping,
 } from '../../../src/kubelet/runtime/isolation/choose-isolation.ts';
+import { OciDriver } from '../../../src/kubelet/runtime/oci/oci-driver.ts';
 import { createOsPlatform } from '../../../src/platform/os/os-platform.ts';
 import { requires } from '../../requirements.ts';
 import { silent } from '../worlds.ts';
@@ -90,6 +91,24 @@ it.each([
   await writeFile(parser, '#!/bin/sh\ncat >"$0.input"\n', { mode: 0o755 });
   expect(await loadDefaultProfile(platform, `${directory}/bin:${process.env['PATH']}`)).toBe(true);
   expect(readFileSync(`${parser}.input`, 'utf8')).toMatch(expected);
+});
+
+it.each([
+  ['other (enforce)\ndrydock-default (enforce)\n', ''],
+  ['drydock-default-2 (enforce)\n', 'loaded\n'],
+])('loads the AppArmor profile before a start or exec only if %j lacks it', async (profiles, load) => {
+  const platform = await platformWith({ '/sys/kernel/security/apparmor/profiles': profiles });
+  const parser = `${directory}/bin/apparmor_parser`;
+  await writeFile(parser, '#!/bin/sh\ncat >/dev/null; echo loaded >>"$0.log"\n', { mode: 0o755 });
+  await writeFile(`${parser}.log`, '');
+  const toolPath = `${directory}/bin:${process.env['PATH']}`;
+  const driver = new OciDriver(platform, { toolPath, programs: [{}], features: { appArmor: true } });
+  vi.spyOn(driver, 'firstProcess').mockResolvedValue(1);
+  // The calls fail after the check, because they describe no real container.
+  const spec = { volumes: [], command: [], environment: {} };
+  await Promise.allSettled([1, 2].map(() => driver.prepare(spec, { pod: {}, config: {} })));
+  await Promise.allSettled([driver.exec({})]);
+  expect(readFileSync(`${parser}.log`, 'utf8')).toBe(load.repeat(2));
 });
 
 describe('the isolation for stopping', requires('namespaces'), () => {

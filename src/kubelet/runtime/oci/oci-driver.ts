@@ -1,7 +1,7 @@
 import { must } from '../../../base/assert.ts';
 import type { Platform } from '../../../platform/platform.ts';
 import type { ChildProcess, DetachedProcess } from '../../../platform/processes.ts';
-import { appArmorProfileName } from '../apparmor.ts';
+import { appArmorProfileName, restoreDefaultProfile } from '../apparmor.ts';
 import type { RuntimeFeatures } from '../features.ts';
 import { cgroupRoot } from '../isolation/cgroups.ts';
 import type { ContainerDriver, StartFiles } from '../isolation/container-driver.ts';
@@ -52,6 +52,7 @@ const pidFileWaitsMillis = [5, 20, 75, 200, 700, 1000];
 export class OciDriver implements ContainerDriver {
   readonly #platform: Platform;
   readonly #options: OciDriverOptions;
+  #profileRestore: Promise<void> | undefined;
 
   constructor(platform: Platform, options: OciDriverOptions) {
     this.#platform = platform;
@@ -71,6 +72,7 @@ export class OciDriver implements ContainerDriver {
     const { name, path, canKeep } = must(
       programs.find((each) => each.name === (pod.runtimeHandler ?? each.name)),
     );
+    await this.#restoreProfile();
     const container = { name, path, stateDirectory: this.#stateDirectory(id) };
     const pause = { name, path, stateDirectory: this.#pauseDirectory(pod) };
     const { layerLinks, system } = buildBundleMountTable(spec);
@@ -109,6 +111,7 @@ export class OciDriver implements ContainerDriver {
     const { seccomp, toolPath } = this.#options;
     if ((await this.firstProcess(program, handle)) === undefined)
       throw new RuntimeError('NotFound', 'the container is not running');
+    await this.#restoreProfile();
     const container = await this.#locate(must(handle.oci));
     const target = { handle, container, toolPath, prctl: seccomp?.perlCalls?.prctl };
     return await execInContainer(this.#platform, target, options);
@@ -174,6 +177,16 @@ export class OciDriver implements ContainerDriver {
     });
     const config = pauseConfig(spec, profile, this.#appArmorProfile({}));
     return await ensurePauseContainer(this.#platform.processes, toolPath, pause, config);
+  }
+
+  /** The runtime applies the profile to each process that it starts. Concurrent callers share one run of the parser. */
+  async #restoreProfile(): Promise<void> {
+    const { features, toolPath } = this.#options;
+    if (features?.appArmor !== true) return;
+    this.#profileRestore ??= restoreDefaultProfile(this.#platform, toolPath).finally(() => {
+      this.#profileRestore = undefined;
+    });
+    await this.#profileRestore;
   }
 
   #appArmorProfile(security: ContainerSecurity): string | undefined {
