@@ -46,8 +46,12 @@ export class NftablesBackend implements ProxyBackend {
       ...options,
       table: tableName,
       subject: 'Services',
-      // A UDP flow that began without the rules would never be translated.
-      afterRepair: () => this.#deleteFlows(options.serviceCidrs.map((cidr) => [cmd`--orig-dst`, cidr])),
+      afterRepair: async () => {
+        // A UDP flow that began without the rules would never be translated.
+        await this.#deleteFlows(options.serviceCidrs.map((cidr) => [cmd`--orig-dst`, cidr]));
+        // A firewall that stops may unload the conntrack module, which resets its settings.
+        await this.#setCloseWaitTimeout();
+      },
       fullScript: () => this.#table.script(),
     });
   }

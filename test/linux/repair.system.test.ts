@@ -66,7 +66,8 @@ describe('a node', requires('test-hosts'), () => {
   const state = () =>
     shell(`for table in BRIDGE kube-proxy; do nft list table ip $table 2>&1 | sort; done
       nft list map ip network-policy ingress-pods 2>&1 | sort; nft list chain ip network-policy ingress/default/web 2>&1 | sort
-      ip route | grep -o '.* dev BRIDGE .* src [0-9.]*' | sort; ip -o link | grep -c 'master BRIDGE' | sort; cat /proc/sys/net/ipv4/ip_forward`);
+      ip route | grep -o '.* dev BRIDGE .* src [0-9.]*' | sort; ip -o link | grep -c 'master BRIDGE' | sort; cd /proc/sys/net
+      cat ipv4/ip_forward ipv4/conf/all/send_redirects ipv4/conf/BRIDGE/route_localnet netfilter/*_close_wait 2>&1 | cat`);
 
   beforeAll(async () => {
     machines = new TestHosts(2);
@@ -75,7 +76,10 @@ describe('a node', requires('test-hosts'), () => {
     bridge = `${machines.prefix}-b1`;
     stateDirectory = mkdtempSync(join(tmpdir(), 'drydock-repair-'));
     network = await BridgeNetwork.open({ commands, podCidrs: ['10.244.1.0/24'], bridge });
-    const hostPorts = [{ protocol: 'TCP', hostPort: 8000, containerPort: 8080 }];
+    const hostPorts = [
+      { protocol: 'TCP', hostPort: 8000, containerPort: 8080 },
+      { protocol: 'TCP', hostIP: '127.0.0.1', hostPort: 8001, containerPort: 8080 },
+    ];
     for (const name of ['web', 'friend', 'stranger'])
       pods[name] = await network.attach(name, name === 'friend' ? hostPorts : []);
     await Promise.all(['web', 'friend'].map((name) => machines.serve(pods[name].namespacePath, 8080, name)));
@@ -85,7 +89,11 @@ describe('a node', requires('test-hosts'), () => {
     const routes = { resync: () => routeSyncs++ };
     tasks.push(
       monitor.run(stop.signal),
-      repairPodNetwork(platform, { commands, monitor, network, routes, runtime }, stop.signal),
+      repairPodNetwork(
+        platform,
+        { commands, monitor, network, routes, runtime, sysctlMillis: 1000 },
+        stop.signal,
+      ),
     );
     const cidrs = { podCidrs: ['10.244.1.0/24'], serviceCidrs: ['10.96.0.0/16'] };
     services = new NftablesBackend(platform, { commands, monitor, ...cidrs });
@@ -128,6 +136,7 @@ describe('a node', requires('test-hosts'), () => {
     'nft "flush map ip BRIDGE host-ports; flush chain ip kube-proxy service-tcp/10.96.0.10/80; flush map ip network-policy ingress-pods"',
     'ip route flush dev BRIDGE; echo 0 >/proc/sys/net/ipv4/ip_forward',
     'ip link delete BRIDGE',
+    'nft flush ruleset; echo 60 >/proc/sys/net/netfilter/nf_conntrack_tcp_timeout_close_wait',
   ])('is restored after %s', async (script) => {
     const syncs = routeSyncs;
     shell(script);
@@ -137,6 +146,11 @@ describe('a node', requires('test-hosts'), () => {
     await expect.poll(() => routeSyncs, patiently).toBeGreaterThan(syncs);
     expect(await fetchFrom(pods.friend.namespacePath, '10.96.0.10', 80)).toBe(`web ${pods.friend.ips[0]}`);
     expect(await fetchFrom(machines.hosts[1].namespacePath, machines.addressOf(0), 8000)).toMatch(/^friend /);
+  });
+
+  it('disables redirects again, although the kernel reports no event for them', async () => {
+    shell('echo 1 >/proc/sys/net/ipv4/conf/all/send_redirects');
+    await expect.poll(state, patiently).toBe(intact);
   });
 
   it("knows the pods' host ports while their links are detached from the bridge", async () => {

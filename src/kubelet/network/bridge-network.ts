@@ -308,11 +308,13 @@ export class BridgeNetwork implements PodNetwork {
     await this.#commands.sysctl([
       [cmd`net/ipv4/ip_forward`, cmd`1`],
       [cmd`net/ipv4/conf/${bridge}/forwarding`, cmd`1`],
-      // Redirects would give pods a direct route to their neighbors, which bypasses the node's rules.
-      [cmd`net/ipv4/conf/all/send_redirects`, cmd`0`],
-      [cmd`net/ipv4/conf/${bridge}/send_redirects`, cmd`0`],
+      ...noRedirects(bridge),
       ...(hasIpv6 ? [[cmd`net/ipv6/conf/all/forwarding`, cmd`1`] as const] : []),
     ]);
+  }
+
+  disableRedirects(): Promise<void> {
+    return this.#commands.sysctl(noRedirects(this.#bridge));
   }
 
   /** Connects pods together. If that fails, connects each alone, so that one pod cannot fail the others. */
@@ -435,6 +437,11 @@ export class BridgeNetwork implements PodNetwork {
 function macOf({ cidr }: AddressBlock): MacAddress {
   const bytes = (fnv1a32(cidr) >>> 0).toString(16).padStart(8, '0').replaceAll(/../g, ':$&');
   return must(parseMacAddress(`02:dd${bytes}`));
+}
+
+/** Redirects would give pods a direct route to their neighbors, which bypasses the node's rules. */
+function noRedirects(bridge: Name): readonly (readonly [CommandText, CommandText])[] {
+  return [cmd`all`, bridge].map((link) => [cmd`net/ipv4/conf/${link}/send_redirects`, cmd`0`]);
 }
 
 interface PlugRequest extends Pick<

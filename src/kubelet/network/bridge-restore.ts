@@ -9,7 +9,7 @@ import type { Clock } from '../../platform/clock.ts';
 import { RuntimeError, type PodSandbox } from '../runtime/runtime.ts';
 import type { BridgeNetwork } from './bridge-network.ts';
 import { bridgeTable } from './bridge-table.ts';
-import { deleteHostPortFlows, hostPortsScript, parseHostPorts } from './host-ports.ts';
+import { deleteHostPortFlows, hostPortsScript, parseHostPorts, routeLoopbackPorts } from './host-ports.ts';
 
 /** The time allowed between closing a pod's host ports and deleting its link. */
 const unplugMillis = 500;
@@ -91,11 +91,9 @@ export async function restoreBridgeTable(
   });
   const ports = known.map(({ host, ports: own }) => hostPortsScript({ bridge: name, blocks, host }, own));
   await commands.nft(joinScripts([...tables, ...ports]));
-  await deleteHostPortFlows(
-    commands,
-    blocks,
-    known.flatMap((pod) => pod.ports),
-  );
+  const hostPorts = known.flatMap((pod) => pod.ports);
+  await routeLoopbackPorts(commands, name, hostPorts);
+  await deleteHostPortFlows(commands, blocks, hostPorts);
   // The runtime lists a pod only after its network is set up, and a pod may have started or stopped meanwhile.
   if (before.length > 0) await clock.sleep(unplugMillis);
   const after = await network.hostsWithPorts();

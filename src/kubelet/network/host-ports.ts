@@ -54,6 +54,15 @@ export async function openHostPorts(
   // The table is written again so that its protect-loopback chain exists before route_localnet is set.
   const tables = blocks.map((block) => bridgeTable(bridge, block));
   await commands.nft(joinScripts([...tables, hostPortsScript({ bridge, blocks, host }, ports)]));
+  await routeLoopbackPorts(commands, bridge, ports);
+}
+
+/** Lets host ports on loopback addresses reach their pods. The bridge's table must exist. */
+export async function routeLoopbackPorts(
+  commands: NetworkCommands,
+  bridge: Name,
+  ports: readonly ParsedHostPort[],
+): Promise<void> {
   if (ports.some(({ hostIP }) => hostIP?.startsWith('127.'))) {
     await commands.sysctl([[cmd`net/ipv4/conf/${bridge}/route_localnet`, cmd`1`]]);
   }

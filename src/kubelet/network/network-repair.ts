@@ -17,6 +17,8 @@ import type { BridgeNetwork } from './bridge-network.ts';
 import { restoreBridge, restoreBridgeTable } from './bridge-restore.ts';
 
 const retryMillisMax = 60_000;
+/** How often redirects are disabled again. The kernel reports no event when `sysctl --system` enables them. */
+const defaultSysctlMillis = 30_000;
 
 export interface NetworkRepairOptions {
   readonly commands: NetworkCommands;
@@ -25,12 +27,13 @@ export interface NetworkRepairOptions {
   readonly routes: { resync(): void };
   /** Knows the host ports of the pods, also while no API server responds. */
   readonly runtime: Pick<Runtime, 'listPodSandbox'>;
+  readonly sysctlMillis?: number;
 }
 
 /** Runs until `signal` aborts. It also checks everything once at startup. */
 export async function repairPodNetwork(
   platform: Platform,
-  { commands, monitor, network, routes, runtime }: NetworkRepairOptions,
+  { commands, monitor, network, routes, runtime, sysctlMillis = defaultSysctlMillis }: NetworkRepairOptions,
   signal: AbortSignal,
 ): Promise<void> {
   const { clock, logger } = platform;
@@ -56,17 +59,25 @@ export async function repairPodNetwork(
   };
   const repairLinks = async (): Promise<void> => {
     try {
-      for (const problem of await restoreBridge(commands, network))
-        logger.warn('restored the pod network', { problem });
+      const problems = await restoreBridge(commands, network);
+      for (const problem of problems) logger.warn('restored the pod network', { problem });
+      // A new bridge lacks the sysctl of host ports.
+      if (problems.length > 0) table.notify();
     } finally {
       routes.resync();
     }
+  };
+  const repairSysctls = async (stopping: AbortSignal): Promise<void> => {
+    // After a failure, `repairLinks` makes the same writes, and reports and retries them.
+    while (await clock.sleep(sysctlMillis, stopping))
+      await network.disableRedirects().catch(() => links.notify());
   };
   await runTogether(
     [
       (each) => followKernelEvents(platform, commands, events, each),
       (each) => repairWhenWoken(platform, table, repairTable, each),
       (each) => repairWhenWoken(platform, links, repairLinks, each),
+      repairSysctls,
     ],
     signal,
   );
