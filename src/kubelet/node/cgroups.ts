@@ -13,6 +13,7 @@ import { sliceCgroupOf, SystemdSlices } from './systemd-slices.ts';
 /** How often `kubepods` and the QoS classes are written again, as in the upstream kubelet. */
 const reconcileMillis = 60_000;
 const allPods = qosCgroups.Guaranteed;
+const writableRemedy = 'run the agent as root, with /sys/fs/cgroup mounted writable';
 
 type NodeCgroupOptions = Pick<KubeletOptions, 'cgroupDriver' | 'capacity' | 'reserved' | 'podPidsLimit'>;
 
@@ -43,6 +44,7 @@ export class NodeCgroups {
       platform.logger.warn(
         'ignoring --pod-max-pids, because this node cannot use the pids cgroup controller',
       );
+    if (options.cgroupDriver !== undefined) reportMissingControllers(platform, cgroups, options);
     if (cgroups === undefined) return undefined;
     const node = new NodeCgroups(platform, cgroups, options);
     try {
@@ -57,6 +59,7 @@ export class NodeCgroups {
           problem: problemOf(error),
         },
       );
+      reportUnenforced(platform, 'CPU requests and reservations', problemOf(error), writableRemedy);
       return undefined;
     }
   }
@@ -137,6 +140,12 @@ export class NodeCgroups {
     throw new RuntimeError('Unavailable', message);
   }
 
+  async exists(path: string): Promise<boolean> {
+    for (const directory of this.#cgroups.directories(this.#cgroupOf(path)))
+      if (!(await this.#platform.disk.exists(directory))) return false;
+    return true;
+  }
+
   /** Stops counting a pod, and removes its slice if it has one. Returns the cgroup whose directories may remain. */
   async release(path: string): Promise<string> {
     await this.setCpuRequest(path, 0);
@@ -165,4 +174,26 @@ export class NodeCgroups {
   #cgroupOf(path: string): string {
     return this.#slices === undefined ? path : sliceCgroupOf(path);
   }
+}
+
+function reportMissingControllers(
+  platform: Platform,
+  cgroups: Cgroups | undefined,
+  { podPidsLimit }: NodeCgroupOptions,
+): void {
+  if (cgroups === undefined)
+    return reportUnenforced(platform, 'CPU and memory limits', 'the host has no cgroups', writableRemedy);
+  for (const [name, limits, remedy] of [
+    ['memory', 'memory limits', 'boot the kernel with cgroup_enable=memory'],
+    ['cpu', 'CPU requests and limits', 'boot a kernel with CONFIG_CFS_BANDWIDTH'],
+    ['pids', 'the limits of --pod-max-pids', 'boot a kernel with CONFIG_CGROUP_PIDS'],
+  ] as const) {
+    if (cgroups.missingControllers.includes(name) && (name !== 'pids' || podPidsLimit !== undefined))
+      reportUnenforced(platform, limits, `the ${name} cgroup controller is missing`, remedy);
+  }
+}
+
+function reportUnenforced({ lastingErrors }: Platform, limits: string, cause: string, remedy: string): void {
+  const object = `${limits} are not enforced`;
+  lastingErrors?.publish({ component: 'pod limits', object, cause, remedy, isImmediate: true });
 }

@@ -50,6 +50,9 @@ export class PodCgroup {
    * containers' own quotas add up to the same. A pod-level limit stays, because nothing else enforces it.
    */
   async prepareStart(granted: PodSpec): Promise<void> {
+    // Another program can remove the cgroup while no container runs. The runtime would create it without limits.
+    if (this.#state === 'written' && !(await this.#node.exists(this.#path)))
+      return await this.create(granted);
     const resources = withHigherLimits(podResourcesOf(granted), this.#resources);
     const hasOwnLimit = granted.resources?.limits?.['cpu'] !== undefined;
     await this.#set(hasOwnLimit ? resources : { ...resources, cpuQuotaMicros: undefined });

@@ -8,6 +8,7 @@ import { PodCgroup } from '../../../src/kubelet/pod/cgroups.ts';
 import { resourcesMessage } from '../../../src/kubelet/runtime/cri/configs.ts';
 import { Cgroups } from '../../../src/kubelet/runtime/isolation/cgroups.ts';
 import { DiskError } from '../../../src/platform/errors.ts';
+import { LastingErrors } from '../../../src/platform/lasting-errors.ts';
 import { podOf } from '../objects.ts';
 
 /** A host with cgroup v2. `files` has the last value written to each file below /sys/fs/cgroup. */
@@ -26,6 +27,7 @@ function fakeHost() {
     files: { setAccess() {} },
     processes: { spawn: vi.fn(async (_spec) => ({ exited: { exitCode: 0 } })) },
     logger: { warn: vi.fn() },
+    lastingErrors: new LastingErrors({ monotonicMillis: () => 0 }),
   };
   const openNode = (options = {}) =>
     NodeCgroups.open(platform, {
@@ -87,6 +89,30 @@ it('warns about a reservation that leaves no memory, and about cgroups that it c
   platform.disk.makeDirectory.mockRejectedValue(new DiskError('EACCES', '/sys/fs/cgroup', 'denied'));
   expect(await openNode()).toBeUndefined();
   expect(platform.logger.warn).toHaveBeenCalledTimes(2);
+  expect(platform.lastingErrors.list()).toMatchObject([{ component: 'pod limits' }]);
+});
+
+it.each([
+  ['cpu memory', {}, []],
+  ['cpu pids', {}, ['memory limits are not enforced']],
+  ['memory pids', {}, ['CPU requests and limits are not enforced']],
+  ['cpu memory', { podPidsLimit: 9 }, ['the limits of --pod-max-pids are not enforced']],
+])('reports what the controllers "%s" cannot enforce with %j', async (controllers, options, expected) => {
+  const { files, platform, openNode } = fakeHost();
+  files['cgroup.controllers'] = controllers;
+  await openNode(options);
+  expect(platform.lastingErrors.list().map(({ object }) => object)).toEqual(expected);
+});
+
+it("restores a pod's removed cgroup before a container restarts", async () => {
+  const { files, platform, openNode } = fakeHost();
+  const [pod, limit] = [podWith('9M'), 'kubepods/burstable/podu1/memory.max'];
+  const cgroup = new PodCgroup(await openNode(), pod, pod.spec, {});
+  await cgroup.create(pod.spec);
+  delete files[limit];
+  platform.disk.exists = async () => false;
+  await cgroup.prepareStart(pod.spec);
+  expect(files[limit]).toBe('9000000');
 });
 
 it('writes the classes twice for any number of pods that start together, with the final sum', async () => {
