@@ -163,6 +163,7 @@ describe('pods', () => {
     ['registry:5000/app', 'Always'],
     ['registry:5000/app:1', 'IfNotPresent'],
     ['app@sha256:0', 'IfNotPresent'],
+    [`app:latest@sha256:${'0'.repeat(64)}`, 'Always'],
   ])('with image %s default to the pull policy %s', (image, policy) => {
     const pod = make<Pod>(pods, { spec: { containers: [{ name: 'c', image }] } });
     expect(pod.spec.containers[0]?.imagePullPolicy).toBe(policy);

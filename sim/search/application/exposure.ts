@@ -5,7 +5,7 @@ import { matchesLabelSelector, type Labels } from '../../../src/api/meta/selecto
 import { allContainers } from '../../../src/api/pods/all-containers.ts';
 import { allowsManyNodes } from '../../../src/api/storage/binding.ts';
 import type { OwnerReference } from '../../../src/api/types/meta.ts';
-import { defaultPullPolicy } from '../../../src/kubelet/container/image-puller.ts';
+import { defaultPullPolicy } from '../../../src/api/pods/pull-policy.ts';
 import { isService } from '../../checks/availability/service-workload.ts';
 import type { Behaviour } from '../../cluster/containers/behaviour.ts';
 import { fieldAt } from '../../cluster/manifests/fields.ts';

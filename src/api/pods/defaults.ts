@@ -1,12 +1,12 @@
 import { isMap, listOf, mapOf, textOf } from '../formats/json.ts';
 import type { JsonMap } from '../formats/json.ts';
 import { formatQuantity } from '../formats/quantity.ts';
+import { defaultPullPolicy } from './pull-policy.ts';
 import { containerTotals } from './totals.ts';
 
 /** The defaults of pods and pod templates (pkg/apis/core/v1 `SetDefaults_*`). */
 
 const terminationGracePeriodSecondsDefault = 30;
-const imageNameLengthMax = 255;
 const fileModeDefault = 0o644;
 
 /** Defaults a pod spec: the defaults of a template, plus those that apply only to pods. */
@@ -103,7 +103,7 @@ function defaultContainer(container: JsonMap): JsonMap {
   return withValues(container, {
     terminationMessagePath: filled(container['terminationMessagePath'], '/dev/termination-log'),
     terminationMessagePolicy: filled(container['terminationMessagePolicy'], 'File'),
-    imagePullPolicy: textOf(container['imagePullPolicy']) || pullPolicyOf(textOf(container['image'])),
+    imagePullPolicy: textOf(container['imagePullPolicy']) || defaultPullPolicy(textOf(container['image'])),
     ports: eachOf(container['ports'], (port) =>
       withValues(port, { protocol: filled(port['protocol'], 'TCP') }),
     ),
@@ -122,19 +122,6 @@ function defaultLifecycle(lifecycle: unknown): unknown {
     postStart: isMap(postStart) ? defaultHandler(postStart) : undefined,
     preStop: isMap(preStop) ? defaultHandler(preStop) : undefined,
   });
-}
-
-/**
- * Matches an image such as `registry:5000/team/app:1`: an optional host, a lowercase path and an optional
- * tag.
- */
-const imageReference =
-  /^(?:[\w.-]+(?::\d+)?\/)?[a-z0-9]+(?:[._-]+[a-z0-9]+)*(?:\/[a-z0-9]+(?:[._-]+[a-z0-9]+)*)*(?::([\w][\w.-]*))?$/;
-
-/** Returns the default pull policy. An untagged or `latest` image can change, so it is always pulled. */
-function pullPolicyOf(image: string): string {
-  const match = image.length > imageNameLengthMax ? null : imageReference.exec(image);
-  return match !== null && (match[1] ?? 'latest') === 'latest' ? 'Always' : 'IfNotPresent';
 }
 
 function defaultEnv(variable: JsonMap): JsonMap {
@@ -190,7 +177,7 @@ function defaultVolume(volume: JsonMap): JsonMap {
     hostPath: isMap(hostPath) ? withValues(hostPath, { type: hostPath['type'] ?? '' }) : undefined,
     image: isMap(image)
       ? withValues(image, {
-          pullPolicy: textOf(image['pullPolicy']) || pullPolicyOf(textOf(image['reference'])),
+          pullPolicy: textOf(image['pullPolicy']) || defaultPullPolicy(textOf(image['reference'])),
         })
       : undefined,
     ephemeral: isMap(template)

@@ -1,3 +1,4 @@
+import { defaultPullPolicy } from '../../api/pods/pull-policy.ts';
 import type { Container, Pod } from '../../api/types/pod.ts';
 import { err, ok } from '../../base/result.ts';
 import type { Result } from '../../base/result.ts';
@@ -87,15 +88,6 @@ export class ImagePuller {
     const seconds = Math.round(this.#clock.monotonicMillis() - startMillis) / 1000;
     return `Successfully pulled image "${image}" in ${seconds}s`;
   }
-}
-
-/**
- * Returns the same default as the API server: Always for a missing or `latest` tag, which may have changed.
- */
-export function defaultPullPolicy(image: string): 'Always' | 'IfNotPresent' {
-  if (image.includes('@')) return 'IfNotPresent';
-  const tag = /:([\w][\w.-]*)$/.exec(image)?.[1];
-  return tag === undefined || tag === 'latest' ? 'Always' : 'IfNotPresent';
 }
 
 /** Returns the names of the pod's image pull secrets. */
