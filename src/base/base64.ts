@@ -55,3 +55,8 @@ export function decodeBase64(text: string): Uint8Array | undefined {
   }
   return bytes;
 }
+
+/** Removes CR and LF, which Go's decoder ignores. Kustomize and the `base64` command wrap long values. */
+export function unwrapBase64(text: string): string {
+  return text.replaceAll(/[\r\n]/g, '');
+}

@@ -1,6 +1,6 @@
 import { listOf, mapOf, textOf } from '../../../src/api/formats/json.ts';
 import type { Container } from '../../../src/api/types/pod.ts';
-import { decodeBase64 } from '../../../src/base/base64.ts';
+import { decodeBase64, unwrapBase64 } from '../../../src/base/base64.ts';
 import { decodeUtf8, emptyBytes } from '../../../src/base/bytes.ts';
 import type { PodLike } from './behaviour.ts';
 
@@ -66,7 +66,7 @@ export function settingsOf(pod: PodLike, container: Container, find: FindConfig)
 export function dataIn(kind: string, object: unknown): ReadonlyMap<string, string> {
   const { data, stringData } = mapOf(object);
   const decode = (text: string): string =>
-    kind === 'Secret' ? decodeUtf8(decodeBase64(text) ?? emptyBytes) : text;
+    kind === 'Secret' ? decodeUtf8(decodeBase64(unwrapBase64(text)) ?? emptyBytes) : text;
   return new Map([
     ...Object.entries(mapOf(data)).map(([key, value]) => [key, decode(textOf(value))] as const),
     ...Object.entries(mapOf(stringData)).map(([key, value]) => [key, textOf(value)] as const),

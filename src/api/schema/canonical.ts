@@ -1,7 +1,7 @@
 import { sortStrings } from '../../base/order.ts';
 import { err, ok } from '../../base/result.ts';
 import type { Result } from '../../base/result.ts';
-import { base64Problem } from '../formats/base64.ts';
+import { canonicalBase64 } from '../formats/base64.ts';
 import { BoundedErrorList } from '../validation/bounded-error-list.ts';
 import { isMap, listOf, setOwn } from '../formats/json.ts';
 import type { JsonMap } from '../formats/json.ts';
@@ -16,7 +16,7 @@ import { absentValue, fromSlots, isOmitted, isSortedMap, zeroOf } from './zero.t
 /**
  * An object in canonical form, as it looks after a round trip through its Go struct. Fields are in struct
  * order, and unknown fields are dropped. Zero values are dropped for omitempty fields and added for the
- * others (`resources: {}`, `lastProbeTime: null`). Quantities and times have their canonical text.
+ * others (`resources: {}`, `lastProbeTime: null`). Quantities, times and bytes have their canonical text.
  *
  * This form is stored, because clients compare and patch it. Values that are already canonical are not
  * copied, which is the common case because most clients are Go programs.
@@ -235,8 +235,8 @@ class Walk {
         return isJsonNumber(value) ? Number(value) : this.#fail(value, owner, goType(type));
       case 'bytes': {
         if (typeof value !== 'string') return this.#fail(value, owner, '[]uint8');
-        const problem = base64Problem(value);
-        return problem === -1 ? value : this.#report(`illegal base64 data at input byte ${problem}`);
+        const bytes = canonicalBase64(value);
+        return bytes.ok ? bytes.value : this.#report(bytes.error);
       }
       case 'Quantity': {
         const text = isJsonNumber(value) ? String(value) : value;

@@ -6,7 +6,7 @@
 import { readDocuments } from '../../api/yaml/document.ts';
 import { lineOf, type YamlPath } from '../../api/yaml/node.ts';
 import { isMap } from '../../api/formats/json.ts';
-import { decodeBase64 } from '../../base/base64.ts';
+import { decodeBase64, unwrapBase64 } from '../../base/base64.ts';
 import { nearest } from '../../base/nearest.ts';
 import { err, ok, type Result } from '../../base/result.ts';
 import type { CipherName } from '../../platform/credentials.ts';
@@ -163,7 +163,7 @@ function readKey(provider: CipherName, value: unknown, path: YamlPath): Encrypti
     );
   if (typeof text !== 'string' || text === '') throw invalid('no text');
   // Go's decoder ignores line breaks, and requires padding and the standard alphabet.
-  const joined = text.replaceAll(/[\r\n]/g, '');
+  const joined = unwrapBase64(text);
   const secret = joined.length % 4 === 0 && !/[-_]/.test(joined) ? decodeBase64(joined) : undefined;
   if (secret === undefined) throw invalid('invalid base64');
   if (!lengths.includes(secret.length)) throw invalid(`${secret.length} bytes`);

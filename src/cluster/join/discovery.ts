@@ -1,6 +1,6 @@
 import { parseYaml } from '../../api/yaml/document.ts';
 import { listOf, mapOf, textOf, type JsonMap } from '../../api/formats/json.ts';
-import { decodeBase64 } from '../../base/base64.ts';
+import { decodeBase64, unwrapBase64 } from '../../base/base64.ts';
 import { decodeUtf8, emptyBytes } from '../../base/bytes.ts';
 import { readAll } from '../../client/server-pool.ts';
 import { signatureOf, signaturePrefix } from '../../api/tokens/cluster-info-signature.ts';
@@ -187,7 +187,7 @@ function extractCa(info: JsonMap, server: Address): string {
   const config = parseYaml(textOf(info['kubeconfig']));
   const [cluster] = listOf(mapOf(config)['clusters']);
   const encoded = textOf(mapOf(mapOf(cluster)['cluster'])['certificate-authority-data']);
-  const ca = decodeUtf8(decodeBase64(encoded) ?? emptyBytes);
+  const ca = decodeUtf8(decodeBase64(unwrapBase64(encoded)) ?? emptyBytes);
   if (certificateBlocks(ca).length === 0)
     throw notJoinableError(server, 'cluster-info has no CA certificate');
   return ca;

@@ -1,5 +1,5 @@
 import { must } from '../../base/assert.ts';
-import { decodeBase64, encodeBase64 } from '../../base/base64.ts';
+import { decodeBase64, encodeBase64, unwrapBase64 } from '../../base/base64.ts';
 import { enumOf, type Field, messageOf, type MessageType, propertyOf } from '../../grpc/message-type.ts';
 import { JsonError, type JsonNode } from './json-reader.ts';
 
@@ -121,7 +121,7 @@ function oneFromJson(field: TableField, node: JsonNode): unknown {
       if (node.type !== 'string') throw invalid(field, node, 'string');
       return node.string;
     case 'bytes': {
-      const decoded = node.type === 'string' ? decodeBase64(node.string) : undefined;
+      const decoded = node.type === 'string' ? decodeBase64(unwrapBase64(node.string)) : undefined;
       if (decoded === undefined) throw invalid(field, node, 'bytes');
       return decoded;
     }

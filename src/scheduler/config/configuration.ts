@@ -1,4 +1,4 @@
-import { decodeBase64 } from '../../base/base64.ts';
+import { decodeBase64, unwrapBase64 } from '../../base/base64.ts';
 import { decodeUtf8 } from '../../base/bytes.ts';
 import { parseDurationMillis } from '../../base/duration.ts';
 import { isMap, listOf, type JsonMap } from '../../api/formats/json.ts';
@@ -54,7 +54,7 @@ const duration: Decoder<number> = (value, field) => {
 
 /** Decodes base64-encoded PEM to text. */
 const pem: Decoder<string> = (value, field) => {
-  const bytes = decodeBase64(text(value, field));
+  const bytes = decodeBase64(unwrapBase64(text(value, field)));
   if (bytes === undefined) throw new ConfigurationError(field, 'must be base64-encoded PEM');
   return decodeUtf8(bytes);
 };

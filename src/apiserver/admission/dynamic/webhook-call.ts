@@ -7,7 +7,7 @@ import { readJson } from '../../../api/schema/json-reader.ts';
 import { ApiError } from '../../../api/meta/status.ts';
 import type { Status } from '../../../api/meta/status.ts';
 import type { ApiObject } from '../../../api/types/meta.ts';
-import { decodeBase64 } from '../../../base/base64.ts';
+import { decodeBase64, unwrapBase64 } from '../../../base/base64.ts';
 import { decodeUtf8, encodeUtf8 } from '../../../base/bytes.ts';
 import { err, ok } from '../../../base/result.ts';
 import type { Result } from '../../../base/result.ts';
@@ -139,7 +139,7 @@ function validateResponse(response: JsonMap): Result<JsonMap, string> {
 
 function operationsIn(patch: unknown): Result<readonly unknown[], string> {
   const undecodable = 'received undecodable patch in webhook response';
-  const bytes = typeof patch === 'string' ? decodeBase64(patch) : undefined;
+  const bytes = typeof patch === 'string' ? decodeBase64(unwrapBase64(patch)) : undefined;
   if (bytes === undefined) return err(undecodable);
   const read = readJson(decodeUtf8(bytes) || '[]');
   if (!read.ok) return err(undecodable);
