@@ -1,5 +1,6 @@
 import { must } from '../../base/assert.ts';
 import { withoutDisabledFields } from './disabled-fields.ts';
+import { withoutIgnoredValues } from './gated-fields.ts';
 import type { FieldError } from '../validation/field-error.ts';
 import { equalJson, mapOf, textOf } from '../formats/json.ts';
 import type { JsonMap } from '../formats/json.ts';
@@ -8,7 +9,7 @@ import { isEmptyValue } from '../managed/shape.ts';
 import { validateGenerateName, validateObjectMeta, validateObjectMetaUpdate } from '../meta/object-meta.ts';
 import { selectorText } from '../meta/label-selector.ts';
 import type { Resource, Scaling, Strategy, WriteContext } from '../meta/resource.ts';
-import { canonicalize } from '../schema/canonical.ts';
+import { canonicalize, withoutEmptyLists } from '../schema/canonical.ts';
 import { withDefaults } from '../schema/defaults.ts';
 import { structNamed } from '../schema/library.ts';
 import { resourceInfo } from '../schema/resource-info.ts';
@@ -180,12 +181,24 @@ const kindsWithFreeGenerateName: ReadonlySet<string> = new Set(
   ServiceCIDR StatefulSet`.split(/\s+/),
 );
 
-function strategyOf(definition: KindDefinition, { kind, namespaced }: View, struct: Struct): Strategy {
+function strategyOf(definition: KindDefinition, view: View, struct: Struct): Strategy {
+  const { kind, namespaced } = view;
   const inner = (object: ApiObject): JsonMap => object as unknown as JsonMap;
   const outer = (object: JsonMap): ApiObject => object as unknown as ApiObject;
   const canonical = (object: JsonMap, known?: JsonMap): JsonMap => {
     const result = canonicalize(object, struct, known);
     return must(result.ok ? result.value.value : undefined, () => (result.ok ? '' : result.error));
+  };
+  const withoutIgnored = (object: ApiObject, old?: ApiObject): JsonMap => {
+    const kept = withoutIgnoredValues(view, inner(object), old && inner(old));
+    return kept === inner(object) ? kept : canonical(kept, inner(object));
+  };
+  /** An empty list is stored as null, so a client that sends it again has not changed an immutable field. */
+  const validateChange = (object: JsonMap, old: JsonMap): readonly FieldError[] => {
+    const errors = definition.validateUpdate?.(object, old) ?? [];
+    if (errors.length === 0) return errors;
+    const stored = withoutEmptyLists(object, struct.name);
+    return stored !== object && definition.validateUpdate?.(stored, old).length === 0 ? [] : errors;
   };
   const { countsGenerations = false } = definition;
   const { nameProblems, plainFinalizers = false } = definition;
@@ -222,7 +235,7 @@ function strategyOf(definition: KindDefinition, { kind, namespaced }: View, stru
       return outer(canonical(definition.defaults?.(declared) ?? declared, known));
     },
     prepareForCreate(object, context) {
-      const given = withoutDisabledFields(inner(object), struct);
+      const given = withoutDisabledFields(withoutIgnored(object), struct);
       let result = definition.prepareForCreate?.(given, context) ?? given;
       if (definition.newStatus !== undefined)
         result = withParts(result, { status: definition.newStatus(result, context) });
@@ -232,7 +245,10 @@ function strategyOf(definition: KindDefinition, { kind, namespaced }: View, stru
       return outer(canonical(result, inner(object)));
     },
     prepareForUpdate(object, old) {
-      const kept = keepStatus(withoutDisabledFields(inner(object), struct, inner(old)), inner(old));
+      const kept = keepStatus(
+        withoutDisabledFields(withoutIgnored(object, old), struct, inner(old)),
+        inner(old),
+      );
       // The result of applyDefaults is already canonical, so only changes by the kind need another pass.
       const prepared =
         definition.prepareForUpdate && canonical(definition.prepareForUpdate(kept, inner(old)), kept);
@@ -263,7 +279,8 @@ function strategyOf(definition: KindDefinition, { kind, namespaced }: View, stru
       // kube-apiserver prints an empty field path as `[]`.
       if (detail !== undefined)
         return { object: old, problems: [{ type: 'Forbidden', field: '[]', detail }] };
-      const next = withGeneration(canonical(part.take(inner(object), inner(old), context)), inner(old));
+      const taken = part.take(withoutIgnored(object, old), inner(old), context);
+      const next = withGeneration(canonical(taken), inner(old));
       return {
         object: outer(next),
         problems: [
@@ -287,7 +304,7 @@ function strategyOf(definition: KindDefinition, { kind, namespaced }: View, stru
         ...validateObjectMetaUpdate(inner(object), inner(old), metaRules),
         ...(checksGenerateName ? validateGenerateName(inner(object), metaRules) : []),
         ...(definition.validate?.(inner(object)) ?? []),
-        ...(definition.validateUpdate?.(inner(object), inner(old)) ?? []),
+        ...validateChange(inner(object), inner(old)),
       ];
     },
     validateStatusUpdate(object, old) {

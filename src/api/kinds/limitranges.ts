@@ -19,6 +19,13 @@ export const limitRanges: Resource = define('v1', 'limitranges', {
     const limits = listOf(spec['limits']).map((limit) => defaultLimit(mapOf(limit)));
     return withParts(object, { spec: { ...spec, limits } });
   },
+  prepareForCreate(object) {
+    // Kubernetes gives a LimitRange without a name a UUID.
+    const metadata = mapOf(object['metadata']);
+    return withParts(object, {
+      metadata: { ...metadata, name: textOf(metadata['name']) || metadata['uid'] },
+    });
+  },
   validate(object) {
     const errors = new FieldErrors();
     const seen = new Set<string>();

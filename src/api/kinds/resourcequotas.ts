@@ -44,7 +44,8 @@ export const resourceQuotas: Resource = define('v1', 'resourcequotas', {
     return errors.list;
   },
   validateUpdate(object, old) {
-    const scopesOf = (one: JsonMap): unknown => listOf(mapOf(one['spec'])['scopes']).map(textOf).toSorted();
+    const scopesOf = (one: JsonMap): unknown =>
+      [...new Set(listOf(mapOf(one['spec'])['scopes']).map(textOf))].toSorted();
     const errors = new FieldErrors();
     if (!equalJson(scopesOf(object), scopesOf(old))) {
       errors.invalid('spec.scopes', 'field is immutable', mapOf(object['spec'])['scopes'] ?? null);

@@ -1,7 +1,6 @@
 import { checkClaimSpec, claimWarnings } from '../storage/claim-spec.ts';
 import type { FieldError } from '../validation/field-error.ts';
 import { FieldErrors } from '../validation/field-errors.ts';
-import { checkAtMost100Percent, checkIntOrPercent, intOrPercentValue } from '../validation/int-or-percent.ts';
 import { equalJson, isMap, listOf, mapOf, textOf } from '../formats/json.ts';
 import type { JsonMap } from '../formats/json.ts';
 import { dnsLabelProblems } from '../validation/names.ts';
@@ -188,12 +187,6 @@ function checkUpdateStrategy(strategy: JsonMap, errors: FieldErrors): void {
     const shown = internalForm(strategy, 'apps/v1.StatefulSetUpdateStrategy');
     errors.invalid('spec.updateStrategy', "must be 'RollingUpdate' or 'OnDelete'", shown);
   } else if (isMap(rollingUpdate)) {
-    const { partition, maxUnavailable } = rollingUpdate;
-    errors.notNegative(`${field}.partition`, partition);
-    if (maxUnavailable === undefined) return;
-    checkIntOrPercent(maxUnavailable, `${field}.maxUnavailable`, errors);
-    if (intOrPercentValue(maxUnavailable) === 0)
-      errors.invalid(`${field}.maxUnavailable`, 'cannot be 0', maxUnavailable);
-    checkAtMost100Percent(maxUnavailable, `${field}.maxUnavailable`, errors);
+    errors.notNegative(`${field}.partition`, rollingUpdate['partition']);
   }
 }

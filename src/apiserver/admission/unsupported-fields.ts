@@ -1,4 +1,5 @@
 import { mapOf } from '../../api/formats/json.ts';
+import { findIgnoredValues } from '../../api/kinds/gated-fields.ts';
 import { templatePath } from '../../api/pods/template-path.ts';
 import { findingText, findUnsupported, nestRules } from '../../api/support/field-rule.ts';
 import type { FieldRule } from '../../api/support/field-rule.ts';
@@ -26,6 +27,7 @@ export function unsupportedFields(): AdmissionPlugin {
   return {
     handles: ({ subresource }) => subresource === '' || subresource === 'ephemeralcontainers',
     mutate({ resource, object, old, warn }) {
+      for (const { warning } of findIgnoredValues(resource, object, old)) warn(warning);
       const warnings = warningsOf(resource, object);
       if (warnings.length === 0) return object;
       const known = warningsOf(resource, old);
