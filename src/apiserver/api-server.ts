@@ -267,7 +267,9 @@ export class ApiServer {
    * adds itself again if it runs, but this one does not. Rejects with ApiError or EtcdError.
    */
   async withdrawEndpoint(host: string): Promise<boolean> {
-    const { etcd, advertise } = this.#options;
+    const { etcd, advertise, isOnOneMachine } = this.#options;
+    // There, a host does not identify a server, and the agents' relays skip a server that has stopped.
+    if (isOnOneMachine === true) return false;
     if (host === advertise.host) this.#stopPresence.abort();
     const others = await releaseAddress(etcd, host);
     if (others.length === 0) return false;
@@ -358,7 +360,7 @@ export class ApiServer {
     );
     const serviceAddress = new AddressRange(serviceCidrs[0]!).first;
     if (!announces) return;
-    const { serviceNodePort, serviceEndpoints = 'leased' } = this.#options;
+    const { serviceNodePort, serviceEndpoints = 'leased', isOnOneMachine } = this.#options;
     const endpointAddresses =
       serviceEndpoints === 'none'
         ? undefined
@@ -367,7 +369,7 @@ export class ApiServer {
           : countedAddresses(serviceEndpoints);
     const presence = { registries, advertise, serviceAddress, serviceNodePort, endpointAddresses };
     const announce = (each: AbortSignal): Promise<void> =>
-      maintainRegistration(this.#platform, { ...presence, missing: this.#missing }, each);
+      maintainRegistration(this.#platform, { ...presence, isOnOneMachine, missing: this.#missing }, each);
     void runContained(this.#platform, 'presence', announce, this.#stopPresence.signal);
   }
 }

@@ -1,4 +1,5 @@
 import type { EndpointSlice } from '../api/types/service.ts';
+import { isLoopback } from '../base/ip.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import { endpointSlices } from '../client/resources.ts';
 import type { Address } from '../platform/network.ts';
@@ -19,12 +20,17 @@ export async function findApiServers(client: ApiClient): Promise<readonly Addres
   return apiServersIn((await client.resource(endpointSlices).list(apiServerSlices)).items);
 }
 
-/** Returns the addresses in the API servers' EndpointSlices, or undefined if they have none. */
+/**
+ * Returns the addresses in the API servers' EndpointSlices, or undefined if they have none. Loopback addresses are
+ * published only for pods, because the hosts of such a cluster keep their configured servers.
+ */
 export function apiServersIn(slices: readonly EndpointSlice[]): readonly Address[] | undefined {
   const found = slices.flatMap(({ endpoints, ports }) =>
     (endpoints ?? []).flatMap(({ addresses }) =>
       (ports ?? []).flatMap(({ port }) =>
-        port === undefined ? [] : addresses.map((host) => ({ host, port })),
+        port === undefined
+          ? []
+          : addresses.filter((host) => !isLoopback(host)).map((host) => ({ host, port })),
       ),
     ),
   );

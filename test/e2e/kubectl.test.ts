@@ -432,12 +432,12 @@ describe('kubectl', requires('kubectl'), () => {
       return found.split(' ').toSorted().join() === addresses.join();
     });
     expect(await kubectl('delete', 'service', 'web', 'web2')).toContain('service "web2" deleted');
+    const listSlices = () =>
+      kubectl('get', 'endpointslices', '-o', 'name', '-l', 'kubernetes.io/service-name!=kubernetes');
     await eventually('the endpoints to be deleted', 5000, async () =>
-      (await kubectl('get', 'endpointslices', '-o', 'name')).startsWith(
-        'endpointslice.discovery.k8s.io/hello-',
-      ),
+      (await listSlices()).startsWith('endpointslice.discovery.k8s.io/hello-'),
     );
-    expect((await kubectl('get', 'endpointslices', '-o', 'name')).trim().split('\n')).toHaveLength(1);
+    expect((await listSlices()).trim().split('\n')).toHaveLength(1);
   });
 
   it('deletes a pod, which its controller replaces', async () => {

@@ -4,7 +4,7 @@ import { apiServices } from '../../api/kinds/apiservices.ts';
 import type { ServedResource } from '../../api/meta/resource.ts';
 import { isApiError } from '../../api/meta/status.ts';
 import type { ApiObject, NewObject } from '../../api/types/meta.ts';
-import type { DeleteOptions } from '../requests/delete-options.ts';
+import { unconditional } from '../requests/delete-options.ts';
 import type { Registries } from '../registry/registries.ts';
 import { ownWrites } from '../requests/write-options.ts';
 
@@ -40,14 +40,6 @@ const versionPriorities: Readonly<Record<string, number>> = {
   'v1.flowcontrol.apiserver.k8s.io': 21,
 };
 const [customGroupPriority, customVersionPriority, ownVersionPriority] = [1000, 100, 15];
-
-const unconditional: DeleteOptions = {
-  gracePeriodSeconds: undefined,
-  uid: undefined,
-  resourceVersion: undefined,
-  propagationPolicy: undefined,
-  dryRun: false,
-};
 
 /**
  * Maintains one APIService for each group version that this server serves. APIServices created by clients are

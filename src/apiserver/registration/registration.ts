@@ -40,6 +40,8 @@ export async function maintainRegistration(
     readonly serviceNodePort: number | undefined;
     /** If undefined, the service's endpoints are managed externally. */
     readonly endpointAddresses: EndpointAddresses | undefined;
+    /** Whether pods share this server's loopback interface. */
+    readonly isOnOneMachine?: boolean | undefined;
     /** Notified when this server is missing from the endpoints. */
     readonly missing?: Wakeup | undefined;
   },
@@ -49,7 +51,7 @@ export async function maintainRegistration(
   const { clock, logger } = platform;
   const lease = new IdentityLease(platform, registries);
   const endpoints =
-    endpointAddresses !== undefined && isReachable(advertise.host)
+    endpointAddresses !== undefined && (options.isOnOneMachine === true || isReachable(advertise.host))
       ? new EndpointReconciler(endpointAddresses, registries, advertise)
       : undefined;
   const missing = endpoints && options.missing;
@@ -73,7 +75,7 @@ export async function maintainRegistration(
   platform.lastingErrors?.clear('apiserver', 'registration');
 }
 
-/** Reports whether `host` can be an endpoint. Loopback addresses and DNS names cannot. */
+/** Reports whether `host` can be an endpoint for other machines. Loopback addresses and DNS names cannot. */
 function isReachable(host: string): boolean {
   return legacyIpProblems(host).length === 0 && !host.startsWith('127.') && host !== '::1';
 }

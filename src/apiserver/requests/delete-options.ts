@@ -17,6 +17,15 @@ export interface DeleteOptions {
   readonly dryRun: boolean;
 }
 
+/** The options of the server's own deletions. */
+export const unconditional: DeleteOptions = {
+  gracePeriodSeconds: undefined,
+  uid: undefined,
+  resourceVersion: undefined,
+  propagationPolicy: undefined,
+  dryRun: false,
+};
+
 const propagationPolicies = ['Foreground', 'Background', 'Orphan'] as const;
 type PropagationPolicy = (typeof propagationPolicies)[number];
 

@@ -10,7 +10,7 @@ import type { Address } from '../../platform/network.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';
 import { authorityKeyFile, tlsFiles } from '../../platform/os/net/tls.ts';
 import { makeDirectory, writeFileAtomically, removeDurably } from '../files/atomic-file.ts';
-import { tokenKeyFile, type ServerConfig } from '../supervisor/cluster-plan.ts';
+import { plannedServiceBlocks, tokenKeyFile, type ServerConfig } from '../supervisor/cluster-plan.ts';
 import { domainOf } from '../../cluster/cluster-network.ts';
 import { adminUser, serverComponents, serverUser } from '../../cluster/settings.ts';
 import { UserError } from '../../base/user-error.ts';
@@ -73,17 +73,19 @@ export async function saveJoinedServer(
 }
 
 /** Returns the names and addresses that a server's certificate must have. */
-function servedNamesOf(
-  { name, apiListen, serviceCidr, network }: ServerConfig,
+export function servedNamesOf(
+  { name, apiListen, bindHost, serviceCidr, network }: ServerConfig,
   access: ApiAccess,
 ): readonly string[] {
+  // Only the servers of `drydock up` have no bindHost.
+  const serviceBlocks = bindHost === undefined ? plannedServiceBlocks(serviceCidr) : [serviceCidr];
   const hosts = [
     name,
     apiListen.host,
     'localhost',
     '127.0.0.1',
     // The address and names by which pods reach the API server.
-    new AddressRange(serviceCidr).first,
+    ...serviceBlocks.map((block) => new AddressRange(block).first),
     ...['', '.default', '.default.svc', `.default.svc.${domainOf(network)}`].map(
       (domain) => `kubernetes${domain}`,
     ),
@@ -99,7 +101,11 @@ function readServingCertificate({ pkiDirectory }: ServerConfig): X509Certificate
 
 /** Reports whether the server's certificate is valid for a DNS name or an IP address. */
 export function isServedName(config: ServerConfig, host: string): boolean {
-  const certificate = readServingCertificate(config);
+  return coversHost(readServingCertificate(config), host);
+}
+
+/** Reports whether a certificate is valid for a DNS name or an IP address. */
+export function coversHost(certificate: X509Certificate, host: string): boolean {
   return (isIP(host) === 0 ? certificate.checkHost(host) : certificate.checkIP(host)) !== undefined;
 }
 

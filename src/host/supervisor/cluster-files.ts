@@ -15,7 +15,7 @@ import { diskError } from '../../platform/os/system-errors.ts';
 import { authorityKeyFile, tlsFiles, type TlsMaterial } from '../../platform/os/net/tls.ts';
 import { finishRenewals, loadCertificate } from '../pki/certificates.ts';
 import { UserError } from '../../base/user-error.ts';
-import { planCluster, type ClusterPlan, type SavedPlan, tokenKeyFile } from './cluster-plan.ts';
+import { agentsMax, planCluster, type ClusterPlan, type SavedPlan, tokenKeyFile } from './cluster-plan.ts';
 import { adminUser, proxyComponent, serverComponents, serverUser } from '../../cluster/settings.ts';
 import { savedPlanSchema } from '../files/config-schemas.ts';
 import { writeConfig } from '../files/config-file.ts';
@@ -28,6 +28,8 @@ import { saveNodeCertificate } from '../pki/node-certificate-files.ts';
 import { ensureTokenKey, requireTokenKey } from '../pki/token-key.ts';
 import { isValidNow } from '../pki/validity.ts';
 import { integerOption } from '../options.ts';
+import { readApiAccess } from '../server/api-access/api-access.ts';
+import { coversHost, servedNamesOf } from '../server/server-files.ts';
 import { checkDirectoryVersion, writeHostConfig } from '../files/directory-format.ts';
 
 /** The unparsed flags of `drydock up` that define the cluster. */
@@ -48,7 +50,7 @@ export interface PlanOptions {
  */
 export function loadOrPlan(dataDirectory: string, options: PlanOptions): ClusterPlan {
   const servers = integerOption('--servers', options.servers, 1, 5);
-  const agents = integerOption('--agents', options.agents, 1, 16);
+  const agents = integerOption('--agents', options.agents, 1, agentsMax);
   const basePort = integerOption('--base-port', options.basePort, 1024, 65_000);
   if (servers % 2 === 0) {
     throw new UserError(
@@ -148,7 +150,7 @@ function rejectOrphanedServers(dataDirectory: string): void {
 }
 
 /**
- * Creates the cluster CA and each process's certificates, unless they exist. Returns the administrator's
+ * Creates the cluster CA and each process's certificates, unless they are usable. Returns the administrator's
  * credentials.
  *
  * @throws UserError if the existing files are incomplete or inconsistent
@@ -163,7 +165,8 @@ export async function prepareCertificates(dataDirectory: string, plan: ClusterPl
     { hosts = [], holder }: { readonly hosts?: readonly string[]; readonly holder?: string } = {},
   ): Promise<TlsMaterial> => {
     const isStored = existsSync(join(directory, tlsFiles.cert));
-    if (!isStored || !isValidNow(new X509Certificate(loadCertificate(commonName, directory).cert))) {
+    const stored = isStored ? new X509Certificate(loadCertificate(commonName, directory).cert) : undefined;
+    if (stored === undefined || !isValidNow(stored) || !hosts.every((host) => coversHost(stored, host))) {
       const material = await issueCertificate(ca, {
         commonName,
         organizations: organization === undefined ? [] : [organization],
@@ -188,10 +191,12 @@ export async function prepareCertificates(dataDirectory: string, plan: ClusterPl
   for (const server of serverDirectories)
     requireKeyOfStore(server, join(dataDirectory, 'pki'), { authorityKey: clusterCa.key });
   const kubeletCa = await deriveCa(clusterCa, derivedCas.kubeletServing);
-  const prepareServer = async ({ name, pkiDirectory }: ClusterPlan['servers'][number]): Promise<void> => {
+  const prepareServer = async (server: ClusterPlan['servers'][number]): Promise<void> => {
+    const { name, pkiDirectory } = server;
+    const hosts = servedNamesOf(server, readApiAccess(join(dataDirectory, name), server));
     // Every server needs the CA key, because whichever one leads the controllers signs certificate requests.
     writeFileAtomically(join(pkiDirectory, authorityKeyFile), clusterCa.key);
-    await ensure(pkiDirectory, serverUser(name), 'system:masters', { hosts: localHostsOf(name) });
+    await ensure(pkiDirectory, serverUser(name), 'system:masters', { hosts });
     await ensureCaCertificate(pkiDirectory, clusterCa, derivedCas.kubeletServing);
     await ensureFrontProxyCertificate(pkiDirectory, clusterCa);
     for (const component of serverComponents)
@@ -206,7 +211,7 @@ export async function prepareCertificates(dataDirectory: string, plan: ClusterPl
       const request = {
         commonName,
         organizations: ['system:nodes'],
-        hosts: localHostsOf(nodeName),
+        hosts: ['127.0.0.1', 'localhost', nodeName],
         isServerOnly: true,
       };
       saveNodeCertificate(pkiDirectory, 'serving', await issueCertificate(kubeletCa, request));
@@ -231,10 +236,6 @@ export async function prepareCertificates(dataDirectory: string, plan: ClusterPl
   for (const { pkiDirectory } of plan.servers)
     writeFileAtomically(join(pkiDirectory, tokenKeyFile), tokenKey);
   return admin;
-}
-
-function localHostsOf(name: string): readonly string[] {
-  return ['127.0.0.1', 'localhost', name];
 }
 
 /** `encryptedServer` is the directory of a server with encrypted Secrets, which a new CA could not decrypt. */

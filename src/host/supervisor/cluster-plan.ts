@@ -39,11 +39,20 @@ export interface ClusterPlan {
 
 const host = '127.0.0.1';
 
+export const agentsMax = 16;
+
 /** Number of 127.N.0.0/16 blocks that a cluster reserves: two per agent, for Services and for pods. */
-export const loopbackBlocksPerCluster = 32;
+export const loopbackBlocksPerCluster = 2 * agentsMax;
 
 /** File name in each server's pki directory. All servers sign service account tokens with the same key. */
 export const tokenKeyFile = 'sa.key';
+
+/** Returns the CIDR in which each agent reaches Services, including the agents that a later start may add. */
+export function plannedServiceBlocks(serviceCidr: string): readonly string[] {
+  return Array.from({ length: agentsMax }, (_, i) =>
+    serviceCidr.replace(/(?<=^127\.)\d+/, (block) => String(Number(block) + i)),
+  );
+}
 
 /**
  * Lays out a cluster. API servers use ports from basePort, peers from basePort + 10 and kubelets from
@@ -94,9 +103,9 @@ export function planCluster(options: {
       podNetwork: 'loopback',
       apiServers: [...apiAddresses.slice(i % names.length), ...apiAddresses.slice(0, i % names.length)],
       kubeletListen: { host, port: basePort + 20 + i },
-      podCidr: `127.${loopbackBlock + 16 + i}.0.0/24`,
+      podCidr: `127.${loopbackBlock + agentsMax + i}.0.0/24`,
       serviceCidr,
-      serviceBlock: `127.${loopbackBlock + i}.0.0/16`,
+      serviceBlock: plannedServiceBlocks(serviceCidr)[i]!,
       failover: 'fast',
       pkiDirectory: join(dataDirectory, `agent-${i + 1}`, 'pki'),
     })),

@@ -1,5 +1,7 @@
 import { expect, it } from 'vitest';
 
+import { leasesPrefix } from '../../../src/apiserver/registration/endpoint-addresses.ts';
+import { apiServersIn } from '../../../src/cluster/api-servers.ts';
 import { Harness } from '../harness.ts';
 import { StoreClient } from '../store-client.ts';
 import { settle, testPlatform } from '../test-platform.ts';
@@ -42,4 +44,23 @@ it.each([
     await settle();
   }
   expect(await endpointsOf(last!)).toEqual(expected);
+});
+
+it('publishes a slice for each live server of one machine, which only pods use', async () => {
+  const etcd = new StoreClient();
+  let h: Harness;
+  for (const port of [16_440, 16_441, 16_442]) {
+    const more = { advertise: { host: '127.0.0.1', port }, isOnOneMachine: true };
+    h = await Harness.start({ etcd, platform: testPlatform(port), announces: true, more });
+    await settle();
+  }
+  const listSlices = async () => (await h.get('/apis/discovery.k8s.io/v1/endpointslices')).json['items'];
+  const listAddresses = async () =>
+    (await listSlices()).map(({ endpoints, ports }) => `${endpoints[0].addresses}:${ports[0].port}`);
+  expect(await listAddresses()).toEqual(['127.0.0.1:16440', '127.0.0.1:16441', '127.0.0.1:16442']);
+  expect(apiServersIn(await listSlices())).toBeUndefined();
+  await etcd.deleteRange({ key: `${leasesPrefix}127.0.0.1:16440` });
+  await h.platform.clock.advance(11_000);
+  await settle();
+  expect(await listAddresses()).toEqual(['127.0.0.1:16441', '127.0.0.1:16442']);
 });
