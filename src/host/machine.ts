@@ -1,9 +1,9 @@
-import { accessSync, constants, readFileSync, statfsSync } from 'node:fs';
+import { readFileSync, statfsSync } from 'node:fs';
 import { arch, cpus, release, totalmem, type } from 'node:os';
 
-import { canonicalQuantity } from '../api/formats/quantity.ts';
-import { fnv1a64 } from '../base/hash.ts';
+import { canonicalQuantity, formatQuantity, mustParseQuantity } from '../api/formats/quantity.ts';
 import type { KubeletOptions } from '../kubelet/kubelet-options.ts';
+import type { Reserved } from '../kubelet/node/allocatable.ts';
 
 /** The kubelet version that nodes report: the Kubernetes release whose behavior the kubelet implements. */
 const kubeletVersion = 'v1.36.0+drydock';
@@ -41,20 +41,15 @@ export function describeMachine(
   };
 }
 
-/** The world-writable tmpfs on Linux. */
-const memoryRoot = '/dev/shm';
-
-/**
- * Returns a tmpfs directory for the agent with the given data directory, so that its pods' Secrets never
- * reach a disk. Returns an empty object if the host has no writable tmpfs.
- */
-export function memoryDirectoryFor(directory: string): { readonly memoryDirectory?: string } {
-  try {
-    accessSync(memoryRoot, constants.W_OK);
-  } catch {
-    return {};
-  }
-  return { memoryDirectory: `${memoryRoot}/drydock-${fnv1a64(directory).toString(16)}` };
+/** Adds the host's huge pages to the reserved memory, because the kernel never uses them for ordinary pages. */
+export function withHugePages(
+  reserved: Reserved,
+  meminfo = readFirstLines('/proc/meminfo', Number.POSITIVE_INFINITY),
+): Reserved {
+  const pages = mustParseQuantity(`${/^Hugetlb:\s+(\d+) kB/m.exec(meminfo)?.[1] ?? 0}Ki`);
+  if (pages.nanos === 0n) return reserved;
+  const nanos = pages.nanos + mustParseQuantity(reserved.memory ?? '0').nanos;
+  return { ...reserved, memory: formatQuantity({ nanos, format: pages.format }) };
 }
 
 function osImage(): string {

@@ -87,7 +87,12 @@ export class Kubelet {
 
   get #directories(): PodWorkerContext['directories'] {
     const { dataDirectory, memoryDirectory = `${dataDirectory}/memory` } = this.#options;
-    return { disk: `${dataDirectory}/volumes`, memory: memoryDirectory };
+    const formerMemory = this.#options.formerMemoryDirectory;
+    return {
+      disk: `${dataDirectory}/volumes`,
+      memory: memoryDirectory,
+      ...(formerMemory !== undefined && { formerMemory }),
+    };
   }
 
   /**
@@ -224,6 +229,7 @@ export class Kubelet {
       resolvConf: this.#options.resolvConf,
       serviceAddress: this.#options.serviceAddress,
       directories: this.#directories,
+      filesMayVanish: this.#options.filesMayVanish,
       usedDirectories: new UsedDirectories(this.#platform, `${dataDirectory}/used-volumes`),
       timing,
     };
@@ -285,8 +291,11 @@ export class Kubelet {
       await listener.close();
       await runtime.shutdown();
       // Memory-backed volumes are needed only while containers run. Discard them as a power-off would.
-      if (!(await hasRunningContainers(runtime)))
-        await removePodDirectory(this.#platform, this.#directories.memory);
+      if (!(await hasRunningContainers(runtime))) {
+        const { memory, formerMemory } = this.#directories;
+        await removePodDirectory(this.#platform, memory);
+        if (formerMemory !== undefined) await removePodDirectory(this.#platform, formerMemory);
+      }
       logger.info('kubelet stopped');
     }
   }

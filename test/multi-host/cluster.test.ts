@@ -324,7 +324,7 @@ describe('a cluster of five hosts', requires('test-hosts'), () => {
     const state = async (): Promise<string> => {
       const found = await a1.run('sh', [
         '-c',
-        'ls /sys/class/net; ls /run/netns; ip route; nft list tables; pgrep -lx sleep; grep /drydock/ /proc/mounts',
+        'ls /sys/class/net; ls /run/netns; ip route; nft list tables; pgrep -lx sleep; grep /drydock/ /proc/mounts; find /sys/fs/cgroup -name kubepods',
       ]);
       return found.stdout;
     };

@@ -75,3 +75,60 @@ describe('containers on a node that is upgraded to the OCI runtime', { ...needs,
     );
   });
 });
+
+it(
+  'keeps memory volumes through an upgrade, and new ones through a logout',
+  { ...needs, timeout: 400_000 },
+  async () => {
+    const hosts = await TestHosts.create(1);
+    onTestFinished(() => hosts.close());
+    const [host] = hosts.all;
+    const [released, current] = [
+      releases.find(({ commit }) => commit === '7f718515').program,
+      programs.current,
+    ].map((program) => new TestCluster(host, [process.execPath, program]));
+    const client = [findTool('kubectl'), '--kubeconfig=/var/lib/drydock/server/kubeconfig'];
+    const kubectl = async (...args) => (await host.run('env', [...client, ...args])).stdout;
+    const shell = async (script) => (await host.run('sh', ['-c', script])).stdout;
+    const eventually = (args, expected) => expect.poll(() => kubectl(...args), patiently).toMatch(expected);
+    const expectFiles = (name, starts) => {
+      const script = 'test -s /var/run/secrets/kubernetes.io/serviceaccount/token && wc -l </m/starts';
+      return eventually(['exec', name, '--', 'sh', '-c', script], `${starts}\n`);
+    };
+    const run = async (name) => {
+      const command = ['sh', '-c', 'echo >>/m/starts; until rm /m/exit 2>&-; do sleep 1; done'];
+      const spec = {
+        terminationGracePeriodSeconds: 1,
+        securityContext: { runAsUser: 1000 },
+        containers: [{ name, image: 'host', command, volumeMounts: [{ name: 'm', mountPath: '/m' }] }],
+        volumes: [{ name: 'm', emptyDir: { medium: 'Memory' } }],
+      };
+      await eventually(['run', name, '--image=host', `--overrides=${JSON.stringify({ spec })}`], 'created');
+      await expectFiles(name, 1);
+    };
+    const unsafePods = async () =>
+      JSON.parse((await current.run(host, 'status', '--json')).stdout)
+        .problems.filter(({ what }) => what === 'pod restart')
+        .map(({ found }) => found.split(':')[0]);
+
+    await released.startServer(host);
+    let agent = released.launchAgent(host, true, []);
+    await agent.ready;
+    await run('old');
+    for (const name of ['old', 'new']) {
+      await agent.process.stop();
+      agent = current.launchAgent(host, false, []);
+      await agent.ready;
+      if (name === 'old') await run('new');
+      await eventually(['exec', name, '--', 'sh', '-c', 'echo exiting | tee /m/exit'], 'exiting');
+      await expectFiles(name, 2);
+    }
+    expect(await unsafePods()).toEqual(['default/old']);
+
+    // logind does this at the user's last logout.
+    await shell('find /dev/shm -user 1000 -delete');
+    await expectFiles('new', 2);
+    await kubectl('delete', 'pod', 'old');
+    expect([await unsafePods(), await shell('ls /dev/shm/*')]).toEqual([[], '']);
+  },
+);

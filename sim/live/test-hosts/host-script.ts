@@ -91,10 +91,10 @@ units /etc/systemd/system
 log /var/log
 lib /var/lib
 PLACES
-# Agents keep Secret volumes here, and remove those of pods that they do not know.
+# Released agents keep Secret volumes here, and remove those of pods that they do not know.
 mount -t tmpfs -o mode=1777 tmpfs /dev/shm
 # Pods that run on the machine itself would otherwise show in this host's mount table.
-for pod in $(grep -oE '/run/drydock(/pods|-user-namespaces)/[^/ ]+ ' /proc/mounts); do umount -n -l "$pod" 2>&- || :; done
+for pod in $(grep -oE '/run/drydock(/memory|(/pods|-user-namespaces)/[^/ ]+) ' /proc/mounts); do umount -n -l "$pod" 2>&- || :; done
 mount -t tmpfs -o mode=755 tmpfs /run
 
 if [ "$init" = systemd ]; then ${systemdScript} fi

@@ -75,6 +75,8 @@ export interface AgentAdapters extends NetworkAdapters, MaintenanceAdapters {
     | 'podPidsLimit'
     | 'allowedUnsafeSysctls'
     | 'memoryDirectory'
+    | 'formerMemoryDirectory'
+    | 'filesMayVanish'
     | 'logRoot'
     | 'rootDirectory'
     | 'credentialProviders'

@@ -21,9 +21,22 @@ export async function findLocalProblems(location: ClusterLocation): Promise<read
     const record = readProcessRecord(role);
     if (record === undefined || !isRelevant(role, record.directory, location)) continue;
     problems.push(...(await exitProblems(role, record)));
+    problems.push(...locationProblems(role, record));
     if (isRunning(record)) problems.push(...record.errors.map((error) => findingOf(machineName(), error)));
   }
   return problems;
+}
+
+export function isCleanedBySystem(directory: string): boolean {
+  return /^\/(tmp|run|dev\/shm|var\/(tmp|run|cache))(\/|$)/.test(directory);
+}
+
+/** Without a unit, a temporary directory is taken to be an experiment. */
+function locationProblems(role: HostRole, { directory }: ProcessRecord): readonly Finding[] {
+  if (!isCleanedBySystem(directory) || !existsSync(unitPath(role))) return [];
+  const cause = 'the system can delete files there at a reboot, at a logout, or when they are old';
+  const remedy = `set up the ${role} with a --data-dir below /var/lib`;
+  return [findingOf(machineName(), { component: 'data directory', object: directory, cause, remedy })];
 }
 
 /** A process that was started by hand with another directory may belong to another cluster. */

@@ -15,7 +15,8 @@ import { systemctl } from '../service.ts';
 import { setupRecordPaths } from '../setup-record.ts';
 import { environmentPath, isSystemdRunning, unitName, unitPath } from '../systemd.ts';
 import { kubeletRootPaths, removeKubeletRoot } from '../agent/kubelet-root.ts';
-import { memoryDirectoryFor } from '../machine.ts';
+import { memoryDirectoriesOf, removeMemoryDirectories } from '../agent/memory-directory.ts';
+import { removeSharedKernelState } from '../runtime/kernel-cleanup.ts';
 import { unmountBelow } from '../../kubelet/volumes/removal.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';
 import { checkDirectoryVersion } from '../files/directory-format.ts';
@@ -80,7 +81,7 @@ export function foreignPaths(): readonly string[] {
 
 /** Returns what an agent keeps for its pods outside its data directory. */
 function outsidePaths(agentDirectory: string): readonly string[] {
-  return [...Object.values(memoryDirectoryFor(agentDirectory)), ...kubeletRootPaths(agentDirectory)];
+  return [...memoryDirectoriesOf(agentDirectory), ...kubeletRootPaths(agentDirectory)];
 }
 
 /** Returns the units, the data directories and the program files that `uninstall` would remove. */
@@ -131,9 +132,11 @@ export async function uninstall(options: UninstallOptions): Promise<void> {
   const platform = createOsPlatform({ hostname: 'uninstall' });
   for (const directory of podDirectories(agentDirectory)) await unmountBelow(platform, directory);
   rejectMountPoints(await findMountPoints(paths));
+  if (agent !== undefined) await removeSharedKernelState(platform);
   await removeKubeletRoot(platform, agentDirectory);
   // List them again, because stopping and cleaning up create lock files.
   for (const path of installedPaths(options)) removeDurably(path);
+  await removeMemoryDirectories(platform, agentDirectory);
   for (const role of roles) removeDurably(processRecordPath(role));
   if (units.length > 0) await systemctl('daemon-reload');
 }

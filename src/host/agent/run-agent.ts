@@ -29,7 +29,7 @@ import { examineFirewalls } from '../firewall/find-firewalls.ts';
 import { detectAddress, isOwnAddress } from '../machine-address.ts';
 import { isMachineStopping } from '../machine-stopping.ts';
 import { readMachineUsage } from '../machine-usage.ts';
-import { describeMachine, memoryDirectoryFor } from '../machine.ts';
+import { describeMachine, withHugePages } from '../machine.ts';
 import { addNodeCertificateMetrics } from '../pki/certificate-metrics.ts';
 import { finishRenewals } from '../pki/certificates.ts';
 import { readNodeCertificate, nodeCertificateFiles } from '../pki/node-certificate-files.ts';
@@ -47,6 +47,7 @@ import { ensureValidClient, rejoinWithToken } from './reopen-agent.ts';
 import { upstreamServers } from './upstream-dns.ts';
 import { withDirectoryLocked } from '../../platform/locked-directory.ts';
 import { openKubeletRoot } from './kubelet-root.ts';
+import { openMemoryDirectory } from './memory-directory.ts';
 import { nodeTrustFiles } from '../pki/node-trust-files.ts';
 import { migrateDirectory } from '../files/directory-format.ts';
 
@@ -125,7 +126,8 @@ export async function runAgent(
       },
       machine: {
         ...describeMachine(directory, options.maxPods),
-        ...memoryDirectoryFor(directory),
+        ...(await openMemoryDirectory(platform, directory)),
+        filesMayVanish: true,
         logRoot,
         rootDirectory: await openKubeletRoot(platform, directory, config),
         providerId: options.providerId,
@@ -201,7 +203,7 @@ function withResources(config: AgentConfig, { reserved, eviction }: AgentStartOp
   const stored = config.eviction;
   return {
     ...config,
-    reserved: { ...config.reserved, ...reserved },
+    reserved: withHugePages({ ...config.reserved, ...reserved }),
     eviction: {
       ...stored,
       ...eviction,

@@ -24,6 +24,7 @@ import { Deadline } from './deadline.ts';
 import { kubeconfig } from '../files/kubeconfig.ts';
 import { openNodeRuntime } from '../runtime/node-runtime.ts';
 import { checkPortsFree, reserveLoopbackBlocks } from '../ports.ts';
+import { removeMemoryDirectories } from '../agent/memory-directory.ts';
 import { stopPods } from '../runtime/node-cleanup.ts';
 import { applyAll, isReady, readManifest, waitForNodes, waitForPods, waitForServices } from './verify.ts';
 
@@ -177,6 +178,7 @@ async function stopAgentPods(agents: ClusterPlan['agents'], dataDirectory: strin
           const containers = await runtime.listContainers();
           await Promise.all(containers.map(({ id }) => runtime.stopContainer(id, podGraceMillis)));
           await stopPods(runtime);
+          await removeMemoryDirectories(platform, directory);
         });
       } catch (error) {
         if (!(error instanceof DirectoryInUseError)) throw error;

@@ -123,6 +123,8 @@ export class PodWorker {
     const volumes = new PodVolumes(platform, {
       directory,
       memoryDirectory: `${directories.memory}/${uid}`,
+      formerMemoryDirectory: directories.formerMemory && `${directories.formerMemory}/${uid}`,
+      filesMayVanish: context.filesMayVanish,
       objects,
       usedDirectories: context.usedDirectories,
       capacity: context.capacity,

@@ -37,7 +37,11 @@ async function mountTmpfs(
   const size = Math.min(...limits.map((bytes = 0) => (bytes > 0 ? bytes : Infinity)));
   const target = await platform.files.resolve(path);
   const options = `nosuid,nodev,mode=1777,size=${size}`;
-  const problem = await runTool(platform, ['mount', '-n', '-t', 'tmpfs', '-o', options, 'tmpfs', target]);
+  const mount = (all: string) =>
+    runTool(platform, ['mount', '-n', '-t', 'tmpfs', '-o', all, 'tmpfs', target]);
+  // Linux has `noswap` since 6.4.
+  if ((await mount(`${options},noswap`)) === undefined) return;
+  const problem = await mount(options);
   if (problem !== undefined)
     platform.logger.warn('failed to mount tmpfs for emptyDir, using a directory', { path, problem });
 }

@@ -59,6 +59,17 @@ export async function writePayload(
   }
 }
 
+/** Reports whether every file of `payload` can still be reached in `directory`. */
+export async function hasAllFiles(
+  { files }: Platform,
+  directory: string,
+  payload: Payload,
+): Promise<boolean> {
+  for (const path of payload.keys())
+    if ((await files.describe(`${directory}/${path}`)) === undefined) return false;
+  return true;
+}
+
 export function isSamePayload(a: Payload, b: Payload | undefined): boolean {
   if (a.size !== b?.size) return false;
   return [...a].every(([path, { bytes, mode }]) => {

@@ -12,7 +12,8 @@ import type { Device, Mount } from '../runtime/runtime.ts';
 import { MountProbes } from './mount-probes.ts';
 import { NfsMounts } from './nfs-mounts.ts';
 import { applyFsGroup } from './ownership.ts';
-import { isSamePayload, writePayload } from './payload-writer.ts';
+import { hasAllFiles, isSamePayload, writePayload } from './payload-writer.ts';
+import { PodMemory } from './pod-memory.ts';
 import { volumeKinds } from './registry.ts';
 import { removePodDirectory } from './removal.ts';
 import { expandSubPath, resolveSubPath } from './sub-path.ts';
@@ -26,6 +27,9 @@ export interface PodVolumesOptions {
   readonly directory: string;
   /** The pod's own directory on tmpfs, which is created on demand. */
   readonly memoryDirectory: string;
+  /** Replaces `memoryDirectory` if an earlier release has created it. */
+  readonly formerMemoryDirectory?: string | undefined;
+  readonly filesMayVanish?: boolean | undefined;
   readonly objects: VolumeObjects;
   readonly usedDirectories: UsedDirectories;
   /** The node's capacity. */
@@ -35,6 +39,9 @@ export interface PodVolumesOptions {
 
 /** The result of `setUp` while only CSI volumes are missing. Their workers report their own failures. */
 export const waitingForDriver = 'waiting for a CSI driver to publish a volume';
+
+/** The minimum interval between two checks for deleted files, because a starting pod is synced many times. */
+const fileCheckMillisMin = 2000;
 
 /** The upstream plugins whose names differ from the field that selects them. */
 const pluginNames: Readonly<Record<string, string>> = {
@@ -75,6 +82,8 @@ export class PodVolumes {
   #isUnmounting = false;
   readonly #nfsMounts: NfsMounts;
   readonly #probes: MountProbes;
+  readonly #memory: PodMemory;
+  #fileCheckAtMillis = -Infinity;
 
   constructor(platform: Platform, options: PodVolumesOptions) {
     this.#platform = platform;
@@ -82,6 +91,7 @@ export class PodVolumes {
     this.#pins = new SubPathPins(platform, options.directory);
     this.#nfsMounts = new NfsMounts(platform);
     this.#probes = new MountProbes(platform);
+    this.#memory = new PodMemory(platform, options.memoryDirectory, options.formerMemoryDirectory);
   }
 
   /**
@@ -93,13 +103,18 @@ export class PodVolumes {
     const { clock, metrics } = this.#platform;
     let missing: string | undefined;
     let isPending = false;
+    const checksFiles =
+      this.#options.filesMayVanish === true && clock.monotonicMillis() >= this.#fileCheckAtMillis;
+    if (checksFiles) this.#fileCheckAtMillis = clock.monotonicMillis() + fileCheckMillisMin;
     // Continue after a failure, because the token volume comes last and must still be refreshed.
     for (const volume of mountedVolumesOf(pod)) {
       const startMillis = this.#ready.has(volume.name) ? undefined : clock.monotonicMillis();
       try {
+        if (checksFiles) await this.#restoreFiles(volume.name, pod);
         await this.#setUp(volume, pod);
         const ready = this.#ready.get(volume.name);
         isPending ||= ready === undefined;
+        if (ready !== undefined) this.#memory.reportIfUnsafe(pod, ready.path, mayHaveUserFiles(ready));
         // The workers of CSI volumes measure their own operations.
         if (ready === undefined || ready.driverStats !== undefined) continue;
       } catch (error) {
@@ -243,6 +258,7 @@ export class PodVolumes {
   stop(): void {
     this.#nfsMounts.stop();
     this.#probes.stop();
+    this.#memory.clearReport();
   }
 
   /** Removes all data that belongs to the pod. Idempotent. */
@@ -250,7 +266,7 @@ export class PodVolumes {
     this.stop();
     this.#ready.clear();
     await removePodDirectory(this.#platform, this.#options.directory);
-    await removePodDirectory(this.#platform, this.#options.memoryDirectory);
+    await this.#memory.remove();
     const { csi } = this.#options;
     if (csi !== undefined) this.#isUnmounting = !(await csi.release());
   }
@@ -266,6 +282,24 @@ export class PodVolumes {
     return volume;
   }
 
+  /** Writes a volume's files again if one was deleted. This needs neither the API server nor the source object. */
+  async #restoreFiles(name: string, pod: Pod): Promise<void> {
+    const { path = '', payload } = this.#ready.get(name) ?? {};
+    if (payload === undefined || (await hasAllFiles(this.#platform, path, payload))) return;
+    this.#platform.logger.warn('files of a volume were deleted, restoring them', {
+      pod: pod.metadata.name,
+      path,
+    });
+    await this.#write(pod, path, payload);
+  }
+
+  #write({ spec }: Pod, path: string, payload: Payload): Promise<void> {
+    const fsGroup = spec.securityContext?.fsGroup;
+    return writePayload(this.#platform, path, payload, async (written) => {
+      if (fsGroup !== undefined) await applyFsGroup(this.#platform, written, fsGroup, { readOnly: true });
+    });
+  }
+
   async #setUp(volume: Volume, pod: Pod): Promise<void> {
     const kind = volumeKinds.find(({ source }) => volume[source] !== undefined);
     if (kind === undefined) {
@@ -276,9 +310,8 @@ export class PodVolumes {
     // Only payload volumes can change after setup.
     if (before !== undefined && before.payload === undefined) return;
     const { objects, usedDirectories, capacity, csi } = this.#options;
-    const [directory, memoryDirectory] = [this.#options.directory, this.#options.memoryDirectory].map(
-      (each) => `${each}/${volume.name}`,
-    ) as [string, string];
+    const directory = `${this.#options.directory}/${volume.name}`;
+    const memoryDirectory = `${await this.#memory.locate()}/${volume.name}`;
     const platform = this.#platform;
     const content = await kind.prepare(volume, {
       platform,
@@ -303,9 +336,7 @@ export class PodVolumes {
       if (isSamePayload(payload, before?.payload)) return;
       for (const file of payload.keys()) checkPayloadPath(file);
       const path = content.isSecret ? memoryDirectory : directory;
-      await writePayload(platform, path, payload, async (written) => {
-        if (fsGroup !== undefined) await applyFsGroup(platform, written, fsGroup, { readOnly: true });
-      });
+      await this.#write(pod, path, payload);
       this.#ready.set(volume.name, { path, readOnly: true, payload });
       return;
     }
@@ -316,6 +347,11 @@ export class PodVolumes {
     }
     this.#ready.set(volume.name, { ...content, readOnly });
   }
+}
+
+/** Reports whether a user other than root may own files of the volume. */
+function mayHaveUserFiles({ payload }: ReadyVolume): boolean {
+  return payload === undefined || [...payload.values()].some(({ owner = 0 }) => owner !== 0);
 }
 
 function checkPayloadPath(path: string): void {

@@ -65,6 +65,8 @@ function volumesSuite(name: string, createWorld: () => Promise<RuntimeWorld>): v
       const volumes = new PodVolumes(platform, {
         directory: `${directory}/volumes/u1`,
         memoryDirectory: `${directory}/memory/u1`,
+        formerMemoryDirectory: `${directory}/former/u1`,
+        filesMayVanish: true,
         objects: objectsOf(objects),
         usedDirectories: new UsedDirectories(platform, `${directory}/used`),
         capacity: { cpu: '4', memory: '8Gi' },
@@ -105,6 +107,27 @@ function volumesSuite(name: string, createWorld: () => Promise<RuntimeWorld>): v
         await world.close();
       }
     };
+
+    it('writes a deleted file again, even if its Secret is gone', () =>
+      inWorld(async ({ world, objects, pod, read, hostPathOf }) => {
+        objects.secret = { key: btoa('value') };
+        const web = pod({ secret: { secretName: 's' } });
+        const path = await hostPathOf(web);
+        await world.platform.disk.remove(`${path}/..data/key`);
+        objects.secret = undefined;
+        await world.platform.clock.sleep(2100);
+        expect(await read(`${await hostPathOf(web)}/key`)).toBe('value');
+      }));
+
+    it('keeps the memory directory of an earlier release until the pod is removed', () =>
+      inWorld(async ({ world: { platform, directory }, objects, volumes, pod, hostPathOf }) => {
+        objects.secret = {};
+        const web = pod({ secret: { secretName: 's' } });
+        await platform.disk.makeDirectory(`${directory}/former/u1`);
+        expect(await hostPathOf(web)).toBe(`${directory}/former/u1/v`);
+        await volumes.tearDown();
+        expect(await hostPathOf(web)).toBe(`${directory}/memory/u1/v`);
+      }));
 
     it('creates a subPath with the mode of its volume', () =>
       inWorld(async ({ world, pod, hostPathOf }) => {

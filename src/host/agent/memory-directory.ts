@@ -1,0 +1,80 @@
+/**
+ * Chooses where an agent keeps Secrets, tokens and memory-backed emptyDirs. /dev/shm is unsafe on most hosts, because
+ * logind deletes a user's files there at their last logout (`RemoveIPC=` in logind.conf(5)), even in nested mounts.
+ */
+
+import { accessSync, constants, existsSync, lstatSync, readdirSync } from 'node:fs';
+
+import { fnv1a64 } from '../../base/hash.ts';
+import type { KubeletOptions } from '../../kubelet/kubelet-options.ts';
+import { runTool } from '../../kubelet/volumes/host-tools.ts';
+import { removePodDirectory } from '../../kubelet/volumes/removal.ts';
+import type { Platform } from '../../platform/platform.ts';
+
+/** One tmpfs for all agents of root. It is not in a data directory, so that those can still be removed or copied. */
+const privateRoot = '/run/drydock/memory';
+const sharedRoot = '/dev/shm';
+/** Exists on hosts with logind or elogind. */
+const logindDirectory = '/run/systemd/seats';
+
+/** Serializes the agents of a host. The lock is on the parent, because a mount replaces the directory itself. */
+const lockScript = `set -e; umask 077; mkdir -p ${privateRoot}; exec 9<${privateRoot}/..; flock 9`;
+/** /run itself is small and often `noexec`. Linux has `noswap` since 6.4. The argument is the agent's directory. */
+const mountScript = `${lockScript}
+mountWith() { mount -n -t tmpfs -o "nosuid,nodev,mode=700$1" drydock ${privateRoot}; }
+mountpoint -q ${privateRoot} || mountWith ,noswap 2>/dev/null || mountWith ''
+mkdir -p "$1"`;
+const unmountScript = `${lockScript}
+[ -z "$(ls -A ${privateRoot})" ] || exit 0
+! mountpoint -q ${privateRoot} || umount -n -l ${privateRoot}
+rmdir ${privateRoot}`;
+
+/** Prepares the directory of the agent in `directory`. Without `memoryDirectory`, it uses its data directory. */
+export async function openMemoryDirectory(
+  platform: Platform,
+  directory: string,
+): Promise<Pick<KubeletOptions, 'memoryDirectory' | 'formerMemoryDirectory'>> {
+  const [own, shared] = memoryDirectoriesOf(directory);
+  const isMounted = process.getuid?.() === 0 && (await mountPrivateRoot(platform, own));
+  if (!isMounted && isSharedRootSafe()) return { memoryDirectory: shared };
+  const isOwn = isOwnDirectory(shared);
+  const hasPods = isOwn && readdirSync(shared).length > 0;
+  if (isOwn && !hasPods) await platform.files.removeDirectory(shared);
+  return { ...(isMounted && { memoryDirectory: own }), ...(hasPods && { formerMemoryDirectory: shared }) };
+}
+
+/** Returns the memory directories that the agent in `directory` may have outside it. */
+export function memoryDirectoriesOf(directory: string): readonly [own: string, shared: string] {
+  const id = fnv1a64(directory).toString(16);
+  return [`${privateRoot}/${id}`, `${sharedRoot}/drydock-${id}`];
+}
+
+/** Discards the volumes of an agent whose pods have stopped. The last agent of the host also removes the tmpfs. */
+export async function removeMemoryDirectories(platform: Platform, directory: string): Promise<void> {
+  for (const path of [...memoryDirectoriesOf(directory), `${directory}/memory`].filter(isOwnDirectory))
+    await removePodDirectory(platform, path);
+  if (process.getuid?.() !== 0 || !existsSync(privateRoot)) return;
+  const problem = await runTool(platform, ['sh', '-c', unmountScript]);
+  if (problem !== undefined) platform.logger.warn('failed to remove the tmpfs for Secrets', { problem });
+}
+
+async function mountPrivateRoot(platform: Platform, own: string): Promise<boolean> {
+  const problem = await runTool(platform, ['sh', '-c', mountScript, 'sh', own]);
+  if (problem !== undefined) platform.logger.info('failed to mount a tmpfs for Secrets', { problem });
+  return problem === undefined;
+}
+
+/** Any user can create a directory or a link in /dev/shm. */
+function isOwnDirectory(path: string): boolean {
+  const found = existsSync(path) ? lstatSync(path) : undefined;
+  return found?.isDirectory() === true && found.uid === process.getuid?.();
+}
+
+function isSharedRootSafe(): boolean {
+  try {
+    accessSync(sharedRoot, constants.W_OK);
+  } catch {
+    return false;
+  }
+  return !existsSync(logindDirectory);
+}
