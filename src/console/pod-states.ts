@@ -1,5 +1,6 @@
 import { isPodReady, isPodTerminating } from '../api/pods/state.ts';
 import type { Pod } from '../api/types/pod.ts';
+import { claimsOf } from '../api/storage/binding.ts';
 
 /** The pod states that the console distinguishes by colour. */
 export const podStates = ['ready', 'starting', 'waiting', 'failing', 'leaving', 'ended'] as const;
@@ -59,7 +60,7 @@ export function needsAttention(pod: Pod): boolean {
 }
 
 /** Returns why a pod is not running, as reported by the scheduler or the kubelet. */
-export function notRunningReason({ status = {} }: Pod): string {
+export function notRunningReason({ metadata, spec, status = {} }: Pod): string {
   const scheduled = status.conditions?.find(({ type }) => type === 'PodScheduled');
   if (scheduled?.status === 'False') return scheduled.message ?? scheduled.reason ?? '';
   const containers = [...(status.initContainerStatuses ?? []), ...(status.containerStatuses ?? [])];
@@ -69,5 +70,10 @@ export function notRunningReason({ status = {} }: Pod): string {
   );
   const hasFailed =
     status.phase === 'Failed' || containers.some(({ state }) => (state?.terminated?.exitCode ?? 0) !== 0);
-  return reported ?? (hasFailed ? 'a container failed' : 'no scheduler has processed it yet');
+  if (reported !== undefined || hasFailed) return reported ?? 'a container failed';
+  const unprocessed = `the scheduler ${spec.schedulerName ?? 'default-scheduler'} has not placed it yet`;
+  const claims = claimsOf({ metadata, spec });
+  return claims.length === 0
+    ? unprocessed
+    : `${unprocessed}, and may be waiting for the volumes of ${claims.join(', ')}`;
 }

@@ -81,11 +81,21 @@ describe('the manual', { timeout: 900_000 }, () => {
       );
       const podProcesses = `pgrep -f '^sh -c while dat[e]'`;
       const before = await run(h3, podProcesses);
-      expect(await run(h3, `sh install.sh >&2 && ${podProcesses}`)).toBe(before);
+      expect(await run(h3, `sh install.sh --require-quorum >&2 && ${podProcesses}`)).toBe(before);
 
       // The guide to operations replaces this server.
       await h3.crash({ silently: true });
       await vi.waitFor(() => run(h1, 'kubectl label --overwrite --request-timeout 2s node h1 a=b'), 60_000);
+      const serverPid = 'systemctl show --value -p MainPID drydock-server';
+      const pid = await run(h1, serverPid);
+      for (const upgrade of [
+        'sh install.sh --require-quorum',
+        `echo n | script -qec 'sh install.sh' /dev/null`,
+      ])
+        expect(await run(h1, `${upgrade} 2>&1 || echo $?`)).toMatch(
+          /h3 does not respond[^]*Nothing was changed.*\s+1\s*$/,
+        );
+      expect(await run(h1, serverPid)).toBe(pid);
       await follow('docs/guides/operations.md');
 
       const readUid = () =>

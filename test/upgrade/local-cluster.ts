@@ -14,6 +14,7 @@ import { isBefore, releases, Workspace, type Build } from './builds.ts';
 import { expectReleasedFields } from './json-fields.ts';
 import { filesContaining } from './stored-files.ts';
 import { withVersion } from '../../src/host/files/directory-format.ts';
+import { findQuorumRisk } from '../../src/host/admin/quorum-check.ts';
 
 const servers = ['server-1', 'server-2', 'server-3'];
 const agent = 'agent-1';
@@ -44,6 +45,8 @@ export function testUpgrade(release, { basePort, loopbackBlock }) {
       const listConfigMaps = async (from: ApiClient) =>
         (await from.resource(configMaps).list({ namespace })).items;
 
+      const quorumRiskOf = (name: string) =>
+        findQuorumRisk(name, join(workspace.directory, 'cluster/kubeconfig'));
       const certs = (...args: string[]) =>
         workspace.run('current', 'certs', ...args, '--kubeconfig', 'cluster/kubeconfig');
 
@@ -110,9 +113,11 @@ export function testUpgrade(release, { basePort, loopbackBlock }) {
         try {
           await writer.progress(20, timeout);
           for (const [index, name] of servers.entries()) {
+            await vi.waitFor(async () => expect(await quorumRiskOf(name)).toBeUndefined(), polling);
             expect(await workspace.stop(name)).toBe(0);
             // From the second server on, the remaining quorum needs an upgraded member to work with a released one.
             await writer.progress(20, timeout);
+            if (index === 0) expect(await quorumRiskOf(servers[1])).toContain(`${name} does not respond`);
             start(name, 'current');
             await waitUntilServing(index);
             await writer.progress(20, timeout);

@@ -1,3 +1,5 @@
+import { join } from 'node:path';
+
 import type { Command } from 'commander';
 
 import { findQuorumRisk } from '../../host/admin/quorum-check.ts';
@@ -5,6 +7,9 @@ import { agentDirectoryOf, expectedDataDirectory, type HostRole } from '../../ho
 import { readTextIfExists } from '../../host/files/config-file.ts';
 import { checkDirectoryVersion } from '../../host/files/directory-format.ts';
 import { unitPath } from '../../host/systemd.ts';
+import { UserError } from '../../base/user-error.ts';
+import { readServerConfig } from '../../host/server/open-server.ts';
+import { kubeconfigFile } from '../../host/server/server-files.ts';
 
 /** The install script runs the hidden `drydock install-check` with the new program, before it changes anything. */
 export function addInstallCheckCommand(program: Command): void {
@@ -15,7 +20,10 @@ export function addInstallCheckCommand(program: Command): void {
     checkDirectoryVersion('agent', unitDirectoryOf('agent'));
   });
   command.command('quorum').action(async () => {
-    const risk = await findQuorumRisk(unitDirectoryOf('server'));
+    const directory = unitDirectoryOf('server');
+    const config = readServerConfig(directory);
+    if (config === undefined) throw new UserError(`${directory} has no server`);
+    const risk = await findQuorumRisk(config.name, join(directory, kubeconfigFile));
     if (risk === undefined) return;
     process.stdout.write(`${risk}\n`);
     // The script distinguishes this from a failure of the check.

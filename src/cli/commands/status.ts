@@ -50,12 +50,13 @@ export function addStatusCommand(program: Command): void {
         return;
       }
       const reached = isSilent ? [] : locations.map(({ apiListen }) => apiListen);
-      const [work, snapshots, found] = await Promise.all([
+      const [workloads, snapshots, found] = await Promise.all([
         isSilent || lostQuorum !== undefined ? undefined : queryWorkloads(platform, locations),
         admin && queryBackups(platform, reached),
         findClusterProblems(cluster, local),
       ]);
-      const problems = [...evictionProblems(work?.eviction), ...found];
+      const work = workloads?.work;
+      const problems = [...evictionProblems(work?.eviction), ...found, ...(workloads?.problems ?? [])];
       // Unless a problem explains why the servers cannot be queried, the error itself is more useful.
       if (failure !== undefined && problems.every(({ what }) => what === 'server' || what === 'API'))
         throw failure;

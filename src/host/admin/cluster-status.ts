@@ -11,7 +11,7 @@ import { compareStrings } from '../../base/order.ts';
 import { createApiClient } from '../../client/http-api-client.ts';
 import { keyOf } from '../../client/informer.ts';
 import * as resources from '../../client/resources.ts';
-import { type PodState, countPodStates, needsAttention, notRunningReason } from '../../console/pod-states.ts';
+import { type PodState, countPodStates, needsAttention } from '../../console/pod-states.ts';
 import {
   type Rollout,
   daemonSetRollout,
@@ -45,6 +45,7 @@ import { addressOfUrl } from '../kubeconfig/cluster-transport.ts';
 import { queryEviction, type EvictionStatus } from './eviction-delay.ts';
 import type { Finding } from './finding.ts';
 import { checkDirectoryVersion } from '../files/directory-format.ts';
+import { examineObjects } from './examine-objects.ts';
 
 /** Timeout for the tunnel status request. A server may first have to probe its nodes. */
 const tunnelsMillisMax = 3_000;
@@ -224,12 +225,13 @@ async function queryServers(
 }
 
 /**
- * Summarizes nodes and workloads. Returns undefined if no API server responds, as happens without a quorum.
+ * Summarizes nodes and workloads, and finds the problems of objects. Returns undefined if no API server responds,
+ * as happens without a quorum.
  */
 export async function queryWorkloads(
   platform: Platform,
   locations: readonly ServerLocation[],
-): Promise<WorkloadSummary | undefined> {
+): Promise<{ readonly work: WorkloadSummary; readonly problems: readonly Finding[] } | undefined> {
   const client = createApiClient(platform, {
     servers: locations.map(({ apiListen }) => apiListen),
     tls: 'mutual',
@@ -256,7 +258,8 @@ export async function queryWorkloads(
     const levels = nodes.map(({ metadata }) => metadata.labels?.['drydock.dev/isolation'] ?? 'unknown');
     const ready = nodes.filter(isNodeReady);
     const live = new Set(ready.filter((node) => !isNodeSuspect(node)).map(keyOf));
-    return {
+    const { problems, reasonOf } = await examineObjects(client, nodes, pods);
+    const work = {
       nodesReady: ready.length,
       nodeCount: nodes.length,
       suspect: ready.filter(isNodeSuspect).map(keyOf),
@@ -270,8 +273,9 @@ export async function queryWorkloads(
       pods: countPodStates(pods),
       eviction,
       rollouts: rollouts.filter(({ state }) => state !== 'done'),
-      needing: pods.filter(needsAttention).map((pod) => ({ pod: keyOf(pod), why: notRunningReason(pod) })),
+      needing: pods.filter(needsAttention).map((pod) => ({ pod: keyOf(pod), why: reasonOf(pod) })),
     };
+    return { work, problems };
   } catch (error) {
     if (!(error instanceof ApiError) && !(error instanceof NetworkError)) throw error;
     return undefined;

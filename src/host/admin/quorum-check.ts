@@ -1,16 +1,12 @@
 /** Checks whether the store keeps its quorum while one server is stopped. It uses only paths that all releases serve. */
 
-import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 import type { StoreMember } from '../../api/meta/store-members.ts';
-import { UserError } from '../../base/user-error.ts';
 import type { ListedMember } from '../../cluster/join/join-service.ts';
 import { fetchMemberStatus } from '../../cluster/server/member-status.ts';
 import type { MemberStatus } from '../../etcd/client/client.ts';
 import { addressOfUrl } from '../kubeconfig/cluster-transport.ts';
-import { readServerConfig } from '../server/open-server.ts';
-import { kubeconfigFile } from '../server/server-files.ts';
 import { connectToThisHost, requestJson } from './administrator.ts';
 import { queryMembership } from './backup-status.ts';
 
@@ -18,11 +14,9 @@ import { queryMembership } from './backup-status.ts';
 const attemptsMax = 4;
 const retryMillis = 1000;
 
-/** Returns why the quorum needs the server in `directory`, or undefined if it can stop. @throws UserError, NetworkError */
-export async function findQuorumRisk(directory: string): Promise<string | undefined> {
-  const config = readServerConfig(directory);
-  if (config === undefined) throw new UserError(`${directory} has no server`);
-  const admin = connectToThisHost({ kubeconfig: join(directory, kubeconfigFile) });
+/** Returns why the quorum needs the server `name`, or undefined if it can stop. @throws UserError, NetworkError */
+export async function findQuorumRisk(name: string, kubeconfig: string): Promise<string | undefined> {
+  const admin = connectToThisHost({ kubeconfig });
   const { members } = await queryMembership(admin);
   const servers = (await requestJson(admin, 'GET', '/debug/store/members')) as readonly StoreMember[];
   const addresses = servers.map(({ address }) => addressOfUrl(new URL(`https://${address}`)));
@@ -31,7 +25,7 @@ export async function findQuorumRisk(directory: string): Promise<string | undefi
     const statuses = await Promise.all(
       addresses.map((each) => fetchMemberStatus(admin.serverPlatform, each)),
     );
-    const risk = describeQuorumRisk(config.name, members, statuses, appliedIndex);
+    const risk = describeQuorumRisk(name, members, statuses, appliedIndex);
     if (risk === undefined || attempt === attemptsMax) return risk;
     await sleep(retryMillis);
   }

@@ -10,7 +10,13 @@ import type { Disk } from '../../platform/disk.ts';
 import { makeDurableDirectory, parentOf } from '../../platform/durable-directory.ts';
 import { DiskError } from '../../platform/errors.ts';
 import type { Platform } from '../../platform/platform.ts';
-import { readDurableFile, removeIfExists, writeFileAtomically } from '../runtime/files.ts';
+import {
+  listIfExists,
+  readDurableFile,
+  readFileIfExists,
+  removeIfExists,
+  writeFileAtomically,
+} from '../runtime/files.ts';
 import { findMountOf, readMountTable } from '../runtime/isolation/mount-table.ts';
 import { quote } from '../runtime/shell.ts';
 import { VolumeError, type VolumeDirectory } from './volume.ts';
@@ -23,6 +29,7 @@ interface Location {
 
 /** The owner of a directory in which volumes are provisioned. */
 const provisioner = 'provisioner';
+const provisionedName = /^pvc-[0-9a-f-]+$/;
 
 export class UsedDirectories {
   readonly #platform: Platform;
@@ -85,6 +92,20 @@ export class UsedDirectories {
     return this.record({ path: parentOf(path), owner: provisioner });
   }
 
+  /** Returns the paths of the provisioned volumes that exist on this node. */
+  async listProvisioned(): Promise<readonly string[]> {
+    const { disk } = this.#platform;
+    const paths: string[] = [];
+    for (const file of await listIfExists(disk, this.#directory)) {
+      const bytes = await readFileIfExists(disk, `${this.#directory}/${file}`);
+      const { owner, path } = bytes === undefined ? {} : parseRecord(bytes);
+      if (owner !== provisioner || typeof path !== 'string') continue;
+      for (const name of await listIfExists(disk, path))
+        if (provisionedName.test(name)) paths.push(`${path}/${name}`);
+    }
+    return paths;
+  }
+
   forget(path: string): Promise<void> {
     return removeIfExists(this.#platform.disk, this.#fileOf(path));
   }
@@ -115,19 +136,25 @@ export class UsedDirectories {
   async #read({ path, owner }: VolumeDirectory): Promise<Location | undefined> {
     const bytes = await readDurableFile(this.#platform.disk, this.#fileOf(path));
     if (bytes === undefined) return undefined;
-    try {
-      const { mountPoint, inode, owner: recordedOwner } = mapOf(JSON.parse(decodeUtf8(bytes)));
-      if (typeof mountPoint === 'string' && typeof inode === 'string')
-        return recordedOwner === owner ? { mountPoint, inode } : undefined;
-    } catch (error) {
-      if (!(error instanceof SyntaxError)) throw error;
-    }
+    const { mountPoint, inode, owner: recordedOwner } = parseRecord(bytes);
+    if (typeof mountPoint === 'string' && typeof inode === 'string')
+      return recordedOwner === owner ? { mountPoint, inode } : undefined;
     // A damaged record still shows that the directory was used.
     return { mountPoint: '/', inode: '' };
   }
 
   #fileOf(path: string): string {
     return `${this.#directory}/${fileNameOf(path)}`;
+  }
+}
+
+/** A damaged record has no fields. */
+function parseRecord(bytes: Uint8Array): Readonly<Record<string, unknown>> {
+  try {
+    return mapOf(JSON.parse(decodeUtf8(bytes)));
+  } catch (error) {
+    if (error instanceof SyntaxError) return {};
+    throw error;
   }
 }
 

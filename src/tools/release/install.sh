@@ -51,7 +51,7 @@ host_architecture() {
 }
 
 wrong_architecture() {
-  fail "$1 is for another architecture than this host's ($(host_architecture)): use an archive that was built on $(host_architecture)"
+  fail "$1 is for another architecture than this host's ($(host_architecture)): build one with \"npm run release -- --arch $(host_architecture)\""
 }
 
 damaged() { fail "$source is damaged ($1): copy it to this host again"; }
