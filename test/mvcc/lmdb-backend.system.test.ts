@@ -290,6 +290,17 @@ describe('LMDB on a real disk', () => {
     expect(await failure()).toBeUndefined();
   });
 
+  it('writes and rewrites with 16 GiB of address space', async () => {
+    const isFlushed = ({ flushed = 0 }) => flushed > 100;
+    const reports = await run(
+      `${directory}/db`,
+      'ulimit -v 16777216;',
+      (report, kill) => isFlushed(report) && kill(),
+      'rewrite',
+    );
+    expect(reports.some(isFlushed)).toBe(true);
+  });
+
   it('rejects a directory that is already open', async () => {
     const backend = await new LmdbBackends().open(`${directory}/db`);
     await expect(new LmdbBackends().open(`${directory}/db`)).rejects.toMatchObject({ code: 'ELOCKED' });

@@ -26,7 +26,7 @@ export function cgroupLimitBytes(read: (path: string) => string): number {
   return Math.min(...limits);
 }
 
-function readIfPossible(path: string): string {
+export function readIfPossible(path: string): string {
   try {
     return readFileSync(path, 'utf8');
   } catch (error) {

@@ -43,6 +43,7 @@ import { Block, blockPosition, scanBlocks, withViews } from './lmdb-block-list.t
 import { BlockReader, encodeBlocks } from './lmdb-block.ts';
 import type { RevisionRecord } from './lmdb-block.ts';
 import {
+  checkRoom,
   commitReason,
   copyEnvironment,
   copyFile,
@@ -644,6 +645,7 @@ export class LmdbBackend implements Backend {
     clearTimeout(this.#timer);
     this.#timer = undefined;
     this.#seal();
+    if (!this.#hasRoom()) return;
     const step = this.#finished;
     const blockWrites = this.#blockWrites;
     const valueWrites = this.#valueWrites;
@@ -675,6 +677,21 @@ export class LmdbBackend implements Backend {
       },
       async (error: unknown) => this.#fail(await commitReason(error)),
     );
+  }
+
+  /** Fails the backend if LMDB could not map the waiting writes. */
+  #hasRoom(): boolean {
+    let bytes = 0;
+    for (const write of this.#blockWrites) bytes += write.bytes?.length ?? 0;
+    for (const [name, value] of this.#valueWrites) bytes += name.length + (value?.length ?? 0);
+    try {
+      checkRoom(this.#directory, this.#environment, bytes);
+      return true;
+    } catch (error) {
+      if (error instanceof DiskError) this.#failWith(error);
+      else this.#fail(error);
+      return false;
+    }
   }
 
   #written(step: number): void {
@@ -712,6 +729,10 @@ export class LmdbBackend implements Backend {
       `cannot write the database ${this.#directory}: ${reason}; repair the disk and restart this member`,
       { cause },
     );
+    this.#failWith(error);
+  }
+
+  #failWith(error: DiskError): void {
     this.#error = error;
     for (const { done } of this.#flushes) done.reject(error);
     this.#flushes = [];

@@ -7,6 +7,7 @@ import type { Database, RootDatabase } from 'lmdb';
 
 import type { DiskFile } from '../../disk.ts';
 import { DiskError, replaceMemberRemedy } from '../../errors.ts';
+import { checkMapGrowth, chooseMapBytes, type MapStats } from './lmdb-map.ts';
 import { OsDisk } from './os-disk.ts';
 
 // The CommonJS build is one file, which loads faster than the 20 files of the ES module.
@@ -16,8 +17,6 @@ export const dataFile = 'data.mdb';
 /** The file into which a backend is copied before it replaces `dataFile`. */
 export const copyFile = 'copy.mdb';
 
-/** The size of the memory map. It reserves address space only; the file grows as needed. */
-const mapBytes = 64 * 1024 ** 3;
 /** The limits of one transaction of a copy. The event loop runs between transactions. */
 const copyBatchBytes = 2 * 1024 * 1024;
 const copyBatchEntries = 2000;
@@ -40,8 +39,8 @@ export async function openEnvironment(directory: string): Promise<Environment> {
   removeCopy(directory);
   await checkMetaPages(directory);
   try {
-    const root = openRoot(directory, 'directory');
-    const { pageSize, lastPageNumber } = root.getStats() as { pageSize: number; lastPageNumber: number };
+    const root = openRoot(directory, 'data');
+    const { pageSize, lastPageNumber } = root.getStats() as MapStats;
     const needed = (lastPageNumber + 1) * pageSize;
     const { size } = statSync(`${directory}/${dataFile}`);
     // Reading a page beyond the end of the file would kill the process with SIGBUS.
@@ -76,10 +75,11 @@ export async function copyEnvironment(
   let copy: Environment | undefined;
   let isComplete = false;
   try {
-    const target = (copy = withTables(openRoot(`${directory}/${copyFile}`, 'file')));
+    const target = (copy = withTables(openRoot(directory, 'copy')));
     let writes: (() => Promise<boolean>)[] = [];
     let bytes = 0;
     const commit = async (): Promise<void> => {
+      checkRoom(directory, target, bytes);
       // Each operation rejects along with the batch, so handle only the batch's error.
       await target.root.batch(() => writes.forEach((write) => void write().catch(() => {})));
       [writes, bytes] = [[], 0];
@@ -96,6 +96,7 @@ export async function copyEnvironment(
     isComplete = !isCancelled();
     return isComplete ? target : undefined;
   } catch (error) {
+    if (error instanceof DiskError) throw error;
     const cause = await commitReason(error);
     const reason = cause instanceof Error ? cause.message : String(cause);
     const message = `cannot rewrite the database ${directory}: ${reason}; free disk space for a copy of ${dataFile}`;
@@ -126,14 +127,21 @@ export function removeCopy(directory: string): void {
   for (const name of [copyFile, `${copyFile}-lock`]) rmSync(`${directory}/${name}`, { force: true });
 }
 
-function openRoot(path: string, layout: 'directory' | 'file'): RootDatabase<Counts, string> {
+/** Call this before each transaction, with the size of its data. @throws DiskError */
+export function checkRoom(directory: string, { root }: Environment, bytes: number): void {
+  checkMapGrowth(directory, root.getStats() as MapStats, bytes);
+}
+
+function openRoot(directory: string, file: 'data' | 'copy'): RootDatabase<Counts, string> {
+  // A copy becomes about as large as the data file, at most.
+  const fileBytes = statSync(`${directory}/${dataFile}`, { throwIfNoEntry: false })?.size ?? 0;
   return open<Counts, string>({
-    path,
+    path: file === 'copy' ? `${directory}/${copyFile}` : directory,
     // Otherwise lmdb treats a path that contains a dot as a file.
-    noSubdir: layout === 'file',
+    noSubdir: file === 'copy',
     encoding: 'json',
     maxDbs: 4,
-    mapSize: mapBytes,
+    mapSize: chooseMapBytes(directory, fileBytes),
     // Resolve a commit only after it is synced (L3 in lmdb-backend.ts).
     overlappingSync: false,
     // Start transactions only for our explicit batches (L1).

@@ -1,5 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 
+import { ownLimits } from './own-limits.ts';
+
 const microsPerSecond = 1e6;
 const millisPerSecond = 1000;
 
@@ -26,11 +28,11 @@ export function readProcessMetrics(): {
 
 function readLinuxMetrics(): { virtualBytes?: number; openFiles?: number; filesMax?: number } {
   try {
-    const limit = /^Max open files +(\d+)/m.exec(readFileSync('/proc/self/limits', 'utf8'))?.[1];
+    const filesMax = ownLimits.openFilesMax();
     const pages = /VmSize:\s+(\d+) kB/.exec(readFileSync('/proc/self/status', 'utf8'))?.[1];
     return {
       openFiles: readdirSync('/proc/self/fd').length,
-      ...(limit !== undefined && { filesMax: Number(limit) }),
+      ...(filesMax !== Infinity && { filesMax }),
       ...(pages !== undefined && { virtualBytes: Number(pages) * 1024 }),
     };
   } catch {
