@@ -21,8 +21,8 @@ import type { NamespaceSockets } from '../platform/namespace-sockets.ts';
 import type { Address, Listener } from '../platform/network.ts';
 import type { Platform } from '../platform/platform.ts';
 import type { ClusterZone } from './cluster-zone.ts';
-import { readAddresses, readQuery, writeResponse, writeQuery } from './dns-message.ts';
-import type { DnsResponse, DnsQuery, DnsRecord } from './dns-message.ts';
+import { readAddresses, readHeader, readQuery, writeResponse, writeQuery } from './dns-message.ts';
+import type { DnsResponse, DnsRecord } from './dns-message.ts';
 import { TcpSession } from './tcp-session.ts';
 import { Upstream, type UpstreamOptions } from './upstream.ts';
 
@@ -32,6 +32,8 @@ const ttlSecondsDefault = 5;
 const portAttemptsMax = 8;
 /** The maximum number of queries that wait for the caches. Further ones get no response. */
 const waitingMax = defineLimit('dns.waiting-queries', 4_096, [1, 4]);
+/** The longest chain of ExternalName Services that is followed, which also ends a loop. */
+const aliasesMax = 8;
 
 export interface DnsServerOptions extends UpstreamOptions {
   readonly listen: Address;
@@ -131,21 +133,34 @@ export class DnsServer {
       if (local === undefined) return (await this.#upstream.forward(message, transport)) ?? failure;
       if (!this.#options.isReady()) return failure;
       if (!('alias' in local)) return reply(local);
-      return reply({
-        code: 'NOERROR',
-        answers: [local.alias, ...(await this.#resolveAlias(local.alias.data, query))],
-      });
+      const records = await this.#resolveAlias(local.alias.data, query.type);
+      return records === undefined ? failure : reply({ code: 'NOERROR', answers: [local.alias, ...records] });
     } catch (error) {
       this.#containment.contain('request', error, { server: 'dns', transport });
       return failure;
     }
   }
 
-  /** Resolves the target of a CNAME, because stub resolvers do not follow aliases themselves. */
-  async #resolveAlias(name: string, { type }: DnsQuery): Promise<readonly DnsRecord[]> {
+  /**
+   * Resolves the target of a CNAME, because stub resolvers do not follow aliases themselves. Returns undefined after a
+   * failure, which the client must not mistake for a name without addresses.
+   */
+  async #resolveAlias(name: string, type: number, depth = 1): Promise<readonly DnsRecord[] | undefined> {
     const local = this.#options.zone.resolve(name, type);
-    if (local !== undefined) return 'alias' in local ? [local.alias] : local.answers;
-    const response = await this.#upstream.forward(writeQuery(0, name, type), 'udp');
-    return response === undefined ? [] : (readAddresses(response) ?? []);
+    if (local === undefined) return await this.#resolveOutside(writeQuery(0, name, type));
+    if (!('alias' in local)) return local.answers;
+    if (depth === aliasesMax) return undefined;
+    const records = await this.#resolveAlias(local.alias.data, type, depth + 1);
+    return records && [local.alias, ...records];
+  }
+
+  /** Repeats the query over TCP after a truncated response (RFC 2181 §9). */
+  async #resolveOutside(query: Uint8Array): Promise<readonly DnsRecord[] | undefined> {
+    for (const transport of ['udp', 'tcp'] as const) {
+      const response = await this.#upstream.forward(query, transport);
+      if (response === undefined || readHeader(response).isFailure) break;
+      if (!readHeader(response).isTruncated) return readAddresses(response);
+    }
+    return undefined;
   }
 }

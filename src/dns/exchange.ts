@@ -2,13 +2,16 @@
 
 import { deferred } from '../base/deferred.ts';
 import { formatIp, parseIp } from '../base/ip.ts';
+import type { Timer } from '../platform/clock.ts';
 import type { DatagramSocket, Datagrams } from '../platform/datagrams.ts';
 import type { Address } from '../platform/network.ts';
 import type { Platform } from '../platform/platform.ts';
 import { isResponseTo, withId } from './dns-message.ts';
 import { FrameReader, framed } from './frames.ts';
 
-const timeoutMillis = 2_000;
+export const exchangeMillisDefault = 2_000;
+/** A datagram is sent again at this interval, because it or its response may have been lost. */
+const resendMillis = 800;
 
 /** A socket for one query at a time. */
 export class UdpClient {
@@ -33,15 +36,23 @@ export class UdpClient {
   }
 
   /** Sends the query with a random ID, so that responses are hard to spoof. */
-  async query(query: Uint8Array): Promise<Uint8Array | undefined> {
+  async query(query: Uint8Array, timeoutMillis = exchangeMillisDefault): Promise<Uint8Array | undefined> {
     const sent = withId(query, this.#platform.random.integer(65_536));
     const response = deferred<Uint8Array | undefined>();
     this.#receive = (bytes) => {
       if (isResponseTo(sent, bytes)) response.resolve(bytes);
     };
     const timer = this.#platform.clock.setTimer(timeoutMillis, () => response.resolve(undefined));
-    this.#socket?.send(sent, this.#server);
-    return await response.promise.finally(() => timer.cancel());
+    let resend: Timer | undefined;
+    const send = (): void => {
+      this.#socket?.send(sent, this.#server);
+      resend = this.#platform.clock.setTimer(resendMillis, send);
+    };
+    send();
+    const received = await response.promise;
+    timer.cancel();
+    resend?.cancel();
+    return received;
   }
 
   async close(): Promise<void> {
@@ -55,9 +66,10 @@ export async function queryOverUdp(
   datagrams: Datagrams,
   server: Address,
   query: Uint8Array,
+  timeoutMillis = exchangeMillisDefault,
 ): Promise<Uint8Array | undefined> {
   const client = await UdpClient.open(platform, datagrams, server);
-  return await client.query(query).finally(() => client.close());
+  return await client.query(query, timeoutMillis).finally(() => client.close());
 }
 
 /** Rejects with a NetworkError if it cannot connect. */
@@ -65,6 +77,7 @@ export async function queryOverTcp(
   { network, clock }: Platform,
   server: Address,
   query: Uint8Array,
+  timeoutMillis = exchangeMillisDefault,
 ): Promise<Uint8Array | undefined> {
   const reader = new FrameReader();
   const response = deferred<Uint8Array | undefined>();

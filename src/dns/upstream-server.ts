@@ -29,8 +29,12 @@ export class UpstreamServer {
     return this.#checks.has(transport);
   }
 
-  async query(query: Uint8Array, transport: Transport): Promise<Uint8Array | undefined> {
-    const response = await this.#exchange(query, transport);
+  async query(
+    query: Uint8Array,
+    transport: Transport,
+    timeoutMillis: number,
+  ): Promise<Uint8Array | undefined> {
+    const response = await this.#exchange(query, transport, timeoutMillis);
     if (response === undefined && !this.#isClosed && !this.isSilent(transport)) {
       this.#check(query, transport).catch((error: unknown) =>
         this.#platform.containment.contain('background-task', error, { task: 'upstream-dns' }),
@@ -67,11 +71,15 @@ export class UpstreamServer {
       this.#platform.lastingErrors?.clear('dns', `resolver ${this.address.host}`);
   }
 
-  async #exchange(query: Uint8Array, transport: Transport): Promise<Uint8Array | undefined> {
+  async #exchange(
+    query: Uint8Array,
+    transport: Transport,
+    timeoutMillis?: number,
+  ): Promise<Uint8Array | undefined> {
     try {
       const response = await (transport === 'udp' && this.#datagrams !== undefined
-        ? queryOverUdp(this.#platform, this.#datagrams, this.address, query)
-        : queryOverTcp(this.#platform, this.address, query));
+        ? queryOverUdp(this.#platform, this.#datagrams, this.address, query, timeoutMillis)
+        : queryOverTcp(this.#platform, this.address, query, timeoutMillis));
       if (response !== undefined) this.#stopChecks(transport);
       return response;
     } catch (error) {

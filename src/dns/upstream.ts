@@ -6,6 +6,7 @@ import type { Datagrams } from '../platform/datagrams.ts';
 import type { Address } from '../platform/network.ts';
 import type { Platform } from '../platform/platform.ts';
 import { readAddresses, readHeader, readQuery, withId, withoutCookie, writeResponse } from './dns-message.ts';
+import { exchangeMillisDefault } from './exchange.ts';
 import { ResponseCache } from './response-cache.ts';
 import { UpstreamServer, type Transport } from './upstream-server.ts';
 
@@ -15,6 +16,8 @@ export const resolvedStub = '127.0.0.53';
 const pendingMax = 4_096;
 /** How long the list of the host's resolvers is used before it is read again. */
 const refreshMillis = 1_000;
+/** The last working server may use the rest of this time. It ends just before the 5 s that glibc and musl wait. */
+const lookupMillis = 4_800;
 
 export interface UpstreamOptions {
   /** If undefined, queries are served and forwarded over TCP only. */
@@ -97,11 +100,16 @@ export class Upstream {
   async #queryServers(query: Uint8Array, transport: Transport): Promise<Uint8Array | undefined> {
     const rankOf = (server: UpstreamServer): number => Number(server.isSilent(transport));
     const servers = this.#servers.toSorted((a, b) => rankOf(a) - rankOf(b));
+    const { clock } = this.#platform;
+    const endMillis = clock.monotonicMillis() + lookupMillis;
+    const lastWorking = servers.findLast((server) => !server.isSilent(transport));
     let failure: Uint8Array | undefined;
     let withheld = 0;
     for (const server of servers) {
       if (this.#isClosed || (failure !== undefined && server.isSilent(transport))) break;
-      const response = await server.query(query, transport);
+      const restMillis =
+        server === lastWorking && failure === undefined ? endMillis - clock.monotonicMillis() : 0;
+      const response = await server.query(query, transport, Math.max(exchangeMillisDefault, restMillis));
       if (response === undefined) continue;
       if (readHeader(response).isFailure) failure ??= response;
       else if (this.#options.sharesLoopback !== true && isOnlyForHost(server.address, response)) withheld++;

@@ -191,6 +191,34 @@ describe('a DNS server', () => {
     expect(await resolver.resolve4(serverName)).toEqual(['10.244.1.1']);
   });
 
+  it.each([
+    ['a truncated response', 'large.test', 100],
+    ['another ExternalName', 'second.default.svc.cluster.local', 100],
+    ['SERVFAIL', 'broken.test', 'ESERVFAIL'],
+    ['a loop', 'first.default.svc.cluster.local', 'ESERVFAIL'],
+  ])('handles an ExternalName that leads to %s', async (_, target, expected) => {
+    const answers = Array.from({ length: 100 }, (__, i) => ({
+      type: 'A',
+      name: 'large.test',
+      data: `192.0.2.${i}`,
+    }));
+    const outside = await open({
+      resolve: (name) =>
+        name === 'large.test' ? { code: 'NOERROR', answers } : { code: 'SERVFAIL', answers: [] },
+    });
+    const services = new ObjectStore();
+    for (const [name, externalName] of Object.entries({ first: target, second: 'large.test' }))
+      services.set(`default/${name}`, serviceOf({ type: 'ExternalName', externalName }, name));
+    const { resolver } = await open(zoneWith(services), { upstream: [outside.address] });
+    const result = resolver.resolve4('first.default.svc.cluster.local');
+    expect(
+      await result.then(
+        ({ length }) => length,
+        ({ code }) => code,
+      ),
+    ).toBe(expected);
+  });
+
   it('responds with SERVFAIL to a query that throws, and keeps serving', async () => {
     const zone = zoneWith();
     const resolve = (name, type) => {

@@ -67,6 +67,16 @@ it('waits for a dead server only once, publishes it, and returns to it when it r
   });
 });
 
+it.each([
+  [1, '10.0.0.1 after 1 s'],
+  [5, '10.0.0.1 after 4 s'],
+  [Infinity, 'undefined after 5 s'],
+])('repeats a query to the only server when %d datagrams are lost', (lost, expected) => {
+  let received = 0;
+  const lossy = (query) => (++received > lost ? giving('10.0.0.1')(query) : undefined);
+  return withServers({ [first]: lossy }, async ({ lookUp }) => expect(await lookUp('a.test')).toBe(expected));
+});
+
 it('keeps preferring a server that is silent for only one name', () => {
   const picky = (query) => (query.name === 'broken.test' ? undefined : giving('10.0.0.1')(query));
   return withServers({ [first]: picky, [second]: giving('10.0.0.2') }, async ({ lookUp, clock }) => {
