@@ -33,6 +33,12 @@ export interface Network {
   readonly streams: Streams;
 }
 
+/** An incremental hash computation. */
+interface Hash {
+  update(bytes: Uint8Array): void;
+  digest(): Uint8Array;
+}
+
 export interface Platform {
   /** The name of this host, which is unique in its cluster. */
   readonly hostname: string;
@@ -48,6 +54,8 @@ export interface Platform {
   readonly metrics?: Metrics | undefined;
   /** What `drydock status` shows of this process. Absent where `metrics` is. */
   readonly lastingErrors?: LastingErrors | undefined;
+  /** A native SHA-256, for large inputs. Absent where `metrics` is. */
+  readonly createSha256?: (() => Hash) | undefined;
   /** The simulator's fault injection hooks. They do nothing in production. */
   readonly faults: FaultPoints;
   /** Gives the simulator read access to internal state, such as a cache that it compares with its source. */

@@ -11,6 +11,8 @@
  * - O5: closing a listener closes its connections, and leaves nothing that keeps the process alive.
  */
 
+import { createHash } from 'node:crypto';
+
 import { Metrics } from '../../base/metrics.ts';
 import { addProcessMetrics } from '../../base/process-metrics.ts';
 import { noFaultPoints } from '../fault-points.ts';
@@ -80,6 +82,7 @@ export function createOsPlatform(options: OsPlatformOptions): OsPlatform {
     containment,
     metrics,
     lastingErrors,
+    createSha256: () => createHash('sha256'),
     faults: noFaultPoints,
     retireConnections: () => http.retireConnections(),
   };

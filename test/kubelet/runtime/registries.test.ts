@@ -110,8 +110,8 @@ describe('mirrors', () => {
     const [good, own] = [await start(), await start()];
     expect(await pull(`${own.host}/a/b:1`, mirrorsOf('*', ...bad, good))).toBe(imageId);
     expect(good.requests[0].url).toBe(`/v2/a/b/manifests/1?ns=${encodeURIComponent(own.host)}`);
-    // Status 503 is retried twice, because a mirror may be the only source of the image.
-    expect([...bad, good, own].map(({ requests }) => requests.length)).toEqual([3, 1, 1, 3, 0]);
+    // Status 503 and a reset are retried twice, because a mirror may be the only source of the image.
+    expect([...bad, good, own].map(({ requests }) => requests.length)).toEqual([3, 1, 3, 3, 0]);
   });
 
   it('fall back to the registry, without the rewrite, unless that is disabled', async () => {
@@ -206,6 +206,56 @@ describe('a transient server error', () => {
     });
     expect(await pull(`${host}/a`)).toBe(imageId);
     expect(failures).toEqual([]);
+  });
+});
+
+describe.each([
+  ['before the headers', (request) => request.socket.resetAndDestroy()],
+  ['in the body', (request) => request.socket.end('HTTP/1.1 200 OK\r\ncontent-length: 9\r\n\r\n')],
+])('a connection that breaks %s', (_, breakOff) => {
+  it.each(['/token', '/manifests/', digestOf(layerFile)])('is retried for %s', async (path) => {
+    const failures = [breakOff];
+    const { host } = await start((request, response) => {
+      const isAllowed = path === '/token' || 'authorization' in request.headers;
+      const failure = isAllowed && request.url!.includes(path) ? failures.shift() : undefined;
+      (failure ?? withTokens(content))(request, response);
+    });
+    expect(await pull(`${host}/a`)).toBe(imageId);
+    expect(failures).toEqual([]);
+  });
+});
+
+describe('the layers of an image', () => {
+  const layers = [...'abcada'].map((path) => tar([{ path, bytes: Buffer.from(path) }]));
+  const files = imageLayout('app', layers).slice(2);
+
+  /** Starts a registry that withholds all layers until three are requested, and then passes those to `release`. */
+  function startWithholding(release) {
+    const held = [];
+    const handle: Handler = ({ url }, response) => {
+      const file = files.find((each) => url!.includes(digestOf(each))) ?? files.at(-1);
+      if (file === files[0] || file === files.at(-1) || held.length === 3)
+        return void response.end(file.bytes);
+      if (held.push({ file, response }) === 3) held.toReversed().forEach(release);
+    };
+    return start(withTokens(handle));
+  }
+  const countOf = ({ requests }, part) => requests.filter(({ url }) => url.includes(part)).length;
+
+  it('download in parallel with one token, and a repeated one only once', async () => {
+    const registry = await startWithholding(({ file, response }) => response.end(file.bytes));
+    expect(await pull(`${registry.host}/a`)).toBe(digestOf(files[0]));
+    expect([countOf(registry, '/token'), countOf(registry, '/blobs/')]).toEqual([1, 5]);
+    expect(readdirSync(join(directory, 'images', 'blobs'))).toHaveLength(1);
+  });
+
+  it('download three at most, which stop when one fails', async () => {
+    const registry = await startWithholding(({ file, response }) => {
+      if (file === files[1]) response.writeHead(404).end();
+    });
+    await expect(pull(`${registry.host}/a`)).rejects.toThrow('not found');
+    expect(countOf(registry, '/blobs/')).toBe(4);
+    expect(await pull(`${registry.host}/a`)).toBe(digestOf(files[0]));
   });
 });
 

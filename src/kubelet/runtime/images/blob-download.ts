@@ -4,6 +4,7 @@ import { sha256 } from '@noble/hashes/sha2.js';
 import { toHex } from '../../../base/bytes.ts';
 import type { Disk } from '../../../platform/disk.ts';
 import { DiskError } from '../../../platform/errors.ts';
+import type { Platform } from '../../../platform/platform.ts';
 import { removeIfExists } from '../files.ts';
 import { RuntimeError } from '../runtime.ts';
 import type { Descriptor } from './manifest.ts';
@@ -15,11 +16,15 @@ export interface ImageSource {
   blob(digest: string, start: number): AsyncIterable<Uint8Array>;
   /** Stops using the endpoint that supplied the last blob. Returns false if there is no other. */
   abandonEndpoint?(): boolean;
+  /** Returns a source for a concurrent download. Absent if this one supports several at once. */
+  fork?(): ImageSource;
+  /** Aborts the download in progress. */
+  close?(): void;
 }
 
 const chunkBytes = 1024 * 1024;
 const draftSuffix = '.draft';
-/** The number of interrupted downloads that are retained besides the current one. */
+/** The number of interrupted downloads that are retained besides those of the current image. */
 const draftsMax = 8;
 
 export function digestOf(bytes: Uint8Array): string {
@@ -32,50 +37,78 @@ export function blobPath(directory: string, digest: string): string {
 
 /** Downloads a blob of the image `name` into `directory` and verifies it, unless it is already there. */
 export async function downloadBlob(
-  disk: Disk,
+  platform: Platform,
   directory: string,
   source: ImageSource,
   blob: Descriptor,
   name: string,
 ): Promise<void> {
   const path = blobPath(directory, blob.digest);
-  if (await disk.exists(path)) return;
+  const found = await downloadDraft(platform, directory, source, blob, name);
+  if (found === path) return;
+  await platform.disk.rename(found, path);
+  await platform.disk.syncDirectory(directory);
+}
+
+/** Like `downloadBlob`, but leaves a new download as a draft, for a blob that is needed only briefly. Returns its path. */
+export async function downloadDraft(
+  platform: Platform,
+  directory: string,
+  source: ImageSource,
+  blob: Descriptor,
+  name: string,
+): Promise<string> {
+  const { disk } = platform;
+  const path = blobPath(directory, blob.digest);
+  if (await disk.exists(path)) return path;
   const draft = path + draftSuffix;
-  await disk.makeDirectory(directory);
-  await removeDrafts(disk, directory, draftsMax, draft);
   for (;;) {
     const isResumed = await disk.exists(draft);
-    const damage = await completeDraft(disk, draft, source, blob).catch(async (error: unknown) => {
+    const damage = await completeDraft(platform, draft, source, blob).catch(async (error: unknown) => {
       // A draft must not keep a disk full.
       if (error instanceof DiskError) await removeIfExists(disk, draft);
       throw error;
     });
-    if (damage === undefined) break;
+    if (damage === undefined) return draft;
     await disk.remove(draft);
     // The damage may be in the earlier part, for example after a power failure.
     if (!isResumed && source.abandonEndpoint?.() !== true)
       throw new RuntimeError('ImagePull', `image "${name}" is damaged: ${damage}`);
   }
-  await disk.rename(draft, path);
-  await disk.syncDirectory(directory);
+}
+
+/** Prepares `directory` for the download of `blobs`. */
+export async function prepareDownloads(
+  disk: Disk,
+  directory: string,
+  blobs: readonly Descriptor[],
+): Promise<void> {
+  await disk.makeDirectory(directory);
+  const current = blobs.map(({ digest }) => blobPath(directory, digest) + draftSuffix);
+  await removeDrafts(disk, directory, draftsMax, current);
 }
 
 /** Removes the interrupted downloads in `directory`, apart from `current` and `retained` others. */
-export async function removeDrafts(disk: Disk, directory: string, retained = 0, current = ''): Promise<void> {
+export async function removeDrafts(
+  disk: Disk,
+  directory: string,
+  retained = 0,
+  current: readonly string[] = [],
+): Promise<void> {
   const paths = (await disk.list(directory)).map((name) => `${directory}/${name}`);
-  const drafts = paths.filter((path) => path.endsWith(draftSuffix) && path !== current);
+  const drafts = paths.filter((path) => path.endsWith(draftSuffix) && !current.includes(path));
   for (const path of drafts.slice(retained)) await removeIfExists(disk, path);
 }
 
 /** Appends the missing bytes to a draft. Returns what is wrong with the result, if anything. */
 async function completeDraft(
-  disk: Disk,
+  { disk, createSha256 }: Platform,
   path: string,
   source: ImageSource,
   { digest, size }: Descriptor,
 ): Promise<string | undefined> {
   const file = await disk.open(path, (await disk.exists(path)) ? 'update' : 'create');
-  const hash = sha256.create();
+  const hash = createSha256?.() ?? sha256.create();
   let offset = 0;
   try {
     for await (const chunk of chunksOf(disk, path, 0)) {

@@ -14,6 +14,7 @@ export class EndpointClient {
   readonly #endpoint: Endpoint;
   readonly #http: RegistryHttp;
   readonly #credentialsAt: (host: string) => readonly RegistryCredentials[];
+  readonly #createSibling: () => EndpointClient;
   /** The Authorization headers, by origin. */
   readonly #authorizations = new Map<string, string>();
   #root: URL;
@@ -25,6 +26,16 @@ export class EndpointClient {
     this.#root = endpoint.root;
     this.#http = new RegistryHttp(platform, (host) => tlsAt(registries, endpoint, host));
     this.#credentialsAt = (host) => credentialsAt(registries, keyring, endpoint, host);
+    this.#createSibling = () => new EndpointClient(platform, registries, endpoint, keyring);
+  }
+
+  /** Returns a client for a concurrent request, which starts with this one's scheme and logins. */
+  fork(): EndpointClient {
+    const fork = this.#createSibling();
+    fork.#root = this.#root;
+    fork.#hasResponded = this.#hasResponded;
+    for (const [origin, header] of this.#authorizations) fork.#authorizations.set(origin, header);
+    return fork;
   }
 
   /** The repository's URL. */

@@ -10,9 +10,11 @@ import {
   chunksOf,
   digestOf,
   downloadBlob,
+  prepareDownloads,
   removeDrafts,
   type ImageSource,
 } from './blob-download.ts';
+import { downloadLayers } from './layer-downloads.ts';
 import { LayerTools } from './layer-tools.ts';
 import type { LayerToolsOptions } from './layer-tools.ts';
 import { removeLayer, unpackLayer } from './layer-unpacker.ts';
@@ -238,7 +240,7 @@ export class ImageStore {
   }
 
   async #pullFromRegistry(reference: ImageReference, keyring: Keyring | undefined): Promise<string> {
-    const registry = new RegistryClient(
+    const registry = RegistryClient.create(
       this.#platform,
       reference,
       this.#options.registries ?? noRegistries,
@@ -325,20 +327,21 @@ export class ImageStore {
     if ('manifests' in parsed)
       throw new RuntimeError('ImagePull', `${name} has nested image indexes, which are not supported`);
     const { config, layers } = parsed;
-    await downloadBlob(this.#platform.disk, this.#blobs, source, config, name);
+    await prepareDownloads(this.#platform.disk, this.#blobs, [config, ...layers]);
+    await downloadBlob(this.#platform, this.#blobs, source, config, name);
+    const missing: (Descriptor & { readonly path: string; readonly lower: readonly string[] })[] = [];
     const layerNames: string[] = [];
     let chain = `format ${layerFormat}`;
     for (const layer of layers) {
       chain = digestOf(encodeUtf8(`${chain} ${layer.digest}`));
       const layerName = chain.slice('sha256:'.length).slice(0, layerNameLength);
-      if (!(await this.#platform.disk.exists(this.#layerPath(layerName)))) {
-        await downloadBlob(this.#platform.disk, this.#blobs, source, layer, name);
-        const lower = layerNames.map((each) => this.#layerPath(each));
-        await unpackLayer(this.#unpacker, this.#blobPath(layer.digest), this.#layerPath(layerName), lower);
-        await removeIfExists(this.#platform.disk, this.#blobPath(layer.digest));
-      }
+      const path = this.#layerPath(layerName);
+      if (!(await this.#platform.disk.exists(path)))
+        missing.push({ ...layer, path, lower: layerNames.map((each) => this.#layerPath(each)) });
       layerNames.unshift(layerName);
     }
+    for await (const { layer, archive } of downloadLayers(this.#platform, this.#blobs, source, missing, name))
+      await unpackLayer(this.#unpacker, archive, layer.path, layer.lower);
     const sizeBytes = layers.reduce((sum, { size }) => sum + size, config.size);
     return { id: config.digest, digest, sizeBytes, layers: layerNames };
   }

@@ -25,13 +25,29 @@ export class RegistryClient implements ImageSource {
   readonly #name: string;
   /** The endpoint that last succeeded is first, so that a pull waits for a dead mirror only once. */
   #endpoints: readonly EndpointClient[];
+  #isClosed = false;
 
-  constructor(platform: Platform, reference: ImageReference, registries: Registries, keyring?: Keyring) {
-    this.#platform = platform;
-    this.#name = reference.name;
-    this.#endpoints = endpointsOf(registries, reference).map(
+  static create(
+    platform: Platform,
+    reference: ImageReference,
+    registries: Registries,
+    keyring?: Keyring,
+  ): RegistryClient {
+    const endpoints = endpointsOf(registries, reference).map(
       (endpoint) => new EndpointClient(platform, registries, endpoint, keyring),
     );
+    return new RegistryClient(platform, reference.name, endpoints);
+  }
+
+  private constructor(platform: Platform, name: string, endpoints: readonly EndpointClient[]) {
+    this.#platform = platform;
+    this.#name = name;
+    this.#endpoints = endpoints;
+  }
+
+  fork(): RegistryClient {
+    const endpoints = this.#endpoints.map((endpoint) => endpoint.fork());
+    return new RegistryClient(this.#platform, this.#name, endpoints);
   }
 
   manifest(version: string): Promise<Uint8Array> {
@@ -81,6 +97,7 @@ export class RegistryClient implements ImageSource {
           return;
         } catch (error) {
           const failure = describe(endpoint, error);
+          if (this.#isClosed) throw this.#failure([failure]);
           fruitless = offset > before ? 0 : fruitless + 1;
           if (!hasBegun || fruitless === fruitlessResumesMax || resumes === resumesMax) {
             failures.push(failure);
@@ -102,6 +119,7 @@ export class RegistryClient implements ImageSource {
 
   /** Aborts a response that has not been read completely. */
   close(): void {
+    this.#isClosed = true;
     for (const endpoint of this.#endpoints) endpoint.close();
   }
 

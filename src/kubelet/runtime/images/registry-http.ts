@@ -14,7 +14,7 @@ const redirectsMax = 10;
 const idleMillisMax = 60_000;
 /** Timeouts, rate limits and the errors of a server or gateway that is restarting. */
 const transientStatuses = new Set([408, 429, 500, 502, 503, 504]);
-/** The delays before the retries of a request that got such a status. */
+/** The delays before the retries of a request that got such a status, or whose connection was reset. */
 const retryDelaysMillis = [250, 750];
 /** A longer Retry-After fails the request, because the wait would block all other pulls on the node. */
 const retryAfterMillisMax = 5_000;
@@ -27,6 +27,8 @@ export interface RegistryResponse extends HttpResponse {
   readonly url: URL;
   /** Throws a NetworkError if the connection breaks or stalls. */
   readonly body: AsyncIterable<Uint8Array>;
+  /** Sends the request again. */
+  repeat(): Promise<RegistryResponse>;
 }
 
 /** An endpoint responded, but not with what was requested. */
@@ -40,6 +42,7 @@ export class RegistryHttp {
   readonly #tlsAt: (host: string) => RegistryConfig['tls'];
   /** Aborts the request in progress. */
   #current: AbortController | undefined;
+  #isClosed = false;
 
   constructor(platform: Platform, tlsAt: (host: string) => RegistryConfig['tls']) {
     this.#platform = platform;
@@ -68,17 +71,23 @@ export class RegistryHttp {
   }
 
   async send(method: string, url: URL, headers: Headers, body = emptyBytes): Promise<RegistryResponse> {
-    let response = await this.#sendOnce(method, url, headers, body);
     for (const delayMillis of retryDelaysMillis) {
-      const retryAfterMillis = Number(response.headers['retry-after']) * 1000 || 0;
-      if (!transientStatuses.has(response.status) || retryAfterMillis > retryAfterMillisMax) break;
+      let retryAfterMillis = 0;
+      try {
+        const response = await this.#sendOnce(method, url, headers, body);
+        retryAfterMillis = Number(response.headers['retry-after']) * 1000 || 0;
+        if (!transientStatuses.has(response.status) || retryAfterMillis > retryAfterMillisMax)
+          return response;
+      } catch (error) {
+        if (!isReset(error)) throw error;
+      }
       await this.#platform.clock.sleep(Math.max(delayMillis, retryAfterMillis));
-      response = await this.#sendOnce(method, url, headers, body);
     }
-    return response;
+    return await this.#sendOnce(method, url, headers, body);
   }
 
   async #sendOnce(method: string, url: URL, headers: Headers, body: Uint8Array): Promise<RegistryResponse> {
+    if (this.#isClosed) throw new RegistryError('the pull has ended');
     const isPlain = url.protocol === 'http:';
     const host = url.hostname.replace(/^\[|\]$/g, '');
     const address = { host, port: Number(url.port || (isPlain ? 80 : 443)) };
@@ -88,18 +97,24 @@ export class RegistryHttp {
       headers: { host: url.host, 'user-agent': 'drydock', ...headers },
       body,
     };
-    this.close();
+    this.#current?.abort();
     this.#current = new AbortController();
     const response = await this.#platform.network.http.request(address, request, {
       tls: isPlain ? 'none' : { ca: '', ...this.#tlsAt(url.host), trustsSystem: true, serverName: host },
       proxy: 'environment',
       signal: this.#current.signal,
     });
-    return { ...response, url, body: this.#bodyOf(response) };
+    return {
+      ...response,
+      url,
+      body: this.#bodyOf(response),
+      repeat: () => this.send(method, url, headers, body),
+    };
   }
 
-  /** Aborts a response that has not been read completely. */
+  /** Aborts a response that has not been read completely, and fails later requests. */
   close(): void {
+    this.#isClosed = true;
     this.#current?.abort();
   }
 
@@ -108,7 +123,7 @@ export class RegistryHttp {
     const wait = (): Timer =>
       this.#platform.clock.setTimer(idleMillisMax, () => {
         hasStalled = true;
-        this.close();
+        this.#current?.abort();
       });
     let idleTimer = wait();
     try {
@@ -139,9 +154,17 @@ export function httpUrl(text: string, base: URL): URL {
   throw new RegistryError(`the response has the invalid URL ${JSON.stringify(text.split('?')[0])}`);
 }
 
-/** Reads a manifest or a token. */
-export async function readDocument({ body }: RegistryResponse): Promise<Uint8Array> {
-  const whole = await readAllBytes(body, documentBytesMax);
+function isReset(error: unknown): boolean {
+  return error instanceof NetworkError && error.code === 'ECONNRESET';
+}
+
+/** Reads a manifest or a token. If its body breaks off, it is requested once more. */
+export async function readDocument(response: RegistryResponse): Promise<Uint8Array> {
+  const whole = await readAllBytes(response.body, documentBytesMax).catch(async (error: unknown) => {
+    const repeated = isReset(error) ? await response.repeat() : undefined;
+    if (repeated?.status !== 200) throw error;
+    return await readAllBytes(repeated.body, documentBytesMax);
+  });
   if (whole.length > documentBytesMax)
     throw new RegistryError(`the response exceeds ${documentBytesMax} bytes`);
   return whole;
