@@ -107,6 +107,9 @@ it('authorizes requests under mutual TLS, serves its endpoints, and lets a log f
       new RegExp(`^container_cpu_usage_seconds_total{${main},cpu="total"} 0 \\d+$`, 'm'),
     );
     expect(detailed).toMatch(new RegExp(`^container_spec_cpu_shares{${main}} 2$`, 'm'));
+    const root = 'container="",id="/",image="",name="",namespace="",pod=""';
+    expect(detailed).toContain(`\ncontainer_cpu_usage_seconds_total{${root},cpu="total"} 5 `);
+    expect(detailed).toContain(`\ncontainer_memory_working_set_bytes{${root}} 40 `);
     expect(detailed).toContain('\nmachine_memory_bytes 1.073741824e+09\n');
     expect(JSON.parse(await text('/stats/summary'))).toMatchObject({
       node: { nodeName: 'node-1', memory: { workingSetBytes: 40 } },

@@ -5,15 +5,19 @@
 
 import type { Pod } from '../../api/types/pod.ts';
 import { DiskError } from '../../platform/errors.ts';
+import type { DiskSpace } from '../../platform/files.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { cgroupParentOf } from '../container/resources.ts';
 import { readKernelFile } from '../runtime/isolation/host-access.ts';
+import { findMountOf, readMountTable } from '../runtime/isolation/mount-table.ts';
 import type { Runtime, RuntimeContainer } from '../runtime/runtime.ts';
 import type { NodeCgroups } from './cgroups.ts';
 import { parseInterfaces, parsePartitions, type DiskIo, type InterfaceTraffic } from './io-counters.ts';
 
 /** How many processes of a container are examined. The first ones may be the runtime's, in the host's network. */
 const processesMax = 16;
+/** The host's ends of the pods' interfaces, whose traffic is reported for the pods. */
+const podLinkName = /^(veth|drydock0-\d)/;
 
 export interface PodActivity {
   readonly pod: Pod;
@@ -22,6 +26,13 @@ export interface PodActivity {
   readonly disks: readonly (DiskIo & { readonly name: string; readonly containerId: string })[];
   /** By container name. */
   readonly oomKills: ReadonlyMap<string, OomKills>;
+}
+
+export interface NodeActivity {
+  readonly interfaces: readonly InterfaceTraffic[];
+  /** The device and the space of the file system that has the kubelet's directory. */
+  readonly device: string;
+  readonly space: DiskSpace;
 }
 
 /** The count spans restarts, because a kill usually removes the cgroup before the next scrape. */
@@ -56,6 +67,18 @@ export class ActivityMeter {
       activities.push(await this.#measurePod(pod, own, devices));
     }
     return activities;
+  }
+
+  async measureNode(directory: string): Promise<NodeActivity> {
+    const { disk, files } = this.#platform;
+    const interfaces = parseInterfaces((await readKernelFile(disk, '/proc/self/net/dev')) ?? '');
+    const devices = parsePartitions((await readKernelFile(disk, '/proc/partitions')) ?? '');
+    const { device = '' } = findMountOf(await readMountTable(disk), await files.resolve(directory)) ?? {};
+    return {
+      interfaces: interfaces.filter(({ name }) => !podLinkName.test(name)),
+      device: devices.get(device) ?? device,
+      space: await files.space(directory),
+    };
   }
 
   async #measurePod(

@@ -4,7 +4,7 @@ import { allContainers } from '../../api/pods/all-containers.ts';
 import { mustParseQuantity, quantityValue } from '../../api/formats/quantity.ts';
 import type { MetricFamily } from '../../base/metrics-text.ts';
 import { cgroupParentOf, containerResourcesOf } from '../container/resources.ts';
-import type { ContainerUsage, PodUsage } from '../node/usage.ts';
+import type { ContainerUsage, MachineUsage, PodUsage } from '../node/usage.ts';
 import type { ContainerResources } from '../runtime/runtime.ts';
 import { familiesOf } from './metric-families.ts';
 import type { Family, Sample } from './metric-families.ts';
@@ -12,20 +12,33 @@ import type { Family, Sample } from './metric-families.ts';
 const nanosPerSecond = 1e9;
 const quotaPeriodMicros = 100_000;
 
+/** The labels of the root cgroup, whose series describe the whole node. */
+export const rootLabels = { container: '', id: '/', image: '', name: '', namespace: '', pod: '' };
+export const filesystemUsageHelp =
+  "Size of a container's writable layer, or used space of the node's file system.";
+
 /** The metrics that not every runtime or isolation level measures. */
 const details: readonly (readonly [
   string,
   Family[1],
   string,
   (usage: ContainerUsage) => number | undefined,
+  ((node: MachineUsage) => number | undefined)?,
 ])[] = [
   [
     'container_memory_usage_bytes',
     'gauge',
     'Memory in use, including the page cache.',
     (each) => each.memory?.usageBytes,
+    (node) => node.memory?.usageBytes,
   ],
-  ['container_memory_rss', 'gauge', 'Anonymous memory in bytes.', (each) => each.memory?.rssBytes],
+  [
+    'container_memory_rss',
+    'gauge',
+    'Anonymous memory in bytes.',
+    (each) => each.memory?.rssBytes,
+    (node) => node.memory?.rssBytes,
+  ],
   ['container_memory_cache', 'gauge', 'Page cache in bytes.', (each) => each.memory?.cacheBytes],
   [
     'container_cpu_cfs_periods_total',
@@ -45,13 +58,14 @@ const details: readonly (readonly [
     'Time for which the container was throttled.',
     (each) => each.throttling && each.throttling.throttledNanos / nanosPerSecond,
   ],
+  ['container_fs_usage_bytes', 'gauge', filesystemUsageHelp, (each) => each.writableLayer?.usedBytes],
   [
-    'container_fs_usage_bytes',
+    'container_threads',
     'gauge',
-    'Size of the writable layer.',
-    (each) => each.writableLayer?.usedBytes,
+    'Number of threads.',
+    (each) => each.processCount,
+    (node) => node.processes?.running,
   ],
-  ['container_threads', 'gauge', 'Number of threads.', (each) => each.processCount],
 ];
 
 /**
@@ -60,6 +74,7 @@ const details: readonly (readonly [
  */
 export function containerMetrics(
   capacity: ResourceList,
+  node: MachineUsage | undefined,
   pods: readonly PodUsage[],
   nowMillis: number,
 ): readonly MetricFamily[] {
@@ -71,6 +86,10 @@ export function containerMetrics(
         (each) => [{ ...cadvisorLabelsOf(usage.pod, each), ...more }, value(each), each.atMillis] as const,
       ),
     ]);
+  const ofRoot = (value?: (usage: MachineUsage) => number | undefined, more = {}): Sample[] => {
+    const measured = node && value?.(node);
+    return measured === undefined ? [] : [[{ ...rootLabels, ...more }, measured, nowMillis]];
+  };
   const ofContainers = (value: (container: ContainerUsage) => number | undefined): Sample[] =>
     pods.flatMap((usage) =>
       usage.containers.flatMap((each): Sample[] => {
@@ -94,15 +113,23 @@ export function containerMetrics(
       'container_cpu_usage_seconds_total',
       'counter',
       'Cumulative cpu time consumed in seconds.',
-      used(({ cpuUsageNanos }) => cpuUsageNanos / nanosPerSecond, { cpu: 'total' }),
+      [...ofRoot(cpuSecondsOf, { cpu: 'total' }), ...used(cpuSecondsOf, { cpu: 'total' })],
     ],
     [
       'container_memory_working_set_bytes',
       'gauge',
       'Current working set in bytes.',
-      used(({ workingSetBytes }) => workingSetBytes),
+      [
+        ...ofRoot(({ memoryTotalBytes, memoryAvailableBytes }) => memoryTotalBytes - memoryAvailableBytes),
+        ...used(({ workingSetBytes }) => workingSetBytes),
+      ],
     ],
-    ...details.map(([name, type, help, value]): Family => [name, type, help, ofContainers(value)]),
+    ...details.map(([name, type, help, value, rootValue]): Family => [
+      name,
+      type,
+      help,
+      [...ofRoot(rootValue), ...ofContainers(value)],
+    ]),
     [
       'container_last_seen',
       'gauge',
@@ -137,11 +164,18 @@ export function containerMetrics(
       'container_spec_memory_limit_bytes',
       'gauge',
       'Memory limit for the container.',
-      limits(({ memoryLimitBytes }) => memoryLimitBytes ?? 0),
+      [
+        ...ofRoot(({ memoryTotalBytes }) => memoryTotalBytes),
+        ...limits(({ memoryLimitBytes }) => memoryLimitBytes ?? 0),
+      ],
     ],
     ['machine_cpu_cores', 'gauge', 'Number of logical CPU cores.', sizeOf('cpu')],
     ['machine_memory_bytes', 'gauge', 'Amount of memory installed on the machine.', sizeOf('memory')],
   ]);
+}
+
+function cpuSecondsOf({ cpuUsageNanos }: Pick<PodUsage, 'cpuUsageNanos'>): number {
+  return cpuUsageNanos / nanosPerSecond;
 }
 
 export function cadvisorLabelsOf(

@@ -185,10 +185,12 @@ export class KubeletServer {
     }
     if (which === 'cadvisor') {
       const usages = await podUsages(runtime, pods);
-      const { activity } = this.#options;
+      const { activity, directory } = this.#options;
       return metricsResponse([
-        ...containerMetrics(capacity, usages, this.#platform.clock.wallMillis()),
-        ...(activity === undefined ? [] : activityMetrics(await activity.measure(pods.list()))),
+        ...containerMetrics(capacity, machineUsage?.(), usages, this.#platform.clock.wallMillis()),
+        ...(activity === undefined
+          ? []
+          : activityMetrics(await activity.measure(pods.list()), await activity.measureNode(directory))),
       ]);
     }
     if (which === 'probes') return metricsResponse(probeMetrics(this.workers()));

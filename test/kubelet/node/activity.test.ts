@@ -38,9 +38,8 @@ const versions = {
   },
 };
 
-/** Returns a function that scrapes a pod whose container had the given attempts. Only process 11 is in its network. */
-async function scraperOf(contents) {
-  const disk = {
+function diskOf(contents) {
+  return {
     async open(path) {
       if (!(path in contents)) throw new DiskError('ENOENT', path);
       return { read: async (offset) => Buffer.from(contents[path]).subarray(offset), close: async () => {} };
@@ -50,6 +49,11 @@ async function scraperOf(contents) {
         .filter((path) => path.startsWith(`${directory}/`))
         .map((path) => path.slice(directory.length).split('/')[1]),
   };
+}
+
+/** Returns a function that scrapes a pod whose container had the given attempts. Only process 11 is in its network. */
+async function scraperOf(contents) {
+  const disk = diskOf(contents);
   const files = {
     resolve: async (path) => path,
     withPinned: (path, work) => work({ identity: path.includes('/11/') ? 'pod' : 'host' }),
@@ -113,4 +117,22 @@ describe.each(['v1', 'v2'])('the activity of containers under cgroup %s', (versi
     expect(await scrape(killed, killed)).toEqual([`${series} 3`]);
     expect(await scrape(killed, killed, running)).toEqual([`${series} 3`]);
   });
+});
+
+it("reports the node's interfaces and file system under the root cgroup", async () => {
+  const disk = diskOf({
+    '/proc/partitions': ' 8 1 500 sda1\n',
+    '/proc/self/mountinfo': '2 1 8:1 / / rw - ext4 /dev/root rw\n',
+    '/proc/self/net/dev': 'eth0: 7 0\ndrydock0-2: 9 0\n',
+  });
+  const files = { resolve: async (path) => path, space: async () => ({ totalBytes: 50, freeBytes: 20 }) };
+  const node = await new ActivityMeter({ disk, files }).measureNode('/var/lib/kubelet');
+  const labels = 'container="",id="/",image="",name="",namespace="",pod=""';
+  expect(renderMetrics(activityMetrics([], node)).match(/^container_(fs|network_receive_bytes).*/gm)).toEqual(
+    [
+      `container_fs_limit_bytes{${labels},device="/dev/sda1"} 50`,
+      `container_fs_usage_bytes{${labels},device="/dev/sda1"} 30`,
+      `container_network_receive_bytes_total{${labels},interface="eth0"} 7`,
+    ],
+  );
 });
