@@ -19,10 +19,6 @@ export interface ServiceListenerOptions {
   readonly connectTimeoutMillis?: number;
   /** The number of endpoints that one connection tries. Defaults to 3. */
   readonly connectAttemptsMax?: number;
-  /**
-   * The maximum number of open connections per rule. Further ones are closed immediately. Defaults to 4096.
-   */
-  readonly connectionsMax?: number;
   /** Called when a bind has succeeded after an earlier one failed. */
   readonly recovered?: () => void;
 }
@@ -135,12 +131,11 @@ export class ServiceListener {
 
   #accept(client: ByteStream): StreamEvents {
     const nowMillis = this.#platform.clock.monotonicMillis();
-    const { connectAttemptsMax = 3, connectionsMax = 4096 } = this.#options;
+    const { connectAttemptsMax = 3 } = this.#options;
     const relay = new Relay(this.#platform, client);
-    const endpoints =
-      this.#relays.size < connectionsMax && this.#admits(client.remoteHost)
-        ? this.#chooser.choose(client.remoteHost, nowMillis, connectAttemptsMax)
-        : [];
+    const endpoints = this.#admits(client.remoteHost)
+      ? this.#chooser.choose(client.remoteHost, nowMillis, connectAttemptsMax)
+      : [];
     this.#relays.add(relay);
     this.#runDetached(this.#relay(relay, client, endpoints), () => relay.destroy());
     const { clientEvents } = relay;

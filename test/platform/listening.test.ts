@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
 import { createServer as createTlsServer } from 'node:tls';
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 
 import { disconnectClients, listenOn } from '../../src/platform/os/net/listening.ts';
 
@@ -17,6 +17,8 @@ it.each([
   ['disconnecting', ({ server }) => disconnectClients(server)],
 ])('%s releases a connection whose client has just abandoned the TLS handshake', async (_, end) => {
   const abandoned = await openConnection(createTlsServer());
+  abandoned.client.write(Buffer.of(0x16));
+  await vi.waitUntil(() => abandoned.accepted.bytesRead > 0, 10_000);
   const trigger = await openConnection(createServer());
   const closed = once(abandoned.accepted, 'close');
   // Both arrive in one iteration of the event loop, so the server's shutdown of the connection is still pending.

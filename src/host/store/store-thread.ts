@@ -16,6 +16,7 @@ import { configureProcessLogging } from '../../platform/os/console-logger.ts';
 import { LmdbBackends } from '../../platform/os/disk/lmdb-backend.ts';
 import { storeMemoryQuotaBytes } from '../../platform/os/memory-limits.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';
+import { addConnectionMetric } from '../../platform/os/net/connection-limits.ts';
 import { linkOverPort } from '../../platform/os/net/port-links.ts';
 import { UserError } from '../../base/user-error.ts';
 import { isEnvironmentError } from '../environment-error.ts';
@@ -46,6 +47,7 @@ async function main(): Promise<void> {
   };
   // Not the platform's registry, because the main thread already reports the metrics of the process.
   const metrics = new Metrics();
+  addConnectionMetric(metrics);
   const gate = new CredentialGate();
   if (data.revocations !== undefined) gate.enforce(matcherOf(data.revocations));
   const member = await startMeasuredMember(withGuardedLinks(platform, gate), options, metrics);

@@ -26,6 +26,7 @@ import { createOsContainment } from './os-containment.ts';
 import { OsDisk } from './disk/os-disk.ts';
 import { OsFiles } from './disk/os-files.ts';
 import { OsHttp } from './http/os-http.ts';
+import { addConnectionMetric, reportConnectionLimitsTo } from './net/connection-limits.ts';
 import { OsLinks } from './net/os-links.ts';
 import { OsProcesses } from './process/os-processes.ts';
 import { readProcessMetrics } from './process/own-metrics.ts';
@@ -61,11 +62,13 @@ export function createOsPlatform(options: OsPlatformOptions): OsPlatform {
   const logger = options.logger ?? new ConsoleLogger();
   const containment = createOsContainment(logger);
   reportReloadsTo({ logger, containment, lastingErrors });
+  reportConnectionLimitsTo({ logger, lastingErrors });
   const http = new OsHttp(options.tls, containment);
   const links = new OsLinks(options.plainLinks === true ? 'plain' : options.tls);
   const metrics = new Metrics();
   addProcessMetrics(metrics, readProcessMetrics);
   lastingErrors.addMetric(metrics);
+  addConnectionMetric(metrics);
   return {
     hostname: options.hostname,
     clock: new OsClock(),

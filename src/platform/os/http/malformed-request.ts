@@ -21,7 +21,8 @@ export function rejectMalformedRequests(server: Server): void {
     // Any further data causes more parse errors.
     if (rejected.has(socket)) return;
     rejected.add(socket);
-    if (error.code === 'ECONNRESET' || !socket.writable || socket._httpMessage?.headersSent === true) {
+    const isLost = error.code === 'ECONNRESET' || error.code === 'ERR_TLS_HANDSHAKE_TIMEOUT';
+    if (isLost || !socket.writable || socket._httpMessage?.headersSent === true) {
       socket.destroy(error);
       return;
     }

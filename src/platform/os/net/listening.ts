@@ -1,14 +1,17 @@
 import type { Server, Socket } from 'node:net';
 
 import { isUnixSocket, type Address, type Listener } from '../../network.ts';
-import { breakSocket, isShuttingDown } from './socket-stream.ts';
+import { connectionsPerListenerMax, limitConnections } from './connection-limits.ts';
+import { breakSocket, endsOf, isShuttingDown } from './socket-stream.ts';
 import { prepareSocketPath } from './unix-sockets.ts';
 import { listenError } from '../system-errors.ts';
 
-/**
- * Maximum connections per listener. Further connections are dropped so that they cannot exhaust the process.
- */
-const connectionsMax = 8_192;
+interface ListenOptions {
+  /** A server whose socket is taken over, instead of binding one. */
+  readonly received?: Server | undefined;
+  /** The file descriptors that serving one connection takes. Defaults to 1. */
+  readonly descriptors?: number;
+}
 
 const disconnectEvent = 'drydock-disconnect';
 
@@ -19,10 +22,14 @@ export function disconnectClients(server: Server): void {
 
 /**
  * Binds `server` and returns a Listener whose `close` also closes every accepted connection. Rejects with a
- * NetworkError that names the address and the remedy. With `received`, it takes over that server's socket instead.
+ * NetworkError that names the address and the remedy.
  */
-export async function listenOn(server: Server, address: Address, received?: Server): Promise<Listener> {
-  server.maxConnections = connectionsMax;
+export async function listenOn(
+  server: Server,
+  address: Address,
+  { received, descriptors = 1 }: ListenOptions = {},
+): Promise<Listener> {
+  limitConnections(server, descriptors);
   const sockets = new Set<Socket>();
   const secured = new Set<Socket>();
   const trackIn = (set: Set<Socket>) => (socket: Socket) => {
@@ -52,7 +59,7 @@ export async function listenOn(server: Server, address: Address, received?: Serv
       ? { path: address.host }
       : { host: address.host, port: address.port };
     // When a server fails, all its clients connect to another at once. Node's default queue holds 511.
-    server.listen(received ?? target, connectionsMax, () => {
+    server.listen(received ?? target, connectionsPerListenerMax, () => {
       server.off('error', fail);
       resolve();
     });
@@ -70,8 +77,4 @@ export async function listenOn(server: Server, address: Address, received?: Serv
       return closed;
     },
   };
-}
-
-function endsOf({ localAddress, remoteAddress, remotePort }: Socket): string {
-  return `${localAddress} ${remoteAddress} ${remotePort}`;
 }

@@ -15,7 +15,13 @@ import { listenOn } from './listening.ts';
 import { closeWhenRevoked, followTls } from './tls-updates.ts';
 import { connectUnixSocket } from './unix-sockets.ts';
 import { addressText, connectError } from '../system-errors.ts';
-import { peerIdentity, tlsOptions, rejectDisallowedClients, resumptionOptions } from './tls.ts';
+import {
+  handshakeMillisMax,
+  peerIdentity,
+  tlsOptions,
+  rejectDisallowedClients,
+  resumptionOptions,
+} from './tls.ts';
 import type { TlsMaterial } from './tls.ts';
 
 /** Maximum message size. A Raft snapshot is sent as one message. */
@@ -120,6 +126,7 @@ function createTlsServer(tls: TlsMaterial): Server {
   const optionsOf = (latest: TlsMaterial) => ({ ...tlsOptions(latest), ...resumptionOptions(latest) });
   const server = createServer({
     ...optionsOf(latestOf(tls)),
+    handshakeTimeout: handshakeMillisMax,
     requestCert: checked,
     rejectUnauthorized: checked,
   });

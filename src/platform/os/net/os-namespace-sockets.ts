@@ -10,9 +10,8 @@ import type { Server } from 'node:net';
 import type { NamespaceSockets } from '../../namespace-sockets.ts';
 import type { Address } from '../../network.ts';
 import { listenError } from '../system-errors.ts';
-import { listenOn } from './listening.ts';
 import { wrapDatagramSocket } from './os-datagrams.ts';
-import { createStreamServer } from './os-streams.ts';
+import { listenForStreams } from './os-streams.ts';
 
 const childMillisMax = 30_000;
 
@@ -54,7 +53,7 @@ export function osNamespaceSockets(namespacePath: string, searchPath: string): N
     },
     streams: {
       listen: async (address, accept) =>
-        listenOn(createStreamServer(accept), address, (await bind('tcp', address)) as Server),
+        listenForStreams(address, accept, (await bind('tcp', address)) as Server),
     },
   };
 }

@@ -14,10 +14,17 @@ import { addressText, connectError, tryDial } from '../system-errors.ts';
 
 const connectMillisDefault = 5_000;
 
-export function createStreamServer(accept: (stream: ByteStream) => StreamEvents): Server {
-  return createServer({ allowHalfOpen: true, noDelay: true }, (socket) => {
+/** With `received`, it takes over that server's socket. */
+export function listenForStreams(
+  address: Address,
+  accept: (stream: ByteStream) => StreamEvents,
+  received?: Server,
+): Promise<Listener> {
+  const server = createServer({ allowHalfOpen: true, noDelay: true }, (socket) => {
     forwardEvents(socket, accept(new SocketStream(socket)));
   });
+  // The proxy and the DNS server open a second connection for one that they accept.
+  return listenOn(server, address, { received, descriptors: 2 });
 }
 
 /** Implements Streams with TCP and Unix sockets. */
@@ -29,7 +36,7 @@ export class OsStreams implements Streams {
   }
 
   listen(address: Address, accept: (stream: ByteStream) => StreamEvents): Promise<Listener> {
-    return listenOn(createStreamServer(accept), address);
+    return listenForStreams(address, accept);
   }
 
   connect(address: Address, events: StreamEvents, options: StreamConnectOptions = {}): Promise<ByteStream> {

@@ -112,3 +112,8 @@ export function breakSocket(socket: Socket): void {
 export function isShuttingDown(socket: Socket): boolean {
   return socket.writableEnded && !socket.writableFinished;
 }
+
+/** Identifies a TCP connection among those of one listener. */
+export function endsOf({ localAddress, remoteAddress, remotePort }: Socket): string {
+  return `${localAddress} ${remoteAddress} ${remotePort}`;
+}

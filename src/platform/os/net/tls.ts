@@ -202,6 +202,9 @@ function isSignedBy(certificate: X509Certificate, authorities: readonly X509Cert
   return false;
 }
 
+/** The time that a client has to begin its TLS handshake, and then to finish it. Go's HTTP client waits as long. */
+export const handshakeMillisMax = 10_000;
+
 /**
  * Returns a listener's TLS options. A listener with its own certificates also accepts TLS 1.2, as etcd does.
  */
@@ -210,6 +213,7 @@ export function serverTlsOptions(tls: TlsMaterial | ServerTls, protocols: readon
   const ca = own ? [tls.ca, ...Object.values(tls.otherAuthorities ?? {})].join('\n').trim() : tls.ca;
   return {
     ciphers: servedCiphers,
+    handshakeTimeout: handshakeMillisMax,
     ...pemOptions({ ...tls, ...tls.serving, ca }),
     ...policyOptions(tls.policy, own ? 'TLSv1.2' : 'TLSv1.3'),
     ALPNProtocols: [...protocols],
