@@ -29,6 +29,7 @@ import { resourceMetrics } from './resource-metrics.ts';
 import { stateMetrics, type PodWithVolumes } from './state-metrics.ts';
 import { statsSummary } from './stats-summary.ts';
 import { StreamServer } from './stream-server.ts';
+import { UsedDirectories } from '../volumes/used-directories.ts';
 
 export interface KubeletServerOptions {
   readonly nodeName: string;
@@ -42,7 +43,7 @@ export interface KubeletServerOptions {
   readonly machineUsage: (() => MachineUsage) | undefined;
   /** The node's capacity. */
   readonly capacity: ResourceList;
-  /** A directory on the file system whose usage `/stats/summary` reports. */
+  /** The kubelet's data directory. `/stats/summary` reports the usage of its file system. */
   readonly directory: string;
   /** The directory that `/logs` serves. */
   readonly logRoot?: string | undefined;
@@ -91,10 +92,12 @@ export class KubeletServer {
     this.#access = new KubeletAccess(platform, options.client, options.nodeName, options.revocations?.gate);
     addContainmentMetrics(this.#metrics, platform.containment);
     const { runtime, pods, configuration, revocations } = options;
+    const usedDirectories = new UsedDirectories(platform, `${options.directory}/used-volumes`);
     this.#routes = dictionary<Route>({
       pods: () => jsonResponse(podList(pods.list())),
       runningpods: () => this.#runningPods(),
       errors: () => jsonResponse(platform.lastingErrors?.list() ?? []),
+      localvolumes: async () => jsonResponse(await usedDirectories.listProvisioned()),
       configz: () => jsonResponse({ kubeletconfig: configuration }),
       revocations: ({ query }) =>
         revocations === undefined
