@@ -13,6 +13,7 @@ import { recoverServer } from '../../src/host/backup/recover.ts';
 import { openServer, readServerConfig } from '../../src/host/server/open-server.ts';
 import { loadOrPlan, savePlan } from '../../src/host/supervisor/cluster-files.ts';
 import { recordingVersion } from '../../src/scheduler/driver/recording.ts';
+import { storeDirectoryFormat } from '../../src/platform/os/disk/lmdb-backend.ts';
 
 let root;
 const directoryOf = (role) => join(root, `${role}-1`);
@@ -36,6 +37,7 @@ it('has the versions that the manual lists', () => {
     listed[format] = Number(version);
   }
   expect(listed).toEqual({
+    'Store directory': storeDirectoryFormat.version,
     'Store log': logFormat.version,
     'Server directory': read('server').version,
     'Agent directory': read('agent').version,

@@ -86,12 +86,18 @@ const raiseVersion = {
     await wal.sync();
     await wal.close();
   },
-  async backend(directory: string): Promise<void> {
-    const root = open({ path: join(directory, 'db-0'), encoding: 'json', maxDbs: 4, overlappingSync: false });
-    await root.put('counts', { ...root.get('counts'), format: 99 });
-    await root.close();
-  },
+  backend: (directory: string) => changeCounts(directory, { format: 99 }),
+  'store directory': (directory: string) => changeCounts(directory, { directoryFormat: 99 }),
 };
+
+/** Changes the record that has a backend's versions, and returns it as it was. */
+async function changeCounts(directory: string, changes: object) {
+  const root = open({ path: join(directory, 'db-0'), encoding: 'json', maxDbs: 4, overlappingSync: false });
+  const counts = root.get('counts');
+  await root.put('counts', { ...counts, ...changes });
+  await root.close();
+  return counts;
+}
 
 function digestsOf(directory: string): string[][] {
   return readdirSync(directory, { recursive: true, encoding: 'utf8' })
@@ -129,7 +135,7 @@ describe.each(sampledReleases)('store data of release $commit', requires('releas
     await saveSnapshot(released, join(workspace.directory, 'snapshot.db'));
     // After a crash the current build also has to replay the release's write-ahead log.
     await released.stop('SIGKILL');
-    for (const name of ['log', 'backend'])
+    for (const name of Object.keys(raiseVersion))
       cpSync(released.dataDirectory, join(workspace.directory, name), { recursive: true });
   }, 120_000);
 
@@ -156,11 +162,14 @@ describe.each(sampledReleases)('store data of release $commit', requires('releas
     expect(await readState(released)).toEqual(upgraded);
 
     await workspace.run('current', 'etcd', 'snapshot', 'restore', 'bbolt.db', '--data-dir', 'from-bbolt');
+    expect(await changeCounts(join(workspace.directory, 'from-bbolt'), {})).toMatchObject({
+      directoryFormat: 4,
+    });
     const restored = await startCurrent({ dataDirectory: join(workspace.directory, 'from-bbolt') });
     expect(await readState(restored)).toEqual(upgraded);
   });
 
-  it.each(['log', 'backend'] as const)(
+  it.each(Object.keys(raiseVersion))(
     'is rejected and left unchanged once a newer release has migrated its %s',
     async (format) => {
       const dataDirectory = join(workspace.directory, format);

@@ -26,7 +26,7 @@ import type { Transaction } from 'lmdb';
 import { assert, must } from '../../../base/assert.ts';
 import { deferred } from '../../../base/deferred.ts';
 import type { Deferred } from '../../../base/deferred.ts';
-import { Format } from '../../../base/format.ts';
+import { Format, unchanged } from '../../../base/format.ts';
 import type {
   Backend,
   Backends,
@@ -85,7 +85,13 @@ const cachedBytesMax = 4 * 1024 * 1024;
 
 /** The layout of the LMDB environment. Each transaction stores the version in `counts`. */
 const backendFormat = new Format<Environment>('backend format', 1, []);
-const formatVersion = backendFormat.version;
+/** The kinds of record that the store keeps in the environment. Versions 2 to 4 only add optional ones. */
+export const storeDirectoryFormat = new Format<Environment>('store directory format', 1, [
+  unchanged,
+  unchanged,
+  unchanged,
+]);
+const versions = { format: backendFormat.version, directoryFormat: storeDirectoryFormat.version };
 
 /** A record that is not in a block yet. */
 interface TailRecord extends RevisionRecord {
@@ -186,7 +192,7 @@ export class LmdbBackend implements Backend {
   #last: { readonly block: Block; readonly reader: BlockReader } | undefined;
 
   /** The totals as of the last commit. */
-  #counts: Counts = { format: formatVersion, records: 0, liveBytes: 0 };
+  #counts: Counts = { ...versions, records: 0, liveBytes: 0 };
   #transient: { readonly from: Uint8Array; readonly reader: BlockReader } | undefined;
   #liveBytes = 0;
   #recordCount = 0;
@@ -323,7 +329,7 @@ export class LmdbBackend implements Backend {
     this.#stepDeletes.clear();
     for (const [name, value] of this.#stepValues) this.#valueWrites.set(name, value);
     this.#stepValues.clear();
-    this.#counts = { format: formatVersion, records: this.#recordCount, liveBytes: this.#liveBytes };
+    this.#counts = { ...versions, records: this.#recordCount, liveBytes: this.#liveBytes };
     const mustRepack = this.#edited.size >= editedBlocksMax || this.#editedBytes >= editedBytesMax;
     if (mustRepack || this.#tailCommitted >= tailRecordsMax) this.#seal();
     if (this.#isDue()) this.#write();
@@ -451,8 +457,9 @@ export class LmdbBackend implements Backend {
 
   /** Loads the block keys, but not the block contents. @throws DiskError, UserError */
   #load(): void {
-    const stored = this.#environment.root.get('counts')?.format ?? formatVersion;
-    this.#environment = backendFormat.migrate(stored, this.#directory, this.#environment);
+    const { format, directoryFormat = 1 } = this.#environment.root.get('counts') ?? versions;
+    this.#environment = backendFormat.migrate(format, this.#directory, this.#environment);
+    this.#environment = storeDirectoryFormat.migrate(directoryFormat, this.#directory, this.#environment);
     const counts = this.#environment.root.get('counts');
     this.#counts = counts ?? this.#counts;
     this.#liveBytes = this.#counts.liveBytes;
