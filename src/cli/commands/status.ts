@@ -50,10 +50,11 @@ export function addStatusCommand(program: Command): void {
         return;
       }
       const reached = isSilent ? [] : locations.map(({ apiListen }) => apiListen);
+      const hostProblems = findClusterProblems(cluster, local);
       const [workloads, snapshots, found] = await Promise.all([
-        isSilent || lostQuorum !== undefined ? undefined : queryWorkloads(platform, locations),
+        isSilent || lostQuorum !== undefined ? undefined : queryWorkloads(platform, locations, hostProblems),
         admin && queryBackups(platform, reached),
-        findClusterProblems(cluster, local),
+        hostProblems,
       ]);
       const work = workloads?.work;
       const problems = [...evictionProblems(work?.eviction), ...found, ...(workloads?.problems ?? [])];

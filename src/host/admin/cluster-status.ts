@@ -231,6 +231,7 @@ async function queryServers(
 export async function queryWorkloads(
   platform: Platform,
   locations: readonly ServerLocation[],
+  hostQueries: Promise<unknown>,
 ): Promise<{ readonly work: WorkloadSummary; readonly problems: readonly Finding[] } | undefined> {
   const client = createApiClient(platform, {
     servers: locations.map(({ apiListen }) => apiListen),
@@ -258,6 +259,8 @@ export async function queryWorkloads(
     const levels = nodes.map(({ metadata }) => metadata.labels?.['drydock.dev/isolation'] ?? 'unknown');
     const ready = nodes.filter(isNodeReady);
     const live = new Set(ready.filter((node) => !isNodeSuspect(node)).map(keyOf));
+    // The many requests for objects must not make the queries of the hosts time out.
+    await hostQueries;
     const { problems, reasonOf } = await examineObjects(client, nodes, pods);
     const work = {
       nodesReady: ready.length,
