@@ -146,12 +146,17 @@ export interface ShutdownGrace {
 
 export const defaultShutdownGrace: ShutdownGrace = { totalMillis: 30_000, criticalMillis: 10_000 };
 
-/** How long a shutdown waits for the control plane in total. It covers a change of the controllers' leader. */
-export const withdrawalMillisMax = 10_000;
+/**
+ * How long a shutdown waits for the control plane in total. It covers a change of the controllers' leader, which may
+ * have to wait 15 s for the lease and then fill its caches.
+ */
+export const withdrawalMillisMax = 30_000;
+/** Covers the pauses between the groups of pods. */
+const shutdownMarginMillis = 10_000;
 
 /** Returns an upper bound for the kubelet's shutdown, in which the users of storage have their own grace period. */
 export function shutdownMillisOf({ totalMillis }: ShutdownGrace): number {
-  return 2 * (totalMillis + withdrawalMillisMax);
+  return 2 * totalMillis + withdrawalMillisMax + shutdownMarginMillis;
 }
 
 export interface KubeletTiming {

@@ -41,9 +41,9 @@ it.each([
 
 it('gives every group its time if the control plane does not respond', async () => {
   expect(await stopsOf({ critical, web: 0, nfs: critical }, undefined, () => false)).toEqual([
-    'nfs at 11 s for 20 s',
-    'web at 37 s for 20 s',
-    'critical at 58 s for 10 s',
+    'nfs at 31 s for 20 s',
+    'web at 57 s for 20 s',
+    'critical at 78 s for 10 s',
   ]);
 });
 

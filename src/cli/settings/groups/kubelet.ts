@@ -56,7 +56,7 @@ const settings = {
   'shutdown-grace-period': withDefault(
     gracePeriod,
     `${defaultShutdownGrace.totalMillis / 1000}s`,
-    'total time that pods get to terminate when the host shuts down; 0s leaves them to systemd',
+    'time that pods get to terminate at a shutdown, after those with CSI or NFS volumes; 0s leaves them to systemd',
   ),
   'shutdown-grace-period-critical-pods': optional(
     gracePeriod,
