@@ -56,14 +56,12 @@ export class HostedCluster {
    * reboot.
    */
   launchServer(host: TestHost, moreFlags: readonly string[] = []): Launched {
-    const { first, failover = 'fast', serverFlags = [] } = this.#options;
+    const { first, serverFlags = [] } = this.#options;
     const isNew = !this.#processes.has(host);
     // A restart must not read the token, because the first host's disk may be recovering from a power cut.
-    const firstFlags = (): readonly string[] =>
-      host === first ? ['--failover', failover] : this.#joinFlags('--join', 'server');
     const process = this.#start(host, [
       'server',
-      ...(isNew ? firstFlags() : []),
+      ...(isNew ? this.#firstFlags(host) : []),
       ...serverFlags,
       ...moreFlags,
     ]);
@@ -72,6 +70,13 @@ export class HostedCluster {
       if (host === first && isNew) await process.waitForOutput('The cluster runs', startMillisMax);
     };
     return { process, ready: ready() };
+  }
+
+  /** Installs and starts the unit of a new server, on a host with systemd. */
+  async installServer(host: TestHost): Promise<void> {
+    const flags = [...this.#firstFlags(host), ...(this.#options.serverFlags ?? [])];
+    const { code, stderr } = await this.run(host, 'server', ...flags, '--systemd', '--now');
+    if (code !== 0) throw new Error(`failed to install a server on ${host.name}: ${stderr}`);
   }
 
   /** Starts an agent, which is ready once its kubelet has started. */
@@ -113,6 +118,11 @@ export class HostedCluster {
     const started = host.start(must(program), [...first, ...args], (text) => onOutput?.(host, text));
     this.#processes.set(host, started);
     return started;
+  }
+
+  #firstFlags(host: TestHost): readonly string[] {
+    const { first, failover = 'fast' } = this.#options;
+    return host === first ? ['--failover', failover] : this.#joinFlags('--join', 'server');
   }
 
   #joinFlags(flag: string, joiner: 'server' | 'agent'): readonly string[] {

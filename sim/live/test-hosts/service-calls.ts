@@ -1,13 +1,15 @@
 /** A Service with a pod on each node, and clients that keep connecting to an address. */
 
 import { isPodReady } from '../../../src/api/pods/state.ts';
-import type { Pod } from '../../../src/api/types/pod.ts';
+import type { Pod, PodSpec } from '../../../src/api/types/pod.ts';
 import type { ApiClient } from '../../../src/client/api-client.ts';
 import { deployments, endpointSlices, pods, services } from '../../../src/client/resources.ts';
 import type { HostProcess } from './host-process.ts';
 import type { TestHost } from './test-host.ts';
 
 export const webPort = 8080;
+/** Perl that needs the module IO::Socket::INET. */
+export const webProgram = `$s = IO::Socket::INET->new(LocalPort => ${webPort}, Listen => 1024) or die; $s->accept while 1`;
 const namespace = 'default';
 
 /** Its timeout is below TCP's first retransmission, so one lost packet fails a call, but a busy process does not. */
@@ -70,10 +72,10 @@ export function spreadDeployment(app: string, command: readonly string[]) {
 }
 
 /** Creates the Deployment and the load balancer `web`, and returns its cluster IP. Three nodes must be ready. */
-export async function createWebService(client: ApiClient): Promise<string> {
+export async function createWebService(client: ApiClient, pod?: PodSpec): Promise<string> {
   const metadata = { name: 'web', namespace };
-  const serve = `$s = IO::Socket::INET->new(LocalPort => ${webPort}, Listen => 1024) or die; $s->accept while 1`;
-  const spec = spreadDeployment('web', ['perl', '-MIO::Socket::INET', '-e', serve]);
+  const spread = spreadDeployment('web', ['perl', '-MIO::Socket::INET', '-e', webProgram]);
+  const spec = { ...spread, template: { ...spread.template, spec: pod ?? spread.template.spec } };
   await client.resource(deployments).create({ apiVersion: 'apps/v1', kind: 'Deployment', metadata, spec });
   const service = await client.resource(services).create({
     apiVersion: 'v1',

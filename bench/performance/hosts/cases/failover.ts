@@ -8,22 +8,26 @@ import { cpuMillis } from '../../etcd/processes.ts';
 import { baselineCommand, compared } from '../baseline.ts';
 import type { BenchCase, BenchOptions, Figure } from '../bench-case.ts';
 import { cutPower, partition, restart, saturate, type Sample } from '../failover/faults.ts';
+import { measureReboots } from '../failover/reboots.ts';
 import { roles, ServingCluster } from '../failover/serving-cluster.ts';
 import { LargeCluster } from '../large-cluster/large-cluster.ts';
 
-export const failoverParts = ['cuts', 'restarts', 'partition', 'saturation', 'heartbeats'];
+/** The parts that share one cluster. */
+const faultParts = ['cuts', 'restarts', 'partition', 'saturation'];
+export const failoverParts = [...faultParts, 'reboots', 'heartbeats'];
 
 /** Time for the work of the nodes' registration to end. */
 const settleMillis = 30_000;
 
 export const failover: BenchCase = {
   summary:
-    'what clients notice of power cuts, restarts, a partition and busy cores, and the cost of heartbeats',
+    'what clients notice of power cuts, restarts, reboots, a partition and busy cores, and the cost of heartbeats',
   async measure(options) {
     if (options.failover !== 'default')
       console.error('ignoring --failover: this case uses the default profile');
     return [
-      ...(options.parts.some((part) => part !== 'heartbeats') ? await measureFaults(options) : []),
+      ...(options.parts.some((part) => faultParts.includes(part)) ? await measureFaults(options) : []),
+      ...(options.parts.includes('reboots') ? figuresOf(await measureReboots(options)) : []),
       ...(options.parts.includes('heartbeats') ? await compareHeartbeats(options) : []),
     ];
   },
@@ -52,6 +56,10 @@ async function measureFaults(options: BenchOptions): Promise<readonly Figure[]> 
   } finally {
     await hosts.close();
   }
+  return figuresOf(samples);
+}
+
+function figuresOf(samples: readonly Sample[]): readonly Figure[] {
   const titles = new Set(samples.flatMap((sample) => Object.keys(sample)));
   return [...titles].map((title) => ({ title, values: samples.flatMap((sample) => sample[title] ?? []) }));
 }

@@ -9,6 +9,7 @@ import {
 import type { TestHost } from '../../../../sim/live/test-hosts/test-host.ts';
 import type { TestHosts } from '../../../../sim/live/test-hosts/test-hosts.ts';
 import { isNodeReady } from '../../../../src/api/nodes/node-state.ts';
+import type { PodSpec } from '../../../../src/api/types/pod.ts';
 import { must } from '../../../../src/base/assert.ts';
 import type { ApiClient } from '../../../../src/client/api-client.ts';
 import { leases, nodes } from '../../../../src/client/resources.ts';
@@ -56,9 +57,13 @@ export class ServingCluster {
     return this.hosts.all.slice(0, 3);
   }
 
-  async start(): Promise<void> {
+  /** Returns a client of the first server. */
+  async start({
+    usesSystemd = false,
+    webPod,
+  }: { usesSystemd?: boolean; webPod?: PodSpec } = {}): Promise<ApiClient> {
     for (const host of this.servers) {
-      await this.hosted.launchServer(host).ready;
+      await (usesSystemd ? this.hosted.installServer(host) : this.hosted.launchServer(host).ready);
       this.#clients.set(host, await clientOn(this.hosted, host));
     }
     const client = must([...this.#clients.values()][0]);
@@ -66,7 +71,8 @@ export class ServingCluster {
       const { items } = await client.resource(nodes).list();
       return items.filter((node) => isNodeReady(node) && (node.spec.taints ?? []).length === 0).length === 3;
     });
-    this.#clusterIp = await createWebService(client);
+    this.#clusterIp = await createWebService(client, webPod);
+    return client;
   }
 
   async findHolder(role: (typeof roles)[number]): Promise<TestHost> {
