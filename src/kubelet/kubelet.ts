@@ -290,8 +290,8 @@ export class Kubelet {
       unsubscribe();
       await listener.close();
       await runtime.shutdown();
-      // Memory-backed volumes are needed only while containers run. Discard them as a power-off would.
-      if (!(await hasRunningContainers(runtime))) {
+      // Memory-backed volumes are needed only while pods run. Discard them as a power-off would.
+      if (!(await hasRunningPods(runtime))) {
         const { memory, formerMemory } = this.#directories;
         await removePodDirectory(this.#platform, memory);
         if (formerMemory !== undefined) await removePodDirectory(this.#platform, formerMemory);
@@ -309,12 +309,12 @@ export class Kubelet {
 }
 
 /**
- * Reports whether containers outlive the agent. An external runtime rejects calls after shutdown, so its
- * containers are assumed to be running.
+ * Reports whether pods outlive the agent, including those whose containers wait to restart. An external runtime
+ * rejects calls after shutdown, so its pods are assumed to be running.
  */
-async function hasRunningContainers(runtime: Runtime): Promise<boolean> {
+async function hasRunningPods(runtime: Runtime): Promise<boolean> {
   try {
-    return (await runtime.listContainers()).some(({ state }) => state === 'Running');
+    return (await runtime.listPodSandbox()).some(({ state }) => state === 'Ready');
   } catch (error) {
     if (error instanceof RuntimeError) return true;
     throw error;

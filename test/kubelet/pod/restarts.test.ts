@@ -185,3 +185,14 @@ it('sends the stop signal again if it has failed', () =>
     await until('deleted', () => container('a') === undefined);
     expect(signal.mock.calls.map((call) => call[2])).toEqual(['SIGTERM', 'SIGTERM']);
   }));
+
+it('keeps memory volumes if the kubelet restarts while its only container waits to restart', () =>
+  withSimulatedKubelet(async ({ world: { platform, directory }, api, apply, container, until, restart }) => {
+    apply('web', { does: 'exit', code: 1 });
+    await until('restarted', () => container('web')?.restartCount >= 2);
+    const volume = `${directory}/memory/${api.get('pods', 'web', 'default').metadata.uid}/cache`;
+    await platform.disk.makeDirectory(volume);
+    await until('backing off', () => container('web').state.waiting?.reason === 'CrashLoopBackOff');
+    await restart(() => {});
+    expect(await platform.disk.exists(volume)).toBe(true);
+  }));
