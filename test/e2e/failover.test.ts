@@ -163,4 +163,32 @@ describe('drydock up', () => {
     expect(await cluster.interrupt()).toBe(0);
     expect(execFileSync('ls', [cluster.dataDirectory]).toString()).toContain('kubeconfig');
   });
+
+  it(
+    'explains a conflict of ports, and does not create the deleted example again',
+    { timeout: 120_000 },
+    async () => {
+      await cluster.start();
+      // This is the address of the Service. The wildcard address would also conflict with the clusters of other tests.
+      const script = "require('net').createServer().listen(8080, process.env.HELLO_SERVICE_HOST)";
+      const containers = [{ name: 'manager', image: 'host', command: ['node', '-e', script] }];
+      const pod = { apiVersion: 'v1', kind: 'Pod', metadata: { name: 'operator' }, spec: { containers } };
+      await client.resource(resources.pods).create(pod, 'default');
+      const listConflicts = async () =>
+        (await client.resource(resources.events).list({ fieldSelector: 'reason=PortConflict' })).items;
+      await expect.poll(listConflicts, { timeout: 30_000 }).not.toEqual([]);
+      expect(cluster.output).toMatch(/operator: container manager failed to bind .* delete rc,service hello/);
+
+      await client.resource(resources.pods).delete('operator', { namespace: 'default' });
+      for (const kind of [resources.replicationControllers, resources.services])
+        await client
+          .resource(kind)
+          .delete('hello', { namespace: 'default', propagationPolicy: 'Background' });
+      await cluster.interrupt();
+      await cluster.start();
+      const { items } = await client.resource(resources.services).list({ namespace: 'default' });
+      expect(items.map(({ metadata }) => metadata.name)).not.toContain('hello');
+      expect((await client.resource(resources.replicationControllers).list()).items).toEqual([]);
+    },
+  );
 });

@@ -11,6 +11,7 @@ import { integerOption } from '../../host/options.ts';
 import { packageDirectory } from '../../host/program.ts';
 import type { Child } from '../../host/supervisor/children.ts';
 import type { PlanOptions } from '../../host/supervisor/cluster-files.ts';
+import { deleteExampleArguments } from '../../host/supervisor/example.ts';
 import { withLocalCluster, type LocalCluster } from '../../host/supervisor/local-cluster.ts';
 import { watchCluster } from '../../host/supervisor/watch-cluster.ts';
 import { stderrColors } from '../../host/terminal/colors.ts';
@@ -60,6 +61,7 @@ async function up(options: UpOptions, signal: AbortSignal): Promise<void> {
     ...options,
     dataDirectory: resolve(options.dataDir),
     manifest: options.manifest ?? defaultManifest,
+    isExample: options.manifest === undefined,
     timeoutMillis: integerOption('--timeout', options.timeout, 1, 3600) * 1000,
     steps,
   };
@@ -103,16 +105,23 @@ async function printSummary(cluster: LocalCluster, steps: Steps, asJson: boolean
   }
   steps.line(
     stderrColors.bold(
-      `Cluster ready in ${seconds(readyMillis)}; everything verified in ${seconds(steps.elapsedMillis)}.`,
+      `Cluster ready in ${seconds(readyMillis)}; ${pods.length === 0 ? 'verified without pods' : 'everything verified'} in ${seconds(steps.elapsedMillis)}.`,
     ),
   );
 }
 
-function printNextSteps({ dataDirectory, plan, children, kubeconfigPath }: LocalCluster, steps: Steps): void {
+function printNextSteps(cluster: LocalCluster, steps: Steps): void {
+  const { dataDirectory, plan, children, kubeconfigPath, runsExample } = cluster;
   const kubectl = `kubectl --kubeconfig ${relative(process.cwd(), kubeconfigPath)}`;
   const data = relative(process.cwd(), dataDirectory);
   const drydock = (command: string): string => `${invocation()} ${command} --data-dir ${data}`;
   const agent = children.all.find((child) => child.name === plan.agents.at(-1)!.nodeName)!;
+  const exampleCommand = runsExample
+    ? 'scale rc hello --replicas 5'
+    : `apply -f ${relative(process.cwd(), defaultManifest)}`;
+  const examplePort = runsExample
+    ? `\nhello has port 8080, which many operators need too. To free it: ${kubectl} ${deleteExampleArguments}`
+    : '';
   steps.line(`
 API         ${httpsUrl(plan.servers[0]!.apiListen)}
 kubeconfig  ${kubeconfigPath} (contexts drydock, ${plan.servers.map(({ name }) => name).join(', ')})
@@ -121,9 +130,11 @@ logs        ${join(dataDirectory, 'logs')}
 
 Four things to try, in another terminal:
   ${stderrColors.cyan(`${kubectl} get pods -o wide`)}
-  ${stderrColors.cyan(`${kubectl} scale rc hello --replicas 5`)}
+  ${stderrColors.cyan(`${kubectl} ${exampleCommand}`)}
   ${stderrColors.cyan(`kill -9 $(${drydock('status')} --leader-pid)`)}    ${stderrColors.dim('# kill the Raft leader; writes continue')}
   ${stderrColors.cyan(`kill ${agent.pid}`)}    ${stderrColors.dim(`# ${agent.name} becomes NotReady and its pods are rescheduled`)}
+
+All pods and Services share this machine's ports.${examplePort}
 
 Ctrl-C stops everything; the data stays in ${data}.
 `);

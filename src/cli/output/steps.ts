@@ -49,8 +49,9 @@ export class Steps {
     }
   }
 
+  /** Prints a line, over the spinner if a step is running. */
   line(text = ''): void {
-    this.#out.write(`${text}\n`);
+    this.#out.write(`${this.#out.isTTY ? '\r\x1b[K' : ''}${text}\n`);
   }
 }
 

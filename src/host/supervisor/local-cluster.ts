@@ -3,12 +3,14 @@
 import { existsSync } from 'node:fs';
 import { basename, join, resolve } from 'node:path';
 
+import type { ApiObject, NewObject } from '../../api/types/meta.ts';
 import type { Pod } from '../../api/types/pod.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import { createApiClient } from '../../client/http-api-client.ts';
 import { ConsoleLogger } from '../../platform/os/console-logger.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';
 import type { Platform } from '../../platform/platform.ts';
+import { chooseApiServicePort, waitForApiService } from './api-service.ts';
 import { Children } from './children.ts';
 import {
   savePlan,
@@ -26,6 +28,8 @@ import { openNodeRuntime } from '../runtime/node-runtime.ts';
 import { checkPortsFree, reserveLoopbackBlocks } from '../ports.ts';
 import { removeMemoryDirectories } from '../agent/memory-directory.ts';
 import { stopPods } from '../runtime/node-cleanup.ts';
+import { applyExample } from './example.ts';
+import { reportPortConflicts } from './port-conflicts.ts';
 import { applyAll, isReady, readManifest, waitForNodes, waitForPods, waitForServices } from './verify.ts';
 
 /** The termination grace period of pods when the cluster stops. */
@@ -35,6 +39,7 @@ const podGraceMillis = 2000;
 interface Progress {
   readonly elapsedMillis: number;
   run<T>(title: string, work: (detail: (text: string) => void) => Promise<T>): Promise<T>;
+  line(text: string): void;
 }
 
 interface LocalClusterOptions extends PlanOptions {
@@ -42,6 +47,8 @@ interface LocalClusterOptions extends PlanOptions {
   readonly dataDirectory: string;
   /** The path of the manifest that is applied to verify the cluster. */
   readonly manifest: string;
+  /** Whether `manifest` is the default one, which is applied only once. */
+  readonly isExample: boolean;
   readonly timeoutMillis: number;
   readonly steps: Progress;
 }
@@ -64,6 +71,8 @@ export interface LocalCluster extends Omit<StartupContext, 'steps' | 'deadline'>
   readonly readyMillis: number;
   /** The pods of the manifest. */
   readonly pods: readonly Pod[];
+  /** Whether the pods of the default manifest run. */
+  readonly runsExample: boolean;
 }
 
 /** Starts a cluster, calls `use`, and then stops every process and pod, also after a failure. @throws UserError */
@@ -91,6 +100,7 @@ export async function withLocalCluster(
   );
   savePlan(dataDirectory, plan);
   const children = new Children(join(dataDirectory, 'logs'));
+  const stopReports = new AbortController();
   try {
     const admin = await steps.run('certificates', () => prepareCertificates(dataDirectory, plan));
     const platform = createOsPlatform({ hostname: 'drydock-up', tls: admin });
@@ -105,17 +115,18 @@ export async function withLocalCluster(
     await startServers(context);
     await startAgents(context);
     const readyMillis = steps.elapsedMillis;
-    await steps.run(`apply ${basename(options.manifest)}`, (detail) =>
-      deadline.until('the manifest to be accepted', detail, () => applyAll(client, objects)),
+    void reportPortConflicts(context, stopReports.signal, (line) => steps.line(line));
+    const applied = await applyManifest(context, options, objects);
+    const pods = applied.length === 0 ? [] : await verifyManifest(context, applied);
+    await steps.run('the API responds through its Service', (detail) =>
+      waitForApiService(platform, client, plan, deadline, detail),
     );
-    const pods = await steps.run('pods run', (detail) => waitForPods(client, objects, deadline, detail));
-    await steps.run('Services respond through every agent', (detail) =>
-      waitForServices(platform, client, objects, plan, deadline, detail),
-    );
+    const runsExample = options.isExample && applied.length > 0;
     const kubeconfigPath = join(dataDirectory, 'kubeconfig');
     writeFileAtomically(kubeconfigPath, kubeconfig(plan.servers, admin));
-    await use({ ...context, kubeconfigPath, readyMillis, pods });
+    await use({ ...context, kubeconfigPath, readyMillis, pods, runsExample });
   } finally {
+    stopReports.abort();
     await steps.run('stop every process', async () => {
       await children.stopAll();
       const started = plan.agents.filter(({ nodeName }) =>
@@ -151,11 +162,44 @@ async function startServers(context: StartupContext): Promise<void> {
 async function startAgents(context: StartupContext): Promise<void> {
   const { steps, dataDirectory, plan, children, platform, client, deadline } = context;
   await steps.run(`${plan.agents.length} nodes register and become Ready`, async (detail) => {
+    await deadline.until('the Service kubernetes', detail, async () => {
+      await chooseApiServicePort(client, plan);
+      return true;
+    });
     for (const { nodeName } of plan.agents) {
       children.start(nodeName, ['agent', '--data-dir', join(dataDirectory, nodeName)]);
     }
     await waitForNodes(platform, client, plan, deadline, detail);
   });
+}
+
+type Manifest = readonly NewObject<ApiObject>[];
+
+/** Returns the objects to verify. */
+async function applyManifest(
+  { steps, client, deadline }: StartupContext,
+  { manifest, isExample }: LocalClusterOptions,
+  objects: Manifest,
+): Promise<Manifest> {
+  let applied = objects;
+  await steps.run(`apply ${basename(manifest)}`, async (detail) => {
+    await deadline.until('the manifest to be accepted', detail, async () => {
+      if (isExample) applied = await applyExample(client, objects);
+      else await applyAll(client, objects);
+      return true;
+    });
+    if (applied.length === 0) detail('skipped, because hello was deleted or scaled to 0');
+  });
+  return applied;
+}
+
+async function verifyManifest(context: StartupContext, objects: Manifest): Promise<readonly Pod[]> {
+  const { steps, plan, platform, client, deadline } = context;
+  const pods = await steps.run('pods run', (detail) => waitForPods(client, objects, deadline, detail));
+  await steps.run('Services respond through every agent', (detail) =>
+    waitForServices(platform, client, objects, plan, deadline, detail),
+  );
+  return pods;
 }
 
 /**

@@ -10,6 +10,7 @@ import type { Pod } from '../../api/types/pod.ts';
 import type { Service } from '../../api/types/service.ts';
 import type { ApiClient, ResourceRef } from '../../client/api-client.ts';
 import { reflectorBackoff } from '../../client/backoff.ts';
+import { getIfExists } from '../../client/get-if-exists.ts';
 import { createInformer } from '../../client/shared-informer.ts';
 import * as resources from '../../client/resources.ts';
 import { isNodeReady } from '../../api/nodes/node-state.ts';
@@ -17,7 +18,6 @@ import { isPodReady } from '../../api/pods/state.ts';
 import type { Address } from '../../platform/network.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { mapServiceAddress } from '../../proxy/service-address.ts';
-import { formatAddress } from '../../cluster/address.ts';
 import { UserError } from '../../base/user-error.ts';
 import type { ClusterPlan } from './cluster-plan.ts';
 import type { Deadline } from './deadline.ts';
@@ -109,10 +109,7 @@ const applicable: Readonly<Record<string, ResourceRef<ApiObject>>> = {
 /**
  * Creates the objects that do not exist yet. Existing objects are left unchanged, so that a restart resumes.
  */
-export async function applyAll(
-  client: ApiClient,
-  objects: readonly NewObject<ApiObject>[],
-): Promise<boolean> {
+export async function applyAll(client: ApiClient, objects: readonly NewObject<ApiObject>[]): Promise<void> {
   for (const object of objects) {
     const resource = client.resource(applicable[object.kind]!);
     try {
@@ -124,7 +121,20 @@ export async function applyAll(
       if (!isApiError(error, 'AlreadyExists')) throw error;
     }
   }
-  return true;
+}
+
+/** Returns the objects that still exist, or none if they no longer have pods to verify. */
+export async function findRemaining(
+  client: ApiClient,
+  objects: readonly NewObject<ApiObject>[],
+): Promise<readonly NewObject<ApiObject>[]> {
+  const remaining: NewObject<ApiObject>[] = [];
+  for (const object of objects) {
+    const { name, namespace = 'default' } = object.metadata;
+    const found = await getIfExists(client.resource(applicable[object.kind]!), name!, namespace);
+    if (found !== undefined && found.metadata.deletionTimestamp === undefined) remaining.push(object);
+  }
+  return (await desiredReplicas(client, remaining)) === 0 ? [] : remaining;
 }
 
 /** Waits until the manifest's ReplicationControllers have enough ready pods, and returns the pods. */
@@ -175,21 +185,17 @@ export async function waitForServices(
 ): Promise<void> {
   for (const { kind, metadata } of objects) {
     if (kind !== 'Service') continue;
-    const service: Service = await client
-      .resource(resources.services)
-      .get(metadata.name!, metadata.namespace ?? 'default');
-    for (const agent of plan.agents) {
-      const host = mapServiceAddress(service.spec.clusterIP!, agent.serviceCidr, agent.serviceBlock);
-      const address = { host, port: service.spec.ports![0]!.port };
-      await deadline.until(
-        `${metadata.name} to respond at ${formatAddress(address)} (${agent.nodeName})`,
-        detail,
-        async () => {
-          const response = await httpGet(platform, address, '/', { tls: 'none', timeoutMillis: 2000 });
-          detail(`${agent.nodeName}: ${response.text.trim().slice(0, 60)}`);
-          return response.status === 200;
-        },
-      );
+    for (const { nodeName, serviceCidr, serviceBlock } of plan.agents) {
+      await deadline.until(`${metadata.name} to respond through ${nodeName}`, detail, async () => {
+        const { spec }: Service = await client
+          .resource(resources.services)
+          .get(metadata.name!, metadata.namespace ?? 'default');
+        const host = mapServiceAddress(spec.clusterIP!, serviceCidr, serviceBlock);
+        const address = { host, port: spec.ports![0]!.port };
+        const response = await httpGet(platform, address, '/', { tls: 'none', timeoutMillis: 2000 });
+        detail(`${nodeName}: ${response.text.trim().slice(0, 60)}`);
+        return response.status === 200;
+      });
     }
   }
 }
