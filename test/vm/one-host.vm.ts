@@ -26,8 +26,11 @@ async function expectRestarted() {
 async function openFirewall(name: string) {
   const output = await vm.run('drydock check || :');
   expect(output).toContain(`${name} drops`);
-  const commands = [...output.matchAll(/run `((?:ufw|firewall-cmd) [^`]+)`/g)].map(([, command]) => command);
-  await vm.run(commands.map((command) => `${command} || exit`).join('\n'));
+  const commands = [...output.matchAll(/run `((?:ufw|firewall-cmd) [^`]+)`/g)].flatMap(([, line]) =>
+    line.split(' && '),
+  );
+  // Each takes seconds under emulation, so a repeated one runs only in its last place.
+  await vm.run(commands.filter((command, i) => i === commands.lastIndexOf(command)).join('\n'));
   expect(await vm.run('drydock check')).not.toContain(`${name} drops`);
   const socket = connect({ ...vm.endpointOf('api'), rejectUnauthorized: false });
   await once(socket, 'secureConnect');
@@ -100,7 +103,8 @@ it('restores its rules and its kernel settings', async () => {
   await vm.run(`systemctl restart systemd-networkd
 nft flush ruleset
 sysctl net.ipv4.ip_forward=0
-retry grep 1 /proc/sys/net/ipv4/ip_forward`);
+retry grep 1 /proc/sys/net/ipv4/ip_forward
+retry sh -c 'nft list tables | grep network-policy'`);
   await waitForWorkload(vm);
   await expectUndisturbed();
 });

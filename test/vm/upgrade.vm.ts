@@ -1,4 +1,5 @@
 /** Upgrades a whole Debian system from 0.4.0, which kept the memory volumes of pods where a logout deletes them. */
+import { execSync } from 'node:child_process';
 import { cpSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
@@ -16,6 +17,9 @@ beforeAll(async () => {
   vm = new VirtualMachine('upgrade', (directory) => {
     cpSync(earlier, join(directory, 'earlier'), { recursive: true });
     addRelease(join(directory, 'release'));
+    // The install script also takes an unpacked archive, which saves minutes under emulation.
+    for (const name of ['earlier', 'release'])
+      execSync('tar -xf *.tar.gz --strip-components=1 && rm *.tar.gz', { cwd: join(directory, name) });
     addWorkloadFiles(directory);
   });
   await vm.boot();

@@ -1,6 +1,5 @@
 /** A disposable Debian host under QEMU, from the disk that .ci/build-vm builds. It has no outside network. */
 import { execFileSync, spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { closeSync, mkdirSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
