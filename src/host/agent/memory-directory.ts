@@ -11,22 +11,25 @@ import { runTool } from '../../kubelet/volumes/host-tools.ts';
 import { removePodDirectory } from '../../kubelet/volumes/removal.ts';
 import type { Platform } from '../../platform/platform.ts';
 
+const runDirectory = '/run/drydock';
 /** One tmpfs for all agents of root. It is not in a data directory, so that those can still be removed or copied. */
-const privateRoot = '/run/drydock/memory';
+const privateRoot = `${runDirectory}/memory`;
 const sharedRoot = '/dev/shm';
 /** Exists on hosts with logind or elogind. */
 const logindDirectory = '/run/systemd/seats';
 
 /** Serializes the agents of a host. The lock is on the parent, because a mount replaces the directory itself. */
-const lockScript = `set -e; umask 077; mkdir -p ${privateRoot}; exec 9<${privateRoot}/..; flock 9`;
+const lockScript = `set -e; umask 077; mkdir -p ${runDirectory}; exec 9<${runDirectory}; flock 9; mkdir -p ${privateRoot}`;
+/** mountpoint(1) would also accept a mount that a later one on /run hides. */
+const mountTest = `[ "$(stat -c %d ${privateRoot})" != "$(stat -c %d ${runDirectory})" ]`;
 /** /run itself is small and often `noexec`. Linux has `noswap` since 6.4. The argument is the agent's directory. */
 const mountScript = `${lockScript}
 mountWith() { mount -n -t tmpfs -o "nosuid,nodev,mode=700$1" drydock ${privateRoot}; }
-mountpoint -q ${privateRoot} || mountWith ,noswap 2>/dev/null || mountWith ''
+${mountTest} || mountWith ,noswap 2>/dev/null || mountWith ''
 mkdir -p "$1"`;
 const unmountScript = `${lockScript}
 [ -z "$(ls -A ${privateRoot})" ] || exit 0
-! mountpoint -q ${privateRoot} || umount -n -l ${privateRoot}
+! ${mountTest} || umount -n -l ${privateRoot}
 rmdir ${privateRoot}`;
 
 /** Prepares the directory of the agent in `directory`. Without `memoryDirectory`, it uses its data directory. */
