@@ -168,6 +168,7 @@ describe('drydock up', () => {
     'explains a conflict of ports, and does not create the deleted example again',
     { timeout: 120_000 },
     async () => {
+      await cluster.interrupt();
       await cluster.start();
       // This is the address of the Service. The wildcard address would also conflict with the clusters of other tests.
       const script = "require('net').createServer().listen(8080, process.env.HELLO_SERVICE_HOST)";

@@ -46,9 +46,10 @@ it('moves the Service kubernetes to the base port if 443 cannot be bound', async
 
 it.each([
   ['listen tcp :8080: bind: address already in use', /default\/hello has port 8080; `kubectl .*` frees it$/],
+  ["EADDRINUSE: address already in use :::8080\n at net:53:1\n code: 'EADDRINUSE'", /hello has port 8080/],
   ['12:00:53 OSError: [Errno 98] Address already in use', /default\/web has port 9000$/],
   ['Port 8081 was already in use.', /on another port$/],
-])('names the Service that has the port of "%s"', (line, expected) => {
+])('names the Service that has the port of %j', (line, expected) => {
   const services = Object.entries({ dns: 53, hello: 8080, web: 9000 }).map(([name, port]) => ({
     metadata: { namespace: 'default', name },
     spec: { clusterIP: '127.96.0.2', ports: [{ port }] },

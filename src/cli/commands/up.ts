@@ -105,7 +105,7 @@ async function printSummary(cluster: LocalCluster, steps: Steps, asJson: boolean
   }
   steps.line(
     stderrColors.bold(
-      `Cluster ready in ${seconds(readyMillis)}; ${pods.length === 0 ? 'verified without pods' : 'everything verified'} in ${seconds(steps.elapsedMillis)}.`,
+      `Cluster ready in ${seconds(readyMillis)}; ${cluster.hasVerifiedPods ? 'everything verified' : 'verified without pods'} in ${seconds(steps.elapsedMillis)}.`,
     ),
   );
 }

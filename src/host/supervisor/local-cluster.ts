@@ -71,6 +71,8 @@ export interface LocalCluster extends Omit<StartupContext, 'steps' | 'deadline'>
   readonly readyMillis: number;
   /** The pods of the manifest. */
   readonly pods: readonly Pod[];
+  /** False if the user has removed the pods of the default manifest. */
+  readonly hasVerifiedPods: boolean;
   /** Whether the pods of the default manifest run. */
   readonly runsExample: boolean;
 }
@@ -117,14 +119,17 @@ export async function withLocalCluster(
     const readyMillis = steps.elapsedMillis;
     void reportPortConflicts(context, stopReports.signal, (line) => steps.line(line));
     const applied = await applyManifest(context, options, objects);
-    const pods = applied.length === 0 ? [] : await verifyManifest(context, applied);
+    const hasVerifiedPods = applied.length > 0;
+    const pods = hasVerifiedPods
+      ? await verifyManifest(context, applied)
+      : await waitForPods(client, [], deadline, () => {});
     await steps.run('the API responds through its Service', (detail) =>
       waitForApiService(platform, client, plan, deadline, detail),
     );
-    const runsExample = options.isExample && applied.length > 0;
+    const runsExample = options.isExample && hasVerifiedPods;
     const kubeconfigPath = join(dataDirectory, 'kubeconfig');
     writeFileAtomically(kubeconfigPath, kubeconfig(plan.servers, admin));
-    await use({ ...context, kubeconfigPath, readyMillis, pods, runsExample });
+    await use({ ...context, kubeconfigPath, readyMillis, pods, hasVerifiedPods, runsExample });
   } finally {
     stopReports.abort();
     await steps.run('stop every process', async () => {

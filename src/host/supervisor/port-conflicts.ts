@@ -71,20 +71,18 @@ async function findPortConflict(
   pod: Pod,
   status: ContainerStatus,
 ): Promise<string | undefined> {
-  const line = (await readLogTail(cluster, pod, status))
-    .split('\n')
-    .findLast((each) => bindFailure.test(each));
+  const log = await readLogTail(cluster, pod, status);
   const container = allContainers(pod.spec).find(({ name }) => name === status.name);
-  if (line === undefined || container === undefined) return undefined;
+  if (!bindFailure.test(log) || container === undefined) return undefined;
   try {
     return describePortConflict(
       container,
-      line,
+      log,
       (await cluster.client.resource(resources.services).list()).items,
     );
   } catch (error) {
     if (!(error instanceof ApiError || error instanceof NetworkError)) throw error;
-    return describePortConflict(container, line, []);
+    return describePortConflict(container, log, []);
   }
 }
 
@@ -103,13 +101,14 @@ async function readLogTail(
   return '';
 }
 
-/** Returns the cause and the remedy. If `logLine` names no port, the container's declared ports are the candidates. */
+/** Returns the cause and the remedy. If the error in `log` names no port, the container's declared ports are the candidates. */
 export function describePortConflict(
   { name, ports = [] }: Container,
-  logLine: string,
+  log: string,
   services: readonly Service[],
 ): string {
-  const withoutTimes = logLine.replaceAll(/\d\d:\d\d:\d\d/g, '');
+  const errorLines = log.split('\n').filter((line) => bindFailure.test(line));
+  const withoutTimes = errorLines.join('\n').replaceAll(/\d\d:\d\d:\d\d/g, '');
   const logged = [...withoutTimes.matchAll(/(?::|port )(\d+)\b/gi)].map(([, port]) => Number(port));
   const candidates = logged.length > 0 ? logged : ports.map(({ containerPort }) => containerPort);
   const advice =
