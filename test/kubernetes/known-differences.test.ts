@@ -11,7 +11,7 @@ function isLenient({ upstream, drydock }: KnownCase): boolean {
 
 // These totals may only be lowered. `opposite` counts the requests that only one of the servers accepts.
 describe.each([
-  ['responses', { cases: 6015, opposite: 738 }],
+  ['responses', { cases: 5419, opposite: 399 }],
   ['histories', { cases: 114, opposite: 0 }],
   ['custom', { cases: 653, opposite: 24 }],
 ] as const)('the known differences of %s', (suite, totals) => {
@@ -85,13 +85,14 @@ describe('a comparison with the known differences', () => {
   });
 
   const listed = {
-    request: 'create Pod spec.initContainers.0.lifecycle.stopSignal = "SIGXCPU"',
+    request: 'create Pod spec.initContainers.0.restartPolicyRules.0.action = "Restart"',
     upstream: accepted,
     drydock: [
-      '422 spec.initContainers[0].lifecycle: Forbidden: may not be set for init containers without restartPolicy=Always',
+      '422 spec.initContainers[0].restartPolicy: Required value: must specify restartPolicy when restart rules are used',
+      '422 spec.initContainers[0].restartPolicyRules[0].exitCodes: Required value: must be specified',
     ],
   };
-  const listedCase = { ...toCase('pod-0', listed), reason: 'gated-field' };
+  const listedCase = { ...toCase('pod-0', listed), reason: 'newer-release' };
 
   it('accepts a listed case', () => {
     expect(compareSample('pod-0', listed)).toEqual({ unlisted: [], unused: [] });

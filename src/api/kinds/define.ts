@@ -198,7 +198,9 @@ function strategyOf(definition: KindDefinition, view: View, struct: Struct): Str
     const errors = definition.validateUpdate?.(object, old) ?? [];
     if (errors.length === 0) return errors;
     const stored = withoutEmptyLists(object, struct.name);
-    return stored !== object && definition.validateUpdate?.(stored, old).length === 0 ? [] : errors;
+    if (stored === object || definition.validateUpdate?.(stored, old).length !== 0) return errors;
+    // An empty list that a create rejects is not equivalent to a missing one.
+    return equalJson(definition.validateCreate?.(object), definition.validateCreate?.(stored)) ? [] : errors;
   };
   const { countsGenerations = false } = definition;
   const { nameProblems, plainFinalizers = false } = definition;

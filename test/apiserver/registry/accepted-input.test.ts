@@ -2,6 +2,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 
 import { specimenOf, specimens } from '../../api/specimens/specimens.ts';
+import { causesOf } from '../custom-resources/odd-kind.ts';
 import { Harness, pod, pods, testAdmission, type Json } from '../harness.ts';
 
 let h: Harness;
@@ -131,6 +132,12 @@ it.each([
   const { path } = await create(kind, spec);
   const { status, text } = await h.patch(path, { spec }, 'strategic-merge-patch');
   expect(status, text).toBe(200);
+});
+
+it('still rejects an empty list in an update where Kubernetes does', async () => {
+  const { path } = await create('ResourceClaimTemplate');
+  const response = await h.patch(path, { spec: { metadata: { finalizers: [] } } });
+  expect(causesOf(response)).toEqual([expect.stringContaining('field is immutable')]);
 });
 
 it("compares a quota's scopes as sets", async () => {
