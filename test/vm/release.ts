@@ -6,5 +6,6 @@ import { arch } from './virtual-machine.ts';
 /** Builds the release for the guest's architecture into `directory`. */
 export function addRelease(directory: string): void {
   const { node, runc } = arch === 'arm64' ? arm64Programs : shippedPrograms;
-  execFileSync('npm', ['run', 'release', '--', directory, '--arch', arch, '--node', node, '--runc', runc]);
+  const flags = ['--arch', arch, '--node', node, '--runc', runc];
+  execFileSync('npm', ['run', 'release', '--', directory].concat(flags));
 }
