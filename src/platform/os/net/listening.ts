@@ -15,7 +15,7 @@ interface ListenOptions {
 
 const disconnectEvent = 'drydock-disconnect';
 
-/** Closes every connection that a server of `listenOn` has accepted. It keeps listening. */
+/** Closes the connections of a server of `listenOn`, except those whose handshake has not begun. It keeps listening. */
 export function disconnectClients(server: Server): void {
   server.emit(disconnectEvent);
 }
@@ -29,16 +29,19 @@ export async function listenOn(
   address: Address,
   { received, descriptors = 1 }: ListenOptions = {},
 ): Promise<Listener> {
-  limitConnections(server, descriptors);
-  const sockets = new Set<Socket>();
+  const accepted = new Set<Socket>();
+  const served = new Set<Socket>();
   const secured = new Set<Socket>();
   const trackIn = (set: Set<Socket>) => (socket: Socket) => {
     set.add(socket);
     socket.once('close', () => set.delete(socket));
   };
-  server.on('connection', trackIn(sockets));
+  // A TLS server delays the listeners that precede its limits until the handshake begins.
+  server.on('connection', trackIn(served));
+  limitConnections(server, descriptors);
+  server.on('connection', trackIn(accepted));
   server.on('secureConnection', trackIn(secured));
-  const disconnect = (): void => {
+  const disconnect = (sockets: ReadonlySet<Socket>): void => {
     // Only a TLS socket knows whether its TCP socket is shutting down, and Node exposes it only after the handshake.
     const established = new Set<string>();
     for (const socket of secured) {
@@ -50,7 +53,7 @@ export async function listenOn(
       else breakSocket(socket);
     }
   };
-  server.on(disconnectEvent, disconnect);
+  server.on(disconnectEvent, () => disconnect(served));
   if (isUnixSocket(address)) await prepareSocketPath(address.host);
   await new Promise<void>((resolve, reject) => {
     const fail = (error: Error): void => reject(listenError(error, address));
@@ -72,7 +75,7 @@ export async function listenOn(
     close: () => {
       closed ??= new Promise<void>((resolve) => {
         server.close(() => resolve());
-        disconnect();
+        disconnect(accepted);
       });
       return closed;
     },
