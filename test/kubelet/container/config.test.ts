@@ -169,7 +169,8 @@ describe('images', () => {
       { always: true },
       {},
       {},
-      { always: true },
+      // A path is not a valid reference, so the API server also defaults it to IfNotPresent.
+      {},
       { never: true },
     ]);
   });
