@@ -26,8 +26,11 @@ const model = {
 const guestPorts = { ssh: 22, api: 6443, nodePort: 30080 };
 const scriptSecondsMax = 600;
 
-/** `retry COMMAND...` repeats a command for up to three minutes. */
-const prelude = `export KUBECONFIG=/var/lib/drydock/server/kubeconfig
+/**
+ * `retry COMMAND...` repeats a command for up to three minutes. The checksums of an installation avoid vector
+ * instructions, which QEMU emulates slowly.
+ */
+const prelude = `export KUBECONFIG=/var/lib/drydock/server/kubeconfig OPENSSL_ia32cap=0
 retry() { local end=$((SECONDS + 180)); until "$@"; do [ $SECONDS -lt $end ] || return 1; sleep 2; done; }
 set -e -o pipefail
 `;
