@@ -330,7 +330,12 @@ describe('a cluster of five hosts', requires('test-hosts'), () => {
     };
     expect(await state()).toMatch(/drydock0[^]*kube-proxy[^]*sleep/);
     expect(await cluster.processOf(a1).stop()).toBe(0);
-    expect(await cluster.run(a1, 'uninstall', '--yes')).toMatchObject({ code: 0, stderr: '' });
+    await a1.run('mkdir', ['-p', '/var/lib/drydock/volumes/data']);
+    expect(await cluster.run(a1, 'uninstall', '--yes')).toMatchObject({
+      code: 0,
+      stdout: expect.stringContaining('kept /var/lib/drydock/volumes\n'),
+      stderr: '',
+    });
     expect(await state()).toBe('eth0\nlo\n10.77.0.0/24 dev eth0 proto kernel scope link src 10.77.0.14 \n');
   });
 

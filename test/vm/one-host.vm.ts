@@ -138,10 +138,12 @@ it('survives a power cut', async () => {
   await vm.run('kubectl get configmap acknowledged; retry drydock status');
 });
 
-it('leaves nothing behind when it is uninstalled', async () => {
-  await vm.run(joinSteps(tutorial.slice(-1)));
+it('leaves only the data of volumes when it is uninstalled', async () => {
+  expect(await vm.run(joinSteps(tutorial.slice(-1)))).toContain('kept /var/lib/drydock/volumes\n');
+  expect(await vm.run('cd /var/lib/drydock; ls; cat volumes/*/file')).toBe('volumes\ndurable\n');
   const state = await vm.run(`cat /proc/mounts /sys/kernel/security/apparmor/profiles
 ip -brief link; ip netns; nft list tables; ps -eo comm
-ls /sys/fs/cgroup /run /dev/shm /var/lib /usr/local/lib /usr/local/bin /etc/systemd/system`);
+find /run/drydock* ! -type d; ls -I drydock /var/lib
+ls /sys/fs/cgroup /dev/shm /usr/local/lib /usr/local/bin /etc/systemd/system`);
   expect(state.match(/^.*(drydock|kube|network-policy|veth|httpd|runc).*/gm)).toBeNull();
 });

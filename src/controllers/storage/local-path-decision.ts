@@ -17,7 +17,7 @@ import type { PersistentVolume, PersistentVolumeClaim, StorageClass } from '../.
 import { controllerReference } from '../ownership.ts';
 
 const hostnameLabel = 'kubernetes.io/hostname';
-const directoryDefault = '/var/lib/drydock/volumes';
+export const localPathDirectoryDefault = '/var/lib/drydock/volumes';
 const cleanerImageAnnotation = 'drydock.dev/cleaner-image';
 /**
  * Node label. With the value `process`, the node's containers see the host's files and cannot have mounts.
@@ -63,7 +63,7 @@ export function volumeFor(
   const { uid, name, namespace = '' } = claim.metadata;
   const { parameters = {}, reclaimPolicy = 'Delete' } = storageClass;
   const volumeName = `pvc-${uid}`;
-  const path = `${parameters['path'] ?? directoryDefault}/${volumeName}`;
+  const path = `${parameters['path'] ?? localPathDirectoryDefault}/${volumeName}`;
   const hostname = node.metadata.labels?.[hostnameLabel] ?? node.metadata.name;
   const term = { matchExpressions: [{ key: hostnameLabel, operator: 'In' as const, values: [hostname] }] };
   return {

@@ -2,6 +2,7 @@ import { existsSync, readdirSync, realpathSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { UserError } from '../../base/user-error.ts';
+import { localPathDirectoryDefault } from '../../controllers/storage/local-path-decision.ts';
 import { processRecordPath } from '../process-record.ts';
 import { cleanUpNode } from '../runtime/node-cleanup.ts';
 import { defaultDataDirectory, holds, standardDataDirectory, type HostRole } from '../data-directory.ts';
@@ -69,14 +70,16 @@ function dataPaths(role: HostRole): readonly string[] {
   );
 }
 
-/** Returns the entries of the data directories that `uninstall` would leave in place. */
-export function foreignPaths(): readonly string[] {
+/** Returns the local volumes and the entries of the data directories that `uninstall` would leave in place. */
+export function keptPaths(): readonly string[] {
   const removed = new Set(roles.flatMap(dataPaths));
-  return roles
+  const entries = roles
     .map((role) => [role, defaultDataDirectory(role)] as const)
     .filter(([role, directory]) => holds(role, directory) && !removed.has(directory))
-    .flatMap(([, directory]) => readdirSync(directory).map((name) => join(directory, name)))
-    .filter((path) => !removed.has(path));
+    .flatMap(([, directory]) => readdirSync(directory).map((name) => join(directory, name)));
+  const hasVolumes = process.getuid?.() === 0 && existsSync(localPathDirectoryDefault);
+  const found = new Set(hasVolumes ? [localPathDirectoryDefault, ...entries] : entries);
+  return [...found].filter((path) => !removed.has(path));
 }
 
 /** Returns what an agent keeps for its pods outside its data directory. */
