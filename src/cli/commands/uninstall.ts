@@ -1,7 +1,13 @@
 import type { Command } from 'commander';
 
 import { UserError } from '../../base/user-error.ts';
-import { keptPaths, installedPaths, uninstall, type UninstallOptions } from '../../host/admin/uninstall.ts';
+import {
+  foreignPaths,
+  installedPaths,
+  uninstall,
+  volumePaths,
+  type UninstallOptions,
+} from '../../host/admin/uninstall.ts';
 
 /** Adds `drydock uninstall`, which removes the server and the agent from this host. */
 export function addUninstallCommand(program: Command): void {
@@ -33,8 +39,9 @@ the configuration file, only drydock's own files are removed.`,
       if (options.yes !== true) {
         throw new UserError(`this would permanently remove ${paths.join(', ')}: pass --yes to confirm`);
       }
-      const kept = keptPaths();
+      const foreign = foreignPaths();
       await uninstall(options);
+      const kept = [...new Set([...foreign, ...volumePaths()])];
       process.stdout.write(`removed ${paths.join(', ')}\n`);
       if (kept.length > 0) process.stdout.write(`kept ${kept.join(', ')}\n`);
     });

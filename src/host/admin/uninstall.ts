@@ -70,16 +70,19 @@ function dataPaths(role: HostRole): readonly string[] {
   );
 }
 
-/** Returns the local volumes and the entries of the data directories that `uninstall` would leave in place. */
-export function keptPaths(): readonly string[] {
+/** Returns the entries of the data directories that `uninstall` would leave in place. */
+export function foreignPaths(): readonly string[] {
   const removed = new Set(roles.flatMap(dataPaths));
-  const entries = roles
+  return roles
     .map((role) => [role, defaultDataDirectory(role)] as const)
     .filter(([role, directory]) => holds(role, directory) && !removed.has(directory))
-    .flatMap(([, directory]) => readdirSync(directory).map((name) => join(directory, name)));
-  const hasVolumes = process.getuid?.() === 0 && existsSync(localPathDirectoryDefault);
-  const found = new Set(hasVolumes ? [localPathDirectoryDefault, ...entries] : entries);
-  return [...found].filter((path) => !removed.has(path));
+    .flatMap(([, directory]) => readdirSync(directory).map((name) => join(directory, name)))
+    .filter((path) => !removed.has(path));
+}
+
+/** Returns the directory of local volumes, if it exists. `uninstall` leaves it, so that the host can join again. */
+export function volumePaths(): readonly string[] {
+  return process.getuid?.() === 0 && existsSync(localPathDirectoryDefault) ? [localPathDirectoryDefault] : [];
 }
 
 /** Returns what an agent keeps for its pods outside its data directory. */
