@@ -117,7 +117,8 @@ export function testUpgrade(release, { basePort, loopbackBlock }) {
             expect(await workspace.stop(name)).toBe(0);
             // From the second server on, the remaining quorum needs an upgraded member to work with a released one.
             await writer.progress(20, timeout);
-            if (index === 0) expect(await quorumRiskOf(servers[1])).toContain(`${name} does not respond`);
+            // The kubeconfig names only the first server.
+            if (index === 1) expect(await quorumRiskOf(servers[0])).toContain(`${name} does not respond`);
             start(name, 'current');
             await waitUntilServing(index);
             await writer.progress(20, timeout);
