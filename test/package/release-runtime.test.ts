@@ -85,7 +85,9 @@ describe('the release archive', { ...requires('archive'), timeout: 300_000 }, ()
       runc: expect.stringMatching(/^1\./),
     });
     execFileSync('tar', ['-xf', archive, '--strip-components=1'], { cwd: output });
-    const modules = readdirSync(output, { recursive: true }).filter((path) => path.endsWith('.node'));
+    const modules = readdirSync(output, { recursive: true }).filter((path) =>
+      /^node_modules\/.*\.node$/.test(path),
+    );
     const programs = ['bin/node', 'libexec/runc', ...modules].map((path) => readFileSync(join(output, path)));
     expect(programs.map(readArchitecture)).toEqual(['arm64', 'arm64', 'arm64', 'arm64']);
     expect(readFileSync(join(output, 'ARCHITECTURE'), 'utf8')).toBe('arm64\n');

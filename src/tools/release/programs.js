@@ -12,6 +12,8 @@ import { ReleaseError } from './release-error.js';
 const systemLibrary = /^(ld-linux.*|ld64|lib(c|m|dl|rt|pthread|resolv|gcc_s|stdc\+\+))\.so/;
 const versionMillisMax = 60_000;
 const versionLengthMax = 40;
+/** The oldest version of the runtime specification that runc accepts, which can be among its variables too. */
+const ociVersionMin = '1.0.0';
 
 /**
  * Copies Node.js, and returns its version and that of its interface for native modules.
@@ -97,6 +99,7 @@ export function inspectRunc(file) {
   const values = readGoStrings(file, versionLengthMax).map((value) => value.trim());
   const [version, ...others] = values
     .filter((value) => /^[1-9]\.\d+\.\d+([-+~]\S+)?$/.test(value))
+    .filter((value) => value !== ociVersionMin)
     .toSorted();
   // A distribution may set the commit to its package's version, which extends that of runc.
   if (version === undefined || others.some((other) => !other.startsWith(version)))
