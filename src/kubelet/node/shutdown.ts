@@ -71,7 +71,7 @@ export class NodeShutdown {
     await this.#withdraw(users);
     const usersMillis = Math.max(ordinaryMillis, criticalMillis);
     for (const worker of users) worker.shutDown(terminated, usersMillis);
-    const isReleased = (): boolean => areTerminated(users) && !this.#node.isReleasingVolumes();
+    const isReleased = (): boolean => this.#areTerminated(users) && !this.#node.isReleasingVolumes();
     await this.#waitUntil(isReleased, usersMillis + unmountMillisMax);
 
     await this.#withdraw(ordinary);
@@ -88,7 +88,7 @@ export class NodeShutdown {
     const { clock, logger } = this.#platform;
     const { isWithdrawn } = this.#node;
     for (const worker of group) worker.withdraw();
-    if (isWithdrawn === undefined || areTerminated(group)) return;
+    if (isWithdrawn === undefined || this.#areTerminated(group)) return;
     const pods = group.map(({ pod }) => pod);
     const startMillis = clock.monotonicMillis();
     await this.#waitUntil(() => isWithdrawn(pods), this.#withdrawalMillisLeft);
@@ -100,7 +100,13 @@ export class NodeShutdown {
 
   async #terminate(group: readonly PodWorker[], graceMillis: number): Promise<void> {
     for (const worker of group) worker.shutDown(terminated, graceMillis);
-    await this.#waitUntil(() => areTerminated(group), graceMillis);
+    await this.#waitUntil(() => this.#areTerminated(group), graceMillis);
+  }
+
+  /** A worker exits without writing its last status if the pod is deleted first, as a DaemonSet's failed pods are. */
+  #areTerminated(group: readonly PodWorker[]): boolean {
+    const running = new Set(this.#node.workers.list());
+    return group.every((worker) => worker.isTerminated || !running.has(worker));
   }
 
   /** Rejects new pods while it waits. */
@@ -135,8 +141,4 @@ function usesStorage(worker: PodWorker): boolean {
 
 function hasOwner({ pod }: PodWorker): boolean {
   return (pod.metadata.ownerReferences ?? []).length > 0;
-}
-
-function areTerminated(workers: readonly PodWorker[]): boolean {
-  return workers.every(({ isTerminated }) => isTerminated);
 }

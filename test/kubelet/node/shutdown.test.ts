@@ -89,6 +89,21 @@ it('stops a pod only after its endpoints are withdrawn', () => {
   );
 });
 
+it('does not wait for a worker that has exited with an unwritten status', async () => {
+  let nowMillis = 0;
+  const clock = { monotonicMillis: () => nowMillis, sleep: async (millis) => (nowMillis += millis) };
+  const worker = {
+    pod: { metadata: {}, spec: {} },
+    isTerminated: false,
+    volumeStates: () => [],
+    withdraw() {},
+    shutDown() {},
+  };
+  const workers = { list: () => (nowMillis < 3000 ? [worker] : []), holdNewPods() {} };
+  await new NodeShutdown({ clock, logger: silent }, { workers, isReleasingVolumes: () => false }).run();
+  expect(nowMillis).toBe(3000);
+});
+
 it.each([0, critical])('rejects replacements with priority %i, with backoff', (priority) =>
   withSimulatedKubelet(async ({ world, apply, container, machine, restart, status, until }) => {
     const { clock } = world.platform;
