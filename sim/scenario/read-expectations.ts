@@ -35,6 +35,7 @@ export interface RawExpectations {
   readonly eventually?: readonly RawEventually[];
   readonly bounds?: Bounds;
   readonly liveness?: string;
+  readonly 'hung-disk'?: string;
   readonly finally?: readonly RawFinal[];
   readonly within?: string;
   readonly effects?: boolean;
@@ -71,6 +72,7 @@ export function expectationsSchemaWith(added: readonly string[]): Schema {
       Object.fromEntries(Object.entries(bounds).map(([word, { schema }]) => [word, schema])),
     ),
     liveness: durationSchema,
+    'hung-disk': durationSchema,
     finally: {
       type: 'array',
       items: {
@@ -130,7 +132,8 @@ export function readExpectations(
   for (const [i, { condition }] of awaited.entries()) record('eventually', i, condition);
   for (const name of Object.keys(raw.bounds ?? {}))
     written.push({ name, path: ['bounds', name], isChecker: true });
-  if (raw.liveness !== undefined) written.push({ name: 'liveness', path: ['liveness'], isChecker: false });
+  for (const name of ['liveness', 'hung-disk'] as const)
+    if (raw[name] !== undefined) written.push({ name, path: [name], isChecker: false });
   const finalExpectations = finals.flatMap((one, i) => readFinal(one, at('finally', i)) ?? []);
   for (const [i, one] of finalExpectations.entries()) record('finally', i, one);
   if (raw.effects === false && raw.complete === true)
@@ -156,6 +159,7 @@ export function readExpectations(
     bounds: raw.bounds ?? {},
     complete: raw.complete ?? false,
     livenessMillis: raw.liveness === undefined ? undefined : durationMillis(raw.liveness),
+    hungDiskMillis: raw['hung-disk'] === undefined ? undefined : durationMillis(raw['hung-disk']),
     finally: finalExpectations,
     withinMillis: within === undefined ? withinMillisDefault : durationMillis(within),
   };

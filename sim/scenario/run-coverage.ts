@@ -26,6 +26,7 @@ export function coverageOf(
   const hasExpectation =
     expect.finally.length > 0 ||
     expect.livenessMillis !== undefined ||
+    expect.hungDiskMillis !== undefined ||
     workload.service !== undefined ||
     timeline.some(({ trigger }) => trigger.type === 'when');
   if (!hasExpectation && !Object.values(outcomes).includes('held'))

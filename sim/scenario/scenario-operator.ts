@@ -2,6 +2,7 @@ import type { Platform } from '../../src/platform/platform.ts';
 import { aliasesOf, currentName } from './aliases.ts';
 import type { RunExpectations } from './run-expectations.ts';
 import { awaitProgress, healCore, healAllMembers, restartDownHosts } from '../checks/checkers/liveness.ts';
+import { checkHungDisk } from '../checks/checkers/store/hung-disk.ts';
 import type { Snapshot } from '../checks/checkers/cluster/convergence/snapshot.ts';
 import type { ClusterState } from '../cluster/cluster-state.ts';
 import type { Cluster } from '../cluster/cluster.ts';
@@ -99,6 +100,20 @@ export class ScenarioOperator {
     this.#options.chain?.stepCompleted(action, hosts);
   }
 
+  async #checkHungDisk(platform: Platform): Promise<void> {
+    const { scenario, world, cluster } = this.#options;
+    const { hungDiskMillis } = scenario.expect;
+    if (hungDiskMillis === undefined) return;
+    if (world.atlas.damaged.size > 0 || cluster.store.hosts.length < 3)
+      return void this.#options.state.gaps.add(
+        'expect.hung-disk needs at least three store members, all undamaged',
+      );
+    healAllMembers(world, cluster.store);
+    const message = await checkHungDisk(platform, world, cluster.store, hungDiskMillis);
+    if (message !== undefined)
+      this.livenessViolation ??= { checker: 'hung-disk', atMillis: world.now, message };
+  }
+
   /** Runs the timeline, checks that a healthy majority makes progress, and then clears all faults. */
   async #operate(platform: Platform): Promise<void> {
     const { scenario, world, cluster, guests, state, facts, expectations, cloud } = this.#options;
@@ -160,6 +175,7 @@ export class ScenarioOperator {
       healAllMembers(world, store);
       healthy = store.hosts;
     }
+    await this.#checkHungDisk(platform);
     await timeline.finish();
     this.finishedAtMillis = world.now;
   }

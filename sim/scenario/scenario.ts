@@ -142,6 +142,8 @@ export interface Expectations {
    * too.
    */
   readonly livenessMillis: number | undefined;
+  /** If set, a disk then hangs, and the other members must serve all kinds of request within this time. */
+  readonly hungDiskMillis?: number | undefined;
   /** Whether an incomplete run or sweep fails. */
   readonly complete: boolean;
   readonly finally: readonly FinalExpectation[];

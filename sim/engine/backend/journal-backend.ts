@@ -80,6 +80,8 @@ export class JournalBackend implements Backend {
   #journalIndex = 0;
   #journalBytes = 0;
   #pendingBytes = 0;
+  /** The bytes that wait for the disk. */
+  #writingBytes = 0;
   #timer: Timer | undefined;
   #closing: Promise<void> | undefined;
 
@@ -163,7 +165,7 @@ export class JournalBackend implements Backend {
   }
 
   drained(): Promise<void> {
-    return this.#pendingBytes > commitBytesMax ? this.#write() : settled;
+    return this.#pendingBytes + this.#writingBytes > commitBytesMax ? this.#write() : settled;
   }
 
   /** Returns a copy of the committed data. */
@@ -205,8 +207,13 @@ export class JournalBackend implements Backend {
   #write(): Promise<void> {
     this.#timer?.cancel();
     this.#timer = undefined;
+    const bytes = this.#pendingBytes;
     this.#pendingBytes = 0;
-    return this.#wal.sync().catch((error: unknown) => void this.#fail(error));
+    this.#writingBytes += bytes;
+    return this.#wal.sync().then(
+      () => void (this.#writingBytes -= bytes),
+      (error: unknown) => void this.#fail(error),
+    );
   }
 
   #fail(error: unknown): Error {

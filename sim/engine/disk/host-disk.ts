@@ -95,6 +95,8 @@ export class HostDisk {
   #fileSystem = new FileSystem();
   #copy: FileSystem | undefined;
   usedBytes = 0;
+  /** A stall blocks only the operations on files whose path contains this text. */
+  stalledPath = '';
 
   constructor(options: DiskOptions, loop: EventLoop, random: RandomStream, hits: FaultHits) {
     this.options = options;
@@ -126,7 +128,15 @@ export class HostDisk {
   }
 
   /** Samples the latency of an operation that starts now. */
-  millis(kind: ErrorKind | 'metadata'): number {
+  millis(kind: ErrorKind | 'metadata', path = ''): number {
+    const millis = this.#latencyMillis(kind);
+    const stalledMillis = this.faults.stalledUntilMillis - this.#loop.nowMillis;
+    if (stalledMillis <= millis || !path.includes(this.stalledPath)) return millis;
+    this.#hits.hit('disk-stalled');
+    return stalledMillis;
+  }
+
+  #latencyMillis(kind: ErrorKind | 'metadata'): number {
     const { options, faults } = this;
     switch (kind) {
       case 'read':
@@ -258,11 +268,7 @@ export class HostDisk {
 
   #delay(meanMillis: number, extraMillis: number, slow: FaultKind): number {
     if (extraMillis > 0) this.#hits.hit(slow);
-    const millis = meanMillis / 2 + this.random.exponential(meanMillis / 2) + extraMillis;
-    const stalledMillis = this.faults.stalledUntilMillis - this.#loop.nowMillis;
-    if (stalledMillis <= millis) return millis;
-    this.#hits.hit('disk-stalled');
-    return stalledMillis;
+    return meanMillis / 2 + this.random.exponential(meanMillis / 2) + extraMillis;
   }
 
   /**

@@ -157,7 +157,7 @@ class SimulatedFile implements DiskFile {
 
   #do<T>(kind: OperationKind, operation: string, act: () => T): Promise<T> {
     assert(!this.#closed, () => `${operation} of ${this.path} after close`);
-    return later(this.#incarnation, this.#host, kind, operation, act);
+    return later(this.#incarnation, this.#host, kind, operation, act, this.path);
   }
 
   #checkWritable(): void {
@@ -175,6 +175,7 @@ function later<T>(
   kind: OperationKind,
   operation: string,
   act: () => T,
+  path?: string,
 ): Promise<T> {
-  return incarnation.later(incarnation.alive ? host.millis(kind) : 0, operation, act);
+  return incarnation.later(incarnation.alive ? host.millis(kind, path) : 0, operation, act);
 }

@@ -21,6 +21,8 @@ const swarmMillis = 10_000;
 
 /** The share of scenarios that use the Raft timing that `drydock server` ships with. */
 const shippedTimingShare = 0.25;
+/** The share of suitable scenarios that end with a hung disk. */
+const hungDiskShare = 0.15;
 /** The shortest mean time between two faults of one kind. */
 const kindPauseMillisMin = 1200;
 
@@ -45,6 +47,11 @@ export function generateSwarmScenario(seed: number): RawScenario {
       : { tickMillis: shape.pick([20, 50, 100]), electionTicks: shape.pick([5, 10]) };
   const target = { servers, electionMillis: timing.tickMillis * timing.electionTicks };
   const timeline = generateTimeline(streams, target, workload.membership !== undefined, focus);
+  // The rule's client has no credentials, needs space, and knows only the first members.
+  const hangsDisk =
+    members >= 3 &&
+    (workload.auth ?? workload.requests ?? workload.membership) === undefined &&
+    streams.stream('swarm/hung disk').chance(hungDiskShare);
   return {
     name: `swarm-${seed}`,
     cluster: {
@@ -74,6 +81,7 @@ export function generateSwarmScenario(seed: number): RawScenario {
     expect: {
       always: [...storeCheckers, 'store-deadlines'],
       liveness: '20s',
+      ...(hangsDisk && { 'hung-disk': '10s' }),
       finally: [{ converged: true }, { 'leases-expired': true }],
       within: '20s',
     },
