@@ -203,6 +203,7 @@ async function openStore(
   return {
     client: observers.observeStore(withStoreFaults(client, host), host.name),
     administration: withPeerIps(membershipOf(member), store),
+    onStall: (listener) => void member.onStall(listener),
     failed: member.failed.then(({ message }) => message),
     async stop() {
       await member.resign();

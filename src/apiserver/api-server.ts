@@ -45,6 +45,7 @@ import type { RouterOptions } from './router.ts';
 import { ServerMetrics } from './server-metrics.ts';
 import { AddressRange } from './services/address-range.ts';
 import { startHooksOf } from './start-hooks.ts';
+import { StallGate } from './stall-gate.ts';
 import { Compactor } from './storage/compactor.ts';
 import { HistoryBudget } from './watch/event-history.ts';
 
@@ -130,6 +131,7 @@ const historyBytesMax = defineLimit('apiserver.watch-history-bytes', memoryBytes
 
 /** Wires the parts of the server together, and starts and stops them. */
 export class ApiServer {
+  readonly stall: StallGate;
   readonly #platform: Platform;
   readonly #options: ApiServerOptions;
   readonly #registries: Registries;
@@ -200,6 +202,7 @@ export class ApiServer {
       options,
     );
     const { authentication } = authenticators;
+    this.stall = new StallGate(platform.clock, () => this.#listener?.disconnectClients?.());
     this.#chain = new HandlerChain(
       platform,
       {
@@ -210,6 +213,7 @@ export class ApiServer {
         responses,
         authorization,
         router: this.#router,
+        stall: this.stall,
       },
       options,
     );

@@ -23,6 +23,7 @@ import type { RequestMeter, RequestMetrics } from './request-metrics.ts';
 import { isLongRunning } from './requests/long-running.ts';
 import { parseRequestInfo } from './requests/request-info.ts';
 import { errorResponse, textResponse, valueResponse } from './requests/responses.ts';
+import type { StallGate } from './stall-gate.ts';
 import type { Router } from './router.ts';
 import { negotiateOrJson } from './serialization/negotiation.ts';
 import { fromEtcdError } from './storage/etcd-failure.ts';
@@ -58,6 +59,7 @@ export interface HandlerChainOptions extends Pick<AuthenticationOptions, 'revoca
 }
 
 interface HandlerChainParts {
+  readonly stall?: StallGate;
   readonly metrics: RequestMetrics;
   readonly authentication: Authentication;
   readonly audit: Audit | undefined;
@@ -191,6 +193,7 @@ export class HandlerChain {
     try {
       if (timeoutMillis === undefined)
         throw badRequest('invalid timeout specified in the request URL - expected a duration such as 30s');
+      this.#parts.stall?.check(given, info.isResource, headers);
       const request = withProtocolToken(given);
       const caller = await this.#parts.authentication.authenticate(request);
       const { revocations } = this.#options;

@@ -114,7 +114,7 @@ export class InProcessListeners {
       server.close();
       return listener.close();
     };
-    return { address, close };
+    return { ...listener, address, close };
   }
 
   at({ port }: Address): InProcessServer | undefined {

@@ -20,6 +20,8 @@ export interface Listener {
   readonly address: Address;
   /** Stops listening and closes all accepted connections. Idempotent. */
   close(): Promise<void>;
+  /** Closes the accepted connections, but keeps listening. The simulator does not support it. */
+  readonly disconnectClients?: () => void;
 }
 
 /** What distinguishes a certificate or a token from the others of its user. */

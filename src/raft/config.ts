@@ -26,6 +26,11 @@ export interface Config {
    */
   readonly roundTicksMax?: number;
   /**
+   * While this returns true, the member ignores leadership transfers, and campaigns only after the others have had
+   * several election timeouts to do so. It may be the only one that can win.
+   */
+  readonly avoidsLeadership?: () => boolean;
+  /**
    * Limits the size of the entries in one MsgApp and in one Ready's `committedEntries`. One entry is always
    * allowed.
    */

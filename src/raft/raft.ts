@@ -33,6 +33,8 @@ import { noMember } from './types.ts';
 import type { ConfChange, ConfChangeV2, ConfState, Entry, MemberId, Snapshot, Term } from './types.ts';
 
 const noTerm = 0 as Term;
+/** The election timeouts for which a member that avoids leadership waits before it campaigns. */
+const avoidingTimeouts = 8;
 
 /**
  * The Raft state machine of one member. It manages roles and terms, and dispatches messages and ticks.
@@ -72,6 +74,8 @@ export class Raft {
     const { state } = this;
     state.electionElapsed++;
     if (state.electionElapsed < state.randomizedElectionTicks || !isPromotable(state)) return;
+    const { avoidsLeadership, electionTicks } = this.#config;
+    if (avoidsLeadership?.() === true && state.electionElapsed < avoidingTimeouts * electionTicks) return;
     state.electionElapsed = 0;
     this.campaign();
   }
@@ -251,6 +255,7 @@ export class Raft {
       case 'MsgTransferLeader':
         return this.#leader?.transferTo(message.transferee);
       case 'MsgTimeoutNow':
+        if (this.#config.avoidsLeadership?.() === true) return;
         if (this.state.role === 'follower') this.#hup('transfer');
         return;
       case 'MsgProp':

@@ -31,6 +31,7 @@ const cases: Readonly<Record<string, { seeds: readonly number[]; reaches: readon
   'deaf-follower.yaml': { seeds: [1], reaches: ['packet-cut'] },
   'defrag-crash.yaml': { seeds: [1], reaches: ['crash-at-event', 'crash-at-point', 'write-lost'] },
   'disk-full-at-leader.yaml': { seeds: [1], reaches: ['disk-full'] },
+  'hung-disk.yaml': { seeds: [1], reaches: ['disk-stalled'] },
   'host-failover.yaml': { seeds: [1], reaches: ['crash-silent', 'node-suspected', 'lease-taken-over'] },
   'host-reboot.yaml': { seeds: [1], reaches: ['crash-silent', 'connection-forgotten', 'restarted-from-log'] },
   'inconsistent-revision.yaml': { seeds: [1], reaches: ['crash-at-point', 'snapshot-installed'] },

@@ -1,3 +1,6 @@
+/** The response header of an API server whose store member is stalled. */
+export const stalledHeader = 'drydock-stalled';
+
 /** A member of the store, as `/debug/store/members` reports it. */
 export interface StoreMember {
   readonly name: string;
@@ -10,6 +13,8 @@ export interface StoreMember {
   readonly applied?: number;
   /** The number of log entries that the most advanced member has applied and this one has not. */
   readonly lag?: number;
+  /** Set while the member waits for its disk and a quorum advances. */
+  readonly isStalled?: boolean;
 }
 
 /** The status response of one member. `status` is absent if the member did not respond. */
@@ -23,6 +28,7 @@ export interface MemberStatusResponse {
         readonly raftTerm: number;
         readonly revision: number;
         readonly raftAppliedIndex: number;
+        readonly isStalled?: boolean;
       }
     | undefined;
 }
@@ -31,8 +37,17 @@ export function storeMembers(responses: readonly MemberStatusResponse[]): readon
   const furthest = Math.max(0, ...responses.map(({ status }) => status?.raftAppliedIndex ?? 0));
   return responses.map(({ name, address, status }) => {
     if (status === undefined) return { name, address, role: 'silent' };
-    const { memberId, leader, raftTerm: term, revision, raftAppliedIndex: applied } = status;
+    const { memberId, leader, raftTerm: term, revision, raftAppliedIndex: applied, isStalled } = status;
     const role = leader === memberId ? 'leader' : 'follower';
-    return { name, address, role, term, revision, applied, lag: furthest - applied };
+    return {
+      name,
+      address,
+      role,
+      term,
+      revision,
+      applied,
+      lag: furthest - applied,
+      ...(isStalled === true && { isStalled }),
+    };
   });
 }

@@ -318,6 +318,7 @@ async function startApiServer(
         administration,
       ),
   });
+  store.onStall?.((isStalled) => apiServer.stall.set(isStalled));
   await apiServer.start();
   return { apiServer, encryption, trust };
 }

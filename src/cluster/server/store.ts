@@ -17,6 +17,8 @@ export interface PeerContact {
   readonly name: string;
   readonly host: string;
   readonly silentMillis: number;
+  /** Whether it reports that it waits for its disk while a quorum advances. */
+  readonly isStalled?: boolean;
 }
 
 /** Reads and changes the store's membership. All methods reject with an EtcdError. */
@@ -31,7 +33,11 @@ export interface StoreMembership {
   /** Reports whether this member is a voter according to its own state, which needs no quorum. */
   isVoter(): Promise<boolean>;
   /** Returns this member's own view, which needs no quorum. */
-  contacts(): Promise<{ readonly isLeader: boolean; readonly peers: readonly PeerContact[] }>;
+  contacts(): Promise<{
+    readonly isLeader: boolean;
+    readonly isStalled?: boolean;
+    readonly peers: readonly PeerContact[];
+  }>;
 }
 
 export interface ServerStore {
@@ -39,6 +45,8 @@ export interface ServerStore {
   readonly administration: StoreMembership;
   /** Reads the member's metrics, which needs no quorum. Absent in simulation. */
   collectMetrics?(): Promise<readonly MetricFamily[]>;
+  /** Calls `listener` when the member stalls or resumes. Absent if it has no disk. */
+  onStall?(listener: (isStalled: boolean) => void): void;
   /** Resolves with the reason when the member fails. */
   readonly failed: Promise<string>;
   /** Transfers leadership, if the member has it, and stops the member. */
@@ -64,8 +72,9 @@ export function membershipOf(member: Member): StoreMembership {
         name: serverNameOf(voter),
         host: addressOf(voter.peerUrls[0] ?? '')?.host ?? '',
         silentMillis: member.silentMillis(voter.id),
+        isStalled: member.isPeerStalled(voter.id),
       }));
-      return Promise.resolve({ isLeader: member.leading, peers });
+      return Promise.resolve({ isLeader: member.leading, isStalled: member.isStalled, peers });
     },
   };
 }

@@ -45,7 +45,9 @@ export function respondingServers(peers: readonly PeerContact[]): readonly PeerC
 }
 
 export function lostServers(peers: readonly PeerContact[]): readonly PeerContact[] {
-  return peers.filter(({ silentMillis }) => silentMillis >= serverSilenceMillis);
+  return peers.filter(
+    ({ silentMillis, isStalled = false }) => isStalled || silentMillis >= serverSilenceMillis,
+  );
 }
 
 /** Returns the nodes that become suspect. `reports` has the contacts of every other responding server. */

@@ -148,7 +148,8 @@ export class HostMonitor {
       await this.#write(nodes.filter(isNodeSuspect), false);
       return false;
     }
-    const { isLeader, peers } = await this.#membership.contacts();
+    const { isLeader, isStalled, peers } = await this.#membership.contacts();
+    if (isStalled === true) return false;
     const evidence = this.records.observe(
       nodes,
       (node) => objects.peek<Lease>(resources.leases, 'kube-node-lease', node)?.spec?.renewTime,
@@ -195,7 +196,10 @@ export class HostMonitor {
     for (const name of this.#announced) if (!this.#lost.names.has(name)) this.#announced.delete(name);
     for (const peer of lost) {
       if (this.#announced.has(peer.name)) continue;
-      logger.info('server is silent, moving its clients and leases', { server: peer.name });
+      logger.info(
+        `server is ${peer.isStalled === true ? 'stalled' : 'silent'}, moving its clients and leases`,
+        { server: peer.name },
+      );
       for (const candidate of this.#candidates) candidate.notify();
       this.records.announceLoss(formatAddress(apiAddressOf(this.#settings, peer)));
       this.#announced.add(peer.name);

@@ -142,5 +142,7 @@ export interface MemberStatus {
   readonly raftTerm: Term;
   readonly raftIndex: number;
   readonly raftAppliedIndex: number;
+  /** Set while the member waits for its disk and a quorum advances. */
+  readonly isStalled?: boolean;
   readonly revision: Revision;
 }

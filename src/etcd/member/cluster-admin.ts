@@ -84,7 +84,7 @@ export class ClusterAdmin {
     const sinceOf = (voter: MemberId): number | undefined =>
       this.#transport.peers.connectedSinceMillis(voter);
     const [transferee] = this.#state.confState.voters
-      .filter((voter) => sinceOf(voter) !== undefined)
+      .filter((voter) => sinceOf(voter) !== undefined && !this.#raft.progress.isPeerStalled(voter))
       .toSorted((a, b) => sinceOf(a)! - sinceOf(b)!);
     if (this.#raft.leading && transferee !== undefined)
       await this.#transferTo(transferee, this.#server.electionTimeoutMillis);

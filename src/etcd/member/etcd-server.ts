@@ -36,6 +36,10 @@ export interface EtcdServer {
   readonly learner: boolean;
   /** Whether a leader's snapshot is replacing the store. Its backend may then be closed, so only `read` is safe. */
   readonly installing: boolean;
+  /** Whether the member waits for its disk while a quorum advances. Writes and linearizable reads then fail. */
+  readonly isStalled: boolean;
+  /** Calls `listener` when `isStalled` changes, until the returned function is called. */
+  onStall(listener: (isStalled: boolean) => void): () => void;
 
   /**
    * Proposes a request and resolves once it has been applied locally. If `encoded` is given, it is the

@@ -1,4 +1,5 @@
 import type { LeaseId } from '../../mvcc/types.ts';
+import type { MemberId } from '../../raft/types.ts';
 import { leaderChangedError, stoppedError } from '../errors.ts';
 import { isOlder, leaseCheckpointsSince } from '../membership/cluster-version.ts';
 import type { LeaseOperation, PeerRequests } from '../peer/requests.ts';
@@ -81,10 +82,25 @@ export class MemberLeases {
     return operation === 'renew' ? this.#renew(id) : this.tracker.remaining(id);
   }
 
-  async #callLeader(id: LeaseId, operation: LeaseOperation): Promise<number> {
+  /** Repeats the requests that wait for a stalled leader on its successor, before their leases expire. */
+  redirect(): void {
+    this.#peerRequests.failLeaseRequests((leader) => this.#hasGivenWay(leader));
+  }
+
+  async #callLeader(id: LeaseId, operation: LeaseOperation, mayRepeat = true): Promise<number> {
     if (this.#context.lifecycle.stopped) throw stoppedError();
     if (this.#raft.leading) return await this.serve(id, operation);
-    return await this.#peerRequests.lease(this.#raft.requireLeader(), id, operation);
+    const leader = this.#raft.requireLeader();
+    try {
+      return await this.#peerRequests.lease(leader, id, operation);
+    } catch (error) {
+      if (!mayRepeat || !this.#hasGivenWay(leader)) throw error;
+      return await this.#callLeader(id, operation, false);
+    }
+  }
+
+  #hasGivenWay(leader: MemberId): boolean {
+    return leader !== this.#raft.node.leader && this.#raft.progress.isPeerStalled(leader);
   }
 
   async #renew(id: LeaseId): Promise<number> {

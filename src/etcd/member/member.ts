@@ -183,6 +183,7 @@ export class Member implements EtcdServer {
       send: (message) => this.#transport.send(message),
       apply: (entries, done) => this.#applier.applyEntries(entries, done),
       install: (snapshot, ready) => this.#applier.installSnapshot(snapshot, ready),
+      foundLeader: () => this.#leases.redirect(),
       lostLeadership: () => {
         this.#leases.tracker.demote();
         this.#corruption.stop();
@@ -301,6 +302,19 @@ export class Member implements EtcdServer {
     return this.#raft.disk.installing;
   }
 
+  get isStalled(): boolean {
+    return this.#raft.progress.isStalled;
+  }
+
+  onStall(listener: (isStalled: boolean) => void): () => void {
+    return this.#raft.progress.subscribe(listener);
+  }
+
+  /** Reports whether another member has recently reported that it is stalled. */
+  isPeerStalled(member: MemberId): boolean {
+    return this.#raft.progress.isPeerStalled(member);
+  }
+
   /** Registers the member's metrics under etcd's names. */
   addMetrics(metrics: Metrics): void {
     const { peers } = this.#transport;
@@ -350,6 +364,7 @@ export class Member implements EtcdServer {
       raftTerm: term,
       raftIndex: lastIndex,
       raftAppliedIndex: this.applied,
+      ...(this.isStalled && { isStalled: true }),
       revision: this.store.revision,
     };
   }

@@ -6,9 +6,16 @@ import type { Message, MsgStorageAppend, MsgStorageApply } from '../../raft/mess
 import { RawNode } from '../../raft/raw-node.ts';
 import type { Ready } from '../../raft/ready.ts';
 import { noMember, type Entry, type MemberId, type Snapshot } from '../../raft/types.ts';
-import { noLeaderError, requestTooLargeError, stoppedError, tooManyRequestsError } from '../errors.ts';
+import {
+  noLeaderError,
+  requestTooLargeError,
+  stoppedError,
+  timeoutError,
+  tooManyRequestsError,
+} from '../errors.ts';
 import { DiskQueue } from '../storage/disk-queue.ts';
 import type { MemberContext } from './context.ts';
+import { DiskProgress } from './disk-progress.ts';
 import type { Done, ProposeOptions } from './etcd-server.ts';
 import { type IsUnaffected, LinearizableReads } from './linearizable-reads.ts';
 import type { LocalState } from './local-state.ts';
@@ -20,6 +27,8 @@ import type { Applied, Request } from './request.ts';
 
 /** A leader drops proposals while its uncommitted entries exceed this size. */
 const uncommittedBytesMax = defineLimit('etcd.uncommitted-bytes', 1024 * 1024 * 1024, [16_384, 262_144]);
+/** Beyond this many pending writes, a stalled member drops the responses that would only queue behind them. */
+const stalledWritesMax = 1024;
 
 /** Carries out the effects of Raft's Readys, apart from writing the log. */
 export interface ReadyHandler {
@@ -29,6 +38,7 @@ export interface ReadyHandler {
   /** Replaces the log and the state with a leader's snapshot. */
   install(snapshot: Snapshot, ready: Ready): Promise<void>;
   lostLeadership(): void;
+  foundLeader(): void;
 }
 
 /**
@@ -38,6 +48,7 @@ export interface ReadyHandler {
 export class RaftDriver {
   readonly node: RawNode;
   readonly disk: DiskQueue;
+  readonly progress: DiskProgress;
   readonly proposals: Proposals;
   readonly reads: LinearizableReads;
   /** Tags this process's proposals, so that an entry from before a restart cannot complete a new request. */
@@ -58,7 +69,8 @@ export class RaftDriver {
     this.#context = context;
     this.#state = state;
     this.#handler = handler;
-    this.node = createNode(context, state);
+    this.node = createNode(context, state, () => this.progress.isStalled);
+    this.progress = new DiskProgress(context, this.node);
     const nonce = platform.random.bytes(6);
     this.incarnation = nonce.reduce((value, byte) => value * 256 + byte, 0) % incarnationMax;
     this.idPrefix = `${id}-${toHex(nonce)}`;
@@ -198,10 +210,20 @@ export class RaftDriver {
       const lateMillis = clock.monotonicMillis() - dueMillis;
       if (this.leading && lateMillis > options.tickMillis) metrics.heartbeatSendFailures.add();
       this.node.tick();
+      this.progress.tick();
+      if (this.progress.isStalled) this.#giveWay();
       if (this.leading && platform.faults.rare('leader.transfer')) this.#transferToRandomVoter();
       this.#scheduleTick();
       this.drive();
     });
+  }
+
+  /** Hands over leadership, and fails requests so that clients move. Once per tick keeps retries from spinning. */
+  #giveWay(): void {
+    const successor = this.progress.successor();
+    if (successor !== undefined) this.node.transferLeader(successor);
+    this.proposals.failAll(timeoutError);
+    this.reads.failAll(timeoutError);
   }
 
   /** Injects a fault: the cluster must tolerate a leadership transfer to any voter. */
@@ -215,14 +237,23 @@ export class RaftDriver {
     for (const message of ready.messagesBeforeSync) this.#handler.send(message);
     if (ready.softState !== undefined) this.#onRoleChanged();
     this.#context.platform.faults.reach('ready.before-write');
-    if (ready.append !== undefined) this.disk.write(ready, ready.append);
+    if (ready.append !== undefined) this.#write(ready, ready.append);
     if (ready.apply !== undefined) this.#apply(ready.apply);
     for (const state of ready.readStates) this.reads.confirmed(state);
+  }
+
+  #write(ready: Ready, append: MsgStorageAppend): void {
+    const { isStalled, logWrites } = this.progress;
+    const hasData = ready.mustSync || ready.hardState !== undefined;
+    if (isStalled && !hasData && logWrites.started - logWrites.finished >= stalledWritesMax) return;
+    logWrites.started++;
+    this.disk.write(ready, append);
   }
 
   /** Delivers the messages that had to wait until the Ready's write was durable. */
   #onWritten(ready: Ready, { responses }: MsgStorageAppend): void {
     const { platform, id, options } = this.#context;
+    this.progress.logWrites.finished++;
     platform.faults.reach('ready.written');
     options.observer?.saved(id, ready);
     for (const response of responses) {
@@ -237,7 +268,9 @@ export class RaftDriver {
    */
   #apply({ entries, responses }: MsgStorageApply): void {
     this.#handler.apply(entries, () => {
+      this.progress.backendWrites.started++;
       void this.#state.machine.backend.drained().then(() => {
+        this.progress.backendWrites.finished++;
         if (this.#context.lifecycle.stopped) return;
         for (const response of responses) this.node.step(response);
         this.queueDrive();
@@ -248,6 +281,8 @@ export class RaftDriver {
   /** Passes queued proposals and reads to Raft. */
   #flushRequests(): void {
     if (this.#context.lifecycle.stopped) return;
+    // The others would commit a stalled member's writes, so its server would keep its Leases without using them.
+    if (this.progress.isStalled) return;
     if (this.proposals.waitingCount > 0) this.#flushProposals();
     this.reads.startRound();
   }
@@ -283,12 +318,17 @@ export class RaftDriver {
     if (leading) platform.faults.reach('raft.elected');
     if (this.#wasLeading && !leading) this.#handler.lostLeadership();
     this.#wasLeading = leading;
+    if (leader !== noMember) this.#handler.foundLeader();
     // The ReadIndex request in flight was sent to another leader, or to none.
     this.reads.abandonRound();
   }
 }
 
-function createNode({ platform, id, options }: MemberContext, state: LocalState): RawNode {
+function createNode(
+  { platform, id, options }: MemberContext,
+  state: LocalState,
+  avoidsLeadership: () => boolean,
+): RawNode {
   const { observer } = options;
   const traced = observer?.traced;
   return new RawNode({
@@ -298,6 +338,7 @@ function createNode({ platform, id, options }: MemberContext, state: LocalState)
     preVote: true,
     checkQuorum: true,
     roundTicksMax: roundTicksMaxOf(options),
+    avoidsLeadership,
     asyncStorageWrites: true,
     maxSizePerMessageBytes: options.appendBytesMax,
     inflightMessagesMax: options.inflightAppendsMax,

@@ -106,10 +106,10 @@ export class Transport {
     if (message.type === 'MsgSnap') void this.snapshots.send(message);
     else if (faults.rare('peers.drop')) this.#raft.node.reportUnreachable(message.to);
     else {
-      this.peers.send(message.to, { type: 'raft', message });
+      const envelope = { type: 'raft', message, disk: this.#raft.progress.report } as const;
+      this.peers.send(message.to, envelope);
       // Raft tolerates lost and duplicated messages, except that a duplicated proposal is applied twice.
-      if (message.type !== 'MsgProp' && faults.rare('peers.twice'))
-        this.peers.send(message.to, { type: 'raft', message });
+      if (message.type !== 'MsgProp' && faults.rare('peers.twice')) this.peers.send(message.to, envelope);
     }
     faults.reach('peers.after-send');
     const point = pointAfter(message);
@@ -143,6 +143,7 @@ export class Transport {
     node.step(message);
     const nowMillis = this.#context.platform.clock.monotonicMillis();
     this.#receivedAtMillis.set(from, nowMillis);
+    this.#raft.progress.received(from, envelope.disk);
     if (from === node.leader) this.#followedAtMillis = nowMillis;
     this.#raft.queueDrive();
   }

@@ -120,6 +120,7 @@ const membersResponse = shapeOf({ clusterId: text, members: list((value) => matc
 
 const transferShapes = shapesOf(transfer);
 const requestShapes = shapesOf(requestFields);
+const diskReport = shapeOf({ waitMillis: Number.isFinite, isStalled: flag });
 
 function shapesOf(table: Readonly<Record<string, Checks>>): ReadonlyMap<unknown, Shape> {
   return new Map(Object.entries(table).map(([type, fields]) => [type, shapeOf(fields)]));
@@ -136,6 +137,7 @@ export function isObject(value: unknown): value is Readonly<Record<string, unkno
 export function isPeerMessage(value: unknown): value is WireMessage {
   if (!isObject(value)) return false;
   if (value['type'] !== 'raft') return matchesAny(value, requestShapes);
+  if (value['disk'] !== undefined && !matches(value['disk'], diskReport)) return false;
   return isObject(value['packed']) && isRaftMessage(value['packed']);
 }
 

@@ -408,9 +408,13 @@ function sameAddress(a: Address, b: Address): boolean {
 }
 
 function pack(message: PeerMessage): WireMessage {
-  return message.type === 'raft' ? { type: 'raft', packed: packMessage(message.message) } : message;
+  if (message.type !== 'raft') return message;
+  const packed = packMessage(message.message);
+  return message.disk === undefined ? { type: 'raft', packed } : { type: 'raft', packed, disk: message.disk };
 }
 
 function unpack(message: WireMessage): PeerMessage {
-  return message.type === 'raft' ? { type: 'raft', message: unpackMessage(message.packed) } : message;
+  return message.type === 'raft'
+    ? { type: 'raft', message: unpackMessage(message.packed), disk: message.disk }
+    : message;
 }

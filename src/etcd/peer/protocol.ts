@@ -9,7 +9,7 @@ import type { PackedMessage } from './codec.ts';
 
 /** The messages that members exchange after the handshake. */
 export type PeerMessage =
-  | { readonly type: 'raft'; readonly message: Message }
+  | { readonly type: 'raft'; readonly message: Message; readonly disk?: DiskReport | undefined }
   /** A follower forwards a lease renewal or TTL query to the leader, which alone tracks expiry. */
   | {
       readonly type: 'lease-ask';
@@ -36,7 +36,14 @@ export type PeerMessage =
 
 export type WireMessage =
   | Exclude<PeerMessage, { type: 'raft' }>
-  | { readonly type: 'raft'; readonly packed: PackedMessage };
+  | { readonly type: 'raft'; readonly packed: PackedMessage; readonly disk?: DiskReport };
+
+/** Accompanies the Raft messages of a member while disks are slow. Earlier releases ignore it. */
+export interface DiskReport {
+  /** The longest recent wait for the disk: a follower's own, or from a leader, that of the fastest quorum. */
+  readonly waitMillis: number;
+  readonly isStalled: boolean;
+}
 
 /** The first message on a link. `purpose` determines what follows. */
 export interface Hello {

@@ -5,7 +5,7 @@ import type { Clock, Timer } from '../../platform/clock.ts';
 import type { Logger } from '../../platform/logger.ts';
 import type { MemberId } from '../../raft/types.ts';
 import type { HashResponse } from '../member/corruption-check.ts';
-import { EtcdError, timeoutError, tooManyRequestsError } from '../errors.ts';
+import { EtcdError, leaderChangedError, timeoutError, tooManyRequestsError } from '../errors.ts';
 import type { PeerMessage } from './protocol.ts';
 
 /** The peer messages other than Raft's: requests and their responses. */
@@ -31,6 +31,8 @@ export type LeaseOperation = 'renew' | 'remaining';
 interface PendingRequest {
   readonly response: Deferred<unknown>;
   readonly timer: Timer;
+  /** The member to which a lease request was sent. */
+  readonly leader: MemberId | undefined;
 }
 
 /** The maximum number of requests in flight. */
@@ -55,8 +57,9 @@ export class PeerRequests {
    * @throws EtcdError on timeout
    */
   lease(leader: MemberId, leaseId: LeaseId, operation: LeaseOperation): Promise<number> {
-    return this.#request<number>((requestId) =>
-      this.#options.send(leader, { type: 'lease-ask', requestId, ask: operation, leaseId }),
+    return this.#request<number>(
+      (requestId) => this.#options.send(leader, { type: 'lease-ask', requestId, ask: operation, leaseId }),
+      leader,
     );
   }
 
@@ -114,6 +117,16 @@ export class PeerRequests {
     }
   }
 
+  /** Fails the lease requests that wait for a former leader, which sends no response to them. */
+  failLeaseRequests(isFormerLeader: (member: MemberId) => boolean): void {
+    for (const [requestId, { response, timer, leader }] of this.#pending) {
+      if (leader === undefined || !isFormerLeader(leader)) continue;
+      this.#pending.delete(requestId);
+      timer.cancel();
+      response.reject(leaderChangedError());
+    }
+  }
+
   failAll(error: () => EtcdError): void {
     for (const { response, timer } of this.#pending.values()) {
       timer.cancel();
@@ -122,7 +135,7 @@ export class PeerRequests {
     this.#pending.clear();
   }
 
-  #request<T>(send: (requestId: string) => void): Promise<T> {
+  #request<T>(send: (requestId: string) => void, leader?: MemberId): Promise<T> {
     if (this.#pending.size >= pendingMax.value) return Promise.reject(tooManyRequestsError());
     const { clock, idPrefix, timeoutMillis } = this.#options;
     const requestId = `${idPrefix}-${this.#next++}`;
@@ -131,7 +144,7 @@ export class PeerRequests {
       this.#pending.delete(requestId);
       response.reject(timeoutError());
     });
-    this.#pending.set(requestId, { response, timer });
+    this.#pending.set(requestId, { response, timer, leader });
     send(requestId);
     return response.promise as Promise<T>;
   }

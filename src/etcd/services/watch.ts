@@ -10,6 +10,7 @@ import {
   grpcCodes,
   noLeaderError,
   notSupportedForLearnerError,
+  timeoutError,
   throwIfDenied,
 } from '../errors.ts';
 import type { MemberWatch } from '../member/watch.ts';
@@ -84,13 +85,17 @@ class WatchStream implements CallEvents {
   #ended = false;
   #leaderTimer: Timer | undefined;
   #leaderless = 0;
+  readonly #unsubscribe: () => void;
 
   constructor(context: ServiceContext, shared: SharedEncoding, tasks: PacedTasks, call: ServerCall) {
     this.#context = context;
     this.#shared = shared;
     this.#tasks = tasks;
     this.#call = call;
+    // After this error, unlike after `no leader`, etcd's client resumes its watches on another member.
+    this.#unsubscribe = context.member.onStall(() => this.#end(timeoutError()));
     if (context.member.learner) this.#end(notSupportedForLearnerError());
+    if (context.member.isStalled) this.#end(timeoutError());
     if (this.#ended || !requiresLeader(call)) return;
     if (context.member.leader === noMember) this.#end(noLeaderError());
     else this.#watchLeader();
@@ -325,6 +330,7 @@ class WatchStream implements CallEvents {
   #finish(): void {
     this.#ended = true;
     this.#leaderTimer?.cancel();
+    this.#unsubscribe();
     this.#dropAll(this.#watches.entries());
   }
 

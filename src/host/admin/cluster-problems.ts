@@ -53,7 +53,10 @@ export async function findClusterProblems(
   ]);
   const nodes = 'nodes' in listed ? listed.nodes : [];
   const kubelets: HostReport[] = [];
-  const responding = locations.filter((_, i) => servers[i]!.metrics !== undefined);
+  const stalled = cluster.servers.filter(({ isStalled }) => isStalled === true).map(({ name }) => name);
+  const responding = locations.filter(
+    ({ name }, i) => servers[i]!.metrics !== undefined && !stalled.includes(name),
+  );
   // The leader is not cut off from the other servers.
   const leader = cluster.servers.find(({ role }) => role === 'leader');
   const proxy = responding.find(({ name }) => name === leader?.name) ?? responding[0] ?? locations[0]!;

@@ -1,6 +1,7 @@
 import { isIP } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 
+import { stalledHeader } from '../../api/meta/store-members.ts';
 import { emptyBytes } from '../../base/bytes.ts';
 import { NetworkError } from '../../platform/errors.ts';
 import type { Http } from '../../platform/http.ts';
@@ -65,9 +66,11 @@ export class ServerChoice implements Http {
   async #probe(server: Address, signal: AbortSignal): Promise<Address> {
     const request = { method: 'GET', path: '/livez?exclude=etcd', headers: {}, body: emptyBytes };
     const options = { tls: 'mutual', signal, timeoutMillis: probeMillisMax } as const;
-    const { status } = await this.#http.request(server, request, options);
+    const { status, headers } = await this.#http.request(server, request, options);
     // A load balancer responds like this if it has no server.
     if (status >= 502) throw new NetworkError('EOTHER', `status ${status}`);
+    if (headers[stalledHeader] !== undefined && !this.#prefersThisHost)
+      throw new NetworkError('EOTHER', 'its store member is stalled');
     return server;
   }
 }

@@ -9,6 +9,7 @@ import { processLogging, type Logging } from '../../platform/os/console-logger.t
 import { linkOverPort } from '../../platform/os/net/port-links.ts';
 import { UserError } from '../../base/user-error.ts';
 import { takeStoreThread } from './spare-thread.ts';
+import { pollStalls } from './stall-poller.ts';
 import { administrationMethods, type StoreAdministration } from './store-administration.ts';
 import type { ServerStore } from '../../cluster/server/store.ts';
 
@@ -108,6 +109,7 @@ export async function startStoreWorker(
     collectMetrics: () => administration.collectMetrics(),
     client: new LinkEtcdClient((events) => linkOverPort(port1, events)),
     failed,
+    onStall: (listener) => pollStalls(administration, exited, listener),
     async abandon() {
       await worker.terminate();
     },

@@ -72,6 +72,7 @@ export async function listenOn(
   let closed: Promise<void> | undefined;
   return {
     address: { host: address.host, port },
+    disconnectClients: () => disconnect(served),
     close: () => {
       closed ??= new Promise<void>((resolve) => {
         server.close(() => resolve());

@@ -1,0 +1,142 @@
+/**
+ * Finds out whether a member is stalled: whether it waits for its disk much longer than a quorum does
+ * (docs/design/stalls.md). Time is counted in Raft ticks, so that a pause of the process is not a wait.
+ */
+
+import type { RawNode } from '../../raft/raw-node.ts';
+import type { MemberId } from '../../raft/types.ts';
+import type { DiskReport } from '../peer/protocol.ts';
+import type { MemberContext } from './context.ts';
+
+/** A stall takes two election timeouts, but at least this long. */
+const stallMillisMin = 2000;
+/** On equally slow disks, a write can wait for one fsync on one member and for two on another. */
+const slownessFactor = 3;
+/** Shorter waits are not reported, so that healthy members add nothing to their messages. */
+const reportedMillisMin = 500;
+
+/** Measures the wait for operations that finish in order, without reading the clock for each. */
+class Backlog {
+  started = 0;
+  finished = 0;
+  #awaited = 0;
+  #ticks = 0;
+
+  /** Returns for how many ticks an operation has been pending. */
+  tick(): number {
+    if (this.finished < this.#awaited) return ++this.#ticks;
+    this.#awaited = this.started;
+    return (this.#ticks = 0);
+  }
+}
+
+export class DiskProgress {
+  readonly logWrites = new Backlog();
+  readonly backendWrites = new Backlog();
+  /** What this member adds to its Raft messages. */
+  report: DiskReport | undefined;
+  readonly #context: MemberContext;
+  readonly #node: RawNode;
+  readonly #stallMillis: number;
+  readonly #peers = new Map<MemberId, { report: DiskReport | undefined; atMillis: number }>();
+  readonly #listeners = new Set<(isStalled: boolean) => void>();
+  #nowMillis = 0;
+  /** The longest recent wait. A slow disk must not look fast just after it has finished a write. */
+  #peak = { millis: 0, untilMillis: 0 };
+  /** The end of the log when the current wait began. */
+  #awaitedIndex = 0;
+  #stalledUntilMillis = 0;
+
+  constructor(context: MemberContext, node: RawNode) {
+    const { tickMillis, electionTicks } = context.options;
+    this.#context = context;
+    this.#node = node;
+    this.#stallMillis = Math.max(stallMillisMin, 2 * electionTicks * tickMillis);
+  }
+
+  get isStalled(): boolean {
+    return this.#nowMillis < this.#stalledUntilMillis;
+  }
+
+  /** Calls `listener` when `isStalled` changes, until the returned function is called. */
+  subscribe(listener: (isStalled: boolean) => void): () => void {
+    this.#listeners.add(listener);
+    return () => void this.#listeners.delete(listener);
+  }
+
+  /** Records the report in a peer's Raft message. */
+  received(from: MemberId, report: DiskReport | undefined): void {
+    this.#peers.set(from, { report, atMillis: this.#nowMillis });
+  }
+
+  isPeerStalled(member: MemberId): boolean {
+    return this.#peers.get(member)?.report?.isStalled === true;
+  }
+
+  tick(): void {
+    const { tickMillis } = this.#context.options;
+    const wasStalled = this.isStalled;
+    const nowMillis = (this.#nowMillis += tickMillis);
+    for (const [member, { atMillis }] of this.#peers)
+      if (nowMillis - atMillis > this.#stallMillis) this.#peers.delete(member);
+    const ownMillis = tickMillis * Math.max(this.logWrites.tick(), this.backendWrites.tick());
+    if (ownMillis === 0) this.#awaitedIndex = this.#node.lastIndex;
+    if (ownMillis >= this.#peak.millis || nowMillis >= this.#peak.untilMillis)
+      this.#peak = { millis: ownMillis, untilMillis: nowMillis + 2 * this.#stallMillis };
+    const quorumMillis = this.#quorumWaitMillis(ownMillis);
+    // The lower limit keeps a disk that is about as slow as the limit from flapping.
+    const limitMillis = wasStalled ? this.#stallMillis / 2 : this.#stallMillis;
+    if (ownMillis >= limitMillis + slownessFactor * quorumMillis)
+      this.#stalledUntilMillis = nowMillis + this.#stallMillis;
+    const { isStalled } = this;
+    const waitMillis = this.#node.role === 'leader' ? quorumMillis : this.#peak.millis;
+    this.report = isStalled || waitMillis >= reportedMillisMin ? { waitMillis, isStalled } : undefined;
+    if (isStalled !== wasStalled) this.#announce(isStalled);
+  }
+
+  /** Returns the voter to which a stalled leader hands over: the healthy one with the longest log. */
+  successor(): MemberId | undefined {
+    return this.#node
+      .status()
+      .progress.filter(({ id, learner }) => !learner && this.#peers.has(id) && !this.isPeerStalled(id))
+      .toSorted((a, b) => b.match - a.match)[0]?.id;
+  }
+
+  /** Returns the wait of the fastest quorum. Without evidence, another member counts as no faster than this one. */
+  #quorumWaitMillis(ownMillis: number): number {
+    const waitOf = (member: MemberId): number => {
+      const peer = this.#peers.get(member);
+      return peer === undefined ? this.#peak.millis : (peer.report?.waitMillis ?? 0);
+    };
+    if (this.#node.role !== 'leader') return waitOf(this.#node.leader);
+    const waits = this.#node
+      .status()
+      .progress.filter(({ learner }) => !learner)
+      .map(({ id, match }) => {
+        if (id !== this.#context.id && !this.#peers.has(id)) return Infinity;
+        // Earlier releases report no waits, so a follower must also have stored what this member waits for.
+        return Math.max(waitOf(id), match < this.#awaitedIndex ? ownMillis : 0);
+      })
+      .toSorted((a, b) => a - b);
+    return waits.slice(0, Math.floor(waits.length / 2) + 1).findLast(Number.isFinite) ?? ownMillis;
+  }
+
+  #announce(isStalled: boolean): void {
+    const { logger, lastingErrors } = this.#context.platform;
+    if (isStalled) {
+      logger.warn('member is stalled by its disk, leaving requests to the other members');
+      lastingErrors?.publish({
+        component: 'disk',
+        object: 'the store',
+        cause: 'the member is stalled: its disk does not keep up with the others, so it rejects requests',
+        remedy: 'repair the disk; the member then resumes by itself',
+        isImmediate: true,
+        lifetimeMillis: Infinity,
+      });
+    } else {
+      logger.info('member is no longer stalled');
+      lastingErrors?.clear('disk', 'the store');
+    }
+    for (const listener of this.#listeners) listener(isStalled);
+  }
+}
