@@ -8,13 +8,14 @@ import { cpuMillis } from '../../etcd/processes.ts';
 import { baselineCommand, compared } from '../baseline.ts';
 import type { BenchCase, BenchOptions, Figure } from '../bench-case.ts';
 import { cutPower, partition, restart, saturate, type Sample } from '../failover/faults.ts';
+import { measureHungDisk } from '../failover/hung-disk.ts';
 import { measureReboots } from '../failover/reboots.ts';
 import { roles, ServingCluster } from '../failover/serving-cluster.ts';
 import { LargeCluster } from '../large-cluster/large-cluster.ts';
 
 /** The parts that share one cluster. */
 const faultParts = ['cuts', 'restarts', 'partition', 'saturation'];
-export const failoverParts = [...faultParts, 'reboots', 'heartbeats'];
+export const failoverParts = [...faultParts, 'reboots', 'hung-disk', 'heartbeats'];
 
 /** Time for the work of the nodes' registration to end. */
 const settleMillis = 30_000;
@@ -28,6 +29,7 @@ export const failover: BenchCase = {
     return [
       ...(options.parts.some((part) => faultParts.includes(part)) ? await measureFaults(options) : []),
       ...(options.parts.includes('reboots') ? figuresOf(await measureReboots(options)) : []),
+      ...(options.parts.includes('hung-disk') ? figuresOf([await measureHungDisk()]) : []),
       ...(options.parts.includes('heartbeats') ? await compareHeartbeats(options) : []),
     ];
   },
