@@ -46,6 +46,7 @@ import type { ServerObservers } from './server-host.ts';
 import type { Cloud } from './cloud/cloud.ts';
 import { SimulatedNodeTrust } from './credentials/simulated-root-keys.ts';
 import { NodePlugin } from './cloud/node-plugin.ts';
+import { simulatedProbeLink } from './traffic/probe-link.ts';
 
 const kubeletPort = 10_250;
 /** How many addresses of its pod CIDR are routed to a node. */
@@ -235,6 +236,17 @@ export class AgentHost {
       kubeletTiming: this.#kubeletTiming,
       opensTunnels: this.#opensTunnels,
       sendsHeartbeats: this.#opensTunnels && host.release === 'newer',
+      probeLinkOf:
+        this.#opensTunnels && host.release === 'newer'
+          ? (podCidr) =>
+              simulatedProbeLink(
+                this.#world,
+                host,
+                platform.clock,
+                podAddressesOf(podCidr).at(-1)!,
+                this.#facts,
+              )
+          : undefined,
       certificates: this.#certificates,
       trust: host.release === 'newer' ? this.#trust?.open(platform) : undefined,
       agentId: () => host.name,

@@ -36,6 +36,8 @@ export class ContactSampler {
     const older = [...servers, ...agents].filter(({ release }) => release === 'older');
     return {
       servers: ofServers,
+      podPaths: new Map(this.#faultyPodPaths(agents)),
+      working: new Set(agents.filter((agent) => this.#works(agent)).map(({ name }) => name)),
       agents: this.#classify(agents, (agent) => this.#ofAgent(agent, peers, sound)),
       suspects: !isSuspicionOff(state),
       timing,
@@ -43,6 +45,18 @@ export class ContactSampler {
       leader: store.leader()?.name,
       older: new Set(older.map(({ name }) => name)),
     };
+  }
+
+  *#faultyPodPaths(agents: readonly Host[]): Iterable<[string, 'blocked' | 'impaired']> {
+    const world = this.#world;
+    for (const from of agents) {
+      for (const to of agents.filter((other) => other !== from)) {
+        const key = `${from.name} ${to.name}`;
+        if (!to.hasPower || world.path(from, to).isBlocked || world.path(to, from).isBlocked)
+          yield [key, 'blocked'];
+        else if (to.pausedUntilMillis > world.now || !this.#isLinked(from, to)) yield [key, 'impaired'];
+      }
+    }
   }
 
   #classify(hosts: readonly Host[], contactOf: (host: Host) => Contact): ReadonlyMap<string, Contact> {

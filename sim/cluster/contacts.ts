@@ -16,6 +16,10 @@ export type Contact = 'sound' | 'silent' | 'audible' | 'excused' | 'cut-off' | '
 export interface Contacts {
   readonly agents: ReadonlyMap<string, Contact>;
   readonly servers: ReadonlyMap<string, Contact>;
+  /** The round trips between two agents' pods that are not faultless, by `FROM TO`. */
+  readonly podPaths: ReadonlyMap<string, 'blocked' | 'impaired'>;
+  /** The agents whose own process and machine work, whatever their links. */
+  readonly working: ReadonlySet<string>;
   /** The store's leader. */
   readonly leader: string | undefined;
   /** The hosts that run the older release. */

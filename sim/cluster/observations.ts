@@ -409,6 +409,8 @@ export type ClusterFact =
       /** Reports whether the proxy's process still exists. */
       readonly isAlive: () => boolean;
     }
+  /** An agent reset its node's connections to a pod. */
+  | { readonly type: 'connections-reset'; readonly node: string; readonly podIp: string }
   /** A component passed a cache to `Platform.inspect`. `isAlive` reports whether its process still exists. */
   | {
       readonly type: 'cache-created';

@@ -12,6 +12,8 @@ export interface NodeTopology {
   readonly zone?: string;
   /** Set if clients reach the node at `external`, which a NAT device may translate to `internal`. */
   readonly addresses?: { readonly external: string; readonly internal: string };
+  /** The nodes whose pods this node cannot reach. */
+  readonly avoidedNodes?: ReadonlySet<string>;
 }
 
 /** The endpoints of one Service port, by traffic policy. Each list is sorted and has no duplicates. */
@@ -21,12 +23,14 @@ export interface SelectedEndpoints {
   /** The endpoints on this node, for the policy Local. */
   readonly local: readonly ProxyEndpoint[];
   readonly suspectIps: readonly ProxyEndpoint['ip'][];
+  readonly avoidedIps: readonly ProxyEndpoint['ip'][];
 }
 
 /**
  * Selects the ready endpoints of a Service port. If there are none, it falls back to terminating endpoints
  * that are still serving, as kube-proxy does, so that a rolling restart of a single replica loses no
- * connections. Slice ports match Service ports by name.
+ * connections. It omits the endpoints on avoided nodes, unless no other would remain. Slice ports match
+ * Service ports by name.
  */
 export function selectEndpoints(
   portName: string,
@@ -38,6 +42,14 @@ export function selectEndpoints(
   const candidates = slices.flatMap((slice) => candidatesOf(slice, portName, protocol, skip));
   const isOnThisNode = ({ endpoint }: Candidate): boolean => endpoint.nodeName === topology.nodeName;
   const isSuspect = ({ slice, endpoint }: Candidate): boolean => isSuspectEndpoint(slice, endpoint);
+  const avoidedIps = new Set<ProxyEndpoint['ip']>();
+  const isAvoided = ({ endpoint }: Candidate): boolean =>
+    topology.avoidedNodes?.has(endpoint.nodeName ?? '') === true;
+  const preferReachable = (from: Candidate[]): Candidate[] => {
+    if (from.every(isAvoided)) return from;
+    for (const { ip } of from.filter(isAvoided)) avoidedIps.add(ip);
+    return from.filter((candidate) => !isAvoided(candidate));
+  };
   const choose = (from: readonly Candidate[], near: (ready: Candidate[]) => Candidate[]): ProxyEndpoint[] => {
     // An absent `ready` condition counts as true.
     const trusted = from.filter(({ endpoint }) => endpoint.conditions?.ready !== false);
@@ -45,9 +57,12 @@ export function selectEndpoints(
     const ready = trusted.length > 0 ? trusted : from.filter(isSuspect);
     const chosen =
       ready.length > 0
-        ? near(ready)
-        : from.filter(
-            ({ endpoint: { conditions } }) => conditions?.serving === true && conditions.terminating === true,
+        ? near(preferReachable(ready))
+        : preferReachable(
+            from.filter(
+              ({ endpoint: { conditions } }) =>
+                conditions?.serving === true && conditions.terminating === true,
+            ),
           );
     const endpoints = chosen.map((candidate): readonly [string, ProxyEndpoint] => {
       const { ip, port } = candidate;
@@ -62,6 +77,7 @@ export function selectEndpoints(
       .filter(isSuspect)
       .map(({ ip }) => ip)
       .toSorted(compareStrings),
+    avoidedIps: [...avoidedIps].toSorted(compareStrings),
   };
 }
 

@@ -27,6 +27,8 @@ export interface ProxyRule {
   readonly hasOnlyRemoteEndpoints?: true;
   /** The addresses of the endpoints on suspect nodes, if there are any. */
   readonly suspectIps?: readonly IpAddress[];
+  /** The addresses of the endpoints that are omitted because this node cannot reach theirs, if there are any. */
+  readonly avoidedIps?: readonly IpAddress[];
   /** How the port is reached from outside the cluster, if at all. */
   readonly externalAccess?: ExternalAccess;
 }

@@ -53,7 +53,7 @@ export function buildProxyTable(
   for (const service of services.toSorted(byName)) {
     const name = `${service.metadata.namespace}/${service.metadata.name}`;
     const own = slicesByService.get(name) ?? [];
-    const from = [service, topology.zone, ...own];
+    const from = [service, topology.zone, topology.avoidedNodes, ...own];
     let entry = built.get(name);
     if (entry?.from.length !== from.length || !entry.from.every((each, i) => each === from[i])) {
       const found: SkippedValue[] = [];
@@ -125,7 +125,13 @@ function ruleOf(
   if (port === undefined) return skip('port', servicePort.port, 'not a port');
   const portName = servicePort.name ?? '';
   const { sessionAffinity, internalTrafficPolicy } = service.spec;
-  const { cluster, local, suspectIps } = selectEndpoints(portName, protocol, slices, topology, skip);
+  const { cluster, local, suspectIps, avoidedIps } = selectEndpoints(
+    portName,
+    protocol,
+    slices,
+    topology,
+    skip,
+  );
   const endpoints = internalTrafficPolicy === 'Local' ? local : cluster;
   const externalAccess = externalAccessOf(
     service,
@@ -145,6 +151,7 @@ function ruleOf(
     endpoints,
     ...(endpoints.length === 0 && cluster.length > 0 && { hasOnlyRemoteEndpoints: true }),
     ...(suspectIps.length > 0 && { suspectIps }),
+    ...(avoidedIps.length > 0 && { avoidedIps }),
     ...(externalAccess !== undefined && { externalAccess }),
   };
 }

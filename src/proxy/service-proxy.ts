@@ -6,7 +6,8 @@
  * the node's network only through a ProxyBackend.
  *
  * Invariants:
- * - X1: The table is a function of the cached Services and EndpointSlices (`buildProxyTable`), not of events.
+ * - X1: The table is a function of the cached Services and EndpointSlices and of the avoided nodes
+ *   (`buildProxyTable`), not of events.
  * - X2: Nothing is applied until both caches have synced, so a restart never removes rules because of an
  *   empty cache.
  * - X3: The backend receives incremental changes in order, one call at a time.
@@ -80,6 +81,7 @@ export class ServiceProxy {
   #behindSinceMillis: number | undefined;
   #hasSynced = false;
   #isNodeEligible = true;
+  #avoidedNodes: ReadonlySet<string> = new Set();
   #wake = (): void => {};
 
   constructor(platform: Platform, options: ServiceProxyOptions) {
@@ -108,6 +110,21 @@ export class ServiceProxy {
     return this.#isNodeEligible;
   }
 
+  /** Replaces the nodes to which a Service sends new connections only if it has no other endpoint. */
+  avoidNodes(names: readonly string[]): void {
+    if (names.length === this.#avoidedNodes.size && names.every((name) => this.#avoidedNodes.has(name)))
+      return;
+    this.#avoidedNodes = new Set(names);
+    this.#queueSync();
+  }
+
+  #queueSync(): void {
+    this.#dirty = true;
+    this.#metrics?.queued(this.#platform.clock.wallMillis());
+    this.#behindSinceMillis ??= this.#platform.clock.monotonicMillis();
+    this.#wake();
+  }
+
   /** Runs until `signal` aborts, then closes the backend. */
   async run(signal: AbortSignal): Promise<void> {
     const {
@@ -130,12 +147,7 @@ export class ServiceProxy {
     const own = new Informers(client, this.#platform);
     const serviceInformer = shared?.services ?? own.get(services);
     const sliceInformer = shared?.slices ?? own.get(endpointSlices);
-    const changed = (): void => {
-      this.#dirty = true;
-      this.#metrics?.queued(this.#platform.clock.wallMillis());
-      this.#behindSinceMillis ??= this.#platform.clock.monotonicMillis();
-      this.#wake();
-    };
+    const changed = (): void => this.#queueSync();
     const handlerOf = (changes: Counter | undefined): ResourceEventHandler<ApiObject> => {
       const handle = (): void => {
         changes?.add();
@@ -179,7 +191,12 @@ export class ServiceProxy {
         const table = buildProxyTable(
           known,
           slices,
-          { nodeName, ...(zone !== undefined && { zone }), ...(addresses !== undefined && { addresses }) },
+          {
+            nodeName,
+            avoidedNodes: this.#avoidedNodes,
+            ...(zone !== undefined && { zone }),
+            ...(addresses !== undefined && { addresses }),
+          },
           built,
           skipped,
           isReserved,

@@ -6,14 +6,16 @@ const searchesMax = 8;
 
 /**
  * Returns the arguments of `conntrack --delete` for the unanswered TCP handshakes with endpoints that have become
- * suspect. For two minutes, such an entry would also capture any new connection from the same source port.
+ * suspect or avoided. For two minutes, such an entry would also capture any new connection from the same source port.
  */
 export function staleHandshakes(
   changes: readonly { readonly before: ProxyRule | undefined; readonly after: ProxyRule | undefined }[],
 ): readonly (readonly CommandValue[])[] {
   const ips = new Set(
     changes.flatMap(({ before, after }) =>
-      (after?.suspectIps ?? []).filter((ip) => before?.suspectIps?.includes(ip) !== true),
+      (['suspectIps', 'avoidedIps'] as const).flatMap((list) =>
+        (after?.[list] ?? []).filter((ip) => before?.[list]?.includes(ip) !== true),
+      ),
     ),
   );
   const unanswered = [cmd`--state`, cmd`SYN_SENT`, cmd`--dst-nat`];

@@ -1,8 +1,16 @@
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 
 import type { EndpointSlice, Service } from '../../src/api/types/service.ts';
+import { bridgeLink } from '../../src/cluster/agent/dns/dns-link.ts';
+import { openDnsNamespace } from '../../src/cluster/agent/dns/dns-namespace.ts';
+import { openProbeLink, probePorts } from '../../src/cluster/agent/probes/probe-link.ts';
 import { BridgeNetwork } from '../../src/kubelet/network/bridge-network.ts';
 import type { PodAddress } from '../../src/kubelet/runtime/pod-network.ts';
+import { resetConnections } from '../../src/linux/connection-reset.ts';
+import { searchPath } from '../../src/linux/network-commands.ts';
+import { PolicyTable } from '../../src/network-policy/policy-table.ts';
+import { noObjects } from '../../src/linux/nft-objects.ts';
+import { osNamespaceSockets } from '../../src/platform/os/net/os-namespace-sockets.ts';
 import { NftablesBackend } from '../../src/proxy/nftables-backend.ts';
 import { buildProxyTable, diffProxyTables } from '../../src/proxy/proxy-table.ts';
 import type { ProxyTable } from '../../src/proxy/proxy-table.ts';
@@ -17,6 +25,7 @@ const podCidrsOf = (node: number) => [`10.244.${node + 1}.0/24`, `fd00:244:${nod
 describe('Services through nftables', requires('test-hosts'), () => {
   let machines: TestHosts;
   let backends: readonly NftablesBackend[];
+  let networks: readonly BridgeNetwork[];
   let tables: ProxyTable[];
   let near: PodAddress;
   let far: PodAddress;
@@ -63,7 +72,7 @@ describe('Services through nftables', requires('test-hosts'), () => {
   beforeAll(async () => {
     machines = new TestHosts(3);
     const nodes = machines.hosts.slice(0, 2);
-    const networks = await Promise.all(
+    networks = await Promise.all(
       nodes.map((commands, i) =>
         BridgeNetwork.open({
           commands,
@@ -98,6 +107,60 @@ describe('Services through nftables', requires('test-hosts'), () => {
     await applyService(serviceOf({ clusterIP: vip }), [near, far]);
     const responses = await fromPod(vip, 80, 30);
     expect(new Set(responses)).toEqual(new Set([`near ${client.ips[0]}`, `far ${client.ips[0]}`]));
+  });
+
+  it('returns probes without a process and despite NetworkPolicies, but not through a stateful firewall', async () => {
+    const { platform, hosts } = machines;
+    const links = [];
+    for (const [i, network] of networks.entries()) {
+      await openDnsNamespace(platform.logger, hosts[i], bridgeLink(network, undefined));
+      links.push(
+        await openProbeLink(platform, hosts[i], network, (path) => osNamespaceSockets(path, searchPath)),
+      );
+    }
+    const policies = new PolicyTable(platform, hosts[1]);
+    const isolated = ['ingress', 'egress'].map((side) => [
+      `ip network-policy ${side}-pods { ${far.ips[0]}`,
+      'drop',
+    ]);
+    await policies.apply({ ...noObjects, elements: new Map(isolated) });
+    const returned = [];
+    const socket = await links[0].open((_, from) => returned.push(from));
+    onTestFinished(async () => {
+      await Promise.all([socket.close(), policies.close()]);
+      await hosts[1].nft('delete table ip network-policy');
+    });
+    const probes = [0, 1, 2].map((i) => ({ host: links[1].address, port: probePorts.first + i }));
+    socket.send(new Uint8Array(1), probes[0]);
+    await expect.poll(() => returned, { timeout: 10_000 }).toEqual([probes[0]]);
+    await hosts[1].nft(
+      'table inet other { chain c { type filter hook forward priority 0; ct state new drop; }; }',
+    );
+    socket.send(new Uint8Array(1), probes[1]);
+    await hosts[1].nft('delete table inet other');
+    socket.send(new Uint8Array(1), probes[2]);
+    await expect.poll(() => returned, { timeout: 10_000 }).toEqual([probes[0], probes[2]]);
+  });
+
+  it('resets the idle connections to one pod, and no others', async () => {
+    const server = `net.createServer((each) => each.on('error', () => {})).listen(8099, () => console.log('listens'))`;
+    await Promise.all([near, far].map((pod) => machines.runNode(pod.namespacePath, server)));
+    await applyService(serviceOf({ clusterIP: vip }), [far], 8099);
+    const targets = [
+      [vip, 80],
+      [far.ips[0], 8099],
+      [near.ips[0], 8099],
+    ];
+    let output = '';
+    const script = `for (const [host, port] of ${JSON.stringify(targets)})
+      net.connect(port, host, () => console.log('open')).on('error', () => console.log('reset', host));`;
+    for (const { namespacePath } of [client, machines.hosts[0]])
+      withSocket(namespacePath, script).on('data', (bytes) => (output += bytes));
+    await expect.poll(() => output.match(/open/g), { timeout: 20_000 }).toHaveLength(6);
+    await resetConnections(machines.hosts[0], far.ips[0]);
+    await expect
+      .poll(() => output.match(/(?<=reset ).*/g)?.toSorted(), { timeout: 10_000 })
+      .toEqual([far.ips[0], far.ips[0], vip, vip]);
   });
 
   it('skips invalid and conflicting values, and applies the rest', async () => {

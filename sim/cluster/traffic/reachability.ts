@@ -7,16 +7,28 @@ import type { World } from '../../engine/world.ts';
 const messageBytes = 200;
 
 /** Samples the time for a request and its response between two hosts. It is Infinity if either is lost. */
-export function roundTripMillis(world: World, from: Host, to: Host, random: RandomStream): number {
+export function roundTripMillis(
+  world: World,
+  from: Host,
+  to: Host,
+  random: RandomStream,
+  retransmitsMax?: number,
+): number {
   if (!to.hasPower) return Infinity;
   const pauseMillis = Math.max(0, to.pausedUntilMillis - world.now);
   if (from === to) return pauseMillis;
   return (
-    pauseMillis + oneWayMillis(world.path(from, to), random) + oneWayMillis(world.path(to, from), random)
+    pauseMillis +
+    oneWayMillis(world.path(from, to), random, retransmitsMax) +
+    oneWayMillis(world.path(to, from), random, retransmitsMax)
   );
 }
 
-function oneWayMillis(path: Path, random: RandomStream): number {
+function oneWayMillis(
+  path: Path,
+  random: RandomStream,
+  retransmitsMax = path.options.retransmitsMax,
+): number {
   const { isBlocked, faults, options } = path;
   if (path.isFaulty) path.disturbed.packets++;
   if (isBlocked) return Infinity;
@@ -25,7 +37,7 @@ function oneWayMillis(path: Path, random: RandomStream): number {
     slowness * (latencyMillis === undefined ? options.latencyMillisMax : random.between(...latencyMillis));
   millis += (1000 * messageBytes) / bytesPerSecond;
   if (lossProbability === 0) return millis;
-  for (let losses = 0; losses <= options.retransmitsMax; losses++) {
+  for (let losses = 0; losses <= retransmitsMax; losses++) {
     if (random.between(0, 1) >= lossProbability) return millis;
     millis += options.retransmitMillis * 2 ** losses;
   }

@@ -93,6 +93,7 @@ export function generateHostLoss(seed: number): RawScenario {
       ? millis + random.between(1000, 3000)
       : random.pick([0, 2000, 4500, 4500]) + random.between(0, 2000);
   }
+  if (!isPlanned) steps.push(...generatePodPathFault(seed, agents, endMillis));
   const kept = 'pods.all(p, p.status.?containerStatuses.orValue([]).all(c, c.restartCount == 0))';
   const scenario = {
     name: `swarm-${seed}`,
@@ -130,6 +131,15 @@ export function generateHostLoss(seed: number): RawScenario {
     duration: formatMillis(endMillis),
   };
   return scenario as unknown as RawScenario;
+}
+
+/** Sometimes cuts two agents from each other until `endMillis`, which no heartbeat shows. */
+function generatePodPathFault(seed: number, agents: readonly string[], endMillis: number) {
+  const random = new RandomStreams(seed).stream('swarm/pod paths');
+  const from = random.pick(agents);
+  const to = random.pick(agents.filter((other) => other !== from));
+  const cut = random.pick([{ from, to }, [from, to]]);
+  return random.chance(0.3) ? [step(random.between(startMillis, endMillis - 5000), { cut })] : [];
 }
 
 function generateOperation(random: RandomStream): Fields {

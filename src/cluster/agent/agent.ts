@@ -34,6 +34,8 @@ import { openAgentNetwork, type NetworkAdapters } from './network.ts';
 import { applyNodeMetadata, type NodeMetadata } from './node-metadata.ts';
 import { runRegisteredNode, type NodeLifecycle, type NodeWatcher } from './node-registration.ts';
 import { withEventsOf } from './own-node.ts';
+import { Prober } from './probes/prober.ts';
+import { probeAnnotations } from './probes/targets.ts';
 import { ServerTracker } from './server-tracker.ts';
 import { maintainTunnels } from './tunnels.ts';
 import { isWithdrawn } from './withdrawal.ts';
@@ -279,7 +281,12 @@ async function runNode(
   const thresholds = settings.mode === 'single-host' ? sharedEvictionThresholds : defaultEvictionThresholds;
   const runtime = containerd ?? (await adapters.openEmbeddedRuntime?.(podCidr, network.pods));
   const proxyMetrics = proxyMetricsOf(platform);
-  const isWatched = informers.find(nodes) !== undefined;
+  const { probes: link } = network;
+  const annotations = {
+    ...network.annotations,
+    ...(link && probeAnnotations(link.address, adapters.machine.nodeInfo['bootID'])),
+  };
+  const isWatched = link !== undefined || informers.find(nodes) !== undefined;
   const node = isWatched
     ? withEventsOf(nodeName, informers.get(nodes))
     : informers.get(nodes, { fieldSelector: `metadata.name=${nodeName}` });
@@ -289,8 +296,8 @@ async function runNode(
   const shared = { node, slices, services: informers.get(services), allPods: network.policies?.pods };
   const kubelet = new Kubelet(platform, {
     ...runtime,
-    ...(network.annotations !== undefined && {
-      annotations: { ...runtime?.annotations, ...network.annotations },
+    ...(Object.keys(annotations).length > 0 && {
+      annotations: { ...runtime?.annotations, ...annotations },
     }),
     ...adapters.machine,
     nodeName,
@@ -336,6 +343,17 @@ async function runNode(
       isReserved: reservedAddressCheck(() => servers.all, kubeletListen),
     });
   onCreated({ kubelet, proxy });
+  const prober =
+    link &&
+    proxy &&
+    new Prober(platform, {
+      nodeName,
+      link,
+      client: clients['kube-proxy'],
+      nodes: informers.get(nodes),
+      slices,
+      proxy,
+    });
   // Nodes with the userspace proxy may share a machine, and so cannot each have kube-proxy's ports.
   const runProxy = async (each: AbortSignal): Promise<void> =>
     proxy === undefined || network.isRelayed
@@ -353,6 +371,7 @@ async function runNode(
       runProxy,
       repair,
       ...network.tasks,
+      ...(prober === undefined ? [] : [(each: AbortSignal) => prober.run(each)]),
     ],
     signal,
   );

@@ -6,6 +6,13 @@ import type { Yamux } from '../../streaming/yamux.ts';
 
 const lineLengthMax = 512;
 
+/** All agents send at the same wall-clock times, because waking up costs a server more than reading a byte. */
+export function millisUntilHeartbeat(clock: Clock, intervalMillis: number): number {
+  const untilNextMillis = intervalMillis - (clock.wallMillis() % intervalMillis);
+  const hasFiredEarly = untilNextMillis < intervalMillis / 10;
+  return untilNextMillis + (hasFiredEarly ? intervalMillis : 0);
+}
+
 /**
  * Sends heartbeats until the tunnel closes, and passes on the addresses of the servers that its server has lost.
  * Returns a function that announces a planned stop. @throws NetworkError if the tunnel is closed
@@ -30,10 +37,7 @@ export function startHeartbeats(
     closed: () => timer?.cancel(),
   });
   const send = (): void => {
-    // All agents send at the same wall-clock times, because waking up costs a server more than reading a byte.
-    const untilNextMillis = intervalMillis - (clock.wallMillis() % intervalMillis);
-    const hasFiredEarly = untilNextMillis < intervalMillis / 10;
-    timer = clock.setTimer(untilNextMillis + (hasFiredEarly ? intervalMillis : 0), send);
+    timer = clock.setTimer(millisUntilHeartbeat(clock, intervalMillis), send);
     if (isWritable)
       isWritable = stream.write(Uint8Array.of(agent.isStarting() ? startingByte : heartbeatByte));
   };

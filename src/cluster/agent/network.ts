@@ -37,6 +37,7 @@ import {
   type DnsAdapters,
   type NodeDns,
 } from './node-dns.ts';
+import { openProbeLink, type ProbeLink } from './probes/probe-link.ts';
 
 export const proxyModes = ['auto', 'nftables', 'userspace'] as const;
 export type ProxyMode = (typeof proxyModes)[number];
@@ -48,6 +49,8 @@ export interface NetworkAdapters extends DnsAdapters {
   readonly podNetworkBackend?: PodNetworkBackend;
   /** The node's ExternalIP, if it has one. */
   readonly externalAddress?: string | undefined;
+  /** Carries the probes of a node without the bridge. Only the simulator has one. */
+  readonly probeLinkOf?: ((podCidr: string) => ProbeLink) | undefined;
 }
 
 type NetworkSettings = Pick<
@@ -81,6 +84,8 @@ export interface AgentNetwork extends NodeDns {
   readonly policies?: PolicyEnforcer;
   /** The Node annotations from which other nodes decide how to reach this node's pods. */
   readonly annotations?: Readonly<Record<string, string>>;
+  /** Undefined if the node neither sends nor returns probes. */
+  readonly probes: ProbeLink | undefined;
   /** Restores the pod network whenever another program changes it, until `signal` aborts. */
   readonly repair?: (runtime: Runtime, signal: AbortSignal) => Promise<void>;
 }
@@ -122,6 +127,10 @@ export async function openAgentNetwork(
     ...bridge,
     ...dns,
     isRelayed: false,
+    probes:
+      bridge === undefined || network.disableKubeProxy === true
+        ? undefined
+        : await openProbeLink(platform, commands, bridge.pods, must(adapters.socketsIn)),
     backend:
       network.disableKubeProxy === true
         ? undefined
@@ -155,7 +164,7 @@ async function openRelayedNetwork(
     servesLoopback: true,
     datagrams: adapters.datagrams,
   });
-  return { ...dns, backend, isRelayed: true };
+  return { ...dns, backend, isRelayed: true, probes: adapters.probeLinkOf?.(options.podCidr) };
 }
 
 /** Sets up the built-in pod network: the bridge, and the routes to other nodes. */

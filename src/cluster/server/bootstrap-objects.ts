@@ -1,4 +1,5 @@
 import { formatYaml } from '../../api/yaml/format.ts';
+import { failoverConfigMap } from '../../api/nodes/failover-settings.ts';
 import { localPathProvisioner } from '../../api/storage/binding.ts';
 import type { BootstrapObject } from '../../apiserver/bootstrap/bootstrap-objects.ts';
 import { joinPath } from '../join/join-service.ts';
@@ -226,6 +227,34 @@ export const nodeTrustReaders: readonly BootstrapObject[] = [
   binding('cluster-ca-reader', 'system:nodes', 'drydock:cluster-ca-reader'),
 ];
 
+const failoverReader = { name: 'drydock:failover-reader', namespace: failoverConfigMap.namespace };
+
+/** Lets agents watch the setting that turns their probes off. */
+const failoverReaders: readonly BootstrapObject[] = [
+  {
+    place: { ...rbac, resource: 'roles' },
+    metadata: failoverReader,
+    fields: {
+      rules: [
+        {
+          apiGroups: [''],
+          resources: ['configmaps'],
+          resourceNames: [failoverConfigMap.name],
+          verbs: ['list', 'watch'],
+        },
+      ],
+    },
+  },
+  {
+    place: { ...rbac, resource: 'rolebindings' },
+    metadata: failoverReader,
+    fields: {
+      roleRef: { apiGroup: rbac.group, kind: 'Role', name: failoverReader.name },
+      subjects: [{ apiGroup: rbac.group, kind: 'User', name: 'system:kube-proxy' }],
+    },
+  },
+];
+
 /** Lets the scheduler resize elastic Jobs and read usage. Only a server that has a scheduling policy creates them. */
 export const policyPermissions: readonly BootstrapObject[] = Object.entries({
   'drydock:job-resizer': { apiGroups: ['batch'], resources: ['jobs'], verbs: ['get', 'patch'] },
@@ -266,7 +295,7 @@ export function localPathClass(path: string | undefined): BootstrapObject {
 export function clusterBootstrapObjects(
   server: BootstrapSettings,
   ca: string,
-  { disablesLocalStorage = false } = {},
+  { disablesLocalStorage = false, suspectsHosts = false } = {},
 ): readonly BootstrapObject[] {
   return [
     ...nodeJoining,
@@ -275,6 +304,7 @@ export function clusterBootstrapObjects(
     ...servingApproval,
     ...kubeletCaReaders,
     ...nodeNameCheck,
+    ...(suspectsHosts ? failoverReaders : []),
     ...clusterInfo(server, ca),
     ...(disablesLocalStorage ? [] : [localPathClass(server.volumesDirectory)]),
   ];

@@ -109,7 +109,7 @@ export class ProxyRules implements Checker {
     if (revisions.has('nodes') && received(nodes) === undefined) return undefined;
     const own = received(nodes)?.find(({ metadata }) => metadata.name === node);
     const surplus = new Set(rules.keys());
-    const all = known.flatMap((service) => routesOf(service, slices, node, own));
+    const all = known.flatMap((service) => routesOf(service, slices, node, own, rules));
     for (const route of all) {
       surplus.delete(route.key);
       // If several Services claim one address, any of them may get it.
@@ -134,8 +134,17 @@ export class ProxyRules implements Checker {
 
 type Route = ReturnType<typeof routesOf>[number];
 
-/** Returns each address and port of a Service, with the endpoints to which a node must send its clients. */
-export function routesOf(service: Service, slices: readonly EndpointSlice[], nodeName: string, node?: Node) {
+/**
+ * Returns each address and port of a Service, with the endpoints to which a node must send its clients. The endpoints
+ * that `rules` avoid are omitted, unless they are the last. `avoidance-rules` checks the reasons.
+ */
+export function routesOf(
+  service: Service,
+  slices: readonly EndpointSlice[],
+  nodeName: string,
+  node?: Node,
+  rules?: ReadonlyMap<string, ProxyRule>,
+) {
   const { metadata, spec } = service;
   const ips = metadata.labels?.[proxyNameLabel] === undefined ? (spec.clusterIPs ?? []) : [];
   const own = slicesOf(service, slices).filter((one) => one.metadata.labels![headlessLabel] === undefined);
@@ -147,14 +156,17 @@ export function routesOf(service: Service, slices: readonly EndpointSlice[], nod
       if (target === undefined || slice.addressType !== familyOf(ip)) return [];
       return (slice.endpoints ?? []).map((one) => ({ ...one, slice, ip: one.addresses[0]!, port: target }));
     });
+    const avoided = new Set<string>(rules?.get(`${ip}:${port}/${protocol}`)?.avoidedIps);
+    const reachable = (from: typeof all): typeof all =>
+      from.every((one) => avoided.has(one.ip)) ? from : from.filter((one) => !avoided.has(one.ip));
     const select = (policy: string | undefined): string[] => {
       const eligible = all.filter((one) => policy !== 'Local' || one.nodeName === nodeName);
       const trusted = eligible.filter(({ conditions }) => conditions?.ready !== false);
       const ready =
         trusted.length > 0 ? trusted : eligible.filter((one) => isSuspectEndpoint(one.slice, one));
-      const near = policy === 'Local' ? ready : hinted(ready, nodeName, zoneOf(node));
+      const near = policy === 'Local' ? ready : hinted(reachable(ready), nodeName, zoneOf(node));
       const draining = eligible.filter(({ conditions }) => conditions?.serving && conditions.terminating);
-      return [...new Set((near.length > 0 ? near : draining).map(addressOf))].toSorted();
+      return [...new Set((near.length > 0 ? near : reachable(draining)).map(addressOf))].toSorted();
     };
     const [internal, external] = [select(spec.internalTrafficPolicy), select(spec.externalTrafficPolicy)];
     return { key: `${ip}:${port}/${protocol}`, service, ip, port, protocol, nodePort, internal, external };

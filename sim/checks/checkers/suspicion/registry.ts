@@ -1,3 +1,4 @@
+import { AvoidanceRules } from './avoidance-rules.ts';
 import { SuspicionHarmless } from './suspicion-harmless.ts';
 import { SuspicionJustified } from './suspicion-justified.ts';
 import { SuspicionKeepsEndpoints } from './suspicion-keeps-endpoints.ts';
@@ -9,4 +10,5 @@ export const suspicionCheckers = {
   'suspicion-harmless': () => new SuspicionHarmless(),
   'suspicion-keeps-endpoints': () => new SuspicionKeepsEndpoints(),
   'suspicion-timely': () => new SuspicionTimely(),
+  'avoidance-rules': () => new AvoidanceRules(),
 };
