@@ -180,6 +180,40 @@ const lease = (holderIdentity, leaseTransitions, annotations = {}) =>
     { namespace: 'kube-system', annotations },
   );
 
+describe('avoidance-rules', () => {
+  const [onA, onB] = ['10.244.0.9', '10.244.1.9'];
+  const check = (...facts) =>
+    checking('avoidance-rules')(
+      ['a', 'b'].map((name, i) => stored({ ...nodeOf(name), spec: { podCIDR: `10.244.${i}.0/24` } })),
+      { type: 'proxy-changed', node: 'a', change: 'started' },
+      linked(0),
+      ...facts,
+    );
+  const linked = (millis, rest) =>
+    from(millis, {}, { working: new Set('abc'), podPaths: new Map(), ...rest });
+  const cut = (millis, rest) => linked(millis, { podPaths: new Map([['a b', 'blocked']]), ...rest });
+  const routes = (ips, avoidedIps) => ({
+    type: 'proxy-changed',
+    node: 'a',
+    change: { removed: [], set: [{ key: 'web', endpoints: ips.map((ip) => ({ ip })), avoidedIps }] },
+  });
+  const [avoids, off] = [routes([onA], [onB]), { suspects: false }];
+
+  it('accepts an avoidance during a cut', () => {
+    expect(check(cut(10_000), avoids, cut(30_000))).toBeUndefined();
+  });
+
+  it.each([
+    ['which it can reach', [avoids, linked(1000)]],
+    ['which it can reach', [cut(1000), avoids, linked(5000), linked(21_000)]],
+    ['suspicion is off', [cut(1000, off), avoids, cut(17_000, off)]],
+    ['still routes', [routes([onA, onB]), cut(10_000), cut(15_000)]],
+    ['b is Ready', [cut(1000), { type: 'connections-reset', node: 'a', podIp: onB }]],
+  ])('reports: %s', (message, facts) => {
+    expect(JSON.stringify(check(...facts))).toContain(message);
+  });
+});
+
 describe('suspicion-timely', () => {
   const api = (length) =>
     stored(objectOf('v1', 'Endpoints', 'kubernetes', { subsets: [{ addresses: Array.from({ length }) }] }));
