@@ -56,6 +56,7 @@ const cases: Readonly<Record<string, { seeds: readonly number[]; reaches: readon
   'split-brain-node.yaml': { seeds: [1], reaches: ['packet-cut', 'connection-timed-out'] },
   'stale-statefulset.yaml': { seeds: [1], reaches: ['packet-cut', 'crash', 'leader-stepped-down'] },
   'statefulset-disruptions.yaml': { seeds: [1], reaches: ['kill'] },
+  'unreachable-nodes.yaml': { seeds: [1], reaches: ['packet-cut', 'crash-silent'] },
   'volumes-crash.yaml': { seeds: [1], reaches: ['crash-at-point', 'pause', 'packet-cut'] },
   'watch-time-travel.yaml': { seeds: [1], reaches: ['snapshot-installed', 'watch-resumed'] },
   'zombie-leader.yaml': {

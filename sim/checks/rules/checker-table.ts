@@ -64,6 +64,8 @@ export const checkerTable = {
   ...defineRules('Suspicion', {
     'suspicion-justified': 'A node is suspected only for its own silence, and at most four times a minute.',
     'suspicion-harmless': 'A suspicion deletes no pod, and makes no node or pod unready early.',
+    'avoidance-rules':
+      'A proxy avoids only nodes that it cannot reach, within 5 s, and resets connections only to lost pods.',
     'suspicion-keeps-endpoints': 'No Service loses its last ready endpoint or address to a suspicion.',
     'suspicion-timely': 'A silent host is avoided within 4 s, and used again within 20 s of its return.',
   }),
