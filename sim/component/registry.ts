@@ -31,6 +31,7 @@ import { revocation } from './components/revocation.ts';
 import { schedulerComponent, schedulerQueueComponent } from './components/scheduler.ts';
 import { serviceLbComponent } from './components/service-lb.ts';
 import { statefulSetComponent } from './components/statefulset.ts';
+import { virtualIpComponent } from './components/virtual-ip.ts';
 import { volumeBinderComponent } from './components/volume-binder.ts';
 
 /** The components that `--scope component` runs in turn. */
@@ -76,4 +77,5 @@ export const components: readonly Component[] = [
   apiWebhooks,
   revocation,
   keyRotation,
+  virtualIpComponent,
 ];

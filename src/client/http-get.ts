@@ -6,6 +6,7 @@ import type { Platform } from '../platform/platform.ts';
 
 export interface TextResponse {
   readonly status: number;
+  readonly headers: Readonly<Record<string, string>>;
   readonly text: string;
 }
 
@@ -19,7 +20,7 @@ export async function httpGet(
   const headers = options.isShared === true ? {} : { connection: 'close' };
   const request = { method: 'GET', path, headers, body: new Uint8Array(0) };
   const response = await platform.network.http.request(address, request, options);
-  return { status: response.status, text: decodeUtf8(await readAll(response)) };
+  return { status: response.status, headers: response.headers, text: decodeUtf8(await readAll(response)) };
 }
 
 /** Like `httpGet`, but returns undefined on a network error. */

@@ -46,15 +46,8 @@ export interface LeaderElectorOptions {
    */
   readonly identity: string;
   readonly timing?: LeaderElectionTiming;
-  /**
-   * For a short lease. A candidate reads it at this interval and at its expiry, instead of at jittered retry periods,
-   * and the holder does not wait for a retry period after a slow or failed renewal.
-   */
-  readonly standbyPeriodMillis?: number;
   /** Setting it declares that all writes of this candidate carry the fencing token. */
   readonly takeover?: EarlyTakeover | undefined;
-  /** Called after each attempt to acquire or renew the lease, with the error if the server rejected it. */
-  readonly onAttempt?: (rejection: ApiError | undefined) => void;
 }
 
 export interface LeaderCallbacks {
@@ -74,7 +67,6 @@ interface Outcome {
 
 export const retryJitter = 1.2;
 const leaseTimeoutMillisMin = 1000;
-const renewPauseMillisMin = 50;
 
 /**
  * Elects one leader at a time with a Lease (client-go's leaderelection). It never compares the clocks of
@@ -133,19 +125,9 @@ export class LeaderElector {
         logger.info('stopped leading', logFields);
         return;
       }
-      const delayMillis = this.#standbyMillis();
+      const delayMillis = this.#timing.retryPeriodMillis * (1 + retryJitter * this.#platform.random.float());
       await (this.#options.takeover?.wakeup.wait(delayMillis, signal) ?? clock.sleep(delayMillis, signal));
     }
-  }
-
-  #standbyMillis(): number {
-    const { clock, random } = this.#platform;
-    const { retryPeriodMillis } = this.#timing;
-    const { standbyPeriodMillis } = this.#options;
-    if (standbyPeriodMillis === undefined) return retryPeriodMillis * (1 + retryJitter * random.float());
-    const durationMillis = (this.#observed?.spec.leaseDurationSeconds ?? 0) * 1000;
-    const remainingMillis = Math.ceil(this.#observedAtMillis + durationMillis - clock.monotonicMillis());
-    return remainingMillis > 0 ? Math.min(remainingMillis, standbyPeriodMillis) : standbyPeriodMillis;
   }
 
   async #lead(callbacks: LeaderCallbacks, acquiredAtMillis: number, signal: AbortSignal): Promise<void> {
@@ -181,17 +163,12 @@ export class LeaderElector {
         leading.abort(),
       );
     let timer = deadline(acquiredAtMillis);
-    let pauseMillis = retryPeriodMillis;
-    while (await clock.sleep(pauseMillis, leading.signal)) {
+    while (await clock.sleep(retryPeriodMillis, leading.signal)) {
       const sentAtMillis = clock.monotonicMillis();
       const held = await this.#tryAcquireOrRenew(leading.signal);
       if (held) {
         timer.cancel();
         timer = deadline(sentAtMillis);
-      }
-      if (this.#options.standbyPeriodMillis !== undefined) {
-        const dueMillis = held ? sentAtMillis + retryPeriodMillis - clock.monotonicMillis() : 0;
-        pauseMillis = Math.max(renewPauseMillisMin, dueMillis);
       }
       if (this.#observed !== undefined && fencingTokenOf(this.#observed) !== token) leading.abort();
     }
@@ -204,7 +181,6 @@ export class LeaderElector {
     const abandon = (): void => resolve(undefined);
     const timer = this.#platform.clock.setTimer(this.#timing.renewDeadlineMillis / 2, abandon);
     signal.addEventListener('abort', abandon);
-    let rejection: ApiError | undefined;
     try {
       // An abandoned attempt may still succeed or fail. The next attempt reads the result.
       const outcome = await Promise.race([this.#attempt(), timedOut]);
@@ -212,7 +188,6 @@ export class LeaderElector {
       this.#observe(outcome.lease);
       return outcome.held;
     } catch (error) {
-      if (error instanceof ApiError) rejection = error;
       const lease = this.#options.name;
       if (error instanceof ApiError || error instanceof NetworkError)
         this.#platform.logger.debug('lease attempt failed', { lease, error: error.message });
@@ -221,7 +196,6 @@ export class LeaderElector {
     } finally {
       timer.cancel();
       signal.removeEventListener('abort', abandon);
-      this.#options.onAttempt?.(rejection);
     }
   }
 

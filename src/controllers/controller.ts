@@ -42,6 +42,16 @@ export type FindMovablePods = (
 interface ServiceLbSettings {
   /** Returns the ports that no Service gets, such as `6443/TCP`, each with its user. Rejects like an API request. */
   reservedPorts(): Promise<ReadonlyMap<string, string>>;
+  /** Absent if the servers hold no virtual IPs, as in a simulated cluster. */
+  readonly virtualIpHosts?: (() => VirtualIpHosts) | undefined;
+}
+
+export interface VirtualIpHosts {
+  /** The virtual IP of the API. */
+  readonly apiIp: string | undefined;
+  readonly servers: readonly { readonly name: string; readonly host: string }[];
+  /** Returns the reason that the servers cannot hold an IPv4 address. */
+  readonly problemOf: (ip: string) => string | undefined;
 }
 
 /** The dependencies of a controller. */

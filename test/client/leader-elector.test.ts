@@ -94,35 +94,6 @@ describe('LeaderElector', () => {
     expect(server.get(path).metadata.annotations[key]).toBe('a');
   });
 
-  it('with a standby period takes a lease exactly after the duration that its holder wrote', async () => {
-    const { clock, server, history, candidates } = setup(['a'], 1, { standbyPeriodMillis: 700 });
-    server.put('/apis/coordination.k8s.io/v1/leases', {
-      kind: 'Lease',
-      metadata: { namespace: 'kube-system', name: 'scheduler' },
-      spec: { holderIdentity: 'lost', leaseDurationSeconds: 20 },
-    });
-    void candidates[0].run();
-    await clock.advance(19_999);
-    expect(history).toEqual([]);
-    await clock.advance(2);
-    expect(history).toEqual(['a leads']);
-    candidates[0].stop.abort();
-    await clock.advance(1);
-  });
-
-  it('with a standby period survives an outage that ends just before the deadline', async () => {
-    const { clock, server, history, candidates } = setup(['a'], 1, { standbyPeriodMillis: 700 });
-    void candidates[0].run();
-    await clock.advance(1);
-    server.intercept = () => failure(500, 'InternalError', 'leader changed');
-    await clock.advance(9800);
-    server.intercept = () => undefined;
-    await clock.advance(5000);
-    expect(history).toEqual(['a leads']);
-    candidates[0].stop.abort();
-    await clock.advance(1);
-  });
-
   it('releases the lease when stopped, so that the next candidate need not wait', async () => {
     const { clock, server, history, candidates } = setup(['a', 'b']);
     for (const candidate of candidates) void candidate.run();

@@ -64,6 +64,7 @@ describe('the manual', { timeout: 900_000 }, () => {
           );
           if (step.script.includes('Suspect node/h1')) {
             expect(stdout).toMatch(/^Suspect, but still counted as ready with their pods: h1$/m);
+            expect(stdout).toMatch(/^hello$/m);
             expect(stdout).not.toMatch(/agent tunnels.*h1/);
           }
           token ||= readFileSync(h1.pathOf('/var/lib/drydock/server/server-token'), 'utf8').trim();

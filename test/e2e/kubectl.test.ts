@@ -204,10 +204,12 @@ describe('kubectl', requires('kubectl'), () => {
   it('prints a warning for an unsupported field', async () => {
     const path = manifest('fixed.yaml', {
       ...service,
-      spec: { ...service.spec, loadBalancerIP: '192.0.2.1' },
+      spec: { ...service.spec, ports: [{ port: 80, protocol: 'SCTP' }] },
     });
     const { stderr } = await run(['create', '-f', path, '--dry-run=server']);
-    expect(stderr).toContain("Warning: spec.loadBalancerIP: ignored by drydock's load balancer");
+    expect(stderr).toContain(
+      'Warning: spec.ports[0].protocol: nodes with the userspace proxy do not forward SCTP',
+    );
   });
 
   it('provisions a claim of the default class, and removes its directory with it', async () => {

@@ -95,7 +95,11 @@ describe('the kubeconfig', { ...requires('test-hosts', 'kubectl'), timeout: 600_
       expect((await kubectl('--context', holder.name, ...create)).stderr).toContain('space exceeded');
     });
     const logs = () => servers.map((host) => processes.get(host).output).join('');
+    // The holder keeps the address, and the store's leader replaces it without the lease.
+    const [last] = await holders();
+    await processes.get(last).stop();
     await eventually(() => expect(logs()).toContain('assigning the virtual IP while the store is full'));
+    await eventually(async () => expect(await holders()).toHaveLength(1));
     const status = await cluster.run(client, 'status', '--kubeconfig', kubeconfigCopy);
     expect(status).toMatchObject({ code: 1, stdout: expect.stringMatching(/NOSPACE.*kubectl delete/s) });
     await eventually(() => succeed(kubectl('delete', 'configmaps', '--all', '--wait=false')));

@@ -25,6 +25,7 @@ export interface Service extends ApiObject {
     readonly externalName?: string;
     readonly externalIPs?: readonly string[];
     readonly loadBalancerClass?: string;
+    readonly loadBalancerIP?: string;
     readonly loadBalancerSourceRanges?: readonly string[];
     readonly internalTrafficPolicy?: 'Cluster' | 'Local';
     readonly externalTrafficPolicy?: 'Cluster' | 'Local';

@@ -10,6 +10,7 @@ import type { ApiClient } from '../../client/api-client.ts';
 import { createApiClient } from '../../client/http-api-client.ts';
 import type { VerifyRejoinProof } from '../../controllers/certificates/rejoin-proof.ts';
 import { ControllerManager, type ControllerManagerOptions } from '../../controllers/controller-manager.ts';
+import type { VirtualIpHosts } from '../../controllers/controller.ts';
 import { runContained } from '../../platform/containment.ts';
 import type { KeyRing, SignCertificate } from '../../platform/credentials.ts';
 import { NetworkError } from '../../platform/errors.ts';
@@ -107,6 +108,8 @@ export interface ControlPlaneAdapters
   readonly scheduler?: ConfiguredScheduler | undefined;
   /** Leaves Services of type LoadBalancer to another controller. Defaults to false. */
   readonly disablesServiceLb?: boolean;
+  /** Set if the servers can hold virtual IPs for load balancers. */
+  readonly virtualIpHosts?: (() => VirtualIpHosts) | undefined;
   /**
    * Evicts all pods after the profile's delay, and restarts the nodes' grace periods with each leader, so that a
    * simulation predicts Kubernetes. Defaults to false.
@@ -341,6 +344,7 @@ async function runComponents(
   { settings, store }: Server,
   {
     disablesServiceLb = false,
+    virtualIpHosts,
     hasKubernetesEviction = false,
     leaderElection = timingOf[settings.failover].leaderElection,
     identities,
@@ -392,7 +396,10 @@ async function runComponents(
       protectsNodeNames: true,
       serviceLb: disablesServiceLb
         ? undefined
-        : { reservedPorts: () => findReservedPorts(settings.apiServers, store.administration) },
+        : {
+            reservedPorts: () => findReservedPorts(settings.apiServers, store.administration),
+            virtualIpHosts,
+          },
       verifyRejoinProof: trust?.verifyRejoinProof,
       clusterCidrs: settings.clusterCidr?.split(','),
     });

@@ -1,12 +1,13 @@
 /**
- * Decides which node addresses each Service of type LoadBalancer gets. All Services share those addresses,
- * so a port can belong to only one of them.
+ * Decides which addresses each Service of type LoadBalancer gets: those of the nodes, or a virtual IP. Services
+ * share addresses, so a port of an address can belong to only one of them.
  */
 
 import { isNodeReady, isNodeSuspect } from '../../api/nodes/node-state.ts';
 import { isPodTerminal } from '../../api/pods/state.ts';
 import { groupByService } from '../../api/services/endpoint-slices.ts';
 import { isSuspectEndpoint } from '../../api/services/suspect-addresses.ts';
+import { grantedIpOf } from '../../api/services/virtual-ips.ts';
 import type { Condition } from '../../api/types/meta.ts';
 import type { Node } from '../../api/types/node.ts';
 import type { Pod } from '../../api/types/pod.ts';
@@ -14,6 +15,8 @@ import type { Endpoint, EndpointSlice, LoadBalancerIngress, Service } from '../.
 import { formatIp, parseIp } from '../../base/ip.ts';
 import { compareStrings } from '../../base/order.ts';
 import { keyOf } from '../../client/informer.ts';
+import type { VirtualIpHosts } from '../controller.ts';
+import { grantVirtualIps, type Grant, type GrantInputs } from './virtual-ip-grants.ts';
 
 /** The Service condition that reports the outcome. It also marks the addresses as this controller's. */
 export const conditionType = 'drydock.dev/LoadBalancerReady';
@@ -32,6 +35,7 @@ export interface ServiceLbInputs {
   readonly pods: readonly Pod[];
   /** The ports of the cluster itself, each with the component that uses it. */
   readonly reservedPorts: ReadonlyMap<PortKey, string>;
+  readonly virtualIps?: (VirtualIpHosts & Pick<GrantInputs, 'pool' | 'foreignIps'>) | undefined;
 }
 
 export interface Assignment {
@@ -40,7 +44,17 @@ export interface Assignment {
   readonly ingress: readonly LoadBalancerIngress[];
   /** The addresses that `ingress` omits because their nodes are suspect. */
   readonly suspectIps?: readonly string[];
-  readonly reason: 'Assigned' | 'PortUnavailable' | 'NoNodes' | 'NoLocalEndpoints';
+  readonly virtualIp?: string | undefined;
+  /** The servers that can serve `virtualIp`. */
+  readonly candidates?: readonly string[];
+  /** With `RequestRejected`, the Service keeps the addresses that it had before it requested another. */
+  readonly reason:
+    | 'Assigned'
+    | 'RequestRejected'
+    | 'AddressUnavailable'
+    | 'PortUnavailable'
+    | 'NoNodes'
+    | 'NoLocalEndpoints';
   readonly message: string;
 }
 
@@ -58,26 +72,105 @@ export function isManaged(service: Service): boolean {
 
 /** Returns one assignment for each managed Service. A Service gets all of its ports or none. */
 export function assignAddresses(inputs: ServiceLbInputs): readonly Assignment[] {
-  const users = portsInUse(inputs);
+  const reserved = portsInUse(inputs);
+  /** The load balancer that has each port of each virtual IP, or of the nodes. */
+  const users = new Map<string, string>();
+  /** The servers that can serve all Services so far on each virtual IP. */
+  const holders = new Map<string, VirtualIpHosts['servers']>();
   const slices = groupByService(inputs.slices);
   const nodes = inputs.nodes.filter((node) => addressesOf(node).length > 0);
-  return inputs.services
-    .filter(isManaged)
-    .toSorted(byPrecedence)
-    .map((service) => {
-      const ports = portKeysOf(service);
-      const ownNodePorts = nodePortKeysOf(service);
-      const taken = ports.find((port) => {
-        const user = users.get(port);
-        return user !== undefined && !(user === nodePortUser(service) && ownNodePorts.includes(port));
-      });
-      if (taken !== undefined) {
-        const message = `port ${taken} is used by ${users.get(taken)}: choose another port`;
-        return { service, ingress: [], reason: 'PortUnavailable', message };
-      }
-      for (const port of ports) users.set(port, `the load balancer of Service ${keyOf(service)}`);
-      return assignNodes(service, nodes, slices.get(keyOf(service)) ?? [], inputs.pods);
+  const assign = (service: Service, ip: string | undefined): Assignment => {
+    const ports = portKeysOf(service);
+    const ownNodePorts = nodePortKeysOf(service);
+    const userOf = (port: PortKey): string | undefined => users.get(`${ip} ${port}`) ?? reserved.get(port);
+    const taken = ports.find((port) => {
+      const user = userOf(port);
+      return user !== undefined && !(user === nodePortUser(service) && ownNodePorts.includes(port));
     });
+    if (taken !== undefined) {
+      const message = `port ${taken} is used by ${userOf(taken)}: choose another port`;
+      return { service, ingress: [], reason: 'PortUnavailable', message };
+    }
+    for (const port of ports) users.set(`${ip} ${port}`, `the load balancer of Service ${keyOf(service)}`);
+    const own = slices.get(keyOf(service)) ?? [];
+    if (ip === undefined) return assignNodes(service, nodes, own, inputs.pods);
+    const servers = holders.get(ip) ?? inputs.virtualIps!.servers;
+    const assignment = assignServers(service, ip, servers, { nodes, slices: own, pods: inputs.pods });
+    holders.set(
+      ip,
+      servers.filter(({ name }) => assignment.candidates?.includes(name) ?? true),
+    );
+    return assignment;
+  };
+  const managed = inputs.services.filter(isManaged).toSorted(byPrecedence);
+  const grants = findGrants(managed, inputs);
+  // A Service that changes its address takes no port from those that are already there.
+  const isMoving = (service: Service): boolean => grants.get(service)?.ip !== grantedIpOf(service);
+  return [...managed.filter((service) => !isMoving(service)), ...managed.filter(isMoving)].map((service) => {
+    const { ip, problem = '', isPending = false } = grants.get(service) ?? {};
+    if (isPending) return { service, ingress: [], reason: 'AddressUnavailable', message: problem };
+    const assignment = { ...assign(service, ip), virtualIp: ip };
+    if (problem === '' || assignment.reason !== 'Assigned') return assignment;
+    return { ...assignment, reason: 'RequestRejected', message: `${problem}; ${assignment.message}` };
+  });
+}
+
+function findGrants(
+  managed: readonly Service[],
+  { nodes, virtualIps }: ServiceLbInputs,
+): ReadonlyMap<Service, Grant> {
+  if (virtualIps === undefined) {
+    const problem = 'ignoring loadBalancerIP, because this cluster has no virtual IPs';
+    return new Map(
+      managed.filter(({ spec }) => spec.loadBalancerIP).map((service) => [service, { problem }]),
+    );
+  }
+  const hostIps = new Set([
+    ...nodes.flatMap(({ status }) => status?.addresses ?? []).map(({ address }) => address),
+    ...virtualIps.servers.map(({ host }) => host),
+  ]);
+  const isOnNodes = (service: Service): boolean => grantedIpOf(service) === undefined && hasPorts(service);
+  return grantVirtualIps(managed, { ...virtualIps, hostIps, isOnNodes });
+}
+
+/** A server can serve a virtual IP if its node could serve the Service on its own address. */
+function assignServers(
+  service: Service,
+  ip: string,
+  servers: VirtualIpHosts['servers'],
+  { nodes, slices, pods }: Pick<ServiceLbInputs, 'nodes' | 'slices' | 'pods'>,
+): Assignment {
+  const nodesOf = ({ name, host }: (typeof servers)[number]): readonly Node[] =>
+    nodes.filter(
+      ({ metadata, status }) =>
+        metadata.name === name || status?.addresses?.some(({ address }) => address === host),
+    );
+  const onNodes = assignNodes(service, servers.flatMap(nodesOf), slices, pods);
+  if (onNodes.reason !== 'Assigned') {
+    const names = servers
+      .map(({ name }) => name)
+      .toSorted(compareStrings)
+      .join(', ');
+    return { ...onNodes, message: `only the servers ${names} can hold ${ip}, and there ${onNodes.message}` };
+  }
+  const serversWith = (own: readonly EndpointSlice[]): readonly string[] =>
+    servers
+      .filter((server) => assignNodes(service, nodesOf(server), own, pods).reason === 'Assigned')
+      .map(({ name }) => name);
+  // The address leaves a terminating pod while that still serves.
+  const lasting = serversWith(
+    slices.map((slice) => ({
+      ...slice,
+      endpoints: (slice.endpoints ?? []).filter(({ conditions }) => conditions?.terminating !== true),
+    })),
+  );
+  return {
+    service,
+    ingress: [{ ...onNodes.ingress[0], ip }],
+    candidates: (lasting.length > 0 ? lasting : serversWith(slices)).toSorted(compareStrings),
+    reason: 'Assigned',
+    message: `the Service is served on the virtual IP ${ip}`,
+  };
 }
 
 /** Returns the addresses under which a node serves load balancers, or none if it must not serve them. */
@@ -232,5 +325,9 @@ function rankOf(service: Service): number {
   const { ports = [] } = service.status?.loadBalancer?.ingress?.[0] ?? {};
   const served = new Set(ports.map(({ port, protocol }) => portKey(port, protocol)));
   if (portKeysOf(service).every((key) => served.has(key))) return 0;
-  return (conditionOf(service)?.reason ?? 'PortUnavailable') === 'PortUnavailable' ? 2 : 1;
+  return hasPorts(service) ? 1 : 2;
+}
+
+function hasPorts(service: Service): boolean {
+  return ![undefined, 'PortUnavailable', 'AddressUnavailable'].includes(conditionOf(service)?.reason);
 }

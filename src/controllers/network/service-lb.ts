@@ -4,12 +4,14 @@ import { withCondition } from '../../api/meta/conditions.ts';
 import { isNodeSuspect } from '../../api/nodes/node-state.ts';
 import { byService } from '../../api/services/endpoint-slices.ts';
 import { suspectAddressesCondition } from '../../api/services/suspect-addresses.ts';
+import { candidatesCondition, virtualIpCondition } from '../../api/services/virtual-ips.ts';
 import type { ApiObject } from '../../api/types/meta.ts';
 import type { Service } from '../../api/types/service.ts';
 import { keyOf, type Informer } from '../../client/informer.ts';
-import { endpointSlices, nodes, pods, services } from '../../client/resources.ts';
+import { configMaps, endpointSlices, nodes, pods, services } from '../../client/resources.ts';
 import type { Controller, ControllerContext } from '../controller.ts';
 import { forEachParallel, reconcilingController } from '../reconcile-loop.ts';
+import { parseAddressPool, poolConfigMap, poolLabel } from './address-pool.ts';
 import {
   addressesOf,
   assignAddresses,
@@ -21,6 +23,7 @@ import {
   isManaged,
   portKeysOf,
   type Assignment,
+  type ServiceLbInputs,
 } from './service-lb-decision.ts';
 
 /** The only key of the queue. Services compete for ports, so they are reconciled together. */
@@ -29,12 +32,14 @@ const key = 'load-balancers';
 const batchMillis = 50;
 /** How often the reserved ports are read again, because a joining server's ports cause no event. */
 const resyncMillis = 30_000;
+/** How often the servers and their settings are read again, while a Service has or requests a virtual IP. */
+const virtualIpResyncMillis = 5000;
 /** How often the Event of a pending Service is repeated, because Events expire after an hour. */
 const repeatMillis = 1_800_000;
 
 /**
- * Gives Services of type LoadBalancer the addresses of the nodes, as k3s's ServiceLB does. It only writes
- * their status: each node's proxy serves the addresses and ports that it finds there. If it is disabled, it
+ * Gives Services of type LoadBalancer the addresses of the nodes, as k3s's ServiceLB does, or a virtual IP. It
+ * only writes their status: each node's proxy serves the addresses and ports that it finds there. If it is disabled, it
  * withdraws what it wrote earlier.
  */
 export const serviceLb: Controller = reconcilingController(
@@ -79,6 +84,7 @@ export const serviceLb: Controller = reconcilingController(
       },
       changed,
     );
+    const readVirtualIps = followVirtualIps(context, () => queue.addAfter(key, batchMillis));
     /** The last Event of each Service, by uid. */
     let reported = new Map<string, { readonly message: string; readonly atMillis: number }>();
     const report = (assignments: readonly Assignment[]): void => {
@@ -104,6 +110,7 @@ export const serviceLb: Controller = reconcilingController(
       const ports = [...new Set(relevant.flatMap(portKeysOf))];
       const competing = ports.flatMap((port) => serviceInformer.lister.byIndex(byNodePort, port));
       isActive = relevant.length > 0;
+      const virtualIps = readVirtualIps?.();
       const assignments =
         reservedPorts === undefined
           ? []
@@ -115,15 +122,55 @@ export const serviceLb: Controller = reconcilingController(
               ),
               pods: ports.flatMap((port) => podLister.byIndex(byHostPort, port)),
               reservedPorts,
+              virtualIps,
             });
       report(assignments);
-      if (isActive) queue.addAfter(key, resyncMillis);
+      if (
+        virtualIps !== undefined &&
+        assignments.some((each) => each.virtualIp ?? each.service.spec.loadBalancerIP)
+      )
+        queue.addAfter(key, virtualIpResyncMillis);
+      else if (isActive || virtualIps?.pool.problems[0] !== undefined) queue.addAfter(key, resyncMillis);
       const byKey = new Map(assignments.map((each) => [keyOf(each.service), each]));
       await forEachParallel(relevant, (service) => updateStatus(context, service, byKey.get(keyOf(service))));
     };
   },
   'service-controller',
 );
+
+/** Returns a function that reads the pool and reports its errors, or undefined if the servers hold no virtual IPs. */
+function followVirtualIps(
+  { informers, platform, serviceLb: settings }: ControllerContext,
+  changed: () => void,
+): (() => ServiceLbInputs['virtualIps']) | undefined {
+  const readHosts = settings?.virtualIpHosts;
+  if (readHosts === undefined) return undefined;
+  const { namespace, name } = poolConfigMap;
+  const informer = informers.get(configMaps, { namespace, fieldSelector: `metadata.name=${name}` });
+  const pools = onChangeOf(informer, ({ data }) => [data], changed);
+  const serviceLister = informers.get(services).lister;
+  const foreignIpsOf = (service: Service): readonly string[] => {
+    const ingress = isManaged(service) ? [] : (service.status?.loadBalancer?.ingress ?? []);
+    return [...(service.spec.externalIPs ?? []), ...ingress.flatMap(({ ip }) => ip ?? [])];
+  };
+  const failure = {
+    object: poolLabel,
+    remedy: `run \`kubectl edit configmap ${name} -n ${namespace}\``,
+    isImmediate: true,
+    // The error must end after this server has stopped leading.
+    lifetimeMillis: 2 * resyncMillis,
+  };
+  return () => {
+    const hosts = readHosts();
+    const pool = parseAddressPool(pools.get(`${namespace}/${name}`)?.data ?? {}, hosts.problemOf);
+    const cause = pool.problems.join('; ');
+    platform.lastingErrors?.replace('load-balancer-pool', cause === '' ? [] : [{ ...failure, cause }]);
+    const foreignIps = new Set(
+      pool.addresses.filter((ip) => serviceLister.byIndex(foreignIpsOf, ip).length > 0),
+    );
+    return { ...hosts, pool, foreignIps };
+  };
+}
 
 /** Calls `changed` whenever the list that `select` returns for an object changes. Returns the lister. */
 function onChangeOf<T extends ApiObject>(
@@ -163,23 +210,35 @@ type ServiceStatus = NonNullable<Service['status']>;
 
 function assigned(
   status: ServiceStatus,
-  { ingress, suspectIps = [], reason, message }: Assignment,
+  { ingress, suspectIps = [], virtualIp = '', candidates = [], reason, message }: Assignment,
   now: string,
 ): ServiceStatus {
   const isReady = ingress.length > 0;
   const condition = { type: conditionType, status: isReady ? 'True' : 'False', reason, message } as const;
-  const suspect = { type: suspectAddressesCondition, status: 'True', reason: 'NodeSuspect' } as const;
-  const withSuspects =
-    suspectIps.length > 0
-      ? withCondition(status, { ...suspect, message: suspectIps.join(',') }, now)
-      : { ...status, conditions: (status.conditions ?? []).filter(({ type }) => type !== suspect.type) };
-  return { ...withCondition(withSuspects, condition, now), loadBalancer: isReady ? { ingress } : {} };
+  const records = [
+    { type: suspectAddressesCondition, reason: 'NodeSuspect', message: suspectIps.join(',') },
+    { type: virtualIpCondition, reason: 'Granted', message: virtualIp },
+    { type: candidatesCondition, reason: 'Eligible', message: candidates.join(',') },
+  ];
+  let recorded = status;
+  for (const record of records) {
+    recorded =
+      record.message === ''
+        ? { ...recorded, conditions: (recorded.conditions ?? []).filter(({ type }) => type !== record.type) }
+        : withCondition(
+            recorded,
+            { type: record.type, status: 'True', reason: record.reason, message: record.message },
+            now,
+          );
+  }
+  return { ...withCondition(recorded, condition, now), loadBalancer: isReady ? { ingress } : {} };
 }
 
 /** Addresses without a list of ports are another controller's, which has already taken the Service over. */
 function withdrawn({ status: { conditions = [], ...rest } = {} }: Service): ServiceStatus {
   const others = conditions.filter(
-    ({ type }) => type !== conditionType && type !== suspectAddressesCondition,
+    ({ type }) =>
+      ![conditionType, suspectAddressesCondition, virtualIpCondition, candidatesCondition].includes(type),
   );
   const ingress = (rest.loadBalancer?.ingress ?? []).filter(({ ports }) => ports === undefined);
   return {

@@ -21,6 +21,7 @@ import type { ClusterCa } from '../pki/derived-cas.ts';
 import { deriveKeyEncryptionKey, recordKeyOfStore } from '../pki/key-encryption-key.ts';
 import { openServerTrust } from '../pki/server-trust.ts';
 import { tokenKeyFile, type ServerConfig } from '../supervisor/cluster-plan.ts';
+import { readVirtualIpHosts } from './api-access/virtual-ip-set.ts';
 import { caBundleOf, trustedSetsOf } from '../../cluster/ca-rotation/root-keys.ts';
 
 /** Maximum size of the decision log and of its one backup, which `drydock explain` reads. */
@@ -68,6 +69,7 @@ export function prepareControlPlane(host: ControlPlaneHost): {
     scheduler: host.scheduler,
     revocations: host.revocations,
     disablesServiceLb: host.disablesServiceLb ?? false,
+    virtualIpHosts: config.bindHost === undefined ? undefined : () => readVirtualIpHosts(directory, config),
     disablesLocalStorage: host.disablesLocalStorage ?? false,
     suspectsHosts: true,
     rootCa: readPkiFile(tlsFiles.ca),

@@ -139,7 +139,7 @@ export const honoured: readonly (readonly [struct: string, fields: string, sourc
   ['ServiceSpec', 'sessionAffinity sessionAffinityConfig healthCheckNodePort', 'proxy'],
   ['ServiceSpec', 'externalTrafficPolicy internalTrafficPolicy', 'proxy'],
   ['ServiceSpec', 'selector publishNotReadyAddresses trafficDistribution', 'controllers/network'],
-  ['ServiceSpec', 'loadBalancerClass ipFamilies', 'controllers/network'],
+  ['ServiceSpec', 'loadBalancerClass loadBalancerIP ipFamilies', 'controllers/network'],
   ['ServiceSpec', 'ipFamilyPolicy', 'api/kinds/services.ts'],
   ['ServiceSpec', 'allocateLoadBalancerNodePorts', 'apiserver/services'],
   ['ServiceSpec', 'externalName', 'dns'],

@@ -25,7 +25,6 @@ const reported: Record<string, readonly unknown[]> = {
   'VolumeProjection.clusterTrustBundle': [{ name: 'b', path: 'p' }],
   'VolumeProjection.podCertificate': [{ signerName: 'example.com/s' }],
   'VolumeResourceRequirements.limits': [{ storage: '1Gi' }],
-  'ServiceSpec.loadBalancerIP': ['192.0.2.1'],
   'ServicePort.protocol': ['SCTP'],
 };
 

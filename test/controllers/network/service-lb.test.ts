@@ -17,10 +17,10 @@ const events = (name) =>
     .filter(({ involvedObject }) => involvedObject.name === name)
     .map(({ type, message }) => `${type}: ${message}`);
 
-function start(peerUrls = ['https://10.0.0.9:12380']) {
+function start(peerUrls = ['https://10.0.0.9:12380'], virtualIpHosts = undefined) {
   const store = { members: async () => [{ peerUrls }] };
   const reservedPorts = () => findReservedPorts([{ host: '10.0.0.9', port: 16_443 }], store);
-  lab = new ControllerHarness(withContext(serviceLb, { serviceLb: { reservedPorts } }));
+  lab = new ControllerHarness(withContext(serviceLb, { serviceLb: { reservedPorts, virtualIpHosts } }));
   for (const i of [1, 2]) putNode(i);
 }
 
@@ -149,4 +149,101 @@ it('withdraws its addresses when it is disabled, and assigns none', async () => 
   await putService('web', [80], {}, { status });
   await putService('new', [81]);
   expect([stored('web').status, stored('new').status]).toEqual([{ loadBalancer: {} }, undefined]);
+});
+
+const messageOf = (name, type = 'LoadBalancerReady') =>
+  stored(name).status.conditions.find((each) => each.type === `drydock.dev/${type}`)?.message;
+
+function startWithVirtualIps() {
+  const servers = both.map((host, i) => ({ name: `s${i + 1}`, host }));
+  const problemOf = (ip) => (ip.startsWith('10.0.0.') ? undefined : 'not in the subnet');
+  start(undefined, () => ({ apiIp: '10.0.0.100', servers, problemOf }));
+}
+
+async function putPool(addresses, key = 'addresses') {
+  const metadata = { namespace: 'kube-system', name: 'drydock-load-balancer' };
+  lab.server.put('/api/v1/configmaps', { metadata, data: { [key]: addresses } });
+  await lab.step();
+}
+
+it('gives new Services the free addresses of a pool, and changes none of an existing Service', async () => {
+  startWithVirtualIps();
+  await putService('old', [80]);
+  await putService('manual', [80], { type: 'ClusterIP', externalIPs: ['10.0.0.101'] });
+  await putPool('10.0.0.1-10.0.0.2, 10.0.0.100/30');
+  for (const name of ['c', 'b', 'a']) await putService(name, [80]);
+  expect(['old', 'c', 'b', 'a'].map(ips)).toEqual([both, ['10.0.0.102'], ['10.0.0.103'], []]);
+  expect(events('a')).toEqual([expect.stringMatching(/^Warning: .*all are in use/)]);
+  lab.server.remove(servicePath('c'));
+  await lab.step();
+  await putPool('');
+  expect(['old', 'b', 'a'].map(ips)).toEqual([both, ['10.0.0.103'], ['10.0.0.102']]);
+});
+
+it.each([
+  [['10.0.0.9-10.0.0.8'], 'expected an IPv4 address'],
+  [['fd00::/120'], 'expected an IPv4 address'],
+  [['10.0.0.0/8'], 'at most 1024'],
+  [['192.0.2.1'], 'not in the subnet'],
+  [['10.0.0.9', 'adresses'], 'unknown key'],
+])('reports the pool %j', async (pool, problem) => {
+  startWithVirtualIps();
+  await putPool(...pool);
+  await putService('web', [80]);
+  expect([ips('web'), messageOf('web')]).toEqual([[], expect.stringContaining(problem)]);
+});
+
+it('grants a loadBalancerIP whose ports are free, and reports any other', async () => {
+  startWithVirtualIps();
+  await putService('a', [80]);
+  await putPool('10.0.0.200-10.0.0.209');
+  for (const [name, port, loadBalancerIP, expected, message] of [
+    ['b', 80, '10.0.0.100', ['10.0.0.100'], 'virtual IP'],
+    ['c', 6443, '10.0.0.100', [], 'used by the API server'],
+    ['d', 80, '10.0.0.205', ['10.0.0.205'], 'virtual IP'],
+    ['e', 81, '10.0.0.205', ['10.0.0.205'], 'virtual IP'],
+    ['e', 81, 'typo', ['10.0.0.205'], 'cannot use'],
+    ['f', 82, '10.0.0.50', [], 'cannot use'],
+    ['f', 82, '10.0.0.1', both, "nodes' addresses"],
+    ['a', 80, '10.0.0.50', both, 'cannot use'],
+    ['a', 80, '10.0.0.100', [], 'Service default/b'],
+  ]) {
+    await putService(name, [port], { loadBalancerIP });
+    expect([ips(name), messageOf(name)]).toEqual([expected, expect.stringContaining(message)]);
+  }
+  await putService(
+    'g',
+    [90],
+    { loadBalancerIP: '10.0.0.205' },
+    { metadata: { name: 'g', namespace: 'other' } },
+  );
+  expect(events('g')).toEqual([expect.stringContaining('of another namespace')]);
+});
+
+it('prefers the servers with a lasting endpoint of a Local Service, and reserves its address without one', async () => {
+  startWithVirtualIps();
+  putNode(3);
+  await putPool('10.0.0.200');
+  await putService('web', [80], { externalTrafficPolicy: 'Local' });
+  const terminating = { ready: false, serving: true, terminating: true };
+  for (const [byNode, candidates] of [
+    [{ n1: terminating }, 's1'],
+    [{ n1: terminating, n2: {} }, 's2'],
+    [{ n3: {} }, undefined],
+  ]) {
+    lab.server.put('/apis/discovery.k8s.io/v1/endpointslices', {
+      metadata: { name: 'web', namespace: 'default', labels: { 'kubernetes.io/service-name': 'web' } },
+      endpoints: Object.entries(byNode).map(([nodeName, conditions]) => ({
+        nodeName,
+        conditions,
+        addresses: [],
+      })),
+    });
+    await lab.step();
+    expect([messageOf('web', 'VirtualIP'), messageOf('web', 'VirtualIPCandidates')]).toEqual([
+      '10.0.0.200',
+      candidates,
+    ]);
+  }
+  expect(messageOf('web')).toContain('only the servers s1, s2 can hold');
 });

@@ -4,7 +4,8 @@ import { tmpdir } from 'node:os';
 import { createServer } from 'node:tls';
 import { expect, it, onTestFinished } from 'vitest';
 
-import { probeHolder, VirtualIpGuard } from '../../../src/host/server/api-access/virtual-ip-guard.ts';
+import { AddressGuard } from '../../../src/cluster/virtual-ip/address-guard.ts';
+import { probeHolder } from '../../../src/host/server/api-access/probe-holder.ts';
 import { LastingErrors } from '../../../src/platform/lasting-errors.ts';
 import { createAuthority, issueCertificate } from '../../../src/platform/os/crypto/pki.ts';
 
@@ -23,13 +24,15 @@ function guardOf(holderAt) {
   const platform = { clock, lastingErrors, logger: { warn() {} } };
   return {
     seen,
+    clock,
     lastingErrors,
-    guard: new VirtualIpGuard(platform, '10.0.0.9', async () => holderAt(seen.seconds)),
+    guard: new AddressGuard(platform, '10.0.0.9', async () => holderAt(seen.seconds)),
   };
 }
 
 it.each([
-  ['its own cluster', () => 'this-cluster', 0, false],
+  ['a host without power', () => 'none', 0, false],
+  ['its own cluster', (at) => (at < 30 ? 'this-cluster' : 'none'), 30, false],
   ['a server that was killed', (at) => (at < 8 ? 'unknown' : 'none'), 8, false],
   ['an unrelated host', (at) => (at <= 60 ? 'unknown' : 'none'), 80, true],
   [
@@ -39,26 +42,10 @@ it.each([
     true,
   ],
 ])('waits as long as needed for the address of %s', async (_name, holderAt, seconds, wasReported) => {
-  const { guard, seen, lastingErrors } = guardOf(holderAt);
-  await guard.waitUntilUsable(new AbortController().signal);
+  const { guard, seen, clock, lastingErrors } = guardOf(holderAt);
+  while (!(await guard.isFree())) await clock.sleep(1000);
   expect(seen).toEqual({ seconds, wasReported });
   expect(lastingErrors.list()).toEqual([]);
-});
-
-it('takes over from a failed server, but not from another cluster', async () => {
-  expect(await guardOf(() => 'unknown').guard.mayAssign()).toBe(true);
-  expect(await guardOf(() => 'other-cluster').guard.mayAssign()).toBe(false);
-});
-
-it.each([
-  ['a host without power', () => 'none', 0, true],
-  ['a killed server', (at) => (at < 3 ? 'unknown' : 'none'), 3, true],
-  ['a server that is slow to remove it', (at) => (at < 1 ? 'this-cluster' : 'none'), 1, true],
-  ['another cluster', () => 'other-cluster', 0, false],
-])('does not share the address with %s', async (_name, holderAt, seconds, mayAssign) => {
-  const { guard, seen } = guardOf(holderAt);
-  expect(await guard.waitUntilReleased(new AbortController().signal)).toBe(mayAssign);
-  expect(seen.seconds).toBeCloseTo(seconds, 0);
 });
 
 it('recognizes a cluster by its CA', async () => {

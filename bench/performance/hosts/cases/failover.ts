@@ -7,6 +7,7 @@ import { assert, must } from '../../../../src/base/assert.ts';
 import { cpuMillis } from '../../etcd/processes.ts';
 import { baselineCommand, compared } from '../baseline.ts';
 import type { BenchCase, BenchOptions, Figure } from '../bench-case.ts';
+import { measureAddresses } from '../failover/addresses.ts';
 import { cutPower, partition, restart, saturate, type Sample } from '../failover/faults.ts';
 import { measureHungDisk } from '../failover/hung-disk.ts';
 import { measureReboots } from '../failover/reboots.ts';
@@ -15,7 +16,7 @@ import { LargeCluster } from '../large-cluster/large-cluster.ts';
 
 /** The parts that share one cluster. */
 const faultParts = ['cuts', 'restarts', 'partition', 'saturation'];
-export const failoverParts = [...faultParts, 'reboots', 'hung-disk', 'heartbeats'];
+export const failoverParts = [...faultParts, 'reboots', 'addresses', 'hung-disk', 'heartbeats'];
 
 /** Time for the work of the nodes' registration to end. */
 const settleMillis = 30_000;
@@ -30,6 +31,7 @@ export const failover: BenchCase = {
       ...(options.parts.some((part) => faultParts.includes(part)) ? await measureFaults(options) : []),
       ...(options.parts.includes('reboots') ? figuresOf(await measureReboots(options)) : []),
       ...(options.parts.includes('hung-disk') ? figuresOf([await measureHungDisk()]) : []),
+      ...(options.parts.includes('addresses') ? figuresOf(await measureAddresses(options)) : []),
       ...(options.parts.includes('heartbeats') ? await compareHeartbeats(options) : []),
     ];
   },

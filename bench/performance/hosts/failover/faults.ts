@@ -16,6 +16,7 @@ import type { ApiClient } from '../../../../src/client/api-client.ts';
 import { configMaps, deployments, endpointSlices, events, pods } from '../../../../src/client/resources.ts';
 import { waitUntil } from '../large-cluster/wait-until.ts';
 import { create } from '../large-cluster/workloads.ts';
+import { callPoolService, countMoves } from './pool-service.ts';
 import type { Clients, ServingCluster } from './serving-cluster.ts';
 
 export type Sample = Readonly<Record<string, number>>;
@@ -107,21 +108,23 @@ export async function partition(
 
 /** Runs `loops` busy processes on the servers' hosts, where they compete with drydock. */
 export async function saturate(
-  { servers }: ServingCluster,
+  cluster: ServingCluster,
   clients: Clients,
   loops: number,
   seconds: number,
 ): Promise<Sample> {
   const { api, ofVirtualIp } = clients;
+  const ofPool = await callPoolService(cluster, api);
+  const moves = await countMoves(api);
   const [before, suspicions, startedAt] = [await listContainers(api), await countSuspicions(api), Date.now()];
   const idleMillis = (): number => sum(cpus().map(({ times }) => times.idle)) / cpus().length;
   const idleBefore = idleMillis();
   const busy = Array.from({ length: loops }, (_, i) =>
-    servers[i % 3]!.start('sh', ['-c', 'while :; do :; done']),
+    cluster.servers[i % 3]!.start('sh', ['-c', 'while :; do :; done']),
   );
   let emptyCount = 0;
   let { resourceVersion } = (await api.resource(endpointSlices).list({ namespace })).metadata;
-  // Each of the Services `web` and `kubernetes` has one slice.
+  // Each Service has one slice.
   while (Date.now() < startedAt + seconds * 1000) {
     for await (const { type, object } of api
       .resource(endpointSlices)
@@ -131,7 +134,7 @@ export async function saturate(
     }
   }
   const idlePercent = (100 * (idleMillis() - idleBefore)) / (Date.now() - startedAt);
-  await Promise.all(busy.map((each) => each.stop()));
+  await Promise.all([...busy, ofPool.process].map((each) => each.stop()));
   return {
     'saturated: idle CPU time, %': idlePercent,
     'saturated: Services without endpoints': emptyCount,
@@ -139,6 +142,8 @@ export async function saturate(
     'saturated: suspicions': (await countSuspicions(api)) - suspicions,
     'saturated: failed calls to the Service': countFailures(clients, startedAt),
     'saturated: failed calls to the virtual IP': ofVirtualIp.failuresSince(startedAt).length,
+    "saturated: failed calls to a pool's address": ofPool.failuresSince(startedAt).length,
+    'saturated: moved addresses': (await countMoves(api)) - moves,
   };
 }
 

@@ -75,7 +75,8 @@ export class ServingCluster {
     return client;
   }
 
-  async findHolder(role: (typeof roles)[number]): Promise<TestHost> {
+  /** `role` is `store`, or the name of a Lease. */
+  async findHolder(role: string): Promise<TestHost> {
     const holds = async (host: TestHost, client: ApiClient): Promise<boolean> => {
       if (role === 'store') {
         const { memberId, leader } = (await client.read('/debug/store')) as MemberStatus;

@@ -95,7 +95,7 @@ export class CheckRun {
       return await httpGet(this.#platform, this.#server, path, options);
     } catch (error) {
       if (!(error instanceof NetworkError)) throw error;
-      return { status: 0, text: error.message };
+      return { status: 0, headers: {}, text: error.message };
     }
   }
 }

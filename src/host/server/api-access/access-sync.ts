@@ -37,7 +37,8 @@ import {
   type ApiAccess,
 } from './api-access.ts';
 import { chooseFront, probeName } from './front.ts';
-import { locateVirtualIp, runVirtualIp } from './virtual-ip.ts';
+import { runVirtualIps } from './virtual-ip-set.ts';
+import { locateForServer, locateVirtualIp } from './virtual-ip.ts';
 
 const configMap = { namespace: 'kube-system', name: 'drydock-api-access' };
 /** Changes of the membership and of DNS records cause no event. */
@@ -114,12 +115,17 @@ export class AccessSync {
       const stopLater = (): void => void setTimeout(stop, releaseMillisMax).unref();
       each.addEventListener('abort', stopLater, { once: true });
       try {
-        await this.#followVirtualIp(
-          platform,
-          adapters.client,
-          applied,
-          eitherSignal(each, adapters.handover),
-        );
+        const holding = eitherSignal(each, adapters.handover);
+        const { client } = adapters;
+        const server = {
+          client,
+          config: this.#config,
+          access: () => this.#access,
+          readCa: () => this.#readCa(),
+        };
+        // The copy on disk may be outdated.
+        await applied.wait(Infinity, holding);
+        await runVirtualIps(platform, server, applied, holding);
         await aborted(each);
       } finally {
         stop();
@@ -164,6 +170,7 @@ export class AccessSync {
               await adapters.reloadCertificate();
               logger.info('reissued the server certificate, because its names changed');
             }
+            this.#checkVirtualIp(platform);
             applied.notify();
           };
           const published = informer.lister.list()[0]?.data;
@@ -278,48 +285,21 @@ export class AccessSync {
     return { ...access, front: front.name };
   }
 
-  /** Competes for the cluster's virtual IP, and starts again whenever that changes. */
-  async #followVirtualIp(
-    platform: Platform,
-    client: ApiClient,
-    applied: Wakeup,
-    signal: AbortSignal,
-  ): Promise<void> {
-    // The copy on disk may be outdated.
-    await applied.wait(Infinity, signal);
-    while (!signal.aborted) {
-      const address = virtualIpOf(this.#access);
-      const located = address === undefined ? undefined : this.#locate(address);
-      if (typeof located === 'string')
-        this.#warn(platform, 'this server cannot have the virtual IP', `${address}: ${located}`);
-      else if (this.#own.virtualIp !== undefined && this.#own.virtualIp !== address)
-        this.#warn(
-          platform,
-          'ignoring --virtual-ip',
-          'another server has this address, or another --virtual-ip',
-        );
-      if (located === undefined || typeof located === 'string') {
-        await applied.wait(Infinity, signal);
-        continue;
-      }
-      const stop = new AbortController();
-      const server = { client, apiListen: this.#config.apiListen, readCa: () => this.#readCa() };
-      const hold = (each: AbortSignal): Promise<void> => runVirtualIp(platform, server, located, each);
-      const holding = runContained(platform, 'virtual-ip', hold, stop.signal);
-      while (!signal.aborted && virtualIpOf(this.#access) === address) await applied.wait(Infinity, signal);
-      stop.abort();
-      await holding;
-    }
+  #checkVirtualIp(platform: Platform): void {
+    const address = virtualIpOf(this.#access);
+    const located = address === undefined ? undefined : locateForServer(this.#config, address);
+    if (typeof located === 'string')
+      this.#warn(platform, 'this server cannot have the virtual IP', `${address}: ${located}`);
+    else if (this.#own.virtualIp !== undefined && this.#own.virtualIp !== address)
+      this.#warn(
+        platform,
+        'ignoring --virtual-ip',
+        'another server has this address, or another --virtual-ip',
+      );
   }
 
   #readCa(): string {
     return readFileSync(join(this.#config.pkiDirectory, tlsFiles.ca), 'utf8');
-  }
-
-  #locate(address: string): ReturnType<typeof locateVirtualIp> {
-    if (process.getuid?.() !== 0) return 'the server does not run as root';
-    if (!['0.0.0.0', '::'].includes(this.#config.bindHost ?? '')) return '--bind-address excludes it';
-    return locateVirtualIp(address);
   }
 
   /** Logs a warning unless it repeats the previous one. */

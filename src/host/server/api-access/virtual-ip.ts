@@ -1,12 +1,14 @@
-/** The virtual IP: an address on the servers' subnet that the holder of a Lease assigns to its interface. */
+/** A virtual IP: an address on the servers' subnet that the holder of a Lease assigns to its interface. */
 
 import { networkInterfaces } from 'node:os';
 
+import { stalledHeader } from '../../../api/meta/store-members.ts';
+import type { Lease } from '../../../api/types/coordination.ts';
 import type { ApiClient } from '../../../client/api-client.ts';
-import { LeaderElector, type LeaderElectionTiming } from '../../../client/leader-elector.ts';
-import { runTogether } from '../../../client/run-together.ts';
+import { tryHttpGet } from '../../../client/http-get.ts';
 import { fetchMemberStatus } from '../../../cluster/server/member-status.ts';
-import { noSpaceError } from '../../../etcd/errors.ts';
+import { AddressHolder, type PeerReport } from '../../../cluster/virtual-ip/address-holder.ts';
+import { leaseNamespace } from '../../../cluster/virtual-ip/address-lease.ts';
 import { cmd } from '../../../linux/command-text.ts';
 import {
   hostPrefixOf,
@@ -21,31 +23,38 @@ import { NetworkCommandError, NetworkCommands } from '../../../linux/network-com
 import { ProcessError } from '../../../platform/errors.ts';
 import type { Address } from '../../../platform/network.ts';
 import type { Platform } from '../../../platform/platform.ts';
-import { Wakeup } from '../../../platform/wakeup.ts';
-import { probeHolder, VirtualIpGuard } from './virtual-ip-guard.ts';
+import type { ServerConfig } from '../../supervisor/cluster-plan.ts';
+import { serversOf, type ApiAccess } from './api-access.ts';
+import { probeHolder } from './probe-holder.ts';
 
-const lease = { namespace: 'kube-system', name: 'drydock-virtual-ip' };
-/**
- * Shorter than the timing of other leases, because clients fail until the address has moved. Nothing fences an address,
- * so a candidate always waits for the whole duration that the holder has written.
- */
-const timing: LeaderElectionTiming = {
-  leaseDurationMillis: 2000,
-  renewDeadlineMillis: 1800,
-  retryPeriodMillis: 500,
-};
-const standbyPeriodMillis = 250;
-/** The kernel removes the address after this time, in case the server was killed or hangs. */
-const lifetimeSeconds = 4;
-const refreshMillis = 2000;
-/** How long a server that failed to assign the address leaves the lease to the others. */
-const failurePauseMillis = 10_000;
+const apiLeaseName = 'drydock-virtual-ip';
+/** The kernel keeps forwarding to Services while the server hangs, so their addresses can stay for longer. */
+const lifetimesSeconds = { api: 5, pool: 10 };
+const peerOptions = { tls: 'mutual', timeoutMillis: 1000, isShared: true } as const;
 /** How long a failed command is reported. This server does not try again while another one has the address. */
 const reportedMillis = 5 * 60_000;
 
 export interface VirtualIp {
   readonly address: IpAddress;
   readonly device: Name;
+}
+
+export interface HoldingServer {
+  readonly client: ApiClient;
+  readonly config: ServerConfig;
+  readonly access: () => ApiAccess;
+  readonly readCa: () => string;
+}
+
+/** Like `locateVirtualIp`, but also checks how the server runs. */
+export function locateForServer(
+  { bindHost = '' }: ServerConfig,
+  text: string,
+  interfaces = networkInterfaces(),
+): VirtualIp | string {
+  if (process.getuid?.() !== 0) return 'the server does not run as root';
+  if (!['0.0.0.0', '::'].includes(bindHost)) return '--bind-address excludes it';
+  return locateVirtualIp(text, interfaces);
 }
 
 /** Finds the interface that can have `text` as a virtual IP, or returns the reason that there is none. */
@@ -78,21 +87,16 @@ function toInteger(ipv4: string): number {
   return ipv4.split('.').reduce((sum, byte) => (sum << 8) | Number(byte), 0);
 }
 
-/**
- * Competes for the virtual IP until `signal` aborts, and has the address while it holds the lease. A full store rejects
- * every write of the lease, so its Raft leader has the address then, and clients can still delete objects.
- */
+/** Competes for a virtual IP with this host's interface, until `signal` aborts. */
 export async function runVirtualIp(
   platform: Platform,
-  {
-    client,
-    apiListen,
-    readCa,
-  }: { readonly client: ApiClient; readonly apiListen: Address; readonly readCa: () => string },
-  { address, device }: VirtualIp,
+  { client, config, access, readCa }: HoldingServer,
+  { address, device, isOfApi, isPreferred }: VirtualIp & { isOfApi: boolean; isPreferred: () => boolean },
   signal: AbortSignal,
 ): Promise<void> {
-  const { clock, hostname, logger } = platform;
+  const { logger } = platform;
+  const leaseName = isOfApi ? apiLeaseName : `${apiLeaseName}-${address}`;
+  const lifetimeSeconds = lifetimesSeconds[isOfApi ? 'api' : 'pool'];
   const commands = new NetworkCommands(platform);
   const prefix = hostPrefixOf(address);
   // With link scope, the kernel never chooses the address as the source of routed traffic, but does choose it as
@@ -125,54 +129,32 @@ export async function runVirtualIp(
       return false;
     }
   };
-  const guard = new VirtualIpGuard(platform, address, () =>
-    probeHolder({ host: address, port: apiListen.port }, readCa()),
-  );
-  let hasFailed = false;
-  const onStartedLeading = async (leading: AbortSignal): Promise<void> => {
-    // This host still has the address if the store was full, or if its server was killed a moment ago.
-    if (!isAssigned(address) && !(await guard.waitUntilReleased(leading))) return;
-    if (leading.aborted) return;
-    logger.info('assigning the virtual IP', { address, device });
-    try {
-      do hasFailed = !(await attempt([assign, announce]));
-      while (!hasFailed && (await clock.sleep(refreshMillis, leading)));
-    } finally {
-      await attempt(remove);
-      logger.info('released the virtual IP', { address, device });
-    }
+  const queryPeer = async ({ apiListen }: { readonly apiListen: Address }): Promise<PeerReport> => {
+    const path = `/apis/coordination.k8s.io/v1/namespaces/${leaseNamespace}/leases/${leaseName}?resourceVersion=0`;
+    const response = await tryHttpGet(platform, apiListen, path, peerOptions);
+    if (response !== undefined)
+      return response.status === 200 ? (JSON.parse(response.text) as Lease) : 'no-lease';
+    return (await probeHolder(apiListen, readCa())) === 'none' ? 'silent' : 'no-lease';
   };
-  let elector: LeaderElector | undefined;
-  let isStoreFull = false;
-  const attempted = new Wakeup(clock);
-  const onAttempt = (rejection: Error | undefined): void => {
-    isStoreFull = rejection?.message.includes(noSpaceError().message) === true;
-    attempted.notify();
-  };
-  const compete = async (stopping: AbortSignal): Promise<void> => {
-    while (!stopping.aborted) {
-      await guard.waitUntilUsable(stopping);
-      // The identity need not be unique per process, so that a server that was killed resumes without waiting.
-      const options = { ...lease, identity: hostname, timing, standbyPeriodMillis, onAttempt };
-      elector = new LeaderElector(platform, client, options);
-      await elector.run({ onStartedLeading }, stopping);
-      if (hasFailed) await clock.sleep(failurePauseMillis, stopping);
-    }
-  };
-  const holdWhileFull = async (stopping: AbortSignal): Promise<void> => {
-    for (let isHeld = false; isHeld || !stopping.aborted;) {
-      await attempted.wait(Infinity, stopping);
-      const member =
-        isStoreFull && !stopping.aborted ? await fetchMemberStatus(platform, apiListen) : undefined;
-      const isLeader = member !== undefined && member.leader === member.memberId;
-      const isWanted: boolean = isLeader && (isHeld || (await guard.mayAssign()));
-      if (isWanted && !isHeld)
-        logger.info('assigning the virtual IP while the store is full', { address, device });
-      if (isWanted) await attempt([assign, announce]);
-      else if (isHeld && elector?.isLeader !== true) await attempt(remove);
-      isHeld = isWanted;
-    }
-  };
-  await runTogether([compete, holdWhileFull], signal);
+  await new AddressHolder(platform, client, {
+    address,
+    leaseName,
+    lifetimeSeconds,
+    isPreferred,
+    async isStalled(name) {
+      const server = serversOf(access(), config).find((each) => each.name === name);
+      const response = server && (await tryHttpGet(platform, server.apiListen, '/version', peerOptions));
+      return response?.headers[stalledHeader] !== undefined;
+    },
+    assign: () => attempt([assign, announce]),
+    remove: () => attempt(remove),
+    isAssigned: () => isAssigned(address),
+    probe: () => probeHolder({ host: address, port: config.apiListen.port }, readCa()),
+    surveyPeers: () => Promise.all(serversOf(access(), config).slice(1).map(queryPeer)),
+    async isStoreLeader() {
+      const member = await fetchMemberStatus(platform, config.apiListen);
+      return member !== undefined && member.leader === member.memberId;
+    },
+  }).run(signal);
   platform.lastingErrors?.clear('virtual-ip', object);
 }

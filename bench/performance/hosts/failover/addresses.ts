@@ -1,0 +1,55 @@
+/** The part `addresses` of the case `failover`: the holder of a load balancer's address loses power, or reboots. */
+
+import { servingWebPods } from '../../../../sim/live/test-hosts/service-calls.ts';
+import type { TestHost } from '../../../../sim/live/test-hosts/test-host.ts';
+import { TestHosts } from '../../../../sim/live/test-hosts/test-hosts.ts';
+import { assert } from '../../../../src/base/assert.ts';
+import type { BenchOptions } from '../bench-case.ts';
+import { waitUntil } from '../large-cluster/wait-until.ts';
+import type { Sample } from './faults.ts';
+import { callPoolService, poolAddress } from './pool-service.ts';
+import { ServingCluster } from './serving-cluster.ts';
+
+export async function measureAddresses(options: BenchOptions): Promise<readonly Sample[]> {
+  const hosts = await TestHosts.create(4, { init: 'systemd' });
+  const cluster = new ServingCluster(hosts, options);
+  try {
+    const api = await cluster.start({ usesSystemd: true });
+    await waitUntil('each node has a serving pod', async () => (await servingWebPods(api)).size === 3);
+    const caller = await callPoolService(cluster, api);
+    const measure = async (title: string, stop: (host: TestHost) => Promise<void>): Promise<Sample> => {
+      const host = await cluster.findHolder(`drydock-virtual-ip-${poolAddress}`);
+      const startedAt = Date.now();
+      await stop(host);
+      const stoppedAt = Date.now();
+      await waitUntil('calls succeed', () => caller.isSteadySince(stoppedAt));
+      await host.boot();
+      await waitUntil(
+        'the server has started',
+        async () => (await host.run('systemctl', ['is-active', 'drydock-server'])).code === 0,
+      );
+      const bootedAt = Date.now();
+      await waitUntil('calls succeed', () => caller.isSteadySince(bootedAt));
+      const times = caller.failuresSince(startedAt).map((call) => call.startedAt);
+      const sample = {
+        [`${title}: failed calls`]: times.length,
+        [`${title}: first to last failed call, s`]:
+          times.length === 0 ? 0 : (Math.max(...times) - Math.min(...times)) / 1000,
+      };
+      console.error(host.name, sample);
+      return sample;
+    };
+    return [
+      await measure("an address's holder loses power", (host) => host.crash({ silently: true })),
+      await measure("an address's holder reboots", shutDown),
+    ];
+  } finally {
+    await hosts.close();
+  }
+}
+
+async function shutDown(host: TestHost): Promise<void> {
+  const shutdown = host.start('sh', ['-ec', 'systemctl start shutdown.target; sync -f /var/lib']);
+  assert((await shutdown.exited) === 0, () => `failed to shut ${host.name} down: ${shutdown.output}`);
+  await host.crash({ silently: true });
+}
