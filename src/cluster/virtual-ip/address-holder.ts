@@ -137,7 +137,9 @@ export class AddressHolder {
     const workingMillis = this.#nowMillis - this.#storeFailedAtMillis;
     if (Math.min(lease.overdueMillis, workingMillis) >= overdueMillisMax) return true;
     // A stalled holder keeps the address until this claim has succeeded, because all disks may be stalled.
-    return (await this.#guard.isFree()) || this.#host.isStalled(lease.holder);
+    const hasFailed = (await this.#guard.isFree()) || (await this.#host.isStalled(lease.holder));
+    // A survey may have found a newer Lease in the meantime.
+    return hasFailed && lease.overdueMillis >= 0;
   }
 
   /** A full store rejects every claim. Its leader then replaces a lost holder, so that clients can delete objects. */

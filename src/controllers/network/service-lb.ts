@@ -151,7 +151,7 @@ function followVirtualIps(
   const serviceLister = informers.get(services).lister;
   const foreignIpsOf = (service: Service): readonly string[] => {
     const ingress = isManaged(service) ? [] : (service.status?.loadBalancer?.ingress ?? []);
-    return [...(service.spec.externalIPs ?? []), ...ingress.flatMap(({ ip }) => ip ?? [])];
+    return [...new Set([...(service.spec.externalIPs ?? []), ...ingress.flatMap(({ ip }) => ip ?? [])])];
   };
   const failure = {
     object: poolLabel,
