@@ -10,13 +10,23 @@ import type { BenchCase, BenchOptions, Figure } from '../bench-case.ts';
 import { measureAddresses } from '../failover/addresses.ts';
 import { cutPower, partition, restart, saturate, type Sample } from '../failover/faults.ts';
 import { measureHungDisk } from '../failover/hung-disk.ts';
+import { measurePodPaths } from '../failover/pod-paths.ts';
+import { compareProbeCost } from '../failover/probe-cost.ts';
 import { measureReboots } from '../failover/reboots.ts';
 import { roles, ServingCluster } from '../failover/serving-cluster.ts';
 import { LargeCluster } from '../large-cluster/large-cluster.ts';
 
 /** The parts that share one cluster. */
 const faultParts = ['cuts', 'restarts', 'partition', 'saturation'];
-export const failoverParts = [...faultParts, 'reboots', 'addresses', 'hung-disk', 'heartbeats'];
+export const failoverParts = [
+  ...faultParts,
+  'reboots',
+  'addresses',
+  'hung-disk',
+  'paths',
+  'probes',
+  'heartbeats',
+];
 
 /** Time for the work of the nodes' registration to end. */
 const settleMillis = 30_000;
@@ -32,6 +42,8 @@ export const failover: BenchCase = {
       ...(options.parts.includes('reboots') ? figuresOf(await measureReboots(options)) : []),
       ...(options.parts.includes('hung-disk') ? figuresOf([await measureHungDisk()]) : []),
       ...(options.parts.includes('addresses') ? figuresOf(await measureAddresses(options)) : []),
+      ...(options.parts.includes('paths') ? figuresOf(await measurePodPaths(options)) : []),
+      ...(options.parts.includes('probes') ? await compareProbeCost(options) : []),
       ...(options.parts.includes('heartbeats') ? await compareHeartbeats(options) : []),
     ];
   },

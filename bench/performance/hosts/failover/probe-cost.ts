@@ -34,7 +34,7 @@ async function measureAgents(command: readonly string[], { seconds }: BenchOptio
     const [first, agents] = [must(hosts.all[0]), hosts.all.slice(1)];
     const cluster = new HostedCluster({ drydock: command, first, failover: 'default' });
     await cluster.launchServer(first).ready;
-    for (const host of agents) await cluster.launchAgent(host, true).ready;
+    await Promise.all(agents.map((host) => cluster.launchAgent(host, true).ready));
     const api = await clientOn(cluster, first);
     await waitUntil('three nodes accept pods', async () => {
       const { items } = await api.resource(nodes).list();
