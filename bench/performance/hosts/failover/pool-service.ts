@@ -12,7 +12,8 @@ export const poolAddress = '10.77.0.200';
 
 /** Publishes the pods `web` at an address of a new pool, and calls it from outside the cluster. */
 export async function callPoolService({ hosts }: ServingCluster, api: ApiClient): Promise<Caller> {
-  await create(api, configMaps, { metadata: poolConfigMap, data: { addresses: poolAddress } });
+  const pool = { metadata: poolConfigMap, data: { addresses: poolAddress } };
+  await create(api, configMaps, pool);
   await create(api, services, {
     metadata: { name: 'pooled', namespace: 'default' },
     spec: {
