@@ -35,6 +35,8 @@ export async function measureHungDisk(): Promise<Sample> {
       (await api.resource(endpoints).get('kubernetes', 'default')).subsets?.[0]?.addresses?.length === 3;
     await waitUntil('all servers are endpoints', hasAllEndpoints);
     const { spec } = await api.resource(services).get('kubernetes', 'default');
+    // A test host has no default route.
+    await survivor.run('ip', ['route', 'add', must(spec.clusterIP), 'dev', 'eth0']);
     const port = await survivor.forwardPort(443, must(spec.clusterIP));
     const reads = Array.from({ length: clientCount }, () => {
       const client = cluster.clientAt([{ host: '127.0.0.1', port }], 10_000);
