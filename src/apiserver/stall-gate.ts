@@ -37,7 +37,8 @@ export class StallGate {
   }
 
   #scheduleDisconnect(): void {
-    this.#disconnect ??= this.#clock.setTimer(disconnectMillis, () => {
+    if (this.#disconnect !== undefined) return;
+    this.#disconnect = this.#clock.setTimer(disconnectMillis, () => {
       this.#disconnect = undefined;
       if (this.#isStalled) this.#disconnectClients();
     });

@@ -53,9 +53,11 @@ export async function findClusterProblems(
   ]);
   const nodes = 'nodes' in listed ? listed.nodes : [];
   const kubelets: HostReport[] = [];
-  const stalled = cluster.servers.filter(({ isStalled }) => isStalled === true).map(({ name }) => name);
+  const stalled = new Set(
+    cluster.servers.filter(({ isStalled }) => isStalled === true).map(({ name }) => name),
+  );
   const responding = locations.filter(
-    ({ name }, i) => servers[i]!.metrics !== undefined && !stalled.includes(name),
+    ({ name }, i) => servers[i]!.metrics !== undefined && !stalled.has(name),
   );
   // The leader is not cut off from the other servers.
   const leader = cluster.servers.find(({ role }) => role === 'leader');
