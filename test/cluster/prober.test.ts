@@ -169,7 +169,7 @@ describe('the prober', () => {
     ['is also deleted', { endpoints: [] }, ['10.244.1.9']],
     ['is reachable', { drops: () => false }, []],
     ['loses only some packets', { drops: someToFirst }, []],
-    ['is on a Ready node', { status: 'True' }, []],
+    ['is on a Ready node', { status: 'True', drops: () => true }, []],
     ['is still published', { endpoints: [endpointOf(1)] }, []],
     ['is still in the rules', { behindMillis: 1 }, []],
   ])('decides on the connections of a pod that %s', (_, given, resets) =>
@@ -178,6 +178,7 @@ describe('the prober', () => {
       await failFor(lab, 15_000, drops);
       lab.proxy.behindMillis = behindMillis;
       lab.api.put('nodes', nodeOf(1, status));
+      lab.api.put('nodes', nodeOf(2, 'Unknown'));
       lab.api.put('endpointslices', sliceWith(endpointOf(2), ...endpoints));
       await lab.sleep(5000);
       expect(lab.resets).toEqual(resets);
