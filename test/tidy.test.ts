@@ -69,6 +69,12 @@ const allowedImports: Readonly<Record<string, readonly string[]>> = {
   'bench/mutants': [...simBelow('sim/envtest'), 'src/host'],
 };
 
+/** The directories that belong to a layer with another name. The first match counts. */
+const layersOfDirectories = [
+  ['sim/application/runner/', 'sim/runner'],
+  ['sim/application/', 'sim/search'],
+];
+
 /** The layers that may use Node.js, the browser and any package directly. */
 const nondeterministicLayers = new Set([
   ...inSrc('platform/os platform/browser host cli tools'),
@@ -120,7 +126,7 @@ const banned: readonly (readonly [RegExp, string])[] = [
 
 /** The code that reads users' objects. A search of their text also matches keys, comments and other fields. */
 const readsUserObjects =
-  /^sim\/(?:search\/application|checks\/(?:availability|operations)|cluster\/(?:manifests|dumps|admin|traffic|containers))\//;
+  /^sim\/(?:application(?!\/runner)|checks\/(?:availability|operations)|cluster\/(?:manifests|dumps|admin|traffic|containers))\//;
 const search = String.raw`\s*\.(?:includes|indexOf|match|matchAll|search)\(`;
 const textSearches = [
   String.raw`JSON\.stringify\((?:[^()]|\([^()]*\))*\)${search}`,
@@ -130,7 +136,7 @@ const textSearches = [
 ].map((pattern) => new RegExp(pattern));
 /** The code that decides findings. It may quote a message, but another wording must not change the result. */
 const decidesFindings =
-  /^sim\/(?:search\/application\/(?!test-text)|checks\/(?:availability|operations)\/|cluster\/traffic\/)/;
+  /^sim\/(?:application\/(?!test-text|runner\/)|checks\/(?:availability|operations)\/|cluster\/traffic\/)/;
 const messageSearch =
   /\bmessage\)?[?!]?\s*\.(?:includes|indexOf|match|matchAll|search|split|startsWith|endsWith)\(|\.(?:test|exec)\([^)]*\bmessage\b/;
 
@@ -142,6 +148,8 @@ function sourcesBelow(directory: string): [string, string][] {
 }
 
 function layerOf(file: string): string {
+  const match = layersOfDirectories.find(([directory]) => file.startsWith(directory));
+  if (match !== undefined) return match[1];
   const layers = Object.keys(allowedImports).filter((layer) => file.startsWith(`${layer}/`));
   return layers.toSorted((a, b) => b.length - a.length)[0] ?? '';
 }
@@ -236,9 +244,9 @@ describe('the checks', () => {
     ['src/cluster/a.ts', "import type { Config } from '../host/files/config-file.ts';"],
     ['src/host/a.ts', "const { flags } = await import('../cli/flags/flag.ts');"],
     ['sim/checks/a.ts', "import type { Scenario } from '../scenario/scenario.ts';"],
-    ['sim/search/application/a.ts', "JSON.stringify(specOf(pod)).includes('zone');"],
-    ['sim/search/application/a.ts', '/zone/.test(\nJSON.stringify(pod));'],
-    ['sim/search/application/a.ts', "finding.message.includes('cpu=');"],
+    ['sim/application/a.ts', "JSON.stringify(specOf(pod)).includes('zone');"],
+    ['sim/application/a.ts', '/zone/.test(\nJSON.stringify(pod));'],
+    ['sim/application/a.ts', "finding.message.includes('cpu=');"],
     ['sim/cluster/manifests/a.ts', "const text = JSON.stringify(pod);\ntext.includes('zone');"],
     ['sim/checks/availability/a.ts', '/quota: (.+)/.exec(warning.message);'],
     ['sim/checks/availability/a.ts', "message.split('preemption:');"],

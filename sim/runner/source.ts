@@ -12,8 +12,8 @@ import {
   scopeIn,
   type SwarmSelection,
 } from '../search/swarm/component-seeds.ts';
-import { applicationScenario } from '../search/application/application-scenario.ts';
-import type { Application } from '../search/application/application.ts';
+import { applicationScenario } from '../application/application-scenario.ts';
+import type { Application } from '../application/application.ts';
 import type { LoadExtension } from '../scenario/extensions/extensions.ts';
 import { formatErrors, parseScenario, type ParsedScenario } from '../scenario/parse-scenario.ts';
 import type { RawScenario } from '../scenario/raw-scenario.ts';
@@ -23,7 +23,7 @@ import { generateScenario, swarmScopes } from '../search/swarm/scopes.ts';
 import { UserError } from '../../src/base/user-error.ts';
 import { readInput } from '../../src/host/files/input-file.ts';
 import { prepareGuest, prepareGuestLazily } from './guest-programs.ts';
-import { fileReader } from './manifest-files.ts';
+import { fileReader } from '../application/runner/manifest-files.ts';
 import { readExtension } from './read-extension.ts';
 import { readScenarioPolicy, rebasePolicy } from './read-policy.ts';
 import {

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 
-import type { TestReport } from '../../sim/search/application/test-report.ts';
+import type { TestReport } from '../../sim/application/test-report.ts';
 import { service, workload } from '../sim/application-manifests.ts';
 
 const drydock = resolve(import.meta.dirname, '../../dist/program/cli/drydock.js');

@@ -1,13 +1,13 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 
-import { applicationScenario } from '../../sim/search/application/application-scenario.ts';
-import { junitText } from '../../sim/search/application/junit.ts';
-import { planApplication, type TestPlan } from '../../sim/search/application/plan-application.ts';
-import { TestSummary, type TestReport } from '../../sim/search/application/test-report.ts';
+import { applicationScenario } from '../../sim/application/application-scenario.ts';
+import { junitText } from '../../sim/application/junit.ts';
+import { planApplication, type TestPlan } from '../../sim/application/plan-application.ts';
+import { TestSummary, type TestReport } from '../../sim/application/test-report.ts';
 import type { Outage, ServiceReport } from '../../sim/cluster/service-report.ts';
 import { ObjectCatalog, type RawObject } from '../../sim/cluster/manifests/object-catalog.ts';
-import { renderTest } from '../../sim/runner/application-text.ts';
+import { renderTest } from '../../sim/application/runner/application-text.ts';
 import { loadScenario } from '../../sim/runner/source.ts';
 import {
   argumentsText,
@@ -17,7 +17,7 @@ import {
 } from '../../src/cli/commands/sim/test-options.ts';
 import { service, workload } from './application-manifests.ts';
 import { fileWith, root, run } from './outage-examples.ts';
-import { defaultSeeds } from '../../sim/search/application/trials.ts';
+import { defaultSeeds } from '../../sim/application/trials.ts';
 
 function manifestsOf(objects: readonly RawObject[]) {
   const catalog = new ObjectCatalog({ readFile: () => '', directory: '' });

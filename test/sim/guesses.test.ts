@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 
 import { loadScenario } from '../../sim/runner/source.ts';
-import { causeFindings, findingOf } from '../../sim/search/application/findings/run-findings.ts';
-import { behavioursText } from '../../sim/search/application/guesses/guess-text.ts';
-import { ServiceSummary } from '../../sim/search/application/service-summary.ts';
-import { figuresText, findingLines } from '../../sim/search/application/test-text.ts';
+import { causeFindings, findingOf } from '../../sim/application/findings/run-findings.ts';
+import { behavioursText } from '../../sim/application/guesses/guess-text.ts';
+import { ServiceSummary } from '../../sim/application/service-summary.ts';
+import { figuresText, findingLines } from '../../sim/application/test-text.ts';
 import { writeBehaviours } from '../../src/cli/commands/sim/test-outputs.ts';
 import { service, workload } from './application-manifests.ts';
 import { fileWith, load } from './outage-examples.ts';

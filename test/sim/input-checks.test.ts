@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 
-import { inputCauses } from '../../sim/search/application/input-checks/input-causes.ts';
-import { objectionTo } from '../../sim/search/application/remedies/harm.ts';
+import { inputCauses } from '../../sim/application/input-checks/input-causes.ts';
+import { objectionTo } from '../../sim/application/remedies/harm.ts';
 import { service, workload } from './application-manifests.ts';
 import { fileWith, load } from './outage-examples.ts';
 

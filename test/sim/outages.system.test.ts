@@ -6,11 +6,11 @@ import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { parse, parseAllDocuments } from 'yaml';
 
-import { faultKinds } from '../../sim/search/application/application.ts';
-import { Draft } from '../../sim/search/application/remedies/draft.ts';
-import { patchFiles } from '../../sim/search/application/remedies/patch-files.ts';
-import { replan } from '../../sim/search/application/remedies/replan.ts';
-import { verifyRemedies } from '../../sim/search/application/remedies/verify.ts';
+import { faultKinds } from '../../sim/application/application.ts';
+import { Draft } from '../../sim/application/remedies/draft.ts';
+import { patchFiles } from '../../sim/application/remedies/patch-files.ts';
+import { replan } from '../../sim/application/remedies/replan.ts';
+import { verifyRemedies } from '../../sim/application/remedies/verify.ts';
 import { requires } from '../requirements.ts';
 import { oneOf, shareOf } from '../thorough.ts';
 import { findTool } from '../tools.ts';

@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
 
-import { findingOf } from '../../sim/search/application/findings/run-findings.ts';
-import { Draft } from '../../sim/search/application/remedies/draft.ts';
-import { withSafeAdvice } from '../../sim/search/application/remedies/advice.ts';
-import { patchFiles } from '../../sim/search/application/remedies/patch-files.ts';
-import { repeatedSeeds } from '../../sim/search/application/remedies/repeated-seeds.ts';
-import { verifyRemedies } from '../../sim/search/application/remedies/verify.ts';
-import { findingLines } from '../../sim/search/application/test-text.ts';
-import { defaultSeeds } from '../../sim/search/application/trials.ts';
+import { findingOf } from '../../sim/application/findings/run-findings.ts';
+import { Draft } from '../../sim/application/remedies/draft.ts';
+import { withSafeAdvice } from '../../sim/application/remedies/advice.ts';
+import { patchFiles } from '../../sim/application/remedies/patch-files.ts';
+import { repeatedSeeds } from '../../sim/application/remedies/repeated-seeds.ts';
+import { verifyRemedies } from '../../sim/application/remedies/verify.ts';
+import { findingLines } from '../../sim/application/test-text.ts';
+import { defaultSeeds } from '../../sim/application/trials.ts';
 import { service, workload } from './application-manifests.ts';
 import { fileWith, load, root, run } from './outage-examples.ts';
 

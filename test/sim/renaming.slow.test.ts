@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { parseAllDocuments } from 'yaml';
 
-import { lineOf } from '../../sim/search/application/guesses/guess-text.ts';
+import { lineOf } from '../../sim/application/guesses/guess-text.ts';
 import { oneOf } from '../thorough.ts';
 import { fileWith, load, root, rows, run } from './outage-examples.ts';
 

@@ -5,7 +5,7 @@ import { onTestFinished } from 'vitest';
 
 import { formatYaml } from '../../src/api/yaml/format.ts';
 import { ObjectCatalog } from '../../sim/cluster/manifests/object-catalog.ts';
-import { fileReader } from '../../sim/runner/manifest-files.ts';
+import { fileReader } from '../../sim/application/runner/manifest-files.ts';
 
 export const object = (apiVersion, kind, name, fields = {}, annotations = undefined) => ({
   apiVersion,

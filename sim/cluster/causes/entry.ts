@@ -25,7 +25,7 @@ export interface CauseEntry {
   readonly basis: Basis;
   /** The field to change, or '' for the object. `pod` is the pod's spec, and `container` the finding's container. */
   readonly field: string;
-  /** The file in sim/search/application/remedies that must have its patches. */
+  /** The file in sim/application/remedies that must have its patches. */
   readonly patch: 'route' | 'container' | 'replica' | 'none';
   /** The details that every diagnosis must have, and on which its patches may rely. */
   readonly details: readonly DetailKey[];

@@ -6,7 +6,7 @@ import { listOf } from '../../../src/base/text.ts';
 import { namespaceOf, type Manifest } from '../../cluster/manifests/manifest.ts';
 import { specOf } from '../../cluster/manifests/workloads.ts';
 import type { Change, DefaultChanges } from '../../scenario/controller-run/controller-test.ts';
-import { stringsAt } from '../application/groups/parts.ts';
+import { stringsAt } from '../../application/groups/parts.ts';
 import { editsMax, guessEdits } from './guess-edits.ts';
 
 /** The kinds that can be deleted and created again without harm to permissions or volumes. */

@@ -4,13 +4,13 @@ import { describe, expect, it } from 'vitest';
 import { keepingUrls } from '../../../sim/scenario/controller-run/webhooks.ts';
 import { defaultChanges } from '../../../sim/search/controller-test/default-changes.ts';
 import { placeController } from '../../../sim/search/controller-test/assemble-test.ts';
-import { parseBehaviours } from '../../../sim/search/application/parse-behaviours.ts';
-import { standInsFor, standInsForController } from '../../../sim/search/application/stand-ins.ts';
+import { parseBehaviours } from '../../../sim/application/parse-behaviours.ts';
+import { standInsFor, standInsForController } from '../../../sim/application/stand-ins.ts';
 import { changeTitle } from '../../../sim/search/controller-test/explain.ts';
 import { parseChanges } from '../../../sim/search/controller-test/parse-changes.ts';
 import { faultText } from '../../../sim/scenario/controller-run/plan.ts';
 import { ObjectCatalog } from '../../../sim/cluster/manifests/object-catalog.ts';
-import { fileReader } from '../../../sim/runner/manifest-files.ts';
+import { fileReader } from '../../../sim/application/runner/manifest-files.ts';
 import { parsePlan } from '../../../src/cli/commands/sim/controller-options.ts';
 import { clientConfig, testWithWebhook } from './webhook-manifests.ts';
 

@@ -3,9 +3,15 @@
 import { availableParallelism } from 'node:os';
 import { dirname } from 'node:path';
 
-import { loadBehaviours, type ApplicationInput } from '../../../../sim/runner/application-input.ts';
-import { runApplicationTest, type ApplicationTest } from '../../../../sim/runner/application-test.ts';
-import { renderTest } from '../../../../sim/runner/application-text.ts';
+import {
+  loadBehaviours,
+  type ApplicationInput,
+} from '../../../../sim/application/runner/application-input.ts';
+import {
+  runApplicationTest,
+  type ApplicationTest,
+} from '../../../../sim/application/runner/application-test.ts';
+import { renderTest } from '../../../../sim/application/runner/application-text.ts';
 import { replacesScheduler } from '../../../../sim/runner/replace-flags.ts';
 import { parseSeeds } from '../../../../sim/runner/seeds.ts';
 import {
@@ -15,21 +21,17 @@ import {
   rebaseManifests,
   type ScenarioSource,
 } from '../../../../sim/runner/source.ts';
-import { behavioursText } from '../../../../sim/search/application/guesses/guess-text.ts';
+import { behavioursText } from '../../../../sim/application/guesses/guess-text.ts';
 import { workloadId } from '../../../../sim/cluster/containers/behaviour.ts';
 import type { Unsimulated } from '../../../../sim/cluster/manifests/manifest.ts';
-import { TestCache } from '../../../../sim/runner/test-cache.ts';
-import { inputAssumptions, skippedObjects } from '../../../../sim/search/application/findings/coverage.ts';
-import { workloadGap } from '../../../../sim/search/application/findings/workload-coverage.ts';
-import {
-  guessesOf,
-  planGroups,
-  type PlannedGroup,
-} from '../../../../sim/search/application/groups/plan-groups.ts';
-import { isNamed } from '../../../../sim/search/application/select-services.ts';
-import { emptyReport, type RunReport } from '../../../../sim/search/application/test-report.ts';
+import { TestCache } from '../../../../sim/application/runner/test-cache.ts';
+import { inputAssumptions, skippedObjects } from '../../../../sim/application/findings/coverage.ts';
+import { workloadGap } from '../../../../sim/application/findings/workload-coverage.ts';
+import { guessesOf, planGroups, type PlannedGroup } from '../../../../sim/application/groups/plan-groups.ts';
+import { isNamed } from '../../../../sim/application/select-services.ts';
+import { emptyReport, type RunReport } from '../../../../sim/application/test-report.ts';
 import { suggestion } from '../../../base/nearest.ts';
-import { planApplication, type TestPlan } from '../../../../sim/search/application/plan-application.ts';
+import { planApplication, type TestPlan } from '../../../../sim/application/plan-application.ts';
 import { scenarioText } from '../../../../sim/search/swarm/generate-scenario.ts';
 import { integerOption, usageError } from '../../../host/options.ts';
 import { parseSeed } from './scenario-arguments.ts';

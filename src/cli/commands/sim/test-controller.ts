@@ -9,7 +9,7 @@ import { placeController } from '../../../../sim/search/controller-test/assemble
 import { creationOf, defaultChanges } from '../../../../sim/search/controller-test/default-changes.ts';
 import type { Change, ControllerTest } from '../../../../sim/scenario/controller-run/controller-test.ts';
 import type { Executor } from '../../../../sim/scenario/controller-run/executor.ts';
-import { standInsForController } from '../../../../sim/search/application/stand-ins.ts';
+import { standInsForController } from '../../../../sim/application/stand-ins.ts';
 import { parseChanges } from '../../../../sim/search/controller-test/parse-changes.ts';
 import { installObjects, prepareTest } from '../../../../sim/scenario/controller-run/prepare-test.ts';
 import { runPlan } from '../../../../sim/scenario/controller-run/run-plan.ts';
@@ -30,7 +30,10 @@ import { findWebhooks } from '../../../../sim/scenario/controller-run/webhooks.t
 import { leanNotice } from '../../../../sim/scenario/lean-control-plane.ts';
 import { isNativeProgram } from '../../../../sim/live/native/program.ts';
 import type { ObjectCatalog } from '../../../../sim/cluster/manifests/object-catalog.ts';
-import { loadBehaviours, type ApplicationInput } from '../../../../sim/runner/application-input.ts';
+import {
+  loadBehaviours,
+  type ApplicationInput,
+} from '../../../../sim/application/runner/application-input.ts';
 import { parseReplaceFlags, replaceFlagsText, replacementsOf } from '../../../../sim/runner/replace-flags.ts';
 import { verdictText } from '../../../../sim/runner/report-text.ts';
 import { loadProgress, saveProgress } from '../../../../sim/runner/search-progress.ts';

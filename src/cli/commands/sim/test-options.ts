@@ -3,12 +3,8 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 
-import {
-  faultKinds,
-  type FaultKind,
-  type TestSettings,
-} from '../../../../sim/search/application/application.ts';
-import { zonesMax, type ClusterOverrides } from '../../../../sim/search/application/fit-cluster.ts';
+import { faultKinds, type FaultKind, type TestSettings } from '../../../../sim/application/application.ts';
+import { zonesMax, type ClusterOverrides } from '../../../../sim/application/fit-cluster.ts';
 import type { ReplaceFlags } from '../../../../sim/runner/replace-flags.ts';
 import type { FailLevel, GapLevel } from '../../../../sim/search/fail-on.ts';
 import { bounds } from '../../../../sim/checks/checkers/bounds.ts';
@@ -19,7 +15,7 @@ import { quoteArgument } from '../../../host/command-line.ts';
 import { integerOption, usageError } from '../../../host/options.ts';
 import { flagOf, type ControllerFlags } from './controller-options.ts';
 import type { RenderOptions } from '../../../../sim/cluster/manifests/read-files.ts';
-import { nodesMax } from '../../../../sim/search/application/plan-application.ts';
+import { nodesMax } from '../../../../sim/application/plan-application.ts';
 
 /** The flags on which the scenario of a seed depends. */
 export interface ScenarioFlags extends RenderOptions {

@@ -4,16 +4,12 @@ import { existsSync, realpathSync, statSync } from 'node:fs';
 import { basename, extname, isAbsolute, relative, resolve, sep } from 'node:path';
 import { pathToFileURL } from 'node:url';
 
-import {
-  baselineText,
-  parseBaseline,
-  type Baseline,
-} from '../../../../sim/search/application/findings/baseline.ts';
-import { junitText } from '../../../../sim/search/application/junit.ts';
-import type { Change } from '../../../../sim/search/application/remedies/draft.ts';
-import { patchFiles, patchHeader } from '../../../../sim/search/application/remedies/patch-files.ts';
-import { sarifText } from '../../../../sim/search/application/sarif.ts';
-import type { TestReport } from '../../../../sim/search/application/test-report.ts';
+import { baselineText, parseBaseline, type Baseline } from '../../../../sim/application/findings/baseline.ts';
+import { junitText } from '../../../../sim/application/junit.ts';
+import type { Change } from '../../../../sim/application/remedies/draft.ts';
+import { patchFiles, patchHeader } from '../../../../sim/application/remedies/patch-files.ts';
+import { sarifText } from '../../../../sim/application/sarif.ts';
+import type { TestReport } from '../../../../sim/application/test-report.ts';
 import { readInput } from '../../../host/files/input-file.ts';
 import { isFile } from '../../../host/files/is-file.ts';
 import { usageError } from '../../../host/options.ts';

@@ -1,7 +1,7 @@
 import { SingleBar } from 'cli-progress';
 
-import type { TestProgress } from '../../../../sim/runner/application-test.ts';
-import { counted } from '../../../../sim/search/application/test-text.ts';
+import type { TestProgress } from '../../../../sim/application/runner/application-test.ts';
+import { counted } from '../../../../sim/application/test-text.ts';
 
 /** A test that ends sooner prints no line of progress. */
 const shortTestMillis = 3000;

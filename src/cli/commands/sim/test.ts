@@ -1,9 +1,9 @@
 import { Option, type Command } from 'commander';
 
 import { controlPlanes } from '../../../../sim/cluster/lean-member.ts';
-import { ApplicationInput } from '../../../../sim/runner/application-input.ts';
-import { toolFor } from '../../../../sim/runner/render-manifests.ts';
-import { faultKinds } from '../../../../sim/search/application/application.ts';
+import { ApplicationInput } from '../../../../sim/application/runner/application-input.ts';
+import { toolFor } from '../../../../sim/application/runner/render-manifests.ts';
+import { faultKinds } from '../../../../sim/application/application.ts';
 import { strategies } from '../../../../sim/search/controller-test/generate-plans.ts';
 import { failLevels, gapLevels } from '../../../../sim/search/fail-on.ts';
 import { collect, usageError } from '../../../host/options.ts';

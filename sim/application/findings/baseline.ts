@@ -1,0 +1,76 @@
+/** A baseline is a YAML file of accepted findings and gaps: `accepted: [{id, severity, note}]`. */
+
+import { isMap, mapOf } from '../../../src/api/formats/json.ts';
+import { parseYaml } from '../../../src/api/yaml/document.ts';
+import { formatYaml } from '../../../src/api/yaml/format.ts';
+import { compareStrings } from '../../../src/base/order.ts';
+import { err, ok, type Result } from '../../../src/base/result.ts';
+import { entryOf } from '../../cluster/causes/table.ts';
+import { reaches, type Severity } from '../../search/fail-on.ts';
+import { findingId, type Finding } from './finding.ts';
+
+export type Baseline = readonly {
+  readonly id: string;
+  /** The highest severity that is accepted. The default is `error`. */
+  readonly severity?: Severity;
+  readonly note?: string;
+}[];
+
+export function parseBaseline(text: string): Result<Baseline, string> {
+  let document: unknown;
+  try {
+    document = parseYaml(text);
+  } catch (error) {
+    return err((error as Error).message);
+  }
+  const { accepted, ...others } = mapOf(document);
+  if (!Array.isArray(accepted) || Object.keys(others).length > 0)
+    return err('expected only the list `accepted`; create the file with --write-baseline');
+  const index = accepted.findIndex((entry) => !isEntry(entry));
+  return index < 0
+    ? ok(accepted as Baseline)
+    : err(`accepted[${index}]: expected an id, and optionally a severity (error or warning) and a note`);
+}
+
+function isEntry(entry: unknown): boolean {
+  if (!isMap(entry)) return false;
+  const { id, severity = 'error', note = '', ...others } = entry;
+  return (
+    typeof id === 'string' &&
+    typeof note === 'string' &&
+    (severity === 'error' || severity === 'warning') &&
+    Object.keys(others).length === 0
+  );
+}
+
+/** Reports whether an ID names a finding, as this release or an earlier one reports it. */
+export function hasId(finding: Finding, id: string): boolean {
+  const { formerly } = entryOf(finding.cause);
+  return id === finding.id || (formerly !== undefined && id === findingId(formerly, finding.culprit));
+}
+
+export function accepts(baseline: Baseline, finding: Finding): boolean {
+  return baseline.some(
+    ({ id, severity = 'error' }) => hasId(finding, id) && reaches(severity, finding.severity),
+  );
+}
+
+/** Returns a baseline that accepts the findings and the gaps, with the notes that `previous` has for them. */
+export function baselineText(
+  findings: readonly Finding[],
+  previous: Baseline,
+  gaps: readonly { readonly id?: string }[] = [],
+): string {
+  const entries = [
+    ...findings.map((one) => ({
+      ...previous.find(({ id }) => hasId(one, id)),
+      id: one.id,
+      severity: one.severity,
+    })),
+    ...gaps.flatMap(({ id }) => (id === undefined ? [] : { ...previous.find((one) => one.id === id), id })),
+  ];
+  const accepted = entries
+    .filter(({ id }, i) => entries.findIndex((one) => one.id === id) === i)
+    .toSorted((a, b) => compareStrings(a.id, b.id));
+  return `# Findings and gaps that do not fail \`drydock sim test --baseline\`.\n${formatYaml({ accepted })}`;
+}

@@ -1,0 +1,141 @@
+/** Lists what a test assumed and what it did not test. */
+
+import { durationMillis } from '../../cluster/input/schema.ts';
+import type { ObjectNote } from '../../cluster/manifests/notices.ts';
+import { secondsText } from '../../engine/core/seconds-text.ts';
+import { startDefault } from '../application-scenario.ts';
+import type { FaultKind } from '../application.ts';
+import type { Assumption } from '../assumptions.ts';
+import type { TestPlan } from '../plan-application.ts';
+import { downtimes } from '../trial-steps.ts';
+
+export interface Untested {
+  readonly topic:
+    | 'everything'
+    | 'workload'
+    | 'idle'
+    | 'service'
+    | 'step'
+    | 'fault'
+    | 'skipped'
+    | 'object'
+    | 'traffic'
+    | 'control-plane';
+  readonly text: string;
+  /** Whether the test set out to cover this, and is therefore incomplete. */
+  readonly isGap: boolean;
+  /** Set for a gap that fails a test without `--fail-on`. A baseline accepts it by this ID. */
+  readonly id?: string;
+  readonly isAccepted?: true;
+}
+
+/** What the runs achieved. */
+interface Reach {
+  readonly faults: Readonly<Partial<Record<FaultKind, number>>>;
+  readonly hasStarted: boolean;
+  readonly hasMeasured: boolean;
+  readonly services: readonly {
+    readonly service: string;
+    readonly verdict: string;
+    readonly reason?: string;
+  }[];
+  readonly traffic: readonly string[];
+}
+
+export function allAssumptions({
+  application,
+  assumptions,
+  notes,
+  notices,
+}: TestPlan): readonly Assumption[] {
+  const { failover } = application.settings;
+  const returns = secondsText(durationMillis(downtimes[failover]['node-loss']), 0);
+  const [detected, replaced] = failover === 'fast' ? ['4 s', '7 s (--failover fast)'] : ['50 s', '6 minutes'];
+  return [
+    {
+      topic: 'failover',
+      text: `A lost node's pods get requests for ${detected}, and are replaced after ${replaced}. It returns within ${returns}.`,
+    },
+    {
+      topic: 'start',
+      text: `Containers take ${startDefault} to start and stop at once; use --behaviours to describe yours.`,
+    },
+    ...assumptions,
+    ...inputAssumptions(notes, notices),
+  ];
+}
+
+export function inputAssumptions(
+  notes: readonly ObjectNote[],
+  notices: readonly string[],
+): readonly Assumption[] {
+  return [
+    ...notes
+      .filter(({ type }) => type === 'stand-in' || type === 'adapted')
+      .map((note) => ({ topic: 'stand-in' as const, text: noteText(note) })),
+    ...notices
+      .filter((notice) => !notes.some(({ type, text }) => type !== 'info' && notice.includes(text)))
+      .map((notice) => ({ topic: 'input' as const, text: `${notice}.` })),
+  ];
+}
+
+export function untestedOf(
+  { application: { settings, exposure }, skipped, notes }: TestPlan,
+  reach: Reach,
+): readonly Untested[] {
+  const applicable = settings.faults.filter((kind) => !skipped.some(({ fault }) => fault === kind));
+  const omitted = applicable.filter((kind) => reach.faults[kind] === undefined);
+  const losesHosts = applicable.includes('node-loss') || applicable.includes('zone-loss');
+  const entries = (topic: Untested['topic'], isGap: boolean, texts: readonly (string | false)[]) =>
+    texts.flatMap((text) => (text === false ? [] : { topic, text, isGap }));
+  return [
+    ...entries(
+      'everything',
+      true,
+      reach.hasStarted
+        ? [
+            omitted.length === applicable.length && 'No fault that can affect the application was injected.',
+            !reach.hasMeasured && 'No Service, workload or CronJob was measured.',
+          ]
+        : ['The test stopped, because the application did not start.'],
+    ),
+    ...entries(
+      'service',
+      true,
+      reach.services.map(
+        ({ service, verdict, reason }) =>
+          `Service ${service}: ${verdict === 'failed' ? 'it never answered, which hides its other faults' : reason}.`,
+      ),
+    ),
+    ...entries('fault', false, [
+      reach.hasStarted && omitted.length > 0 && `No run had the faults ${omitted.join(', ')}.`,
+      losesHosts &&
+        exposure.hasReplicas &&
+        !settings.faults.includes('placement') &&
+        'Replicas may have survived only because they happened to be spread; add placement to --faults.',
+    ]),
+    ...entries(
+      'skipped',
+      false,
+      skipped.map(({ fault, reason }) => `Skipped ${fault}: ${reason}.`),
+    ),
+    ...skippedObjects(notes),
+    ...entries('traffic', false, reach.traffic),
+    ...entries('control-plane', false, [
+      settings.controlPlane === 'lean' &&
+        "The runs did not test Raft or the store's disk; use --control-plane full to include them.",
+      settings.controlPlane === 'lean' &&
+        "The checkers of drydock's own components run only with --seed, --seeds, --policy or --replace.",
+    ]),
+  ];
+}
+
+export function skippedObjects(notes: readonly ObjectNote[]): readonly Untested[] {
+  return notes
+    .filter(({ type }) => type === 'skipped')
+    .map((note) => ({ topic: 'object', text: noteText(note), isGap: false }));
+}
+
+function noteText({ object, text, location }: ObjectNote): string {
+  return `${object} ${text}${location && ` (${location})`}.`;
+}

@@ -1,0 +1,161 @@
+/** Decides how clients reach each Service, and how many pods it needs. */
+
+import { listOf, mapOf, textOf } from '../../src/api/formats/json.ts';
+import type { Service, ServicePort } from '../../src/api/types/service.ts';
+import { backendsOf } from '../checks/availability/ingress-backends.ts';
+import {
+  isPort,
+  targetLabel,
+  testedPort,
+  type ServiceTarget,
+} from '../checks/availability/service-workload.ts';
+import { fitsPod, selects } from '../cluster/containers/pod-ports.ts';
+import type { Manifest } from '../cluster/manifests/manifest.ts';
+import { podTemplateOf } from '../cluster/manifests/pod-templates.ts';
+import { specOf, type Workload } from '../cluster/manifests/workloads.ts';
+import { serviceKey } from '../cluster/traffic/endpoint-index.ts';
+import type { TestSettings } from './application.ts';
+import { servicesIn, type ContainerFacts } from './container-facts.ts';
+import type { Trait } from './guesses/trait.ts';
+import { isNamed } from './select-services.ts';
+
+/**
+ * How long each kind of route keeps a removed endpoint. kube-proxy syncs at most once a second. A rollout
+ * removes a pod just after the sync that added its successor, so the removal waits for most of that second.
+ */
+export const delays = { proxy: '900ms', ingress: '2s', cloud: '8s' } as const;
+/** How long an AWS load balancer takes to register a pod and check its health. */
+const awsRegistration = '30s';
+
+export function planTraffic(
+  targets: readonly ServiceTarget[],
+  manifests: readonly Manifest[],
+  containers: readonly ContainerFacts[],
+  traits: readonly Trait[],
+  { loadBalancerDelay, quorums }: TestSettings,
+): readonly ServiceTarget[] {
+  const services = new Map(servicesIn(manifests).map((service) => [serviceKey(service), service]));
+  const planned = targets.map((target) => {
+    const label = targetLabel(target);
+    const service = services.get(label)!;
+    const backends = containers.filter(({ workload }) => selects(service, { metadata: workload }));
+    const quorum =
+      quorums.findLast(({ service: name }) => isNamed(label, name))?.pods ?? quorumOf(backends, traits);
+    const isGated = backends.some(({ workload }) => hasReadinessGate(workload, manifests));
+    return {
+      ...target,
+      ...routeOf(service, manifests, isGated, loadBalancerDelay),
+      ...(quorum > 1 && { quorum }),
+    };
+  });
+  if (loadBalancerDelay === undefined || planned.some(({ via }) => via !== undefined)) return planned;
+  // The user's load balancer is not in the manifests, so it may be in front of any Service with a cluster IP.
+  return planned.map((target) =>
+    target.delay === undefined
+      ? target
+      : { ...target, via: 'ingress', delay: loadBalancerDelay, registration: '0s' },
+  );
+}
+
+/**
+ * A headless Service only supplies addresses, so its ports may be placeholders. Returns the target with the port
+ * that a route, a caller or a quorum shows to be in use, or undefined if there is none.
+ */
+export function withUsedPort(
+  target: ServiceTarget,
+  manifests: readonly Manifest[],
+  containers: readonly ContainerFacts[],
+): ServiceTarget | undefined {
+  const service = serviceOf(target, manifests);
+  if (service.spec.clusterIP !== 'None' || target.via !== undefined) return target;
+  const backends = containers
+    .filter(({ workload }) => selects(service, { metadata: workload }))
+    .map(({ workload }) => workload);
+  const calls = containers.flatMap(({ workload, calls: own }) =>
+    own.filter((call) => `${call.namespace ?? workload.namespace}/${call.service}` === serviceKey(service)),
+  );
+  const isCalled = (port: ServicePort): boolean =>
+    target.quorum !== undefined || calls.some((call) => call.port === undefined || isPort(port, call.port));
+  const used =
+    service.spec.ports?.filter((port) => isCalled(port) && backends.every((one) => fitsPod(port, one))) ?? [];
+  if (used.length === 0) return undefined;
+  const main = target['main-port'] ?? service.spec.ports![0]!.port;
+  return used.some(({ port }) => port === main) ? target : { ...target, 'main-port': used[0]!.port };
+}
+
+/** Returns the ports to which the clients of a target may send. */
+export function clientPortsOf(
+  target: ServiceTarget,
+  manifests: readonly Manifest[],
+): readonly (readonly [Service, ServicePort])[] {
+  const service = serviceOf(target, manifests);
+  const routed = manifests
+    .flatMap(({ object }) => backendsOf(object))
+    .filter(
+      ({ namespace, name, port }) =>
+        `${namespace}/${name}` === serviceKey(service) && testedPort(service, port).ok,
+    );
+  return (routed.length > 0 ? routed.map(({ port }) => port) : [target['main-port']])
+    .map((port) => testedPort(service, port))
+    .flatMap((port) => (port.ok ? [[service, port.value] as const] : []));
+}
+
+function serviceOf(target: ServiceTarget, manifests: readonly Manifest[]): Service {
+  return servicesIn(manifests).find((one) => serviceKey(one) === targetLabel(target))!;
+}
+
+function routeOf(
+  { metadata, spec }: Service,
+  manifests: readonly Manifest[],
+  isGated: boolean,
+  delay: string | undefined,
+): Pick<ServiceTarget, 'via' | 'delay' | 'registration'> {
+  const ingress = manifests.find(({ object }) =>
+    backendsOf(object).some(
+      ({ namespace, name }) => namespace === metadata.namespace && name === metadata.name,
+    ),
+  );
+  if (ingress === undefined && spec.type !== 'LoadBalancer')
+    return spec.clusterIP === 'None' ? {} : { delay: delays.proxy };
+  const annotations = { ...ingress?.object.metadata.annotations, ...metadata.annotations };
+  const className = textOf(
+    (ingress && specOf(ingress)['ingressClassName']) ?? annotations['kubernetes.io/ingress.class'],
+  );
+  const isAwsIp = Object.entries(annotations).some(
+    ([key, value]) => (key.endsWith('target-type') && value === 'ip') || value === 'nlb-ip',
+  );
+  const isCloud = ingress === undefined || isAwsIp || /^(?:alb|gce|azure)/.test(className);
+  // Any other load balancer sends to the node ports of all nodes, where the proxies select the endpoint.
+  const tracksPods =
+    isAwsIp ||
+    spec.externalTrafficPolicy === 'Local' ||
+    'cloud.google.com/neg' in annotations ||
+    /^(?:gce|azure)/.test(className);
+  const cloudDelay = tracksPods ? delays.cloud : delays.proxy;
+  return {
+    via: isCloud ? 'load-balancer' : 'ingress',
+    delay: delay ?? (isCloud ? cloudDelay : delays.ingress),
+    // A readiness gate holds a pod back until it is registered. Other routes add a pod within about a second.
+    registration: isAwsIp && !isGated ? awsRegistration : '0s',
+  };
+}
+
+function hasReadinessGate({ manifest, namespace }: Workload, manifests: readonly Manifest[]): boolean {
+  const template = podTemplateOf({ ...manifest, object: manifest.original ?? manifest.object });
+  return (
+    listOf(mapOf(template?.['spec'])['readinessGates']).length > 0 ||
+    manifests.some(
+      ({ object: { kind, metadata } }) =>
+        kind === 'Namespace' &&
+        metadata.name === namespace &&
+        metadata.labels?.['elbv2.k8s.aws/pod-readiness-gate-inject'] === 'enabled',
+    )
+  );
+}
+
+/** A workload's quorum applies to the Services that only it serves. */
+function quorumOf(backends: readonly ContainerFacts[], traits: readonly Trait[]): number {
+  const [workload, ...others] = new Set(backends.map((one) => one.workload));
+  const trait = traits.find((one) => one.workload === workload && 'quorum' in one.statement);
+  return others.length > 0 ? 1 : (trait?.statement.quorum ?? 1);
+}

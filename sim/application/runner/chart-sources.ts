@@ -1,0 +1,102 @@
+/** Reads the templates of a chart, so that a finding can point to them. */
+
+import { readdirSync, readFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { gunzipSync } from 'node:zlib';
+
+import { readInput } from '../../../src/host/files/input-file.ts';
+import type { Manifest } from '../../cluster/manifests/manifest.ts';
+import { templateLocation, type Sources } from '../../cluster/manifests/template-location.ts';
+
+/** Helm's limit. */
+const archiveBytesMax = 100 * 1024 ** 2;
+const blockBytes = 512;
+const directoriesMax = 2000;
+const isTemplate = (file: string): boolean => /\b(?:templates|files|crds)[/\\].*\.(?:ya?ml|tpl)$/.test(file);
+
+/** `root` is the name of `path` in messages. The files of a packaged dependency get the paths that Helm prints. */
+export function chartSources(root: string, path: string): Sources {
+  const files = root.endsWith('.tgz')
+    ? templatesIn(path).map(([file, text]) => [file.slice(file.indexOf('/')), text] as const)
+    : [...filesBelow(path)].flatMap((file) => {
+        if (isTemplate(file)) return [[file, readInput(join(path, file)) ?? ''] as const];
+        const packed = /\bcharts[/\\][^/\\]+\.tgz$/.test(file) ? templatesIn(join(path, file)) : [];
+        return packed.map(([name, text]) => [join(dirname(file), name), text] as const);
+      });
+  return Object.fromEntries(files.map(([file, text]) => [join(root, file), text]));
+}
+
+/** Yields relative paths, the nearest first. */
+function* filesBelow(root: string): Iterable<string> {
+  const directories = ['.'];
+  for (const directory of directories) {
+    try {
+      for (const entry of readdirSync(join(root, directory), { withFileTypes: true })) {
+        const path = join(directory, entry.name);
+        if (!entry.isDirectory()) yield path;
+        else if (!/^\.|^node_modules$/.test(entry.name) && directories.length < directoriesMax)
+          directories.push(path);
+      }
+    } catch {
+      // An unreadable directory only makes locations less precise.
+    }
+  }
+}
+
+function templatesIn(archive: string): readonly (readonly [file: string, text: string])[] {
+  return [...unpack(readFileSync(archive))]
+    .filter(([file]) => isTemplate(file))
+    .map(([file, content]) => [file, content.toString()]);
+}
+
+export function* unpack(archive: Buffer): Iterable<readonly [file: string, content: Buffer]> {
+  try {
+    let rest = gunzipSync(archive, { maxOutputLength: archiveBytesMax });
+    const textAt = (from: number, length: number) =>
+      rest.toString('utf8', from, from + length).split('\0')[0]!;
+    while (rest.length >= blockBytes) {
+      // The fields of a ustar header.
+      const [name, octalSize, prefix] = [textAt(0, 100), textAt(124, 12), textAt(345, 155)];
+      const size = Math.max(0, Number.parseInt(octalSize, 8) || 0);
+      const file = prefix === '' ? name : `${prefix}/${name}`;
+      yield [file, rest.subarray(blockBytes, blockBytes + size)];
+      rest = rest.subarray(blockBytes * (1 + Math.ceil(size / blockBytes)));
+    }
+  } catch {
+    // Helm reports a damaged archive if it needs it.
+  }
+}
+
+/**
+ * Locates the objects in the output of `helm template` by its `# Source:` comments. If their chart is not below the
+ * current directory, only the objects of a pipe are moved, because a saved file has more useful lines.
+ */
+export function inTemplates(
+  manifests: readonly Manifest[],
+  file: string,
+  isPipe: boolean,
+): readonly Manifest[] {
+  const lines = (readInput(file) ?? '').split('\n');
+  const charts = new Map<string, ReturnType<typeof findChart>>();
+  return manifests.map((manifest) => {
+    if (!manifest.location.startsWith(`${file}:`)) return manifest;
+    const before = lines.slice(0, Number(manifest.location.slice(file.length + 1)));
+    const comment = before.findLast((line) => /^(?:---|# Source: )/.test(line)) ?? '';
+    const [, name, rest = ''] = /^# Source: ([^/]+)\/(.+)/.exec(comment) ?? [];
+    if (name === undefined) return manifest;
+    if (!charts.has(name)) charts.set(name, findChart(name));
+    const { root = name, sources = {} } = charts.get(name) ?? {};
+    const template = join(root, rest);
+    if (!isPipe && !(template in sources)) return manifest;
+    const locate: Manifest['locate'] = (path) =>
+      templateLocation(sources, template, manifest.object.kind, path);
+    return { ...manifest, locate, renderedBy: 'helm' };
+  });
+}
+
+function findChart(name: string): { readonly root: string; readonly sources: Sources } | undefined {
+  for (const file of filesBelow('.'))
+    if (file.endsWith('Chart.yaml') && /^name: *["']?([\w.-]+)/m.exec(readInput(file) ?? '')?.[1] === name)
+      return { root: dirname(file), sources: chartSources(dirname(file), dirname(file)) };
+  return undefined;
+}

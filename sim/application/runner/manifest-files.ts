@@ -1,0 +1,70 @@
+import { readFileSync } from 'node:fs';
+import { resolve } from 'node:path';
+import { getEnvironmentData, setEnvironmentData } from 'node:worker_threads';
+import { gunzipSync } from 'node:zlib';
+
+import { readInput } from '../../../src/host/files/input-file.ts';
+import { isDirectory, manifestsBelow } from '../../../src/host/files/manifest-directory.ts';
+import { readKeyOf, type ReadFile } from '../../cluster/manifests/read-files.ts';
+import type { Rendering } from '../../cluster/manifests/rendering.ts';
+import { needsRendering, render, toolFor } from './render-manifests.ts';
+import type { HostOptions } from './repository/workspace.ts';
+
+const contentBytesMax = 256 * 2 ** 20;
+
+/**
+ * Returns a function that reads the manifests of a scenario in `directory`. With `sharesRenderings`, later readers
+ * and threads reuse what this one renders, so that all runs of a test get the same objects.
+ */
+export function fileReader(
+  directory: string,
+  { sharesRenderings = false, ...host }: HostOptions & { readonly sharesRenderings?: boolean } = {},
+): ReadFile {
+  const renderings = new Map<string, Rendering>();
+  return (name, options = {}) => {
+    const path = resolve(directory, name);
+    const tool = toolFor(path);
+    if (
+      tool !== 'helm' &&
+      (options.values ?? options.set ?? options.release ?? options.upgrade) !== undefined
+    )
+      throw new Error(
+        `${name} is not a chart, because it has no Chart.yaml; remove values, set, release and upgrade`,
+      );
+    if (tool !== undefined || (options.follows === true && needsRendering(path))) {
+      const key = `drydock/rendering ${directory} ${readKeyOf(name, options)}`;
+      const shared = sharesRenderings ? undefined : (getEnvironmentData(key) as Rendering | undefined);
+      const rendering = renderings.get(key) ?? shared ?? render(name, directory, options, host);
+      renderings.set(key, rendering);
+      if (sharesRenderings) setEnvironmentData(key, rendering);
+      return rendering;
+    }
+    if (isDirectory(path)) return listManifests(path);
+    const text = readInput(path);
+    if (text?.startsWith('\x1F\uFFFD') === true) return decompress(path);
+    // Windows PowerShell redirects output as UTF-16, whose byte order mark is two invalid UTF-8 bytes.
+    if (text?.startsWith('\uFFFD\uFFFD') === true) return readFileSync(path, 'utf16le');
+    if (text !== undefined) return text;
+    throw new Error(
+      `cannot read ${name}: it does not exist; manifest paths are relative to the scenario's directory`,
+    );
+  };
+}
+
+function listManifests(root: string): readonly string[] {
+  return manifestsBelow(root, (path, prefix) => {
+    // A base and its overlays define the same objects, so the user has to choose.
+    if (toolFor(path) !== undefined)
+      throw new Error(
+        `cannot read ${root}: ${prefix} in it is a chart or a kustomization; name the directory of each one that you deploy`,
+      );
+  });
+}
+
+function decompress(path: string): string {
+  try {
+    return gunzipSync(readFileSync(path), { maxOutputLength: contentBytesMax }).toString();
+  } catch (error) {
+    throw new Error(`cannot decompress ${path}: ${(error as Error).message}`, { cause: error });
+  }
+}

@@ -1,0 +1,136 @@
+/** Collects the files of a chart and of its missing dependencies, and traces its objects to what the user can edit. */
+
+import { readFileSync } from 'node:fs';
+import { join, relative, resolve } from 'node:path';
+
+import { listOf, mapOf, textOf } from '../../../../src/api/formats/json.ts';
+import { isDirectory } from '../../../../src/host/files/manifest-directory.ts';
+import { repeatedKey } from '../../../cluster/manifests/notices.ts';
+import type { Document } from '../../../cluster/manifests/rendering.ts';
+import { chartSources, unpack } from '../chart-sources.ts';
+import { satisfies, chartsBelow, type RemoteChart } from './chart-store.ts';
+import { entriesBelow } from './checkout.ts';
+import { helmTemplate, type TemplateOptions } from './helm-template.ts';
+import type { Files } from './tools.ts';
+import { parseMaps, type Workspace } from './workspace.ts';
+
+const dependenciesMax = 100;
+/** Helm's limit. */
+const chartBytesMax = 100 * 1024 ** 2;
+
+export interface Chart {
+  readonly path: string;
+  /** Whether it is in the repository, as opposed to the directory of `--charts`. */
+  readonly isLocal: boolean;
+}
+
+/** `location` is where the input names the chart. */
+export function remoteChart(
+  workspace: Workspace,
+  wanted: RemoteChart,
+  location: string,
+): Chart & { readonly version: string } {
+  const { path, version, problem } = workspace.charts.find(wanted);
+  const subject = { kind: 'Chart', namespace: 'default', name: wanted.name, location };
+  if (problem !== undefined)
+    workspace.gap(subject, `version ${version} is rendered instead: ${problem}`, false);
+  return { path, version, isLocal: false };
+}
+
+/** Returns a file that a remote chart contains. */
+export function fileOfChart({ path }: Chart, name: string): string {
+  const wanted = join('/', name);
+  if (isDirectory(path)) return readFileSync(join(path, wanted), 'utf8');
+  const found = [...unpack(readFileSync(path))].find(([file]) => file.slice(file.indexOf('/')) === wanted);
+  if (found === undefined) throw new Error(`${name} does not exist in the chart`);
+  return found[1].toString();
+}
+
+/** `location` is where the values are. Objects point there if their template is not in the repository. */
+export function renderChart(
+  workspace: Workspace,
+  chart: Chart,
+  options: TemplateOptions,
+  location: string,
+): readonly Document[] {
+  const { files, added } = collect(workspace, chart, location);
+  const root = workspace.shown(chart.path);
+  if (chart.isLocal) Object.assign(workspace.sources, chartSources(root, chart.path));
+  const { documents, notice, repeatedKeys } = helmTemplate(workspace.tools, files, options);
+  if (notice !== '') workspace.notices.add(`${chart.isLocal ? root : location}: ${notice}`);
+  for (const at of repeatedKeys)
+    workspace.notices.add(repeatedKey(chart.isLocal ? join(root, at) : `${location}: ${at}`));
+  return documents.map((one) => {
+    const dependency = added.find((name) => one.file.startsWith(`charts/${name}/`));
+    const key = /^Application(?:Set)?$/.test(one.object.kind) ? one.object.metadata.name : dependency;
+    const entry = entryOf(key, options.values.at(-1) ?? String(files.get('chart/values.yaml')), location);
+    if (entry !== undefined) return { ...one, location: entry };
+    const isEditable = chart.isLocal && dependency === undefined;
+    return { ...one, file: join(root, one.file), ...(!isEditable && { location }) };
+  });
+}
+
+/** A values file usually has an entry for each dependency, and for each Application of a chart of them. */
+function entryOf(name: string | undefined, values: string, location: string): string | undefined {
+  if (name === undefined || !location.endsWith(':1')) return undefined;
+  const entries = values
+    .split('\n')
+    .flatMap((line, i) =>
+      [`- name: ${name}`, `${name}:`].includes(line.trim())
+        ? { number: i + 1, indent: line.search(/\S/) }
+        : [],
+    );
+  const [outermost] = entries.toSorted((a, b) => a.indent - b.indent);
+  return outermost && location.replace(/1$/, String(outermost.number));
+}
+
+/** Does the work of `helm dependency build` on a copy. `added` has the names of the dependencies that it adds. */
+function collect(workspace: Workspace, main: Chart, location: string): { files: Files; added: string[] } {
+  const files: Files = new Map();
+  const added: string[] = [];
+  const charts = [{ ...main, target: 'chart' }];
+  let bytes = 0;
+  for (const { path, isLocal, target } of charts) {
+    workspace.used.add(path);
+    for (const file of isDirectory(path) ? entriesBelow(path, () => true) : [path]) {
+      if (isDirectory(file)) continue;
+      const content = isLocal ? workspace.read(path, relative(path, file)) : readFileSync(file);
+      bytes += content.length;
+      if (bytes > chartBytesMax) throw new Error(`the chart is larger than ${chartBytesMax / 1024 ** 2} MiB`);
+      files.set(file === path ? `${target}.tgz` : join(target, relative(path, file)), content);
+    }
+    const parse = (name: string) => parseMaps(String(files.get(join(target, name)) ?? ''), name)[0] ?? {};
+    const list = files.has(join(target, 'requirements.yaml')) ? 'requirements' : 'Chart';
+    const [metadata, lock] = [parse(`${list}.yaml`), parse(`${list}.lock`)];
+    const present = new Set(chartsBelow(join(path, 'charts')).map(({ name }) => name));
+    const count = charts.length;
+    const dependencies = listOf(metadata['dependencies'])
+      .map(mapOf)
+      .map((dependency) => {
+        const [name, url] = [textOf(dependency['name']), textOf(dependency['repository'])];
+        if (present.has(name)) return dependency;
+        const range = String(dependency['version'] ?? '');
+        const locked = listOf(lock['dependencies'])
+          .map(mapOf)
+          .find((one) => one['name'] === name && satisfies(textOf(one['version']), range));
+        const sibling = /^file:\/\/(.*)/.exec(url)?.[1];
+        const { version, ...chart } =
+          sibling === undefined
+            ? remoteChart(workspace, { name, url, version: textOf(locked?.['version'] ?? range) }, location)
+            : {
+                path: isLocal ? workspace.checkout.resolve(path, sibling) : resolve(path, sibling),
+                isLocal,
+                version: range,
+              };
+        if (added.push(textOf(dependency['alias'] ?? name)) > dependenciesMax)
+          throw new Error(`the chart has more than ${dependenciesMax} dependencies, or they form a cycle`);
+        if (!charts.slice(count).some((one) => one.path === chart.path))
+          charts.push({ ...chart, target: join(target, 'charts', `added-${charts.length}`) });
+        return { ...dependency, version };
+      });
+    // Helm ignores the alias and the condition of a dependency whose version differs.
+    if (charts.length > count)
+      files.set(join(target, `${list}.yaml`), JSON.stringify({ ...metadata, dependencies }));
+  }
+  return { files, added };
+}

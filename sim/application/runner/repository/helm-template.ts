@@ -1,0 +1,160 @@
+/** Runs `helm template`, which needs no cluster. */
+
+import { join } from 'node:path';
+
+import { mapOf } from '../../../../src/api/formats/json.ts';
+import { parseLocatedManifests } from '../../../../src/api/manifests/manifest.ts';
+import { apiVersionOf, splitGroupVersion } from '../../../../src/api/meta/resource.ts';
+import { builtinResources } from '../../../../src/api/meta/resources.ts';
+import { fieldAt } from '../../../cluster/manifests/fields.ts';
+import { titleOf } from '../../../cluster/manifests/manifest.ts';
+import type { Document } from '../../../cluster/manifests/rendering.ts';
+import { unpack } from '../chart-sources.ts';
+import { withDiscovery, type ServedKind } from '../helm-discovery.ts';
+import { documentsOf, run, type Files, type Tools } from './tools.ts';
+
+const kubernetesVersion = 'v1.36.0';
+const archiveDepthMax = 5;
+const served = builtinResources.map((one) => ({ apiVersion: apiVersionOf(one), kind: one.kind }));
+const versions = new Set(served.flatMap(({ apiVersion, kind }) => [apiVersion, `${apiVersion}/${kind}`]));
+const randomFunction =
+  /\{\{[^}]*\b(?:rand[A-Z]|gen[A-Z]|(?:uuidv4|now|shuffle|htpasswd|bcrypt|encryptAES)\b)/;
+const remoteSchema = /"\$ref"\s*:\s*"(?!#)|"\$schema"\s*:\s*"(?!https?:\/\/json-schema\.org\/)/;
+
+export interface TemplateOptions {
+  readonly release: string;
+  readonly namespace: string;
+  /** The texts of the values files. Later ones take precedence. */
+  readonly values: readonly string[];
+  /** Further flags, each with its value in one word. */
+  readonly flags: readonly string[];
+}
+
+type Texts = readonly (readonly [file: string, text: string])[];
+
+interface Output {
+  /** Their files are relative to the chart. */
+  readonly documents: readonly Document[];
+  readonly repeatedKeys: readonly string[];
+  readonly notice: string;
+}
+
+/** `chart` has the file `chart.tgz` or the directory `chart`. */
+export function helmTemplate(tools: Tools, chart: Files, options: TemplateOptions): Output {
+  const values = options.values.map((text, i) => [`values-${i + 1}.yaml`, text] as const);
+  const files: Files = new Map([...chart, ...values]);
+  return tools.render('helm', files, [options, kubernetesVersion, ...versions], (directory) => {
+    const texts = textsOf(files);
+    const skipsSchema = texts.some(
+      ([name, text]) => name.endsWith('values.schema.json') && remoteSchema.test(text),
+    );
+    const words = [
+      '--include-crds',
+      `--namespace=${options.namespace}`,
+      `--kube-version=${kubernetesVersion}`,
+      `--api-versions=${[...versions].join(',')}`,
+      // Helm reads the value of this flag as a line of CSV.
+      ...values.map(([file]) => `--values="${join(directory, file).replaceAll('"', '""')}"`),
+      ...(skipsSchema ? ['--skip-schema-validation'] : []),
+      ...options.flags,
+      '--',
+      options.release,
+      join(directory, chart.has('chart.tgz') ? 'chart.tgz' : 'chart'),
+    ];
+    const first = run('helm', ['template', ...words]);
+    const second = texts.some(([, text]) => randomFunction.test(text))
+      ? run('helm', ['template', ...words])
+      : first;
+    const repeatedKeys: string[] = [];
+    const documents = parse(withServedVersions(first, words), repeatedKeys);
+    const others = second === first ? [] : parse(second, []);
+    const notices = [
+      skipsSchema ? 'the values are not validated, because Helm would download parts of their schema' : [],
+      second === first
+        ? []
+        : 'the chart generates random values, so a replay may differ; for exact replays, test the saved output of `helm template`',
+    ];
+    return {
+      documents: documents.map((one) => withRandomKeys(one, others, texts)),
+      repeatedKeys,
+      notice: notices.flat().join('; '),
+    };
+  });
+}
+
+function textsOf(files: Iterable<readonly [string, Buffer | string]>, depth = 0): Texts {
+  return [...files].flatMap(([name, content]) =>
+    name.endsWith('.tgz') && depth < archiveDepthMax
+      ? textsOf(unpack(Buffer.from(content)), depth + 1)
+      : [[name, String(content)] as const],
+  );
+}
+
+function parse(output: string, repeatedKeys: string[]): readonly Document[] {
+  let file = 'Chart.yaml';
+  return documentsOf(output).flatMap((text) => {
+    // Only the first document of a file in crds/ has this comment.
+    file = /^# Source: (?:(?!crds\/)[^/\n]+\/)?(.+)$/m.exec(text)?.[1] ?? file;
+    const parsed = parseLocatedManifests(text, `${file} (as rendered)`, (at) => repeatedKeys.push(at));
+    if (!parsed.ok) throw new Error(parsed.error);
+    return parsed.value.map(({ object }) => ({ object, file, renderedBy: 'helm' as const }));
+  });
+}
+
+function withRandomKeys(document: Document, others: readonly Document[], texts: Texts): Document {
+  const { object } = document;
+  const other = others.find(
+    (one) =>
+      titleOf(one.object) === titleOf(object) && one.object.metadata.namespace === object.metadata.namespace,
+  );
+  if (other === undefined || object.apiVersion !== 'v1') return document;
+  const randomKeys = ['data', 'stringData'].flatMap((field) =>
+    Object.keys(mapOf(fieldAt(object, field))).filter(
+      (key) => fieldAt(object, field, key) !== fieldAt(other.object, field, key),
+    ),
+  );
+  return randomKeys.length === 0 || mayKeepValues(document.file, texts)
+    ? document
+    : { ...document, randomKeys };
+}
+
+/** Reports whether a template, or a helper that it names, can reuse the values of an installed release. */
+function mayKeepValues(file: string, texts: Texts): boolean {
+  const ending = file.slice(file.lastIndexOf('templates/'));
+  const helpers = texts.flatMap(([, text]) => text.split(/\bdefine\s+(?=")/).slice(1));
+  const reached = new Set(texts.filter(([name]) => name.endsWith(ending)).map(([, text]) => text));
+  for (const text of reached) {
+    if (/\blookup\s|\.Release\.Is/.test(text)) return true;
+    for (const [, name] of text.matchAll(/\b(?:include|template)\s+("[^"]+")/g))
+      for (const helper of helpers) if (helper.startsWith(name!)) reached.add(helper);
+  }
+  return reached.size === 0;
+}
+
+/** Renders the chart again if it has chosen an API version that Kubernetes has removed. */
+function withServedVersions(offline: string, words: readonly string[]): string {
+  const unserved = kindsIn(offline).filter(({ apiVersion, kind }) => !versions.has(`${apiVersion}/${kind}`));
+  const custom = unserved.filter(({ apiVersion }) => !isBuiltinGroup(splitGroupVersion(apiVersion).group));
+  if (custom.length === unserved.length) return offline;
+  return withDiscovery([...served, ...custom], kubernetesVersion, (env) => {
+    try {
+      return run('helm', ['template', '--validate', '--disable-openapi-validation', ...words], env);
+    } catch {
+      // The chart always uses the removed version, which validation reports with its line.
+      return offline;
+    }
+  });
+}
+
+function isBuiltinGroup(name: string): boolean {
+  return name === 'extensions' || builtinResources.some(({ group }) => group === name);
+}
+
+function kindsIn(output: string): readonly ServedKind[] {
+  return documentsOf(output).flatMap((text) => {
+    const [apiVersion, kind] = ['apiVersion', 'kind'].map(
+      (key) => new RegExp(`^${key}:\\s*["']?([\\w./-]+)`, 'm').exec(text)?.[1],
+    );
+    return apiVersion === undefined || kind === undefined ? [] : { apiVersion, kind };
+  });
+}

@@ -1,0 +1,297 @@
+/** Builds a copy of a kustomization, in which charts are already rendered, and remote files and plugins are gaps. */
+
+import { existsSync } from 'node:fs';
+import { basename, dirname, join, relative, resolve } from 'node:path';
+
+import { isMap, listOf, mapOf, textOf, type JsonMap } from '../../../../src/api/formats/json.ts';
+import { parseLocatedManifests } from '../../../../src/api/manifests/manifest.ts';
+import { parseYaml } from '../../../../src/api/yaml/document.ts';
+import { isDirectory } from '../../../../src/host/files/manifest-directory.ts';
+import { fieldAt, withoutFields } from '../../../cluster/manifests/fields.ts';
+import type { Document } from '../../../cluster/manifests/rendering.ts';
+import { remoteChart, renderChart } from './chart.ts';
+import { isWithin } from './checkout.ts';
+import { documentsOf, run, type Files } from './tools.ts';
+import { parseMaps, partsBelow, toolFiles, toolFor, type Workspace } from './workspace.ts';
+
+const originAnnotation = 'config.kubernetes.io/origin';
+const nestingMax = 5;
+/** The fields of a kustomization or a built-in plugin through which kustomize reads files. It ignores their case. */
+const resourceFields = /^(?:resources|bases|components)$/iu;
+const pluginFields = /^(?:generators|transformers|validators)$/iu;
+const fileFields = /^(?:paths?|files|envs?|crds|configurations|patchesStrategicMerge|targetFilePath)$/iu;
+const parentFields = /^(?:patches|patchesJson6902|replacements|openapi|(?:configMap|secret)Generator)$/iu;
+const inlineText = /\n|^\{/;
+const remoteName = /^(?:[\w:+]+:\/\/|\w+@|github\.com[/:])/;
+
+interface BuildOptions {
+  /** Fields for the kustomization. Lists and maps are merged, and other values replace its own. */
+  readonly edits?: JsonMap;
+  /** Changes the text of each object that has a `$`. */
+  readonly substitute?: ((text: string) => string) | undefined;
+}
+
+export function kustomizationIn(directory: string): string | undefined {
+  return toolFiles.kustomize.map((name) => join(directory, name)).find((file) => existsSync(file));
+}
+
+/** A directory without a kustomization gets one that lists its contents, as in Flux. */
+export function kustomize(
+  workspace: Workspace,
+  directory: string,
+  options: BuildOptions = {},
+): readonly Document[] {
+  return new Build(workspace, directory).run(options);
+}
+
+export function postRender(
+  workspace: Workspace,
+  documents: readonly Document[],
+  edits: JsonMap,
+): readonly Document[] {
+  return new Build(workspace, workspace.checkout.boundary ?? process.cwd()).run({ edits }, documents);
+}
+
+class Build {
+  readonly #workspace: Workspace;
+  readonly #top: string;
+  readonly #nesting: number;
+  /** The keys of these three are real paths. */
+  readonly #files: Files = new Map();
+  readonly #rendered = new Map<string, Document>();
+  readonly #directories = new Set<string>();
+  readonly #patches: string[] = [];
+
+  constructor(workspace: Workspace, top: string, nesting = 0) {
+    if (nesting > nestingMax) throw new Error('its generators or transformers include each other');
+    this.#workspace = workspace;
+    this.#top = top;
+    this.#nesting = nesting;
+  }
+
+  /** `given` replaces the contents of the directory. */
+  run({ edits = {}, substitute }: BuildOptions, given?: readonly Document[]): readonly Document[] {
+    const { shown, sources } = this.#workspace;
+    this.#addDirectory(this.#top, edits, given);
+    return documentsOf(this.#build()).flatMap((text) => {
+      const substituted = substitute !== undefined && text.includes('$') ? substitute(text) : text;
+      const parsed = parseLocatedManifests(substituted, `${shown(this.#top)} (as rendered)`);
+      if (!parsed.ok) throw new Error(parsed.error);
+      return parsed.value.map(({ object: annotated }): Document => {
+        const { [originAnnotation]: origin, ...others } = annotated.metadata.annotations ?? {};
+        const field = Object.keys(others).length === 0 ? [] : [originAnnotation];
+        const object = withoutFields(annotated, [['metadata', 'annotations', ...field]]);
+        const { path: resource, configuredIn } = mapOf(parseYaml(textOf(origin)));
+        const named = resolve(this.#top, textOf(resource ?? configuredIn));
+        const path = this.#files.has(named) ? named : (kustomizationIn(this.#top) ?? this.#top);
+        const rendered = this.#rendered.get(path) ?? given?.find((one) => one.object.kind === object.kind);
+        if (rendered === undefined) sources[shown(path)] ??= String(this.#files.get(path) ?? '');
+        return { file: shown(path), renderedBy: 'kustomize', ...rendered, object, patches: this.#patches };
+      });
+    });
+  }
+
+  #build(): string {
+    const {
+      tools,
+      checkout: { boundary = '/' },
+    } = this.#workspace;
+    const base = [...this.#files.keys()].every((path) => isWithin(boundary, path)) ? boundary : '/';
+    const files: Files = new Map([...this.#files].map(([path, content]) => [relative(base, path), content]));
+    const main = relative(base, kustomizationIn(this.#top) ?? join(this.#top, 'kustomization.yaml'));
+    const build = (input: Files, flags: readonly string[]): string =>
+      tools.render('kubectl', input, [main, flags], (copy) =>
+        run('kubectl', ['kustomize', ...flags, join(copy, dirname(main))]),
+      );
+    const own = mapOf(JSON.parse(String(files.get(main))));
+    const buildMetadata = [...listOf(own['buildMetadata']), 'originAnnotations'];
+    // Flux allows any file of the repository.
+    const flags = base === '/' ? [] : ['--load-restrictor=LoadRestrictionsNone'];
+    try {
+      return build(new Map(files).set(main, JSON.stringify({ ...own, buildMetadata })), flags);
+    } catch (error) {
+      // An old kubectl cannot record origins, and an older one also lacks the flag.
+      const { message } = error as Error;
+      if (!/buildMetadata|unknown flag/.test(message)) throw error;
+      return build(files, message.includes('unknown flag') ? [] : flags);
+    }
+  }
+
+  #addDirectory(directory: string, edits: JsonMap = {}, given?: readonly Document[]): void {
+    if (this.#directories.has(directory)) return;
+    this.#directories.add(directory);
+    const file = kustomizationIn(directory) ?? join(directory, 'kustomization.yaml');
+    const { helmCharts, helmGlobals, ...own }: Record<string, unknown> =
+      given === undefined ? this.#readKustomization(file) : {};
+    for (const [key, value] of Object.entries(edits)) {
+      if (Array.isArray(value)) own[key] = [...listOf(own[key]), ...listOf(value)];
+      else own[key] = isMap(value) ? { ...mapOf(own[key]), ...value } : value || own[key];
+    }
+    // An image of the edits replaces that of the same name, which could otherwise rename it first.
+    if (listOf(edits['images']).length > 0)
+      own['images'] = [...new Map(listOf(own['images']).map((one) => [fieldAt(one, 'name'), one])).values()];
+    const copy = this.#withCopies(own, directory);
+    if (own['patches'] !== undefined) this.#patches.unshift(this.#workspace.shown(file));
+    const home = textOf(fieldAt(helmGlobals, 'chartHome') ?? 'charts');
+    const documents =
+      given ??
+      listOf(helmCharts).flatMap((chart) =>
+        this.#inflate({ namespace: own['namespace'], ...mapOf(chart) }, file, home),
+      );
+    const rendered = documents.map((document) => {
+      const name = this.#addText(JSON.stringify(document.object), directory);
+      this.#rendered.set(join(directory, name), document);
+      return name;
+    });
+    this.#files.set(
+      file,
+      JSON.stringify({ ...copy, resources: [...listOf(copy['resources']), ...rendered] }),
+    );
+  }
+
+  #readKustomization(file: string): JsonMap {
+    const workspace = this.#workspace;
+    const directory = dirname(file);
+    workspace.used.add(directory);
+    if (existsSync(file)) {
+      const text = (workspace.sources[workspace.shown(file)] = workspace.read('/', file).toString());
+      return parseMaps(text, workspace.shown(file))[0] ?? {};
+    }
+    if (directory !== this.#top) throw new Error(`${workspace.shown(directory)} has no kustomization.yaml`);
+    const resources = partsBelow(directory).filter((path) => {
+      if (!isDirectory(path)) return workspace.readManifests(path).length > 0;
+      if (kustomizationIn(path) !== undefined) return true;
+      workspace.notices.add(`${workspace.shown(path)}: a Flux Kustomization does not render this chart`);
+      return false;
+    });
+    return { resources };
+  }
+
+  /** Copies the files that `fields` name, and returns the fields with the names of the copies. */
+  #withCopies(fields: JsonMap, directory: string): JsonMap {
+    const convert = (key: string, item: unknown): readonly unknown[] => {
+      if (isMap(item)) return [parentFields.test(key) ? this.#withCopies(item, directory) : item];
+      if (typeof item !== 'string' || item === '') return [item];
+      if (pluginFields.test(key)) return this.#builtinPlugins(item, directory);
+      if (resourceFields.test(key)) return this.#addResource(item, directory);
+      if (!fileFields.test(key)) return [item];
+      // kustomize would try an invalid inline patch as a path.
+      if (inlineText.test(item)) return [this.#addText(item, directory)];
+      if (!/^files$/iu.test(key)) return [this.#addFile(item, directory, key.startsWith('pat'))];
+      const [name = '', dataKey = basename(name)] = item.split('=').toReversed();
+      return [`${dataKey}=${this.#addFile(name, directory)}`];
+    };
+    // The patches of a base apply first, so resources are visited first.
+    const entries = Object.entries(fields).toSorted(
+      ([a], [b]) => Number(resourceFields.test(b)) - Number(resourceFields.test(a)),
+    );
+    return Object.fromEntries(
+      entries.map(([key, value]) => [
+        key,
+        Array.isArray(value) ? value.flatMap((item) => convert(key, item)) : convert(key, value)[0],
+      ]),
+    );
+  }
+
+  #addResource(name: string, directory: string): readonly string[] {
+    const workspace = this.#workspace;
+    if (remoteName.test(name)) {
+      if (!workspace.follows) return [name];
+      workspace.gap(
+        workspace.subjectAt('Resource', directory, name),
+        'it is remote; copy it into the repository',
+        !/\bcrds?\b/.test(name),
+      );
+      return [];
+    }
+    const path = workspace.checkout.resolve(directory, name);
+    if (!isDirectory(path)) return [this.#addFile(name, directory)];
+    this.#addDirectory(path);
+    return [`./${relative(directory, path)}`];
+  }
+
+  #addText(text: string, directory: string): string {
+    const name = `.text-${this.#files.size}.yaml`;
+    this.#files.set(join(directory, name), text);
+    return name;
+  }
+
+  #addFile(name: string, directory: string, isPatch = false): string {
+    const { checkout, sources, shown, follows } = this.#workspace;
+    if (remoteName.test(name) && !follows) return name;
+    if (remoteName.test(name)) throw new Error(`${name} is remote; copy it into the repository`);
+    const [path, content] = [checkout.resolve(directory, name), this.#workspace.read(directory, name)];
+    // The checked copy of a kustomization must stay.
+    if (!this.#files.has(path)) this.#files.set(path, content);
+    if (isPatch) {
+      sources[shown(path)] = content.toString();
+      this.#patches.unshift(shown(path));
+    }
+    return `./${relative(directory, path)}`;
+  }
+
+  /** `entry` is a file, a kustomization or the text of a configuration. The result has such texts. */
+  #builtinPlugins(entry: string, directory: string): readonly string[] {
+    const workspace = this.#workspace;
+    const path = inlineText.test(entry) ? undefined : workspace.checkout.resolve(directory, entry);
+    const plugins =
+      path !== undefined && isDirectory(path)
+        ? new Build(workspace, path, this.#nesting + 1).run({}).map(({ object }) => mapOf(object))
+        : parseMaps(path === undefined ? entry : workspace.read(directory, entry).toString(), entry);
+    return plugins.flatMap((plugin) => {
+      const kind = textOf(plugin['kind']);
+      if (plugin['apiVersion'] === 'builtin' && !/^Helm|List$/.test(kind))
+        return JSON.stringify(this.#withCopies(plugin, directory));
+      const subject = workspace.subjectAt(
+        kind,
+        path ?? directory,
+        textOf(fieldAt(plugin, 'metadata', 'name')),
+      );
+      if (/sops/i.test(kind)) workspace.note(subject, 'does not run, so its Secrets get placeholders');
+      else
+        workspace.gap(subject, 'no plugin of kustomize runs; test the output of `kustomize build` instead');
+      return [];
+    });
+  }
+
+  /** Renders an item of `helmCharts`. kustomize itself would download the chart into the repository. */
+  #inflate(fields: JsonMap, file: string, home: string): readonly Document[] {
+    const workspace = this.#workspace;
+    const directory = dirname(file);
+    const [name, version] = [textOf(fields['name']), String(fields['version'] ?? '')];
+    const release = textOf(fields['releaseName'] ?? 'release-name');
+    const namespace = textOf(fields['namespace'] ?? 'default');
+    const subject = {
+      ...workspace.subjectAt('Chart', file, textOf(fields['releaseName'] ?? name)),
+      namespace,
+    };
+    const known = `name version repo releaseName namespace valuesFile valuesInline valuesMerge additionalValuesFiles
+      includeCRDs skipHooks skipTests apiVersions debug`;
+    workspace.noteOtherFields(subject, '', fields, known);
+    return workspace.attempt(subject, () => {
+      const local = [join(home, `${name}-${version}`, name), join(home, name)].find(
+        (path) => toolFor(resolve(directory, path)) === 'helm',
+      );
+      const chart =
+        local === undefined
+          ? remoteChart(workspace, { name, version, url: textOf(fields['repo']) }, subject.location)
+          : { path: workspace.checkout.resolve(directory, local), isLocal: true };
+      const read = (path: unknown): string => workspace.read(directory, textOf(path)).toString();
+      const { valuesFile, valuesInline = {}, valuesMerge } = fields;
+      const values = [
+        valuesFile === undefined || valuesMerge === 'replace' ? '' : read(valuesFile),
+        JSON.stringify(valuesInline),
+      ];
+      if (valuesMerge === 'merge') values.reverse();
+      values.push(...listOf(fields['additionalValuesFiles']).map(read));
+      const flags = [
+        `--no-hooks=${fields['skipHooks'] === true}`,
+        `--skip-tests=${fields['skipTests'] === true}`,
+        `--include-crds=${fields['includeCRDs'] === true}`,
+        ...listOf(fields['apiVersions']).map((one) => `--api-versions=${textOf(one)}`),
+      ];
+      const location = `${workspace.shown(resolve(directory, textOf(valuesFile ?? file)))}:1`;
+      return renderChart(workspace, chart, { release, namespace, values, flags }, location);
+    });
+  }
+}

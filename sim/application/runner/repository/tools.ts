@@ -1,0 +1,87 @@
+/** Runs the user's `helm` and `kubectl` on temporary copies of their input, and caches the results. */
+
+import { spawnSync } from 'node:child_process';
+import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+
+import { hashOf } from '../../../runner/cache-files.ts';
+import { TestCache } from '../test-cache.ts';
+
+const outputBytesMax = 64 * 1024 ** 2;
+const toolMillisMax = 120_000;
+
+type Program = 'helm' | 'kubectl';
+
+/** The contents of files, by relative path. */
+export type Files = Map<string, Buffer | string>;
+
+/** A fault of the machine or the flags, which is not a gap of one part of the input. */
+export class SetupError extends Error {}
+
+export function run(program: Program, words: readonly string[], env = process.env): string {
+  const { error, status, stdout, stderr } = spawnSync(program, words, {
+    env,
+    encoding: 'utf8',
+    maxBuffer: outputBytesMax,
+    timeout: toolMillisMax,
+    stdio: ['ignore', 'pipe', 'pipe'],
+  });
+  if (error === undefined && status === 0) return stdout;
+  if ((error as NodeJS.ErrnoException | undefined)?.code === 'ENOENT')
+    throw new SetupError(`${program} is not on the PATH; install it`);
+  const cause = error?.message ?? stderr.replace(/^(Use --debug|# Warning).*$/gm, '').trim();
+  throw new Error(`\`${program} ${words[0]}\` failed: ${cause}`);
+}
+
+export function documentsOf(output: string): readonly string[] {
+  return output.split(/^---\r?\n/m).filter((text) => text.trim() !== '');
+}
+
+export class Tools {
+  readonly #cache: TestCache<unknown> | undefined;
+  readonly #versions = new Map<Program, string>();
+
+  constructor(cache: string | undefined) {
+    this.#cache = cache === undefined ? undefined : new TestCache(cache, 'renderings');
+  }
+
+  /** Calls `render` with a directory that has `files`, unless its result for them and `options` is cached. */
+  render<T>(program: Program, files: Files, options: unknown, render: (directory: string) => T): T {
+    if (this.#cache === undefined) return withFiles(files, render);
+    if (!this.#versions.has(program))
+      this.#versions.set(program, run(program, ['version', program === 'helm' ? '--short' : '--client']));
+    const input = [
+      this.#versions.get(program),
+      options,
+      [...files].map(([name, data]) => [name, hashOf(data)]),
+    ];
+    const stored = this.#cache.get(input);
+    if (stored !== undefined) return stored as T;
+    const result = withFiles(files, render);
+    this.#cache.set(input, result);
+    return result;
+  }
+
+  /** Removes the results that have been unused for longest. */
+  pruneCache(): void {
+    this.#cache?.prune();
+  }
+}
+
+function withFiles<T>(files: Files, use: (directory: string) => T): T {
+  const directory = realpathSync(mkdtempSync(join(tmpdir(), 'drydock-render-')));
+  try {
+    for (const [name, content] of files) {
+      const file = join(directory, join('/', name));
+      mkdirSync(dirname(file), { recursive: true });
+      writeFileSync(file, content);
+    }
+    return use(directory);
+  } catch (error) {
+    (error as Error).message = (error as Error).message.replaceAll(`${directory}/`, '');
+    throw error;
+  } finally {
+    rmSync(directory, { recursive: true, force: true });
+  }
+}

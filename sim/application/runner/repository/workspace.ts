@@ -1,0 +1,192 @@
+/**
+ * sim/application/runner/repository renders charts and kustomizations, and follows the objects of Flux and Argo CD that deploy them.
+ *
+ * 1. The tools get copies of checked files, so they cannot change the repository or run its plugins.
+ * 2. Only `helm pull` uses the network.
+ * 3. A part that cannot be rendered throws an Error, which `attempt` records as a gap.
+ */
+
+import { existsSync, readFileSync, statSync } from 'node:fs';
+import { basename, join, relative } from 'node:path';
+
+import { mapOf, type JsonMap } from '../../../../src/api/formats/json.ts';
+import { parseLocatedManifests } from '../../../../src/api/manifests/manifest.ts';
+import { readDocuments } from '../../../../src/api/yaml/document.ts';
+import type { YamlPath } from '../../../../src/api/yaml/node.ts';
+import { isDirectory } from '../../../../src/host/files/manifest-directory.ts';
+import type { Release, Unsimulated } from '../../../cluster/manifests/manifest.ts';
+import { repeatedKey, type ObjectNote } from '../../../cluster/manifests/notices.ts';
+import { Locator, type Document, type Tool } from '../../../cluster/manifests/rendering.ts';
+import { ChartStore } from './chart-store.ts';
+import { Checkout, entriesBelow } from './checkout.ts';
+import { SetupError, Tools } from './tools.ts';
+
+const fileBytesMax = 64 * 1024 ** 2;
+const reasonLengthMax = 1000;
+
+export const toolFiles = {
+  helm: ['Chart.yaml'],
+  kustomize: ['kustomization.yaml', 'kustomization.yml', 'Kustomization'],
+};
+
+/** Returns the tool that renders a directory, its Chart.yaml or kustomization.yaml, or a packaged chart. */
+export function toolFor(path: string): Tool | undefined {
+  if (!existsSync(path)) return undefined;
+  if (path.endsWith('.tgz')) return 'helm';
+  return (['helm', 'kustomize'] as const).find((tool) =>
+    toolFiles[tool].some((file) => basename(path) === file || existsSync(join(path, file))),
+  );
+}
+
+/** Lists the manifest files, charts and kustomizations below a directory, and optionally those nested in a kustomization. */
+export function partsBelow(directory: string, withNested = false): readonly string[] {
+  const isVisible = (path: string): boolean => !basename(path).startsWith('.');
+  const below = (enters: (tool: Tool | undefined) => boolean) =>
+    entriesBelow(directory, (path) => isVisible(path) && enters(toolFor(path))).filter(isVisible);
+  const outer = below((tool) => tool === undefined);
+  const nested = withNested ? below((tool) => tool !== 'helm').filter(isDirectory) : [];
+  return [...new Set([...outer, ...nested])].filter((path) =>
+    isDirectory(path) ? toolFor(path) !== undefined : /\.(?:ya?ml|json)$/i.test(path),
+  );
+}
+
+/** Parses a file of settings. As in the tools, the last value of a repeated key wins. */
+export function parseMaps(text: string, name: string): readonly JsonMap[] {
+  const read = readDocuments(text, 'kubernetes', { onDuplicate: () => undefined });
+  if (!read.ok) throw new Error(`${name}:${read.error.line}: ${read.error.message}`);
+  return read.value.map(({ value }) => mapOf(value));
+}
+
+export interface HostOptions {
+  readonly pullCharts?: boolean | undefined;
+  readonly cache?: string | undefined;
+}
+
+/** The state of rendering one input. */
+export class Workspace {
+  readonly checkout: Checkout;
+  readonly tools: Tools;
+  readonly charts: ChartStore;
+  readonly follows: boolean;
+  readonly sources: Record<string, string> = {};
+  readonly unsimulated: Unsimulated[] = [];
+  readonly notes: ObjectNote[] = [];
+  readonly notices = new Set<string>();
+  /** The real paths of the files, charts and kustomizations that have been rendered. */
+  used = new Set<string>();
+  /** Returns the name of a real path in messages. */
+  readonly shown: (path: string) => string;
+  readonly #locator = new Locator(this.sources);
+
+  /** `input` is the real path of what the user calls `name`. */
+  constructor(
+    input: string,
+    name: string,
+    options: HostOptions & { readonly charts: string | undefined; readonly follows: boolean },
+  ) {
+    this.checkout = new Checkout(input);
+    this.tools = new Tools(options.cache);
+    this.charts = new ChartStore(options.charts, options.pullCharts === true);
+    this.follows = options.follows;
+    this.shown = (path) => join(name, relative(input, path));
+  }
+
+  read(directory: string, name: string): Buffer {
+    const path = this.checkout.resolve(directory, name);
+    if (statSync(path).size > fileBytesMax)
+      throw new Error(`${name} is larger than ${fileBytesMax / 1024 ** 2} MiB`);
+    this.used.add(path);
+    return readFileSync(path);
+  }
+
+  /** Returns the objects of a file that was found in a directory, where it may have another purpose. */
+  readManifests(path: string): readonly Document[] {
+    const file = this.shown(path);
+    return this.attempt(this.subjectAt('File', path), () => {
+      const text = this.read('/', path).toString();
+      const parsed = parseLocatedManifests(text, file, (at) => this.notices.add(repeatedKey(at)));
+      if (!parsed.ok && /^(?:kind|\s*"kind"):/m.test(text)) throw new Error(parsed.error);
+      if (!parsed.ok) this.notices.add(`${file}: the file is skipped, because it has no Kubernetes objects`);
+      else this.sources[file] = text;
+      return parsed.ok ? parsed.value.map(({ object }) => ({ object, file })) : [];
+    });
+  }
+
+  /** Returns the directory or file that a source names. Without `url`, the source is this repository. */
+  sourcePath(subject: Release, url: string | undefined, revision: string, path: string): string {
+    if (url !== undefined && !this.isOwn(subject, url, path))
+      throw new Error(
+        `its path ${path || '.'} is in another repository or branch, ${withoutUser(url)}; test it there, or add that URL as a Git remote if it is this one`,
+      );
+    if (!/^(?:refs\/heads\/)?(?:HEAD|main|master|)$/.test(revision)) {
+      if (join('/', path) === '/')
+        throw new Error(`it deploys the whole revision ${revision}; check that out and test it`);
+      this.note(subject, `is read from the files as checked out, instead of the revision ${revision}`);
+    }
+    return this.checkout.resolve(this.checkout.rootFor(path), join('.', path));
+  }
+
+  isOwn(subject: Release, url: string, path: string): boolean {
+    const identity = this.checkout.identify(url, path);
+    if (identity === 'assumed')
+      this.note(subject, `names ${withoutUser(url)}, which is assumed to be this repository`);
+    return identity !== 'other';
+  }
+
+  locate(document: Document, path: YamlPath): string {
+    return this.#locator.locate(document, path);
+  }
+
+  subjectOf(document: Document, path: YamlPath = []): Release {
+    const { kind, metadata } = document.object;
+    const [namespace, name] = [
+      String(metadata.namespace ?? 'default'),
+      String(metadata.name ?? metadata.generateName),
+    ];
+    return { kind, namespace, name, location: this.locate(document, path) };
+  }
+
+  subjectAt(kind: string, path: string, name = this.shown(path)): Release {
+    const own = Object.values(toolFiles)
+      .flat()
+      .find((file) => existsSync(join(path, file)));
+    return { kind, namespace: 'default', name, location: `${this.shown(join(path, own ?? ''))}:1` };
+  }
+
+  note({ kind, name, location }: Release, text: string, type: ObjectNote['type'] = 'stand-in'): void {
+    this.notes.push({ type, object: `${kind} ${name}`, location, text });
+  }
+
+  /** Reports the fields that are not among the words of `known`. */
+  noteOtherFields(subject: Release, prefix: string, fields: unknown, known: string): void {
+    const others = Object.keys(mapOf(fields)).filter((key) => !known.split(/\s+/).includes(key));
+    if (others.length > 0)
+      this.note(
+        subject,
+        `has fields that are not followed: ${others.map((key) => prefix + key).join(', ')}`,
+        'adapted',
+      );
+  }
+
+  gap(subject: Release, cause: string, deploysPods = true): void {
+    const line = cause.replaceAll(/\s+/g, ' ');
+    // The tools print the root cause last.
+    const half = reasonLengthMax / 2;
+    const reason = line.length > reasonLengthMax ? `${line.slice(0, half)} … ${line.slice(-half)}` : line;
+    this.unsimulated.push({ ...subject, reason, deploysPods });
+  }
+
+  attempt<T>(subject: Release, render: () => readonly T[]): readonly T[] {
+    try {
+      return render();
+    } catch (error) {
+      if (error instanceof SetupError || !this.follows) throw error;
+      this.gap(subject, (error as Error).message);
+      return [];
+    }
+  }
+}
+
+function withoutUser(url: string): string {
+  return url.replace(/\/\/[^/]*@/, '//');
+}
