@@ -73,6 +73,7 @@ const allowedImports: Readonly<Record<string, readonly string[]>> = {
 const layersOfDirectories = [
   ['sim/application/runner/', 'sim/runner'],
   ['sim/application/', 'sim/search'],
+  ['sim/manifests/', 'sim/cluster'],
 ];
 
 /** The layers that may use Node.js, the browser and any package directly. */
@@ -126,7 +127,7 @@ const banned: readonly (readonly [RegExp, string])[] = [
 
 /** The code that reads users' objects. A search of their text also matches keys, comments and other fields. */
 const readsUserObjects =
-  /^sim\/(?:application(?!\/runner)|checks\/(?:availability|operations)|cluster\/(?:manifests|dumps|admin|traffic|containers))\//;
+  /^sim\/(?:application(?!\/runner)|checks\/(?:availability|operations)|manifests|cluster\/(?:admin|traffic|containers))\//;
 const search = String.raw`\s*\.(?:includes|indexOf|match|matchAll|search)\(`;
 const textSearches = [
   String.raw`JSON\.stringify\((?:[^()]|\([^()]*\))*\)${search}`,
@@ -247,7 +248,7 @@ describe('the checks', () => {
     ['sim/application/a.ts', "JSON.stringify(specOf(pod)).includes('zone');"],
     ['sim/application/a.ts', '/zone/.test(\nJSON.stringify(pod));'],
     ['sim/application/a.ts', "finding.message.includes('cpu=');"],
-    ['sim/cluster/manifests/a.ts', "const text = JSON.stringify(pod);\ntext.includes('zone');"],
+    ['sim/manifests/a.ts', "const text = JSON.stringify(pod);\ntext.includes('zone');"],
     ['sim/checks/availability/a.ts', '/quota: (.+)/.exec(warning.message);'],
     ['sim/checks/availability/a.ts', "message.split('preemption:');"],
     ['sim/cluster/traffic/a.ts', 'names.test(text + JSON.stringify(selector));'],

@@ -6,7 +6,7 @@ import type { Application } from './application.ts';
 import { stepsOf } from './trial-steps.ts';
 import { isOutageUnavoidable, stopsAllPods, trialOf, trialText, type Trial } from './trials.ts';
 import { durationMillis } from '../cluster/input/schema.ts';
-import { helmTimeoutMillis } from '../cluster/manifests/helm.ts';
+import { helmTimeoutMillis } from '../manifests/helm.ts';
 
 /** The name of the final expectation. */
 export const recoveryName = 'recovery';

@@ -7,7 +7,7 @@ import type { FailoverProfile } from '../../src/cluster/timing.ts';
 import type { ControlPlane } from '../cluster/lean-member.ts';
 import type { Behaviour } from '../cluster/containers/behaviour.ts';
 import type { ServiceTarget } from '../checks/availability/service-workload.ts';
-import type { RawObject } from '../cluster/manifests/object-catalog.ts';
+import type { RawObject } from '../manifests/object-catalog.ts';
 import type { Taint } from '../../src/api/types/node.ts';
 import type { Exposure } from './exposure.ts';
 

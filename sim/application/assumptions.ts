@@ -2,9 +2,9 @@
 
 import { mapOf } from '../../src/api/formats/json.ts';
 import { matchesLabelSelector } from '../../src/api/meta/selector.ts';
-import { namespaceOf, type Manifest } from '../cluster/manifests/manifest.ts';
+import { namespaceOf, type Manifest } from '../manifests/manifest.ts';
 import { managedTimes } from '../cluster/cloud/cloud.ts';
-import { specOf, type Workload } from '../cluster/manifests/workloads.ts';
+import { specOf, type Workload } from '../manifests/workloads.ts';
 import { reclaimDefaults } from '../scenario/actions/reclaim.ts';
 import type { Application, FaultKind } from './application.ts';
 import { needsOwnNode, type ClusterOverrides } from './fit-cluster.ts';

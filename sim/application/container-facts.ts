@@ -8,9 +8,9 @@ import { findBehaviour, workloadId, type Behaviour, type PodLike } from '../clus
 import { settingsOf, type Setting } from '../cluster/containers/container-settings.ts';
 import { selects } from '../cluster/containers/pod-ports.ts';
 import { lastChangeMillisOf } from '../cluster/containers/run-plan.ts';
-import { decode } from '../cluster/manifests/decode.ts';
-import { namespaceOf, type Manifest } from '../cluster/manifests/manifest.ts';
-import type { Workload } from '../cluster/manifests/workloads.ts';
+import { decode } from '../manifests/decode.ts';
+import { namespaceOf, type Manifest } from '../manifests/manifest.ts';
+import type { Workload } from '../manifests/workloads.ts';
 import { findReferences, type Reference } from '../cluster/traffic/dependencies.ts';
 import { findLocalReferences } from '../cluster/traffic/local-calls.ts';
 import { resolveCalls, type Calls, type References } from '../cluster/traffic/resolve-calls.ts';

@@ -1,5 +1,5 @@
 import type { Node } from '../../src/api/types/node.ts';
-import type { Manifest } from '../cluster/manifests/manifest.ts';
+import type { Manifest } from '../manifests/manifest.ts';
 import { templateOfNode, zoneLabel } from '../cluster/node-groups.ts';
 import type { NodeGroup } from './application.ts';
 

@@ -7,9 +7,9 @@ import { podTotals } from '../../src/api/pods/totals.ts';
 import type { PodSpec } from '../../src/api/types/pod.ts';
 import { zoneLabel } from '../cluster/node-groups.ts';
 import type { NodeGroup } from './application.ts';
-import type { Workload } from '../cluster/manifests/workloads.ts';
+import type { Workload } from '../manifests/workloads.ts';
 import type { PersistentVolume, StorageClass } from '../../src/api/types/storage.ts';
-import type { Manifest } from '../cluster/manifests/manifest.ts';
+import type { Manifest } from '../manifests/manifest.ts';
 import { exclusiveKeysOf } from './replacement-limits.ts';
 import { capacityTypesFor } from './spot-pools.ts';
 

@@ -8,7 +8,7 @@ import { objectSchema, formatPath } from '../cluster/input/schema.ts';
 import { scopeOf } from '../cluster/input/scenario-scope.ts';
 import { compileSchema, schemaErrors } from '../scenario/schema-errors.ts';
 import type { Behaviour } from '../cluster/containers/behaviour.ts';
-import type { ObjectCatalog } from '../cluster/manifests/object-catalog.ts';
+import type { ObjectCatalog } from '../manifests/object-catalog.ts';
 
 /**
  * Parses a list of behaviours, which may be under the key `behaviours` as in a scenario. Each error has the file

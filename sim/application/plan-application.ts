@@ -2,10 +2,10 @@ import { equalJson, mapOf } from '../../src/api/formats/json.ts';
 import { suggestion } from '../../src/base/nearest.ts';
 import { err, ok, type Result } from '../../src/base/result.ts';
 import { targetLabel } from '../checks/availability/service-workload.ts';
-import { fieldAt } from '../cluster/manifests/fields.ts';
-import { identityOf, namespaceOf, type Manifest } from '../cluster/manifests/manifest.ts';
-import type { ObjectCatalog, RawObject } from '../cluster/manifests/object-catalog.ts';
-import { stringsIn } from '../cluster/manifests/placeholders.ts';
+import { fieldAt } from '../manifests/fields.ts';
+import { identityOf, namespaceOf, type Manifest } from '../manifests/manifest.ts';
+import type { ObjectCatalog, RawObject } from '../manifests/object-catalog.ts';
+import { stringsIn } from '../manifests/placeholders.ts';
 import { portsOf } from '../cluster/traffic/request-failures.ts';
 import type { Application, TestSettings } from './application.ts';
 import { fitCluster, type ClusterOverrides } from './fit-cluster.ts';
@@ -14,7 +14,7 @@ import { inputCauses } from './input-checks/input-causes.ts';
 import { isNamed, selectServices, type UntestedService } from './select-services.ts';
 import { roleAssumptions, withRoles } from './service-roles.ts';
 import { standInsFor } from './stand-ins.ts';
-import { specOf, workloadsOf, type Workload } from '../cluster/manifests/workloads.ts';
+import { specOf, workloadsOf, type Workload } from '../manifests/workloads.ts';
 import {
   assumptionsOf,
   budgetAssumptions,
@@ -23,7 +23,7 @@ import {
   type SkippedFault,
 } from './assumptions.ts';
 import { exposureOf, manualJobsOf } from './exposure.ts';
-import type { ObjectNote } from '../cluster/manifests/notices.ts';
+import type { ObjectNote } from '../manifests/notices.ts';
 import { exportedNodeGroups } from './exported-nodes.ts';
 import type { Cause } from '../cluster/service-report.ts';
 import { containerFactsOf, type ContainerFacts } from './container-facts.ts';

@@ -10,9 +10,9 @@ import {
   type ServiceTarget,
 } from '../checks/availability/service-workload.ts';
 import { fitsPod, selects } from '../cluster/containers/pod-ports.ts';
-import type { Manifest } from '../cluster/manifests/manifest.ts';
-import { podTemplateOf } from '../cluster/manifests/pod-templates.ts';
-import { specOf, type Workload } from '../cluster/manifests/workloads.ts';
+import type { Manifest } from '../manifests/manifest.ts';
+import { podTemplateOf } from '../manifests/pod-templates.ts';
+import { specOf, type Workload } from '../manifests/workloads.ts';
 import { serviceKey } from '../cluster/traffic/endpoint-index.ts';
 import type { TestSettings } from './application.ts';
 import { servicesIn, type ContainerFacts } from './container-facts.ts';

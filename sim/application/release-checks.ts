@@ -2,14 +2,14 @@
 
 import { subjectOf } from '../checks/operations/damage.ts';
 import { selects } from '../cluster/containers/pod-ports.ts';
-import { hookEventsOf } from '../cluster/manifests/helm.ts';
-import { identityOf, namespaceOf, titleOf, type Manifest } from '../cluster/manifests/manifest.ts';
-import { awaits, hasHealth, stageText, isSameRelease } from '../cluster/manifests/releases.ts';
+import { hookEventsOf } from '../manifests/helm.ts';
+import { identityOf, namespaceOf, titleOf, type Manifest } from '../manifests/manifest.ts';
+import { awaits, hasHealth, stageText, isSameRelease } from '../manifests/releases.ts';
 import type { Cause } from '../cluster/service-report.ts';
 import { servicesIn, type ContainerFacts } from './container-facts.ts';
-import { fieldAt } from '../cluster/manifests/fields.ts';
-import { referencesIn } from '../cluster/manifests/placeholders.ts';
-import type { Workload } from '../cluster/manifests/workloads.ts';
+import { fieldAt } from '../manifests/fields.ts';
+import { referencesIn } from '../manifests/placeholders.ts';
+import type { Workload } from '../manifests/workloads.ts';
 
 export function* helmConflicts(manifests: readonly Manifest[], old: readonly Manifest[]): Iterable<Cause> {
   for (const manifest of manifests.filter(

@@ -3,7 +3,7 @@
 import type { PodSpec } from '../../src/api/types/pod.ts';
 import { minTolerationMillis } from '../../src/controllers/nodes/tolerations.ts';
 import { tolerationMillisDefault } from '../checks/availability/pod-obstacle.ts';
-import type { Workload } from '../cluster/manifests/workloads.ts';
+import type { Workload } from '../manifests/workloads.ts';
 
 const unreachable = { key: 'node.kubernetes.io/unreachable', effect: 'NoExecute' } as const;
 

@@ -6,11 +6,11 @@ import {
   testedPort,
   type ServiceTarget,
 } from '../checks/availability/service-workload.ts';
-import { decode } from '../cluster/manifests/decode.ts';
-import type { Manifest } from '../cluster/manifests/manifest.ts';
-import type { Workload } from '../cluster/manifests/workloads.ts';
-import { mayRunPods } from '../cluster/manifests/add-ons.ts';
-import { isGatewayObject } from '../cluster/manifests/gateway-api.ts';
+import { decode } from '../manifests/decode.ts';
+import type { Manifest } from '../manifests/manifest.ts';
+import type { Workload } from '../manifests/workloads.ts';
+import { mayRunPods } from '../manifests/add-ons.ts';
+import { isGatewayObject } from '../manifests/gateway-api.ts';
 import { intendedWorkload, selectsWorkload } from './input-checks/selectors.ts';
 
 export interface UntestedService {

@@ -2,8 +2,8 @@
 
 import { matchesLabelSelector, type Labels } from '../../src/api/meta/selector.ts';
 import { targetLabel, type ServiceTarget } from '../checks/availability/service-workload.ts';
-import type { Manifest } from '../cluster/manifests/manifest.ts';
-import type { Workload } from '../cluster/manifests/workloads.ts';
+import type { Manifest } from '../manifests/manifest.ts';
+import type { Workload } from '../manifests/workloads.ts';
 import { serviceKey } from '../cluster/traffic/endpoint-index.ts';
 import type { Assumption } from './assumptions.ts';
 import { servicesIn } from './container-facts.ts';

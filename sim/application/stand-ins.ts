@@ -4,11 +4,11 @@ import { storageClassOf } from '../../src/api/kinds/volumes.ts';
 import { listOf, mapOf } from '../../src/api/formats/json.ts';
 import type { ApiObject, NewObject } from '../../src/api/types/meta.ts';
 import { classFieldsFor } from '../cluster/cloud/storage-classes.ts';
-import { fieldAt } from '../cluster/manifests/fields.ts';
-import type { Manifest } from '../cluster/manifests/manifest.ts';
-import { podTemplateOf } from '../cluster/manifests/pod-templates.ts';
-import type { Workload } from '../cluster/manifests/workloads.ts';
-import type { ObjectNote } from '../cluster/manifests/notices.ts';
+import { fieldAt } from '../manifests/fields.ts';
+import type { Manifest } from '../manifests/manifest.ts';
+import { podTemplateOf } from '../manifests/pod-templates.ts';
+import type { Workload } from '../manifests/workloads.ts';
+import type { ObjectNote } from '../manifests/notices.ts';
 import { stringsAt } from './groups/parts.ts';
 
 export interface StandIn {

@@ -2,8 +2,8 @@
 
 import { listOf, mapOf, textOf } from '../../src/api/formats/json.ts';
 import { targetLabel, type ServiceTarget } from '../checks/availability/service-workload.ts';
-import type { Manifest } from '../cluster/manifests/manifest.ts';
-import { specOf } from '../cluster/manifests/workloads.ts';
+import type { Manifest } from '../manifests/manifest.ts';
+import { specOf } from '../manifests/workloads.ts';
 import { serviceKey } from '../cluster/traffic/endpoint-index.ts';
 import type { Assumption } from './assumptions.ts';
 import { servicesIn, type ContainerFacts } from './container-facts.ts';

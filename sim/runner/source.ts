@@ -2,7 +2,7 @@ import { existsSync, statSync } from 'node:fs';
 import { dirname, isAbsolute, relative, resolve } from 'node:path';
 
 import { quoteArgument } from '../../src/host/command-line.ts';
-import type { FileReference } from '../cluster/manifests/object-catalog.ts';
+import type { FileReference } from '../manifests/object-catalog.ts';
 import type { ComponentScenario } from '../component/component-scenario.ts';
 import { generateComponentScenario } from '../component/generate.ts';
 import { parseComponentScenario } from '../component/parse-scenario.ts';

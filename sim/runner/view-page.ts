@@ -6,7 +6,7 @@ import { formatYaml } from '../../src/api/yaml/format.ts';
 import { UserError } from '../../src/base/user-error.ts';
 import { packageDirectory } from '../../src/host/program.ts';
 import type { PageData, Recording } from '../scenario/recording/recording.ts';
-import { readKeyOf, type ReadFile } from '../cluster/manifests/read-files.ts';
+import { readKeyOf, type ReadFile } from '../manifests/read-files.ts';
 import { parseScenario } from '../scenario/parse-scenario.ts';
 import { recordSimulation } from '../scenario/simulation.ts';
 import { scenarioText } from '../search/swarm/generate-scenario.ts';

@@ -17,8 +17,8 @@ import { readGuests, validateGuests, type PrepareGuest } from '../cluster/guests
 import { validateWorkloads } from './workloads/registry.ts';
 import { scopeOf } from '../cluster/input/scenario-scope.ts';
 import type { RawScenario } from './raw-scenario.ts';
-import { ObjectCatalog } from '../cluster/manifests/object-catalog.ts';
-import type { ManifestFiles, ReadFile } from '../cluster/manifests/read-files.ts';
+import { ObjectCatalog } from '../manifests/object-catalog.ts';
+import type { ManifestFiles, ReadFile } from '../manifests/read-files.ts';
 import { ineffectiveSettings } from './ineffective-settings.ts';
 import { leanNotice, validateLeanControlPlane } from './lean-control-plane.ts';
 import { readNodeGroups, readServerZones } from './read-hosts.ts';
@@ -39,8 +39,8 @@ import { storeOptionsOf, type RawCluster } from './cluster-settings.ts';
 import { readApiCapacity, readLeaderElection } from './read-control-plane.ts';
 import { validateApiLoads } from './validate-api-loads.ts';
 import { readDumpedCluster, type DumpedCluster } from './dump/read-dumped-cluster.ts';
-import type { Manifest } from '../cluster/manifests/manifest.ts';
-import { noticeOf } from '../cluster/manifests/releases.ts';
+import type { Manifest } from '../manifests/manifest.ts';
+import { noticeOf } from '../manifests/releases.ts';
 import { idleText } from '../cluster/chaos/chaos-plan.ts';
 
 export interface ParsedScenario extends Scenario {

@@ -1,7 +1,7 @@
 import type { RawExpectations } from './read-expectations.ts';
 import type { Behaviour } from '../cluster/containers/behaviour.ts';
 import type { RawGuest } from '../cluster/guests/guest-spec.ts';
-import type { RawObject } from '../cluster/manifests/object-catalog.ts';
+import type { RawObject } from '../manifests/object-catalog.ts';
 import type { Workloads } from './workloads/registry.ts';
 import type { RawStep } from './read-timeline.ts';
 import type { Mode } from './scenario.ts';

@@ -12,7 +12,7 @@ import type { StoreSettings } from '../cluster/store-hosts.ts';
 import type { GuestSpec } from '../cluster/guests/guest.ts';
 import type { Checker } from '../cluster/observations.ts';
 import type { Extensions } from './extensions/extensions.ts';
-import type { Manifest } from '../cluster/manifests/manifest.ts';
+import type { Manifest } from '../manifests/manifest.ts';
 import type { Workloads } from './workloads/registry.ts';
 import type { ScenarioPolicy } from './scenario-policy.ts';
 import type { Provider } from '../cluster/cloud/cloud.ts';

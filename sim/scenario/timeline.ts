@@ -8,7 +8,7 @@ import { roleText, type HostSelector, type Role, leaseRoles } from '../cluster/r
 import type { FaultTarget, TargetHost } from '../engine/fault-target.ts';
 import { stepRandom } from '../cluster/input/ranges.ts';
 import type { ClusterState } from '../cluster/cluster-state.ts';
-import { podTemplateOf } from '../cluster/manifests/pod-templates.ts';
+import { podTemplateOf } from '../manifests/pod-templates.ts';
 import { deployReleases } from '../cluster/admin/deploy-releases.ts';
 import { OperationQueue } from '../cluster/admin/operation-queue.ts';
 import { sampleOf } from '../cluster/admin/pod-selection.ts';

@@ -1,7 +1,7 @@
 import { parseYaml } from '../../src/api/yaml/document.ts';
 import { formatYaml } from '../../src/api/yaml/format.ts';
 import { linkExtension } from '../scenario/extensions/extensions.ts';
-import { readKeyOf, type ReadFile } from '../cluster/manifests/read-files.ts';
+import { readKeyOf, type ReadFile } from '../manifests/read-files.ts';
 import { parseScenario } from '../scenario/parse-scenario.ts';
 import { linkScenarioPolicy } from '../scenario/scenario-policy.ts';
 import { recordSimulation } from '../scenario/simulation.ts';

@@ -6,7 +6,7 @@ import { junitText } from '../../sim/application/junit.ts';
 import { planApplication, type TestPlan } from '../../sim/application/plan-application.ts';
 import { TestSummary, type TestReport } from '../../sim/application/test-report.ts';
 import type { Outage, ServiceReport } from '../../sim/cluster/service-report.ts';
-import { ObjectCatalog, type RawObject } from '../../sim/cluster/manifests/object-catalog.ts';
+import { ObjectCatalog, type RawObject } from '../../sim/manifests/object-catalog.ts';
 import { renderTest } from '../../sim/application/runner/application-text.ts';
 import { loadScenario } from '../../sim/runner/source.ts';
 import {

@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 
-import { ObjectCatalog } from '../../sim/cluster/manifests/object-catalog.ts';
-import { templateLocation } from '../../sim/cluster/manifests/template-location.ts';
+import { ObjectCatalog } from '../../sim/manifests/object-catalog.ts';
+import { templateLocation } from '../../sim/manifests/template-location.ts';
 import { renderTest } from '../../sim/application/runner/application-text.ts';
 import { faultKinds } from '../../sim/application/application.ts';
 import { baselineText, parseBaseline } from '../../sim/application/findings/baseline.ts';

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 
-import { ObjectCatalog } from '../../sim/cluster/manifests/object-catalog.ts';
+import { ObjectCatalog } from '../../sim/manifests/object-catalog.ts';
 
 const object = (apiVersion: string, kind: string, name: string, others = {}) => ({
   apiVersion,

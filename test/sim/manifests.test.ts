@@ -5,9 +5,9 @@ import { gzipSync } from 'node:zlib';
 import { describe, expect, it, onTestFinished } from 'vitest';
 
 import { defaultClassesFor } from '../../sim/cluster/cloud/storage-classes.ts';
-import { titleOf } from '../../sim/cluster/manifests/manifest.ts';
-import { ObjectCatalog } from '../../sim/cluster/manifests/object-catalog.ts';
-import type { ReadFile } from '../../sim/cluster/manifests/read-files.ts';
+import { titleOf } from '../../sim/manifests/manifest.ts';
+import { ObjectCatalog } from '../../sim/manifests/object-catalog.ts';
+import type { ReadFile } from '../../sim/manifests/read-files.ts';
 import { fileReader } from '../../sim/application/runner/manifest-files.ts';
 import { rebaseManifests } from '../../sim/runner/source.ts';
 import { parseScenario } from '../../sim/scenario/parse-scenario.ts';

@@ -2,7 +2,7 @@ import { symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 
-import { workloadsOf } from '../../sim/cluster/manifests/workloads.ts';
+import { workloadsOf } from '../../sim/manifests/workloads.ts';
 import { matchesGlob } from '../../sim/application/runner/repository/checkout.ts';
 import { inOrder } from '../../sim/application/runner/repository/release-order.ts';
 import { substitute } from '../../sim/application/runner/repository/substitute.ts';

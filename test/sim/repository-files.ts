@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path';
 import { onTestFinished } from 'vitest';
 
 import { formatYaml } from '../../src/api/yaml/format.ts';
-import { ObjectCatalog } from '../../sim/cluster/manifests/object-catalog.ts';
+import { ObjectCatalog } from '../../sim/manifests/object-catalog.ts';
 import { fileReader } from '../../sim/application/runner/manifest-files.ts';
 
 export const object = (apiVersion, kind, name, fields = {}, annotations = undefined) => ({

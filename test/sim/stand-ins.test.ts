@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 
-import { titleOf } from '../../sim/cluster/manifests/manifest.ts';
-import { ObjectCatalog } from '../../sim/cluster/manifests/object-catalog.ts';
+import { titleOf } from '../../sim/manifests/manifest.ts';
+import { ObjectCatalog } from '../../sim/manifests/object-catalog.ts';
 import { exportedNodeGroups } from '../../sim/application/exported-nodes.ts';
 import { planApplication } from '../../sim/application/plan-application.ts';
 import { parseCluster, parseSettings } from '../../src/cli/commands/sim/test-options.ts';

@@ -1,6 +1,6 @@
 import { storeCheckers, type CheckerName } from '../../../sim/checks/checkers/registry.ts';
 import type { RawScenario } from '../../../sim/scenario/raw-scenario.ts';
-import type { RawObject } from '../../../sim/cluster/manifests/object-catalog.ts';
+import type { RawObject } from '../../../sim/manifests/object-catalog.ts';
 
 /** Checkers for the cluster layers above the store. */
 const clusterCheckers: readonly CheckerName[] = [

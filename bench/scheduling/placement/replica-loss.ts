@@ -1,4 +1,4 @@
-import { ownerKinds } from '../../../sim/cluster/dumps/scheduler-inputs.ts';
+import { ownerKinds } from '../../../sim/manifests/dumps/scheduler-inputs.ts';
 import type { PodShape } from '../../../src/scheduler/state/pod-view.ts';
 import { addCount, type Gauge, type Meter, type MeterContext } from './meter.ts';
 

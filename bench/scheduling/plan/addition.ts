@@ -1,14 +1,14 @@
 /** Adds the applications of manifests to a cluster, and finds how many of their replicas fit. */
 
-import { ClusterDump } from '../../../sim/cluster/dumps/cluster-dump.ts';
-import { isWorkload, podsOfWorkload, type Workload } from '../../../sim/cluster/dumps/pods.ts';
+import { ClusterDump } from '../../../sim/manifests/dumps/cluster-dump.ts';
+import { isWorkload, podsOfWorkload, type Workload } from '../../../sim/manifests/dumps/pods.ts';
 import { defaultClassOf } from '../../../src/api/meta/default-class.ts';
 import type { ApiObject } from '../../../src/api/types/meta.ts';
 import type { Pod } from '../../../src/api/types/pod.ts';
 import type { PersistentVolumeClaim } from '../../../src/api/types/storage.ts';
 import { usageError } from '../../../src/host/options.ts';
 import { readClusterDump } from '../traces/dump.ts';
-import { applicationName, findApplication } from '../../../sim/cluster/dumps/applications.ts';
+import { applicationName, findApplication } from '../../../sim/manifests/dumps/applications.ts';
 import type { Arrangement } from './arrange.ts';
 import { groupByApplication, type Inventory, type PlanPod } from './inventory.ts';
 import type { Placement } from './placement.ts';

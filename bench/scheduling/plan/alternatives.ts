@@ -1,6 +1,6 @@
 /** Turns the options of a plan into its rows, so that every input is checked before the first one is computed. */
 
-import type { ClusterDump } from '../../../sim/cluster/dumps/cluster-dump.ts';
+import type { ClusterDump } from '../../../sim/manifests/dumps/cluster-dump.ts';
 import { listOf } from '../../../src/base/text.ts';
 import { usageError } from '../../../src/host/options.ts';
 import { loadPolicy } from '../../../src/host/policies/load-policy.ts';

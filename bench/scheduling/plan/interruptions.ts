@@ -1,6 +1,6 @@
 /** Finds what a change stops or interrupts, even though nothing keeps its steps from finishing. */
 
-import { isNodePod } from '../../../sim/cluster/dumps/node-pods.ts';
+import { isNodePod } from '../../../sim/manifests/dumps/node-pods.ts';
 import { mapOf } from '../../../src/api/formats/json.ts';
 import type { ApiObject } from '../../../src/api/types/meta.ts';
 import type { Node } from '../../../src/api/types/node.ts';

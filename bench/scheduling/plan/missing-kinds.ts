@@ -1,4 +1,4 @@
-import { dumpedKinds, type ClusterDump } from '../../../sim/cluster/dumps/cluster-dump.ts';
+import { dumpedKinds, type ClusterDump } from '../../../sim/manifests/dumps/cluster-dump.ts';
 import type { PersistentVolume } from '../../../src/api/types/storage.ts';
 
 export function dumpCommand(names: readonly string[] = Object.values(dumpedKinds)): string {

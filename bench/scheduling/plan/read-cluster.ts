@@ -1,8 +1,8 @@
 /** Reads the objects that a plan starts from, out of files or from an API server. */
 
-import { applicationName, findApplication } from '../../../sim/cluster/dumps/applications.ts';
-import { ClusterDump, dumpedKinds, type DumpItem } from '../../../sim/cluster/dumps/cluster-dump.ts';
-import { podsOfWorkload, type Workload } from '../../../sim/cluster/dumps/pods.ts';
+import { applicationName, findApplication } from '../../../sim/manifests/dumps/applications.ts';
+import { ClusterDump, dumpedKinds, type DumpItem } from '../../../sim/manifests/dumps/cluster-dump.ts';
+import { podsOfWorkload, type Workload } from '../../../sim/manifests/dumps/pods.ts';
 import { apiVersionOf } from '../../../src/api/meta/resource.ts';
 import { builtinResources } from '../../../src/api/meta/resources.ts';
 import { isApiError } from '../../../src/api/meta/status.ts';

@@ -1,13 +1,13 @@
 /** Writes a row as a dump, for another plan and for `drydock sim test`. */
 
-import { dumpedKinds } from '../../../sim/cluster/dumps/cluster-dump.ts';
-import { isNodePod } from '../../../sim/cluster/dumps/node-pods.ts';
-import { planOnlyAnnotation } from '../../../sim/cluster/manifests/cluster-export.ts';
+import { dumpedKinds } from '../../../sim/manifests/dumps/cluster-dump.ts';
+import { isNodePod } from '../../../sim/manifests/dumps/node-pods.ts';
+import { planOnlyAnnotation } from '../../../sim/manifests/cluster-export.ts';
 import { isMap } from '../../../src/api/formats/json.ts';
 import type { ApiObject } from '../../../src/api/types/meta.ts';
 import type { Pod } from '../../../src/api/types/pod.ts';
 import { groupedBy } from '../../../src/base/lists.ts';
-import { findApplication } from '../../../sim/cluster/dumps/applications.ts';
+import { findApplication } from '../../../sim/manifests/dumps/applications.ts';
 import { withHealth } from './health.ts';
 import { protections } from './interruptions.ts';
 import type { Plan } from './plan.ts';

@@ -1,6 +1,6 @@
 /** A node's residents are its DaemonSet pods and static pods. They use its resources, but are not jobs. */
 
-import { podsOnNode } from '../../../sim/cluster/dumps/node-pods.ts';
+import { podsOnNode } from '../../../sim/manifests/dumps/node-pods.ts';
 import type { Node } from '../../../src/api/types/node.ts';
 import type { Pod } from '../../../src/api/types/pod.ts';
 import { listedAmounts, RunningTotal, type Amounts } from '../../../src/scheduler/state/amounts.ts';

@@ -1,4 +1,4 @@
-import type { NodePods } from '../../../sim/cluster/dumps/node-pods.ts';
+import type { NodePods } from '../../../sim/manifests/dumps/node-pods.ts';
 import type { Node } from '../../../src/api/types/node.ts';
 import type { Pod } from '../../../src/api/types/pod.ts';
 import type { PodDisruptionBudget } from '../../../src/api/types/policy.ts';

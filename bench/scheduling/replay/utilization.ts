@@ -1,4 +1,4 @@
-import { ownerKinds } from '../../../sim/cluster/dumps/scheduler-inputs.ts';
+import { ownerKinds } from '../../../sim/manifests/dumps/scheduler-inputs.ts';
 import { must } from '../../../src/base/assert.ts';
 import type { Node } from '../../../src/api/types/node.ts';
 import type { GivenRequests } from '../../../src/scheduler/jobs/queue-policy.ts';

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 
-import type { ClusterDump } from '../../../sim/cluster/dumps/cluster-dump.ts';
-import { readDumpFiles } from '../../../sim/cluster/dumps/dump-files.ts';
+import type { ClusterDump } from '../../../sim/manifests/dumps/cluster-dump.ts';
+import { readDumpFiles } from '../../../sim/manifests/dumps/dump-files.ts';
 import { isDirectory, manifestsBelow } from '../../../src/host/files/manifest-directory.ts';
 import { UserError } from '../../../src/base/user-error.ts';
 import { readPipedBytes } from './input/bytes.ts';

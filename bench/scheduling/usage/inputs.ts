@@ -1,6 +1,6 @@
 /** Reads the usage of pods from tables and dumps, and generates it. */
 
-import type { ClusterDump } from '../../../sim/cluster/dumps/cluster-dump.ts';
+import type { ClusterDump } from '../../../sim/manifests/dumps/cluster-dump.ts';
 import { listOf, mapOf } from '../../../src/api/formats/json.ts';
 import { parseQuantity, quantityMilliValue, quantityValue } from '../../../src/api/formats/quantity.ts';
 import type { ApiObject } from '../../../src/api/types/meta.ts';

@@ -3,7 +3,7 @@
 import { entryOf, hasTrait } from '../../cluster/causes/table.ts';
 import type { Dependency } from '../../cluster/containers/behaviour.ts';
 import { selects } from '../../cluster/containers/pod-ports.ts';
-import type { Workload } from '../../cluster/manifests/workloads.ts';
+import type { Workload } from '../../manifests/workloads.ts';
 import { servicesIn } from '../container-facts.ts';
 import { guessText, lineOf } from '../guesses/guess-text.ts';
 import type { Trait } from '../guesses/trait.ts';

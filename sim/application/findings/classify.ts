@@ -2,8 +2,8 @@
 
 import { lostRequestsOf } from '../../checks/availability/service-bounds.ts';
 import { hasTrait, type CauseName } from '../../cluster/causes/table.ts';
-import { titleOf } from '../../cluster/manifests/manifest.ts';
-import type { Workload } from '../../cluster/manifests/workloads.ts';
+import { titleOf } from '../../manifests/manifest.ts';
+import type { Workload } from '../../manifests/workloads.ts';
 import type { Diagnosis, Outage, ServiceReport } from '../../cluster/service-report.ts';
 import type { FaultKind } from '../application.ts';
 import { hasClaims } from '../assumptions.ts';

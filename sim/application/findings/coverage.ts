@@ -1,7 +1,7 @@
 /** Lists what a test assumed and what it did not test. */
 
 import { durationMillis } from '../../cluster/input/schema.ts';
-import type { ObjectNote } from '../../cluster/manifests/notices.ts';
+import type { ObjectNote } from '../../manifests/notices.ts';
 import { secondsText } from '../../engine/core/seconds-text.ts';
 import { startDefault } from '../application-scenario.ts';
 import type { FaultKind } from '../application.ts';

@@ -3,7 +3,7 @@
 import type { Details } from '../../cluster/causes/details.ts';
 import type { Basis } from '../../cluster/causes/entry.ts';
 import type { CauseName } from '../../cluster/causes/table.ts';
-import { namespaceOf, type Manifest } from '../../cluster/manifests/manifest.ts';
+import { namespaceOf, type Manifest } from '../../manifests/manifest.ts';
 import type { Culprit } from '../../cluster/service-report.ts';
 import type { Severity } from '../../search/fail-on.ts';
 import type { Origin } from '../trials.ts';

@@ -1,8 +1,8 @@
 import { listOf, mapOf } from '../../../src/api/formats/json.ts';
 import type { YamlPath } from '../../../src/api/yaml/node.ts';
 import { entryOf } from '../../cluster/causes/table.ts';
-import type { Manifest } from '../../cluster/manifests/manifest.ts';
-import { podTemplateOf, podTemplatePathOf } from '../../cluster/manifests/pod-templates.ts';
+import type { Manifest } from '../../manifests/manifest.ts';
+import { podTemplateOf, podTemplatePathOf } from '../../manifests/pod-templates.ts';
 import { isCulprit, type Finding } from './finding.ts';
 
 /** Returns the file and line of the field that a finding concerns, or of the nearest one that is written. */

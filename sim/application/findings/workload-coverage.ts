@@ -2,8 +2,8 @@
 
 import { workloadId } from '../../cluster/containers/behaviour.ts';
 import { selects } from '../../cluster/containers/pod-ports.ts';
-import { fieldAt } from '../../cluster/manifests/fields.ts';
-import { isTurnedOff, type Workload } from '../../cluster/manifests/workloads.ts';
+import { fieldAt } from '../../manifests/fields.ts';
+import { isTurnedOff, type Workload } from '../../manifests/workloads.ts';
 import { serviceKey } from '../../cluster/traffic/endpoint-index.ts';
 import type { FaultKind } from '../application.ts';
 import { servicesIn } from '../container-facts.ts';

@@ -1,7 +1,7 @@
 /** Places the objects that no workload uses. They may show a mistake, such as a selector that matches nothing. */
 
 import { mapOf } from '../../../src/api/formats/json.ts';
-import { stringsIn } from '../../cluster/manifests/placeholders.ts';
+import { stringsIn } from '../../manifests/placeholders.ts';
 import { isLongRunning } from '../findings/workload-coverage.ts';
 import { intendedWorkload } from '../input-checks/selectors.ts';
 import type { Link } from './links.ts';

@@ -1,8 +1,8 @@
 /** sim/application/groups splits an input into groups that are tested alone, and merges their reports. */
 
 import { groupedBy } from '../../../src/base/lists.ts';
-import { identityOf, namespaceOf, type Manifest } from '../../cluster/manifests/manifest.ts';
-import { workloadsOf, type Workload } from '../../cluster/manifests/workloads.ts';
+import { identityOf, namespaceOf, type Manifest } from '../../manifests/manifest.ts';
+import { workloadsOf, type Workload } from '../../manifests/workloads.ts';
 
 type Source = Manifest['object'];
 

@@ -3,8 +3,8 @@
 import type { Service } from '../../../src/api/types/service.ts';
 import { excessHeap } from '../../cluster/containers/infer-behaviour.ts';
 import { selects } from '../../cluster/containers/pod-ports.ts';
-import type { Manifest } from '../../cluster/manifests/manifest.ts';
-import type { Workload } from '../../cluster/manifests/workloads.ts';
+import type { Manifest } from '../../manifests/manifest.ts';
+import type { Workload } from '../../manifests/workloads.ts';
 import type { Cause, Explanation } from '../../cluster/service-report.ts';
 import { servicesIn, type ContainerFacts } from '../container-facts.ts';
 import { portClashOf, wrongProbePorts } from './ports.ts';

@@ -3,9 +3,9 @@
 import { formatYaml } from '../../../src/api/yaml/format.ts';
 import type { Behaviour, Dependency } from '../../cluster/containers/behaviour.ts';
 import { heapFillTime } from '../../cluster/containers/infer-behaviour.ts';
-import type { Workload } from '../../cluster/manifests/workloads.ts';
+import type { Workload } from '../../manifests/workloads.ts';
 import { guessesMax } from '../../cluster/traffic/resolve-calls.ts';
-import { placeholderValue } from '../../cluster/manifests/placeholders.ts';
+import { placeholderValue } from '../../manifests/placeholders.ts';
 import type { Assumption } from '../assumptions.ts';
 import type { ContainerFacts } from '../container-facts.ts';
 import { selectorOf, subjectOf, type Trait } from './trait.ts';

@@ -6,7 +6,7 @@ import { appliedEntries, workloadKeys, type Behaviour } from '../../cluster/cont
 import { daemonExit, excessHeap, promptExit } from '../../cluster/containers/infer-behaviour.ts';
 import { selects } from '../../cluster/containers/pod-ports.ts';
 import { repeatsReadinessProbe } from '../../cluster/containers/probe-targets.ts';
-import type { Manifest } from '../../cluster/manifests/manifest.ts';
+import type { Manifest } from '../../manifests/manifest.ts';
 import { serviceKey } from '../../cluster/traffic/endpoint-index.ts';
 import { guessDependencies } from '../../cluster/traffic/resolve-calls.ts';
 import type { TestSettings } from '../application.ts';

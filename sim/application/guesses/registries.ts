@@ -2,8 +2,8 @@
 
 import { listOf, mapOf } from '../../../src/api/formats/json.ts';
 import { dataIn } from '../../cluster/containers/container-settings.ts';
-import { namespaceOf, titleOf, type Manifest } from '../../cluster/manifests/manifest.ts';
-import { referencesIn } from '../../cluster/manifests/placeholders.ts';
+import { namespaceOf, titleOf, type Manifest } from '../../manifests/manifest.ts';
+import { referencesIn } from '../../manifests/placeholders.ts';
 import type { ContainerFacts } from '../container-facts.ts';
 
 function registryOf({ container }: ContainerFacts): string {

@@ -4,7 +4,7 @@ import { allContainers } from '../../../src/api/pods/all-containers.ts';
 import type { Service, ServicePort } from '../../../src/api/types/service.ts';
 import { workloadId, type Behaviour } from '../../cluster/containers/behaviour.ts';
 import { selects } from '../../cluster/containers/pod-ports.ts';
-import type { Workload } from '../../cluster/manifests/workloads.ts';
+import type { Workload } from '../../manifests/workloads.ts';
 
 type Statement = Pick<
   Behaviour,

@@ -1,7 +1,7 @@
 /** sim/application/input-checks has the findings that need the whole input, and no run. */
 
-import type { Manifest } from '../../cluster/manifests/manifest.ts';
-import { workloadsOf } from '../../cluster/manifests/workloads.ts';
+import type { Manifest } from '../../manifests/manifest.ts';
+import { workloadsOf } from '../../manifests/workloads.ts';
 import type { Cause } from '../../cluster/service-report.ts';
 import { regeneratedSecrets, repeatedKeys, waitsForDeletedJobs } from './deployments.ts';
 import { missingObjects } from './missing-objects.ts';

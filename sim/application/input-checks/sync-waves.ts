@@ -1,8 +1,8 @@
 import { subjectOf } from '../../checks/operations/damage.ts';
-import { namespaceOf, titleOf, type Manifest } from '../../cluster/manifests/manifest.ts';
-import { requirementsOf } from '../../cluster/manifests/placeholders.ts';
-import { awaits, stageText, isSameRelease } from '../../cluster/manifests/releases.ts';
-import type { Workload } from '../../cluster/manifests/workloads.ts';
+import { namespaceOf, titleOf, type Manifest } from '../../manifests/manifest.ts';
+import { requirementsOf } from '../../manifests/placeholders.ts';
+import { awaits, stageText, isSameRelease } from '../../manifests/releases.ts';
+import type { Workload } from '../../manifests/workloads.ts';
 import type { Cause } from '../../cluster/service-report.ts';
 import { isCulprit, type Finding } from '../findings/finding.ts';
 

@@ -2,7 +2,7 @@
 
 import { mapOf } from '../../../src/api/formats/json.ts';
 import type { DetailKey } from '../../cluster/causes/details.ts';
-import { fieldAt } from '../../cluster/manifests/fields.ts';
+import { fieldAt } from '../../manifests/fields.ts';
 import { append, itemsAt, open, type Fields } from './draft.ts';
 import { onlyIf, podPatch, type Patch, type Patches, type PodTarget } from './patch.ts';
 

@@ -1,8 +1,8 @@
 /** sim/application/remedies patches a copy of the user's objects, and tests the copy. */
 
 import { equalJson, isMap, listOf, mapOf, type JsonMap } from '../../../src/api/formats/json.ts';
-import { fieldAt } from '../../cluster/manifests/fields.ts';
-import type { RawObject } from '../../cluster/manifests/object-catalog.ts';
+import { fieldAt } from '../../manifests/fields.ts';
+import type { RawObject } from '../../manifests/object-catalog.ts';
 import type { Culprit } from '../../cluster/service-report.ts';
 
 /** A part of an object that may be modified. */

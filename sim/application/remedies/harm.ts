@@ -1,8 +1,8 @@
 /** Decides which remedies must not be offered, as patches or as advice, because no run would show their harm. */
 
-import { fieldAt } from '../../cluster/manifests/fields.ts';
-import { namespaceOf, titleOf } from '../../cluster/manifests/manifest.ts';
-import { specOf, type Workload } from '../../cluster/manifests/workloads.ts';
+import { fieldAt } from '../../manifests/fields.ts';
+import { namespaceOf, titleOf } from '../../manifests/manifest.ts';
+import { specOf, type Workload } from '../../manifests/workloads.ts';
 import { blamedWorkload } from '../findings/classify.ts';
 import type { Finding } from '../findings/finding.ts';
 import { singletonOf } from '../guesses/trait.ts';

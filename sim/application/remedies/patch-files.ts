@@ -2,8 +2,8 @@
 
 import { equalJson, isMap, mapOf, textOf, type JsonMap } from '../../../src/api/formats/json.ts';
 import { formatYaml } from '../../../src/api/yaml/format.ts';
-import { fieldAt } from '../../cluster/manifests/fields.ts';
-import { releaseAnnotation } from '../../cluster/manifests/manifest.ts';
+import { fieldAt } from '../../manifests/fields.ts';
+import { releaseAnnotation } from '../../manifests/manifest.ts';
 import type { Finding } from '../findings/finding.ts';
 import type { Change } from './draft.ts';
 

@@ -1,8 +1,8 @@
 import type { DetailKey, Details } from '../../cluster/causes/details.ts';
 import type { CauseEntry } from '../../cluster/causes/entry.ts';
 import type { CauseWith, RequiredDetail } from '../../cluster/causes/table.ts';
-import type { Workload } from '../../cluster/manifests/workloads.ts';
-import { podTemplatePathOf } from '../../cluster/manifests/pod-templates.ts';
+import type { Workload } from '../../manifests/workloads.ts';
+import { podTemplatePathOf } from '../../manifests/pod-templates.ts';
 import { culpritLabel, type Finding } from '../findings/finding.ts';
 import type { TestPlan } from '../plan-application.ts';
 import { open, type Draft, type Fields } from './draft.ts';

@@ -1,10 +1,10 @@
 import { err, ok, type Result } from '../../../src/base/result.ts';
 import { targetLabel } from '../../checks/availability/service-workload.ts';
-import { identityOf } from '../../cluster/manifests/manifest.ts';
-import { ObjectCatalog } from '../../cluster/manifests/object-catalog.ts';
+import { identityOf } from '../../manifests/manifest.ts';
+import { ObjectCatalog } from '../../manifests/object-catalog.ts';
 import { planApplication, type PlanOptions, type TestPlan } from '../plan-application.ts';
 import type { Draft } from './draft.ts';
-import { helmTimeoutMillis } from '../../cluster/manifests/helm.ts';
+import { helmTimeoutMillis } from '../../manifests/helm.ts';
 
 /** Plans the test of a draft with the nodes, faults and quorums of `original`, so that no patch can evade them. */
 export function replan(draft: Draft, original: TestPlan, options: PlanOptions): Result<TestPlan, string> {

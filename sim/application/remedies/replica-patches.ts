@@ -4,7 +4,7 @@ import { mapOf } from '../../../src/api/formats/json.ts';
 import { addQuantities, formatQuantity, mustParseQuantity } from '../../../src/api/formats/quantity.ts';
 import { matchesLabelSelector } from '../../../src/api/meta/selector.ts';
 import { isSpot, spotLabels } from '../../cluster/cloud/spot.ts';
-import { fieldAt } from '../../cluster/manifests/fields.ts';
+import { fieldAt } from '../../manifests/fields.ts';
 import { zoneLabel } from '../../cluster/node-groups.ts';
 import { zonesOf } from '../application-scenario.ts';
 import { hasClaims } from '../assumptions.ts';

@@ -2,8 +2,8 @@
 
 import { mapOf, textOf, type JsonMap } from '../../../src/api/formats/json.ts';
 import { selects } from '../../cluster/containers/pod-ports.ts';
-import { fieldAt } from '../../cluster/manifests/fields.ts';
-import { specOf, type Workload } from '../../cluster/manifests/workloads.ts';
+import { fieldAt } from '../../manifests/fields.ts';
+import { specOf, type Workload } from '../../manifests/workloads.ts';
 import { servicesIn } from '../container-facts.ts';
 import { portNumber } from '../guesses/trait.ts';
 import type { TestPlan } from '../plan-application.ts';

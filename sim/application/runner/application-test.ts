@@ -3,7 +3,7 @@
 import { Semaphore } from '../../../src/base/semaphore.ts';
 import { invocation, quoteArgument } from '../../../src/host/command-line.ts';
 import { workloadId } from '../../cluster/containers/behaviour.ts';
-import { titleOf } from '../../cluster/manifests/manifest.ts';
+import { titleOf } from '../../manifests/manifest.ts';
 import { idleFaults, isOfCopy, workloadGap } from '../findings/workload-coverage.ts';
 import { mergeFindings } from '../findings/run-findings.ts';
 import { mergeReports, type GroupReport } from '../groups/merge-reports.ts';

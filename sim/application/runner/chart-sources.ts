@@ -5,8 +5,8 @@ import { dirname, join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 
 import { readInput } from '../../../src/host/files/input-file.ts';
-import type { Manifest } from '../../cluster/manifests/manifest.ts';
-import { templateLocation, type Sources } from '../../cluster/manifests/template-location.ts';
+import type { Manifest } from '../../manifests/manifest.ts';
+import { templateLocation, type Sources } from '../../manifests/template-location.ts';
 
 /** Helm's limit. */
 const archiveBytesMax = 100 * 1024 ** 2;

@@ -5,8 +5,8 @@ import { gunzipSync } from 'node:zlib';
 
 import { readInput } from '../../../src/host/files/input-file.ts';
 import { isDirectory, manifestsBelow } from '../../../src/host/files/manifest-directory.ts';
-import { readKeyOf, type ReadFile } from '../../cluster/manifests/read-files.ts';
-import type { Rendering } from '../../cluster/manifests/rendering.ts';
+import { readKeyOf, type ReadFile } from '../../manifests/read-files.ts';
+import type { Rendering } from '../../manifests/rendering.ts';
 import { needsRendering, render, toolFor } from './render-manifests.ts';
 import type { HostOptions } from './repository/workspace.ts';
 

@@ -20,7 +20,7 @@ import { targetLabel, testedPort, type ServiceTarget } from './service-workload.
 import { blockedCalls, stallCauses } from './stall-causes.ts';
 import { WorkloadWatcher } from './workload-watcher.ts';
 import type { Evidence } from './evidence.ts';
-import { routeKinds } from '../../cluster/manifests/gateway-api.ts';
+import { routeKinds } from '../../manifests/gateway-api.ts';
 
 interface Workloads {
   readonly service?: readonly ServiceTarget[];

@@ -5,7 +5,7 @@ import { blame, type Diagnosis } from '../../cluster/service-report.ts';
 import { unknownPort } from '../../cluster/traffic/request-failures.ts';
 import { isPort } from './service-workload.ts';
 import type { ApiObject, NewObject } from '../../../src/api/types/meta.ts';
-import { gatewayGroup, isGatewayObject, routeKinds } from '../../cluster/manifests/gateway-api.ts';
+import { gatewayGroup, isGatewayObject, routeKinds } from '../../manifests/gateway-api.ts';
 
 interface Backend {
   readonly namespace: string;

@@ -13,8 +13,8 @@ import {
 import { minTolerationMillis } from '../../../src/controllers/nodes/tolerations.ts';
 import { containerSecurityOf } from '../../../src/kubelet/container/security.ts';
 import { isKind, objectLabel } from '../../cluster/cluster-state.ts';
-import { fieldAt } from '../../cluster/manifests/fields.ts';
-import { referencesIn } from '../../cluster/manifests/placeholders.ts';
+import { fieldAt } from '../../manifests/fields.ts';
+import { referencesIn } from '../../manifests/placeholders.ts';
 import { workloadOf } from '../../cluster/pod-owner.ts';
 import { blame, type Diagnosis, type Explanation } from '../../cluster/service-report.ts';
 import type { Evidence } from './evidence.ts';

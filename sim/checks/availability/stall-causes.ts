@@ -6,7 +6,7 @@ import type { ApiObject, NewObject } from '../../../src/api/types/meta.ts';
 import type { Pod } from '../../../src/api/types/pod.ts';
 import { pods, resourceQuotas } from '../../../src/client/resources.ts';
 import { objectLabel, type ClusterState } from '../../cluster/cluster-state.ts';
-import { webhooksOf } from '../../cluster/manifests/adapt.ts';
+import { webhooksOf } from '../../manifests/adapt.ts';
 import { workloadOf } from '../../cluster/pod-owner.ts';
 import { creationFailure, isReallyReady, whyNotRunning } from '../../cluster/pod-problems.ts';
 import { blame, type Diagnosis } from '../../cluster/service-report.ts';

@@ -6,7 +6,7 @@ import type { ApiObject } from '../../../src/api/types/meta.ts';
 import type { Pod } from '../../../src/api/types/pod.ts';
 import { podDisruptionBudgets } from '../../../src/client/resources.ts';
 import { objectLabel, type ClusterState } from '../../cluster/cluster-state.ts';
-import { namespaceOf, type Manifest } from '../../cluster/manifests/manifest.ts';
+import { namespaceOf, type Manifest } from '../../manifests/manifest.ts';
 import { culpritOf, type DamageReason, type Diagnosis } from '../../cluster/service-report.ts';
 import { workloadOf } from '../../cluster/pod-owner.ts';
 

@@ -7,15 +7,15 @@ import type { ApiObject, NewObject } from '../../../src/api/types/meta.ts';
 import { generateName } from '../../../src/api/validation/names.ts';
 import { waitUntil } from './retry.ts';
 import { ScenarioError } from '../input/scenario-error.ts';
-import { isDefinition } from '../manifests/kinds.ts';
+import { isDefinition } from '../../manifests/kinds.ts';
 import {
   keptReplicasAnnotation,
   namespaceOf,
   titleOf,
   type Hook,
   type Manifest,
-} from '../manifests/manifest.ts';
-import { withOwnerUids } from '../manifests/owners.ts';
+} from '../../manifests/manifest.ts';
+import { withOwnerUids } from '../../manifests/owners.ts';
 import { replicasOf } from '../pod-owner.ts';
 import {
   deleteObject,
@@ -28,7 +28,7 @@ import {
   type Operator,
 } from './requests.ts';
 import { Task } from './task.ts';
-import { dumpRemedy, isExported } from '../manifests/cluster-export.ts';
+import { dumpRemedy, isExported } from '../../manifests/cluster-export.ts';
 
 const pollMillis = 100;
 const hookPollMillis = 500;

@@ -3,9 +3,9 @@
 import { mapOf } from '../../../src/api/formats/json.ts';
 import type { ApiObject } from '../../../src/api/types/meta.ts';
 import { ConditionTimeout } from '../input/scenario-error.ts';
-import { fieldAt } from '../manifests/fields.ts';
-import { namespaceOf, releaseKeyOf, titleOf, type Manifest } from '../manifests/manifest.ts';
-import { awaits, hasHealth, isSameRelease } from '../manifests/releases.ts';
+import { fieldAt } from '../../manifests/fields.ts';
+import { namespaceOf, releaseKeyOf, titleOf, type Manifest } from '../../manifests/manifest.ts';
+import { awaits, hasHealth, isSameRelease } from '../../manifests/releases.ts';
 import { applyManifests } from './apply-manifests.ts';
 import { find, type Operator } from './requests.ts';
 import { Task } from './task.ts';

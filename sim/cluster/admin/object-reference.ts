@@ -4,7 +4,7 @@ import type { Resource } from '../../../src/api/meta/resource.ts';
 import { suggestion } from '../../../src/base/nearest.ts';
 import { err, ok, type Result } from '../../../src/base/result.ts';
 import type { Schema } from '../input/schema.ts';
-import { namespaceOf, type Manifest } from '../manifests/manifest.ts';
+import { namespaceOf, type Manifest } from '../../manifests/manifest.ts';
 import { validateRole, validateSelector, type ScenarioScope } from '../input/scenario-scope.ts';
 import type { ObjectRef } from './requests.ts';
 

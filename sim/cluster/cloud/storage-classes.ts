@@ -3,7 +3,7 @@
 import { storageClasses } from '../../../src/api/kinds/storageclasses.ts';
 import { isDefaultClass } from '../../../src/api/meta/default-class.ts';
 import { localPathProvisioner } from '../../../src/api/storage/binding.ts';
-import type { Manifest } from '../manifests/manifest.ts';
+import type { Manifest } from '../../manifests/manifest.ts';
 
 /** Provisions a disk, or a file share for a claim that many nodes may mount. */
 const cloudProvisioner = 'cloud.drydock.dev';

@@ -7,8 +7,8 @@ import type { Service } from '../../../src/api/types/service.ts';
 import { suggestion } from '../../../src/base/nearest.ts';
 import { matchesGlob } from '../../../src/base/text.ts';
 import { millisBounds, validateRange } from '../input/ranges.ts';
-import type { Manifest } from '../manifests/manifest.ts';
-import { labelsOf, podTemplateOf } from '../manifests/pod-templates.ts';
+import type { Manifest } from '../../manifests/manifest.ts';
+import { labelsOf, podTemplateOf } from '../../manifests/pod-templates.ts';
 import { validateLabels, type ScenarioScope } from '../input/scenario-scope.ts';
 import type { Report } from '../input/schema.ts';
 import {

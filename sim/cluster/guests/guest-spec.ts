@@ -14,8 +14,8 @@ import {
   type Schema,
   type Report,
 } from '../input/schema.ts';
-import { namespaceOf } from '../manifests/manifest.ts';
-import { podTemplateOf } from '../manifests/pod-templates.ts';
+import { namespaceOf } from '../../manifests/manifest.ts';
+import { podTemplateOf } from '../../manifests/pod-templates.ts';
 import { builtInComponents } from '../perturbations/selection.ts';
 import type { ScenarioScope } from '../input/scenario-scope.ts';
 import type { GuestSpec } from './guest.ts';

@@ -4,10 +4,10 @@ import type { Labels } from '../../../src/api/meta/selector.ts';
 import { listOf, mapOf, textOf } from '../../../src/api/formats/json.ts';
 import { selectorKeys, type HostSelector, type PodSelector, type Role, leaseRoles } from '../roles.ts';
 import { nodeNameOf, zoneLabel, type NodeTemplate } from '../node-groups.ts';
-import { namespaceOf, type Manifest } from '../manifests/manifest.ts';
-import type { ObjectCatalog } from '../manifests/object-catalog.ts';
-import { labelsOf, mayCreatePod, podTemplateOf } from '../manifests/pod-templates.ts';
-import { dumpRemedy } from '../manifests/cluster-export.ts';
+import { namespaceOf, type Manifest } from '../../manifests/manifest.ts';
+import type { ObjectCatalog } from '../../manifests/object-catalog.ts';
+import { labelsOf, mayCreatePod, podTemplateOf } from '../../manifests/pod-templates.ts';
+import { dumpRemedy } from '../../manifests/cluster-export.ts';
 
 /** The labels that controllers and admission add to pods. */
 const generatedLabel =

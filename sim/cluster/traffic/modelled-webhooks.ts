@@ -7,7 +7,7 @@ import type { Http, HttpRequest, HttpResponse } from '../../../src/platform/http
 import type { Platform } from '../../../src/platform/platform.ts';
 import type { Host } from '../../engine/host.ts';
 import { isKind } from '../cluster-state.ts';
-import { webhooksOf } from '../manifests/adapt.ts';
+import { webhooksOf } from '../../manifests/adapt.ts';
 import { roundTripMillis } from './reachability.ts';
 import type { ServiceNetwork } from './service-network.ts';
 

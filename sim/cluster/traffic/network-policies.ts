@@ -7,7 +7,7 @@ import type { Pod } from '../../../src/api/types/pod.ts';
 import { namespaces, networkPolicies } from '../../../src/client/resources.ts';
 import type { ClusterState } from '../cluster-state.ts';
 import type { PodLike } from '../containers/behaviour.ts';
-import { stringsIn } from '../manifests/placeholders.ts';
+import { stringsIn } from '../../manifests/placeholders.ts';
 
 /** How a client that is not one of the application's pods reaches a Service. */
 export const routes = ['proxy', 'ingress', 'load-balancer'] as const;

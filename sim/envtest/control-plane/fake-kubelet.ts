@@ -12,7 +12,7 @@ import { enqueueFrom } from '../../../src/controllers/triggers.ts';
 import { statusPatch } from '../../../src/kubelet/pod/status-writer.ts';
 import { isTerminal } from '../../../src/kubelet/pod/status.ts';
 import { AddressPool } from '../../../src/kubelet/runtime/address-pool.ts';
-import { referencesIn } from '../../cluster/manifests/placeholders.ts';
+import { referencesIn } from '../../manifests/placeholders.ts';
 import { fakeNodeLabel, sparePodCidr } from './fake-nodes.ts';
 import { FakePod, type ContainerModels } from './fake-pod.ts';
 

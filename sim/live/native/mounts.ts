@@ -8,7 +8,7 @@ import { isApiError } from '../../../src/api/meta/status.ts';
 import type { Container, Pod } from '../../../src/api/types/pod.ts';
 import type { ApiClient } from '../../../src/client/api-client.ts';
 import { configMaps, secrets } from '../../../src/client/resources.ts';
-import { placeholderValue } from '../../cluster/manifests/placeholders.ts';
+import { placeholderValue } from '../../manifests/placeholders.ts';
 
 /** Where controller-runtime looks for the certificate of its webhook server by default, with `TMPDIR=/tmp`. */
 const webhookDirectory = '/tmp/k8s-webhook-server/serving-certs';

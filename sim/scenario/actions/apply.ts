@@ -1,6 +1,6 @@
 import { err, ok } from '../../../src/base/result.ts';
-import type { Manifest } from '../../cluster/manifests/manifest.ts';
-import type { RawObject } from '../../cluster/manifests/object-catalog.ts';
+import type { Manifest } from '../../manifests/manifest.ts';
+import type { RawObject } from '../../manifests/object-catalog.ts';
 import { applyManifests } from '../../cluster/admin/apply-manifests.ts';
 import { manifestSchema, operation, type PortableAction } from './action.ts';
 import { pendingEffect } from '../effects.ts';

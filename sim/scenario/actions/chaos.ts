@@ -1,7 +1,7 @@
 import { err, ok } from '../../../src/base/result.ts';
 import { readChaosPlan, type LocatedPlan } from '../../cluster/chaos/chaos-plan.ts';
 import { isChaosObject } from '../../cluster/chaos/experiment.ts';
-import type { RawObject } from '../../cluster/manifests/object-catalog.ts';
+import type { RawObject } from '../../manifests/object-catalog.ts';
 import { resultOf, type EffectResult } from '../effects.ts';
 import { manifestSchema, type Action, type SimulationContext } from './action.ts';
 import { apply } from './apply.ts';

@@ -11,7 +11,7 @@ import type { ApiObject, NewObject } from '../../../src/api/types/meta.ts';
 import { err, ok, type Result } from '../../../src/base/result.ts';
 import { ScenarioError } from '../../cluster/input/scenario-error.ts';
 import { objectSchema } from '../../cluster/input/schema.ts';
-import { mayCreatePod, podTemplateOf } from '../../cluster/manifests/pod-templates.ts';
+import { mayCreatePod, podTemplateOf } from '../../manifests/pod-templates.ts';
 import {
   manifestOf,
   readReference,

@@ -1,7 +1,7 @@
 import { textOf } from '../../../src/api/formats/json.ts';
 import type { UnscriptedCall } from '../../cluster/guests/unscripted-calls.ts';
 import { ScenarioError } from '../../cluster/input/scenario-error.ts';
-import { namespaceOf } from '../../cluster/manifests/manifest.ts';
+import { namespaceOf } from '../../manifests/manifest.ts';
 import type { TestCluster } from './executor.ts';
 import { isEarlyDeletion, onlyDelaysEvents, type Fault } from './plan.ts';
 import type { Checkpoint } from './state/checkpoint.ts';

@@ -1,6 +1,6 @@
 /**
  * The admission and conversion webhooks that the controller serves. The manifests are installed without webhooks
- * (sim/cluster/manifests/adapt.ts). If the controller turns out to listen, they are restored with its URL, as in envtest.
+ * (sim/manifests/adapt.ts). If the controller turns out to listen, they are restored with its URL, as in envtest.
  */
 
 import { listOf, mapOf, textOf, type JsonMap } from '../../../src/api/formats/json.ts';
@@ -11,10 +11,10 @@ import { encodeBase64 } from '../../../src/base/base64.ts';
 import { decodeUtf8, encodeUtf8 } from '../../../src/base/bytes.ts';
 import type { HttpRequest } from '../../../src/platform/http.ts';
 import type { Address } from '../../../src/platform/network.ts';
-import { specOf, workloadsOf, type Workload } from '../../cluster/manifests/workloads.ts';
-import { webhooksOf } from '../../cluster/manifests/adapt.ts';
-import { isDefinition } from '../../cluster/manifests/kinds.ts';
-import { namespaceOf, titleOf, type Manifest } from '../../cluster/manifests/manifest.ts';
+import { specOf, workloadsOf, type Workload } from '../../manifests/workloads.ts';
+import { webhooksOf } from '../../manifests/adapt.ts';
+import { isDefinition } from '../../manifests/kinds.ts';
+import { namespaceOf, titleOf, type Manifest } from '../../manifests/manifest.ts';
 import { patchObject } from '../../cluster/admin/requests.ts';
 import type { ControllerWebhooks } from './controller-test.ts';
 import type { TestCluster } from './executor.ts';

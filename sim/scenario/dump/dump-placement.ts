@@ -14,7 +14,7 @@ import {
 } from '../../cluster/admin/requests.ts';
 import type { ClusterState } from '../../cluster/cluster-state.ts';
 import { overrideResource } from '../../cluster/containers/override-resource.ts';
-import type { Manifest } from '../../cluster/manifests/manifest.ts';
+import type { Manifest } from '../../manifests/manifest.ts';
 import { placeKeyOf, type PodPlace } from './dumped-pods.ts';
 import type { DumpedCluster } from './read-dumped-cluster.ts';
 

@@ -7,9 +7,9 @@ import { provisionedByAnnotation } from '../../../src/api/storage/binding.ts';
 import type { ApiObject, NewObject } from '../../../src/api/types/meta.ts';
 import type { PersistentVolume, PersistentVolumeClaim } from '../../../src/api/types/storage.ts';
 import { classFieldsFor } from '../../cluster/cloud/storage-classes.ts';
-import type { ClusterDump } from '../../cluster/dumps/cluster-dump.ts';
-import type { Workload } from '../../cluster/dumps/pods.ts';
-import { fieldAt, withoutFields } from '../../cluster/manifests/fields.ts';
+import type { ClusterDump } from '../../manifests/dumps/cluster-dump.ts';
+import type { Workload } from '../../manifests/dumps/pods.ts';
+import { fieldAt, withoutFields } from '../../manifests/fields.ts';
 
 /** Returns a function that turns volumes into static ones, so that each keeps its claim and its zone. */
 export function volumeKeeper(dump: ClusterDump): (object: ApiObject) => ApiObject {

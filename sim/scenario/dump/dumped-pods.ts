@@ -2,10 +2,10 @@ import { isPodActive } from '../../../src/api/pods/state.ts';
 import type { Pod } from '../../../src/api/types/pod.ts';
 import { controllerOf } from '../../../src/controllers/ownership.ts';
 import { nodeOf } from '../../../src/controllers/workloads/daemonset-decision.ts';
-import { applicationName, findApplication } from '../../cluster/dumps/applications.ts';
-import type { ClusterDump } from '../../cluster/dumps/cluster-dump.ts';
-import { isNodePod } from '../../cluster/dumps/node-pods.ts';
-import type { ClusterExport } from '../../cluster/manifests/cluster-export.ts';
+import { applicationName, findApplication } from '../../manifests/dumps/applications.ts';
+import type { ClusterDump } from '../../manifests/dumps/cluster-dump.ts';
+import { isNodePod } from '../../manifests/dumps/node-pods.ts';
+import type { ClusterExport } from '../../manifests/cluster-export.ts';
 
 /** The node on which one pod of a dump ran. */
 export interface PodPlace {

@@ -4,12 +4,12 @@ import { isPodActive } from '../../../src/api/pods/state.ts';
 import type { ApiObject, NewObject } from '../../../src/api/types/meta.ts';
 import type { Pod } from '../../../src/api/types/pod.ts';
 import { err, ok, type Result } from '../../../src/base/result.ts';
-import { dumpedKinds, type ClusterDump } from '../../cluster/dumps/cluster-dump.ts';
-import { ClusterExport, withNodeNames } from '../../cluster/manifests/cluster-export.ts';
-import { Kinds } from '../../cluster/manifests/kinds.ts';
-import { Notices } from '../../cluster/manifests/notices.ts';
-import { readWholeDump, type ManifestFiles } from '../../cluster/manifests/read-files.ts';
-import type { SourceObject } from '../../cluster/manifests/rendering.ts';
+import { dumpedKinds, type ClusterDump } from '../../manifests/dumps/cluster-dump.ts';
+import { ClusterExport, withNodeNames } from '../../manifests/cluster-export.ts';
+import { Kinds } from '../../manifests/kinds.ts';
+import { Notices } from '../../manifests/notices.ts';
+import { readWholeDump, type ManifestFiles } from '../../manifests/read-files.ts';
+import type { SourceObject } from '../../manifests/rendering.ts';
 import type { NodeTemplate } from '../../cluster/node-groups.ts';
 import type { RawCluster } from '../cluster-settings.ts';
 import { agentsMax } from '../read-hosts.ts';
@@ -19,8 +19,8 @@ import { isStaticPod, readPlaces, type PodPlace } from './dumped-pods.ts';
 import { mapOf } from '../../../src/api/formats/json.ts';
 import { manifestsIn } from '../../../src/api/manifests/manifest.ts';
 import { apiVersionOf } from '../../../src/api/meta/resource.ts';
-import { builtinResourceOf } from '../../cluster/dumps/items.ts';
-import { dropUnknownFields } from '../../cluster/manifests/read-dump.ts';
+import { builtinResourceOf } from '../../manifests/dumps/items.ts';
+import { dropUnknownFields } from '../../manifests/read-dump.ts';
 
 export interface DumpedCluster {
   /** The name of the dump in messages. */

@@ -4,10 +4,10 @@ import { equalJson, listOf, mapOf } from '../../../src/api/formats/json.ts';
 import { failoverConfigMap } from '../../../src/api/nodes/failover-settings.ts';
 import type { ApiObject, NewObject } from '../../../src/api/types/meta.ts';
 import { appliedEntries } from '../../cluster/containers/behaviour.ts';
-import { webhooksOf } from '../../cluster/manifests/adapt.ts';
-import { fieldAt } from '../../cluster/manifests/fields.ts';
-import { isGatewayObject } from '../../cluster/manifests/gateway-api.ts';
-import { referencesIn, stringsIn } from '../../cluster/manifests/placeholders.ts';
+import { webhooksOf } from '../../manifests/adapt.ts';
+import { fieldAt } from '../../manifests/fields.ts';
+import { isGatewayObject } from '../../manifests/gateway-api.ts';
+import { referencesIn, stringsIn } from '../../manifests/placeholders.ts';
 import { isFaulty, podOf, type Model } from './unmodelled-pods.ts';
 
 export interface Change {

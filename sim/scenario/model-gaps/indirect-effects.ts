@@ -2,8 +2,8 @@
 
 import { listOf, mapOf, textOf } from '../../../src/api/formats/json.ts';
 import type { ApiObject, NewObject } from '../../../src/api/types/meta.ts';
-import { fieldAt } from '../../cluster/manifests/fields.ts';
-import { isGatewayObject } from '../../cluster/manifests/gateway-api.ts';
+import { fieldAt } from '../../manifests/fields.ts';
+import { isGatewayObject } from '../../manifests/gateway-api.ts';
 import type { Step } from '../scenario.ts';
 import type { Model } from './unmodelled-pods.ts';
 

@@ -4,8 +4,8 @@ import { manifestOf, type NamedObject } from '../../cluster/admin/object-referen
 import { experimentsOf, type LocatedPlan } from '../../cluster/chaos/chaos-plan.ts';
 import { appliedEntries, hasLabels, type Behaviour } from '../../cluster/containers/behaviour.ts';
 import type { ScenarioScope } from '../../cluster/input/scenario-scope.ts';
-import { titleOf, type Manifest } from '../../cluster/manifests/manifest.ts';
-import { mayCreatePod } from '../../cluster/manifests/pod-templates.ts';
+import { titleOf, type Manifest } from '../../manifests/manifest.ts';
+import { mayCreatePod } from '../../manifests/pod-templates.ts';
 import type { PodSelector } from '../../cluster/roles.ts';
 import type { RawScenario } from '../raw-scenario.ts';
 import type { Step } from '../scenario.ts';

@@ -5,12 +5,12 @@ import type { PodSpec } from '../../../src/api/types/pod.ts';
 import type { Service } from '../../../src/api/types/service.ts';
 import { workloadId, type Behaviour, type PodLike } from '../../cluster/containers/behaviour.ts';
 import { selects } from '../../cluster/containers/pod-ports.ts';
-import { webhooksOf } from '../../cluster/manifests/adapt.ts';
-import { fieldAt } from '../../cluster/manifests/fields.ts';
-import { namespaceOf, titleOf, type Manifest } from '../../cluster/manifests/manifest.ts';
-import type { ObjectCatalog } from '../../cluster/manifests/object-catalog.ts';
-import { stringsIn } from '../../cluster/manifests/placeholders.ts';
-import { labelsOf, podTemplateOf } from '../../cluster/manifests/pod-templates.ts';
+import { webhooksOf } from '../../manifests/adapt.ts';
+import { fieldAt } from '../../manifests/fields.ts';
+import { namespaceOf, titleOf, type Manifest } from '../../manifests/manifest.ts';
+import type { ObjectCatalog } from '../../manifests/object-catalog.ts';
+import { stringsIn } from '../../manifests/placeholders.ts';
+import { labelsOf, podTemplateOf } from '../../manifests/pod-templates.ts';
 import { dnsService } from '../../cluster/traffic/dns-pods.ts';
 import type { RawScenario } from '../raw-scenario.ts';
 

@@ -1,7 +1,7 @@
 import type { ModuleGraph, PolicyBundle } from '../../../src/scheduler/loading/bundle.ts';
 import type { Violation } from '../../cluster/observations.ts';
 import type { SimulationReport } from '../report.ts';
-import type { ReadFile } from '../../cluster/manifests/read-files.ts';
+import type { ReadFile } from '../../manifests/read-files.ts';
 import type { PartHealth } from '../chain/health-log.ts';
 
 /**

@@ -3,9 +3,9 @@
 import { listOf, mapOf, textOf } from '../../../src/api/formats/json.ts';
 import type { ApiObject, NewObject } from '../../../src/api/types/meta.ts';
 import { err, ok, type Result } from '../../../src/base/result.ts';
-import { workloadsOf, type Workload } from '../../cluster/manifests/workloads.ts';
+import { workloadsOf, type Workload } from '../../manifests/workloads.ts';
 import { matchesImage } from '../../cluster/containers/behaviour.ts';
-import { namespaceOf, type Manifest } from '../../cluster/manifests/manifest.ts';
+import { namespaceOf, type Manifest } from '../../manifests/manifest.ts';
 import type { TestedController } from '../../scenario/controller-run/controller-test.ts';
 
 export interface Placement extends Pick<TestedController, 'serviceAccount' | 'image'> {

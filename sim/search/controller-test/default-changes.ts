@@ -3,8 +3,8 @@
 import { validateObject } from '../../../src/api/manifests/manifest-check.ts';
 import { builtinResources } from '../../../src/api/meta/resources.ts';
 import { listOf } from '../../../src/base/text.ts';
-import { namespaceOf, type Manifest } from '../../cluster/manifests/manifest.ts';
-import { specOf } from '../../cluster/manifests/workloads.ts';
+import { namespaceOf, type Manifest } from '../../manifests/manifest.ts';
+import { specOf } from '../../manifests/workloads.ts';
 import type { Change, DefaultChanges } from '../../scenario/controller-run/controller-test.ts';
 import { stringsAt } from '../../application/groups/parts.ts';
 import { editsMax, guessEdits } from './guess-edits.ts';

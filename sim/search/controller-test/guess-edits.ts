@@ -5,8 +5,8 @@ import { validateObject } from '../../../src/api/manifests/manifest-check.ts';
 import { applyMergePatch } from '../../../src/api/patch/merge-patch.ts';
 import type { ApiObject } from '../../../src/api/types/meta.ts';
 import { finish } from '../../../src/base/sliced.ts';
-import type { Manifest } from '../../cluster/manifests/manifest.ts';
-import { specOf } from '../../cluster/manifests/workloads.ts';
+import type { Manifest } from '../../manifests/manifest.ts';
+import { specOf } from '../../manifests/workloads.ts';
 
 interface Field {
   readonly path: readonly string[];

@@ -4,7 +4,7 @@ import { isMap, mapOf } from '../../../src/api/formats/json.ts';
 import { err, ok, type Result } from '../../../src/base/result.ts';
 import { operationSchema } from '../../scenario/controller-run/test-controller.ts';
 import { objectSchema } from '../../cluster/input/schema.ts';
-import type { ObjectCatalog } from '../../cluster/manifests/object-catalog.ts';
+import type { ObjectCatalog } from '../../manifests/object-catalog.ts';
 import { compileSchema, schemaErrors } from '../../scenario/schema-errors.ts';
 import type { Change, Operation } from '../../scenario/controller-run/controller-test.ts';
 import { appliedBy, changeScope, prepareOperation } from '../../scenario/controller-run/prepare-test.ts';

@@ -5,8 +5,8 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { stringify } from 'yaml';
 
 import { readCluster } from '../../../bench/scheduling/plan/read-cluster.ts';
-import { withoutLogs } from '../../../sim/cluster/dumps/container-logs.ts';
-import { ClusterExport } from '../../../sim/cluster/manifests/cluster-export.ts';
+import { withoutLogs } from '../../../sim/manifests/dumps/container-logs.ts';
+import { ClusterExport } from '../../../sim/manifests/cluster-export.ts';
 import { failure } from '../../../src/api/meta/status.ts';
 import { createListRetrier } from '../../../src/client/list-retries.ts';
 import { NetworkError } from '../../../src/platform/errors.ts';

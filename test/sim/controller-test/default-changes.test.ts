@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 
-import { ObjectCatalog } from '../../../sim/cluster/manifests/object-catalog.ts';
+import { ObjectCatalog } from '../../../sim/manifests/object-catalog.ts';
 import { defaultChanges } from '../../../sim/search/controller-test/default-changes.ts';
 import { changeTitle } from '../../../sim/search/controller-test/explain.ts';
 import { systematicFaults } from '../../../sim/search/controller-test/generate-plans.ts';

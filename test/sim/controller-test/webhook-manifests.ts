@@ -1,6 +1,6 @@
 /** The manifests of a controller with webhooks, in the form that kubebuilder generates. */
 import { findWebhooks } from '../../../sim/scenario/controller-run/webhooks.ts';
-import { ObjectCatalog } from '../../../sim/cluster/manifests/object-catalog.ts';
+import { ObjectCatalog } from '../../../sim/manifests/object-catalog.ts';
 import { account, deployment } from '../guests/scripted-guest.ts';
 
 export const clientConfig = (name: string) => ({ service: { namespace: 'default', name, path: '/check' } });

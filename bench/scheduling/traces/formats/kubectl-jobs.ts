@@ -1,7 +1,7 @@
 /** Converts the pods of a dump to jobs. */
 
-import type { ClusterDump } from '../../../../sim/cluster/dumps/cluster-dump.ts';
-import { admitPod } from '../../../../sim/cluster/dumps/pods.ts';
+import type { ClusterDump } from '../../../../sim/manifests/dumps/cluster-dump.ts';
+import { admitPod } from '../../../../sim/manifests/dumps/pods.ts';
 import { isPodTerminal } from '../../../../src/api/pods/state.ts';
 import type { Pod } from '../../../../src/api/types/pod.ts';
 import { gangLabels, gangOf } from '../../../../src/scheduler/cycle/gang.ts';

@@ -1,4 +1,4 @@
-import { podsOnNode } from '../../../../sim/cluster/dumps/node-pods.ts';
+import { podsOnNode } from '../../../../sim/manifests/dumps/node-pods.ts';
 import { isAccessibleFrom } from '../../../../src/api/storage/binding.ts';
 import { jobAnnotations } from '../../../../src/scheduler/jobs/annotations.ts';
 import type { Trace } from '../../replay/trace.ts';

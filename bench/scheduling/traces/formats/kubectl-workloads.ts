@@ -1,7 +1,7 @@
 /** Finds the gangs and queues of a dump's pods from its workloads, pod groups and queues. */
 
-import type { ClusterDump } from '../../../../sim/cluster/dumps/cluster-dump.ts';
-import { isWorkload, type Workload } from '../../../../sim/cluster/dumps/pods.ts';
+import type { ClusterDump } from '../../../../sim/manifests/dumps/cluster-dump.ts';
+import { isWorkload, type Workload } from '../../../../sim/manifests/dumps/pods.ts';
 import type { ApiObject } from '../../../../src/api/types/meta.ts';
 import type { Pod } from '../../../../src/api/types/pod.ts';
 import { jobAnnotations } from '../../../../src/scheduler/jobs/annotations.ts';

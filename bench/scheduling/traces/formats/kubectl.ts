@@ -1,7 +1,7 @@
-import type { ClusterDump } from '../../../../sim/cluster/dumps/cluster-dump.ts';
-import { isNodePod, nodePodsOf } from '../../../../sim/cluster/dumps/node-pods.ts';
-import { isWorkload, podsOfWorkload } from '../../../../sim/cluster/dumps/pods.ts';
-import { schedulerInputsOf } from '../../../../sim/cluster/dumps/scheduler-inputs.ts';
+import type { ClusterDump } from '../../../../sim/manifests/dumps/cluster-dump.ts';
+import { isNodePod, nodePodsOf } from '../../../../sim/manifests/dumps/node-pods.ts';
+import { isWorkload, podsOfWorkload } from '../../../../sim/manifests/dumps/pods.ts';
+import { schedulerInputsOf } from '../../../../sim/manifests/dumps/scheduler-inputs.ts';
 import { isPodTerminal } from '../../../../src/api/pods/state.ts';
 import type { Pod } from '../../../../src/api/types/pod.ts';
 import { UserError } from '../../../../src/base/user-error.ts';

@@ -1,5 +1,5 @@
-import { withoutLogs } from '../../../../sim/cluster/dumps/container-logs.ts';
-import { jsonObjects, yamlObjects, type Located } from '../../../../sim/cluster/dumps/documents.ts';
+import { withoutLogs } from '../../../../sim/manifests/dumps/container-logs.ts';
+import { jsonObjects, yamlObjects, type Located } from '../../../../sim/manifests/dumps/documents.ts';
 import { isMap, type JsonMap } from '../../../../src/api/formats/json.ts';
 import { unreadable } from './files.ts';
 import { withFirst } from './pipes.ts';

@@ -5,7 +5,7 @@ import { basename, join, relative } from 'node:path';
 import { isMap, listOf, mapOf, textOf, type JsonMap } from '../../../../src/api/formats/json.ts';
 import { applyMergePatch } from '../../../../src/api/patch/merge-patch.ts';
 import { isDirectory } from '../../../../src/host/files/manifest-directory.ts';
-import { fieldAt } from '../../../cluster/manifests/fields.ts';
+import { fieldAt } from '../../../manifests/fields.ts';
 import { entriesBelow, matchesGlob } from './checkout.ts';
 import type { Deployed, Deployer } from './deployer.ts';
 import { helmTemplate } from './helm-template.ts';

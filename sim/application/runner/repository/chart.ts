@@ -5,8 +5,8 @@ import { join, relative, resolve } from 'node:path';
 
 import { listOf, mapOf, textOf } from '../../../../src/api/formats/json.ts';
 import { isDirectory } from '../../../../src/host/files/manifest-directory.ts';
-import { repeatedKey } from '../../../cluster/manifests/notices.ts';
-import type { Document } from '../../../cluster/manifests/rendering.ts';
+import { repeatedKey } from '../../../manifests/notices.ts';
+import type { Document } from '../../../manifests/rendering.ts';
 import { chartSources, unpack } from '../chart-sources.ts';
 import { satisfies, chartsBelow, type RemoteChart } from './chart-store.ts';
 import { entriesBelow } from './checkout.ts';

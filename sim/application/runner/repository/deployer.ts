@@ -1,6 +1,6 @@
 import type { JsonMap } from '../../../../src/api/formats/json.ts';
-import type { Release } from '../../../cluster/manifests/manifest.ts';
-import type { Document } from '../../../cluster/manifests/rendering.ts';
+import type { Release } from '../../../manifests/manifest.ts';
+import type { Document } from '../../../manifests/rendering.ts';
 import type { Workspace } from './workspace.ts';
 
 /** An object of Flux or Argo CD that deploys others. */

@@ -4,9 +4,9 @@ import { basename, join } from 'node:path';
 
 import { quoteArgument } from '../../../../src/host/command-line.ts';
 import { isDirectory } from '../../../../src/host/files/manifest-directory.ts';
-import { titleOf } from '../../../cluster/manifests/manifest.ts';
-import { isRepetition } from '../../../cluster/manifests/releases.ts';
-import { withMetadata, type Document } from '../../../cluster/manifests/rendering.ts';
+import { titleOf } from '../../../manifests/manifest.ts';
+import { isRepetition } from '../../../manifests/releases.ts';
+import { withMetadata, type Document } from '../../../manifests/rendering.ts';
 import { renderChart } from './chart.ts';
 import { isWithin } from './checkout.ts';
 import { follow, inRelease, rendererOf } from './follow.ts';

@@ -5,10 +5,10 @@ import { existsSync } from 'node:fs';
 import { basename, dirname, join, relative } from 'node:path';
 
 import { listOf, mapOf, textOf, type JsonMap } from '../../../../src/api/formats/json.ts';
-import { fieldAt } from '../../../cluster/manifests/fields.ts';
-import { hookEventsOf } from '../../../cluster/manifests/helm.ts';
-import type { Release } from '../../../cluster/manifests/manifest.ts';
-import { withMetadata, type Document } from '../../../cluster/manifests/rendering.ts';
+import { fieldAt } from '../../../manifests/fields.ts';
+import { hookEventsOf } from '../../../manifests/helm.ts';
+import type { Release } from '../../../manifests/manifest.ts';
+import { withMetadata, type Document } from '../../../manifests/rendering.ts';
 import { fileOfChart, remoteChart, renderChart, type Chart } from './chart.ts';
 import { isWithin, urlKey } from './checkout.ts';
 import type { Deployer, Deployed } from './deployer.ts';

@@ -4,11 +4,11 @@ import { join } from 'node:path';
 
 import { equalJson, mapOf, textOf } from '../../../../src/api/formats/json.ts';
 import { splitGroupVersion } from '../../../../src/api/meta/resource.ts';
-import { waveOf } from '../../../cluster/manifests/argo-sync.ts';
-import { isExported } from '../../../cluster/manifests/cluster-export.ts';
-import { fieldAt } from '../../../cluster/manifests/fields.ts';
-import { releaseAnnotation, releaseKeyOf, type Release } from '../../../cluster/manifests/manifest.ts';
-import { withMetadata, type Document } from '../../../cluster/manifests/rendering.ts';
+import { waveOf } from '../../../manifests/argo-sync.ts';
+import { isExported } from '../../../manifests/cluster-export.ts';
+import { fieldAt } from '../../../manifests/fields.ts';
+import { releaseAnnotation, releaseKeyOf, type Release } from '../../../manifests/manifest.ts';
+import { withMetadata, type Document } from '../../../manifests/rendering.ts';
 import { renderApplicationSet } from './argo-application-set.ts';
 import { renderApplication } from './argo-application.ts';
 import type { Deployed, Deployer } from './deployer.ts';

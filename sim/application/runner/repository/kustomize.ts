@@ -7,8 +7,8 @@ import { isMap, listOf, mapOf, textOf, type JsonMap } from '../../../../src/api/
 import { parseLocatedManifests } from '../../../../src/api/manifests/manifest.ts';
 import { parseYaml } from '../../../../src/api/yaml/document.ts';
 import { isDirectory } from '../../../../src/host/files/manifest-directory.ts';
-import { fieldAt, withoutFields } from '../../../cluster/manifests/fields.ts';
-import type { Document } from '../../../cluster/manifests/rendering.ts';
+import { fieldAt, withoutFields } from '../../../manifests/fields.ts';
+import type { Document } from '../../../manifests/rendering.ts';
 import { remoteChart, renderChart } from './chart.ts';
 import { isWithin } from './checkout.ts';
 import { documentsOf, run, type Files } from './tools.ts';

@@ -1,11 +1,11 @@
 /** The order in which Flux and Argo CD deploy releases, and what each release waits for. */
 
 import { listOf, mapOf } from '../../../../src/api/formats/json.ts';
-import { waveOf } from '../../../cluster/manifests/argo-sync.ts';
-import { fieldAt } from '../../../cluster/manifests/fields.ts';
-import { awaitsAnnotation, releaseKeyOf } from '../../../cluster/manifests/manifest.ts';
-import { referencesIn } from '../../../cluster/manifests/placeholders.ts';
-import { withMetadata, type Document } from '../../../cluster/manifests/rendering.ts';
+import { waveOf } from '../../../manifests/argo-sync.ts';
+import { fieldAt } from '../../../manifests/fields.ts';
+import { awaitsAnnotation, releaseKeyOf } from '../../../manifests/manifest.ts';
+import { referencesIn } from '../../../manifests/placeholders.ts';
+import { withMetadata, type Document } from '../../../manifests/rendering.ts';
 import type { Deployer } from './deployer.ts';
 import type { Workspace } from './workspace.ts';
 

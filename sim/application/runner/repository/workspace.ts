@@ -14,9 +14,9 @@ import { parseLocatedManifests } from '../../../../src/api/manifests/manifest.ts
 import { readDocuments } from '../../../../src/api/yaml/document.ts';
 import type { YamlPath } from '../../../../src/api/yaml/node.ts';
 import { isDirectory } from '../../../../src/host/files/manifest-directory.ts';
-import type { Release, Unsimulated } from '../../../cluster/manifests/manifest.ts';
-import { repeatedKey, type ObjectNote } from '../../../cluster/manifests/notices.ts';
-import { Locator, type Document, type Tool } from '../../../cluster/manifests/rendering.ts';
+import type { Release, Unsimulated } from '../../../manifests/manifest.ts';
+import { repeatedKey, type ObjectNote } from '../../../manifests/notices.ts';
+import { Locator, type Document, type Tool } from '../../../manifests/rendering.ts';
 import { ChartStore } from './chart-store.ts';
 import { Checkout, entriesBelow } from './checkout.ts';
 import { SetupError, Tools } from './tools.ts';

@@ -23,7 +23,7 @@ import {
 } from '../../../../sim/runner/source.ts';
 import { behavioursText } from '../../../../sim/application/guesses/guess-text.ts';
 import { workloadId } from '../../../../sim/cluster/containers/behaviour.ts';
-import type { Unsimulated } from '../../../../sim/cluster/manifests/manifest.ts';
+import type { Unsimulated } from '../../../../sim/manifests/manifest.ts';
 import { TestCache } from '../../../../sim/application/runner/test-cache.ts';
 import { inputAssumptions, skippedObjects } from '../../../../sim/application/findings/coverage.ts';
 import { workloadGap } from '../../../../sim/application/findings/workload-coverage.ts';
@@ -38,7 +38,7 @@ import { parseSeed } from './scenario-arguments.ts';
 import { argumentsText, parseCluster, parseSettings, writeOutput, type TestOptions } from './test-options.ts';
 import { loadBaseline, prepareOutputs, writeBehaviours, writeOutputs } from './test-outputs.ts';
 import { groupProgress } from './test-progress.ts';
-import { helmTimeoutMillis } from '../../../../sim/cluster/manifests/helm.ts';
+import { helmTimeoutMillis } from '../../../../sim/manifests/helm.ts';
 
 const placementNotice =
   'The scheduler is replaced, so no run tests the worst placement that the manifests allow';

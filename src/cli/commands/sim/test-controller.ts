@@ -29,7 +29,7 @@ import { testScenario } from '../../../../sim/search/controller-test/test-scenar
 import { findWebhooks } from '../../../../sim/scenario/controller-run/webhooks.ts';
 import { leanNotice } from '../../../../sim/scenario/lean-control-plane.ts';
 import { isNativeProgram } from '../../../../sim/live/native/program.ts';
-import type { ObjectCatalog } from '../../../../sim/cluster/manifests/object-catalog.ts';
+import type { ObjectCatalog } from '../../../../sim/manifests/object-catalog.ts';
 import {
   loadBehaviours,
   type ApplicationInput,

@@ -14,7 +14,7 @@ import { suggestion } from '../../../base/nearest.ts';
 import { quoteArgument } from '../../../host/command-line.ts';
 import { integerOption, usageError } from '../../../host/options.ts';
 import { flagOf, type ControllerFlags } from './controller-options.ts';
-import type { RenderOptions } from '../../../../sim/cluster/manifests/read-files.ts';
+import type { RenderOptions } from '../../../../sim/manifests/read-files.ts';
 import { nodesMax } from '../../../../sim/application/plan-application.ts';
 
 /** The flags on which the scenario of a seed depends. */

@@ -1,9 +1,9 @@
 /** Handles the objects of a repository, whose releases are independent and may overlap. */
 
-import { equalJson } from '../../../src/api/formats/json.ts';
-import { splitGroupVersion } from '../../../src/api/meta/resource.ts';
-import type { ApiObject, NewObject } from '../../../src/api/types/meta.ts';
-import { groupedBy } from '../../../src/base/lists.ts';
+import { equalJson } from '../../src/api/formats/json.ts';
+import { splitGroupVersion } from '../../src/api/meta/resource.ts';
+import type { ApiObject, NewObject } from '../../src/api/types/meta.ts';
+import { groupedBy } from '../../src/base/lists.ts';
 import { fieldAt } from './fields.ts';
 import { isDefinition } from './kinds.ts';
 import {

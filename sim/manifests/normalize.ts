@@ -1,6 +1,6 @@
-import { isMap, type JsonMap } from '../../../src/api/formats/json.ts';
-import type { Resource } from '../../../src/api/meta/resource.ts';
-import type { ApiObject, NewObject } from '../../../src/api/types/meta.ts';
+import { isMap, type JsonMap } from '../../src/api/formats/json.ts';
+import type { Resource } from '../../src/api/meta/resource.ts';
+import type { ApiObject, NewObject } from '../../src/api/types/meta.ts';
 
 /** Metadata that `kubectl get -o yaml` prints, and that describes the object in another cluster. */
 const serverMetadata = new Set([

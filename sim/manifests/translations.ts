@@ -1,9 +1,9 @@
 /** What `sim test` does with the custom resources of well-known operators, none of which runs in simulation. */
 
-import { listOf, mapOf, textOf, type JsonMap } from '../../../src/api/formats/json.ts';
-import type { LocatedObject } from '../../../src/api/manifests/manifest.ts';
-import { splitGroupVersion } from '../../../src/api/meta/resource.ts';
-import type { ApiObject, NewObject } from '../../../src/api/types/meta.ts';
+import { listOf, mapOf, textOf, type JsonMap } from '../../src/api/formats/json.ts';
+import type { LocatedObject } from '../../src/api/manifests/manifest.ts';
+import { splitGroupVersion } from '../../src/api/meta/resource.ts';
+import type { ApiObject, NewObject } from '../../src/api/types/meta.ts';
 import { fieldAt } from './fields.ts';
 import { placeholderValue } from './placeholders.ts';
 

@@ -1,6 +1,6 @@
-import { mapOf } from '../../../src/api/formats/json.ts';
-import type { Labels } from '../../../src/api/meta/selector.ts';
-import type { PodSpec } from '../../../src/api/types/pod.ts';
+import { mapOf } from '../../src/api/formats/json.ts';
+import type { Labels } from '../../src/api/meta/selector.ts';
+import type { PodSpec } from '../../src/api/types/pod.ts';
 import { decode } from './decode.ts';
 import { namespaceOf, type Manifest } from './manifest.ts';
 import { labelsOf, podTemplateOf } from './pod-templates.ts';

@@ -1,6 +1,6 @@
 /** The hooks and waves of Argo CD (https://argo-cd.readthedocs.io/en/stable/user-guide/sync-waves/). */
 
-import type { ApiObject, NewObject } from '../../../src/api/types/meta.ts';
+import type { ApiObject, NewObject } from '../../src/api/types/meta.ts';
 import { annotationItems, hookEventsOf, hooksOf, type HelmCommand } from './helm.ts';
 import type { Hook, Release } from './manifest.ts';
 

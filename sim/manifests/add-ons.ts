@@ -3,9 +3,9 @@
  * to have both. A scenario's cluster has neither.
  */
 
-import { mapOf } from '../../../src/api/formats/json.ts';
-import { splitGroupVersion } from '../../../src/api/meta/resource.ts';
-import type { ApiObject, NewObject } from '../../../src/api/types/meta.ts';
+import { mapOf } from '../../src/api/formats/json.ts';
+import { splitGroupVersion } from '../../src/api/meta/resource.ts';
+import type { ApiObject, NewObject } from '../../src/api/types/meta.ts';
 import { stringsIn } from './placeholders.ts';
 
 const addOnsByGroup: ReadonlyMap<string, string> = new Map([

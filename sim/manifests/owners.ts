@@ -1,8 +1,8 @@
 /** Owner references without a `uid`, which a manifest cannot know. The operator looks up the owner's. */
 
-import type { ManifestError } from '../../../src/api/manifests/manifest.ts';
-import type { ApiObject, NewObject, OwnerReference } from '../../../src/api/types/meta.ts';
-import { err, ok, type Result } from '../../../src/base/result.ts';
+import type { ManifestError } from '../../src/api/manifests/manifest.ts';
+import type { ApiObject, NewObject, OwnerReference } from '../../src/api/types/meta.ts';
+import { err, ok, type Result } from '../../src/base/result.ts';
 import type { Kinds } from './kinds.ts';
 import { identityOf, titleOf, type Manifest, type Owner } from './manifest.ts';
 

@@ -1,10 +1,10 @@
 /** The output of Helm and kustomize, in which each object can be traced back to the file that the user wrote. */
 
-import { equalJson, listOf, mapOf, textOf, type JsonMap } from '../../../src/api/formats/json.ts';
-import { parseLocatedManifests, type LocatedObject } from '../../../src/api/manifests/manifest.ts';
-import type { ApiObject, NewObject } from '../../../src/api/types/meta.ts';
-import { readDocument } from '../../../src/api/yaml/document.ts';
-import { lineOf, type YamlPath } from '../../../src/api/yaml/node.ts';
+import { equalJson, listOf, mapOf, textOf, type JsonMap } from '../../src/api/formats/json.ts';
+import { parseLocatedManifests, type LocatedObject } from '../../src/api/manifests/manifest.ts';
+import type { ApiObject, NewObject } from '../../src/api/types/meta.ts';
+import { readDocument } from '../../src/api/yaml/document.ts';
+import { lineOf, type YamlPath } from '../../src/api/yaml/node.ts';
 import { fieldAt } from './fields.ts';
 import type { Manifest, Unsimulated } from './manifest.ts';
 import type { ObjectNote } from './notices.ts';

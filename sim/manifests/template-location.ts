@@ -1,6 +1,6 @@
 /** Traces a field of a rendered object back to the templates of its chart. */
 
-import type { YamlPath } from '../../../src/api/yaml/node.ts';
+import type { YamlPath } from '../../src/api/yaml/node.ts';
 
 /** The texts of a chart's files, by path. */
 export type Sources = Readonly<Record<string, string>>;

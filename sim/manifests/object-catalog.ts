@@ -1,11 +1,11 @@
-import { resolveAmbiguities } from '../../../src/api/yaml/ambiguous-scalars.ts';
-import type { YamlPath } from '../../../src/api/yaml/node.ts';
-import { validateObject } from '../../../src/api/manifests/manifest-check.ts';
-import { manifestsIn, type LocatedObject, type ManifestError } from '../../../src/api/manifests/manifest.ts';
-import { ingresses } from '../../../src/api/kinds/ingresses.ts';
-import { namespaces } from '../../../src/api/kinds/namespaces.ts';
-import type { ApiObject, NewObject } from '../../../src/api/types/meta.ts';
-import { err, ok, type Result } from '../../../src/base/result.ts';
+import { resolveAmbiguities } from '../../src/api/yaml/ambiguous-scalars.ts';
+import type { YamlPath } from '../../src/api/yaml/node.ts';
+import { validateObject } from '../../src/api/manifests/manifest-check.ts';
+import { manifestsIn, type LocatedObject, type ManifestError } from '../../src/api/manifests/manifest.ts';
+import { ingresses } from '../../src/api/kinds/ingresses.ts';
+import { namespaces } from '../../src/api/kinds/namespaces.ts';
+import type { ApiObject, NewObject } from '../../src/api/types/meta.ts';
+import { err, ok, type Result } from '../../src/base/result.ts';
 import { adapt, isRequestOnly, webhooksOf } from './adapt.ts';
 import { addOnOf } from './add-ons.ts';
 import { scheduleOf } from './argo-sync.ts';
@@ -36,10 +36,10 @@ import { readFiles, type ManifestFiles, type RenderOptions } from './read-files.
 import type { SourceObject } from './rendering.ts';
 import { ClusterExport, dumpRemedy, isExported, isExportedNode } from './cluster-export.ts';
 import { withoutOutsideFields } from './outside-fields.ts';
-import { isChaosObject } from '../chaos/experiment.ts';
+import { isChaosObject } from '../cluster/chaos/experiment.ts';
 import { gatewayDefinitionOf, gatewayGroup, isGatewayObject } from './gateway-api.ts';
-import { customResourceDefinitions } from '../../../src/api/kinds/customresourcedefinitions.ts';
-import { readChaosPlan, type LocatedPlan } from '../chaos/chaos-plan.ts';
+import { customResourceDefinitions } from '../../src/api/kinds/customresourcedefinitions.ts';
+import { readChaosPlan, type LocatedPlan } from '../cluster/chaos/chaos-plan.ts';
 
 /** A file or directory of manifests, a chart or a kustomization. */
 export interface FileReference extends Omit<RenderOptions, 'follows'> {

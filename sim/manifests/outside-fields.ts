@@ -1,9 +1,9 @@
 /** Removes the fields that depend on another system: readiness gates, placement, labels set at run time, and addresses. */
 
-import { listOf, mapOf, textOf } from '../../../src/api/formats/json.ts';
-import { services } from '../../../src/api/kinds/services.ts';
-import { matchesLabelSelector } from '../../../src/api/meta/selector.ts';
-import type { PodSpec } from '../../../src/api/types/pod.ts';
+import { listOf, mapOf, textOf } from '../../src/api/formats/json.ts';
+import { services } from '../../src/api/kinds/services.ts';
+import { matchesLabelSelector } from '../../src/api/meta/selector.ts';
+import type { PodSpec } from '../../src/api/types/pod.ts';
 import { fieldAt, withoutFields } from './fields.ts';
 import { namespaceOf, type Manifest } from './manifest.ts';
 import type { Notices } from './notices.ts';

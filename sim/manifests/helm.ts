@@ -1,7 +1,7 @@
 /** The order in which Helm installs objects, and its hooks (https://helm.sh/docs/topics/charts_hooks/). */
 
-import type { ApiObject, NewObject } from '../../../src/api/types/meta.ts';
-import { compareStrings } from '../../../src/base/order.ts';
+import type { ApiObject, NewObject } from '../../src/api/types/meta.ts';
+import { compareStrings } from '../../src/base/order.ts';
 import type { Hook, Manifest } from './manifest.ts';
 
 export type HelmCommand = Hook['command'];

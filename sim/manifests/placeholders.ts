@@ -3,18 +3,18 @@
  * create. Neither runs in simulation.
  */
 
-import { isMap, listOf, mapOf, textOf, type JsonMap } from '../../../src/api/formats/json.ts';
-import { configMaps } from '../../../src/api/kinds/configmaps.ts';
-import { persistentVolumeClaims } from '../../../src/api/kinds/persistentvolumeclaims.ts';
-import { persistentVolumes } from '../../../src/api/kinds/persistentvolumes.ts';
-import { secrets } from '../../../src/api/kinds/secrets.ts';
-import { storageClassOf } from '../../../src/api/kinds/volumes.ts';
-import { apiVersionOf, type Resource } from '../../../src/api/meta/resource.ts';
+import { isMap, listOf, mapOf, textOf, type JsonMap } from '../../src/api/formats/json.ts';
+import { configMaps } from '../../src/api/kinds/configmaps.ts';
+import { persistentVolumeClaims } from '../../src/api/kinds/persistentvolumeclaims.ts';
+import { persistentVolumes } from '../../src/api/kinds/persistentvolumes.ts';
+import { secrets } from '../../src/api/kinds/secrets.ts';
+import { storageClassOf } from '../../src/api/kinds/volumes.ts';
+import { apiVersionOf, type Resource } from '../../src/api/meta/resource.ts';
 import { fieldAt } from './fields.ts';
 import { identityOf, namespaceOf, type Manifest } from './manifest.ts';
 import { podTemplateOf } from './pod-templates.ts';
-import { runtimeClasses } from '../../../src/api/kinds/runtimeclasses.ts';
-import { serviceAccounts } from '../../../src/api/kinds/serviceaccounts.ts';
+import { runtimeClasses } from '../../src/api/kinds/runtimeclasses.ts';
+import { serviceAccounts } from '../../src/api/kinds/serviceaccounts.ts';
 import { isGatewayObject } from './gateway-api.ts';
 
 export const placeholderValue = 'placeholder';

@@ -1,7 +1,7 @@
-import { canonicalizeAs } from '../../../src/api/schema/custom-object.ts';
-import { typeName } from '../../../src/api/schema/schema.ts';
-import type { ApiObject } from '../../../src/api/types/meta.ts';
-import { assert } from '../../../src/base/assert.ts';
+import { canonicalizeAs } from '../../src/api/schema/custom-object.ts';
+import { typeName } from '../../src/api/schema/schema.ts';
+import type { ApiObject } from '../../src/api/types/meta.ts';
+import { assert } from '../../src/base/assert.ts';
 import type { Manifest } from './manifest.ts';
 
 /**

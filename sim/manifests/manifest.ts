@@ -1,8 +1,8 @@
-/** sim/cluster/manifests turns a user's manifests into a validated list of objects, in the order of installation. */
+/** sim/manifests turns a user's manifests into a validated list of objects, in the order of installation. */
 
-import type { Resource } from '../../../src/api/meta/resource.ts';
-import type { ApiObject, NewObject } from '../../../src/api/types/meta.ts';
-import type { YamlPath } from '../../../src/api/yaml/node.ts';
+import type { Resource } from '../../src/api/meta/resource.ts';
+import type { ApiObject, NewObject } from '../../src/api/types/meta.ts';
+import type { YamlPath } from '../../src/api/yaml/node.ts';
 
 /** An object that the operator applies. */
 export interface Manifest {

@@ -1,7 +1,7 @@
 /** Applications have objects of the Gateway API, and expect the cluster to have its definitions. */
 
-import { splitGroupVersion } from '../../../src/api/meta/resource.ts';
-import type { ApiObject, NewObject } from '../../../src/api/types/meta.ts';
+import { splitGroupVersion } from '../../src/api/meta/resource.ts';
+import type { ApiObject, NewObject } from '../../src/api/types/meta.ts';
 
 export const gatewayGroup = 'gateway.networking.k8s.io';
 export const routeKinds = ['HTTPRoute', 'GRPCRoute', 'TLSRoute', 'TCPRoute', 'UDPRoute'];

@@ -1,12 +1,12 @@
 /** Handles the objects that need a program which a scenario's cluster does not run. */
 
-import { storageClassOf } from '../../../src/api/kinds/volumes.ts';
-import { listOf, mapOf, type JsonMap } from '../../../src/api/formats/json.ts';
-import type { ApiObject, NewObject } from '../../../src/api/types/meta.ts';
-import { localPathProvisioner } from '../../../src/api/storage/binding.ts';
+import { storageClassOf } from '../../src/api/kinds/volumes.ts';
+import { listOf, mapOf, type JsonMap } from '../../src/api/formats/json.ts';
+import type { ApiObject, NewObject } from '../../src/api/types/meta.ts';
+import { localPathProvisioner } from '../../src/api/storage/binding.ts';
 import { isDefinition } from './kinds.ts';
 import type { Manifest } from './manifest.ts';
-import { storageTypeOf } from '../cloud/storage-classes.ts';
+import { storageTypeOf } from '../cluster/cloud/storage-classes.ts';
 import { isGatewayObject, routeKinds } from './gateway-api.ts';
 
 interface Adaptation {

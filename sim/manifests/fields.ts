@@ -1,6 +1,6 @@
 /** Reads and removes nested fields of objects that may not have been validated. */
 
-import { isMap, listOf, mapOf } from '../../../src/api/formats/json.ts';
+import { isMap, listOf, mapOf } from '../../src/api/formats/json.ts';
 
 /** Returns undefined for a field that is missing or null. */
 export function fieldAt(value: unknown, ...path: readonly (string | number)[]): unknown {

@@ -1,13 +1,13 @@
 /** Reads the output of `kubectl get` as manifests, with the reader that `bench` uses. */
 
-import { mapOf, textOf } from '../../../src/api/formats/json.ts';
-import { manifestsIn, type LocatedObject } from '../../../src/api/manifests/manifest.ts';
-import { apiVersionOf } from '../../../src/api/meta/resource.ts';
-import { findSchemaMismatch } from '../../../src/api/schema/canonical.ts';
-import { UserError } from '../../../src/base/user-error.ts';
-import { withoutLogs } from '../dumps/container-logs.ts';
-import { jsonObjects, yamlObjects, type Located } from '../dumps/documents.ts';
-import { builtinResourceOf, newestVersions, unwrapEvent, withKinds } from '../dumps/items.ts';
+import { mapOf, textOf } from '../../src/api/formats/json.ts';
+import { manifestsIn, type LocatedObject } from '../../src/api/manifests/manifest.ts';
+import { apiVersionOf } from '../../src/api/meta/resource.ts';
+import { findSchemaMismatch } from '../../src/api/schema/canonical.ts';
+import { UserError } from '../../src/base/user-error.ts';
+import { withoutLogs } from './dumps/container-logs.ts';
+import { jsonObjects, yamlObjects, type Located } from './dumps/documents.ts';
+import { builtinResourceOf, newestVersions, unwrapEvent, withKinds } from './dumps/items.ts';
 import { isExported } from './cluster-export.ts';
 
 /** @throws UserError if the syntax is invalid */

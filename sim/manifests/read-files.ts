@@ -1,13 +1,13 @@
-import { parseLocatedManifests } from '../../../src/api/manifests/manifest.ts';
-import { err, ok, type Result } from '../../../src/base/result.ts';
-import { newestVersions } from '../dumps/items.ts';
+import { parseLocatedManifests } from '../../src/api/manifests/manifest.ts';
+import { err, ok, type Result } from '../../src/base/result.ts';
+import { newestVersions } from './dumps/items.ts';
 import type { Unsimulated } from './manifest.ts';
 import { repeatedKey, type Notices } from './notices.ts';
 import { dropUnknownFields, parseDump, valuesIn } from './read-dump.ts';
 import { renderedObjects, type Rendering, type SourceObject } from './rendering.ts';
-import { UserError } from '../../../src/base/user-error.ts';
-import type { ClusterDump } from '../dumps/cluster-dump.ts';
-import { readDumpFiles, type DumpFile } from '../dumps/dump-files.ts';
+import { UserError } from '../../src/base/user-error.ts';
+import type { ClusterDump } from './dumps/cluster-dump.ts';
+import { readDumpFiles, type DumpFile } from './dumps/dump-files.ts';
 
 export interface RenderOptions {
   /** Applies to the objects that have no namespace, like `kubectl -n`. */

@@ -1,13 +1,13 @@
-import { resourceOf } from '../../../src/api/custom/custom-resource.ts';
-import { listOf, mapOf, textOf } from '../../../src/api/formats/json.ts';
-import { customResourceDefinitions } from '../../../src/api/kinds/customresourcedefinitions.ts';
-import { errorIn } from '../../../src/api/manifests/manifest-check.ts';
-import type { ManifestError } from '../../../src/api/manifests/manifest.ts';
-import { apiVersionOf, splitGroupVersion, type Resource } from '../../../src/api/meta/resource.ts';
-import { builtinResources } from '../../../src/api/meta/resources.ts';
-import type { ApiObject, NewObject } from '../../../src/api/types/meta.ts';
-import { nearest, suggestion } from '../../../src/base/nearest.ts';
-import { err, ok, type Result } from '../../../src/base/result.ts';
+import { resourceOf } from '../../src/api/custom/custom-resource.ts';
+import { listOf, mapOf, textOf } from '../../src/api/formats/json.ts';
+import { customResourceDefinitions } from '../../src/api/kinds/customresourcedefinitions.ts';
+import { errorIn } from '../../src/api/manifests/manifest-check.ts';
+import type { ManifestError } from '../../src/api/manifests/manifest.ts';
+import { apiVersionOf, splitGroupVersion, type Resource } from '../../src/api/meta/resource.ts';
+import { builtinResources } from '../../src/api/meta/resources.ts';
+import type { ApiObject, NewObject } from '../../src/api/types/meta.ts';
+import { nearest, suggestion } from '../../src/base/nearest.ts';
+import { err, ok, type Result } from '../../src/base/result.ts';
 
 /** The resources that the API server serves once the given CustomResourceDefinitions exist. */
 export class Kinds {

@@ -1,8 +1,8 @@
 /** Turns the output of `kubectl get -o yaml` back into manifests, by removing what the other cluster added. */
 
-import { isMap, listOf, mapOf, textOf, type JsonMap } from '../../../src/api/formats/json.ts';
-import type { ApiObject, NewObject } from '../../../src/api/types/meta.ts';
-import { readDocument } from '../../../src/api/yaml/document.ts';
+import { isMap, listOf, mapOf, textOf, type JsonMap } from '../../src/api/formats/json.ts';
+import type { ApiObject, NewObject } from '../../src/api/types/meta.ts';
+import { readDocument } from '../../src/api/yaml/document.ts';
 import { fieldAt, withoutFields } from './fields.ts';
 
 type Item = NewObject<ApiObject>;

@@ -1,5 +1,5 @@
-import { mapOf, type JsonMap } from '../../../src/api/formats/json.ts';
-import type { Labels } from '../../../src/api/meta/selector.ts';
+import { mapOf, type JsonMap } from '../../src/api/formats/json.ts';
+import type { Labels } from '../../src/api/meta/selector.ts';
 import type { Manifest } from './manifest.ts';
 
 const templatePaths: Readonly<Record<string, readonly string[]>> = {
