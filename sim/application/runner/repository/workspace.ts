@@ -1,5 +1,5 @@
 /**
- * sim/application/runner/repository renders charts and kustomizations, and follows the objects of Flux and Argo CD that deploy them.
+ * This directory renders charts and kustomizations, and follows the objects of Flux and Argo CD that deploy them.
  *
  * 1. The tools get copies of checked files, so they cannot change the repository or run its plugins.
  * 2. Only `helm pull` uses the network.
