@@ -1,4 +1,5 @@
 import { titleOf, type Manifest } from './manifest.ts';
+import type { ObjectName, ReaderFinding, ReaderReport, ReleaseReference } from './reader-report.ts';
 
 /** The number of further objects that one notice names. */
 const namesShownMax = 20;
@@ -18,8 +19,11 @@ export function repeatedKey(location: string): string {
   return `${location}: a key is repeated, so only its last value applies`;
 }
 
-/** Collects notices. Objects of one kind with the same notice share a line. */
-export class Notices {
+/** Collects what the readers report. Objects of one kind with the same notice share a line. */
+export class Notices implements ReaderReport {
+  readonly findings: ReaderFinding[] = [];
+  readonly references: ReleaseReference[] = [];
+  readonly defined: ObjectName[] = [];
   /** The first notice and the names of the further objects, by kind and text. */
   readonly #groups = new Map<string, { readonly first: string; readonly others: Set<string> }>();
 

@@ -33,6 +33,7 @@ import { Notices, type ObjectNote } from './notices.ts';
 import { ownersFirst, ownersOf, withOwnerUids } from './owners.ts';
 import { placeholdersFor } from './placeholders.ts';
 import { readFiles, type ManifestFiles, type RenderOptions } from './read-files.ts';
+import type { ReaderReport } from './reader-report.ts';
 import type { SourceObject } from './rendering.ts';
 import { ClusterExport, dumpRemedy, isExported, isExportedNode } from './cluster-export.ts';
 import { withoutOutsideFields } from './outside-fields.ts';
@@ -160,6 +161,18 @@ export class ObjectCatalog {
   /** The notices about single objects, as data. */
   get notes(): readonly ObjectNote[] {
     return this.#notices.notes;
+  }
+
+  get report(): ReaderReport {
+    const { findings, references, defined } = this.#notices;
+    const given = [...this.#located, ...this.#versions.filter((one) => one.translatedFrom !== undefined)];
+    const names = given.map(({ object: { kind, metadata } }) => ({
+      kind,
+      namespace: metadata.namespace,
+      name: String(metadata.name),
+    }));
+    const builtin = builtinNamespaces.map((name) => ({ kind: 'Namespace', name }));
+    return { findings, references, defined: [...defined, ...names, ...builtin] };
   }
 
   /** False if some objects could not be read. */

@@ -72,7 +72,11 @@ export function readFiles(
     for (const text of content.notices) notices.add(shown(text));
     for (const note of content.notes) notices.addNote({ ...note, location: shown(note.location) });
     for (const part of content.unsimulated) onUnsimulated({ ...part, location: shown(part.location) });
-    hasGaps = content.unsimulated.length > 0;
+    for (const one of content.findings) notices.findings.push({ ...one, location: shown(one.location) });
+    for (const { from, ...wanted } of content.references)
+      notices.references.push({ ...wanted, from: { ...from, location: shown(from.location) } });
+    notices.defined.push(...content.defined);
+    hasGaps = content.unsimulated.length + content.findings.length > 0;
     objects.push(...renderedObjects(content, shown));
   }
   for (const object of objects) dropUnknownFields(object, (text) => notices.add(text));

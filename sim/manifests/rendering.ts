@@ -8,6 +8,7 @@ import { lineOf, type YamlPath } from '../../src/api/yaml/node.ts';
 import { fieldAt } from './fields.ts';
 import type { Manifest, Unsimulated } from './manifest.ts';
 import type { ObjectNote } from './notices.ts';
+import type { ReaderReport } from './reader-report.ts';
 import { templateLocation, type Sources } from './template-location.ts';
 
 export type Tool = NonNullable<Manifest['renderedBy']>;
@@ -22,7 +23,7 @@ export interface Document extends Origin {
 }
 
 /** It is plain data, for worker threads and the viewer. Its paths are relative to the scenario. */
-export interface Rendering {
+export interface Rendering extends ReaderReport {
   readonly documents: readonly Document[];
   /** The text of each file that could be read, and of a chart's helpers. */
   readonly sources: Sources;

@@ -1,4 +1,5 @@
 import { groupedBy, sum } from '../../../src/base/lists.ts';
+import { accepts } from '../findings/baseline.ts';
 import type { Untested } from '../findings/coverage.ts';
 import type { Finding } from '../findings/finding.ts';
 import { mergeFindings, worstFirst } from '../findings/run-findings.ts';
@@ -18,14 +19,17 @@ const generalTopics = new Set<Untested['topic']>(['everything', 'fault', 'skippe
 
 /** `rest` describes the parts of the input that belong to no group. */
 export function mergeReports(groups: readonly GroupReport[], rest: TestReport, gate: Gate): TestReport {
-  const reports = [...groups.map(({ report }) => report), rest];
+  const ungrouped = rest.findings.map((one): Finding =>
+    accepts(gate.baseline, one) ? { ...one, isAccepted: true } : one,
+  );
+  const reports = [...groups.map(({ report }) => report), { ...rest, findings: ungrouped }];
   const ran = reports.filter(({ seeds }) => seeds > 0);
   const all = <T>(itemsOf: (report: TestReport) => readonly T[]): readonly T[] => [
     ...new Map(reports.flatMap(itemsOf).map((item) => [JSON.stringify(item), item])).values(),
   ];
   const total = (countOf: (report: TestReport) => number | undefined): number =>
     sum(reports.map((one) => countOf(one) ?? 0));
-  const findings = findingsOf(groups);
+  const findings = [...findingsOf(groups), ...ungrouped].toSorted(worstFirst);
   const verification = {
     rounds: Math.max(...reports.map((one) => one.verification?.rounds ?? 0)),
     verified: total((one) => one.verification?.verified),
@@ -82,17 +86,15 @@ function findingsOf(groups: readonly GroupReport[]): readonly Finding[] {
     found,
     ({ group, finding }) => finding.id + (finding.culprit === undefined ? group.name : ''),
   );
-  return [...byId.values()]
-    .map((same) => {
-      const worst = mergeFindings(same.map(({ finding }) => finding))[0]!;
-      // Only the culprit's own group verifies its remedy.
-      const own = same.filter(
-        ({ group, finding }) => finding.severity === worst.severity && !isOfCopy(finding, group.copies),
-      );
-      const [shown = worst] = mergeFindings(own.map(({ finding }) => finding));
-      return { ...shown, objects: worst.objects, services: worst.services };
-    })
-    .toSorted(worstFirst);
+  return [...byId.values()].map((same) => {
+    const worst = mergeFindings(same.map(({ finding }) => finding))[0]!;
+    // Only the culprit's own group verifies its remedy.
+    const own = same.filter(
+      ({ group, finding }) => finding.severity === worst.severity && !isOfCopy(finding, group.copies),
+    );
+    const [shown = worst] = mergeFindings(own.map(({ finding }) => finding));
+    return { ...shown, objects: worst.objects, services: worst.services };
+  });
 }
 
 function resultOf({ group, report, isCached }: GroupReport): GroupResult {

@@ -16,6 +16,7 @@ import { formatErrors } from '../../scenario/parse-scenario.ts';
 import { fileReader } from './manifest-files.ts';
 import type { ObjectNote } from '../../manifests/notices.ts';
 import type { RenderOptions } from '../../manifests/read-files.ts';
+import type { ReaderReport } from '../../manifests/reader-report.ts';
 import { toolFor } from './render-manifests.ts';
 import type { HostOptions } from './repository/workspace.ts';
 import { inTemplates } from './chart-sources.ts';
@@ -72,6 +73,7 @@ export class ApplicationInput {
     readonly notices: readonly string[];
     readonly notes: readonly ObjectNote[];
     readonly unsimulated: readonly Unsimulated[];
+    readonly report: ReaderReport;
   } {
     if (pullCharts === true && charts === undefined)
       throw usageError('--pull-charts needs a directory for the charts; add --charts DIR');
@@ -99,12 +101,22 @@ export class ApplicationInput {
     const named = (text: string): string => this.#withNames(text);
     if (!added.ok) throw usageError(formatErrors(added.error.map(({ text }) => named(text))));
     const gaps = new Set(catalog.unsimulated.map(noticeOf));
+    const { report } = catalog;
+    const located = <T extends { readonly location: string }>(one: T): T => ({
+      ...one,
+      location: named(one.location),
+    });
     return {
       references,
       catalog,
       notices: catalog.notices.filter((notice) => !gaps.has(notice)).map(named),
-      unsimulated: catalog.unsimulated.map((part) => ({ ...part, location: named(part.location) })),
-      notes: catalog.notes.map((note) => ({ ...note, location: named(note.location) })),
+      unsimulated: catalog.unsimulated.map(located),
+      notes: catalog.notes.map(located),
+      report: {
+        ...report,
+        findings: report.findings.map(located),
+        references: report.references.map((one) => ({ ...one, from: located(one.from) })),
+      },
     };
   }
 

@@ -88,8 +88,9 @@ export function render(
     workspace.gap(workspace.subjectAt(tool === 'helm' ? 'Chart' : 'Directory', input), message);
   }
   workspace.tools.pruneCache();
-  const { sources, notes, notices, unsimulated } = workspace;
-  return { documents, sources, notes, notices: [...notices], unsimulated, isRepository };
+  const { sources, notes, notices, unsimulated, findings, references, defined } = workspace;
+  const report = { unsimulated, findings, references, defined };
+  return { documents, sources, notes, notices: [...notices], ...report, isRepository };
 }
 
 /** Many charts reject an upgrade in which `lookup` does not find their passwords. */

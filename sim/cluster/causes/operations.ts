@@ -40,6 +40,14 @@ export const operationCauses = {
     details: ['before', 'after', 'isWritten'],
     text: 'Applying the manifests scaled a workload down. Its `replicas` field overrode the autoscaler, or was removed and defaulted to 1.',
   },
+  'deploy-failure': {
+    ...staticError,
+    text: 'Flux or Argo CD would not deploy a release, for example because a variable is not set or an object has no namespace.',
+  },
+  'invalid-object': {
+    ...staticError,
+    text: 'The API server would reject an object, for example because of a misspelled field or a removed API version.',
+  },
   'apply-rejected': {
     ...simulatedError,
     text: 'The new version of an object could not be applied, for example because it changes an immutable field.',

@@ -16,6 +16,7 @@ import type { YamlPath } from '../../../../src/api/yaml/node.ts';
 import { isDirectory } from '../../../../src/host/files/manifest-directory.ts';
 import type { Release, Unsimulated } from '../../../manifests/manifest.ts';
 import { repeatedKey, type ObjectNote } from '../../../manifests/notices.ts';
+import type { ObjectName, ReaderFinding, ReleaseReference } from '../../../manifests/reader-report.ts';
 import { Locator, type Document, type Tool } from '../../../manifests/rendering.ts';
 import { ChartStore } from './chart-store.ts';
 import { Checkout, entriesBelow } from './checkout.ts';
@@ -70,6 +71,9 @@ export class Workspace {
   readonly follows: boolean;
   readonly sources: Record<string, string> = {};
   readonly unsimulated: Unsimulated[] = [];
+  readonly findings: ReaderFinding[] = [];
+  readonly references: ReleaseReference[] = [];
+  readonly defined: ObjectName[] = [];
   readonly notes: ObjectNote[] = [];
   readonly notices = new Set<string>();
   /** The real paths of the files, charts and kustomizations that have been rendered. */
@@ -166,6 +170,11 @@ export class Workspace {
         `has fields that are not followed: ${others.map((key) => prefix + key).join(', ')}`,
         'adapted',
       );
+  }
+
+  /** Reports that the real deployer would fail. */
+  reject(subject: Release, message: string, remedy: string): void {
+    this.findings.push({ ...subject, cause: 'deploy-failure', message, remedy });
   }
 
   gap(subject: Release, cause: string, deploysPods = true): void {

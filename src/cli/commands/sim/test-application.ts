@@ -28,6 +28,7 @@ import { TestCache } from '../../../../sim/application/runner/test-cache.ts';
 import { inputAssumptions, skippedObjects } from '../../../../sim/application/findings/coverage.ts';
 import { workloadGap } from '../../../../sim/application/findings/workload-coverage.ts';
 import { guessesOf, planGroups, type PlannedGroup } from '../../../../sim/application/groups/plan-groups.ts';
+import { readerFindings } from '../../../../sim/application/input-checks/reader-findings.ts';
 import { isNamed } from '../../../../sim/application/select-services.ts';
 import { emptyReport, type RunReport } from '../../../../sim/application/test-report.ts';
 import { suggestion } from '../../../base/nearest.ts';
@@ -180,17 +181,19 @@ export function loadGroups(input: ApplicationInput, oldInput: ApplicationInput, 
   const all = planGroups(from === undefined ? [current] : [current, from], planOptions, options.namespace);
   const isSelection = options.group !== undefined || services.length > 0;
   const unsimulated = isSelection ? [] : current.unsimulated;
+  const findings = isSelection ? [] : readerFindings(current.report, from?.report, planOptions.isComplete);
   const planned = all.filter(({ plan }) => plan.ok);
   const isUnknown = (name: string) =>
     !planned.some((group) => group.services.some((one) => isNamed(one, name)));
   // The plan of the whole input explains an invalid flag, and why there is nothing to test.
   if (
     [...services, ...settings.quorums.map(({ service }) => service)].some(isUnknown) ||
-    planned.length + unsimulated.length === 0
+    planned.length + unsimulated.length + findings.filter((one) => one.severity === 'error').length === 0
   )
     planWhole(loaded);
   const rest = {
     ...emptyReport(settings),
+    findings,
     coverage: {
       tested: [],
       jobs: [],

@@ -1,0 +1,106 @@
+/** Turns the report of the readers into findings. They belong to no group, because their objects are not applied. */
+
+import { groupedBy } from '../../../src/base/lists.ts';
+import { entryOf, type CauseName } from '../../cluster/causes/table.ts';
+import { releaseKeyOf } from '../../manifests/manifest.ts';
+import type {
+  ObjectName,
+  ReaderFinding,
+  ReaderReport,
+  ReleaseReference,
+} from '../../manifests/reader-report.ts';
+import { culpritLabel, findingId, type Finding } from '../findings/finding.ts';
+import { isMisspelling } from '../guesses/similar-names.ts';
+
+type Entry = Omit<ReaderFinding, 'cause'> & { readonly cause: CauseName };
+
+const messagesShownMax = 5;
+
+/** `old` is the report of the version that is upgraded. */
+export function readerFindings(
+  current: ReaderReport,
+  old: ReaderReport | undefined,
+  isComplete: boolean,
+): readonly Finding[] {
+  const missing = current.references
+    .filter((one) => !has(current.defined, one))
+    .map((one) =>
+      missingEntry(one, (old && regressionOf(one, current, old)) ?? misspellingOf(one, current), isComplete),
+    );
+  const byId = groupedBy([...current.findings, ...missing], (one) => findingId(one.cause, one));
+  return [...byId].map(([id, entries]) => {
+    const { cause, kind, namespace, name, location, remedy } = entries[0]!;
+    const [, file, line] = /^(.+):(\d+)$/s.exec(location) ?? [];
+    const messages = [...new Set(entries.map(({ message }) => message))];
+    const more = messages.splice(messagesShownMax).length;
+    return {
+      id,
+      cause,
+      severity: entryOf(cause).severity,
+      basis: 'static',
+      message: `${messages.join('; ')}${more > 0 ? `; and ${more} more` : ''}`,
+      culprit: { kind, namespace, name },
+      ...(file !== undefined && { file, line: Number(line) }),
+      objects: [culpritLabel({ kind, namespace, name })],
+      services: [],
+      details: {},
+      outageMillis: 0,
+      failedRequests: 0,
+      remedy: { text: remedy, isVerified: false },
+    };
+  });
+}
+
+function has(objects: readonly ObjectName[], { kind, namespace, name }: ObjectName): boolean {
+  return objects.some(
+    (one) =>
+      one.kind === kind && one.name === name && (one.namespace ?? namespace) === (namespace ?? one.namespace),
+  );
+}
+
+/** Returns evidence that the change has deleted the object, or has redirected a reference that resolved. */
+function regressionOf(
+  reference: ReleaseReference,
+  current: ReaderReport,
+  old: ReaderReport,
+): string | undefined {
+  if (has(old.defined, reference)) return 'the old version had it';
+  // The old version already relied on this object of the cluster.
+  if (has(old.references, reference)) return undefined;
+  const siblingsIn = ({ references }: ReaderReport) =>
+    references.filter(
+      ({ from, kind }) => kind === reference.kind && releaseKeyOf(from) === releaseKeyOf(reference.from),
+    );
+  const replaced = siblingsIn(old).find((one) => has(old.defined, one) && !has(siblingsIn(current), one));
+  return replaced && `the old version referred to ${labelOf(replaced)}`;
+}
+
+function misspellingOf({ from, ...wanted }: ReleaseReference, { defined }: ReaderReport): string | undefined {
+  const meant = defined.find(
+    (one) =>
+      has([one], { ...wanted, name: one.name }) && !has([from], one) && isMisspelling(one.name, wanted.name),
+  );
+  return meant && `${labelOf(meant)} is similar`;
+}
+
+function missingEntry(reference: ReleaseReference, evidence: string | undefined, isComplete: boolean): Entry {
+  const { from } = reference;
+  const message = `${from.kind} ${from.name} needs ${labelOf(reference)}, which the input does not have`;
+  if (evidence === undefined && !isComplete)
+    return {
+      ...from,
+      cause: 'assumed-object',
+      message,
+      remedy: 'check that something else creates each object; with --complete, a missing one is an error',
+    };
+  return {
+    ...from,
+    cause: 'missing-reference',
+    message: evidence === undefined ? message : `${message}; ${evidence}`,
+    remedy: `correct the name, or add ${labelOf(reference)} to the input`,
+  };
+}
+
+function labelOf({ kind, namespace, name }: ObjectName): string {
+  return culpritLabel({ kind, name, ...(namespace !== undefined && { namespace }) });
+}
