@@ -48,7 +48,7 @@ function examine(given) {
     read: async (path) =>
       path.endsWith('/localvolumes') ? respond('directories') : { items: [{ versions: [{ resources }] }] },
   };
-  return examineObjects(client, [object({}, condition('Ready', 'True'))], given.pods ?? []);
+  return examineObjects(client, [object(given.node ?? {}, condition('Ready', 'True'))], given.pods ?? []);
 }
 
 it.each([
@@ -72,6 +72,7 @@ it.each([
   ['cannot scale: NoMetrics', autoscaler('NoMetrics')],
   ['for the finalizers a/b', deleted(past)],
   ['FailedMount', { pods: [object({ nodeName: 'x' }, { phase: 'Pending' })], ...warning('FailedMount') }],
+  ['still marked out of service', { node: { taints: [{ key: 'node.kubernetes.io/out-of-service' }] } }],
   ['/v/pvc-1 has no PersistentVolume', { directories: ['/v/pvc-1'] }],
   [
     'not examined: widgets: denied',

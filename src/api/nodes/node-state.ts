@@ -5,9 +5,11 @@ export function isNodeReady({ status }: Node): boolean {
   return status?.conditions?.find(({ type }) => type === 'Ready')?.status === 'True';
 }
 
+export const outOfServiceKey = 'node.kubernetes.io/out-of-service';
+
 /** Reports whether an administrator has confirmed that the node is shut down. */
 export function isOutOfService(node: Node): boolean {
-  return (node.spec.taints ?? []).some(({ key }) => key === 'node.kubernetes.io/out-of-service');
+  return (node.spec.taints ?? []).some(({ key }) => key === outOfServiceKey);
 }
 
 /** The condition that a node has while its host is silent (docs/design/suspicion.md). */

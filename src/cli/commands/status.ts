@@ -6,6 +6,8 @@ import { UserError } from '../../base/user-error.ts';
 import { queryBackups } from '../../host/admin/backup-status.ts';
 import { findClusterProblems } from '../../host/admin/cluster-problems.ts';
 import { evictionProblems } from '../../host/admin/eviction-delay.ts';
+import type { Finding } from '../../host/admin/finding.ts';
+import { lostHost } from '../../host/admin/lost-hosts.ts';
 import { findLocalProblems, throwWithLocalProblems } from '../../host/admin/local-problems.ts';
 import { addAdministratorOption, localKubeconfigHelp } from '../flags/administrator-option.ts';
 import { statusText } from '../output/status-text.ts';
@@ -58,6 +60,7 @@ export function addStatusCommand(program: Command): void {
       ]);
       const work = workloads?.work;
       const problems = [...evictionProblems(work?.eviction), ...found, ...(workloads?.problems ?? [])];
+      problems.sort((a, b) => Number(isUrgent(b)) - Number(isUrgent(a)));
       // Unless a problem explains why the servers cannot be queried, the error itself is more useful.
       if (failure !== undefined && problems.every(({ what }) => what === 'server' || what === 'API'))
         throw failure;
@@ -73,6 +76,11 @@ export function addStatusCommand(program: Command): void {
         `${options.json === true ? JSON.stringify(status, null, 2) : statusText(status)}\n`,
       );
     });
+}
+
+/** A lost host causes many other warnings, which must not push its remedy out of the printed list. */
+function isUrgent({ verdict, what }: Finding): boolean {
+  return verdict === 'failed' || what === lostHost;
 }
 
 interface StatusOptions extends ClusterLocation {

@@ -17,6 +17,7 @@ import * as resources from '../../client/resources.ts';
 import { notRunningReason } from '../../console/pod-states.ts';
 import { NetworkError } from '../../platform/errors.ts';
 import { printable, type Finding } from './finding.ts';
+import { findLostHostProblems } from './lost-hosts.ts';
 import { ObjectProblems, type ClusterObjects } from './object-problems.ts';
 
 const concurrentRequestsMax = 16;
@@ -45,13 +46,16 @@ export async function examineObjects(
     }
     return undefined;
   };
-  const [objects, terminating, orphans = []] = await Promise.all([
+  const [objects, attached, terminating, orphans = []] = await Promise.all([
     attempt('Services, storage and workloads', () => listObjects(client)),
+    attempt('VolumeAttachments', () => client.resource(resources.volumeAttachments).list()),
     listTerminating(client, attempt),
     attempt('local volumes', () => findOrphanedVolumes(client, nodes, attempt)),
   ]);
   const examined = objects && new ObjectProblems({ ...objects, pods, terminating }, Date.now());
-  const problems = [...orphans, ...(examined?.list() ?? [])];
+  const lost =
+    objects && findLostHostProblems({ ...objects, nodes, pods, attachments: attached?.items ?? [] });
+  const problems = [...(lost ?? []), ...orphans, ...(examined?.list() ?? [])];
   if (gaps.size > 0) {
     problems.unshift({
       what: 'objects',
