@@ -370,13 +370,44 @@ patches:
     expect(notices).toContain('resets replicas');
   });
 
-  it('does not confine a kustomization that the user names', () => {
+  it('may have a base above the named path if Git does not mark its root', () => {
     const root = repository({
       'cluster/kustomization.yaml': 'resources: [../../base]',
       '../base/kustomization.yaml': 'resources: [map.yaml]',
       '../base/map.yaml': settings('outside'),
     });
+    rmSync(join(root, '.git'), { recursive: true });
     expect(loadFrom(root).names).toEqual(['/outside']);
+  });
+
+  it.each([
+    ['$dynamicRef', 'shop'],
+    [String.raw`$r\u0065f`, 'shop'],
+    ['$ref', 'long'.repeat(40)],
+  ])('does not let Helm load the schema in %s', (key, directory) => {
+    const root = repository({ ...shop(directory), '../schema.json': 'false' });
+    writeFileSync(
+      join(root, directory, 'values.schema.json'),
+      `{"${key}": "file://${dirname(root)}/schema.json"}`,
+    );
+    execFileSync('tar', ['czf', 'shop.tgz', directory], { cwd: root, env: {} });
+    expect(loadFrom(root, { file: 'shop.tgz' }).notices).toContain('the values are not validated');
+  });
+
+  it.runIf(process.platform === 'linux')('limits the memory of Helm', () => {
+    const root = repository(shop('cluster', '{{ repeat 1200000000 "x" | len }}'));
+    expect(() => loadFrom(root)).toThrow('needs more than 1024 MiB');
+  });
+
+  it('has its built-in plugins run', () => {
+    const root = repository({
+      'cluster/kustomization.yaml': 'generators: [map.yaml]',
+      'cluster/map.yaml': object('builtin', 'ConfigMapGenerator', 'c', { files: ['a'] }),
+      'cluster/a': 'text',
+    });
+    expect(loadFrom(root).manifests).toMatchObject([
+      { object: { data: { a: 'text' } }, location: 'cluster/kustomization.yaml:1' },
+    ]);
   });
 
   it('is rendered by a kubectl that lacks buildMetadata', () => {

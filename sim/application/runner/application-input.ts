@@ -4,7 +4,7 @@ import { createReadStream, existsSync, mkdtempSync, rmSync, statSync, writeFileS
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-import { readInput } from '../../../src/host/files/input-file.ts';
+import { confine, readConfinedInput } from '../../../src/host/files/confined-file.ts';
 import { isDirectory } from '../../../src/host/files/manifest-directory.ts';
 import { usageError } from '../../../src/host/options.ts';
 import { parseBehaviours } from '../parse-behaviours.ts';
@@ -37,6 +37,7 @@ export class ApplicationInput {
 
   /** `path` is `-` for standard input. @throws UserError (exit code 2) */
   async add(path: string): Promise<void> {
+    if (path !== '-') confine(path);
     if (path !== '-' && !existsSync(path))
       throw usageError(
         `cannot read ${path}: it does not exist; name a file or directory of manifests, or - for standard input`,
@@ -161,7 +162,7 @@ async function readAll(stream: AsyncIterable<Buffer>, name: string): Promise<Buf
 
 /** Reads the file of `--behaviours`. @throws UserError (exit code 2) with the file and line */
 export function loadBehaviours(file: string, catalog: ObjectCatalog): readonly Behaviour[] {
-  const text = readInput(file);
+  const text = readConfinedInput(file);
   if (text === undefined)
     throw usageError(`invalid --behaviours ${JSON.stringify(file)}: the file does not exist`);
   const parsed = parseBehaviours(text, file, catalog);

@@ -1,5 +1,6 @@
 import { groupedBy } from '../../../src/base/lists.ts';
 import { compareStrings } from '../../../src/base/order.ts';
+import { printable, printableLines } from '../../../src/base/printable.ts';
 import { stdoutColors } from '../../../src/host/terminal/colors.ts';
 import type { Finding } from '../findings/finding.ts';
 import { acceptedGapsText } from '../../search/fail-on.ts';
@@ -34,7 +35,8 @@ const notesShownMax: Readonly<Record<string, number>> = {
 };
 
 /** Formats the result of `drydock sim test` for a terminal. Without `details`, it shortens repetitions. */
-export function renderTest(report: TestReport, details = false): string {
+export function renderTest(raw: TestReport, details = false): string {
+  const report = printableReport(raw);
   const { findings, services, drydockViolations, verification, unusedBaseline } = report;
   const blocks = (all: readonly Finding[]) =>
     groupsOf(
@@ -78,6 +80,14 @@ export function renderTest(report: TestReport, details = false): string {
     summaryLines(report),
   ];
   return `${paragraphs.flatMap((lines) => (lines.length === 0 ? [] : [lines.join('\n')])).join('\n\n')}\n`;
+}
+
+/** Any text of a report may quote the input. Only the confirmation of a guess has several lines. */
+function printableReport(report: TestReport): TestReport {
+  return JSON.parse(JSON.stringify(report), (key, value: unknown) => {
+    if (typeof value !== 'string') return value;
+    return key === 'confirmation' ? printableLines(value) : printable(value);
+  }) as TestReport;
 }
 
 /** Returns one line for each group that needs attention, the failed ones first. */

@@ -1,10 +1,10 @@
 /** Reads the templates of a chart, so that a finding can point to them. */
 
-import { readdirSync, readFileSync } from 'node:fs';
+import { readdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 
-import { readInput } from '../../../src/host/files/input-file.ts';
+import { forbiddenLink, readConfined, readConfinedInput } from '../../../src/host/files/confined-file.ts';
 import type { Manifest } from '../../manifests/manifest.ts';
 import { templateLocation, type Sources } from '../../manifests/template-location.ts';
 
@@ -19,7 +19,7 @@ export function chartSources(root: string, path: string): Sources {
   const files = root.endsWith('.tgz')
     ? templatesIn(path).map(([file, text]) => [file.slice(file.indexOf('/')), text] as const)
     : [...filesBelow(path)].flatMap((file) => {
-        if (isTemplate(file)) return [[file, readInput(join(path, file)) ?? ''] as const];
+        if (isTemplate(file)) return [[file, readConfinedInput(join(path, file)) ?? ''] as const];
         const packed = /\bcharts[/\\][^/\\]+\.tgz$/.test(file) ? templatesIn(join(path, file)) : [];
         return packed.map(([name, text]) => [join(dirname(file), name), text] as const);
       });
@@ -33,6 +33,7 @@ function* filesBelow(root: string): Iterable<string> {
     try {
       for (const entry of readdirSync(join(root, directory), { withFileTypes: true })) {
         const path = join(directory, entry.name);
+        if (entry.isSymbolicLink() && forbiddenLink(join(root, path)) !== undefined) continue;
         if (!entry.isDirectory()) yield path;
         else if (!/^\.|^node_modules$/.test(entry.name) && directories.length < directoriesMax)
           directories.push(path);
@@ -44,12 +45,16 @@ function* filesBelow(root: string): Iterable<string> {
 }
 
 function templatesIn(archive: string): readonly (readonly [file: string, text: string])[] {
-  return [...unpack(readFileSync(archive))]
+  return [...unpack(readConfined(archive))]
     .filter(([file]) => isTemplate(file))
     .map(([file, content]) => [file, content.toString()]);
 }
 
-export function* unpack(archive: Buffer): Iterable<readonly [file: string, content: Buffer]> {
+/** `onUnknown` is called for damage, and for a header that Helm may read differently. */
+export function* unpack(
+  archive: Buffer,
+  onUnknown?: () => void,
+): Iterable<readonly [file: string, content: Buffer]> {
   try {
     let rest = gunzipSync(archive, { maxOutputLength: archiveBytesMax });
     const textAt = (from: number, length: number) =>
@@ -59,11 +64,22 @@ export function* unpack(archive: Buffer): Iterable<readonly [file: string, conte
       const [name, octalSize, prefix] = [textAt(0, 100), textAt(124, 12), textAt(345, 155)];
       const size = Math.max(0, Number.parseInt(octalSize, 8) || 0);
       const file = prefix === '' ? name : `${prefix}/${name}`;
-      yield [file, rest.subarray(blockBytes, blockBytes + size)];
+      const [type, content] = [textAt(156, 1), rest.subarray(blockBytes, blockBytes + size)];
+      // An extended header can replace the name or the size of the next entry.
+      const isKnown = /[xL]/.test(type)
+        ? !/size=|sparse|\.tgz|schema\.json/.test(String(content))
+        : type === '0' || size === 0;
+      if (
+        !isKnown ||
+        Number(rest.toString('latin1', 124, 136).replaceAll('\0', ' ')) !== Number(size.toString(8))
+      )
+        onUnknown?.();
+      yield [file, content];
       rest = rest.subarray(blockBytes * (1 + Math.ceil(size / blockBytes)));
     }
   } catch {
     // Helm reports a damaged archive if it needs it.
+    onUnknown?.();
   }
 }
 
@@ -76,7 +92,7 @@ export function inTemplates(
   file: string,
   isPipe: boolean,
 ): readonly Manifest[] {
-  const lines = (readInput(file) ?? '').split('\n');
+  const lines = (readConfinedInput(file) ?? '').split('\n');
   const charts = new Map<string, ReturnType<typeof findChart>>();
   return manifests.map((manifest) => {
     if (!manifest.location.startsWith(`${file}:`)) return manifest;
@@ -96,7 +112,10 @@ export function inTemplates(
 
 function findChart(name: string): { readonly root: string; readonly sources: Sources } | undefined {
   for (const file of filesBelow('.'))
-    if (file.endsWith('Chart.yaml') && /^name: *["']?([\w.-]+)/m.exec(readInput(file) ?? '')?.[1] === name)
+    if (
+      file.endsWith('Chart.yaml') &&
+      /^name: *["']?([\w.-]+)/m.exec(readConfinedInput(file) ?? '')?.[1] === name
+    )
       return { root: dirname(file), sources: chartSources(dirname(file), dirname(file)) };
   return undefined;
 }

@@ -3,11 +3,13 @@ import { resolve } from 'node:path';
 import { getEnvironmentData, setEnvironmentData } from 'node:worker_threads';
 import { gunzipSync } from 'node:zlib';
 
+import { confine } from '../../../src/host/files/confined-file.ts';
 import { readInput } from '../../../src/host/files/input-file.ts';
 import { isDirectory, manifestsBelow } from '../../../src/host/files/manifest-directory.ts';
 import { readKeyOf, type ReadFile } from '../../manifests/read-files.ts';
 import type { Rendering } from '../../manifests/rendering.ts';
 import { needsRendering, render, toolFor } from './render-manifests.ts';
+import { renderingSecondsMax, withTimeLimit } from './repository/limits.ts';
 import type { HostOptions } from './repository/workspace.ts';
 
 const contentBytesMax = 256 * 2 ** 20;
@@ -23,6 +25,7 @@ export function fileReader(
   const renderings = new Map<string, Rendering>();
   return (name, options = {}) => {
     const path = resolve(directory, name);
+    if (options.follows === true) confine(path);
     const tool = toolFor(path);
     if (
       tool !== 'helm' &&
@@ -34,12 +37,15 @@ export function fileReader(
     if (tool !== undefined || (options.follows === true && needsRendering(path))) {
       const key = `drydock/rendering ${directory} ${readKeyOf(name, options)}`;
       const shared = sharesRenderings ? undefined : (getEnvironmentData(key) as Rendering | undefined);
-      const rendering = renderings.get(key) ?? shared ?? render(name, directory, options, host);
+      const rendering =
+        renderings.get(key) ??
+        shared ??
+        withTimeLimit(`rendering ${name}`, renderingSecondsMax, () => render(name, directory, options, host));
       renderings.set(key, rendering);
       if (sharesRenderings) setEnvironmentData(key, rendering);
       return rendering;
     }
-    if (isDirectory(path)) return listManifests(path);
+    if (isDirectory(path)) return listManifests(path, options.follows === true);
     const text = readInput(path);
     if (text?.startsWith('\x1F\uFFFD') === true) return decompress(path);
     // Windows PowerShell redirects output as UTF-16, whose byte order mark is two invalid UTF-8 bytes.
@@ -51,14 +57,17 @@ export function fileReader(
   };
 }
 
-function listManifests(root: string): readonly string[] {
-  return manifestsBelow(root, (path, prefix) => {
+function listManifests(root: string, isConfined: boolean): readonly string[] {
+  const names = manifestsBelow(root, (path, prefix) => {
+    if (isConfined) confine(resolve(root, prefix));
     // A base and its overlays define the same objects, so the user has to choose.
     if (toolFor(path) !== undefined)
       throw new Error(
         `cannot read ${root}: ${prefix} in it is a chart or a kustomization; name the directory of each one that you deploy`,
       );
   });
+  if (isConfined) for (const name of names) confine(resolve(root, name));
+  return names;
 }
 
 function decompress(path: string): string {

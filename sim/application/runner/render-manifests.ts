@@ -1,10 +1,10 @@
 /** Renders a path of the user: a chart, a kustomization, or manifests with objects of Flux or Argo CD. */
 
-import { existsSync, realpathSync, statSync } from 'node:fs';
+import { existsSync, statSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 
 import { parseLocatedManifests } from '../../../src/api/manifests/manifest.ts';
-import { readInput } from '../../../src/host/files/input-file.ts';
+import { forbiddenLink, readConfinedInput, realPathOf } from '../../../src/host/files/confined-file.ts';
 import { isDirectory } from '../../../src/host/files/manifest-directory.ts';
 import type { RenderOptions } from '../../manifests/read-files.ts';
 import { withMetadata, type Document, type Rendering } from '../../manifests/rendering.ts';
@@ -23,7 +23,11 @@ const commands = { helm: 'helm template', kustomize: 'kubectl kustomize' };
 
 /** Reports whether a path that is neither a chart nor a kustomization has something to render. */
 export function needsRendering(path: string): boolean {
-  return (isDirectory(path) && partsBelow(path).some(isDirectory)) || hasDeployers(path);
+  return (
+    (isDirectory(path) &&
+      partsBelow(path).some((one) => isDirectory(one) || forbiddenLink(one) !== undefined)) ||
+    hasDeployers(path)
+  );
 }
 
 /** Reports whether a file or directory has an object of Flux or Argo CD that deploys others. */
@@ -34,7 +38,8 @@ function hasDeployers(path: string): boolean {
       )
     : [path];
   return files.some((file) => {
-    const text = existsSync(file) && statSync(file).isFile() ? (readInput(file) ?? '') : '';
+    if (forbiddenLink(file) !== undefined) return false;
+    const text = existsSync(file) && statSync(file).isFile() ? (readConfinedInput(file) ?? '') : '';
     if (!/(?:fluxcd|argoproj)\.io\/v\d/.test(text)) return false;
     const parsed = parseLocatedManifests(text, file, () => undefined);
     return parsed.ok && parsed.value.some((one) => rendererOf(one) !== undefined);
@@ -50,12 +55,12 @@ export function render(
 ): Rendering {
   const tool = toolFor(resolve(directory, name));
   const root = tool !== undefined && toolFiles[tool].includes(basename(name)) ? dirname(name) : name;
-  const input = realpathSync(resolve(directory, root));
+  const input = realPathOf(resolve(directory, root));
   const { follows = false, namespace } = options;
   const charts = options.charts === undefined ? undefined : resolve(directory, options.charts);
   const workspace = new Workspace(input, root, { ...host, charts, follows });
   const values = (options.values ?? []).map((file) => {
-    const text = readInput(resolve(directory, file));
+    const text = readConfinedInput(resolve(directory, file));
     if (text === undefined)
       throw new Error(`cannot read the values file ${file}: it does not exist; correct its path`);
     return text;

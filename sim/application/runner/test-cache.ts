@@ -11,6 +11,13 @@ import { accessSync, constants, existsSync, mkdirSync, readdirSync, readFileSync
 import { join } from 'node:path';
 import { gunzipSync, gzipSync } from 'node:zlib';
 
+import {
+  confine,
+  gitSucceeds,
+  readConfined,
+  realPathOf,
+  repositoryOf,
+} from '../../../src/host/files/confined-file.ts';
 import { usageError } from '../../../src/host/options.ts';
 import { packageDirectory, packageVersion } from '../../../src/host/program.ts';
 import { hashOf, pruneEntries, writeEntry } from '../../runner/cache-files.ts';
@@ -30,11 +37,15 @@ export class TestCache<T> {
     this.#entriesMax = entriesMax[part];
     this.#directory = join(directory, part);
     try {
-      mkdirSync(this.#directory, { recursive: true });
+      mkdirSync(confine(this.#directory, 'write'), { recursive: true });
+      const real = realPathOf(this.#directory);
+      // The author of a commit knows the input, and could therefore forge the entry of a passed run.
+      if (gitSucceeds(repositoryOf(real) ?? real, ['ls-files', '--error-unmatch', `:(literal,icase)${real}`]))
+        throw new Error('Git tracks files in it');
       accessSync(this.#directory, constants.W_OK);
     } catch (error) {
       throw usageError(
-        `invalid --cache ${JSON.stringify(directory)}: ${(error as Error).message}; name a writable directory`,
+        `invalid --cache ${JSON.stringify(directory)}: ${(error as Error).message}; name a writable directory that is not committed`,
       );
     }
   }
@@ -43,7 +54,7 @@ export class TestCache<T> {
   get(input: unknown): T | undefined {
     const { path, key } = this.#entryOf(input);
     try {
-      const bytes = readFileSync(path);
+      const bytes = readConfined(path);
       const decipher = createDecipheriv(algorithm, key, bytes.subarray(0, nonceBytes), {
         authTagLength: tagBytes,
       });

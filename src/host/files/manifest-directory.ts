@@ -38,7 +38,7 @@ export function manifestsBelow(
   let entries = 0;
   const list = (prefix: string): readonly string[] => {
     // A symbolic link may lead to a directory that was already listed.
-    const path = realpathSync(join(root, prefix));
+    const path = realpathSync.native(join(root, prefix));
     if (visited.has(path)) return [];
     visited.add(path);
     onDirectory?.(path, prefix);

@@ -1,11 +1,12 @@
 /** The directory of `--charts`, which has the charts that a repository names but does not contain. */
 
-import { existsSync, mkdirSync, readFileSync, realpathSync } from 'node:fs';
+import { existsSync, mkdirSync } from 'node:fs';
 import { basename, dirname, join, relative } from 'node:path';
 
 import semver from 'semver';
 
 import { quoteArgument } from '../../../../src/host/command-line.ts';
+import { confine, readConfined, realPathOf } from '../../../../src/host/files/confined-file.ts';
 import { unpack } from '../chart-sources.ts';
 import { entriesBelow, urlKey } from './checkout.ts';
 import { run, SetupError } from './tools.ts';
@@ -35,14 +36,14 @@ export function chartsBelow(directory: string): readonly StoredChart[] {
   const isChart = (path: string): boolean => existsSync(join(path, 'Chart.yaml'));
   return (isChart(directory) ? [directory] : entriesBelow(directory, (path) => !isChart(path))).flatMap(
     (path) => {
-      const packed = path.endsWith('.tgz') ? [...unpack(readFileSync(path))] : [];
+      const packed = path.endsWith('.tgz') ? [...unpack(readConfined(path))] : [];
       const metadata = isChart(path)
-        ? readFileSync(join(path, 'Chart.yaml'))
+        ? readConfined(join(path, 'Chart.yaml'))
         : packed.find(([file]) => /^[^/]+\/Chart\.yaml$/.test(file))?.[1];
       const [name, version = ''] = ['name', 'version'].map(
         (key) => new RegExp(`^${key}: *["']?([\\w.+-]+)`, 'm').exec(String(metadata))?.[1],
       );
-      return name === undefined ? [] : { name, version, path: realpathSync(path) };
+      return name === undefined ? [] : { name, version, path: realPathOf(path) };
     },
   );
 }
@@ -102,8 +103,9 @@ export class ChartStore {
 
 function pull(words: readonly string[], directory: string): string {
   try {
-    mkdirSync(directory, { recursive: true });
-    run('helm', [...words, directory]);
+    mkdirSync(confine(directory, 'write'), { recursive: true });
+    for (const file of entriesBelow(directory, () => false)) confine(file, 'write');
+    run('helm', [...words, directory], { needsNetwork: true });
     return '';
   } catch (error) {
     if (error instanceof SetupError) throw error;

@@ -1,9 +1,9 @@
 /** Collects the files of a chart and of its missing dependencies, and traces its objects to what the user can edit. */
 
-import { readFileSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path';
 
 import { listOf, mapOf, textOf } from '../../../../src/api/formats/json.ts';
+import { belongsTo, confine, readConfined, repositoryOf } from '../../../../src/host/files/confined-file.ts';
 import { isDirectory } from '../../../../src/host/files/manifest-directory.ts';
 import { repeatedKey } from '../../../manifests/notices.ts';
 import type { Document } from '../../../manifests/rendering.ts';
@@ -37,11 +37,19 @@ export function remoteChart(
   return { path, version, isLocal: false };
 }
 
+/** The directory of `--charts` may be part of the repository, so the paths that its charts name stay in that. */
+function inStore(chart: string, name: string): string {
+  const path = resolve(chart, name);
+  if (!belongsTo(repositoryOf(chart) ?? '/', path))
+    throw new Error(`${name} is outside the repository or in .git`);
+  return path;
+}
+
 /** Returns a file that a remote chart contains. */
 export function fileOfChart({ path }: Chart, name: string): string {
   const wanted = join('/', name);
-  if (isDirectory(path)) return readFileSync(join(path, wanted), 'utf8');
-  const found = [...unpack(readFileSync(path))].find(([file]) => file.slice(file.indexOf('/')) === wanted);
+  if (isDirectory(path)) return readConfined(inStore(path, `.${wanted}`)).toString();
+  const found = [...unpack(readConfined(path))].find(([file]) => file.slice(file.indexOf('/')) === wanted);
   if (found === undefined) throw new Error(`${name} does not exist in the chart`);
   return found[1].toString();
 }
@@ -93,8 +101,8 @@ function collect(workspace: Workspace, main: Chart, location: string): { files: 
   for (const { path, isLocal, target } of charts) {
     workspace.used.add(path);
     for (const file of isDirectory(path) ? entriesBelow(path, () => true) : [path]) {
-      if (isDirectory(file)) continue;
-      const content = isLocal ? workspace.read(path, relative(path, file)) : readFileSync(file);
+      if (isDirectory(confine(file))) continue;
+      const content = isLocal ? workspace.read(path, relative(path, file)) : readConfined(file);
       bytes += content.length;
       if (bytes > chartBytesMax) throw new Error(`the chart is larger than ${chartBytesMax / 1024 ** 2} MiB`);
       files.set(file === path ? `${target}.tgz` : join(target, relative(path, file)), content);
@@ -118,7 +126,7 @@ function collect(workspace: Workspace, main: Chart, location: string): { files: 
           sibling === undefined
             ? remoteChart(workspace, { name, url, version: textOf(locked?.['version'] ?? range) }, location)
             : {
-                path: isLocal ? workspace.checkout.resolve(path, sibling) : resolve(path, sibling),
+                path: isLocal ? workspace.checkout.resolve(path, sibling) : inStore(path, sibling),
                 isLocal,
                 version: range,
               };

@@ -1,44 +1,54 @@
 /** Finds the root of the repository that contains an input, and keeps the paths of Flux and Argo CD inside it. */
 
 import { spawnSync } from 'node:child_process';
-import { existsSync, readdirSync, realpathSync, statSync } from 'node:fs';
-import { basename, dirname, isAbsolute, join, relative, resolve } from 'node:path';
+import { existsSync, readdirSync, statSync } from 'node:fs';
+import { basename, dirname, join, relative, resolve } from 'node:path';
 
 import picomatch from 'picomatch';
 
 import { compareStrings } from '../../../../src/base/order.ts';
+import {
+  belongsTo,
+  confine,
+  forbiddenLink,
+  isWithin,
+  realPathOf,
+  repositoryOf,
+} from '../../../../src/host/files/confined-file.ts';
 import { isDirectory } from '../../../../src/host/files/manifest-directory.ts';
+import { patternSecondsMax, withTimeLimit } from './limits.ts';
 
 /** How far above the input the root may be, if Git does not mark it. */
 const levelsMax = 4;
 const wildcardsMax = 8;
 const entriesMax = 50_000;
+const toolFile = /^(?:Chart\.yaml|kustomization\.ya?ml|Kustomization)$/;
 
-export function isWithin(directory: string, path: string): boolean {
-  const rest = relative(directory, path);
-  return !/^\.\.(?:[/\\]|$)/.test(rest) && !isAbsolute(rest);
-}
+export { isWithin };
 
-/** Lists files and directories in sorted order. It enters the directories that `enters` accepts. */
+/** Lists files and directories in sorted order. It enters the directories that `enters` accepts, but no forbidden link. */
 export function entriesBelow(root: string, enters: (path: string) => boolean): readonly string[] {
   const found: string[] = [];
   const list = (directory: string, parents: readonly string[]): void => {
-    const real = realpathSync(directory);
+    const real = realPathOf(directory);
     if (parents.includes(real)) return;
     for (const name of readdirSync(directory).toSorted(compareStrings)) {
       const path = join(directory, name);
       if (name === '.git' || name === 'node_modules' || !existsSync(path)) continue;
       if (found.push(path) > entriesMax) throw new Error(`${root} has more than ${entriesMax} entries`);
-      if (isDirectory(path) && enters(path)) list(path, [...parents, real]);
+      if (isDirectory(path) && enters(path) && forbiddenLink(path) === undefined)
+        list(path, [...parents, real]);
     }
   };
+  confine(root);
   list(root, []);
   return found;
 }
 
 export class Checkout {
-  /** Set once deployers are followed. Like its tool, a path that the user names may read other files. */
-  isConfined = false;
+  readonly #isConfined: boolean;
+  /** The directories that may be read while the boundary is unknown. */
+  readonly #readable: Set<string>;
   readonly #input: string;
   readonly #gitRoot: string | undefined;
   /** The directories that may be the root, the likeliest first. */
@@ -47,11 +57,13 @@ export class Checkout {
   #remotes: readonly string[] | undefined;
   #assumedUrl: string | undefined;
 
-  /** `input` is a real path. */
-  constructor(input: string) {
+  /** `input` is a real path. A scenario is trusted, so its input is not confined. */
+  constructor(input: string, isConfined: boolean) {
+    this.#isConfined = isConfined;
     this.#input = input;
     const parents = [isDirectory(input) ? input : dirname(input)];
     for (const one of parents) if (dirname(dirname(one)) !== dirname(one)) parents.push(dirname(one));
+    this.#readable = new Set([repositoryOf(input) ?? parents[0]!]);
     const gitRoot = parents.find((one) => existsSync(join(one, '.git')));
     this.#gitRoot = this.#boundary = gitRoot;
     if (gitRoot === undefined) {
@@ -74,9 +86,13 @@ export class Checkout {
   /** Returns the real path of an existing file or directory of the repository. */
   resolve(directory: string, name: string): string {
     const path = resolve(directory, name);
-    const real = existsSync(path) ? realpathSync(path) : undefined;
-    if (this.isConfined && !isWithin(this.#boundary ?? '/', real ?? path))
-      throw new Error(`${name} is outside the repository`);
+    const real = existsSync(path) ? realPathOf(path) : undefined;
+    // Without Git, the root may be above the current directory, so a base or a chart may be anywhere.
+    if (real === path && isDirectory(path) && readdirSync(path).some((file) => toolFile.test(file)))
+      this.#readable.add(path);
+    const roots = this.#boundary === undefined ? [...this.#readable] : [this.#boundary];
+    if (this.#isConfined && !roots.some((root) => belongsTo(root, path)))
+      throw new Error(`${name} is outside the repository or in .git`);
     if (real === undefined) throw new Error(`${name} does not exist`);
     if (!isDirectory(real) && !statSync(real).isFile()) throw new Error(`${name} is not a regular file`);
     return real;
@@ -137,6 +153,8 @@ export function matchesGlob(name: string, glob: string): boolean {
   const pattern = glob.replaceAll(/\{([^{},]*)\}/g, '$1');
   return (
     pattern !== '' &&
-    picomatch.isMatch(name, pattern, { bash: true, dot: true, nonegate: true, noextglob: true })
+    withTimeLimit(`matching the pattern ${glob}`, patternSecondsMax, () =>
+      picomatch.isMatch(name, pattern, { bash: true, dot: true, nonegate: true, noextglob: true }),
+    )
   );
 }

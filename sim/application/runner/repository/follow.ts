@@ -38,7 +38,6 @@ export function rendererOf({
 
 /** Returns all objects in the order of deployment. `input` is the real path that contains the `parts`. */
 export function follow(workspace: Workspace, input: string, parts: readonly Unit[]): readonly Document[] {
-  workspace.checkout.isConfined = true;
   const units: Unit[] = [];
   const followed = new Map<string, Deployer>();
   const pending: { readonly deployer: Deployer; readonly parent: Unit; readonly depth: number }[] = [];

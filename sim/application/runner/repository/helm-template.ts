@@ -15,11 +15,14 @@ import { documentsOf, run, type Files, type Tools } from './tools.ts';
 
 const kubernetesVersion = 'v1.36.0';
 const archiveDepthMax = 5;
+const unpackedBytesMax = 256 * 1024 ** 2;
 const served = builtinResources.map((one) => ({ apiVersion: apiVersionOf(one), kind: one.kind }));
 const versions = new Set(served.flatMap(({ apiVersion, kind }) => [apiVersion, `${apiVersion}/${kind}`]));
 const randomFunction =
   /\{\{[^}]*\b(?:rand[A-Z]|gen[A-Z]|(?:uuidv4|now|shuffle|htpasswd|bcrypt|encryptAES)\b)/;
-const remoteSchema = /"\$ref"\s*:\s*"(?!#)|"\$schema"\s*:\s*"(?!https?:\/\/json-schema\.org\/)/;
+/** Helm has the schemas of the drafts built in. It loads any other from its URL, which may name a local file. */
+const remoteSchema =
+  /"\$(?:ref|dynamicRef|recursiveRef)"\s*:\s*"(?!#)|"\$schema"\s*:\s*"(?!https?:\/\/json-schema\.org\/(?:draft-0[467]\/|draft\/20(?:19-09|20-12)\/)?schema#?")/;
 
 export interface TemplateOptions {
   readonly release: string;
@@ -44,10 +47,9 @@ export function helmTemplate(tools: Tools, chart: Files, options: TemplateOption
   const values = options.values.map((text, i) => [`values-${i + 1}.yaml`, text] as const);
   const files: Files = new Map([...chart, ...values]);
   return tools.render('helm', files, [options, kubernetesVersion, ...versions], (directory) => {
-    const texts = textsOf(files);
-    const skipsSchema = texts.some(
-      ([name, text]) => name.endsWith('values.schema.json') && remoteSchema.test(text),
-    );
+    const { texts, isComplete } = textsOf(files);
+    const skipsSchema =
+      !isComplete || texts.some(([name, text]) => name.includes('values.schema.json') && loadsSchemas(text));
     const words = [
       '--include-crds',
       `--namespace=${options.namespace}`,
@@ -69,7 +71,7 @@ export function helmTemplate(tools: Tools, chart: Files, options: TemplateOption
     const documents = parse(withServedVersions(first, words), repeatedKeys);
     const others = second === first ? [] : parse(second, []);
     const notices = [
-      skipsSchema ? 'the values are not validated, because Helm would download parts of their schema' : [],
+      skipsSchema ? 'the values are not validated, because Helm could download parts of their schema' : [],
       second === first
         ? []
         : 'the chart generates random values, so a replay may differ; for exact replays, test the saved output of `helm template`',
@@ -82,12 +84,29 @@ export function helmTemplate(tools: Tools, chart: Files, options: TemplateOption
   });
 }
 
-function textsOf(files: Iterable<readonly [string, Buffer | string]>, depth = 0): Texts {
-  return [...files].flatMap(([name, content]) =>
-    name.endsWith('.tgz') && depth < archiveDepthMax
-      ? textsOf(unpack(Buffer.from(content)), depth + 1)
-      : [[name, String(content)] as const],
+function loadsSchemas(schema: string): boolean {
+  return remoteSchema.test(
+    schema.replaceAll(/\\u[\da-fA-F]{4}/g, (escape) => String(JSON.parse(`"${escape}"`))),
   );
+}
+
+/** Unless `isComplete`, Helm may find other files in an archive. */
+function textsOf(files: Files): { readonly texts: Texts; readonly isComplete: boolean } {
+  const texts: Texts[number][] = [];
+  let isComplete = true;
+  let bytes = 0;
+  const add = (name: string, content: Buffer | string, depth: number): void => {
+    bytes += content.length;
+    if (bytes > unpackedBytesMax || depth > archiveDepthMax)
+      throw new Error(
+        `the chart exceeds ${unpackedBytesMax / 1024 ** 2} MiB or ${archiveDepthMax} levels of archives`,
+      );
+    if (!/\.tgz(?:$|[/\\])/.test(name)) texts.push([name, String(content)]);
+    else
+      for (const entry of unpack(Buffer.from(content), () => (isComplete = false))) add(...entry, depth + 1);
+  };
+  for (const entry of files) add(...entry, 0);
+  return { texts, isComplete };
 }
 
 function parse(output: string, repeatedKeys: string[]): readonly Document[] {
@@ -138,7 +157,10 @@ function withServedVersions(offline: string, words: readonly string[]): string {
   if (custom.length === unserved.length) return offline;
   return withDiscovery([...served, ...custom], kubernetesVersion, (env) => {
     try {
-      return run('helm', ['template', '--validate', '--disable-openapi-validation', ...words], env);
+      return run('helm', ['template', '--validate', '--disable-openapi-validation', ...words], {
+        env,
+        needsNetwork: true,
+      });
     } catch {
       // The chart always uses the removed version, which validation reports with its line.
       return offline;

@@ -5,7 +5,7 @@ import { basename, dirname, join, relative, resolve } from 'node:path';
 
 import { isMap, listOf, mapOf, textOf, type JsonMap } from '../../../../src/api/formats/json.ts';
 import { parseLocatedManifests } from '../../../../src/api/manifests/manifest.ts';
-import { parseYaml } from '../../../../src/api/yaml/document.ts';
+import { parseYaml, readDocuments } from '../../../../src/api/yaml/document.ts';
 import { isDirectory } from '../../../../src/host/files/manifest-directory.ts';
 import { fieldAt, withoutFields } from '../../../manifests/fields.ts';
 import type { Document } from '../../../manifests/rendering.ts';
@@ -52,6 +52,14 @@ export function postRender(
   return new Build(workspace, workspace.checkout.boundary ?? process.cwd()).run({ edits }, documents);
 }
 
+/** kustomize expands aliases without a limit. It reports other errors itself. */
+function checkAliases(name: string, text: string): void {
+  if (!/&[\w-]/.test(text)) return;
+  const read = readDocuments(text, 'kubernetes', { onDuplicate: () => undefined });
+  if (!read.ok && read.error.code === 'EXCESSIVE_ALIASING')
+    throw new Error(`${name}:${read.error.line}: ${read.error.message}`);
+}
+
 class Build {
   readonly #workspace: Workspace;
   readonly #top: string;
@@ -83,7 +91,8 @@ class Build {
         const object = withoutFields(annotated, [['metadata', 'annotations', ...field]]);
         const { path: resource, configuredIn } = mapOf(parseYaml(textOf(origin)));
         const named = resolve(this.#top, textOf(resource ?? configuredIn));
-        const path = this.#files.has(named) ? named : (kustomizationIn(this.#top) ?? this.#top);
+        const isSource = this.#rendered.has(named) || (this.#files.has(named) && existsSync(named));
+        const path = isSource ? named : (kustomizationIn(this.#top) ?? this.#top);
         const rendered = this.#rendered.get(path) ?? given?.find((one) => one.object.kind === object.kind);
         if (rendered === undefined) sources[shown(path)] ??= String(this.#files.get(path) ?? '');
         return { file: shown(path), renderedBy: 'kustomize', ...rendered, object, patches: this.#patches };
@@ -98,10 +107,13 @@ class Build {
     } = this.#workspace;
     const base = [...this.#files.keys()].every((path) => isWithin(boundary, path)) ? boundary : '/';
     const files: Files = new Map([...this.#files].map(([path, content]) => [relative(base, path), content]));
+    for (const [name, content] of files) checkAliases(name, String(content));
     const main = relative(base, kustomizationIn(this.#top) ?? join(this.#top, 'kustomization.yaml'));
     const build = (input: Files, flags: readonly string[]): string =>
       tools.render('kubectl', input, [main, flags], (copy) =>
-        run('kubectl', ['kustomize', ...flags, join(copy, dirname(main))]),
+        run('kubectl', ['kustomize', ...flags, join(copy, dirname(main))], {
+          needsNetwork: !this.#workspace.follows,
+        }),
       );
     const own = mapOf(JSON.parse(String(files.get(main))));
     const buildMetadata = [...listOf(own['buildMetadata']), 'originAnnotations'];
@@ -230,7 +242,7 @@ class Build {
     return `./${relative(directory, path)}`;
   }
 
-  /** `entry` is a file, a kustomization or the text of a configuration. The result has such texts. */
+  /** `entry` is a file, a kustomization or the text of a configuration. The result names checked copies. */
   #builtinPlugins(entry: string, directory: string): readonly string[] {
     const workspace = this.#workspace;
     const path = inlineText.test(entry) ? undefined : workspace.checkout.resolve(directory, entry);
@@ -241,7 +253,7 @@ class Build {
     return plugins.flatMap((plugin) => {
       const kind = textOf(plugin['kind']);
       if (plugin['apiVersion'] === 'builtin' && !/^Helm|List$/.test(kind))
-        return JSON.stringify(this.#withCopies(plugin, directory));
+        return this.#addText(JSON.stringify(this.#withCopies(plugin, directory)), directory);
       const subject = workspace.subjectAt(
         kind,
         path ?? directory,

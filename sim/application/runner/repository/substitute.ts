@@ -1,5 +1,10 @@
 /** The variables of a Flux Kustomization (https://fluxcd.io/flux/components/kustomize/kustomizations/). */
 
+import { RE2JS } from 're2js';
+
+/** Nested replacements multiply the length of a value. */
+const replacedLengthMax = 1024 ** 2;
+
 /** An escaped dollar sign, or an expression that may contain others. */
 const expression = /\$\$|\$\{((?:\$\{[^{}]*\}|[^}])*)\}/g;
 
@@ -34,17 +39,22 @@ function transform(value: string, operator: string, argument: string): string | 
     }
     case '/': {
       const [from = '', ...to] = argument.split('/');
+      if (isDoubled && value.split(from).length * argument.length > replacedLengthMax)
+        throw new Error(`a replacement in a variable exceeds ${replacedLengthMax} characters`);
       return /^[#%]|\\/.test(from)
         ? undefined
         : value[isDoubled ? 'replaceAll' : 'replace'](from, () => to.join('/'));
     }
     case '#':
     case '%': {
-      const pattern = argument.replaceAll(/[^\w*]/g, '\\$&').replaceAll(/\*+/g, isDoubled ? '.*' : '.*?');
-      return value.replace(
-        new RegExp(operator[0] === '#' ? `^()${pattern}` : `^(.*${isDoubled ? '?' : ''})${pattern}$`),
-        '$1',
-      );
+      const pattern = argument
+        .split(/\*+/)
+        .map((part) => RE2JS.quote(part))
+        .join(isDoubled ? '.*' : '.*?');
+      const whole = operator[0] === '#' ? `${pattern}(.*)` : `(.*${isDoubled ? '?' : ''})${pattern}`;
+      // Unlike a RegExp, RE2 does not take exponential time for many wildcards.
+      const matcher = RE2JS.compile(whole, RE2JS.DOTALL).matcher(value);
+      return matcher.matches() ? (matcher.group(1) ?? '') : value;
     }
     default:
       return argument === '' ? value : undefined;

@@ -7,9 +7,13 @@ import { dirname, join } from 'node:path';
 
 import { hashOf } from '../../../runner/cache-files.ts';
 import { TestCache } from '../test-cache.ts';
+import { limitedCommand, toolMemoryMiBMax, toolSecondsMax } from './limits.ts';
 
 const outputBytesMax = 64 * 1024 ** 2;
-const toolMillisMax = 120_000;
+
+/** Exit codes of the shell and of Go's runtime. */
+const commandNotFound = 127;
+const goCrash = 2;
 
 type Program = 'helm' | 'kubectl';
 
@@ -19,17 +23,31 @@ export type Files = Map<string, Buffer | string>;
 /** A fault of the machine or the flags, which is not a gap of one part of the input. */
 export class SetupError extends Error {}
 
-export function run(program: Program, words: readonly string[], env = process.env): string {
-  const { error, status, stdout, stderr } = spawnSync(program, words, {
-    env,
+export function run(
+  program: Program,
+  words: readonly string[],
+  { env = process.env, needsNetwork = false } = {},
+): string {
+  const [file, ...prefix] = limitedCommand(program, needsNetwork);
+  const { error, status, stdout, stderr } = spawnSync(file, [...prefix, ...words], {
+    // Go collects garbage more often near this soft limit.
+    env: { ...env, GOMEMLIMIT: `${toolMemoryMiBMax * 0.75}MiB` },
     encoding: 'utf8',
     maxBuffer: outputBytesMax,
-    timeout: toolMillisMax,
+    timeout: toolSecondsMax * 1000,
+    killSignal: 'SIGKILL',
     stdio: ['ignore', 'pipe', 'pipe'],
   });
   if (error === undefined && status === 0) return stdout;
-  if ((error as NodeJS.ErrnoException | undefined)?.code === 'ENOENT')
+  const code = (error as NodeJS.ErrnoException | undefined)?.code;
+  if (code === 'ENOENT' || status === commandNotFound)
     throw new SetupError(`${program} is not on the PATH; install it`);
+  if (code === 'ETIMEDOUT') throw new Error(`${program} took more than ${toolSecondsMax} s`);
+  // Go's runtime fails in several ways at the limit, and then prints all stacks.
+  if (status === goCrash && /^(?:fatal error|runtime\S*|SIG[A-Z]+): /m.test(stderr))
+    throw new Error(
+      `${program} crashed, probably because it needs more than ${toolMemoryMiBMax} MiB of memory`,
+    );
   const cause = error?.message ?? stderr.replace(/^(Use --debug|# Warning).*$/gm, '').trim();
   throw new Error(`\`${program} ${words[0]}\` failed: ${cause}`);
 }

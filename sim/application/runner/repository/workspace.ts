@@ -6,13 +6,14 @@
  * 3. A part that cannot be rendered throws an Error, which `attempt` records as a gap.
  */
 
-import { existsSync, readFileSync, statSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { basename, join, relative } from 'node:path';
 
 import { mapOf, type JsonMap } from '../../../../src/api/formats/json.ts';
 import { parseLocatedManifests } from '../../../../src/api/manifests/manifest.ts';
 import { readDocuments } from '../../../../src/api/yaml/document.ts';
 import type { YamlPath } from '../../../../src/api/yaml/node.ts';
+import { forbiddenLink, readConfined } from '../../../../src/host/files/confined-file.ts';
 import { isDirectory } from '../../../../src/host/files/manifest-directory.ts';
 import type { Release, Unsimulated } from '../../../manifests/manifest.ts';
 import { repeatedKey, type ObjectNote } from '../../../manifests/notices.ts';
@@ -22,7 +23,6 @@ import { ChartStore } from './chart-store.ts';
 import { Checkout, entriesBelow } from './checkout.ts';
 import { SetupError, Tools } from './tools.ts';
 
-const fileBytesMax = 64 * 1024 ** 2;
 const reasonLengthMax = 1000;
 
 export const toolFiles = {
@@ -47,7 +47,9 @@ export function partsBelow(directory: string, withNested = false): readonly stri
   const outer = below((tool) => tool === undefined);
   const nested = withNested ? below((tool) => tool !== 'helm').filter(isDirectory) : [];
   return [...new Set([...outer, ...nested])].filter((path) =>
-    isDirectory(path) ? toolFor(path) !== undefined : /\.(?:ya?ml|json)$/i.test(path),
+    isDirectory(path)
+      ? (toolFor(path) ?? forbiddenLink(path)) !== undefined
+      : /\.(?:ya?ml|json)$/i.test(path),
   );
 }
 
@@ -88,7 +90,7 @@ export class Workspace {
     name: string,
     options: HostOptions & { readonly charts: string | undefined; readonly follows: boolean },
   ) {
-    this.checkout = new Checkout(input);
+    this.checkout = new Checkout(input, options.follows);
     this.tools = new Tools(options.cache);
     this.charts = new ChartStore(options.charts, options.pullCharts === true);
     this.follows = options.follows;
@@ -97,10 +99,8 @@ export class Workspace {
 
   read(directory: string, name: string): Buffer {
     const path = this.checkout.resolve(directory, name);
-    if (statSync(path).size > fileBytesMax)
-      throw new Error(`${name} is larger than ${fileBytesMax / 1024 ** 2} MiB`);
     this.used.add(path);
-    return readFileSync(path);
+    return readConfined(path);
   }
 
   /** Returns the objects of a file that was found in a directory, where it may have another purpose. */

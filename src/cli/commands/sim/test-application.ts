@@ -34,6 +34,7 @@ import { emptyReport, type RunReport } from '../../../../sim/application/test-re
 import { suggestion } from '../../../base/nearest.ts';
 import { planApplication, type TestPlan } from '../../../../sim/application/plan-application.ts';
 import { scenarioText } from '../../../../sim/search/swarm/generate-scenario.ts';
+import { printableLines } from '../../../base/printable.ts';
 import { integerOption, usageError } from '../../../host/options.ts';
 import { parseSeed } from './scenario-arguments.ts';
 import { argumentsText, parseCluster, parseSettings, writeOutput, type TestOptions } from './test-options.ts';
@@ -89,7 +90,7 @@ export async function testApplication(
     cache,
   }).finally(progress.stop);
   writeOutputs(report, changes, current.sources.flat()[0] ?? {}, options);
-  const json = JSON.stringify(report, null, 2);
+  const json = printableLines(JSON.stringify(report, null, 2));
   process.stdout.write(options.json === true ? `${json}\n` : renderTest(report, options.details));
   if (report.verdict === 'failed') process.exitCode = 1;
   return json.includes('"replay":');

@@ -49,7 +49,7 @@ import { SimulatedExecutor } from '../../../../sim/runner/simulated-executor.ts'
 import { rebaseManifests } from '../../../../sim/runner/source.ts';
 import { scenarioText } from '../../../../sim/search/swarm/generate-scenario.ts';
 import { invocation, quoteArgument } from '../../../host/command-line.ts';
-import { readInput } from '../../../host/files/input-file.ts';
+import { readConfinedInput } from '../../../host/files/confined-file.ts';
 import { integerOption, usageError } from '../../../host/options.ts';
 import { stdoutColors } from '../../../host/terminal/colors.ts';
 import { requirePosix } from '../../system-support.ts';
@@ -278,7 +278,7 @@ function loadTest(
 }
 
 function loadChanges(file: string, catalog: ObjectCatalog, namespace: string | undefined): readonly Change[] {
-  const text = existsSync(file) && statSync(file).isFile() ? readInput(file) : undefined;
+  const text = existsSync(file) && statSync(file).isFile() ? readConfinedInput(file) : undefined;
   if (text === undefined)
     throw usageError(`invalid --changes ${JSON.stringify(file)}: expected the path of a YAML file`);
   const parsed = parseChanges(

@@ -12,6 +12,7 @@ import { durationMillis, durationSchema } from '../../../../sim/cluster/input/sc
 import { parseQuantity } from '../../../api/formats/quantity.ts';
 import { suggestion } from '../../../base/nearest.ts';
 import { quoteArgument } from '../../../host/command-line.ts';
+import { confine } from '../../../host/files/confined-file.ts';
 import { integerOption, usageError } from '../../../host/options.ts';
 import { flagOf, type ControllerFlags } from './controller-options.ts';
 import type { RenderOptions } from '../../../../sim/manifests/read-files.ts';
@@ -208,8 +209,9 @@ export function requireDuration(flag: string, text: string): void {
 
 export function writeOutput(flag: string, file: string, text: string): void {
   try {
-    mkdirSync(dirname(file), { recursive: true });
-    writeFileSync(file, text);
+    const path = confine(file, 'write');
+    mkdirSync(dirname(path), { recursive: true });
+    writeFileSync(path, text);
   } catch (error) {
     throw usageError(`failed to write ${flag} ${file}: ${(error as Error).message}`);
   }

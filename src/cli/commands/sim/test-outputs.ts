@@ -10,14 +10,15 @@ import type { Change } from '../../../../sim/application/remedies/draft.ts';
 import { patchFiles, patchHeader } from '../../../../sim/application/remedies/patch-files.ts';
 import { sarifText } from '../../../../sim/application/sarif.ts';
 import type { TestReport } from '../../../../sim/application/test-report.ts';
-import { readInput } from '../../../host/files/input-file.ts';
+import { printable } from '../../../base/printable.ts';
+import { confine, readConfinedInput } from '../../../host/files/confined-file.ts';
 import { isFile } from '../../../host/files/is-file.ts';
 import { usageError } from '../../../host/options.ts';
 import { writeOutput, type TestOptions } from './test-options.ts';
 
 export function loadBaseline(flag: string, file: string): Baseline {
   const invalid = (reason: string) => usageError(`invalid ${flag} ${JSON.stringify(file)}: ${reason}`);
-  const text = readInput(file);
+  const text = readConfinedInput(file);
   if (text === undefined) throw invalid('the file does not exist; create it with --write-baseline');
   const parsed = parseBaseline(text);
   if (!parsed.ok) throw invalid(parsed.error);
@@ -49,13 +50,13 @@ export function prepareOutputs(
       .map(canonical),
   );
   for (const [flag, file] of outputs) {
-    const path = canonical(file);
+    const path = canonical(confine(file, 'write'));
     const isBaseline = flag !== '--write-baseline' && baseline !== undefined && path === canonical(baseline);
     // A kustomization under test may use the patches of an earlier test, which the new ones would not repeat.
     const isUsers =
       flag === '--patch' &&
       hasContent(file) &&
-      (readInput(file)?.startsWith(patchHeader) !== true ||
+      (readConfinedInput(file)?.startsWith(patchHeader) !== true ||
         paths.some((one) => path.startsWith(canonical(one) + sep)));
     if (taken.has(path) || isBaseline || isUsers)
       throw usageError(`invalid ${flag}: it would overwrite ${file}; choose another path`);
@@ -68,7 +69,7 @@ export function prepareOutputs(
 
 /** An existing file may have the user's corrections, so it is never replaced. */
 export function writeBehaviours(file: string, text: string): void {
-  if (hasContent(file) && readInput(file) !== text)
+  if (hasContent(file) && readConfinedInput(file) !== text)
     throw usageError(
       `invalid --write-behaviours: it would overwrite ${file}; delete it, or choose another path`,
     );
@@ -121,7 +122,7 @@ function writeSarif(path: string, report: TestReport, source: string | undefined
   writeOutput('--sarif', path, text);
   if (unplaced.size > 0)
     process.stderr.write(
-      `The SARIF results for ${[...unplaced].join(', ')} point to no file; name one with --sarif-source.\n`,
+      `The SARIF results for ${printable([...unplaced].join(', '))} point to no file; name one with --sarif-source.\n`,
     );
 }
 

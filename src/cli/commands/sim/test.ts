@@ -6,6 +6,7 @@ import { toolFor } from '../../../../sim/application/runner/render-manifests.ts'
 import { faultKinds } from '../../../../sim/application/application.ts';
 import { strategies } from '../../../../sim/search/controller-test/generate-plans.ts';
 import { failLevels, gapLevels } from '../../../../sim/search/fail-on.ts';
+import { printableLines } from '../../../base/printable.ts';
 import { collect, usageError } from '../../../host/options.ts';
 import { policySyntaxHelp } from '../../flags/policy-option.ts';
 import { addControllerOptions, controllerFlags, flagOf } from './controller-options.ts';
@@ -216,6 +217,10 @@ Exit codes:
           process.stderr.write(
             'The replay commands read a temporary copy of the piped input. On another machine, pipe it in again and use - as the path.\n',
           );
+      } catch (error) {
+        // Messages quote the input and the output of Helm.
+        if (error instanceof Error) error.message = printableLines(error.message);
+        throw error;
       } finally {
         if (!keepsCopies) for (const each of [input, oldInput]) each.removeCopies();
       }
