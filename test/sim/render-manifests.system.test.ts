@@ -395,8 +395,8 @@ patches:
   });
 
   it.runIf(process.platform === 'linux')('limits the memory of Helm', () => {
-    const root = repository(shop('cluster', '{{ repeat 1200000000 "x" | len }}'));
-    expect(() => loadFrom(root)).toThrow('needs more than 1024 MiB');
+    const root = repository(shop('cluster', '{{ repeat 3300000000 "x" | len }}'));
+    expect(() => loadFrom(root)).toThrow('needs more than 3072 MiB');
   });
 
   it('has its built-in plugins run', () => {

@@ -3,7 +3,10 @@
 import { spawnSync } from 'node:child_process';
 import { createContext, Script } from 'node:vm';
 
-export const toolMemoryMiBMax = 1024;
+/** It limits the address space, because Go can exceed a limit of data. Go reserves over 1 GiB of it at startup. */
+export const toolMemoryMiBMax = 3072;
+/** These keep garbage, thread stacks and malloc's arenas from using up that space. */
+const toolVariables = 'GOMEMLIMIT=1GiB GOMAXPROCS=4 MALLOC_ARENA_MAX=1';
 export const toolSecondsMax = 120;
 export const renderingSecondsMax = 1800;
 export const patternSecondsMax = 5;
@@ -30,7 +33,7 @@ export function withTimeLimit<T>(operation: string, seconds: number, work: () =>
 export function limitedCommand(program: string, needsNetwork: boolean): readonly [string, ...string[]] {
   if (process.platform !== 'linux') return [program];
   // Setting a limit fails only if a lower one applies already.
-  const script = `ulimit -c 0; ulimit -d ${toolMemoryMiBMax * 1024} 2>/dev/null; exec "$@"`;
+  const script = `ulimit -c 0; ulimit -v ${toolMemoryMiBMax * 1024} 2>/dev/null; export ${toolVariables}; exec "$@"`;
   return [
     '/bin/sh',
     '-c',

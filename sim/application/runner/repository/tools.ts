@@ -30,8 +30,7 @@ export function run(
 ): string {
   const [file, ...prefix] = limitedCommand(program, needsNetwork);
   const { error, status, stdout, stderr } = spawnSync(file, [...prefix, ...words], {
-    // Go collects garbage more often near this soft limit.
-    env: { ...env, GOMEMLIMIT: `${toolMemoryMiBMax * 0.75}MiB` },
+    env,
     encoding: 'utf8',
     maxBuffer: outputBytesMax,
     timeout: toolSecondsMax * 1000,
