@@ -86,6 +86,7 @@ describe.each(sampled)('the package installed from $name', { timeout: 120_000 },
     expect(list('.')).toEqual([
       'LICENSE',
       'README.md',
+      'bench',
       'dist',
       'examples',
       'manifests',

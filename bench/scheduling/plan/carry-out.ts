@@ -83,6 +83,8 @@ class Executor {
   readonly #stopped = new Set<PlanPod>();
   /** The pods that the current step has affected, each with its node before the step. */
   readonly #origins = new Map<PlanPod, string | undefined>();
+  /** The evictions and placements of the current step. */
+  #order: { pod: string; to: string | null }[] = [];
 
   constructor(run: Run, { nodes, removed, targets = new Map() }: Change) {
     const { inventory, seed } = run;
@@ -149,6 +151,7 @@ class Executor {
   #step(action: PlanStep['action'], nodes: readonly Node[], perform?: () => void): void {
     const isReached = this.#blocked.size === 0;
     this.#origins.clear();
+    this.#order = [];
     perform?.();
     const pods = Array.from(this.#origins, ([pod, from]) => ({
       pod: pod.view.key,
@@ -156,7 +159,12 @@ class Executor {
       to: this.#placement.nodeOf(pod) ?? null,
     })).filter(({ from, to }) => from !== null || to !== null);
     if (isReached && nodes.length + pods.length > 0)
-      this.#steps.push({ action, nodes: nodes.map(nameOf), pods });
+      this.#steps.push({
+        action,
+        nodes: nodes.map(nameOf),
+        pods,
+        ...(action === 'swap' && { order: this.#order }),
+      });
   }
 
   /** Moves one pod at a time while that is possible, and then together those that need each other's room. */
@@ -242,6 +250,7 @@ class Executor {
 
   #stop(pod: PlanPod): void {
     if (!this.#origins.has(pod)) this.#origins.set(pod, this.#placement.nodeOf(pod));
+    this.#order.push({ pod: pod.view.key, to: null });
     this.#placement.evict(pod);
     this.#stopped.add(pod);
     this.#pending.set(pod, 'it was evicted');
@@ -264,7 +273,10 @@ class Executor {
         if (!this.#origins.has(pod)) this.#origins.set(pod, pod.view.nodeName);
         this.#preempted.add(pod);
         this.#stopped.add(pod);
+        this.#order.push({ pod: pod.view.key, to: null });
       }
+      for (const pod of new Set([...created, ...preempted]))
+        if (!unfit.has(pod)) this.#order.push({ pod: pod.view.key, to: this.#placement.nodeOf(pod)! });
     }
     for (const pod of waiting) {
       const { key } = this.#findUnreadyPredecessor(pod)!.view;

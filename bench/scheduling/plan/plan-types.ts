@@ -114,6 +114,8 @@ export interface PlanStep {
     readonly from: string | null;
     readonly to: string | null;
   }[];
+  /** In a `swap`, the evictions and placements in their order. For an eviction, `to` is null. */
+  readonly order?: readonly { readonly pod: string; readonly to: string | null }[];
 }
 
 /** What a change stops or interrupts, although Kubernetes allows it. */

@@ -48,7 +48,7 @@ export class FakeCluster {
   async dump(): Promise<string> {
     const { namespace } = this.#cluster;
     const kinds = 'nodes,pods,deploy,rs,sts,jobs,pdb,pvc,pv';
-    return (await this.#kubectl('get', kinds, '-A', '-l', `case=${namespace}`, '-o', 'json')).stdout;
+    return (await this.kubectl('get', kinds, '-A', '-l', `case=${namespace}`, '-o', 'json')).stdout;
   }
 
   /** Runs `kubectl drain`, and returns the pods at which it first fails or hangs. There are none if it finishes. */
@@ -63,7 +63,7 @@ export class FakeCluster {
         { spec: { taints } },
         { 'content-type': 'application/merge-patch+json' },
       );
-    const running = this.#kubectl('drain', ...drained, '--ignore-daemonsets', '--delete-emptydir-data');
+    const running = this.kubectl('drain', ...drained, '--ignore-daemonsets', '--delete-emptydir-data');
     const { child } = running;
     let output = '';
     for (const stream of [child.stdout, child.stderr]) stream.on('data', (text) => (output += text));
@@ -95,6 +95,17 @@ export class FakeCluster {
       child.kill();
       await ended;
     }
+  }
+
+  /** Does the kubelets' work until `isDone` accepts the pods, and returns them. */
+  syncUntil(isDone, timeout = polling.timeout) {
+    return vi.waitUntil(
+      async () => {
+        const { pods, isSettled } = await this.#sync();
+        return (await isDone(pods, isSettled)) && pods;
+      },
+      { ...polling, timeout },
+    );
   }
 
   /** Keeps the scheduler from retrying this cluster's pending pods while other clusters run. */
@@ -179,7 +190,7 @@ export class FakeCluster {
     return `${this.#collection('Pod')}/${name}`;
   }
 
-  #kubectl(...args: string[]) {
+  kubectl(...args: string[]) {
     const files = [
       `--kubeconfig=${this.#server.path('kubeconfig')}`,
       `--cache-dir=${this.#server.path('cache')}`,

@@ -54,7 +54,7 @@ export function detailsOf(row: PlanRow): readonly Detail[] {
     ...(row.inherited.length > 0 ? [{ text: `New nodes inherit: ${row.inherited.join('; ')}.` }] : []),
     ...nested(
       row.blocked.length > 0 ? 'Steps, until an eviction fails' : 'Steps',
-      row.kind === 'present' ? [] : row.steps.map(describeStep),
+      row.kind === 'present' ? [] : row.steps.map((step, i) => describeStep(row, step, i)),
     ),
     ...describeProblems('Cannot evict', row.blocked),
     ...describeProblems('No room for', row.unfit),
@@ -78,8 +78,12 @@ export function detailsOf(row: PlanRow): readonly Detail[] {
   ];
 }
 
-function describeStep({ action, nodes, pods }: PlanStep, index: number): Detail {
+function describeStep(row: PlanRow, { action, nodes, pods }: PlanStep, index: number): Detail {
   const text = `${index + 1}) ${stepLabels[action]}`;
+  if (action === 'add') {
+    const added = row.nodes.filter(({ name }) => nodes.includes(name));
+    return { text, items: added.map(({ name, zone }) => (zone === null ? name : `${name} (zone ${zone})`)) };
+  }
   const moves = pods.map(({ pod, to }) => `${pod} (${to === null ? 'pending' : `to ${to}`})`);
   if (action === 'drain' && pods.length > 0) return { text: `${text} ${nodes[0]}:`, items: moves };
   return { text, items: nodes.length > 0 ? nodes : moves };

@@ -14,6 +14,7 @@ import {
 } from '../../../../bench/scheduling/plan/plan.ts';
 import { parsePrices } from '../../../../bench/scheduling/plan/prices.ts';
 import { renderSavedRow } from '../../../../bench/scheduling/plan/saved-row.ts';
+import { renderScript } from '../../../../bench/scheduling/plan/script/render-script.ts';
 import { writePage } from '../../../../bench/scheduling/report/page.ts';
 import { planPage } from '../../../../bench/scheduling/report/plan/plan-page.ts';
 import { renderPlanText } from '../../../../bench/scheduling/report/plan/plan-text.ts';
@@ -47,6 +48,7 @@ interface PlanFlags extends Pick<
   readonly seeds?: string;
   readonly nodeLosses: string;
   readonly save?: string;
+  readonly script?: string;
   readonly row?: string;
   readonly out?: string;
   readonly json?: boolean;
@@ -126,7 +128,8 @@ export function addPlanCommand(bench: Command): void {
       `${nodeLossesDefault}`,
     )
     .option('--save <file>', 'write the cluster of a row as input for another plan or `drydock sim test`')
-    .option('--row <n>', 'number of the row that --save writes (default: the last)')
+    .option('--script <file>', 'write the steps of a row as a Bash script that uses kubectl')
+    .option('--row <n>', 'number of the row that --save and --script write (default: the last)')
     .option('--out <dir>', 'directory for plan.json, figures and an HTML report')
     .option('--json', 'print JSON')
     .addHelpText(
@@ -152,6 +155,7 @@ async function runPlanCommand(dump: readonly string[], flags: PlanFlags): Promis
     add: additions = [],
     addNodes: addedNodes = [],
     save,
+    script,
     out,
   } = flags;
   const policies = (flags.policies ?? []).flatMap((text) => splitPolicies(text));
@@ -159,9 +163,14 @@ async function runPlanCommand(dump: readonly string[], flags: PlanFlags): Promis
     1 +
     policies.length +
     (flags.combine ? 1 : [shapes, drains, additions, addedNodes].flat().length + (flags.cheapest ? 1 : 0));
-  if (flags.row !== undefined && save === undefined) throw usageError('--row requires --save');
-  if (save !== undefined && [...dump, ...additions].some((path) => resolve(path) === resolve(save)))
-    throw usageError(`--save ${save} is an input, which would be overwritten: choose another file`);
+  if (flags.row !== undefined && (save ?? script) === undefined)
+    throw usageError('--row requires --save or --script');
+  const inputs = [...dump, ...additions, flags.kubeconfig ?? []].flat().map((path) => resolve(path));
+  for (const [flag, file] of Object.entries({ save, script }))
+    if (file !== undefined && inputs.includes(resolve(file)))
+      throw usageError(`--${flag} ${file} is an input, which would be overwritten: choose another file`);
+  if (save !== undefined && script !== undefined && resolve(save) === resolve(script))
+    throw usageError('--save and --script name the same file: choose another for one of them');
   const savedRow = integerOption('--row', flags.row ?? `${rowCount}`, 1, rowCount);
   const { seeds, ...others } = flags;
   const { result, sources, compareLevels } = await computePlan({
@@ -187,6 +196,13 @@ async function runPlanCommand(dump: readonly string[], flags: PlanFlags): Promis
     process.stderr.write(`The report is ${join(out, 'report.html')}\n`);
   }
   if (save !== undefined) saveRow(save, sources[savedRow - 1]!);
+  if (script !== undefined) {
+    const row = result.rows[savedRow - 1]!;
+    writeOutput('--script', script, renderScript(row, sources[savedRow - 1]!));
+    process.stderr.write(
+      `Wrote the steps of "${row.name}". Read them, and run: bash ${commandLine([script])}\n`,
+    );
+  }
 }
 
 function parseSeedList(text: string): readonly number[] {
@@ -195,13 +211,17 @@ function parseSeedList(text: string): readonly number[] {
   throw usageError(`invalid --seeds "${text}": expected at most ${seedsMax} seeds`);
 }
 
+function writeOutput(flag: string, file: string, text: string): void {
+  try {
+    writeFileSync(file, text);
+  } catch (error) {
+    throw usageError(`failed to write ${flag} ${file}: ${(error as Error).message}`);
+  }
+}
+
 function saveRow(file: string, row: Plan['sources'][number]): void {
   const { name, policy } = row;
-  try {
-    writeFileSync(file, renderSavedRow(row, logWarning));
-  } catch (error) {
-    throw usageError(`failed to write --save ${file}: ${(error as Error).message}`);
-  }
+  writeOutput('--save', file, renderSavedRow(row, logWarning));
   const args = [file, ...(policy.name === 'kube-default' ? [] : ['--policy', policy.name])];
   process.stderr.write(`Saved the row "${name}". Test it with: drydock sim test ${commandLine(args)}\n`);
 }
