@@ -139,7 +139,8 @@ export function planApplication(
     settings,
   );
   const targets = planned.map(
-    (one) => withUsedPort(one, manifests, containers) ?? (options.services.length > 0 ? one : undefined),
+    (one) =>
+      withUsedPort(one, manifests, containers, foreign) ?? (options.services.length > 0 ? one : undefined),
   );
   const services = targets.filter((one) => one !== undefined);
   const { traits, causes: closedPorts } = withTestedPorts(

@@ -10,12 +10,14 @@ import {
   type ServiceTarget,
 } from '../checks/availability/service-workload.ts';
 import { fitsPod, selects } from '../cluster/containers/pod-ports.ts';
+import { isGatewayObject } from '../manifests/gateway-api.ts';
 import type { Manifest } from '../manifests/manifest.ts';
 import { podTemplateOf } from '../manifests/pod-templates.ts';
 import { specOf, type Workload } from '../manifests/workloads.ts';
 import { serviceKey } from '../cluster/traffic/endpoint-index.ts';
 import type { TestSettings } from './application.ts';
 import { servicesIn, type ContainerFacts } from './container-facts.ts';
+import { portUsesIn } from './guesses/custom-routes.ts';
 import type { Trait } from './guesses/trait.ts';
 import { isNamed } from './select-services.ts';
 
@@ -59,20 +61,29 @@ export function planTraffic(
 
 /**
  * A headless Service only supplies addresses, so its ports may be placeholders. Returns the target with the port
- * that a route, a caller or a quorum shows to be in use, or undefined if there is none.
+ * that a route, a custom resource, a caller or a quorum shows to be in use, or undefined if there is none.
  */
 export function withUsedPort(
   target: ServiceTarget,
   manifests: readonly Manifest[],
   containers: readonly ContainerFacts[],
+  foreign: readonly Manifest['object'][],
 ): ServiceTarget | undefined {
   const service = serviceOf(target, manifests);
   if (service.spec.clusterIP !== 'None' || target.via !== undefined) return target;
   const backends = containers
     .filter(({ workload }) => selects(service, { metadata: workload }))
     .map(({ workload }) => workload);
-  const calls = containers.flatMap(({ workload, calls: own }) =>
-    own.filter((call) => `${call.namespace ?? workload.namespace}/${call.service}` === serviceKey(service)),
+  const custom = manifests.flatMap(({ resource, object }) =>
+    resource.isCustom === true && !isGatewayObject(object) ? object : [],
+  );
+  const calls = [
+    ...containers.flatMap(({ workload, calls: own }) =>
+      own.map((call) => ({ ...call, namespace: call.namespace ?? workload.namespace })),
+    ),
+    ...[...foreign, ...custom].flatMap((one) => portUsesIn(mapOf(one)['spec'], one.metadata.namespace)),
+  ].filter(
+    (call) => `${call.namespace ?? service.metadata.namespace}/${call.service}` === serviceKey(service),
   );
   const isCalled = (port: ServicePort): boolean =>
     target.quorum !== undefined || calls.some((call) => call.port === undefined || isPort(port, call.port));

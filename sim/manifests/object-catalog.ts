@@ -1,6 +1,6 @@
 import { resolveAmbiguities } from '../../src/api/yaml/ambiguous-scalars.ts';
 import type { YamlPath } from '../../src/api/yaml/node.ts';
-import { validateObject } from '../../src/api/manifests/manifest-check.ts';
+import { errorIn, validateObject } from '../../src/api/manifests/manifest-check.ts';
 import { manifestsIn, type LocatedObject, type ManifestError } from '../../src/api/manifests/manifest.ts';
 import { ingresses } from '../../src/api/kinds/ingresses.ts';
 import { namespaces } from '../../src/api/kinds/namespaces.ts';
@@ -28,6 +28,8 @@ import {
   type Manifest,
   type Unsimulated,
 } from './manifest.ts';
+import { mayBeAccepted } from './invalid-objects.ts';
+import { simulatedVersion, withoutNewerApi } from './newer-api.ts';
 import { normalize } from './normalize.ts';
 import { Notices, type ObjectNote } from './notices.ts';
 import { ownersFirst, ownersOf, withOwnerUids } from './owners.ts';
@@ -51,12 +53,13 @@ export interface FileReference extends Omit<RenderOptions, 'follows'> {
 interface Batch {
   /** The objects so far, by identity. */
   readonly seen: Map<string, Manifest>;
-  /** The objects of a repository that would be rejected outside it. */
+  /** The objects that a scenario without the input's files would reject. */
   readonly dropped: Set<object>;
   /** The objects of these items, and then those of earlier ones, newest first. */
   readonly located: readonly SourceObject[];
   readonly siblings: readonly NewObject<ApiObject>[];
   readonly exported: ClusterExport | undefined;
+  readonly kubeVersion?: string | undefined;
 }
 
 /** An item of `objects`, or the value of an `apply` step. */
@@ -89,7 +92,7 @@ const prerequisites = new Set([
 
 /** Reads a scenario's manifests, and tracks the objects that exist as its steps are validated in order. */
 export class ObjectCatalog {
-  /** The custom resources that are skipped, because the cluster lacks their definitions. */
+  /** The custom resources that are skipped, because the cluster lacks their definitions, and invalid workloads. */
   readonly foreign: NewObject<ApiObject>[] = [];
   readonly unsimulated: Unsimulated[] = [];
   /** What the objects ask for that is not simulated, with its location. Each gap makes a run incomplete. */
@@ -111,6 +114,7 @@ export class ObjectCatalog {
   readonly #callsWebhooks: boolean;
   readonly #isVerbatim: boolean;
   readonly #hasDriver: boolean;
+  readonly #reportsInvalid: boolean;
   readonly #hookTimeoutMillis: number | undefined;
   readonly #nodeNames: ReadonlySet<string>;
   #isReadable = true;
@@ -120,7 +124,7 @@ export class ObjectCatalog {
    * adapted to a simulated cluster, and no placeholders are added. With `callsWebhooks`, the caller restores the
    * webhooks that it can serve, and reports the others. With `hasDriver`, the cluster has a storage driver.
    * `hasStandIns` is the scenario's `stand-ins`, and `hookTimeoutMillis` its `hook-timeout`. `nodeNames` are those of
-   * its `cluster.dump`.
+   * its `cluster.dump`. With `reportsInvalid`, an invalid object is a finding instead of an error.
    */
   constructor(
     files: ManifestFiles,
@@ -130,6 +134,7 @@ export class ObjectCatalog {
       callsWebhooks = false,
       hasDriver = false,
       hasStandIns = false,
+      reportsInvalid = false,
       nodeNames = [] as readonly string[],
       hookTimeoutMillis = undefined as number | undefined,
     } = {},
@@ -137,6 +142,7 @@ export class ObjectCatalog {
     this.#callsWebhooks = callsWebhooks;
     this.#isVerbatim = isVerbatim;
     this.#hasDriver = hasDriver;
+    this.#reportsInvalid = reportsInvalid;
     this.#hasControllers = hasControllers;
     this.#hasStandIns = hasStandIns;
     this.#hookTimeoutMillis = hookTimeoutMillis;
@@ -212,7 +218,7 @@ export class ObjectCatalog {
     const check = (isWanted: (object: NewObject<ApiObject>) => boolean) =>
       items.flatMap(({ item }, i) =>
         releasesIn(parsed[i]!.filter(({ object }) => isWanted(object))).map((objects) =>
-          orEmpty(this.#checkRelease(objects, 'file' in item ? item.namespace : undefined, batch), i),
+          orEmpty(this.#checkRelease(objects, 'file' in item ? item : {}, batch), i),
         ),
       );
     const definitions = check(isDefinition).flat();
@@ -425,21 +431,28 @@ export class ObjectCatalog {
   /** Validates the objects of one release. `namespace` applies to those that have none. */
   #checkRelease(
     objects: readonly SourceObject[],
-    namespace: string | undefined,
+    { namespace, kubeVersion }: RenderOptions,
     batch: Batch,
   ): Result<Manifest[], string> {
     const command = this.#commandFor(objects, namespace);
     const manifests: Manifest[] = [];
     for (const source of objects) {
-      const checked = this.#check(source, namespace, command, batch);
+      const checked = this.#check(source, namespace, command, { ...batch, kubeVersion });
       if (checked.ok) {
         manifests.push(...checked.value);
         continue;
       }
       const { location, message } = checked.error;
-      if (source.isInRepository !== true) return err(`${location}: ${message}`);
+      if (source.isInRepository !== true && !this.#reportsInvalid) return err(`${location}: ${message}`);
       const reason = `it is invalid: ${message.replace(`${titleOf(source.object)}: `, '')}`;
-      this.#addUnsimulated(unsimulated(source.object, namespace, location, reason));
+      const part = unsimulated(source.object, namespace, location, reason);
+      if (this.#reportsInvalid && !mayBeAccepted(source.object, checked.error)) {
+        const remedy = 'correct the object, because the API server rejects it';
+        this.#notices.findings.push({ ...part, cause: 'invalid-object', message, remedy });
+        if (part.deploysPods) this.#addUnsimulated({ ...part, reason: 'it is invalid' });
+      } else this.#addUnsimulated(part);
+      // Its Services and budgets must not be reported for selecting no pod.
+      if (part.deploysPods) this.foreign.push(source.object);
       batch.dropped.add(source.object);
     }
     return ok(manifests);
@@ -450,7 +463,7 @@ export class ObjectCatalog {
     namespace: string | undefined,
     command: HelmCommand,
     batch: Batch,
-  ): Result<readonly Manifest[], { readonly location: string; readonly message: string }> {
+  ): Result<readonly Manifest[], ManifestError & { readonly location: string }> {
     const { seen, located } = batch;
     const { object: given, isInRepository = false, ...origin } = source;
     const location = origin.locate([]);
@@ -466,7 +479,7 @@ export class ObjectCatalog {
     }
     const translated = this.#translate(source, namespace, batch);
     const { locate } = translated ?? origin;
-    const reject = ({ path, message }: ManifestError) => err({ location: locate(path), message });
+    const reject = (error: ManifestError) => err({ ...error, location: locate(error.path) });
     const substitute =
       translated === undefined ? this.#substitute(source, namespace, batch) : ok(translated.object);
     if (!substitute.ok) return reject(substitute.error);
@@ -478,14 +491,28 @@ export class ObjectCatalog {
       return ok([]);
     }
     const resource = this.#kinds.resourceOf(raw);
-    if (!resource.ok) return reject(resource.error);
-    for (const path of resolveAmbiguities(raw, resource.value.schema))
+    for (const path of resource.ok ? resolveAmbiguities(raw, resource.value.schema) : [])
       notice(
         `has unquoted text in ${path.join('.')} that kubectl would not read as a string; put it in quotes`,
         'info',
       );
-    const normalized = normalize(raw, resource.value, namespace);
+    const known = withoutNewerApi(raw, this.#isVerbatim ? simulatedVersion : batch.kubeVersion);
+    if (!known.ok) return reject(known.error);
+    const { object: supported, fields, values } = known.value;
+    if (supported === undefined) {
+      notice(`is skipped, because ${fields[0]}`);
+      return ok([]);
+    }
+    if (!resource.ok) return reject(resource.error);
+    for (const clause of fields) notice(`is applied without a field, because ${clause}`, 'adapted');
+    for (const clause of values) {
+      const part = unsimulated(given, namespace, location, `${clause}; a copy with the default runs instead`);
+      this.#addUnsimulated({ ...part, deploysPods: false });
+      if (!this.#hasStandIns) this.gaps.add(noticeOf(part));
+    }
+    const normalized = normalize(supported, resource.value, namespace);
     if (resource.value === ingresses && !('spec' in normalized)) {
+      if (this.#reportsInvalid) return reject(errorIn(raw, [], 'spec is required; add it'));
       notice('is skipped, because it has no spec. A real cluster would reject it');
       return ok([]);
     }

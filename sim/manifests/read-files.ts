@@ -20,6 +20,8 @@ export interface RenderOptions {
   readonly upgrade?: boolean;
   /** The directory that has the remote charts. */
   readonly charts?: string;
+  /** The version of the user's cluster, such as `1.37`. Charts see it, and newer fields are invalid. */
+  readonly kubeVersion?: string;
   /** Follows the objects of Flux and Argo CD, and reports what cannot be rendered instead of throwing. */
   readonly follows?: boolean;
 }
@@ -27,9 +29,9 @@ export interface RenderOptions {
 /** Returns a key that is equal for two reads with the same result. */
 export function readKeyOf(
   path: string,
-  { namespace, values, set, release, upgrade, charts, follows }: RenderOptions = {},
+  { namespace, values, set, release, upgrade, charts, follows, kubeVersion }: RenderOptions = {},
 ): string {
-  return JSON.stringify([path, namespace, values, set, release, upgrade, charts, follows]);
+  return JSON.stringify([path, namespace, values, set, release, upgrade, charts, follows, kubeVersion]);
 }
 
 /**

@@ -16,6 +16,7 @@ import { stringsIn } from '../../manifests/placeholders.ts';
 import { specOf, type Workload } from '../../manifests/workloads.ts';
 import { isLazy, type Call } from '../../cluster/traffic/dependencies.ts';
 import type { ContainerFacts } from '../container-facts.ts';
+import { portUsesIn } from '../guesses/custom-routes.ts';
 import { omittedPullSecret } from '../guesses/registries.ts';
 import { stringsAt, type Part } from './parts.ts';
 
@@ -85,6 +86,8 @@ class LinkFinder {
       for (const name of [namespace, ...stringsIn(objects), ...this.#namespacesOfPods(objects[0]!)])
         this.#add(part, 'joins', this.#selected(name, {}));
     } else if (isCustom) {
+      for (const use of objects.flatMap((one) => portUsesIn(fieldAt(one, 'spec'), namespace)))
+        this.#add(this.#named('Service', use.service, use.namespace), 'needs', part);
       // Its operator may supply or control whatever it names.
       for (const name of new Set(stringsIn(objects)))
         this.#add(

@@ -164,16 +164,19 @@ export function whyDataStore({ spec }: Workload, container = spec.containers[0])
   return port && `port ${port.containerPort} suggests a data store with its own state`;
 }
 
-function roleNamesOf({ spec }: Workload, manifests: readonly Manifest[]): readonly unknown[] {
-  const isOwn = ({ kind, name }: JsonMap) => kind === 'ServiceAccount' && name === spec.serviceAccountName;
-  return manifests
+export function rolesOf({ spec, namespace }: Workload, manifests: readonly Manifest[]): readonly Manifest[] {
+  const isOwn = ({ kind, name, namespace: home = namespace }: JsonMap) =>
+    kind === 'ServiceAccount' &&
+    name === spec.serviceAccountName &&
+    (name !== 'default' || home === namespace);
+  const names = manifests
     .filter(({ object }) => listOf(fieldAt(object, 'subjects')).map(mapOf).some(isOwn))
     .map(({ object }) => fieldAt(object, 'roleRef', 'name'));
+  return manifests.filter(({ object }) => names.includes(object.metadata.name));
 }
 
 function isUnelectedController(workload: Workload, manifests: readonly Manifest[]): boolean {
-  const names = roleNamesOf(workload, manifests);
-  const roles = manifests.filter(({ object }) => names.includes(object.metadata.name));
+  const roles = rolesOf(workload, manifests);
   const may = (name: string, group?: string) => roles.some((one) => roleAllows(one, 'update', name, group));
   const defined = manifests.flatMap((one) => textOf(mapOf(specOf(one)['names'])['plural']) || []);
   // The definitions may be outside the input, but no built-in group has a domain other than k8s.io.

@@ -3,6 +3,7 @@
 import type { Manifest } from '../../manifests/manifest.ts';
 import { workloadsOf } from '../../manifests/workloads.ts';
 import type { Cause } from '../../cluster/service-report.ts';
+import { blockedControllers } from './api-access.ts';
 import { regeneratedSecrets, repeatedKeys, waitsForDeletedJobs } from './deployments.ts';
 import { missingObjects } from './missing-objects.ts';
 import { emptySelectors } from './selectors.ts';
@@ -26,6 +27,7 @@ export function inputCauses(
     ...waitsForDeletedJobs(workloads),
     ...regeneratedSecrets(manifests, workloads),
     ...blockedWaves(manifests, workloads),
+    ...blockedControllers(manifests, workloads, foreign),
     ...repeatedKeys(manifests),
   ];
 }

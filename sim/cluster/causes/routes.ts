@@ -97,6 +97,10 @@ export const routeCauses = {
     restsOn: 'depends-on',
     text: 'A NetworkPolicy restricts the egress of a pod, and has no rule for its DNS queries.',
   },
+  'api-blocked': {
+    ...staticError,
+    text: 'A NetworkPolicy leaves a controller no egress to the API server. Without leader election, it is a warning.',
+  },
   'dns-policy': {
     ...simulatedError,
     field: 'pod.dnsPolicy',

@@ -1,4 +1,5 @@
 import type { YamlPath } from '../../../src/api/yaml/node.ts';
+import { kubeVersionPattern } from '../../manifests/newer-api.ts';
 import type { Result } from '../../../src/base/result.ts';
 import type { ApiClient } from '../../../src/client/api-client.ts';
 import type { Snapshot } from '../../checks/checkers/cluster/convergence/snapshot.ts';
@@ -201,6 +202,7 @@ export const manifestSchema: Schema = either(
       release: { type: 'string', minLength: 1 },
       upgrade: { type: 'boolean' },
       charts: { type: 'string', minLength: 1, description: 'the directory of the remote charts' },
+      kubeVersion: { type: 'string', pattern: kubeVersionPattern, description: 'a version such as v1.37' },
     },
     ['file'],
   ),
