@@ -89,6 +89,11 @@ export const csiDrivers: ResourceRef<storage.CsiDriver> = global(
   'csidrivers',
   'CSIDriver',
 );
+export const csiStorageCapacities: ResourceRef<storage.CsiStorageCapacity> = namespaced(
+  'storage.k8s.io/v1',
+  'csistoragecapacities',
+  'CSIStorageCapacity',
+);
 export const volumeAttachments: ResourceRef<storage.VolumeAttachment> = global(
   'storage.k8s.io/v1',
   'volumeattachments',

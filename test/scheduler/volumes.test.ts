@@ -115,6 +115,39 @@ describe('a pod with volumes', () => {
     expect(host.decide()).toEqual(['p → c']);
   });
 
+  const report = {
+    storageClassName: 'late',
+    nodeTopology: { matchLabels: { [zone]: 'zone-b' } },
+    capacity: '5Gi',
+  };
+  it.each([
+    { capacity: '5G' },
+    { capacity: undefined },
+    { maximumVolumeSize: '1Gi' },
+    { storageClassName: 'other' },
+    { nodeTopology: undefined },
+  ])('waits for storage capacity while the report has %o', (change) => {
+    const host = world();
+    storageClass(host, 'late');
+    setObject(host, { kind: 'reportsCapacity', name: 'x.io/disk', value: true });
+    setObject(host, { kind: 'storageCapacities', name: 'n/r', value: { ...report, ...change } });
+    claim(host, 'data', '', { storageClassName: 'late' });
+    host.pod('p', using('data'));
+    expect(host.decide()).toEqual([unschedulableMessage('3 node(s) did not have enough free storage')]);
+    setObject(host, { kind: 'storageCapacities', name: 'n/r', value: report });
+    expect(host.decide()).toEqual(['p → b']);
+  });
+
+  it('needs no storage capacity for an existing volume', () => {
+    const host = world();
+    storageClass(host, 'late');
+    setObject(host, { kind: 'reportsCapacity', name: 'x.io/disk', value: true });
+    volume(host, 'v', 'c', { storageClassName: 'late' });
+    claim(host, 'data', '', { storageClassName: 'late' });
+    host.pod('p', using('data'));
+    expect(host.decide()).toEqual(['p → c']);
+  });
+
   it('is placed where they are', () => {
     const host = world();
     volume(host, 'v', 'b');

@@ -10,12 +10,13 @@ const outOfService =
 const forceDelete = 'delete: {pod: db-0, grace-period: 0s}';
 
 /** Runs the steps, a second apart, once a StatefulSet uses its disk on agent-1. */
-function run(steps: readonly string[], node: string) {
+function run(steps: readonly string[], node: string, driver = '') {
   const text = `
 name: volume-moves
 cluster: {servers: 1, agents: 2, control-plane: lean, provider: disks}
 objects:
-  - {apiVersion: storage.k8s.io/v1, kind: StorageClass, metadata: {name: disk}, provisioner: disk.example.com}
+  - {apiVersion: storage.k8s.io/v1, kind: StorageClass, metadata: {name: disk}, provisioner: disk.example.com, volumeBindingMode: ${driver ? 'WaitForFirstConsumer' : 'Immediate'}}
+  ${driver}
   - apiVersion: apps/v1
     kind: StatefulSet
     metadata: {name: db}
@@ -42,6 +43,12 @@ duration: 1s`;
 }
 
 describe('a ReadWriteOnce disk', () => {
+  it('is provisioned by a driver that reports its capacity', async () => {
+    const driver =
+      '- {apiVersion: storage.k8s.io/v1, kind: CSIDriver, metadata: {name: disk.example.com}, spec: {storageCapacity: true}}';
+    expect((await run([], 'agent-1', driver)).violations).toEqual([]);
+  });
+
   it.each([
     ['is mounted again after a reboot', ['restart: agent-1'], 'agent-1', 0],
     ['leaves a node that is out of service', ['cut: agent-1', outOfService], 'agent-2', 0],

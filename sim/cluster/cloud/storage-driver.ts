@@ -13,6 +13,8 @@ import type {
 } from '../../../src/api/types/storage.ts';
 import type { ApiClient } from '../../../src/client/api-client.ts';
 import {
+  csiDrivers,
+  csiStorageCapacities,
   nodes,
   persistentVolumeClaims,
   persistentVolumes,
@@ -54,10 +56,25 @@ export class StorageDriver {
   async run(clock: Clock): Promise<void> {
     const state = this.#state;
     while (await clock.sleep(periodMillis[this.#cloud.isManaged ? 'managed' : 'disks'])) {
+      await reconcileEach(state.list(storageClasses), (each) => this.#reportCapacity(each));
       await reconcileEach(state.list(persistentVolumeClaims), (claim) => this.#provision(claim));
       await reconcileEach(state.list(persistentVolumes), (volume) => this.#reclaim(volume));
       await reconcileEach(state.list(volumeAttachments), (attachment) => this.#advance(attachment));
     }
+  }
+
+  /** The scheduler waits for the report that a CSIDriver announces. A scenario may supply its own. */
+  async #reportCapacity({ metadata: { name }, provisioner }: StorageClass): Promise<void> {
+    if (this.#state.get(csiDrivers, undefined, provisioner)?.spec.storageCapacity !== true) return;
+    if (this.#state.list(csiStorageCapacities).some((report) => report.storageClassName === name)) return;
+    await this.#api.resource(csiStorageCapacities).create({
+      apiVersion: 'storage.k8s.io/v1',
+      kind: 'CSIStorageCapacity',
+      metadata: { name, namespace: 'kube-system' },
+      storageClassName: name,
+      nodeTopology: {},
+      capacity: '1Ei',
+    });
   }
 
   async #provision(claim: PersistentVolumeClaim): Promise<void> {

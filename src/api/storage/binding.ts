@@ -3,7 +3,12 @@ import { compareQuantities, parseQuantity, type Quantity } from '../formats/quan
 import { storageClassOf } from '../kinds/volumes.ts';
 import { matchesLabelSelector } from '../meta/selector.ts';
 import type { Pod } from '../types/pod.ts';
-import type { CsiVolumeId, PersistentVolume, PersistentVolumeClaim } from '../types/storage.ts';
+import type {
+  CsiStorageCapacity,
+  CsiVolumeId,
+  PersistentVolume,
+  PersistentVolumeClaim,
+} from '../types/storage.ts';
 
 /**
  * Matches volumes to claims. The scheduler and the volume binder must agree on this logic
@@ -138,6 +143,13 @@ export function exceedsCapacity({ spec }: PersistentVolumeClaim, volume: Persist
 function isSmaller(a: PersistentVolume, b: PersistentVolume): boolean {
   const difference = compareQuantities(storageOf(a.spec.capacity), storageOf(b.spec.capacity));
   return difference < 0 || (difference === 0 && a.metadata.name < b.metadata.name);
+}
+
+/** Reports whether a driver has room for the claim's volume. A maximum volume size overrides the total capacity. */
+export function hasRoomFor(claim: PersistentVolumeClaim, report: CsiStorageCapacity): boolean {
+  const storage = report.maximumVolumeSize ?? report.capacity;
+  if (storage === undefined || report.storageClassName !== storageClassOf(claim)) return false;
+  return compareQuantities(storageOf({ storage }), storageOf(claim.spec.resources?.requests)) >= 0;
 }
 
 function storageOf(amounts: Readonly<Record<string, string>> | undefined): Quantity {

@@ -23,11 +23,3 @@ export const persistentVolumeRules: readonly FieldRule[] = [
 export const claimRules: readonly FieldRule[] = [
   fieldRule('resources.limits', 'ignored, because drydock does not limit the size of a volume', hasFields),
 ];
-
-export const csiDriverRules: readonly FieldRule[] = [
-  fieldRule(
-    'storageCapacity',
-    "ignored, because drydock's scheduler does not read CSIStorageCapacity objects",
-    (isSet) => isSet === true,
-  ),
-];

@@ -112,6 +112,7 @@ export interface CsiDriver extends ApiObject {
    */
   readonly spec: {
     readonly attachRequired?: boolean;
+    readonly storageCapacity?: boolean;
     readonly podInfoOnMount?: boolean;
     readonly volumeLifecycleModes?: readonly string[];
     readonly fsGroupPolicy?: 'ReadWriteOnceWithFSType' | 'File' | 'None';
@@ -120,6 +121,14 @@ export interface CsiDriver extends ApiObject {
     readonly requiresRepublish?: boolean;
     readonly nodeAllocatableUpdatePeriodSeconds?: number;
   };
+}
+
+/** The room that a driver has for new volumes of one class. Without `nodeTopology`, no node can use it. */
+export interface CsiStorageCapacity extends ApiObject {
+  readonly storageClassName: string;
+  readonly nodeTopology?: LabelSelector;
+  readonly capacity?: string;
+  readonly maximumVolumeSize?: string;
 }
 
 /** A request to the driver `attacher` to attach a volume to a node. */

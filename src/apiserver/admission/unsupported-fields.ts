@@ -5,7 +5,7 @@ import { findingText, findUnsupported, nestRules } from '../../api/support/field
 import type { FieldRule } from '../../api/support/field-rule.ts';
 import { podRules } from '../../api/support/pod-fields.ts';
 import { serviceRules } from '../../api/support/service-fields.ts';
-import { claimRules, csiDriverRules, persistentVolumeRules } from '../../api/support/storage-fields.ts';
+import { claimRules, persistentVolumeRules } from '../../api/support/storage-fields.ts';
 import type { AdmissionRequest } from './attributes.ts';
 import type { AdmissionPlugin } from './plugin.ts';
 
@@ -16,7 +16,6 @@ const specRules = new Map<string, readonly FieldRule[]>([
   ['/persistentvolumeclaims', claimRules],
   ['/persistentvolumes', persistentVolumeRules],
   ['apps/statefulsets', nestRules(['volumeClaimTemplates.spec'], claimRules)],
-  ['storage.k8s.io/csidrivers', csiDriverRules],
 ]);
 
 /**

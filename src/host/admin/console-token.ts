@@ -33,7 +33,7 @@ const rules = [
   ['discovery.k8s.io', 'endpointslices'],
   ['metrics.k8s.io', 'nodes,pods'],
   ['policy', 'poddisruptionbudgets'],
-  ['storage.k8s.io', 'storageclasses,csinodes'],
+  ['storage.k8s.io', 'storageclasses,csinodes,csidrivers,csistoragecapacities'],
 ].map(([apiGroup, resources]) => ({
   apiGroups: [apiGroup!],
   resources: resources!.split(','),

@@ -62,6 +62,8 @@ export const objectSources: readonly ObjectSource[] = [
       ),
     ),
   ),
+  sourceOf('reportsCapacity', resources.csiDrivers, ({ spec }) => spec.storageCapacity),
+  sourceOf('storageCapacities', resources.csiStorageCapacities, withoutVersion),
 ];
 
 /** Creates informers for the given kinds, which pass each change to `emit`. */

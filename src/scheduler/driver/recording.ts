@@ -7,7 +7,8 @@ import type { AdmissionSettings } from '../jobs/admission/job-admission.ts';
 /**
  * Version 2 added `version` and `admission` to TermStart, and preemption for gangs. In version 3, a pod is retried
  * when preemption may have become possible or a nomination is released. For version 4, see `hasVersion4Fixes`.
- * Version 5 added the input `eviction-failed`, and ends a nomination after an error. Version 6 added the nodes' usage.
+ * Version 5 added the input `eviction-failed`, and ends a nomination after an error. Version 6 added the nodes' usage
+ * and storage capacity.
  */
 export const recordingVersion = 6;
 

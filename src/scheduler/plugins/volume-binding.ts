@@ -1,8 +1,10 @@
 import { storageClassOf } from '../../api/kinds/volumes.ts';
 import { conflict, timeout } from '../../api/meta/errors.ts';
+import { matchesLabelSelector } from '../../api/meta/selector.ts';
 import {
   bestVolume,
   bindVolumeToClaim,
+  hasRoomFor,
   isBound,
   isClaimForPod,
   isVolumeBoundToClaim,
@@ -34,6 +36,7 @@ const missingVolume = unresolvable(
 );
 export const nodeAffinityConflict = unresolvable("node(s) didn't match PersistentVolume's node affinity");
 const noVolume = unresolvable("node(s) didn't find available persistent volumes to bind");
+const noCapacity = unresolvable('node(s) did not have enough free storage');
 const unboundImmediate = unresolvable('pod has unbound immediate PersistentVolumeClaims');
 
 /** How a pod's unbound claims would be satisfied on one node. */
@@ -62,7 +65,7 @@ export function volumeBinding({ bindTimeoutSeconds = 600 }: VolumeBindingArgs = 
   let planOn: (node: NodeView) => Plan | Rejection = () => noVolume;
   return {
     name: 'VolumeBinding',
-    uses: ['claims', 'volumes', 'storageClasses'],
+    uses: ['claims', 'volumes', 'storageClasses', 'reportsCapacity', 'storageCapacities'],
     preFilter(pod, { objects }) {
       if (pod.claims.length === 0) return undefined;
       const claims = claimsOf(pod, objects);
@@ -174,7 +177,20 @@ function planFor(
     else if (canProvisionOn(node, claim, objects)) toProvision.push(claim);
     else return noVolume;
   }
+  if (!toProvision.every((claim) => hasCapacityOn(node, claim, objects))) return noCapacity;
   return { toBind, toProvision, node };
+}
+
+/** As in kube-scheduler, each claim is checked alone and nothing is reserved: a full provisioner rejects the node. */
+function hasCapacityOn(node: NodeView, claim: PersistentVolumeClaim, objects: ClusterObjects): boolean {
+  const driver = objects.storageClasses.get(storageClassOf(claim))?.provisioner ?? '';
+  if (objects.reportsCapacity.get(driver) !== true) return true;
+  for (const report of objects.storageCapacities.values()) {
+    const { nodeTopology } = report;
+    if (nodeTopology && matchesLabelSelector(nodeTopology, node.labels) && hasRoomFor(claim, report))
+      return true;
+  }
+  return false;
 }
 
 function canProvisionOn(node: NodeView, claim: PersistentVolumeClaim, objects: ClusterObjects): boolean {

@@ -1,6 +1,11 @@
 import type { Labels } from '../../api/meta/selector.ts';
 import type { LabelSelector } from '../../api/types/meta.ts';
-import type { PersistentVolume, PersistentVolumeClaim, StorageClass } from '../../api/types/storage.ts';
+import type {
+  CsiStorageCapacity,
+  PersistentVolume,
+  PersistentVolumeClaim,
+  StorageClass,
+} from '../../api/types/storage.ts';
 import { KeyIndex } from '../../base/key-index.ts';
 import { keysBelow } from '../../base/sorted-keys.ts';
 import type { NodeUsage } from '../jobs/queue-policy.ts';
@@ -24,6 +29,9 @@ export interface ObjectKinds {
   readonly storageClasses: StorageClass;
   /** Volume limit per CSI driver, keyed by node name. */
   readonly volumeLimits: Readonly<Record<string, number>>;
+  /** Whether a CSI driver reports its capacity, keyed by its name. */
+  readonly reportsCapacity: boolean;
+  readonly storageCapacities: CsiStorageCapacity;
   /** Keyed by node name. Plugins read it from the node. */
   readonly usage: NodeUsage;
 }
@@ -57,6 +65,8 @@ export class MutableClusterObjects implements ClusterObjects {
   readonly volumes = new Map<string, PersistentVolume>();
   readonly storageClasses = new Map<string, StorageClass>();
   readonly volumeLimits = new Map<string, Readonly<Record<string, number>>>();
+  readonly reportsCapacity = new Map<string, boolean>();
+  readonly storageCapacities = new Map<string, CsiStorageCapacity>();
   readonly usage = new Map<string, NodeUsage>();
   generation = 0;
   /** The keys of Services, by the first label of their selector. */

@@ -72,7 +72,6 @@ describe('UnsupportedFields', () => {
       'spec.volumeClaimTemplates[0].spec.resources.limits: ',
     ],
     ['/api/v1/persistentvolumes', { iscsi: {} }, 'spec.iscsi: drydock nodes cannot mount iscsi volumes'],
-    ['/apis/storage.k8s.io/v1/csidrivers', { storageCapacity: true }, 'spec.storageCapacity: ignored'],
     ['/api/v1/persistentvolumes', { local: {}, mountOptions: ['ro'] }, 'mountOptions are ignored'],
   ])('warns in %s', async (path, spec, warning) => {
     const h = await start();

@@ -1,8 +1,10 @@
 /** Decides where a pod may run, without the scheduler's plugins. */
 
+import { matchesLabelSelector } from '../../../../src/api/meta/selector.ts';
 import { storageClassOf } from '../../../../src/api/kinds/volumes.ts';
 import {
   claimsOf,
+  hasRoomFor,
   isBound,
   noProvisioner,
   selectedNodeAnnotation,
@@ -122,7 +124,17 @@ export function canProvision(objects: Objects, claim: PersistentVolumeClaim, { m
   const isAllowed = allowedTopologies.some(({ matchLabelExpressions = [] }) =>
     matchLabelExpressions.every(({ key, values }) => values.includes(metadata.labels?.[key] ?? '')),
   );
-  return provisioner !== noProvisioner && (isAllowed || allowedTopologies.length === 0);
+  const hasRoom =
+    objects.get(resources.csiDrivers, undefined, provisioner)?.spec.storageCapacity !== true ||
+    objects
+      .list(resources.csiStorageCapacities)
+      .some(
+        (one) =>
+          one.nodeTopology &&
+          matchesLabelSelector(one.nodeTopology, metadata.labels) &&
+          hasRoomFor(claim, one),
+      );
+  return provisioner !== noProvisioner && hasRoom && (isAllowed || allowedTopologies.length === 0);
 }
 
 function limitProblem(objects: Objects, pod: Pod, node: string, others: Others): string | undefined {
