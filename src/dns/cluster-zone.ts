@@ -212,7 +212,7 @@ function readyEndpointsOf(slice: EndpointSlice): readonly NamedEndpoint[] {
   });
 }
 
-function buildResponse(type: number, zone: string, records: readonly DnsRecord[]): DnsResponse {
+export function buildResponse(type: number, zone: string, records: readonly DnsRecord[]): DnsResponse {
   const answers = records.filter((record) => type === anyType || recordTypes[record.type] === type);
   return { code: 'NOERROR', answers, zone };
 }
@@ -234,7 +234,7 @@ function podRecords(labels: readonly string[], name: string): readonly DnsRecord
   return labels.length > 1 || ipOf(text) === undefined ? undefined : [addressRecord(name, text)];
 }
 
-function addressRecord(name: string, ip: string): DnsRecord {
+export function addressRecord(name: string, ip: string): DnsRecord {
   return { type: ip.includes(':') ? 'AAAA' : 'A', name, data: ip };
 }
 

@@ -2,7 +2,7 @@
  * The DNS server of one node. It resolves Services and pods according to the Kubernetes DNS specification
  * 1.1.
  *
- * It reads Services and EndpointSlices through client/, and forwards all other names to the host's resolvers.
+ * It reads Services and EndpointSlices through client/, and forwards the names that the operator has not defined.
  * The caller supplies the UDP transport, because the simulator has none.
  *
  * Invariants:
@@ -13,6 +13,7 @@
  * - D4: A response that does not fit in a datagram is truncated, so that the client retries over TCP.
  */
 
+import { parseDnsSettings, type DnsSettings } from '../api/services/dns-settings.ts';
 import { defineLimit } from '../base/limits.ts';
 import type { Containment } from '../platform/containment.ts';
 import type { DatagramSocket } from '../platform/datagrams.ts';
@@ -20,11 +21,13 @@ import { NetworkError } from '../platform/errors.ts';
 import type { NamespaceSockets } from '../platform/namespace-sockets.ts';
 import type { Address, Listener } from '../platform/network.ts';
 import type { Platform } from '../platform/platform.ts';
-import type { ClusterZone } from './cluster-zone.ts';
+import type { Alias, ClusterZone } from './cluster-zone.ts';
 import { readAddresses, readHeader, readQuery, writeResponse, writeQuery } from './dns-message.ts';
 import type { DnsResponse, DnsRecord } from './dns-message.ts';
+import { Forwarders } from './forwarders.ts';
+import { resolveOwnName } from './own-names.ts';
 import { TcpSession } from './tcp-session.ts';
-import { Upstream, type UpstreamOptions } from './upstream.ts';
+import type { UpstreamOptions } from './upstream.ts';
 
 /** The default TTL of records, the same as in CoreDNS's kubernetes plugin. */
 const ttlSecondsDefault = 5;
@@ -34,6 +37,7 @@ const portAttemptsMax = 8;
 const waitingMax = defineLimit('dns.waiting-queries', 4_096, [1, 4]);
 /** The longest chain of ExternalName Services that is followed, which also ends a loop. */
 const aliasesMax = 8;
+const noSettings = parseDnsSettings();
 
 export interface DnsServerOptions extends UpstreamOptions {
   readonly listen: Address;
@@ -44,20 +48,23 @@ export interface DnsServerOptions extends UpstreamOptions {
   readonly isReady: () => boolean;
   /** Resolves when queries are no longer to wait for the caches. */
   readonly startup?: Promise<void>;
+  readonly settings?: () => DnsSettings;
+  /** Resolves when queries for outside names, which the settings may define, are no longer to wait for them. */
+  readonly settingsLoaded?: Promise<void>;
   readonly ttlSeconds?: number;
 }
 
 export class DnsServer {
   readonly #containment: Containment;
   readonly #options: DnsServerOptions;
-  readonly #upstream: Upstream;
+  readonly #forwarders: Forwarders;
   #socket: DatagramSocket | undefined;
   #listener: Listener | undefined;
   #waiting = 0;
 
   /** Listens on UDP and TCP. Rejects with a NetworkError if the address cannot be bound. */
   static async open(platform: Platform, options: DnsServerOptions): Promise<DnsServer> {
-    const server = new DnsServer(platform.containment, options, new Upstream(platform, options));
+    const server = new DnsServer(platform, options);
     try {
       await server.#listenOnFreePort(platform);
     } catch (error) {
@@ -67,10 +74,14 @@ export class DnsServer {
     return server;
   }
 
-  private constructor(containment: Containment, options: DnsServerOptions, upstream: Upstream) {
-    this.#containment = containment;
+  private constructor(platform: Platform, options: DnsServerOptions) {
+    this.#containment = platform.containment;
     this.#options = options;
-    this.#upstream = upstream;
+    this.#forwarders = new Forwarders(platform, options, () => this.#settings.forward);
+  }
+
+  get #settings(): DnsSettings {
+    return this.#options.settings?.() ?? noSettings;
   }
 
   get address(): Address {
@@ -80,7 +91,7 @@ export class DnsServer {
   async close(): Promise<void> {
     await this.#socket?.close();
     await this.#listener?.close();
-    this.#upstream.close();
+    this.#forwarders.close();
   }
 
   async #listenOnFreePort(platform: Platform): Promise<void> {
@@ -122,15 +133,16 @@ export class DnsServer {
       const reply = (response: DnsResponse): Uint8Array =>
         writeResponse(query, response, ttlSeconds, transport === 'udp' ? query.udpBytesMax : undefined);
       failure = reply({ code: 'SERVFAIL', answers: [] });
-      let local = this.#options.zone.resolve(query.name, query.type);
-      if (local !== undefined && !this.#options.isReady()) {
-        if (this.#waiting >= waitingMax.value) return undefined;
+      let local = this.#resolveLocally(query.name, query.type);
+      if (!this.#options.isReady() && this.#waiting < waitingMax.value) {
         this.#waiting++;
-        await this.#options.startup;
+        await this.#options.settingsLoaded;
+        if (this.#resolveLocally(query.name, query.type) !== undefined) await this.#options.startup;
         this.#waiting--;
-        local = this.#options.zone.resolve(query.name, query.type);
-      }
-      if (local === undefined) return (await this.#upstream.forward(message, transport)) ?? failure;
+        local = this.#resolveLocally(query.name, query.type);
+      } else if (local !== undefined && !this.#options.isReady()) return undefined;
+      if (local === undefined)
+        return (await this.#forwarders.select(query.name).forward(message, transport)) ?? failure;
       if (!this.#options.isReady()) return failure;
       if (!('alias' in local)) return reply(local);
       const records = await this.#resolveAlias(local.alias.data, query.type);
@@ -141,13 +153,17 @@ export class DnsServer {
     }
   }
 
+  #resolveLocally(name: string, type: number): DnsResponse | Alias | undefined {
+    return this.#options.zone.resolve(name, type) ?? resolveOwnName(this.#settings, name, type);
+  }
+
   /**
    * Resolves the target of a CNAME, because stub resolvers do not follow aliases themselves. Returns undefined after a
    * failure, which the client must not mistake for a name without addresses.
    */
   async #resolveAlias(name: string, type: number, depth = 1): Promise<readonly DnsRecord[] | undefined> {
-    const local = this.#options.zone.resolve(name, type);
-    if (local === undefined) return await this.#resolveOutside(writeQuery(0, name, type));
+    const local = this.#resolveLocally(name, type);
+    if (local === undefined) return await this.#resolveOutside(name, type);
     if (!('alias' in local)) return local.answers;
     if (depth === aliasesMax) return undefined;
     const records = await this.#resolveAlias(local.alias.data, type, depth + 1);
@@ -155,9 +171,10 @@ export class DnsServer {
   }
 
   /** Repeats the query over TCP after a truncated response (RFC 2181 §9). */
-  async #resolveOutside(query: Uint8Array): Promise<readonly DnsRecord[] | undefined> {
+  async #resolveOutside(name: string, type: number): Promise<readonly DnsRecord[] | undefined> {
+    const query = writeQuery(0, name, type);
     for (const transport of ['udp', 'tcp'] as const) {
-      const response = await this.#upstream.forward(query, transport);
+      const response = await this.#forwarders.select(name).forward(query, transport);
       if (response === undefined || readHeader(response).isFailure) break;
       if (!readHeader(response).isTruncated) return readAddresses(response);
     }

@@ -59,7 +59,8 @@ export class UpstreamServer {
           component: 'dns',
           object: `resolver ${this.address.host}`,
           cause: 'it does not respond to the queries of pods for names outside the cluster',
-          remedy: "make it reachable, or remove it from the node's /etc/resolv.conf or --resolv-conf",
+          remedy:
+            "make it reachable, or remove it from the node's /etc/resolv.conf or --resolv-conf, or from the ConfigMap drydock-dns",
         });
       await Promise.all(queries.map((query) => this.#exchange(query, transport)));
     } while (await this.#platform.clock.sleep(checkMillis, stop.signal));

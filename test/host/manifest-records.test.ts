@@ -81,6 +81,11 @@ it('keeps a changed object at a restart, but creates a missing one', async () =>
   expect(await run('a')).toEqual(['v1']);
 });
 
+it('reports a HelmChart as unused', async () => {
+  const chart = '\n---\n{apiVersion: helm.cattle.io/v1, kind: HelmChart, metadata: {name: x}}';
+  expect(await start('a', 'v1', 10, chart)).toEqual(['v1', expect.stringMatching(/is unused.*helm install/)]);
+});
+
 it('stops retrying a failing file once another server has corrected it', async () => {
   const unknown = '\n---\n{apiVersion: v1, kind: Unknown, metadata: {name: x}}';
   expect(await start('a', 'v1', 10, unknown)).toEqual(['v1', expect.stringContaining('unknown kind')]);

@@ -33,6 +33,7 @@ const deleted = (deletionTimestamp) => ({
 });
 const ownerReferences = [{ kind: 'CronJob', uid: 'c' }];
 const failedJob = object({}, condition('Failed', 'True', 'too late'), { ownerReferences });
+const configmaps = [object({}, {}, { namespace: 'kube-system', name: 'coredns-custom' })];
 const shared = claim({ accessModes: ['ReadWriteMany'] });
 
 /** Examines a cluster whose responses are given by resource. */
@@ -42,7 +43,10 @@ function examine(given) {
     if (response instanceof Error) throw response;
     return response;
   };
-  const resources = [{ resource: 'widgets', responseKind: { kind: 'Widget' }, verbs: ['list', 'delete'] }];
+  const resources = [
+    { resource: 'widgets', responseKind: { kind: 'Widget' }, verbs: ['list', 'delete'] },
+    { resource: 'configmaps', responseKind: { kind: 'ConfigMap' }, verbs: ['list', 'delete'] },
+  ];
   const client = {
     resource: ({ resource }) => ({ list: async () => ({ items: await respond(resource) }) }),
     read: async (path) =>
@@ -73,6 +77,7 @@ it.each([
   ['for the finalizers a/b', deleted(past)],
   ['FailedMount', { pods: [object({ nodeName: 'x' }, { phase: 'Pending' })], ...warning('FailedMount') }],
   ['still marked out of service', { node: { taints: [{ key: 'node.kubernetes.io/out-of-service' }] } }],
+  ['coredns-custom: it is unused', { configmaps }],
   ['/v/pvc-1 has no PersistentVolume', { directories: ['/v/pvc-1'] }],
   [
     'not examined: widgets: denied',
@@ -87,6 +92,10 @@ it.each([
 it.each([
   ['a load balancer with an address', balancer({ loadBalancer: { ingress: [{ ip: '192.0.2.1' }] } })],
   ['a new load balancer', balancer({}, { creationTimestamp: future })],
+  [
+    'the settings of an installed CoreDNS',
+    { configmaps, pods: [object({ containers: [{ image: 'coredns/coredns' }] }, {})] },
+  ],
   ['a claim without a pod', claim({})],
   ['a bound claim with an old event', { ...claim({}, 'Bound'), ...warning('ProvisioningFailed') }],
   [

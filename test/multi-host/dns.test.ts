@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
 import { TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
-import { events, networkPolicies, nodes, pods } from '../../src/client/resources.ts';
+import { configMaps, events, networkPolicies, nodes, pods } from '../../src/client/resources.ts';
 import { writeQuery } from '../../src/dns/dns-message.ts';
 import { requires } from '../requirements.ts';
 import { TestCluster } from './test-cluster.ts';
@@ -112,6 +112,18 @@ describe(
       await shell(h2, `ip route add ${nameserver} via ${h1.address}`);
       expect(await lookupOn(h2, 500)).toBe('timeout timeout');
       await shell(h2, `ip route delete ${nameserver}`);
+    });
+
+    it('follows the ConfigMap with own names and forwarding', async () => {
+      const data = { hosts: '192.0.2.7 nas.test', forward: `corp.test ${h1.address}` };
+      await client.resource(configMaps).create({ metadata: { name: 'drydock-dns' }, data }, 'kube-system');
+      const resolve = (name) =>
+        shell(
+          h1,
+          `nsenter ${inPod} ${process.execPath} -e "dns.setServers(['${nameserver}']); dns.resolve4('${name}', console.log)"`,
+        );
+      await until(() => resolve('nas.test')).toContain('192.0.2.7');
+      expect(await resolve('a.corp.test')).toContain('192.0.2.66');
     });
 
     it('delays lookups while the only node restarts', async () => {

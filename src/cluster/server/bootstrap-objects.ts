@@ -1,5 +1,6 @@
 import { formatYaml } from '../../api/yaml/format.ts';
 import { failoverConfigMap } from '../../api/nodes/failover-settings.ts';
+import { dnsConfigMap } from '../../api/services/dns-settings.ts';
 import { localPathProvisioner } from '../../api/storage/binding.ts';
 import type { BootstrapObject } from '../../apiserver/bootstrap/bootstrap-objects.ts';
 import { joinPath } from '../join/join-service.ts';
@@ -227,33 +228,36 @@ export const nodeTrustReaders: readonly BootstrapObject[] = [
   binding('cluster-ca-reader', 'system:nodes', 'drydock:cluster-ca-reader'),
 ];
 
-const failoverReader = { name: 'drydock:failover-reader', namespace: failoverConfigMap.namespace };
-
-/** Lets agents watch the setting that turns their probes off. */
-const failoverReaders: readonly BootstrapObject[] = [
-  {
-    place: { ...rbac, resource: 'roles' },
-    metadata: failoverReader,
-    fields: {
-      rules: [
-        {
-          apiGroups: [''],
-          resources: ['configmaps'],
-          resourceNames: [failoverConfigMap.name],
-          verbs: ['list', 'watch'],
-        },
-      ],
+/** Lets agents watch a ConfigMap with settings. */
+function settingsReaders(
+  name: string,
+  configMap: { name: string; namespace: string },
+): readonly BootstrapObject[] {
+  return [
+    {
+      place: { ...rbac, resource: 'roles' },
+      metadata: { name, namespace: configMap.namespace },
+      fields: {
+        rules: [
+          {
+            apiGroups: [''],
+            resources: ['configmaps'],
+            resourceNames: [configMap.name],
+            verbs: ['list', 'watch'],
+          },
+        ],
+      },
     },
-  },
-  {
-    place: { ...rbac, resource: 'rolebindings' },
-    metadata: failoverReader,
-    fields: {
-      roleRef: { apiGroup: rbac.group, kind: 'Role', name: failoverReader.name },
-      subjects: [{ apiGroup: rbac.group, kind: 'User', name: 'system:kube-proxy' }],
+    {
+      place: { ...rbac, resource: 'rolebindings' },
+      metadata: { name, namespace: configMap.namespace },
+      fields: {
+        roleRef: { apiGroup: rbac.group, kind: 'Role', name },
+        subjects: [{ apiGroup: rbac.group, kind: 'User', name: 'system:kube-proxy' }],
+      },
     },
-  },
-];
+  ];
+}
 
 /** Lets the scheduler resize elastic Jobs and read usage. Only a server that has a scheduling policy creates them. */
 export const policyPermissions: readonly BootstrapObject[] = Object.entries({
@@ -304,7 +308,8 @@ export function clusterBootstrapObjects(
     ...servingApproval,
     ...kubeletCaReaders,
     ...nodeNameCheck,
-    ...(suspectsHosts ? failoverReaders : []),
+    ...(suspectsHosts ? settingsReaders('drydock:failover-reader', failoverConfigMap) : []),
+    ...settingsReaders('drydock:dns-reader', dnsConfigMap),
     ...clusterInfo(server, ca),
     ...(disablesLocalStorage ? [] : [localPathClass(server.volumesDirectory)]),
   ];

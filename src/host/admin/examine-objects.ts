@@ -5,6 +5,7 @@ import { resolve } from 'node:path';
 import { ApiError, isApiError } from '../../api/meta/status.ts';
 import { isNodeReady, isNodeSuspect } from '../../api/nodes/node-state.ts';
 import { nodePathOf } from '../../api/storage/binding.ts';
+import { unusedK3sObject } from '../../api/support/k3s-objects.ts';
 import type { ApiObject } from '../../api/types/meta.ts';
 import type { Node } from '../../api/types/node.ts';
 import type { Pod } from '../../api/types/pod.ts';
@@ -46,16 +47,16 @@ export async function examineObjects(
     }
     return undefined;
   };
-  const [objects, attached, terminating, orphans = []] = await Promise.all([
+  const [objects, attached, { terminating, unused }, orphans = []] = await Promise.all([
     attempt('Services, storage and workloads', () => listObjects(client)),
     attempt('VolumeAttachments', () => client.resource(resources.volumeAttachments).list()),
-    listTerminating(client, attempt),
+    scanMetadata(client, pods, attempt),
     attempt('local volumes', () => findOrphanedVolumes(client, nodes, attempt)),
   ]);
   const examined = objects && new ObjectProblems({ ...objects, pods, terminating }, Date.now());
   const lost =
     objects && findLostHostProblems({ ...objects, nodes, pods, attachments: attached?.items ?? [] });
-  const problems = [...(lost ?? []), ...orphans, ...(examined?.list() ?? [])];
+  const problems = [...(lost ?? []), ...orphans, ...unused, ...(examined?.list() ?? [])];
   if (gaps.size > 0) {
     problems.unshift({
       what: 'objects',
@@ -85,21 +86,40 @@ async function listObjects(client: ApiClient): Promise<Omit<ClusterObjects, 'pod
 }
 
 /** Reads the metadata of every kind, because the finalizer of a removed operator can be on any object. */
-async function listTerminating(client: ApiClient, attempt: Attempt): Promise<ClusterObjects['terminating']> {
+async function scanMetadata(
+  client: ApiClient,
+  pods: readonly Pod[],
+  attempt: Attempt,
+): Promise<Pick<ClusterObjects, 'terminating'> & { readonly unused: readonly Finding[] }> {
   const { served = [], stale = [] } = (await attempt('deletions', () => discoverResources(client))) ?? {};
   // The servers themselves report an unavailable APIService.
   const kinds = served
     .filter(({ group, version, kind }) => kind !== 'Event' && !stale.includes(`${group}/${version}`))
     .filter(({ verbs }) => verbs.includes('list') && verbs.includes('delete'));
   const found: Pick<ApiObject, 'kind' | 'metadata'>[] = [];
+  const unused: Finding[] = [];
   await inParallel(kinds, concurrentRequestsMax, async (ref) => {
     const list = await attempt(ref.resource, () =>
       client.resource({ ...ref, isPartial: true }).list({ resourceVersion: '0' }),
     );
-    for (const { metadata } of list?.items ?? [])
+    for (const { metadata } of list?.items ?? []) {
       if (metadata.deletionTimestamp !== undefined) found.push({ kind: ref.kind, metadata });
+      else unused.push(...findUnused(ref, metadata, pods));
+    }
   });
-  return found.toSorted((a, b) => compareStrings(a.kind, b.kind));
+  return { terminating: found.toSorted((a, b) => compareStrings(a.kind, b.kind)), unused };
+}
+
+function findUnused(
+  { group, kind }: ResourceRef<ApiObject>,
+  metadata: ApiObject['metadata'],
+  pods: readonly Pod[],
+): readonly Finding[] {
+  const unused = unusedK3sObject(group, kind, metadata);
+  if (unused === undefined) return [];
+  if (pods.some(({ spec }) => spec.containers.some(({ image = '' }) => unused.reader.test(image)))) return [];
+  const found = `${metadata.namespace}/${metadata.name}: it is unused, because ${unused.cause}`;
+  return [{ what: kind, verdict: 'lacking', found, remedy: `${unused.remedy}; then delete this object` }];
 }
 
 /** Finds provisioned directories without a PersistentVolume. An agent cannot, because it may read only its pods' volumes. */

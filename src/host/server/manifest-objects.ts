@@ -6,6 +6,7 @@ import { mapOf } from '../../api/formats/json.ts';
 import { parseManifests } from '../../api/manifests/manifest.ts';
 import { apiVersionOf } from '../../api/meta/resource.ts';
 import { ApiError } from '../../api/meta/status.ts';
+import { unusedK3sObject } from '../../api/support/k3s-objects.ts';
 import type { ApiObject, NewObject } from '../../api/types/meta.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import { discoverResources } from '../../client/discovery.ts';
@@ -49,6 +50,11 @@ export async function applyObjects(
     if (find() === undefined) ({ served } = await discoverResources(client));
     const resource = find();
     if (resource === undefined) {
+      const unused = unusedK3sObject(object.apiVersion.split('/')[0]!, object.kind, object.metadata);
+      if (unused)
+        throw new ManifestError(
+          `${path}: the ${object.kind} is unused, because ${unused.cause}: ${unused.remedy}`,
+        );
       throw new ManifestError(
         `${path}: unknown kind ${object.kind} in ${object.apiVersion}: correct it, or define the kind first`,
       );
