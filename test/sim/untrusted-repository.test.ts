@@ -1,6 +1,7 @@
 import { execFileSync } from 'node:child_process';
-import { existsSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
-import { join } from 'node:path';
+import { existsSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, relative } from 'node:path';
 import { describe, expect, it } from 'vitest';
 
 import { loadBehaviours } from '../../sim/application/runner/application-input.ts';
@@ -12,7 +13,7 @@ import { emptyReport } from '../../sim/application/test-report.ts';
 import { markdownText, printableLines } from '../../src/base/printable.ts';
 import { parseSettings, writeOutput } from '../../src/cli/commands/sim/test-options.ts';
 import { loadBaseline } from '../../src/cli/commands/sim/test-outputs.ts';
-import { loadFrom, repository, settings } from './repository-files.ts';
+import { application, loadFrom, repository, settings } from './repository-files.ts';
 
 const chart = { 'cluster/Chart.yaml': 'apiVersion: v2\nname: web\nversion: 1.0.0\n' };
 const plain = { 'cluster/a.yaml': settings('a') };
@@ -93,6 +94,13 @@ it('confines a chart without Git', () => {
   const root = withLinks(chart, { 'cluster/note': '../../out/map.yaml' });
   rmSync(join(root, '.git'), { recursive: true });
   expect(outcomeOf(root)).toContain('outside the repository');
+});
+
+it('does not take the directory of temporary files for the repository of a copied pipe', () => {
+  const root = withLinks({});
+  const path = relative(tmpdir(), join(root, '../out'));
+  writeFileSync(join(root, '../copy.yaml'), JSON.stringify(application('a', { path })));
+  expect(outcomeOf(root, { file: '../copy.yaml' })).not.toContain('marker');
 });
 
 it("follows the user's paths and links, unless they are committed", () => {

@@ -2,6 +2,7 @@
 
 import { spawnSync } from 'node:child_process';
 import { existsSync, readdirSync, statSync } from 'node:fs';
+import { homedir, tmpdir } from 'node:os';
 import { basename, dirname, join, relative, resolve } from 'node:path';
 
 import picomatch from 'picomatch';
@@ -68,8 +69,10 @@ export class Checkout {
     this.#gitRoot = this.#boundary = gitRoot;
     if (gitRoot === undefined) {
       const top = parents.indexOf(process.cwd());
+      const shared = [tmpdir(), homedir()].map(realPathOf);
+      const own = parents.filter((one) => !shared.some((directory) => isWithin(one, directory)));
       // The copy of a pipe is not in the repository.
-      this.#roots = [...parents.slice(0, 1 + (top >= 0 ? top : levelsMax)), process.cwd()];
+      this.#roots = [...own.slice(0, 1 + (top >= 0 ? top : levelsMax)), process.cwd()];
       return;
     }
     const inner = parents.slice(0, parents.indexOf(gitRoot));
