@@ -143,13 +143,15 @@ export function openGaps({
   untested,
   isFailOnExplicit,
 }: Pick<TestReport, 'untested' | 'isFailOnExplicit'>): readonly Untested[] {
-  return untested.filter(
-    ({ isGap, id, isAccepted }) => isGap && isAccepted !== true && (isFailOnExplicit || id !== undefined),
-  );
+  return untested.filter((one) => one.isGap && one.isAccepted !== true && (isFailOnExplicit || isMajor(one)));
+}
+
+function isMajor({ id, isMinor }: Untested): boolean {
+  return id !== undefined && isMinor !== true;
 }
 
 export function classifyGaps(gaps: readonly Untested[]): Gaps {
-  return { hasGap: gaps.length > 0, hasMajorGap: gaps.some(({ id }) => id !== undefined) };
+  return { hasGap: gaps.length > 0, hasMajorGap: gaps.some(isMajor) };
 }
 
 export function withVerdict(

@@ -54,6 +54,9 @@ export const awaitsAnnotation = 'drydock.dev/awaits';
 /** Marks a workload whose replicas Argo CD sets only when it creates it. */
 export const keptReplicasAnnotation = 'drydock.dev/keeps-replicas';
 
+/** Marks the objects of a release that creates them again if it cannot update them. */
+export const forcedAnnotation = 'drydock.dev/forced';
+
 export function releaseKeyOf({ kind, namespace, name }: Omit<Release, 'location'>): string {
   return `${kind} ${namespace}/${name}`;
 }
@@ -74,6 +77,8 @@ export interface Unsimulated {
   readonly reason: string;
   /** False for an invalid object that is not a workload. */
   readonly deploysPods: boolean;
+  /** Set for a detail of a release whose workloads are still tested. It fails only the strictest gate. */
+  readonly isMinor?: true;
 }
 
 export interface Owner {

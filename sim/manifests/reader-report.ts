@@ -27,3 +27,20 @@ export interface ReaderReport {
   /** The objects that references can resolve to, including those that are not applied. */
   readonly defined: readonly ObjectName[];
 }
+
+/** Replaces the versions and commits in the path of a URL, and drops its query, so that the ID of its gap is stable. */
+export function withoutVersion(url: string): string {
+  const version =
+    /(?<!\/\/)(?<=[-_/])(?:v?\d+(?:\.\d+)+(?:-(?:alpha|beta|rc)\.?\d+)?|[\da-f]{7,40}(?=\/)|v\d+(?=\/))/g;
+  return url.replace(/\?.*/, '').replaceAll(version, '*');
+}
+
+/** Returns the reason of a gap if the repository has only the ciphertext of a file, or a pointer to it. */
+export function whyUnreadable(text: string): string | undefined {
+  if (text.startsWith('version https://git-lfs.')) return 'it is a pointer of Git LFS; run `git lfs pull`';
+  return /^(?:.GITCRYPT|\$ANSIBLE_VAULT|U2FsdGVk|age-encryption\.org|-----BEGIN (?:AGE|PGP MESSAGE))/.test(
+    text,
+  )
+    ? 'it is encrypted; decrypt it first if it has workloads or their settings'
+    : undefined;
+}

@@ -8,6 +8,7 @@ import { fieldAt } from './fields.ts';
 import { isDefinition } from './kinds.ts';
 import {
   awaitsAnnotation,
+  forcedAnnotation,
   namespaceOf,
   releaseKeyOf,
   releaseAnnotation,
@@ -44,6 +45,20 @@ export function hasHealth({ object, resource, hook }: Manifest): boolean {
     resource.isCustom !== true &&
     ['Deployment', 'StatefulSet', 'DaemonSet', 'ReplicaSet', 'Job'].includes(object.kind);
   return isWorkload && hook === undefined && object.metadata.name !== undefined;
+}
+
+/** Returns what Flux or Argo CD does, other than fail, if a new version changes an immutable field. */
+export function immutablePolicyOf({ object, release }: Manifest): 'recreate' | 'keep' | undefined {
+  const { annotations, labels } = object.metadata;
+  const has = (tool: string, key: string, value: RegExp): boolean =>
+    (release?.kind ?? tool) === tool && value.test(annotations?.[key] ?? labels?.[key] ?? '');
+  if (has('Kustomization', 'kustomize.toolkit.fluxcd.io/ssa', /^IfNotPresent$/i)) return 'keep';
+  const isForced =
+    annotations?.[forcedAnnotation] !== undefined ||
+    has('Kustomization', 'kustomize.toolkit.fluxcd.io/force', /^enabled$/i) ||
+    has('Application', 'argocd.argoproj.io/sync-options', /\bForce=true/);
+  // Deleting a claim waits for its pods and loses its data, so that change remains an error.
+  return isForced && object.kind !== 'PersistentVolumeClaim' ? 'recreate' : undefined;
 }
 
 /** Names the step of a deployment that has `later`, as seen from `earlier`. */

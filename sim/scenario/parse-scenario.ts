@@ -280,7 +280,8 @@ function addDump(
   report: Report,
 ): readonly Manifest[] {
   const added = catalog.add([{ item: { file }, locate: () => file, objects }]);
-  for (const gap of [...gaps, ...catalog.unsimulated.map(noticeOf)]) catalog.gaps.add(gap);
+  const unsimulated = catalog.unsimulated.filter(({ isMinor }) => isMinor !== true);
+  for (const gap of [...gaps, ...unsimulated.map(noticeOf)]) catalog.gaps.add(gap);
   for (const { location, message } of catalog.report.findings) catalog.gaps.add(`${location}: ${message}`);
   if (!added.ok) report(['cluster', 'dump'], `: ${added.error[0]!.text}`);
   return added.ok ? added.value : [];

@@ -230,6 +230,118 @@ describe('a repository', requires('helm', 'kubectl'), () => {
     expect(readdirSync(root, { recursive: true })).toEqual(before);
   });
 
+  const required = { interval: '1m', prune: true };
+  const release = (name, spec = {}, version = 'v2') =>
+    object(`helm.toolkit.fluxcd.io/${version}`, 'HelmRelease', name, {
+      spec: { interval: '1m', chart: { spec: { chart: name, sourceRef } }, ...spec },
+    });
+
+  it('has a finding where its version of Flux fails', () => {
+    const files = {
+      'cluster/all.yaml': [
+        flux('app', { ...required, dependsOn: [{ name: 'bases' }], postBuild: { substitute: { A: 'a' } } }),
+        flux('base', { interval: '1m', targetNamespace: 'absent' }),
+        release('shop', { value: {} }, 'v2beta1'),
+      ],
+      ...shop('shop'),
+      'app/map.yaml': settings('a', { a: 'x${B}' }),
+      'app/values.yaml': 'replicas: 1',
+      '.sourceignore': '/base/*\n*.yml',
+      'base/.sourceignore': '!kept.yaml',
+      'base/kept.yaml': settings('kept'),
+      'base/nested/values.yaml': 'replicas: 1',
+      'app/ignored.yml': settings('ignored'),
+    };
+    const { found, names } = loadFrom(repository(files));
+    expect(names).toEqual(['/a', 'absent/kept', 'default/shop']);
+    expect(found).toEqual({
+      'deploy-failure/Kustomization/default/app': expect.stringMatching(
+        /values.yaml.*\{B\} is not set.*no namespace/,
+      ),
+      'missing-reference/Kustomization/default/app': expect.stringContaining('base is similar'),
+      'invalid-object/Kustomization/default/base': 'spec.prune is required',
+      'assumed-object/Kustomization/default/base': expect.stringContaining('Namespace absent'),
+      'invalid-object/HelmRelease/default/shop': expect.stringMatching(/spec.value;.*has removed/),
+    });
+    const spec = podSpec({ image: 'ghcr.io/fluxcd/kustomize-controller:v1.4.0' });
+    const older = {
+      ...files,
+      'cluster/flux.yaml': object('apps/v1', 'Deployment', 'kustomize-controller', { spec }),
+    };
+    expect(JSON.stringify(loadFrom(repository(older)).found)).not.toMatch(/is not set|has removed/);
+  });
+
+  it('gives a HelmRelease the APIs of later releases, literal values and patched hooks', () => {
+    const { manifests, gaps } = loadFrom(
+      repository({
+        'cluster/all.yaml': [
+          release('shop', {
+            valuesFrom: [{ kind: 'ConfigMap', name: 'v', valuesKey: 'a', targetPath: 'a', literal: true }],
+            postRenderers: [{ kustomize: { patches: adding('ConfigMap', '/data/post', 'x') } }],
+          }),
+          release('api'),
+          settings('v', { a: '{a,b}' }),
+        ],
+        ...shop(
+          'shop',
+          '{{ if not (.Capabilities.APIVersions.Has "gateway.networking.k8s.io/v1/Gateway") }}{{ fail "no" }}{{ end }}{{ .Values.a }}',
+        ),
+        'shop/templates/hook.yaml': settings('hook', { a: 'hook' }, { 'helm.sh/hook': 'pre-install' }),
+        ...shop('api'),
+        'api/crds/api.yaml': gatewayDefinitionOf('Gateway'),
+      }),
+    );
+    expect(gaps).toEqual({});
+    expect(manifests.slice(-2).map((one) => one.object.data)).toEqual([
+      { a: 'hook', post: 'x' },
+      { a: '{a,b}', post: 'x' },
+    ]);
+  });
+
+  it('is tested without its remote and encrypted files', () => {
+    const { manifests, gaps } = loadFrom(
+      repository({
+        'cluster/kustomization.yaml': {
+          resources: ['a.yaml', 'secret.yaml', 'http://127.0.0.1:1/v1.2.3/all.yaml'],
+          patches: [{ path: 'patch.yaml' }],
+        },
+        'cluster/a.yaml': settings('a'),
+        'cluster/secret.yaml': '\0GITCRYPT\0x',
+        'cluster/patch.yaml': [settings('remote', { a: 'x' }), settings('a', { a: 'patched' })],
+      }),
+    );
+    expect(manifests.map((one) => one.object.data)).toEqual([{ a: 'patched' }]);
+    expect(Object.keys(gaps)).toEqual([
+      'cluster/secret.yaml',
+      'http://127.0.0.1:1/*/all.yaml',
+      'cluster/patches',
+    ]);
+  });
+
+  it("has Argo CD's patterns of values files, and its template functions", () => {
+    const helm = {
+      valueFiles: ['env/z.yaml', 'env/**/*.yaml'],
+      valuesObject: { c: '{{ slugify 8 .name }} {{ .name | slugify 8 false }}' },
+    };
+    const spec = {
+      goTemplate: true,
+      generators: [{ list: { elements: [{ name: 'Web_EU_west' }] } }],
+      template: application('{{ .name | normalize }}', { path: 'shop', helm }),
+    };
+    const { manifests } = loadFrom(
+      repository({
+        'cluster/set.yaml': object('argoproj.io/v1alpha1', 'ApplicationSet', 'set', { spec }),
+        ...shop('shop'),
+        'shop/env/eu/a.yaml': 'a: matched',
+        'shop/env/z.yaml': '{a: lost, b: named}',
+      }),
+    );
+    expect(manifests[0].object).toMatchObject({
+      metadata: { name: 'web-eu-west' },
+      data: { a: 'matched named web-eu web-eu-w' },
+    });
+  });
+
   it('is rendered as Argo CD does', () => {
     const helm = {
       valueFiles: ['$own/values.yaml'],

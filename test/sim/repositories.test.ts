@@ -110,11 +110,12 @@ describe('Argo CD', () => {
       '../outside/c.yaml': settings('c'),
     });
     symlinkSync('../outside', join(root, 'link'));
-    const { names, gaps, notices, catalog } = loadFrom(root);
+    const { names, gaps, catalog } = loadFrom(root);
     expect(names).toEqual(['good/a', 'good/b']);
     expect(catalog.sources[0]).toHaveLength(2);
     expect(gaps).toEqual({
       'cluster/unused': having('nothing that was rendered'),
+      'good/spec.sourceHydrator': having('does not follow'),
       other: having('another repository'),
       up: having('has no path'),
       link: having('outside the repository'),
@@ -124,7 +125,6 @@ describe('Argo CD', () => {
       b: having('also by Application default/good'),
       'good/broken.yaml': having('broken.yaml:'),
     });
-    expect(notices).toContain('not followed: spec.sourceHydrator');
   });
 });
 
@@ -175,6 +175,7 @@ describe('translations', () => {
 });
 
 it.each([
+  ['${A:position} ${A:1:length} ${B:?x}', 'a.b.c a.b.c x'],
   ['${A} $A $${A}', 'a.b.c $A ${A}'],
   ['${B}${B:=x}${B:-${A}}', 'xa.b.c'],
   ['${A/./-} ${A//./-} ${A:2:1} ${A^} ${#A}', 'a-b.c a-b-c b A.b.c 5'],

@@ -5,6 +5,7 @@ import { onTestFinished } from 'vitest';
 
 import { formatYaml } from '../../src/api/yaml/format.ts';
 import { ObjectCatalog } from '../../sim/manifests/object-catalog.ts';
+import { readerFindings } from '../../sim/application/input-checks/reader-findings.ts';
 import { fileReader } from '../../sim/application/runner/manifest-files.ts';
 
 export const object = (apiVersion, kind, name, fields = {}, annotations = undefined) => ({
@@ -66,6 +67,9 @@ export function loadFrom(root, item = { file: 'cluster' }, host = {}) {
     manifests,
     names: manifests.map(({ object: { metadata } }) => `${metadata.namespace ?? ''}/${metadata.name}`),
     gaps: Object.fromEntries(catalog.unsimulated.map(({ name, reason }) => [name, reason])),
+    found: Object.fromEntries(
+      readerFindings(catalog.report, undefined, false).map(({ id, message }) => [id, message]),
+    ),
     notices: catalog.notices.join('\n'),
   };
 }

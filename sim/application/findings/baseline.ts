@@ -6,6 +6,7 @@ import { formatYaml } from '../../../src/api/yaml/format.ts';
 import { compareStrings } from '../../../src/base/order.ts';
 import { err, ok, type Result } from '../../../src/base/result.ts';
 import { entryOf } from '../../cluster/causes/table.ts';
+import { withoutVersion } from '../../manifests/reader-report.ts';
 import { reaches, type Severity } from '../../search/fail-on.ts';
 import { findingId, type Finding } from './finding.ts';
 
@@ -28,8 +29,13 @@ export function parseBaseline(text: string): Result<Baseline, string> {
     return err('expected only the list `accepted`; create the file with --write-baseline');
   const index = accepted.findIndex((entry) => !isEntry(entry));
   return index < 0
-    ? ok(accepted as Baseline)
+    ? ok((accepted as Baseline).map((one) => ({ ...one, id: currentId(one.id) })))
     : err(`accepted[${index}]: expected an id, and optionally a severity (error or warning) and a note`);
+}
+
+/** In 0.4.0, the gap of a remote resource had its whole URL. */
+function currentId(id: string): string {
+  return id.startsWith('untested/Resource/') ? withoutVersion(id) : id;
 }
 
 function isEntry(entry: unknown): boolean {

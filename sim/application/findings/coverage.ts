@@ -24,8 +24,9 @@ export interface Untested {
   readonly text: string;
   /** Whether the test set out to cover this, and is therefore incomplete. */
   readonly isGap: boolean;
-  /** Set for a gap that fails a test without `--fail-on`. A baseline accepts it by this ID. */
+  /** A baseline accepts a gap by this ID. Unless it is minor, such a gap fails a test without `--fail-on`. */
   readonly id?: string;
+  readonly isMinor?: true;
   readonly isAccepted?: true;
 }
 

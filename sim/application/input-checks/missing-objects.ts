@@ -24,6 +24,7 @@ interface Reference {
 }
 
 const scalableKinds = new Set(['Deployment', 'StatefulSet', 'ReplicaSet']);
+const rolloutServices = ['activeService', 'previewService', 'stableService', 'canaryService'];
 /** Every cluster has these. */
 const builtIn = /^(?:PriorityClass system-|Service kubernetes$|Role (?:system:|extension-apiserver-))/;
 
@@ -114,6 +115,7 @@ function referencesOf(from: Manifest, all: readonly Manifest[]): readonly Refere
   const local = (kind: unknown, name: unknown) => ({ kind: textOf(kind), namespace, name: textOf(name) });
   const global = (kind: string, name: unknown) => ({ ...local(kind, name), namespace: undefined });
   const target = mapOf(resource.isCustom !== true && fieldAt(object, 'spec', 'scaleTargetRef'));
+  const strategies = Object.values(mapOf(fieldAt(from.translatedFrom, 'spec', 'strategy')));
   const role = mapOf(fieldAt(object, 'roleRef'));
   const isIssued = Object.keys(object.metadata.annotations ?? {}).some((key) =>
     /^cert-manager\.io\/|tls-acme$/.test(key),
@@ -132,6 +134,7 @@ function referencesOf(from: Manifest, all: readonly Manifest[]): readonly Refere
     ),
     global('PriorityClass', fieldAt(pod, 'priorityClassName')),
     ...backendsOf(object).map((one) => ({ ...one, kind: 'Service' })),
+    ...strategies.flatMap((one) => rolloutServices.map((key) => local('Service', fieldAt(one, key)))),
     ...(scalableKinds.has(textOf(target['kind'])) ? [local(target['kind'], target['name'])] : []),
     ...(role['kind'] === 'Role' ? [local('Role', role['name'])] : []),
   ].flatMap((one) => (one.name === '' || builtIn.test(`${one.kind} ${one.name}`) ? [] : { ...one, from }));
@@ -183,7 +186,7 @@ function mistakeIn(
   } as const;
   if (meant === undefined && !isComplete)
     return other && { ...common, reason: 'mismatched-reference', severity: 'warning' };
-  if (kind === 'Service')
+  if (kind === 'Service' && from.translatedFrom?.kind !== 'Rollout')
     return { ...common, reason: 'ingress-backend', severity: 'error', details: { service: name } };
   return {
     ...common,

@@ -75,11 +75,14 @@ function regressionOf(
   return replaced && `the old version referred to ${labelOf(replaced)}`;
 }
 
-function misspellingOf({ from, ...wanted }: ReleaseReference, { defined }: ReaderReport): string | undefined {
-  const meant = defined.find(
-    (one) =>
-      has([one], { ...wanted, name: one.name }) && !has([from], one) && isMisspelling(one.name, wanted.name),
-  );
+function misspellingOf({ from, ...wanted }: ReleaseReference, report: ReaderReport): string | undefined {
+  const named = [from, ...report.references.filter((one) => releaseKeyOf(one.from) === releaseKeyOf(from))];
+  // Other controllers copy Secrets and ConfigMaps between namespaces.
+  const isNear = (one: ObjectName): boolean =>
+    one.name === wanted.name
+      ? !['Secret', 'ConfigMap'].includes(one.kind)
+      : has([one], { ...wanted, name: one.name }) && isMisspelling(one.name, wanted.name);
+  const meant = report.defined.find((one) => one.kind === wanted.kind && isNear(one) && !has(named, one));
   return meant && `${labelOf(meant)} is similar`;
 }
 

@@ -11,7 +11,7 @@ import { withMetadata, type Document, type Rendering } from '../../manifests/ren
 import { UnavailableChart } from './repository/chart-store.ts';
 import { renderChart } from './repository/chart.ts';
 import { entriesBelow } from './repository/checkout.ts';
-import { renderDirectory } from './repository/directory.ts';
+import { helmfilesIn, renderDirectory } from './repository/directory.ts';
 import { follow, rendererOf } from './repository/follow.ts';
 import { kustomize } from './repository/kustomize.ts';
 import { SetupError } from './repository/tools.ts';
@@ -26,6 +26,7 @@ export function needsRendering(path: string): boolean {
   return (
     (isDirectory(path) &&
       partsBelow(path).some((one) => isDirectory(one) || forbiddenLink(one) !== undefined)) ||
+    helmfilesIn(path).length > 0 ||
     hasDeployers(path)
   );
 }

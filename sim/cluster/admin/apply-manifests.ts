@@ -15,6 +15,7 @@ import {
   type Hook,
   type Manifest,
 } from '../../manifests/manifest.ts';
+import { immutablePolicyOf } from '../../manifests/releases.ts';
 import { withOwnerUids } from '../../manifests/owners.ts';
 import { replicasOf } from '../pod-owner.ts';
 import {
@@ -144,6 +145,13 @@ async function apply(manifest: Manifest, operator: Operator, isInstall: boolean)
       if (result.metadata.resourceVersion !== current?.metadata.resourceVersion) operator.onChange?.();
     } catch (error) {
       if (!(error instanceof ApiError) || error.code !== 409) operator.onChange?.();
+      const policy =
+        current && error instanceof ApiError && error.code === 422 && immutablePolicyOf(manifest);
+      if (policy === 'keep') return;
+      if (policy === 'recreate') {
+        await remove(manifest, operator);
+        return apply(manifest, operator, true);
+      }
       const problem = error instanceof ApiError ? applyOnlyProblemOf(error, manifest) : undefined;
       if (problem === undefined) throw error;
       operator.notice(
@@ -197,7 +205,7 @@ export function serverSideProblemOf({ object, resource }: Manifest): string | un
   )?.replaceAll(/\s+/g, ' ');
 }
 
-/** Deletes a hook's object if it exists, and waits until it is gone. */
+/** Deletes an object if it exists, and waits until it is gone. */
 async function remove(manifest: Manifest, operator: Operator): Promise<void> {
   const ref = refOf(manifest);
   const uid = (await find(ref, operator))?.metadata.uid;

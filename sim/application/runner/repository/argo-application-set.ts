@@ -14,9 +14,23 @@ import { parseMaps } from './workspace.ts';
 const setFields = `generators template templatePatch goTemplate goTemplateOptions syncPolicy preservedFields
   ignoreApplicationDifferences`;
 
+/** Argo CD's own template functions, which become named templates of Helm. */
+const nameFunction = /(?<=(?:\{\{-?|[|(=]) ?)(?:normalize|slugify(?: \d+)?(?: true| false)?)(?=[ |)}])/g;
+
+function definitionOf(call: string): string {
+  const [name, length = '50', keepsWords = 'true'] = call.split(' ');
+  const slug = 'regexReplaceAll "[^a-z0-9]+" (lower .) "-" | trimAll "-"';
+  const words = `regexFind "^.{1,${length}}(-|$)" (${slug}) | default (${slug})`;
+  const body =
+    name === 'normalize'
+      ? 'regexReplaceAll "[^a-z0-9.-]" (lower .) "-" | trunc 253'
+      : `${keepsWords === 'true' ? words : slug} | trunc ${length}`;
+  return `{{ define "${call}" }}{{ ${body} | trimAll "-." }}{{ end }}`;
+}
+
 export function renderApplicationSet(deployer: Deployer): Deployed {
   const { workspace, document, subject, spec } = deployer;
-  workspace.noteOtherFields(subject, 'spec.', spec, setFields);
+  workspace.checkFields(subject, 'spec.', spec, setFields);
   const location = workspace.locate(document, ['spec', 'template']);
   const generate = (generator: JsonMap) => {
     const template = applyMergePatch(
@@ -95,7 +109,7 @@ function directoriesOf(
       );
       return matches.length > 0 && !matches.some(({ isExcluded }) => isExcluded);
     });
-  if (found.length === 0) workspace.note(subject, 'has a generator that matches no directory', 'skipped');
+  if (found.length === 0) workspace.harmless(subject, 'has a generator that matches no directory', 'skipped');
   return found;
 }
 
@@ -107,9 +121,13 @@ function fill({ workspace, spec }: Deployer, template: JsonMap, all: readonly Js
     return all.map((one) => mapOf(mapTemplates(template, (text) => fillPlain(text, one))));
   // Helm has the same template language and nearly the same functions.
   const calls = texts.map((_, i) => `{{ include "${i}" . | toJson }}`).join(', ');
+  const definitions = [
+    ...texts.map((text, i) => `{{ define "${i}" }}${text.replaceAll(nameFunction, 'include "$&"')}{{ end }}`),
+    ...new Set(texts.join().match(nameFunction)?.map(definitionOf)),
+  ];
   const chart = new Map([
     ['chart/Chart.yaml', '{apiVersion: v2, name: template, version: 1.0.0}'],
-    ['chart/templates/_fields.tpl', texts.map((text, i) => `{{ define "${i}" }}${text}{{ end }}`).join('\n')],
+    ['chart/templates/_fields.tpl', definitions.join('\n')],
     [
       'chart/templates/rows.yaml',
       `apiVersion: drydock.dev/v1\nkind: Rows\nmetadata: {name: rows}\nrows: [{{ range .Values.all }}[${calls}], {{ end }}]`,

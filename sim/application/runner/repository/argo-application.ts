@@ -12,6 +12,7 @@ import { fileOfChart, remoteChart, renderChart, type Chart } from './chart.ts';
 import { entriesBelow, matchesGlob, urlKey } from './checkout.ts';
 import type { Deployed, Deployer } from './deployer.ts';
 import { kustomizationIn, kustomize } from './kustomize.ts';
+import { matchesPath } from './path-patterns.ts';
 import { toolFor } from './workspace.ts';
 
 const applicationFields =
@@ -24,12 +25,12 @@ const kustomizeFields =
 
 export function renderApplication(deployer: Deployer): Deployed {
   const { workspace, subject, spec } = deployer;
-  workspace.noteOtherFields(subject, 'spec.', spec, applicationFields);
-  workspace.noteOtherFields(subject, 'spec.syncPolicy.', spec['syncPolicy'], 'automated syncOptions retry');
+  workspace.checkFields(subject, 'spec.', spec, applicationFields);
+  workspace.checkFields(subject, 'spec.syncPolicy.', spec['syncPolicy'], 'automated syncOptions retry');
   const { server, name, namespace: given } = mapOf(spec['destination']);
   const [cluster, namespace] = [textOf(server) || textOf(name), textOf(given) || 'default'];
   if (!/^(?:in-cluster|)$|\/kubernetes\.default\.svc/.test(cluster))
-    workspace.note(subject, `deploys to ${cluster}, but all destinations are one simulated cluster`);
+    workspace.harmless(subject, `deploys to ${cluster}, but all destinations are one simulated cluster`);
   const parts = listOf(spec['sources']).map((one, i) =>
     renderSource(deployer, mapOf(one), ['spec', 'sources', i], namespace),
   );
@@ -70,7 +71,7 @@ function withKeptReplicas(document: Document, { workspace, subject, spec }: Depl
   const option = 'RespectIgnoreDifferences=true';
   if (listOf(mapOf(spec['syncPolicy'])['syncOptions']).includes(option))
     return withMetadata(document, { annotations: { [keptReplicasAnnotation]: 'true' } });
-  workspace.note(
+  workspace.harmless(
     subject,
     `resets replicas in spite of ignoreDifferences, because it lacks the sync option ${option}`,
   );
@@ -80,7 +81,7 @@ function withKeptReplicas(document: Document, { workspace, subject, spec }: Depl
 function renderSource(deployer: Deployer, source: JsonMap, at: YamlPath, namespace: string): Deployed {
   const { workspace, subject } = deployer;
   const { location } = subject;
-  workspace.noteOtherFields(subject, 'source.', source, sourceFields);
+  workspace.checkFields(subject, 'source.', source, sourceFields);
   const [url, path, name] = [textOf(source['repoURL']), textOf(source['path']), textOf(source['chart'])];
   const version = String(source['targetRevision'] ?? '');
   const helm = (chart: Chart): Deployed =>
@@ -114,16 +115,16 @@ function renderSource(deployer: Deployer, source: JsonMap, at: YamlPath, namespa
     );
   const directory = workspace.sourcePath(subject, url, version, path);
   if (readdirSync(directory).some((file) => file.startsWith('.argocd-source')))
-    workspace.note(subject, 'has overrides in .argocd-source files, which are not followed', 'adapted');
+    workspace.minorGap(subject, '.argocd-source', 'drydock does not follow the overrides in these files');
   if ((source['helm'] ?? source['directory']) === undefined && kustomizationIn(directory) !== undefined) {
-    workspace.noteOtherFields(subject, 'kustomize.', source['kustomize'], kustomizeFields);
+    workspace.checkFields(subject, 'kustomize.', source['kustomize'], kustomizeFields);
     return {
       documents: kustomize(workspace, directory, { edits: editsOf(mapOf(source['kustomize'])) }),
       location,
     };
   }
   if (toolFor(directory) === 'helm') return helm({ path: directory, isLocal: true });
-  workspace.noteOtherFields(subject, 'source.', source, sourceFields.replace('helm kustomize ', ''));
+  workspace.checkFields(subject, 'source.', source, sourceFields.replace('helm kustomize ', ''));
   return { documents: readDirectory(deployer, directory, mapOf(source['directory'])), location };
 }
 
@@ -135,25 +136,28 @@ function renderHelm(
   namespace: string,
 ): Deployed {
   const { workspace, document, subject } = deployer;
-  workspace.noteOtherFields(subject, 'helm.', helm, helmFields);
+  workspace.checkFields(subject, 'helm.', helm, helmFields);
   const inline = ['valuesObject', 'values'].find((key) => Boolean(helm[key]));
   let file = chart.isLocal ? join(chart.path, 'values.yaml') : undefined;
-  const values = listOf(helm['valueFiles'])
-    .map(textOf)
-    .map((name) => {
-      try {
-        const path = valuesPath(deployer, chart, name);
-        file = path ?? file;
-        return path === undefined ? fileOfChart(chart, name) : workspace.read('/', path).toString();
-      } catch (error) {
-        if (helm['ignoreMissingValueFiles'] !== true) throw error;
-        workspace.note(
-          subject,
-          `is rendered without an optional values file, because ${(error as Error).message}`,
-        );
-        return '';
-      }
-    });
+  const names = listOf(helm['valueFiles']).map(textOf);
+  // A file that is also named explicitly keeps that position.
+  const expanded = names.flatMap((name) =>
+    expand(deployer, chart, name).filter((one) => one === name || !names.includes(one)),
+  );
+  const values = [...new Set(expanded)].map((name) => {
+    try {
+      const path = valuesPath(deployer, chart, name);
+      file = path ?? file;
+      return path === undefined ? fileOfChart(chart, name) : workspace.readPlain('/', path).toString();
+    } catch (error) {
+      if (helm['ignoreMissingValueFiles'] !== true) throw error;
+      const { message } = error as Error;
+      if (/does not exist|has no path/.test(message))
+        workspace.harmless(subject, `is rendered without an optional values file, because ${message}`);
+      else workspace.minorGap(subject, 'helm.valueFiles', message);
+      return '';
+    }
+  });
   if (inline !== undefined) values.push(textOf(helm[inline]) || JSON.stringify(helm[inline]));
   const flags = [
     ...listOf(helm['parameters'])
@@ -182,6 +186,22 @@ function renderHelm(
   return { documents: renderChart(workspace, chart, options, location), location };
 }
 
+/** Returns the values files that a pattern matches, or else the name itself, whose read then reports the cause. */
+function expand(deployer: Deployer, chart: Chart, name: string): readonly string[] {
+  const [, prefix = '', pattern] = /^([^*?[]*\/)?(.*)/s.exec(name)!;
+  try {
+    const root = /[*?[]/.test(name) ? valuesPath(deployer, chart, prefix) : undefined;
+    if (root === undefined) return [name];
+    const files = entriesBelow(root, () => true).flatMap((one) =>
+      isDirectory(one) ? [] : relative(root, one),
+    );
+    const matches = files.filter((one) => matchesPath(one, pattern!)).map((one) => prefix + one);
+    return matches.length === 0 ? [name] : matches;
+  } catch {
+    return [name];
+  }
+}
+
 /** Returns undefined for a file of a remote chart. */
 function valuesPath({ workspace, subject, spec }: Deployer, chart: Chart, name: string): string | undefined {
   if (name.includes('://')) throw new Error(`the values file ${name} needs the network or a plugin`);
@@ -193,6 +213,7 @@ function valuesPath({ workspace, subject, spec }: Deployer, chart: Chart, name: 
     if (source === undefined) throw new Error(`no source has the ref of ${name}`);
     return workspace.sourcePath(subject, textOf(source['repoURL']), textOf(source['targetRevision']), path);
   }
+  if (!chart.isLocal && /[*?[]/.test(name)) throw new Error(`${name} is not expanded in a remote chart`);
   if (!chart.isLocal) return undefined;
   return name.startsWith('/')
     ? workspace.sourcePath(subject, undefined, '', name)

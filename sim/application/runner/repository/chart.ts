@@ -64,7 +64,8 @@ export function renderChart(
   const { files, added } = collect(workspace, chart, location);
   const root = workspace.shown(chart.path);
   if (chart.isLocal) Object.assign(workspace.sources, chartSources(root, chart.path));
-  const { documents, notice, repeatedKeys } = helmTemplate(workspace.tools, files, options);
+  const flags = [...options.flags, ...[...workspace.apiVersions].map((one) => `--api-versions=${one}`)];
+  const { documents, notice, repeatedKeys } = helmTemplate(workspace.tools, files, { ...options, flags });
   if (notice !== '') workspace.notices.add(`${chart.isLocal ? root : location}: ${notice}`);
   for (const at of repeatedKeys)
     workspace.notices.add(repeatedKey(chart.isLocal ? join(root, at) : `${location}: ${at}`));

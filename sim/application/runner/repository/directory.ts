@@ -8,12 +8,17 @@ import { titleOf } from '../../../manifests/manifest.ts';
 import { isRepetition } from '../../../manifests/releases.ts';
 import { withMetadata, type Document } from '../../../manifests/rendering.ts';
 import { renderChart } from './chart.ts';
-import { isWithin } from './checkout.ts';
+import { entriesBelow, isWithin } from './checkout.ts';
 import { follow, inRelease, rendererOf } from './follow.ts';
 import { kustomize } from './kustomize.ts';
 import { partsBelow, toolFor, type Workspace } from './workspace.ts';
 
 type Part = ReturnType<typeof renderPart>;
+
+export function helmfilesIn(input: string): readonly string[] {
+  const below = isDirectory(input) ? entriesBelow(input, (path) => !basename(path).startsWith('.')) : [];
+  return [input, ...below].filter((path) => /^helmfile\.(?:d|ya?ml(?:\.gotmpl)?)$/.test(basename(path)));
+}
 
 /** With `hasDeployers`, it reads `input` as Flux does, which renders neither charts nor nested kustomizations. */
 export function renderDirectory(
@@ -35,6 +40,11 @@ export function renderDirectory(
   );
   const documents = follow(workspace, input, units);
   for (const { path, gaps } of top) if (!workspace.used.has(path)) workspace.unsimulated.push(...gaps);
+  for (const path of helmfilesIn(input))
+    workspace.gap(
+      workspace.subjectAt('File', path),
+      'helmfile does not run; test the output of `helmfile template` instead',
+    );
   return documents;
 }
 

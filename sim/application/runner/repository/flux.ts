@@ -1,7 +1,6 @@
 /** Renders what a Flux Kustomization or a HelmRelease deploys (https://fluxcd.io/flux/components/). */
 
 import { createHash } from 'node:crypto';
-import { existsSync } from 'node:fs';
 import { basename, dirname, join, relative } from 'node:path';
 
 import { listOf, mapOf, textOf, type JsonMap } from '../../../../src/api/formats/json.ts';
@@ -12,25 +11,27 @@ import { withMetadata, type Document } from '../../../manifests/rendering.ts';
 import { fileOfChart, remoteChart, renderChart, type Chart } from './chart.ts';
 import { isWithin, urlKey } from './checkout.ts';
 import type { Deployer, Deployed } from './deployer.ts';
+import { fluxOf } from './flux-installation.ts';
 import { kustomize, postRender } from './kustomize.ts';
 import { placeholderFor, substitute } from './substitute.ts';
 
 const releaseNameLengthMax = 53;
 /** The fields of both kinds that are followed, or that do not change what is deployed. */
 const commonFields = `interval retryInterval timeout serviceAccountName dependsOn targetNamespace commonMetadata
-  healthCheckExprs`;
+  healthCheckExprs suspend kubeConfig`;
 const kustomizationFields = `${commonFields} sourceRef path patches patchesStrategicMerge images components namePrefix
-  nameSuffix postBuild prune wait healthChecks deletionPolicy decryption`;
+  nameSuffix postBuild prune wait healthChecks deletionPolicy decryption force buildMetadata`;
 const releaseFields = `${commonFields} chart chartRef releaseName values valuesFrom postRenderers install upgrade rollback
-  uninstall test driftDetection maxHistory storageNamespace persistentClient`;
+  uninstall test driftDetection maxHistory storageNamespace persistentClient postRenderStrategy waitStrategy`;
 
 export function renderKustomization(deployer: Deployer): Deployed {
   const { workspace, subject, spec } = deployer;
-  workspace.noteOtherFields(subject, 'spec.', spec, kustomizationFields);
+  workspace.checkFields(subject, 'spec.', spec, kustomizationFields);
   const directory = pathIn(deployer, mapOf(spec['sourceRef']), textOf(spec['path']));
   const { targetNamespace: namespace, components, namePrefix, nameSuffix } = spec;
   const edits = { ...patchesOf(spec), namespace, components, namePrefix, nameSuffix };
-  const documents = kustomize(workspace, directory, { edits, substitute: substitutionOf(deployer) });
+  const flux = { subject, ignore: textOf(specOf(find(deployer, mapOf(spec['sourceRef'])))['ignore']) };
+  const documents = kustomize(workspace, directory, { edits, flux, substitute: substitutionOf(deployer) });
   return {
     documents: documents.map((one) => withMetadata(one, mapOf(spec['commonMetadata']))),
     location: subject.location,
@@ -70,21 +71,17 @@ function pathIn(deployer: Deployer, reference: JsonMap, path: string): string {
     return pathInArtifact(deployer, textOf(reference['name']), path);
   const { url, endpoint, ref, include } = specOf(find(deployer, reference));
   if (include !== undefined)
-    workspace.note(subject, 'has a source whose `include` is not followed', 'adapted');
+    workspace.minorGap(subject, 'include', 'drydock does not follow this field of its source');
   const { commit, name, semver, tag, branch } = mapOf(ref);
   // `flux bootstrap` creates the source of this name for the repository itself.
-  const found =
-    reference['name'] === 'flux-system'
-      ? workspace.sourcePath(subject, undefined, '', path)
-      : workspace.sourcePath(
-          subject,
-          textOf(url ?? endpoint) || undefined,
-          textOf(commit ?? name ?? semver ?? tag ?? branch),
-          path,
-        );
-  const ignored = join(workspace.checkout.rootFor(path), '.sourceignore');
-  if (existsSync(ignored)) workspace.notices.add(`${workspace.shown(ignored)}: the file is not followed`);
-  return found;
+  return reference['name'] === 'flux-system'
+    ? workspace.sourcePath(subject, undefined, '', path)
+    : workspace.sourcePath(
+        subject,
+        textOf(url ?? endpoint) || undefined,
+        textOf(commit ?? name ?? semver ?? tag ?? branch),
+        path,
+      );
 }
 
 /** An ArtifactGenerator copies directories of other sources. */
@@ -97,7 +94,7 @@ function pathInArtifact(deployer: Deployer, name: string, path: string): string 
       const source = listOf(sources)
         .map(mapOf)
         .find((one) => one['alias'] === alias && one['kind'] !== 'ExternalArtifact');
-      deployer.workspace.noteOtherFields(
+      deployer.workspace.checkFields(
         deployer.subject,
         'copy.',
         copy,
@@ -123,24 +120,38 @@ function entriesOf(document: Document | undefined): ReadonlyMap<string, string |
 
 function substitutionOf(deployer: Deployer): ((text: string) => string) | undefined {
   const { workspace, subject, spec } = deployer;
-  const { substitute: inline, substituteFrom } = mapOf(spec['postBuild']);
-  workspace.noteOtherFields(subject, 'spec.postBuild.', spec['postBuild'], 'substitute substituteFrom');
-  const sources = listOf(substituteFrom).map((one) => find(deployer, mapOf(one)));
+  const { substitute: inline, substituteFrom, substituteStrategy } = mapOf(spec['postBuild']);
+  workspace.checkFields(
+    subject,
+    'spec.postBuild.',
+    spec['postBuild'],
+    'substitute substituteFrom substituteStrategy',
+  );
+  const sources = listOf(substituteFrom).map((one) => entriesOf(find(deployer, mapOf(one))));
   const variables = new Map([
-    ...sources.flatMap((one) => [...entriesOf(one)]),
+    ...sources.flatMap((one) => [...one]),
     ...Object.entries(mapOf(inline)).map(([key, value]) => [key, String(value)] as const),
   ]);
-  if (variables.size + sources.length === 0) return undefined;
+  if (variables.size + sources.length === 0 && substituteStrategy !== 'Always') return undefined;
+  const { minor, settings } = fluxOf(deployer);
+  const gate = /StrictPostBuildSubstitutions=(\w+)/.exec(settings)?.[1];
+  const isStrict = gate === undefined ? minor >= 9 : gate === 'true';
   const valueOf = (name: string, hasDefault: boolean): string => {
     const value = variables.get(name);
     if (value !== undefined) return value.replaceAll('\n', '');
-    const isUnknown = variables.has(name) || sources.includes(undefined);
+    const isUnknown = variables.has(name) || sources.some(({ size }) => size === 0);
     if (isUnknown)
-      workspace.note(
+      workspace.harmless(
         subject,
         `gets ${hasDefault ? 'the default' : 'a placeholder'} for \${${name}}, whose value is encrypted or not in the input`,
       );
-    else if (!hasDefault) workspace.note(subject, `does not set \${${name}}, so it is empty`);
+    else if (!hasDefault && isStrict)
+      workspace.reject(
+        subject,
+        `\${${name}} is not set, which Flux 2.${minor} rejects`,
+        'set the variable, give it a default, or write $$ for a literal $',
+      );
+    else if (!hasDefault) workspace.harmless(subject, `does not set \${${name}}, so it is empty`);
     return isUnknown && !hasDefault ? placeholderFor(name) : '';
   };
   return (text) =>
@@ -151,25 +162,36 @@ function substitutionOf(deployer: Deployer): ((text: string) => string) | undefi
 
 export function renderHelmRelease(deployer: Deployer): Deployed {
   const { workspace, document, subject, spec } = deployer;
-  workspace.noteOtherFields(subject, 'spec.', spec, releaseFields);
+  workspace.checkFields(subject, 'spec.', spec, releaseFields);
   const { chart, values } = chartOf(deployer);
   const flags =
     fieldAt(spec, 'install', 'disableSchemaValidation') === true ? ['--skip-schema-validation'] : [];
   let location = workspace.locate(document, ['spec', 'values']);
   for (const reference of listOf(spec['valuesFrom']).map(mapOf)) {
-    const { kind, name, valuesKey = 'values.yaml', targetPath, optional } = reference;
+    const { kind, name, valuesKey = 'values.yaml', targetPath, optional, literal } = reference;
+    workspace.checkFields(
+      subject,
+      'spec.valuesFrom.',
+      reference,
+      'kind name valuesKey targetPath optional literal',
+    );
     const source = find(deployer, reference);
-    const text = entriesOf(source).get(textOf(valuesKey));
+    const [entries, key] = [entriesOf(source), textOf(valuesKey)];
+    const text = entries.get(key);
     const missing = `${textOf(valuesKey)} of ${textOf(kind)} ${textOf(name)}, which is encrypted or not in the input`;
+    if (entries.size > 0 && !entries.has(key) && optional !== true)
+      workspace.reject(subject, `${textOf(kind)} ${textOf(name)} has no key ${key}`, 'correct valuesKey');
     // Unlike a password, unknown settings may change the workloads.
-    if (text === undefined && kind === 'ConfigMap' && optional !== true)
+    else if (text === undefined && kind === 'ConfigMap' && optional !== true)
       workspace.gap(
         { ...subject, kind, name: textOf(name) },
         `HelmRelease ${subject.name} needs ${missing}`,
         false,
       );
-    else if (text === undefined) workspace.note(subject, `is rendered without ${missing}`);
+    else if (text === undefined) workspace.harmless(subject, `is rendered without ${missing}`);
     if (targetPath === undefined) values.push(text ?? '');
+    else if (text !== undefined && literal === true)
+      flags.push(`--set-string=${textOf(targetPath)}=${text.replaceAll(/[\\,{]/g, '\\$&')}`);
     else if (text !== undefined || optional !== true) {
       const quoted = /^(["'])(.*)\1$/s.exec(text ?? '"placeholder"')?.[2];
       flags.push(`--set${quoted === undefined ? '' : '-string'}=${textOf(targetPath)}=${quoted ?? text}`);
@@ -185,27 +207,33 @@ export function renderHelmRelease(deployer: Deployer): Deployed {
     { release: releaseNameOf(subject, spec), namespace, values, flags },
     location,
   );
-  // Hooks do not pass through post-renderers.
-  const hooks = rendered.filter(({ object }) => hookEventsOf(object).length > 0);
+  const { minor, settings } = fluxOf(deployer);
+  const isHelm3 = minor < 9 || settings.includes('UseHelm3Defaults=true');
+  const strategy = spec['postRenderStrategy'] ?? (isHelm3 ? 'nohooks' : 'combined');
+  let hooks: readonly Document[] = rendered.filter(
+    ({ object }) => strategy !== 'combined' && hookEventsOf(object).length > 0,
+  );
   let documents: readonly Document[] = rendered.filter((one) => !hooks.includes(one));
   for (const { kustomize: fields } of listOf(spec['postRenderers']).map(mapOf)) {
-    workspace.noteOtherFields(
+    workspace.checkFields(
       subject,
       'spec.postRenderers.kustomize.',
       fields,
       'patches patchesStrategicMerge images',
     );
     documents = postRender(workspace, documents, patchesOf(mapOf(fields)));
+    if (strategy === 'separate') hooks = postRender(workspace, hooks, patchesOf(mapOf(fields)));
   }
   documents = documents.map((one) => withMetadata(one, mapOf(spec['commonMetadata'])));
   return {
-    documents: [...documents, ...hooks.flatMap((one) => withEnabledEvents(one, spec))],
+    documents: [...documents, ...hooks].flatMap((one) => withEnabledEvents(one, spec)),
     namespace,
     location,
   };
 }
 
 function withEnabledEvents(hook: Document, spec: JsonMap): readonly Document[] {
+  if (hookEventsOf(hook.object).length === 0) return [hook];
   const events = hookEventsOf(hook.object).filter(
     (event) => fieldAt(spec, event.replace(/^\w+-/, ''), 'disableHooks') !== true,
   );
@@ -236,19 +264,24 @@ function chartOf(deployer: Deployer): { readonly chart: Chart; readonly values: 
     );
   if (reference['kind'] === 'OCIRepository') {
     const { semver, tag } = mapOf(fields['ref']);
-    workspace.noteOtherFields(subject, 'OCIRepository spec.ref.', fields['ref'], 'semver tag');
+    workspace.checkFields(
+      subject,
+      'chartRef.ref.',
+      fields['ref'],
+      tag === undefined ? 'semver tag' : 'semver tag digest',
+    );
     const version = semver ?? textOf(tag).replace('latest', '').replace('_', '+');
     return { chart: remote(basename(name), version, dirname(name)), values: [] };
   }
-  workspace.noteOtherFields(
+  workspace.checkFields(
     subject,
     'spec.chart.spec.',
     fields,
-    'chart version sourceRef valuesFiles interval reconcileStrategy verify',
+    'chart version sourceRef valuesFile valuesFiles interval reconcileStrategy verify',
   );
   const source: JsonMap = { namespace: reference['namespace'], ...mapOf(fields['sourceRef']) };
   const { url } = specOf(find(deployer, source));
-  const files = listOf(fields['valuesFiles']).map(textOf);
+  const files = [fields['valuesFile'] ?? [], listOf(fields['valuesFiles'])].flat().map(textOf);
   if (source['kind'] === 'HelmRepository') {
     const chart = remote(name, fields['version'], url);
     return { chart, values: files.map((file) => fileOfChart(chart, file)) };
@@ -260,6 +293,6 @@ function chartOf(deployer: Deployer): { readonly chart: Chart; readonly values: 
   const chart = { path: pathIn(deployer, source, name), isLocal: true };
   return {
     chart,
-    values: files.map((file) => workspace.read('/', pathIn(deployer, source, file)).toString()),
+    values: files.map((file) => workspace.readPlain('/', pathIn(deployer, source, file)).toString()),
   };
 }

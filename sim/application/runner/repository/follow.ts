@@ -2,18 +2,25 @@
 
 import { join } from 'node:path';
 
-import { equalJson, mapOf, textOf } from '../../../../src/api/formats/json.ts';
+import { equalJson, listOf, mapOf, textOf } from '../../../../src/api/formats/json.ts';
 import { splitGroupVersion } from '../../../../src/api/meta/resource.ts';
 import { waveOf } from '../../../manifests/argo-sync.ts';
 import { isExported } from '../../../manifests/cluster-export.ts';
 import { fieldAt } from '../../../manifests/fields.ts';
-import { releaseAnnotation, releaseKeyOf, type Release } from '../../../manifests/manifest.ts';
+import { isDefinition } from '../../../manifests/kinds.ts';
+import {
+  forcedAnnotation,
+  releaseAnnotation,
+  releaseKeyOf,
+  type Release,
+} from '../../../manifests/manifest.ts';
 import { withMetadata, type Document } from '../../../manifests/rendering.ts';
 import { renderApplicationSet } from './argo-application-set.ts';
 import { renderApplication } from './argo-application.ts';
 import type { Deployed, Deployer } from './deployer.ts';
 import { hasInputs, renderHelmRelease, renderKustomization } from './flux.ts';
 import { inOrder, type Unit } from './release-order.ts';
+import { checkRequirements } from './release-requirements.ts';
 import type { Workspace } from './workspace.ts';
 
 const deployersMax = 2000;
@@ -50,6 +57,7 @@ export function follow(workspace: Workspace, input: string, parts: readonly Unit
     for (const document of unit.documents.toSorted((a, b) => waveOf(a.object) - waveOf(b.object))) {
       const { object } = document;
       byKind.set(object.kind, [document, ...objectsOf(object.kind)]);
+      for (const api of apisOf(document)) workspace.apiVersions.add(api);
       if (rendererOf(document) === undefined) continue;
       const deployer = {
         workspace,
@@ -65,12 +73,14 @@ export function follow(workspace: Workspace, input: string, parts: readonly Unit
   workspace.used.clear();
   const isReplaced = ({ path }: Unit): boolean => path !== undefined && workspace.used.has(path);
   for (const part of parts) add(part, 0);
-  while (pending.length > 0) {
+  const postponed: typeof pending = [];
+  while (pending.length + postponed.length > 0) {
+    const mayPostpone = pending.length > 0;
     const next = nextOf(
       pending.map((one) => one.deployer),
       input,
     );
-    const { deployer, parent, depth } = pending.splice(next, 1)[0]!;
+    const { deployer, parent, depth } = pending.splice(next, 1)[0] ?? postponed.shift()!;
     if (isReplaced(parent)) continue;
     const { subject, spec } = deployer;
     const earlier = followed.get(releaseKeyOf(subject));
@@ -84,6 +94,7 @@ export function follow(workspace: Workspace, input: string, parts: readonly Unit
     }
     followed.set(releaseKeyOf(subject), deployer);
     const used = new Set(workspace.used);
+    const gapCount = workspace.unsimulated.length;
     const documents = workspace.attempt(subject, () => {
       if (followed.size > deployersMax || depth >= depthMax || objectCount > objectsMax)
         throw new Error(
@@ -93,11 +104,26 @@ export function follow(workspace: Workspace, input: string, parts: readonly Unit
     });
     // A deployer that fails replaces nothing.
     if (documents.length === 0) workspace.used = used;
-    add({ documents, deployer, parent }, depth + 1);
+    // A chart may require an API that a later release defines, and the real deployers retry until then.
+    const gaps = workspace.unsimulated.slice(gapCount);
+    if (mayPostpone && gaps.some(({ reason }) => reason.includes('execution error at'))) {
+      workspace.unsimulated.length = gapCount;
+      followed.delete(releaseKeyOf(subject));
+      postponed.push({ deployer, parent, depth });
+    } else add({ documents, deployer, parent }, depth + 1);
   }
+  checkRequirements(units.filter((unit) => !isReplaced(unit)));
   return inOrder(workspace, units)
     .flatMap((unit) => (isReplaced(unit) ? [] : unit.documents))
     .filter((document) => rendererOf(document) === undefined);
+}
+
+function apisOf({ object }: Document): readonly string[] {
+  const { group, names, versions } = mapOf(isDefinition(object) && fieldAt(object, 'spec'));
+  return listOf(versions)
+    .map(mapOf)
+    .flatMap(({ name, served }) => (served === true ? `${textOf(group)}/${textOf(name)}` : []))
+    .flatMap((api) => [api, `${api}/${textOf(fieldAt(names, 'kind'))}`]);
 }
 
 /** A deployer of the input itself may patch the others. The values of a HelmRelease may come from any of them. */
@@ -114,8 +140,12 @@ function nextOf(pending: readonly Deployer[], input: string): number {
 
 function deploy(deployer: Deployer): readonly Document[] {
   const { documents, namespace, location } = rendererOf(deployer.document)!(deployer);
-  if (documents.length === 0) deployer.workspace.note(deployer.subject, 'yields no objects', 'skipped');
-  return inRelease(documents, { ...deployer.subject, location }, namespace);
+  if (documents.length === 0) deployer.workspace.harmless(deployer.subject, 'yields no objects', 'skipped');
+  const { force, syncPolicy } = deployer.spec;
+  const isForced = force === true || listOf(fieldAt(syncPolicy, 'syncOptions')).includes('Force=true');
+  return inRelease(documents, { ...deployer.subject, location }, namespace).map((one) =>
+    isForced ? withMetadata(one, { annotations: { [forcedAnnotation]: 'true' } }) : one,
+  );
 }
 
 export function inRelease(

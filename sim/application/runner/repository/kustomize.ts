@@ -8,9 +8,12 @@ import { parseLocatedManifests } from '../../../../src/api/manifests/manifest.ts
 import { parseYaml, readDocuments } from '../../../../src/api/yaml/document.ts';
 import { isDirectory } from '../../../../src/host/files/manifest-directory.ts';
 import { fieldAt, withoutFields } from '../../../manifests/fields.ts';
+import type { Release } from '../../../manifests/manifest.ts';
+import { withoutVersion } from '../../../manifests/reader-report.ts';
 import type { Document } from '../../../manifests/rendering.ts';
 import { remoteChart, renderChart } from './chart.ts';
 import { isWithin } from './checkout.ts';
+import { isIgnored } from './path-patterns.ts';
 import { documentsOf, run, type Files } from './tools.ts';
 import { parseMaps, partsBelow, toolFiles, toolFor, type Workspace } from './workspace.ts';
 
@@ -29,6 +32,10 @@ interface BuildOptions {
   readonly edits?: JsonMap;
   /** Changes the text of each object that has a `$`. */
   readonly substitute?: ((text: string) => string) | undefined;
+  /** The Flux Kustomization that builds the directory, and the field `ignore` of its source. */
+  readonly flux?: { readonly subject: Release; readonly ignore: string };
+  /** Lets patches match nothing, because their objects may be in a gap. */
+  readonly hasGaps?: boolean;
 }
 
 export function kustomizationIn(directory: string): string | undefined {
@@ -41,7 +48,16 @@ export function kustomize(
   directory: string,
   options: BuildOptions = {},
 ): readonly Document[] {
-  return new Build(workspace, directory).run(options);
+  const gapCount = workspace.unsimulated.length;
+  try {
+    return new Build(workspace, directory).run(options);
+  } catch (error) {
+    const hasGaps = workspace.unsimulated.slice(gapCount).some(({ isMinor }) => isMinor !== true);
+    if (!hasGaps || !/no matches for|no resource matches/.test(String(error))) throw error;
+    const reason = 'a patch matches no object that could be rendered';
+    workspace.minorGap(workspace.subjectAt('Directory', directory), 'patches', reason);
+    return new Build(workspace, directory).run({ ...options, hasGaps });
+  }
 }
 
 export function postRender(
@@ -69,6 +85,7 @@ class Build {
   readonly #rendered = new Map<string, Document>();
   readonly #directories = new Set<string>();
   readonly #patches: string[] = [];
+  #options: BuildOptions = {};
 
   constructor(workspace: Workspace, top: string, nesting = 0) {
     if (nesting > nestingMax) throw new Error('its generators or transformers include each other');
@@ -78,7 +95,9 @@ class Build {
   }
 
   /** `given` replaces the contents of the directory. */
-  run({ edits = {}, substitute }: BuildOptions, given?: readonly Document[]): readonly Document[] {
+  run(options: BuildOptions, given?: readonly Document[]): readonly Document[] {
+    this.#options = options;
+    const { edits = {}, substitute } = options;
     const { shown, sources } = this.#workspace;
     this.#addDirectory(this.#top, edits, given);
     return documentsOf(this.#build()).flatMap((text) => {
@@ -142,7 +161,8 @@ class Build {
     // An image of the edits replaces that of the same name, which could otherwise rename it first.
     if (listOf(edits['images']).length > 0)
       own['images'] = [...new Map(listOf(own['images']).map((one) => [fieldAt(one, 'name'), one])).values()];
-    const copy = this.#withCopies(own, directory);
+    const copied = this.#withCopies(own, directory);
+    const copy = this.#options.hasGaps === true ? this.#withTargets(copied, directory) : copied;
     if (own['patches'] !== undefined) this.#patches.unshift(this.#workspace.shown(file));
     const home = textOf(fieldAt(helmGlobals, 'chartHome') ?? 'charts');
     const documents =
@@ -161,6 +181,30 @@ class Build {
     );
   }
 
+  /** Gives each patch a target, with which kustomize does not require a match. */
+  #withTargets({ patchesStrategicMerge, patches, ...others }: JsonMap, directory: string): JsonMap {
+    const all = [...listOf(patchesStrategicMerge).map((path) => ({ path })), ...listOf(patches)].map(mapOf);
+    const targeted = all.flatMap((entry) => {
+      if (entry['target'] !== undefined) return entry;
+      const text = String(entry['patch'] ?? this.#files.get(resolve(directory, textOf(entry['path']))));
+      return parseMaps(text, 'patch').map((patch) => {
+        const { name, namespace } = mapOf(patch['metadata']);
+        return { patch: JSON.stringify(patch), target: { kind: patch['kind'], name, namespace } };
+      });
+    });
+    return { ...others, patches: targeted };
+  }
+
+  #isIgnored(file: string): boolean {
+    return this.#options.flux !== undefined && isIgnored(this.#workspace, this.#options.flux.ignore, file);
+  }
+
+  #rejectIgnored(path: string): void {
+    if (!this.#isIgnored(path)) return;
+    const message = `its source excludes ${this.#workspace.shown(path)}`;
+    this.#workspace.reject(this.#options.flux!.subject, message, 'correct .sourceignore or spec.ignore');
+  }
+
   #readKustomization(file: string): JsonMap {
     const workspace = this.#workspace;
     const directory = dirname(file);
@@ -171,11 +215,16 @@ class Build {
     }
     if (directory !== this.#top) throw new Error(`${workspace.shown(directory)} has no kustomization.yaml`);
     const resources = partsBelow(directory).filter((path) => {
-      if (!isDirectory(path)) return workspace.readManifests(path).length > 0;
-      if (kustomizationIn(path) !== undefined) return true;
-      workspace.notices.add(`${workspace.shown(path)}: a Flux Kustomization does not render this chart`);
-      return false;
+      const main = isDirectory(path) ? (kustomizationIn(path) ?? join(path, 'Chart.yaml')) : path;
+      const isExcluded = this.#isIgnored(main);
+      if (isExcluded) workspace.used.add(path);
+      if (isExcluded || main.endsWith('.json')) return false;
+      return (
+        kustomizationIn(path) !== undefined ||
+        workspace.readManifests(main, this.#options.flux?.subject).length > 0
+      );
     });
+    if (resources.length === 0) this.#rejectIgnored(directory);
     return { resources };
   }
 
@@ -189,9 +238,10 @@ class Build {
       if (!fileFields.test(key)) return [item];
       // kustomize would try an invalid inline patch as a path.
       if (inlineText.test(item)) return [this.#addText(item, directory)];
-      if (!/^files$/iu.test(key)) return [this.#addFile(item, directory, key.startsWith('pat'))];
+      if (!/^files$/iu.test(key))
+        return [this.#addFile(item, directory, key.startsWith('pat') ? 'patch' : 'parsed')];
       const [name = '', dataKey = basename(name)] = item.split('=').toReversed();
-      return [`${dataKey}=${this.#addFile(name, directory)}`];
+      return [`${dataKey}=${this.#addFile(name, directory, 'data')}`];
     };
     // The patches of a base apply first, so resources are visited first.
     const entries = Object.entries(fields).toSorted(
@@ -210,14 +260,14 @@ class Build {
     if (remoteName.test(name)) {
       if (!workspace.follows) return [name];
       workspace.gap(
-        workspace.subjectAt('Resource', directory, name),
-        'it is remote; copy it into the repository',
+        workspace.subjectAt('Resource', directory, withoutVersion(name)),
+        'it is remote; copy it into the repository, or accept the gap for all its versions',
         !/\bcrds?\b/.test(name),
       );
       return [];
     }
     const path = workspace.checkout.resolve(directory, name);
-    if (!isDirectory(path)) return [this.#addFile(name, directory)];
+    if (!isDirectory(path)) return [this.#addFile(name, directory, 'parsed')];
     this.#addDirectory(path);
     return [`./${relative(directory, path)}`];
   }
@@ -228,14 +278,16 @@ class Build {
     return name;
   }
 
-  #addFile(name: string, directory: string, isPatch = false): string {
+  #addFile(name: string, directory: string, use: 'patch' | 'parsed' | 'data'): string {
     const { checkout, sources, shown, follows } = this.#workspace;
     if (remoteName.test(name) && !follows) return name;
     if (remoteName.test(name)) throw new Error(`${name} is remote; copy it into the repository`);
-    const [path, content] = [checkout.resolve(directory, name), this.#workspace.read(directory, name)];
+    const path = checkout.resolve(directory, name);
+    const content = this.#workspace[use === 'data' ? 'read' : 'readPlain'](directory, name);
+    this.#rejectIgnored(path);
     // The checked copy of a kustomization must stay.
     if (!this.#files.has(path)) this.#files.set(path, content);
-    if (isPatch) {
+    if (use === 'patch') {
       sources[shown(path)] = content.toString();
       this.#patches.unshift(shown(path));
     }
@@ -259,7 +311,7 @@ class Build {
         path ?? directory,
         textOf(fieldAt(plugin, 'metadata', 'name')),
       );
-      if (/sops/i.test(kind)) workspace.note(subject, 'does not run, so its Secrets get placeholders');
+      if (/sops/i.test(kind)) workspace.harmless(subject, 'does not run, so its Secrets get placeholders');
       else
         workspace.gap(subject, 'no plugin of kustomize runs; test the output of `kustomize build` instead');
       return [];
@@ -279,7 +331,7 @@ class Build {
     };
     const known = `name version repo releaseName namespace valuesFile valuesInline valuesMerge additionalValuesFiles
       includeCRDs skipHooks skipTests apiVersions debug`;
-    workspace.noteOtherFields(subject, '', fields, known);
+    workspace.checkFields(subject, '', fields, known);
     return workspace.attempt(subject, () => {
       const local = [join(home, `${name}-${version}`, name), join(home, name)].find(
         (path) => toolFor(resolve(directory, path)) === 'helm',
@@ -288,7 +340,7 @@ class Build {
         local === undefined
           ? remoteChart(workspace, { name, version, url: textOf(fields['repo']) }, subject.location)
           : { path: workspace.checkout.resolve(directory, local), isLocal: true };
-      const read = (path: unknown): string => workspace.read(directory, textOf(path)).toString();
+      const read = (path: unknown): string => workspace.readPlain(directory, textOf(path)).toString();
       const { valuesFile, valuesInline = {}, valuesMerge } = fields;
       const values = [
         valuesFile === undefined || valuesMerge === 'replace' ? '' : read(valuesFile),

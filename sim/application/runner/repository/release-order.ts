@@ -24,12 +24,9 @@ export interface Unit {
 export function inOrder(workspace: Workspace, units: readonly Unit[]): readonly Unit[] {
   const byKey = new Map(units.map((unit) => [unit.deployer && releaseKeyOf(unit.deployer.subject), unit]));
   const dependenciesOf = ({ deployer }: Unit): readonly Unit[] =>
-    listOf(deployer?.spec['dependsOn']).flatMap((reference) => {
-      const key = releaseKeyOf({ ...deployer!.subject, ...mapOf(reference) });
-      if (!byKey.has(key))
-        workspace.note(deployer!.subject, `depends on ${key}, which is assumed to exist elsewhere`);
-      return byKey.get(key) ?? [];
-    });
+    listOf(deployer?.spec['dependsOn']).flatMap(
+      (reference) => byKey.get(releaseKeyOf({ ...deployer!.subject, ...mapOf(reference) })) ?? [],
+    );
   const dependencies = new Map(units.map((unit) => [unit, dependenciesOf(unit)]));
   const familyOf = (unit: Unit): readonly Unit[] => [
     unit,
@@ -61,7 +58,7 @@ export function inOrder(workspace: Workspace, units: readonly Unit[]): readonly 
     if (unit === undefined || visited.has(unit)) return [];
     visited.add(unit);
     if (awaitedBy(unit).has(unit))
-      workspace.gap(unit.deployer!.subject, 'its dependsOn forms a cycle, so Flux never deploys it', false);
+      workspace.reject(unit.deployer!.subject, 'its dependsOn forms a cycle', 'remove one dependency');
     const wanted = [...dependencies.get(unit)!.flatMap(familyOf), ...suppliersOf(unit)];
     return [...[unit.parent, ...wanted.filter((one) => !awaitedBy(one).has(unit))].flatMap(visit), unit];
   };

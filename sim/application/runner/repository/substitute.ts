@@ -12,11 +12,11 @@ const expression = /\$\$|\$\{((?:\$\{[^{}]*\}|[^}])*)\}/g;
 export function substitute(text: string, valueOf: (name: string, hasDefault: boolean) => string): string {
   return text.replaceAll(expression, (whole, body: string | undefined) => {
     if (body === undefined) return '$';
-    const [, name = '', operator = '', rest = ''] = /^(\w*)(:?=|:-|:|\^\^?|,,?|\/\/?|##?|%%?)?(.*)/s.exec(
+    const [, name = '', operator = '', rest = ''] = /^(\w*)(:?=|:[-?+]|:|\^\^?|,,?|\/\/?|##?|%%?)?(.*)/s.exec(
       body,
     )!;
     if (name === '' && operator === '#') return String(valueOf(rest, false).length);
-    if (/[=-]/.test(operator)) return valueOf(name, true) || substitute(rest, valueOf);
+    if (/[=?+-]/.test(operator)) return valueOf(name, true) || substitute(rest, valueOf);
     const result =
       name === '' ? undefined : transform(valueOf(name, false), operator, substitute(rest, valueOf));
     if (result === undefined)
@@ -34,8 +34,9 @@ function transform(value: string, operator: string, argument: string): string | 
         operator[0] === '^' ? part.toUpperCase() : part.toLowerCase(),
       );
     case ':': {
-      const [, start, length = value.length] = /^(\d+)(?::(\d+))?$/.exec(argument) ?? [];
-      return start === undefined ? undefined : value.slice(Number(start)).slice(0, Number(length));
+      // Flux returns the whole value if the position or the length is not a number.
+      const [, start = 0, length = value.length] = /^(\d+)(?::(\d+))?$/.exec(argument) ?? [];
+      return value.slice(Number(start)).slice(0, Number(length));
     }
     case '/': {
       const [from = '', ...to] = argument.split('/');

@@ -4,6 +4,7 @@
  * 1. The tools get copies of checked files, so they cannot change the repository or run its plugins.
  * 2. Only `helm pull` uses the network.
  * 3. A part that cannot be rendered throws an Error, which `attempt` records as a gap.
+ * 4. Any other difference from the real deployer is a finding (`reject`), a gap (`gap`, `minorGap`) or `harmless`.
  */
 
 import { existsSync } from 'node:fs';
@@ -13,11 +14,17 @@ import { mapOf, type JsonMap } from '../../../../src/api/formats/json.ts';
 import { parseLocatedManifests } from '../../../../src/api/manifests/manifest.ts';
 import { readDocuments } from '../../../../src/api/yaml/document.ts';
 import type { YamlPath } from '../../../../src/api/yaml/node.ts';
+import { nearest } from '../../../../src/base/nearest.ts';
 import { forbiddenLink, readConfined } from '../../../../src/host/files/confined-file.ts';
 import { isDirectory } from '../../../../src/host/files/manifest-directory.ts';
 import type { Release, Unsimulated } from '../../../manifests/manifest.ts';
 import { repeatedKey, type ObjectNote } from '../../../manifests/notices.ts';
-import type { ObjectName, ReaderFinding, ReleaseReference } from '../../../manifests/reader-report.ts';
+import {
+  whyUnreadable,
+  type ObjectName,
+  type ReaderFinding,
+  type ReleaseReference,
+} from '../../../manifests/reader-report.ts';
 import { Locator, type Document, type Tool } from '../../../manifests/rendering.ts';
 import { ChartStore } from './chart-store.ts';
 import { Checkout, entriesBelow } from './checkout.ts';
@@ -77,6 +84,8 @@ export class Workspace {
   readonly references: ReleaseReference[] = [];
   readonly defined: ObjectName[] = [];
   readonly notes: ObjectNote[] = [];
+  /** The APIs that the definitions so far add to the cluster, as Helm names them. */
+  readonly apiVersions = new Set<string>();
   readonly notices = new Set<string>();
   /** The real paths of the files, charts and kustomizations that have been rendered. */
   used = new Set<string>();
@@ -103,14 +112,30 @@ export class Workspace {
     return readConfined(path);
   }
 
-  /** Returns the objects of a file that was found in a directory, where it may have another purpose. */
-  readManifests(path: string): readonly Document[] {
+  /** Reads a file that must be parsed. An encrypted one is a gap, and counts as empty. */
+  readPlain(directory: string, name: string): Buffer {
+    const content = this.read(directory, name);
+    const reason = this.follows ? whyUnreadable(content.toString()) : undefined;
+    if (reason === undefined) return content;
+    this.gap(this.subjectAt('File', this.checkout.resolve(directory, name)), reason, false);
+    return Buffer.alloc(0);
+  }
+
+  /** Returns the objects of a file in a directory. It may have another purpose, unless the Kustomization `flux` reads it. */
+  readManifests(path: string, flux?: Release): readonly Document[] {
     const file = this.shown(path);
     return this.attempt(this.subjectAt('File', path), () => {
-      const text = this.read('/', path).toString();
+      const text = this.readPlain('/', path).toString();
       const parsed = parseLocatedManifests(text, file, (at) => this.notices.add(repeatedKey(at)));
       if (!parsed.ok && /^(?:kind|\s*"kind"):/m.test(text)) throw new Error(parsed.error);
-      if (!parsed.ok) this.notices.add(`${file}: the file is skipped, because it has no Kubernetes objects`);
+      if (!parsed.ok && flux !== undefined)
+        this.reject(
+          flux,
+          `Flux cannot decode ${file} as manifests`,
+          'move the file, or list it in .sourceignore',
+        );
+      else if (!parsed.ok)
+        this.notices.add(`${file}: the file is skipped, because it has no Kubernetes objects`);
       else this.sources[file] = text;
       return parsed.ok ? parsed.value.map(({ object }) => ({ object, file })) : [];
     });
@@ -125,7 +150,11 @@ export class Workspace {
     if (!/^(?:refs\/heads\/)?(?:HEAD|main|master|)$/.test(revision)) {
       if (join('/', path) === '/')
         throw new Error(`it deploys the whole revision ${revision}; check that out and test it`);
-      this.note(subject, `is read from the files as checked out, instead of the revision ${revision}`);
+      const text = `is read from the files as checked out, instead of the revision ${revision}`;
+      // A branch may be the one that is checked out.
+      if (/\d\.[\dx*]|^[\da-f]{7,40}$/.test(revision))
+        this.minorGap(subject, 'revision', `the release ${text}`);
+      else this.harmless(subject, text);
     }
     return this.checkout.resolve(this.checkout.rootFor(path), join('.', path));
   }
@@ -133,7 +162,7 @@ export class Workspace {
   isOwn(subject: Release, url: string, path: string): boolean {
     const identity = this.checkout.identify(url, path);
     if (identity === 'assumed')
-      this.note(subject, `names ${withoutUser(url)}, which is assumed to be this repository`);
+      this.harmless(subject, `names ${withoutUser(url)}, which is assumed to be this repository`);
     return identity !== 'other';
   }
 
@@ -157,24 +186,36 @@ export class Workspace {
     return { kind, namespace: 'default', name, location: `${this.shown(join(path, own ?? ''))}:1` };
   }
 
-  note({ kind, name, location }: Release, text: string, type: ObjectNote['type'] = 'stand-in'): void {
+  /** Records an assumption that neither stops the deployer nor hides a workload. */
+  harmless({ kind, name, location }: Release, text: string, type: ObjectNote['type'] = 'stand-in'): void {
     this.notes.push({ type, object: `${kind} ${name}`, location, text });
   }
 
-  /** Reports the fields that are not among the words of `known`. */
-  noteOtherFields(subject: Release, prefix: string, fields: unknown, known: string): void {
-    const others = Object.keys(mapOf(fields)).filter((key) => !known.split(/\s+/).includes(key));
-    if (others.length > 0)
-      this.note(
-        subject,
-        `has fields that are not followed: ${others.map((key) => prefix + key).join(', ')}`,
-        'adapted',
-      );
+  /** A field that is not among the words of `known` is either misspelled or a gap. */
+  checkFields(subject: Release, prefix: string, fields: unknown, known: string): void {
+    const words = known.split(/\s+/);
+    for (const key of Object.keys(mapOf(fields)).filter((one) => !words.includes(one))) {
+      // kustomize ignores the case of a chart's fields.
+      const meant = subject.kind === 'Chart' ? undefined : nearest(key, words, key.length < 8 ? 1 : 2);
+      if (meant === undefined) this.minorGap(subject, prefix + key, 'drydock does not follow this field');
+      else this.reject(subject, `there is no field ${prefix}${key}`, `write ${meant}`, 'invalid-object');
+    }
   }
 
   /** Reports that the real deployer would fail. */
-  reject(subject: Release, message: string, remedy: string): void {
-    this.findings.push({ ...subject, cause: 'deploy-failure', message, remedy });
+  reject(
+    subject: Release,
+    message: string,
+    remedy: string,
+    cause: ReaderFinding['cause'] = 'deploy-failure',
+  ): void {
+    this.findings.push({ ...subject, cause, message, remedy });
+  }
+
+  /** `detail` ends the gap's ID, so that accepting it does not accept the loss of the whole release. */
+  minorGap(subject: Release, detail: string, reason: string): void {
+    const name = `${subject.name}/${detail}`;
+    this.unsimulated.push({ ...subject, name, reason, deploysPods: false, isMinor: true });
   }
 
   gap(subject: Release, cause: string, deploysPods = true): void {

@@ -202,9 +202,10 @@ export function loadGroups(input: ApplicationInput, oldInput: ApplicationInput, 
       untested: unsimulated.filter((one) => one.deploysPods).map(idOf),
     },
     untested: [
-      ...unsimulated.map((one) =>
-        workloadGap(idOf(one), one.location, `it is not simulated, because ${one.reason}`),
-      ),
+      ...unsimulated.map((one) => ({
+        ...workloadGap(idOf(one), one.location, `it is not simulated, because ${one.reason}`),
+        ...(one.isMinor && { isMinor: one.isMinor }),
+      })),
       ...(isSelection ? [] : skippedObjects(current.notes)),
     ],
     assumptions: inputAssumptions(current.notes, notices).filter(
