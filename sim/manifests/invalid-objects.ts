@@ -3,25 +3,38 @@
 import type { ManifestError } from '../../src/api/manifests/manifest.ts';
 import { isExported } from './cluster-export.ts';
 import { fieldAt } from './fields.ts';
-import type { Manifest } from './manifest.ts';
 import { isOptionalKind } from './newer-api.ts';
+import type { ObjectNote } from './notices.ts';
+import type { SourceObject } from './rendering.ts';
 
-/** Text that is replaced before it is applied: a variable or its placeholder, or a secret of SOPS or Vault. */
-const unresolved = /\$\{|placeholder|ENC\[|<path:/;
+/** Text that is replaced before it is applied: a variable, or a secret of SOPS or Vault. */
+const unresolved = /\$\{|ENC\[|<path:/;
 
-export function mayBeAccepted(object: Manifest['object'], { path, message }: ManifestError): boolean {
+export function mayBeAccepted(
+  { object, release }: SourceObject,
+  { path, message }: ManifestError,
+  notes: readonly ObjectNote[],
+): boolean {
+  if (isExported(object) || isOptionalKind(object) || 'sops' in object) return true;
+  const quoted = message.match(/"[^"]*"?/g)?.join() ?? '';
+  const isOfValue = !/unknown field|write apiVersion/.test(message);
+  // The Flux reader notes each value that it lacks, and derives a placeholder from the name of a variable.
+  const lacksValue = notes.some(({ object: title, text }) => {
+    const name = /placeholder for \$\{(\w+)/.exec(text)?.[1]?.toLowerCase().replaceAll('_', '-');
+    return name === undefined
+      ? title === `HelmRelease ${release?.name}` && text.includes('not in the input')
+      : quoted.includes(name) || /192\.0\.2\.|Etc\/UTC/.test(quoted);
+  });
   const annotationAt = (key: string) => String(fieldAt(object, 'metadata', 'annotations', key));
   // Such an object may have only some fields of one that the cluster already has.
   const isPartial =
     /merge/i.test(annotationAt('kustomize.toolkit.fluxcd.io/ssa')) ||
     annotationAt('argocd.argoproj.io/sync-options').includes('Validate=false');
   return (
-    isExported(object) ||
-    isOptionalKind(object) ||
     isPartial ||
-    'sops' in object ||
+    (isOfValue && lacksValue) ||
     path[1] === 'ownerReferences' ||
     /is defined twice|no CustomResourceDefinition defines/.test(message) ||
-    unresolved.test(message.slice(message.indexOf(': ')))
+    unresolved.test(quoted)
   );
 }

@@ -446,7 +446,7 @@ export class ObjectCatalog {
       if (source.isInRepository !== true && !this.#reportsInvalid) return err(`${location}: ${message}`);
       const reason = `it is invalid: ${message.replace(`${titleOf(source.object)}: `, '')}`;
       const part = unsimulated(source.object, namespace, location, reason);
-      if (this.#reportsInvalid && !mayBeAccepted(source.object, checked.error)) {
+      if (this.#reportsInvalid && !mayBeAccepted(source, checked.error, this.notes)) {
         const remedy = 'correct the object, because the API server rejects it';
         this.#notices.findings.push({ ...part, cause: 'invalid-object', message, remedy });
         if (part.deploysPods) this.#addUnsimulated({ ...part, reason: 'it is invalid' });

@@ -10,6 +10,7 @@ import { usageError } from '../../../src/host/options.ts';
 import { parseBehaviours } from '../parse-behaviours.ts';
 import type { Behaviour } from '../../cluster/containers/behaviour.ts';
 import type { Manifest, Unsimulated } from '../../manifests/manifest.ts';
+import { kubeVersionPattern } from '../../manifests/newer-api.ts';
 import { ObjectCatalog, type FileReference } from '../../manifests/object-catalog.ts';
 import { noticeOf } from '../../manifests/releases.ts';
 import { formatErrors } from '../../scenario/parse-scenario.ts';
@@ -66,7 +67,17 @@ export class ApplicationInput {
 
   /** Parses and validates the manifests. @throws UserError (exit code 2) with the file and line */
   load(
-    { namespace, values, set, release, upgrade, charts, pullCharts, cache }: RenderOptions & HostOptions,
+    {
+      namespace,
+      values,
+      set,
+      release,
+      upgrade,
+      charts,
+      kubeVersion,
+      pullCharts,
+      cache,
+    }: RenderOptions & HostOptions,
     options?: ConstructorParameters<typeof ObjectCatalog>[1],
   ): {
     readonly references: readonly FileReference[];
@@ -82,6 +93,8 @@ export class ApplicationInput {
       throw usageError(
         `invalid --charts ${JSON.stringify(charts)}: expected an existing directory of charts, or a new one with --pull-charts`,
       );
+    if (kubeVersion !== undefined && !new RegExp(kubeVersionPattern).test(kubeVersion))
+      throw usageError(`invalid --kube-version ${JSON.stringify(kubeVersion)}: expected 1.MINOR[.PATCH]`);
     const chart = {
       ...(values && { values }),
       ...(set && { set }),
@@ -92,6 +105,7 @@ export class ApplicationInput {
       file,
       ...(namespace !== undefined && { namespace }),
       ...(charts !== undefined && { charts }),
+      ...(kubeVersion !== undefined && { kubeVersion }),
       ...(toolFor(file) === 'helm' && chart),
     }));
     const catalog = new ObjectCatalog(

@@ -57,9 +57,9 @@ export function render(
   const tool = toolFor(resolve(directory, name));
   const root = tool !== undefined && toolFiles[tool].includes(basename(name)) ? dirname(name) : name;
   const input = realPathOf(resolve(directory, root));
-  const { follows = false, namespace } = options;
+  const { follows = false, namespace, kubeVersion } = options;
   const charts = options.charts === undefined ? undefined : resolve(directory, options.charts);
-  const workspace = new Workspace(input, root, { ...host, charts, follows });
+  const workspace = new Workspace(input, root, { ...host, charts, follows, kubeVersion });
   const values = (options.values ?? []).map((file) => {
     const text = readConfinedInput(resolve(directory, file));
     if (text === undefined)

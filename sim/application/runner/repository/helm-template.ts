@@ -8,16 +8,18 @@ import { apiVersionOf, splitGroupVersion } from '../../../../src/api/meta/resour
 import { builtinResources } from '../../../../src/api/meta/resources.ts';
 import { fieldAt } from '../../../manifests/fields.ts';
 import { titleOf } from '../../../manifests/manifest.ts';
+import { newerKinds } from '../../../manifests/newer-api.ts';
 import type { Document } from '../../../manifests/rendering.ts';
 import { unpack } from '../chart-sources.ts';
 import { withDiscovery, type ServedKind } from '../helm-discovery.ts';
 import { documentsOf, run, type Files, type Tools } from './tools.ts';
 
-const kubernetesVersion = 'v1.36.0';
 const archiveDepthMax = 5;
 const unpackedBytesMax = 256 * 1024 ** 2;
-const served = builtinResources.map((one) => ({ apiVersion: apiVersionOf(one), kind: one.kind }));
-const versions = new Set(served.flatMap(({ apiVersion, kind }) => [apiVersion, `${apiVersion}/${kind}`]));
+const builtinKinds = builtinResources.map((one) => ({ apiVersion: apiVersionOf(one), kind: one.kind }));
+const servedBy = (kubeVersion: string) => [...builtinKinds, ...newerKinds(kubeVersion)];
+const versionsOf = (kubeVersion: string) =>
+  new Set(servedBy(kubeVersion).flatMap(({ apiVersion, kind }) => [apiVersion, `${apiVersion}/${kind}`]));
 const randomFunction =
   /\{\{[^}]*\b(?:rand[A-Z]|gen[A-Z]|(?:uuidv4|now|shuffle|htpasswd|bcrypt|encryptAES)\b)/;
 /** Helm has the schemas of the drafts built in. It loads any other from its URL, which may name a local file. */
@@ -46,14 +48,15 @@ interface Output {
 export function helmTemplate(tools: Tools, chart: Files, options: TemplateOptions): Output {
   const values = options.values.map((text, i) => [`values-${i + 1}.yaml`, text] as const);
   const files: Files = new Map([...chart, ...values]);
-  return tools.render('helm', files, [options, kubernetesVersion, ...versions], (directory) => {
+  const versions = versionsOf(tools.kubeVersion);
+  return tools.render('helm', files, [options, tools.kubeVersion, ...versions], (directory) => {
     const { texts, isComplete } = textsOf(files);
     const skipsSchema =
       !isComplete || texts.some(([name, text]) => name.includes('values.schema.json') && loadsSchemas(text));
     const words = [
       '--include-crds',
       `--namespace=${options.namespace}`,
-      `--kube-version=${kubernetesVersion}`,
+      `--kube-version=${tools.kubeVersion}`,
       `--api-versions=${[...versions].join(',')}`,
       // Helm reads the value of this flag as a line of CSV.
       ...values.map(([file]) => `--values="${join(directory, file).replaceAll('"', '""')}"`),
@@ -68,7 +71,7 @@ export function helmTemplate(tools: Tools, chart: Files, options: TemplateOption
       ? run('helm', ['template', ...words])
       : first;
     const repeatedKeys: string[] = [];
-    const documents = parse(withServedVersions(first, words), repeatedKeys);
+    const documents = parse(withServedVersions(first, words, tools.kubeVersion), repeatedKeys);
     const others = second === first ? [] : parse(second, []);
     const notices = [
       skipsSchema ? 'the values are not validated, because Helm could download parts of their schema' : [],
@@ -151,11 +154,12 @@ function mayKeepValues(file: string, texts: Texts): boolean {
 }
 
 /** Renders the chart again if it has chosen an API version that Kubernetes has removed. */
-function withServedVersions(offline: string, words: readonly string[]): string {
+function withServedVersions(offline: string, words: readonly string[], kubeVersion: string): string {
+  const versions = versionsOf(kubeVersion);
   const unserved = kindsIn(offline).filter(({ apiVersion, kind }) => !versions.has(`${apiVersion}/${kind}`));
   const custom = unserved.filter(({ apiVersion }) => !isBuiltinGroup(splitGroupVersion(apiVersion).group));
   if (custom.length === unserved.length) return offline;
-  return withDiscovery([...served, ...custom], kubernetesVersion, (env) => {
+  return withDiscovery([...servedBy(kubeVersion), ...custom], kubeVersion, (env) => {
     try {
       return run('helm', ['template', '--validate', '--disable-openapi-validation', ...words], {
         env,

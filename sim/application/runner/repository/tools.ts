@@ -5,6 +5,7 @@ import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 
+import { simulatedVersion } from '../../../manifests/newer-api.ts';
 import { hashOf } from '../../../runner/cache-files.ts';
 import { TestCache } from '../test-cache.ts';
 import { limitedCommand, toolMemoryMiBMax, toolSecondsMax } from './limits.ts';
@@ -48,7 +49,8 @@ export function run(
       `${program} crashed, probably because it needs more than ${toolMemoryMiBMax} MiB of memory`,
     );
   const cause = error?.message ?? stderr.replace(/^(Use --debug|# Warning).*$/gm, '').trim();
-  throw new Error(`\`${program} ${words[0]}\` failed: ${cause}`);
+  const hint = cause.includes('requires kubeVersion') ? "; set your cluster's with --kube-version" : '';
+  throw new Error(`\`${program} ${words[0]}\` failed: ${cause}${hint}`);
 }
 
 export function documentsOf(output: string): readonly string[] {
@@ -59,7 +61,11 @@ export class Tools {
   readonly #cache: TestCache<unknown> | undefined;
   readonly #versions = new Map<Program, string>();
 
-  constructor(cache: string | undefined) {
+  /** The version of Kubernetes that charts see. */
+  readonly kubeVersion: string;
+
+  constructor(cache: string | undefined, kubeVersion = simulatedVersion) {
+    this.kubeVersion = kubeVersion.replace(/^v?/, 'v').replace(/^v1\.\d+$/, '$&.0');
     this.#cache = cache === undefined ? undefined : new TestCache(cache, 'renderings');
   }
 

@@ -70,6 +70,7 @@ export function parseMaps(text: string, name: string): readonly JsonMap[] {
 export interface HostOptions {
   readonly pullCharts?: boolean | undefined;
   readonly cache?: string | undefined;
+  readonly kubeVersion?: string | undefined;
 }
 
 /** The state of rendering one input. */
@@ -100,7 +101,7 @@ export class Workspace {
     options: HostOptions & { readonly charts: string | undefined; readonly follows: boolean },
   ) {
     this.checkout = new Checkout(input, options.follows);
-    this.tools = new Tools(options.cache);
+    this.tools = new Tools(options.cache, options.kubeVersion);
     this.charts = new ChartStore(options.charts, options.pullCharts === true);
     this.follows = options.follows;
     this.shown = (path) => join(name, relative(input, path));
