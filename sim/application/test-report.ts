@@ -72,6 +72,14 @@ interface Problem extends Origin {
   readonly pods: readonly PodProblem[];
 }
 
+interface ChangeSummary {
+  readonly since: string;
+  /** The deleted workloads, releases, routes and claims, as `Kind namespace/name`. */
+  readonly deleted: readonly string[];
+  /** The number of workloads that were not tested, because the change does not affect them. */
+  readonly unchanged: number;
+}
+
 /** The result of `drydock sim test`. It does not depend on the order in which runs finish. */
 export interface TestReport extends Omit<HealthResult, 'notTested'> {
   /** `failed` if the exit code is 1. */
@@ -82,6 +90,8 @@ export interface TestReport extends Omit<HealthResult, 'notTested'> {
   readonly failOnGaps: GapLevel;
   /** Whether one of the two flags was given. Otherwise only major gaps make the outcome `incomplete`. */
   readonly isFailOnExplicit: boolean;
+  /** Set with `--since`. */
+  readonly change?: ChangeSummary;
   readonly coverage: Coverage;
   readonly groups: readonly GroupResult[];
   /** The worst first. */
@@ -171,7 +181,7 @@ export function withVerdict(
     ...findings.flatMap(({ severity, isAccepted }) => (isAccepted === true ? [] : severity)),
     ...drydockViolations.map(() => 'error' as const),
   ];
-  const unusedBaseline = baseline
+  const unusedBaseline = (report.change === undefined ? baseline : [])
     .map(({ id }) => id)
     .filter((id) => !findings.some((one) => hasId(one, id)) && !untested.some((gap) => gap.id === id));
   return {

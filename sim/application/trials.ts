@@ -75,9 +75,14 @@ export function defaultSeeds(application: Application, idle: readonly FaultKind[
   const { faults } = application.settings;
   const seeds = faults.flatMap((kind, i) => (whyInapplicable(application, kind) === undefined ? i + 1 : []));
   if (faults.includes('node-loss')) seeds.push(faults.length + faults.indexOf('node-loss') + 1);
-  if (application.previous !== undefined) seeds.push(faults.length + faults.indexOf('rollout') + 1);
+  if (application.previous !== undefined) seeds.push(upgradeSeed(application));
   const useful = seeds.filter((seed) => !idle.includes(trialOf(application.settings, seed).kind));
   return useful.length === 0 ? [1] : useful;
+}
+
+/** Returns the seed that deploys the new version without restarts. */
+export function upgradeSeed({ settings: { faults } }: Application): number {
+  return faults.length + faults.indexOf('rollout') + 1;
 }
 
 /** Reports whether no manifest could keep a Service up in this trial, so that it only has to recover. */

@@ -1,6 +1,6 @@
 /** What reading an input shows without a run. The parts that could not be read are `Unsimulated` instead. */
 
-import type { Release } from './manifest.ts';
+import type { Manifest, Release } from './manifest.ts';
 
 /** The real deployment would fail at this object, release or file. */
 export interface ReaderFinding extends Release {
@@ -14,6 +14,9 @@ export interface ObjectName {
   /** Undefined if the object is cluster-scoped, or may be applied to any namespace. */
   readonly namespace?: string | undefined;
   readonly name: string;
+  /** Both are set for a followed object of Flux or Argo CD, which is not among the rendered ones. */
+  readonly object?: Manifest['object'];
+  readonly location?: string;
 }
 
 /** An object without which Flux or Argo CD cannot deploy a release. It may exist outside the input. */

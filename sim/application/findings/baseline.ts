@@ -66,6 +66,7 @@ export function baselineText(
   findings: readonly Finding[],
   previous: Baseline,
   gaps: readonly { readonly id?: string }[] = [],
+  keepsPrevious = false,
 ): string {
   const entries = [
     ...findings.map((one) => ({
@@ -74,6 +75,7 @@ export function baselineText(
       severity: one.severity,
     })),
     ...gaps.flatMap(({ id }) => (id === undefined ? [] : { ...previous.find((one) => one.id === id), id })),
+    ...(keepsPrevious ? previous : []),
   ];
   const accepted = entries
     .filter(({ id }, i) => entries.findIndex((one) => one.id === id) === i)

@@ -19,6 +19,7 @@ export interface Untested {
     | 'fault'
     | 'skipped'
     | 'object'
+    | 'change'
     | 'traffic'
     | 'control-plane';
   readonly text: string;
@@ -28,6 +29,8 @@ export interface Untested {
   readonly id?: string;
   readonly isMinor?: true;
   readonly isAccepted?: true;
+  /** Set if it is accepted because the version of `--since` has it too. */
+  readonly isExisting?: true;
 }
 
 /** What the runs achieved. */

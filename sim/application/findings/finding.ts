@@ -4,6 +4,7 @@ import type { Details } from '../../cluster/causes/details.ts';
 import type { Basis } from '../../cluster/causes/entry.ts';
 import type { CauseName } from '../../cluster/causes/table.ts';
 import { namespaceOf, type Manifest } from '../../manifests/manifest.ts';
+import type { ObjectName } from '../../manifests/reader-report.ts';
 import type { Culprit } from '../../cluster/service-report.ts';
 import type { Severity } from '../../search/fail-on.ts';
 import type { Origin } from '../trials.ts';
@@ -48,6 +49,8 @@ export interface Finding extends Effect, Partial<Origin> {
   readonly remedy?: Remedy | undefined;
   /** Set if the baseline lists it. */
   readonly isAccepted?: true;
+  /** Set if it is accepted because the version of `--since` has it too. */
+  readonly isExisting?: true;
 }
 
 export function findingId(cause: string, culprit: Culprit | undefined): string {
@@ -56,7 +59,7 @@ export function findingId(cause: string, culprit: Culprit | undefined): string {
     .join('/');
 }
 
-export function culpritLabel({ kind, namespace, name }: Culprit): string {
+export function culpritLabel({ kind, namespace, name }: ObjectName): string {
   return `${kind} ${namespace === undefined ? '' : `${namespace}/`}${name}`;
 }
 

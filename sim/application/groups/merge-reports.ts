@@ -29,7 +29,14 @@ export function mergeReports(groups: readonly GroupReport[], rest: TestReport, g
   ];
   const total = (countOf: (report: TestReport) => number | undefined): number =>
     sum(reports.map((one) => countOf(one) ?? 0));
-  const findings = [...findingsOf(groups), ...ungrouped].toSorted(worstFirst);
+  const grouped = findingsOf(groups);
+  // A run may confirm an error of the input checks, and then also has its effect.
+  const confirmed = new Set(
+    grouped.flatMap(({ id, severity, isAccepted }) =>
+      severity === 'error' && isAccepted !== true ? id : [],
+    ),
+  );
+  const findings = [...grouped, ...ungrouped.filter(({ id }) => !confirmed.has(id))].toSorted(worstFirst);
   const verification = {
     rounds: Math.max(...reports.map((one) => one.verification?.rounds ?? 0)),
     verified: total((one) => one.verification?.verified),
@@ -57,7 +64,8 @@ export function mergeReports(groups: readonly GroupReport[], rest: TestReport, g
       ...(reports.some((one) => one.verification !== undefined) && { verification }),
       groups: groups.map(resultOf),
       coverage,
-      untested: [...untested, ...idleNotes(coverage)],
+      untested: [...untested, ...(rest.change === undefined ? idleNotes(coverage) : [])],
+      ...(rest.change && { change: rest.change }),
       seeds: total((one) => one.seeds),
       faults: Object.fromEntries(faults.map((kind) => [kind, total((one) => one.faults[kind])])),
       leanRuns: total((one) => one.leanRuns),
@@ -86,7 +94,9 @@ function findingsOf(groups: readonly GroupReport[]): readonly Finding[] {
     found,
     ({ group, finding }) => finding.id + (finding.culprit === undefined ? group.name : ''),
   );
-  return [...byId.values()].map((same) => {
+  return [...byId.values()].map((all) => {
+    const fresh = all.filter(({ finding }) => finding.isExisting !== true);
+    const same = fresh.length > 0 ? fresh : all;
     const worst = mergeFindings(same.map(({ finding }) => finding))[0]!;
     // Only the culprit's own group verifies its remedy.
     const own = same.filter(

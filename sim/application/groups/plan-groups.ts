@@ -3,10 +3,11 @@ import { compareStrings } from '../../../src/base/order.ts';
 import { err, type Result } from '../../../src/base/result.ts';
 import { appliedEntries, workloadId, type Behaviour } from '../../cluster/containers/behaviour.ts';
 import { isPodIdentity } from '../../cluster/containers/pod-ports.ts';
+import type { Cause } from '../../cluster/service-report.ts';
 import { titleOf, type Manifest } from '../../manifests/manifest.ts';
 import type { Workload } from '../../manifests/workloads.ts';
 import { containerFactsOf, podOf, type ContainerFacts } from '../container-facts.ts';
-import { isCulprit } from '../findings/finding.ts';
+import { culpritLabel, isCulprit } from '../findings/finding.ts';
 import { isLongRunning, workloadLabel } from '../findings/workload-coverage.ts';
 import { unusedReferences } from '../guesses/guess-text.ts';
 import { inputCauses } from '../input-checks/input-causes.ts';
@@ -23,6 +24,10 @@ export interface PlannedGroup {
   /** Its own workloads, and its own Services as `namespace/name`. */
   readonly workloads: readonly Workload[];
   readonly services: readonly string[];
+  /** Its own objects in either version, as `Kind namespace/name`. */
+  readonly objects: readonly string[];
+  /** Set with `--since`. `oldCauses` are the results of the input checks for the old version. */
+  readonly change?: { readonly isUpgradeOnly: boolean; readonly oldCauses: readonly Cause[] };
   /** The objects that other groups test, as `Kind namespace/name`. */
   readonly copies: ReadonlySet<string>;
   /** The objects of all groups. */
@@ -97,6 +102,7 @@ function planGroup(
     name: named.map(({ manifest }) => workloadId(manifest.object)).toSorted(compareStrings)[0]!,
     workloads,
     services: servicesAmong(group.own),
+    objects: group.own.map(culpritLabel),
     copies: new Set(
       [...group.copies, ...group.unserved].map((one) => `${one.kind} ${one.namespace}/${one.name}`),
     ),

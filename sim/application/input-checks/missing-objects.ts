@@ -108,7 +108,7 @@ function unplaceable(from: Manifest, what: string): Cause {
   };
 }
 
-function referencesOf(from: Manifest, all: readonly Manifest[]): readonly Reference[] {
+export function referencesOf(from: Manifest, all: readonly Manifest[]): readonly Reference[] {
   const { object, resource } = from;
   const pod = podTemplateOf(from)?.['spec'];
   const namespace = namespaceOf(from);
@@ -141,7 +141,7 @@ function referencesOf(from: Manifest, all: readonly Manifest[]): readonly Refere
 }
 
 /** Reports whether a role of the same release lets the application create the object itself. */
-function mayCreate({ from, kind, namespace }: Reference, all: readonly Manifest[]): boolean {
+export function mayCreate({ from, kind, namespace }: Reference, all: readonly Manifest[]): boolean {
   const allows = (role: Manifest): boolean =>
     roleAllows(role, 'create', `${kind.toLowerCase()}s`) &&
     (namespaceOf(role) ?? namespace) === namespace &&

@@ -2,6 +2,7 @@
 
 import { groupedBy } from '../../../src/base/lists.ts';
 import { entryOf, type CauseName } from '../../cluster/causes/table.ts';
+import type { Culprit } from '../../cluster/service-report.ts';
 import { releaseKeyOf } from '../../manifests/manifest.ts';
 import type {
   ObjectName,
@@ -12,7 +13,8 @@ import type {
 import { culpritLabel, findingId, type Finding } from '../findings/finding.ts';
 import { isMisspelling } from '../guesses/similar-names.ts';
 
-type Entry = Omit<ReaderFinding, 'cause'> & { readonly cause: CauseName };
+export type StaticEntry = Omit<ReaderFinding, 'cause' | 'namespace'> &
+  Culprit & { readonly cause: CauseName };
 
 const messagesShownMax = 5;
 
@@ -27,7 +29,11 @@ export function readerFindings(
     .map((one) =>
       missingEntry(one, (old && regressionOf(one, current, old)) ?? misspellingOf(one, current), isComplete),
     );
-  const byId = groupedBy([...current.findings, ...missing], (one) => findingId(one.cause, one));
+  return staticFindings([...current.findings, ...missing]);
+}
+
+export function staticFindings(all: readonly StaticEntry[]): readonly Finding[] {
+  const byId = groupedBy(all, (one) => findingId(one.cause, one));
   return [...byId].map(([id, entries]) => {
     const { cause, kind, namespace, name, location, remedy } = entries[0]!;
     const [, file, line] = /^(.+):(\d+)$/s.exec(location) ?? [];
@@ -39,7 +45,7 @@ export function readerFindings(
       severity: entryOf(cause).severity,
       basis: 'static',
       message: `${messages.join('; ')}${more > 0 ? `; and ${more} more` : ''}`,
-      culprit: { kind, namespace, name },
+      culprit: { kind, ...(namespace !== undefined && { namespace }), name },
       ...(file !== undefined && { file, line: Number(line) }),
       objects: [culpritLabel({ kind, namespace, name })],
       services: [],
@@ -86,7 +92,11 @@ function misspellingOf({ from, ...wanted }: ReleaseReference, report: ReaderRepo
   return meant && `${labelOf(meant)} is similar`;
 }
 
-function missingEntry(reference: ReleaseReference, evidence: string | undefined, isComplete: boolean): Entry {
+function missingEntry(
+  reference: ReleaseReference,
+  evidence: string | undefined,
+  isComplete: boolean,
+): StaticEntry {
   const { from } = reference;
   const message = `${from.kind} ${from.name} needs ${labelOf(reference)}, which the input does not have`;
   if (evidence === undefined && !isComplete)

@@ -2,13 +2,22 @@
 
 import { Semaphore } from '../../../src/base/semaphore.ts';
 import { invocation, quoteArgument } from '../../../src/host/command-line.ts';
+import { subjectOf } from '../../checks/operations/damage.ts';
 import { workloadId } from '../../cluster/containers/behaviour.ts';
 import { titleOf } from '../../manifests/manifest.ts';
-import { idleFaults, isOfCopy, workloadGap } from '../findings/workload-coverage.ts';
+import {
+  inheritedResults,
+  isGuessedFailure,
+  seedsToCompare,
+  withExisting,
+  withRegressions,
+} from '../change/new-findings.ts';
+import { withoutUpgrade } from '../change/plan-change.ts';
+import { idleFaults, isOfCopy, workloadGap, workloadLabel } from '../findings/workload-coverage.ts';
 import { mergeFindings } from '../findings/run-findings.ts';
 import { mergeReports, type GroupReport } from '../groups/merge-reports.ts';
 import type { PlannedGroup } from '../groups/plan-groups.ts';
-import type { TestPlan } from '../plan-application.ts';
+import { planApplication, type TestPlan } from '../plan-application.ts';
 import { withSafeAdvice } from '../remedies/advice.ts';
 import type { Change } from '../remedies/draft.ts';
 import { mergeChanges } from '../remedies/merge-changes.ts';
@@ -25,7 +34,7 @@ import {
   type RunReport,
   type TestReport,
 } from '../test-report.ts';
-import { defaultSeeds } from '../trials.ts';
+import { defaultSeeds, upgradeSeed } from '../trials.ts';
 import { ApplicationRunner } from './application-runner.ts';
 import type { TestCache } from './test-cache.ts';
 import { seedCount, seedsIn, type Seeds } from '../../runner/seeds.ts';
@@ -130,20 +139,71 @@ class GroupTest {
 
   async run(): Promise<GroupReport & TestResult> {
     const group = this.#group;
-    const { seeds, failFast, verify, progress } = this.#options;
+    const { failFast, verify, progress } = this.#options;
     if (!group.plan.ok) return this.#skip(group.plan.error);
     if (failFast && progress.failed > 0) return this.#skip('--fail-fast ended the test');
-    const plan = group.plan.value;
-    const summary = await this.#runSeeds(
-      plan,
-      seeds ?? defaultSeeds(plan.application, idleFaults(plan)),
-      failFast,
-    );
-    const found = summary.report();
+    let plan = group.plan.value;
+    let summary = await this.#test(plan);
+    const failedStart = summary.report().problems.find(({ type }) => type === 'start');
+    // The change may repair an old version that does not start.
+    if (
+      group.change !== undefined &&
+      plan.application.previous !== undefined &&
+      failedStart?.fault === 'rollout'
+    ) {
+      plan = withoutUpgrade(plan);
+      summary = await this.#test(plan);
+    }
+    const found = withVerdict(await this.#compareWithOld(summary.report()), this.#options);
     const isVerified = verify === 'always' || (verify === 'on-failure' && found.verdict === 'failed');
     const verification = isVerified ? await this.#verify(plan, found, summary) : undefined;
     const report = withSafeAdvice(verification ? withRemedies(found, verification, plan) : found, plan);
     return { group, report, changes: verification?.changes ?? [], isCached: this.#isCached };
+  }
+
+  #test(plan: TestPlan): Promise<TestSummary> {
+    const { change } = this.#group;
+    const { seeds, failFast } = this.#options;
+    const planned =
+      change?.isUpgradeOnly === true
+        ? [upgradeSeed(plan.application)]
+        : defaultSeeds(plan.application, idleFaults(plan));
+    // An error that the old version has too must not end the runs.
+    return this.#runSeeds(plan, seeds ?? planned, failFast && change === undefined);
+  }
+
+  /** Runs the old version only while a result may still be new. */
+  async #compareWithOld(found: TestReport): Promise<TestReport> {
+    const {
+      change,
+      options: { from, ...options },
+    } = this.#group;
+    if (from === undefined || (change === undefined && !found.findings.some(isGuessedFailure))) return found;
+    const planned = planApplication(from.manifests, from.objects, {
+      ...options,
+      inputCauses: change?.oldCauses ?? [],
+    });
+    if (!planned.ok) return found;
+    const plan = planned.value;
+    const workloads = plan.workloads.filter((one) => this.#group.objects.includes(workloadLabel(one)));
+    const summary = new TestSummary(plan, () => '', this.#options, { ...this.#group, workloads });
+    const given = change?.isUpgradeOnly === true ? withExisting(found, inheritedResults(found)) : found;
+    const all = [...seedsIn(this.#options.seeds ?? defaultSeeds(plan.application, idleFaults(plan)))];
+    for (;;) {
+      const old = summary.report();
+      const isDone = summary.hasFailedToStart || all.every((seed) => summary.runs.has(seed));
+      // Until all its runs have ended, the old version has gaps that they may close.
+      const report = withExisting(given, {
+        ...old,
+        untested: old.untested.filter(({ id }) => isDone || id === undefined),
+      });
+      const seed = seedsToCompare(report, all).find((one) => !summary.runs.has(one));
+      if (seed === undefined || summary.hasFailedToStart || old.drydockViolations.length > 0) {
+        const objects = new Set(from.manifests.flatMap((one) => subjectOf(one).objects));
+        return withRegressions(change === undefined ? found : report, old, objects);
+      }
+      await this.#runSeeds(plan, [seed], false, summary);
+    }
   }
 
   #skip(reason: string): GroupReport & TestResult {
@@ -175,8 +235,10 @@ class GroupTest {
           const next = replan(draft, plan, options);
           if (!next.ok) return undefined;
           const seeds = repeatedSeeds(plan.application, runs, patched);
-          const repeated = await this.#runSeeds(next.value, seeds, false);
-          const after = repeated.report();
+          const same = plan.application.previous === undefined ? withoutUpgrade(next.value) : next.value;
+          const repeated = await this.#runSeeds(same, seeds, false);
+          const existing = findings.filter(({ isExisting }) => isExisting);
+          const after = withExisting(repeated.report(), { findings: existing, untested: [] });
           if (after.drydockViolations.length > 0) return undefined;
           const others = findings.filter(({ seed }) => seed !== undefined && !seeds.includes(seed));
           return { findings: mergeFindings([...after.findings, ...others]), runs: repeated.runs };
@@ -185,11 +247,16 @@ class GroupTest {
     );
   }
 
-  async #runSeeds(plan: TestPlan, seeds: Seeds | readonly number[], failFast: boolean): Promise<TestSummary> {
+  async #runSeeds(
+    plan: TestPlan,
+    seeds: Seeds | readonly number[],
+    failFast: boolean,
+    earlier?: TestSummary,
+  ): Promise<TestSummary> {
     const { jobs, progress, onProgress } = this.#options;
     const source = { ...this.#source, application: plan.application };
     const replayOf = (seed: number) => `${invocation()} sim ${sourceText(source)} --seed ${seed}`;
-    const summary = new TestSummary(plan, replayOf, this.#options, this.#group);
+    const summary = earlier ?? new TestSummary(plan, replayOf, this.#options, this.#group);
     const pending = seedsIn(seeds);
     // Leaving one loop closes the generator, which ends the loops of the other jobs.
     const work = async (): Promise<void> => {

@@ -32,6 +32,7 @@ const notesShownMax: Readonly<Record<string, number>> = {
   service: 3,
   fault: 2,
   object: 3,
+  change: 50,
 };
 
 /** Formats the result of `drydock sim test` for a terminal. Without `details`, it shortens repetitions. */
@@ -48,6 +49,7 @@ export function renderTest(raw: TestReport, details = false): string {
     ).map((group, _, { length }) => causeLines(group, !details && length > fullCausesMax));
   const gaps = openGaps(report);
   const paragraphs = [
+    section('The change deletes:', report.change?.deleted ?? []),
     report.groups.length > plainGroupsMax ? overviewLines(report) : [],
     blocks(findings).flat(),
     section('Found only after patching the above:', blocks(verification?.followUps ?? []).flat()),
@@ -64,7 +66,7 @@ export function renderTest(raw: TestReport, details = false): string {
       ...section(
         'Not tested:',
         noteLines(
-          report.untested.filter((one) => !gaps.includes(one)),
+          report.untested.filter((one) => !gaps.includes(one) && (details || one.isExisting !== true)),
           details,
         ),
       ),
@@ -170,7 +172,7 @@ function noteLines(
   });
 }
 
-function summaryLines(report: TestReport): readonly string[] {
+export function summaryLines(report: TestReport): readonly string[] {
   const { groups, outcome, findings, services, workloads, cronJobs, cluster, seeds, verification, failOn } =
     report;
   const open = findings.filter(({ isAccepted }) => isAccepted !== true);
@@ -198,7 +200,27 @@ function summaryLines(report: TestReport): readonly string[] {
           `With all verified patches, the same runs have ${severitiesText(verification.remaining)}. --patch FILE writes the patches.`,
         ]
       : []),
-    `${outcomeText(outcome)}  ${parts.join('; ')}`,
+    `${outcomeText(outcome)}  ${(changeParts(report) ?? parts).join('; ')}`,
+  ];
+}
+
+function changeParts({
+  change,
+  findings,
+  untested,
+  groups,
+  seeds,
+}: TestReport): readonly string[] | undefined {
+  if (change === undefined) return undefined;
+  const existing = findings.filter(({ isExisting }) => isExisting).length;
+  const open = findings.filter(({ isAccepted }) => isAccepted !== true);
+  const accepted = findings.length - existing - open.length;
+  const objects = untested.filter(({ topic }) => topic === 'change').length;
+  return [
+    `${severitiesText(open)} since ${change.since}${accepted > 0 ? `, ${accepted} accepted` : ''}${existing > 0 ? `, ${existing} from before` : ''}`,
+    `${counted(groups.length, 'affected group')} in ${counted(seeds, 'run')}`,
+    ...(objects > 0 ? [`${counted(objects, 'changed object')} not tested`] : []),
+    `${counted(change.unchanged, 'unchanged workload')} not tested`,
   ];
 }
 

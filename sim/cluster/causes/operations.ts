@@ -52,6 +52,10 @@ export const operationCauses = {
     ...simulatedError,
     text: 'The new version of an object could not be applied, for example because it changes an immutable field.',
   },
+  'deleted-data': {
+    ...staticError,
+    text: 'The change of `--since` deletes a PersistentVolumeClaim, or the namespace or StatefulSet that owns one. Accept the finding in a baseline if that is intended.',
+  },
   'helm-hook': {
     ...simulatedError,
     field: 'metadata.annotations',

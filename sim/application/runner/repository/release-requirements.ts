@@ -22,7 +22,11 @@ export function checkRequirements(units: readonly Unit[]): void {
   for (const { deployer, documents } of units) {
     if (deployer === undefined) continue;
     const { workspace, subject, document, spec } = deployer;
-    workspace.defined.push({ ...subject, namespace: document.object.metadata.namespace });
+    workspace.defined.push({
+      ...subject,
+      namespace: document.object.metadata.namespace,
+      object: document.object,
+    });
     if (spec['kubeConfig'] !== undefined) workspace.harmless(subject, 'deploys to the one simulated cluster');
     if (spec['suspend'] === true) {
       workspace.harmless(subject, 'is tested although it is suspended');

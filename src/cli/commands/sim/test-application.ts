@@ -25,6 +25,7 @@ import { behavioursText } from '../../../../sim/application/guesses/guess-text.t
 import { workloadId } from '../../../../sim/cluster/containers/behaviour.ts';
 import type { Unsimulated } from '../../../../sim/manifests/manifest.ts';
 import { TestCache } from '../../../../sim/application/runner/test-cache.ts';
+import { withChange } from '../../../../sim/application/change/plan-change.ts';
 import { inputAssumptions, skippedObjects } from '../../../../sim/application/findings/coverage.ts';
 import { workloadGap } from '../../../../sim/application/findings/workload-coverage.ts';
 import { guessesOf, planGroups, type PlannedGroup } from '../../../../sim/application/groups/plan-groups.ts';
@@ -40,7 +41,7 @@ import { parseSeed } from './scenario-arguments.ts';
 import { argumentsText, parseCluster, parseSettings, writeOutput, type TestOptions } from './test-options.ts';
 import { loadBaseline, prepareOutputs, writeBehaviours, writeOutputs } from './test-outputs.ts';
 import { groupProgress } from './test-progress.ts';
-import { helmTimeoutMillis } from '../../../../sim/manifests/helm.ts';
+import { loadVersions } from './test-versions.ts';
 
 const placementNotice =
   'The scheduler is replaced, so no run tests the worst placement that the manifests allow';
@@ -104,32 +105,12 @@ function loadInput(
   isExport: boolean,
 ) {
   const [settings, cluster] = [parseSettings(options), parseCluster(options)];
-  const load = (version: ApplicationInput) => {
-    const upgrade = version === input && options.from !== undefined;
-    const rendering = { ...options, upgrade };
-    const loaded = version.load(rendering, {
-      hasStandIns: true,
-      hasDriver: true,
-      hookTimeoutMillis: helmTimeoutMillis,
-    });
-    const all = version.withNamedFiles(loaded.catalog.versions);
-    // An exported scenario outlives the copy of a pipe. An object with two Helm hooks has two manifests.
-    const isInline = isExport && version.hasCopies;
-    return {
-      ...loaded,
-      manifests: all,
-      sources: loaded.catalog.sources,
-      unapplied: [...loaded.catalog.foreign, ...loaded.catalog.experiments],
-      objects: isInline ? [...new Set(all.map(({ object }) => object))] : loaded.references,
-    };
-  };
-  const current = load(input);
+  const [current, from] = loadVersions(input, oldInput, options, isExport);
   const { catalog, notes } = current;
   const { nodes, experiments, foreign } = catalog;
   const faults = settings.faults.concat(
     options.faults === undefined && experiments.length > 0 ? 'chaos' : [],
   );
-  const from = options.from === undefined ? undefined : load(oldInput);
   // Behaviours may describe the containers of either version.
   for (const manifest of from?.manifests ?? []) catalog.record(manifest);
   const behaviours = options.behaviours === undefined ? [] : loadBehaviours(options.behaviours, catalog);
@@ -189,7 +170,8 @@ export function loadGroups(input: ApplicationInput, oldInput: ApplicationInput, 
   // The plan of the whole input explains an invalid flag, and why there is nothing to test.
   if (
     [...services, ...settings.quorums.map(({ service }) => service)].some(isUnknown) ||
-    planned.length + unsimulated.length + findings.filter((one) => one.severity === 'error').length === 0
+    (options.since === undefined &&
+      planned.length + unsimulated.length + findings.filter((one) => one.severity === 'error').length === 0)
   )
     planWhole(loaded);
   const rest = {
@@ -213,11 +195,18 @@ export function loadGroups(input: ApplicationInput, oldInput: ApplicationInput, 
     ),
     notices,
   };
-  const groups = selectGroups(all, options);
+  const whole = { groups: selectGroups(all, options), rest };
+  const changed =
+    from === undefined ? whole : withChange(whole, [current, from], options, settings.behaviours);
+  const isSelected = (label: string) => whole.groups.some(({ objects }) => objects.includes(label));
+  const selected = {
+    findings: changed.rest.findings.filter(({ objects }) => objects.some(isSelected)),
+    untested: [],
+  };
   return {
-    groups,
+    groups: changed.groups,
     isSplit: all.length + unsimulated.length > 1,
-    rest,
+    rest: { ...changed.rest, ...(isSelection && selected) },
     source,
     current,
     behaviours: settings.behaviours,
@@ -257,9 +246,11 @@ function validateScenarios(source: Extract<ScenarioSource, { type: 'application'
   if (previous !== undefined) loadScenario(source, settings.faults.indexOf('rollout') + 1);
 }
 
-function groupSource({ groups: [group], source }: ApplicationTest) {
-  if (!group!.plan.ok) throw usageError(group!.plan.error);
-  return { ...source, application: group!.plan.value.application };
+function groupSource({ groups: [group, other], source }: ApplicationTest) {
+  if (group === undefined || other !== undefined)
+    throw usageError('a scenario has one group; name one that the change affects with --group');
+  if (!group.plan.ok) throw usageError(group.plan.error);
+  return { ...source, application: group.plan.value.application };
 }
 
 function exportScenario(
@@ -270,7 +261,7 @@ function exportScenario(
 ): void {
   const { save: file, group } = options;
   const source =
-    group === undefined
+    (group ?? options.since) === undefined
       ? loadTest(input, oldInput, options, true).source
       : groupSource(loadGroups(input, oldInput, options));
   validateScenarios(source, seed);

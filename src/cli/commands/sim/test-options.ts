@@ -22,6 +22,7 @@ import { nodesMax } from '../../../../sim/application/plan-application.ts';
 export interface ScenarioFlags extends RenderOptions {
   readonly complete?: boolean;
   readonly from?: string;
+  readonly since?: string;
   readonly behaviours?: string;
   readonly service?: readonly string[];
   readonly faults?: string;
@@ -50,6 +51,7 @@ export interface TestOptions extends ScenarioFlags, ControllerFlags, ReplaceFlag
   readonly failFast?: boolean;
   readonly json?: boolean;
   readonly junit?: string;
+  readonly markdown?: string;
   readonly sarif?: string;
   readonly sarifSource?: string;
   readonly details?: boolean;
@@ -71,6 +73,7 @@ const scenarioFlags = [
   'release',
   'charts',
   'from',
+  'since',
   'behaviours',
   'service',
   'faults',
@@ -127,8 +130,9 @@ export function parseSettings(flags: ScenarioFlags): Omit<TestSettings, 'behavio
       'a DNS label such as shop',
     );
   const kinds = faults === undefined ? faultKinds.filter((kind) => kind !== 'chaos') : parseFaults(faults);
-  if (flags.from !== undefined && !kinds.includes('rollout'))
-    throw usageError('--from has no effect without a rollout; add rollout to --faults');
+  for (const flag of ['from', 'since'] as const)
+    if (flags[flag] !== undefined && !kinds.includes('rollout'))
+      throw usageError(`--${flag} has no effect without a rollout; add rollout to --faults`);
   return {
     faults: kinds,
     areFaultsExplicit: faults !== undefined,

@@ -8,6 +8,7 @@ import { baselineText, parseBaseline, type Baseline } from '../../../../sim/appl
 import { junitText } from '../../../../sim/application/junit.ts';
 import type { Change } from '../../../../sim/application/remedies/draft.ts';
 import { patchFiles, patchHeader } from '../../../../sim/application/remedies/patch-files.ts';
+import { renderMarkdown } from '../../../../sim/application/runner/application-markdown.ts';
 import { sarifText } from '../../../../sim/application/sarif.ts';
 import type { TestReport } from '../../../../sim/application/test-report.ts';
 import { printable } from '../../../base/printable.ts';
@@ -41,6 +42,7 @@ export function prepareOutputs(
     ['--write-baseline', writeBaseline],
     ['--write-behaviours', options.writeBehaviours],
     ['--junit', junit],
+    ['--markdown', options.markdown],
     ['--sarif', sarif],
     ...patchPaths.map((file) => ['--patch', file]),
   ].filter((output): output is [string, string] => output[1] !== undefined);
@@ -84,13 +86,19 @@ export function writeOutputs(
   options: TestOptions,
 ): void {
   const { junit, sarif, patch, writeBaseline } = options;
+  if (options.markdown !== undefined) writeOutput('--markdown', options.markdown, renderMarkdown(report));
   if (junit !== undefined) writeOutput('--junit', junit, junitText(report));
   if (sarif !== undefined) writeSarif(sarif, report, options.sarifSource);
   if (writeBaseline !== undefined)
     writeOutput(
       '--write-baseline',
       writeBaseline,
-      baselineText(report.findings, previousBaseline(writeBaseline), report.untested),
+      baselineText(
+        report.findings,
+        previousBaseline(writeBaseline),
+        report.untested,
+        report.change !== undefined,
+      ),
     );
   if (patch === undefined) return;
   const resources = resourcesPathOf(patch);

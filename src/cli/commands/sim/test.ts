@@ -23,6 +23,7 @@ const findingFlags = [
   'patch',
   'skipRemedies',
   'details',
+  'markdown',
   'sarif',
   'sarifSource',
 ] as const;
@@ -48,6 +49,12 @@ export function addTestCommand(sim: Command): void {
     .option(
       '--from <path>',
       'manifests of the version that is running; the rollout then tests the change from that version',
+    )
+    .addOption(
+      new Option(
+        '--since <revision>',
+        'test only what differs from this Git revision, as an upgrade from it; only new findings and gaps fail',
+      ).conflicts('from'),
     )
     .option(
       '--behaviours <file>',
@@ -160,6 +167,7 @@ export function addTestCommand(sim: Command): void {
       new Option('--skip-remedies', 'do not repeat a failed test to verify remedies').conflicts('patch'),
     )
     .option('--details', "print every finding and assumption, and each Service's availability")
+    .option('--markdown <file>', 'also write the report as Markdown, for the summary of a pull request')
     .option('--sarif <file>', 'also write the findings as SARIF 2.1.0')
     .option('--sarif-source <file>', 'file to which SARIF results for piped manifests point')
     .option('--json', 'print the report as JSON')
@@ -187,6 +195,7 @@ export function addTestCommand(sim: Command): void {
       `
 Examples:
   drydock sim test ./manifests
+  drydock sim test clusters/production --since origin/main --markdown summary.md
   drydock sim test ./chart --values prod.yaml --fail-on-gaps all --junit report.xml
   drydock sim test ./manifests --faults drain,rollout --max-outage 0s
   drydock sim test ./manifests --patch fixes.yaml
@@ -238,6 +247,7 @@ function rejectUnusedChartFlags(paths: readonly string[], options: TestOptions):
 /** The flags that only apply without `--controller`. */
 const applicationFlags = [
   'from',
+  'since',
   'service',
   'group',
   'complete',

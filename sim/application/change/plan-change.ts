@@ -1,0 +1,177 @@
+/** Decides which groups a change affects, and what it shows without a run. */
+
+import { equalJson } from '../../../src/api/formats/json.ts';
+import { ok } from '../../../src/base/result.ts';
+import type { Behaviour } from '../../cluster/containers/behaviour.ts';
+import type { Cause } from '../../cluster/service-report.ts';
+import { fieldAt } from '../../manifests/fields.ts';
+import { isGatewayObject } from '../../manifests/gateway-api.ts';
+import { deploysPods } from '../../manifests/translations.ts';
+import type { Untested } from '../findings/coverage.ts';
+import { culpritLabel, findingId } from '../findings/finding.ts';
+import type { PlannedGroup } from '../groups/plan-groups.ts';
+import { inputCauses } from '../input-checks/input-causes.ts';
+import { readerFindings, staticFindings } from '../input-checks/reader-findings.ts';
+import type { TestPlan } from '../plan-application.ts';
+import type { TestReport } from '../test-report.ts';
+import { callsOfDeletedServices, deletedData, unservedServices } from './deletions.ts';
+import {
+  compareVersions,
+  differenceOf,
+  type Comparison,
+  type Item,
+  type LoadedVersion,
+} from './inventory.ts';
+import { withExisting } from './new-findings.ts';
+import { brokenReferences } from './references.ts';
+
+const routeKinds = /^(?:Ingress|Gateway|VirtualService|HTTPProxy)$|Route(?:TCP|UDP)?$/;
+const policyKinds = /NetworkPolicy$|^(?:AuthorizationPolicy|PeerAuthentication|SecurityPolicy)$/;
+
+interface Planned {
+  readonly groups: readonly PlannedGroup[];
+  readonly rest: TestReport;
+}
+
+/** Adds the errors that the two versions show. With `since`, it also leaves out what has not changed. */
+export function withChange(
+  { groups, rest }: Planned,
+  [current, old]: readonly [LoadedVersion, LoadedVersion],
+  {
+    since,
+    namespace,
+    complete: isComplete = false,
+  }: { since?: string; namespace?: string; complete?: boolean },
+  behaviours: readonly Behaviour[],
+): Planned {
+  const change = compareVersions(current, old, namespace);
+  const broken = staticFindings([
+    ...brokenReferences(change),
+    ...unservedServices(change, current, old),
+    ...callsOfDeletedServices(change, current, behaviours),
+    ...(since === undefined ? [] : deletedData(change)),
+  ]);
+  if (since === undefined) return { groups, rest: { ...rest, findings: [...broken, ...rest.findings] } };
+  const changed = changedGroups(
+    groups,
+    change,
+    inputCauses(old.manifests, { foreign: old.unapplied, isComplete }),
+  );
+  const { findings, untested } = withExisting(rest, {
+    findings: readerFindings(old.report, undefined, isComplete),
+    untested: old.unsimulated.map((one) => ({
+      id: findingId('untested', one),
+      topic: 'workload',
+      text: '',
+      isGap: true,
+    })),
+  });
+  const gaps = untested.filter(({ isGap, isExisting }) => isGap && isExisting !== true);
+  const all = [...gaps, ...untestedChanges(change).filter(({ id }) => !gaps.some((one) => one.id === id))];
+  const unread = rest.coverage.untested.filter((name) => all.some(({ id }) => id === `untested/${name}`));
+  const unchanged =
+    countWorkloads(groups) - countWorkloads(changed) + rest.coverage.untested.length - unread.length;
+  return {
+    groups: changed,
+    rest: {
+      ...rest,
+      change: { since, deleted: deletedLabels(change), unchanged },
+      findings: [...broken, ...findings],
+      untested: all,
+      coverage: { ...rest.coverage, untested: unread },
+      assumptions: rest.assumptions.filter(
+        ({ topic, text }) => topic === 'input' && !old.notices.includes(text.slice(0, -1)),
+      ),
+    },
+  };
+}
+
+function countWorkloads(groups: readonly PlannedGroup[]): number {
+  return groups.flatMap(({ workloads }) => workloads).length;
+}
+
+function deletedLabels({ deleted }: Comparison): readonly string[] {
+  return deleted
+    .filter(
+      ({ kind, object }) =>
+        deploysPods(object) || routeKinds.test(kind) || /^(?:Service|PersistentVolumeClaim)$/.test(kind),
+    )
+    .map(culpritLabel);
+}
+
+function isUnderstood({ manifest, object, isRendered }: Item): boolean {
+  return manifest === undefined
+    ? isRendered === true
+    : manifest.resource.isCustom !== true || isGatewayObject(object);
+}
+
+/** `oldCauses` are the results of the input checks for the old version. */
+function changedGroups(
+  groups: readonly PlannedGroup[],
+  { now, before }: Comparison,
+  oldCauses: readonly Cause[],
+): readonly PlannedGroup[] {
+  const differences = new Map(
+    [...new Map([...before, ...now])]
+      .filter(([, item]) => isUnderstood(item))
+      .map(([label]) => [label, differenceOf(now.get(label), before.get(label))]),
+  );
+  const known = new Set(oldCauses.map(causeKey));
+  return groups.flatMap((group) => {
+    const own = group.objects.filter((label) => (differences.get(label) ?? 'none') !== 'none');
+    // A deleted object belongs to the closest group, whose resilience only a budget or an autoscaler affects.
+    const isAltered = own.some(
+      (label) =>
+        differences.get(label) === 'other' &&
+        (now.has(label) || /^(?:PodDisruptionBudget|HorizontalPodAutoscaler) /.test(label)),
+    );
+    const isAffected =
+      own.length > 0 ||
+      [...group.copies].some(
+        (label) => /^(?:Service|NetworkPolicy) /.test(label) && differences.get(label) === 'other',
+      ) ||
+      group.options.inputCauses?.some((one) => !known.has(causeKey(one))) === true;
+    if (!isAffected) return [];
+    const isNew = !group.objects.some((label) => before.has(label) && deploysPods(before.get(label)!.object));
+    const plan = isNew && group.plan.ok ? ok(withoutUpgrade(group.plan.value)) : group.plan;
+    return { ...group, plan, change: { isUpgradeOnly: !isAltered, oldCauses } };
+  });
+}
+
+export function withoutUpgrade(plan: TestPlan): TestPlan {
+  const { previous: _, ...application } = plan.application;
+  return { ...plan, application };
+}
+
+function causeKey({ reason, culprit, severity }: Cause): string {
+  return `${findingId(reason, culprit)} ${severity}`;
+}
+
+/** A gap is major if the object can cut off traffic that the old version served. */
+function untestedChanges({ now, before, deleted }: Comparison): readonly Untested[] {
+  const namespaces = new Set([undefined, ...[...before.values()].map(({ namespace }) => namespace)]);
+  return [...now.values(), ...deleted].flatMap((item) => {
+    const label = culpritLabel(item);
+    const [current, old] = [now.get(label), before.get(label)];
+    if (isUnderstood(item) || differenceOf(current, old) === 'none') return [];
+    const verb = old === undefined ? 'adds' : current === undefined ? 'deletes' : 'modifies';
+    const remains =
+      current !== undefined || [...now.values()].some((one) => one.namespace === item.namespace);
+    const isMajor =
+      !equalJson(rulesOf(current), rulesOf(old)) &&
+      (policyKinds.test(item.kind)
+        ? remains && namespaces.has(item.namespace)
+        : routeKinds.test(item.kind) && verb === 'modifies');
+    return {
+      topic: 'change',
+      id: findingId('untested', item),
+      ...(!isMajor && { isMinor: true as const }),
+      text: `The change ${verb} ${label}${item.location && ` (${item.location})`}, whose effect is not simulated.`,
+      isGap: true,
+    };
+  });
+}
+
+function rulesOf(item: Item | undefined): unknown {
+  return fieldAt(item?.object, 'spec') ?? fieldAt(item?.object, 'specs');
+}

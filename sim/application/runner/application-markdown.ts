@@ -1,0 +1,41 @@
+import { stripVTControlCharacters } from 'node:util';
+
+import { markdownText } from '../../../src/base/printable.ts';
+import { openGaps, type TestReport } from '../test-report.ts';
+import { drydockViolationLines, findingLines, headingText } from '../test-text.ts';
+import { summaryLines } from './application-text.ts';
+
+/** GitHub rejects a summary of more than 1 MiB. */
+const itemsMax = 100;
+
+/** Formats a report for the summary of a pull request. */
+export function renderMarkdown(report: TestReport): string {
+  const { outcome, change, findings, untested, drydockViolations } = report;
+  const found = (level: string) =>
+    findings
+      .filter(({ severity, isAccepted }) => severity === level && isAccepted !== true)
+      .map((one) => [headingText(one), ...findingLines(one)]);
+  const gaps = openGaps(report);
+  const others = untested.filter((one) => one.isGap && one.isAccepted !== true && !gaps.includes(one));
+  return [
+    `## drydock sim test: ${outcome}\n`,
+    ...section('The change deletes', change?.deleted ?? []),
+    ...section('Errors', [...found('error'), ...drydockViolations.map(drydockViolationLines)]),
+    ...section(
+      'Incomplete',
+      gaps.map(({ text }) => text),
+    ),
+    ...section('Warnings', found('warning')),
+    ...section(
+      'Not tested',
+      others.map(({ text }) => text),
+    ),
+    ...summaryLines(report).map((line) => `${markdownText(stripVTControlCharacters(line))}\n`),
+  ].join('\n');
+}
+
+function section(title: string, items: readonly (string | readonly string[])[]): readonly string[] {
+  const lines = items.slice(0, itemsMax).map((item) => `- ${[item].flat().map(markdownText).join('\n  - ')}`);
+  if (items.length > itemsMax) lines.push(`- ${items.length - itemsMax} more with --json`);
+  return items.length === 0 ? [] : [`### ${title}\n`, ...lines, ''];
+}

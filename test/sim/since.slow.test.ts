@@ -1,0 +1,174 @@
+import { execFileSync } from 'node:child_process';
+import { existsSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { beforeEach, expect, it } from 'vitest';
+
+import { renderMarkdown } from '../../sim/application/runner/application-markdown.ts';
+import { runApplicationTest } from '../../sim/application/runner/application-test.ts';
+import { renderTest } from '../../sim/application/runner/application-text.ts';
+import { loadGroups } from '../../src/cli/commands/sim/test-application.ts';
+import { fileWith, load } from './outage-examples.ts';
+import { object, podSpec } from './repository-files.ts';
+
+const env = [{ name: 'TOKEN', valueFrom: { secretKeyRef: { name: 'keys', key: 'token' } } }];
+const web = (container = {}) =>
+  object('apps/v1', 'Deployment', 'web', {
+    spec: podSpec({ env, ports: [{ containerPort: 80 }], ...container }),
+  });
+const service = (targetPort = 80, name = 'web') =>
+  object('v1', 'Service', name, { spec: { selector: { app: 'web' }, ports: [{ port: 80, targetPort }] } });
+const sealed = (key = 'token') =>
+  object('bitnami.com/v1alpha1', 'SealedSecret', 'keys', { spec: { encryptedData: { [key]: 'AA==' } } });
+const external = (spec) => object('external-secrets.io/v1', 'ExternalSecret', 'keys', { spec });
+const claim = (annotations) =>
+  object(
+    'v1',
+    'PersistentVolumeClaim',
+    'data',
+    { spec: { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } } },
+    annotations,
+  );
+const release = (version, values = {}) =>
+  object('helm.toolkit.fluxcd.io/v2', 'HelmRelease', 'db', {
+    spec: {
+      interval: '1m',
+      values,
+      chart: { spec: { chart: 'db', version, sourceRef: { kind: 'HelmRepository', name: 'charts' } } },
+    },
+  });
+const policy = object('cilium.io/v2', 'CiliumNetworkPolicy', 'deny', { spec: { ingress: [{}] } });
+const base = { web: web(), service: service(), secret: sealed() };
+
+const git = (...words) =>
+  execFileSync('git', ['-c', 'user.name=test', '-c', 'user.email=test@example.com', ...words], {
+    stdio: 'pipe',
+  });
+const listOf = (changes) => Object.values({ ...base, ...changes }).filter(Boolean);
+const write = (changes) =>
+  writeFileSync(
+    'app.yaml',
+    listOf(changes)
+      .map((one) => JSON.stringify(one))
+      .join('\n---\n'),
+  );
+const plan = (flags = { since: 'HEAD' }) =>
+  load('app.yaml', { faults: 'rollout', nodes: '1', zones: '1', ...flags }, loadGroups);
+const run = async (test) =>
+  (await runApplicationTest(test, { baseline: [], jobs: 1, verify: 'never', onProgress() {} })).report;
+const errorsOf = ({ findings }) =>
+  findings.filter((one) => one.severity === 'error' && !one.isAccepted).map(({ id }) => id);
+
+function commit() {
+  git('add', '.');
+  git('commit', '-m', 'old');
+}
+
+function change(before, after) {
+  write(before);
+  commit();
+  write({ ...before, ...after });
+  return plan();
+}
+
+beforeEach(() => {
+  const [previous, root] = [process.cwd(), mkdtempSync(join(tmpdir(), 'since-'))];
+  process.chdir(root);
+  git('init');
+  return () => {
+    process.chdir(previous);
+    rmSync(root, { recursive: true });
+  };
+});
+
+const missing = ['missing-reference/Deployment/default/web'];
+it.each([
+  ['a deleted Secret', {}, { secret: null }, missing],
+  ['a renamed key', {}, { secret: sealed('other') }, missing],
+  ['a key that is not fetched', {}, { secret: external({ data: [{ secretKey: 'other' }] }) }, missing],
+  ['unknown keys', {}, { secret: external({ dataFrom: [{}] }) }, []],
+  ['a Secret that an operator takes over', {}, { secret: object('example.com/v1', 'Vaulted', 'keys') }, []],
+  [
+    'a redirected reference',
+    {},
+    { web: web({ env: [], envFrom: [{ secretRef: { name: 'vault' } }] }) },
+    missing,
+  ],
+  ['a Secret that was always elsewhere', { secret: null }, { web: web({ args: ['a'] }) }, []],
+  [
+    'a Service without pods',
+    { other: object('v1', 'Pod', 'other', { spec: podSpec().template.spec }) },
+    { web: null },
+    ['no-pods/Service/default/web'],
+  ],
+  ['a removed application', {}, { web: null, service: null }, []],
+  [
+    'a Secret in Helm values',
+    { web: null, db: release('1.0.0', { existingSecret: 'keys' }) },
+    { secret: null },
+    ['missing-reference/HelmRelease/default/db'],
+  ],
+])('checks %s, with --since and --from', async (_, before, after, errors) => {
+  expect(errorsOf((await change(before, after)).rest)).toEqual(errors);
+  if (errors.length > 0)
+    expect(errorsOf((await plan({ from: fileWith(listOf(before)) })).rest)).toEqual(errors);
+});
+
+it('starts with deletions, and fails for a claim unless it is kept', async () => {
+  const report = await run(await change({ claim: claim() }, { claim: null, web: null, service: null }));
+  expect(errorsOf(report)).toEqual(['deleted-data/PersistentVolumeClaim/default/data']);
+  expect(renderTest(report)).toMatch(/^The change deletes:\n {2}PersistentVolumeClaim default\/data\n/);
+  expect(renderMarkdown(report)).toMatch(/- Deployment default\/web\n\n### Errors\n\n- deleted-data/);
+  const kept = await change({ claim: claim({ 'helm.sh/resource-policy': 'keep' }) }, { claim: null });
+  expect(errorsOf(kept.rest)).toEqual([]);
+});
+
+it.each([
+  ['passed', 'modifies HelmRelease default/db', { db: release('2.0.0') }],
+  ['incomplete', 'adds CiliumNetworkPolicy default/deny', { policy }],
+])('is %s without a run if the change %s', async (outcome, text, after) => {
+  const report = await run(await change({ db: release('1.0.0') }, after));
+  expect(report).toMatchObject({ outcome, seeds: 0 });
+  expect(renderTest(report)).toContain(text);
+});
+
+it.each([
+  [1, { image: 'web:2' }],
+  [2, { args: ['--verbose'] }],
+])('accepts old errors in %i runs for %j', async (seeds, container) => {
+  const report = await run(await change({}, { web: web(container) }));
+  expect(report).toMatchObject({ outcome: 'passed', seeds });
+  expect(report.findings[0]).toMatchObject({ severity: 'error', isExisting: true });
+});
+
+it('fails for a port that answered before', async () => {
+  expect(errorsOf(await run(await change({}, { service: service(81) })))).toContain(
+    'target-port/Service/default/web',
+  );
+});
+
+it('tests the repair of a version that does not start', async () => {
+  const report = await run(await change({ secret: object('v1', 'Secret', 'keys') }, { secret: sealed() }));
+  expect(report.coverage.tested).toEqual(['Deployment/default/web']);
+});
+
+it('runs no filter of the old revision, and follows no link out of it', async () => {
+  symlinkSync(fileWith([claim()]), 'app.yaml');
+  writeFileSync('.gitattributes', '* filter=mark');
+  commit();
+  git('config', 'filter.mark.smudge', `touch ${process.cwd()}/ran`);
+  rmSync('app.yaml');
+  write({});
+  expect((await plan()).rest.change.deleted).toEqual([]);
+  expect(existsSync('ran')).toBe(false);
+});
+
+it('prints a command that fetches the revision into a shallow clone', async () => {
+  await change({}, {});
+  git('branch', 'target');
+  git('clone', '--depth=1', `file://${process.cwd()}`, 'clone');
+  process.chdir('clone');
+  const { message } = await plan({ since: 'origin/target' }).catch((error) => error);
+  git(.../`git (.*)`/.exec(message)[1].split(' '));
+  expect((await plan({ since: 'origin/target' })).groups).toEqual([]);
+});
