@@ -4,6 +4,7 @@ import { newestVersions } from './dumps/items.ts';
 import type { Unsimulated } from './manifest.ts';
 import { repeatedKey, type Notices } from './notices.ts';
 import { dropUnknownFields, parseDump, valuesIn } from './read-dump.ts';
+import { whyUnreadable } from './reader-report.ts';
 import { renderedObjects, type Rendering, type SourceObject } from './rendering.ts';
 import { UserError } from '../../src/base/user-error.ts';
 import type { ClusterDump } from './dumps/cluster-dump.ts';
@@ -63,12 +64,26 @@ export function readFiles(
   if (!contents.ok) return err(`${at}${contents.error}`);
   const objects: SourceObject[] = [];
   let hasGaps = false;
+  let firstError: string | undefined;
   for (const [file, content] of contents.value) {
     if (typeof content === 'string') {
       const parsed = parseLocatedManifests(content, shown(file), (where) => notices.add(repeatedKey(where)));
       const found = parsed.ok ? parsed.value : parseDump(content, shown(file));
-      if (!parsed.ok && found === undefined) return err(`${parsed.error}${remedyFor(file, content)}`);
-      objects.push(...found!);
+      objects.push(...(found ?? []));
+      if (parsed.ok || found !== undefined) continue;
+      const [name, unreadable] = [shown(file).replace(/^\.\//, ''), whyUnreadable(content)];
+      const reason = unreadable ?? `${parsed.error}${remedyFor(file, content)}`;
+      firstError ??= unreadable === undefined ? reason : `${name}: ${reason}`;
+      if (options.follows !== true) return err(firstError);
+      onUnsimulated({
+        kind: 'File',
+        namespace: 'default',
+        name,
+        location: `${name}:1`,
+        reason,
+        deploysPods: false,
+      });
+      hasGaps ||= unreadable !== undefined;
       continue;
     }
     for (const text of content.notices) notices.add(shown(text));
@@ -84,7 +99,8 @@ export function readFiles(
   for (const object of objects) dropUnknownFields(object, (text) => notices.add(text));
   if (objects.length > 0 || hasGaps) return ok(newestVersions(objects));
   return err(
-    `${at}${shown(path)} contains no objects; put one Kubernetes object in each of its YAML documents`,
+    firstError ??
+      `${at}${shown(path)} contains no objects; put one Kubernetes object in each of its YAML documents`,
   );
 }
 

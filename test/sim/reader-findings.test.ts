@@ -27,7 +27,11 @@ it('assumes a namespace, unless the input is complete or the change deletes it',
 });
 
 it('has a finding for a misspelled field, and a minor gap for an unknown one', () => {
-  const { found, catalog } = deploy({ syncPolcy: {}, newer: true });
+  const { found, catalog } = deploy({
+    syncPolcy: {},
+    newer: true,
+    syncPolicy: { managedNamespaceMetadata: {} },
+  });
   expect(found['invalid-object/Application/default/shop']).toContain('spec.syncPolcy');
   expect(catalog.unsimulated).toMatchObject([{ name: 'shop/spec.newer', isMinor: true }]);
   expect(classifyGaps([{ id: 'a', isMinor: true }])).toEqual({ hasGap: true, hasMajorGap: false });
@@ -49,13 +53,14 @@ it('requires the Services of a Rollout', () => {
   expect([...missingObjects(manifests, [], true)]).toMatchObject([{ reason: 'missing-reference' }]);
 });
 
-it.each([['cluster/helmfile.yaml.gotmpl', 'releases: []', 'helmfile template']])(
-  'has a gap for %s, and reads the other files',
-  (file, text, reason) => {
-    const { names, gaps } = loadFrom(repository({ [file]: text, 'cluster/a.yaml': settings('a') }));
-    expect([names, gaps]).toEqual([['/a'], { [file]: expect.stringContaining(reason) }]);
-  },
-);
+it.each([
+  ['cluster/helmfile.yaml.gotmpl', 'releases: []', 'helmfile template'],
+  ['cluster/secret.yaml', '\0GITCRYPT\0x', 'encrypted'],
+  ['cluster/broken.yaml', 'kind: [', 'broken.yaml:'],
+])('has a gap for %s, and reads the other files', (file, text, reason) => {
+  const { names, gaps } = loadFrom(repository({ [file]: text, 'cluster/a.yaml': settings('a') }));
+  expect([names, gaps]).toEqual([['/a'], { [file]: expect.stringContaining(reason) }]);
+});
 
 it.each([
   ['https://example.com/v1.2.0-rc.1/app-1.2.0.yaml', 'https://example.com/*/app-*.yaml'],

@@ -311,11 +311,7 @@ describe('a repository', requires('helm', 'kubectl'), () => {
       }),
     );
     expect(manifests.map((one) => one.object.data)).toEqual([{ a: 'patched' }]);
-    expect(Object.keys(gaps)).toEqual([
-      'cluster/secret.yaml',
-      'http://127.0.0.1:1/*/all.yaml',
-      'cluster/patches',
-    ]);
+    expect(Object.keys(gaps)).toEqual(['cluster/secret.yaml', 'http://127.0.0.1:1/*/all.yaml', 'cluster']);
   });
 
   it("has Argo CD's patterns of values files, and its template functions", () => {

@@ -54,8 +54,12 @@ export function kustomize(
   } catch (error) {
     const hasGaps = workspace.unsimulated.slice(gapCount).some(({ isMinor }) => isMinor !== true);
     if (!hasGaps || !/no matches for|no resource matches/.test(String(error))) throw error;
-    const reason = 'a patch matches no object that could be rendered';
-    workspace.minorGap(workspace.subjectAt('Directory', directory), 'patches', reason);
+    const subject = workspace.subjectAt('Patch', directory);
+    workspace.gap(
+      subject,
+      'it matches no object that could be rendered; check that it is for one of a gap',
+      false,
+    );
     return new Build(workspace, directory).run({ ...options, hasGaps });
   }
 }

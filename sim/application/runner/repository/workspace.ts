@@ -31,6 +31,9 @@ import { Checkout, entriesBelow } from './checkout.ts';
 import { SetupError, Tools } from './tools.ts';
 
 const reasonLengthMax = 1000;
+/** Fields of the deployers that are not followed, but do not change the objects of a release that renders. */
+const harmlessField =
+  /^(?:ignore(?:Missing(?:Components|ValuesFiles))?|managedNamespaceMetadata|forceCommon\w+)$/;
 
 export const toolFiles = {
   helm: ['Chart.yaml'],
@@ -192,13 +195,15 @@ export class Workspace {
     this.notes.push({ type, object: `${kind} ${name}`, location, text });
   }
 
-  /** A field that is not among the words of `known` is either misspelled or a gap. */
+  /** A field that is not among the words of `known` is harmless, misspelled or a gap. */
   checkFields(subject: Release, prefix: string, fields: unknown, known: string): void {
     const words = known.split(/\s+/);
     for (const key of Object.keys(mapOf(fields)).filter((one) => !words.includes(one))) {
       // kustomize ignores the case of a chart's fields.
       const meant = subject.kind === 'Chart' ? undefined : nearest(key, words, key.length < 8 ? 1 : 2);
-      if (meant === undefined) this.minorGap(subject, prefix + key, 'drydock does not follow this field');
+      if (harmlessField.test(key)) this.harmless(subject, `is tested without ${prefix}${key}`, 'adapted');
+      else if (meant === undefined)
+        this.minorGap(subject, prefix + key, 'drydock does not follow this field');
       else this.reject(subject, `there is no field ${prefix}${key}`, `write ${meant}`, 'invalid-object');
     }
   }
