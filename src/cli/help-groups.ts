@@ -42,7 +42,7 @@ const leadingGroups: Readonly<Record<string, Groups>> = {
   },
   'sim test': {
     'Common options': 'faults service max-outage patch details controller',
-    'Manifests and charts': 'namespace values set release from behaviours write-behaviours',
+    'Manifests and charts': 'namespace values set release kube-version from behaviours write-behaviours',
     'Conditions for passing':
       'min-availability max-lost-requests max-downtime quorum wait fail-on fail-on-gaps baseline write-baseline',
     'Simulated cluster':

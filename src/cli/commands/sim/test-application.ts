@@ -163,7 +163,10 @@ export function loadGroups(input: ApplicationInput, oldInput: ApplicationInput, 
   const all = planGroups(from === undefined ? [current] : [current, from], planOptions, options.namespace);
   const isSelection = options.group !== undefined || services.length > 0;
   const unsimulated = isSelection ? [] : current.unsimulated;
-  const findings = isSelection ? [] : readerFindings(current.report, from?.report, planOptions.isComplete);
+  // An invalid object belongs to no group, so it may concern the selected ones.
+  const findings = readerFindings(current.report, from?.report, planOptions.isComplete).filter(
+    ({ cause }) => !isSelection || cause === 'invalid-object',
+  );
   const planned = all.filter(({ plan }) => plan.ok);
   const isUnknown = (name: string) =>
     !planned.some((group) => group.services.some((one) => isNamed(one, name)));
@@ -200,7 +203,9 @@ export function loadGroups(input: ApplicationInput, oldInput: ApplicationInput, 
     from === undefined ? whole : withChange(whole, [current, from], options, settings.behaviours);
   const isSelected = (label: string) => whole.groups.some(({ objects }) => objects.includes(label));
   const selected = {
-    findings: changed.rest.findings.filter(({ objects }) => objects.some(isSelected)),
+    findings: changed.rest.findings.filter(
+      ({ cause, objects }) => cause === 'invalid-object' || objects.some(isSelected),
+    ),
     untested: [],
   };
   return {

@@ -72,6 +72,7 @@ const scenarioFlags = [
   'set',
   'release',
   'charts',
+  'kubeVersion',
   'from',
   'since',
   'behaviours',

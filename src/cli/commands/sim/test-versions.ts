@@ -59,6 +59,7 @@ function loadSince(
 function loadVersion(input: ApplicationInput, options: TestOptions, isExport: boolean) {
   const loaded = input.load(options, {
     hasStandIns: true,
+    reportsInvalid: !isExport,
     hasDriver: true,
     hookTimeoutMillis: helmTimeoutMillis,
   });

@@ -43,6 +43,7 @@ export function addTestCommand(sim: Command): void {
     .option('-f, --values <file>', 'values file of the charts; can be repeated', collect)
     .option('--set <key=value>', 'value of the charts, as in Helm; can be repeated', collect)
     .option('--release <name>', 'release name of the charts (default: release)')
+    .option('--kube-version <version>', "your cluster's version, for charts (default: 1.36) and newer fields")
     .option('--charts <dir>', 'directory that has the remote charts, as archives or directories')
     .option('--pull-charts', 'let Helm download missing remote charts into the directory of --charts')
     .option('--complete', 'the input has every object that it refers to, so a missing one is an error')
