@@ -18,7 +18,7 @@ import { delimiter, isAbsolute, join, resolve } from 'node:path';
 import { UserError } from '../../src/base/user-error.ts';
 import { cacheDirectory } from '../../src/host/files/cache-directory.ts';
 import { scriptPath } from '../../src/host/program.ts';
-import { quote } from '../../src/kubelet/runtime/shell.ts';
+import { quote } from '../../src/base/shell.ts';
 
 const header = '#!/bin/sh\n# Written by `drydock envtest`.\n';
 

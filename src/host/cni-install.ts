@@ -1,7 +1,7 @@
 import { join, resolve } from 'node:path';
 
 import { podCidrProblem } from '../kubelet/network/address-block.ts';
-import { quoteAll } from '../kubelet/runtime/shell.ts';
+import { quoteAll } from '../base/shell.ts';
 import { writeFileAtomically } from './files/atomic-file.ts';
 import { UserError } from '../base/user-error.ts';
 import { packageDirectory } from './program.ts';

@@ -2,7 +2,7 @@
 
 import { basename, delimiter, dirname, relative } from 'node:path';
 
-import { quote } from '../kubelet/runtime/shell.ts';
+import { quote } from '../base/shell.ts';
 import { scriptPath } from './program.ts';
 
 /** Quotes a word for this system's shell. cmd.exe has no single quotes. */

@@ -18,7 +18,7 @@ import {
   writeFileAtomically,
 } from '../runtime/files.ts';
 import { findMountOf, readMountTable } from '../runtime/isolation/mount-table.ts';
-import { quote } from '../runtime/shell.ts';
+import { quote } from '../../base/shell.ts';
 import { VolumeError, type VolumeDirectory } from './volume.ts';
 
 /** Identifies a directory. Device numbers cannot, because they change between boots. */

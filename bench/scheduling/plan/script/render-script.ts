@@ -12,7 +12,7 @@ import { groupedBy } from '../../../../src/base/lists.ts';
 import { keyOf } from '../../../../src/client/informer.ts';
 import { usageError } from '../../../../src/host/options.ts';
 import { packageDirectory } from '../../../../src/host/program.ts';
-import { quoteAll } from '../../../../src/kubelet/runtime/shell.ts';
+import { quoteAll } from '../../../../src/base/shell.ts';
 import { listedAmounts } from '../../../../src/scheduler/state/amounts.ts';
 import type { PlanPod } from '../inventory.ts';
 import { nameOf } from '../nodes.ts';

@@ -10,7 +10,7 @@
  * - S3: No tool runs after a volume has covered the tools, because they have the host's privileges.
  */
 
-import { quote, quoteAll } from '../shell.ts';
+import { quote, quoteAll } from '../../../base/shell.ts';
 import { cgroupRoot } from './cgroups.ts';
 import { needsNodev } from './container-mounts.ts';
 import type { MountTables } from './container-mounts.ts';

@@ -1,6 +1,6 @@
 import type { ProcessSpec } from '../../../platform/processes.ts';
 import type { ExecOptions } from '../runtime.ts';
-import { inTerminal, quote } from '../shell.ts';
+import { inTerminal, quote } from '../../../base/shell.ts';
 import type { ContainerHandle } from './isolation.ts';
 import { encodeEnvironment, finalSteps, legacyToolsPath, tool } from './privileges.ts';
 import type { Privileges } from './privileges.ts';

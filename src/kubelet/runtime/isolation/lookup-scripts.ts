@@ -3,7 +3,7 @@
  * error.
  */
 
-import { quote } from '../shell.ts';
+import { quote } from '../../../base/shell.ts';
 import type { ContainerSpec } from './container-spec.ts';
 
 /** The largest valid UID. The next one is -1, with which setresuid(2) leaves a process as root. */

@@ -13,7 +13,7 @@ import type {
   ExecOptions,
   PodSandboxConfig,
 } from '../runtime.ts';
-import { inTerminal, quoteAll, signalWord } from '../shell.ts';
+import { inTerminal, quoteAll, signalWord } from '../../../base/shell.ts';
 import { boundingSet, hasCapability } from './capabilities.ts';
 import type { ContainerDriver, StartFiles } from './container-driver.ts';
 import type { ContainerSpec } from './container-spec.ts';

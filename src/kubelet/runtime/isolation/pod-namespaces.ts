@@ -5,7 +5,7 @@ import type { Platform } from '../../../platform/platform.ts';
 import { listIfExists } from '../files.ts';
 import { idsPerPod, RuntimeError } from '../runtime.ts';
 import type { PodSandboxConfig } from '../runtime.ts';
-import { quote, quoteAll } from '../shell.ts';
+import { quote, quoteAll } from '../../../base/shell.ts';
 import { runScript } from './host-access.ts';
 
 /**

@@ -9,7 +9,7 @@
 
 import { lastStepArguments } from '../seccomp/loader.ts';
 import type { SeccompFilter } from '../seccomp/loader.ts';
-import { quote, quoteAll } from '../shell.ts';
+import { quote, quoteAll } from '../../../base/shell.ts';
 
 export interface Privileges {
   /** In a user namespace there is only one user. */

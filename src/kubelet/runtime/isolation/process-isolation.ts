@@ -2,7 +2,7 @@ import type { Platform } from '../../../platform/platform.ts';
 import type { ChildProcess, DetachedProcess } from '../../../platform/processes.ts';
 import { RuntimeError } from '../runtime.ts';
 import type { ContainerConfig, ContainerStats, ExecOptions, PodSandboxConfig } from '../runtime.ts';
-import { inTerminal, signalWord } from '../shell.ts';
+import { inTerminal, signalWord } from '../../../base/shell.ts';
 import type { ContainerHandle, ContainerPlan, Isolation, PreparedContainer } from './isolation.ts';
 import { unsupportedPodFeatures } from './pod-features.ts';
 

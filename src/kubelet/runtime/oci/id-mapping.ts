@@ -6,7 +6,7 @@
 import type { ContainerSpec } from '../isolation/container-spec.ts';
 import { upperDirectories } from '../isolation/container-script.ts';
 import { idsPerPod } from '../runtime.ts';
-import { quoteAll } from '../shell.ts';
+import { quoteAll } from '../../../base/shell.ts';
 
 /**
  * Arguments: the user namespace, then a source, a target and further flags for each mount. The calls are open_tree,

@@ -9,7 +9,7 @@ import { readKernelFile, rejectNul, runScript, writeText } from '../isolation/ho
 import type { ContainerHandle } from '../isolation/isolation.ts';
 import { RuntimeError } from '../runtime.ts';
 import type { ExecOptions } from '../runtime.ts';
-import { inTerminal, signalWord } from '../shell.ts';
+import { inTerminal, signalWord } from '../../../base/shell.ts';
 import { environmentList } from './bundle-config.ts';
 import { handOverPipes } from './id-mapping.ts';
 import { containerId, runtimeCommand, supervision } from './oci-program.ts';

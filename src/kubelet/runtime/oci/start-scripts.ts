@@ -18,7 +18,7 @@ import { hasBidirectionalVolume } from '../isolation/container-spec.ts';
 import type { ContainerSpec } from '../isolation/container-spec.ts';
 import { readKernelFile } from '../isolation/host-access.ts';
 import { findUserScript } from '../isolation/lookup-scripts.ts';
-import { quote, quoteAll } from '../shell.ts';
+import { quote, quoteAll } from '../../../base/shell.ts';
 import { containerId, isAddOnRuntime, runtimeCommand } from './oci-program.ts';
 import type { OciContainer } from './oci-program.ts';
 
