@@ -78,6 +78,8 @@ interface ChangeSummary {
   readonly deleted: readonly string[];
   /** The number of workloads that were not tested, because the change does not affect them. */
   readonly unchanged: number;
+  /** The number of releases and custom resources whose workloads are unknown, and so may have changed. */
+  readonly unsimulated: number;
 }
 
 /** The result of `drydock sim test`. It does not depend on the order in which runs finish. */

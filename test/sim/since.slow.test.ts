@@ -16,8 +16,8 @@ const web = (container = {}) =>
   object('apps/v1', 'Deployment', 'web', {
     spec: podSpec({ env, ports: [{ containerPort: 80 }], ...container }),
   });
-const service = (targetPort = 80, name = 'web') =>
-  object('v1', 'Service', name, { spec: { selector: { app: 'web' }, ports: [{ port: 80, targetPort }] } });
+const service = (targetPort = 80) =>
+  object('v1', 'Service', 'web', { spec: { selector: { app: 'web' }, ports: [{ port: 80, targetPort }] } });
 const sealed = (key = 'token') =>
   object('bitnami.com/v1alpha1', 'SealedSecret', 'keys', { spec: { encryptedData: { [key]: 'AA==' } } });
 const external = (spec) => object('external-secrets.io/v1', 'ExternalSecret', 'keys', { spec });
@@ -112,6 +112,14 @@ it.each([
   expect(errorsOf((await change(before, after)).rest)).toEqual(errors);
   if (errors.length > 0)
     expect(errorsOf((await plan({ from: fileWith(listOf(before)) })).rest)).toEqual(errors);
+});
+
+it('fails for the first Secret that the input lacks, and for the address of a deleted Service', async () => {
+  const added = await change({}, { web: web({ envFrom: [{ secretRef: { name: 'vault' } }] }) });
+  expect(errorsOf(added.rest)).toEqual(missing);
+  const api = object('v1', 'Service', 'api', { spec: { selector: { app: 'api' }, ports: [{ port: 80 }] } });
+  const caller = web({ env: [{ name: 'API_URL', value: 'http://api:80' }] });
+  expect(errorsOf((await change({ api, web: caller }, { api: null })).rest)).toEqual(missing);
 });
 
 it('starts with deletions, and fails for a claim unless it is kept', async () => {

@@ -56,6 +56,8 @@ export function compareVersions(
   return { now, before, deleted };
 }
 
+const noKeys = { stringData: {} };
+
 function inventoryOf(version: LoadedVersion, namespace: string): Inventory {
   const { manifests, sources, unapplied, unsimulated, notes, report } = version;
   const unread = new Set(unsimulated.filter((one) => one.deploysPods).map(releaseKeyOf));
@@ -78,7 +80,8 @@ function inventoryOf(version: LoadedVersion, namespace: string): Inventory {
         return {
           ...subjectOf(manifest).culprit!,
           name: object.metadata.name ?? object.metadata.generateName!,
-          object: original,
+          // The keys of a translated Secret only reflect what pods read.
+          object: manifest.isStandIn === true ? { ...original, ...noKeys } : original,
           location,
           manifest,
         };

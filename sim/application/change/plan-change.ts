@@ -37,16 +37,13 @@ interface Planned {
 export function withChange(
   { groups, rest }: Planned,
   [current, old]: readonly [LoadedVersion, LoadedVersion],
-  {
-    since,
-    namespace,
-    complete: isComplete = false,
-  }: { since?: string; namespace?: string; complete?: boolean },
+  flags: { readonly since?: string; readonly namespace?: string; readonly complete?: boolean },
   behaviours: readonly Behaviour[],
 ): Planned {
+  const { since, namespace, complete: isComplete = false } = flags;
   const change = compareVersions(current, old, namespace);
   const broken = staticFindings([
-    ...brokenReferences(change),
+    ...brokenReferences(change, since !== undefined),
     ...unservedServices(change, current, old),
     ...callsOfDeletedServices(change, current, behaviours),
     ...(since === undefined ? [] : deletedData(change)),
@@ -68,17 +65,19 @@ export function withChange(
   });
   const gaps = untested.filter(({ isGap, isExisting }) => isGap && isExisting !== true);
   const all = [...gaps, ...untestedChanges(change).filter(({ id }) => !gaps.some((one) => one.id === id))];
-  const unread = rest.coverage.untested.filter((name) => all.some(({ id }) => id === `untested/${name}`));
-  const unchanged =
-    countWorkloads(groups) - countWorkloads(changed) + rest.coverage.untested.length - unread.length;
+  const unchanged = countWorkloads(groups) - countWorkloads(changed);
   return {
     groups: changed,
     rest: {
       ...rest,
-      change: { since, deleted: deletedLabels(change), unchanged },
+      change: {
+        since,
+        deleted: deletedLabels(change),
+        unchanged,
+        unsimulated: rest.coverage.untested.length,
+      },
       findings: [...broken, ...findings],
       untested: all,
-      coverage: { ...rest.coverage, untested: unread },
       assumptions: rest.assumptions.filter(
         ({ topic, text }) => topic === 'input' && !old.notices.includes(text.slice(0, -1)),
       ),
@@ -100,6 +99,8 @@ function deletedLabels({ deleted }: Comparison): readonly string[] {
 }
 
 function isUnderstood({ manifest, object, isRendered }: Item): boolean {
+  // The models of containers send no requests to the API server.
+  if (manifest?.resource.group === 'rbac.authorization.k8s.io') return false;
   return manifest === undefined
     ? isRendered === true
     : manifest.resource.isCustom !== true || isGatewayObject(object);

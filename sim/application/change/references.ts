@@ -31,11 +31,29 @@ const kindsByField = new Map(
 );
 const builtIn = /^ClusterRole (?:system:|(?:view|edit|admin|cluster-admin)$)|^ServiceAccount .*\/default$/;
 
-export function* brokenReferences(change: Comparison): Iterable<StaticEntry> {
+/** With `checksAdded`, an input that relied on no outside object of a kind must not start to. */
+export function* brokenReferences(change: Comparison, checksAdded: boolean): Iterable<StaticEntry> {
   const { now, before } = change;
   const [targets, oldTargets] = [targetsIn(now), targetsIn(before)];
   const deleted = new Set(change.deleted.map(culpritLabel));
-  const outside = new Set([...oldTargets.values()].flat().map(culpritLabel));
+  const used = [...new Set([...oldTargets.values()].flat().map(culpritLabel))].filter(
+    (one) => !builtIn.test(one),
+  );
+  const evidenceOf = (
+    target: Culprit,
+    dropped: readonly string[],
+    { manifest }: Item,
+  ): string | undefined => {
+    if (deleted.has(culpritLabel(target))) return 'the change deletes it';
+    if (used.includes(culpritLabel(target))) return undefined;
+    const peers = used.filter((one) => one.startsWith(`${target.kind} `));
+    const replaced = dropped.find((one) => peers.includes(one));
+    if (replaced !== undefined) return `the old version referred to ${replaced}`;
+    const wasComplete = peers.length > 0 && peers.every((one) => before.has(one));
+    return checksAdded && wasComplete && manifest !== undefined && target.namespace !== undefined
+      ? `the old version had every ${target.kind} that it used`
+      : undefined;
+  };
   for (const [label, own] of targets) {
     const item = now.get(label)!;
     const dropped = (oldTargets.get(label) ?? [])
@@ -44,16 +62,12 @@ export function* brokenReferences(change: Comparison): Iterable<StaticEntry> {
     for (const target of own) {
       const wanted = culpritLabel(target);
       if (now.has(wanted) || builtIn.test(wanted)) continue;
-      const replaced = outside.has(wanted)
-        ? undefined
-        : dropped.find((one) => one.startsWith(`${target.kind} `));
-      if ((!deleted.has(wanted) && replaced === undefined) || mayBeSupplied(target, item, change)) continue;
+      const evidence = evidenceOf(target, dropped, item);
+      if (evidence === undefined || mayBeSupplied(target, item, change)) continue;
       yield {
         ...item,
         cause: 'missing-reference',
-        message: deleted.has(wanted)
-          ? `${label} needs ${wanted}, which the change deletes`
-          : `${label} now needs ${wanted}, which the input does not have, instead of ${replaced}`,
+        message: `${label} needs ${wanted}, which the input does not have; ${evidence}`,
         remedy: `correct the reference, or add ${wanted} to the input`,
       };
     }

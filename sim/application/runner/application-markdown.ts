@@ -16,7 +16,7 @@ export function renderMarkdown(report: TestReport): string {
       .filter(({ severity, isAccepted }) => severity === level && isAccepted !== true)
       .map((one) => [headingText(one), ...findingLines(one)]);
   const gaps = openGaps(report);
-  const others = untested.filter((one) => one.isGap && one.isAccepted !== true && !gaps.includes(one));
+  const others = untested.filter((one) => one.isGap && !gaps.includes(one));
   return [
     `## drydock sim test: ${outcome}\n`,
     ...section('The change deletes', change?.deleted ?? []),

@@ -66,7 +66,7 @@ export function renderTest(raw: TestReport, details = false): string {
       ...section(
         'Not tested:',
         noteLines(
-          report.untested.filter((one) => !gaps.includes(one) && (details || one.isExisting !== true)),
+          report.untested.filter((one) => !gaps.includes(one)),
           details,
         ),
       ),
@@ -220,6 +220,7 @@ function changeParts({
     `${severitiesText(open)} since ${change.since}${accepted > 0 ? `, ${accepted} accepted` : ''}${existing > 0 ? `, ${existing} from before` : ''}`,
     `${counted(groups.length, 'affected group')} in ${counted(seeds, 'run')}`,
     ...(objects > 0 ? [`${counted(objects, 'changed object')} not tested`] : []),
+    ...(change.unsimulated > 0 ? [`${counted(change.unsimulated, 'part')} cannot be simulated`] : []),
     `${counted(change.unchanged, 'unchanged workload')} not tested`,
   ];
 }
