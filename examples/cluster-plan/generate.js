@@ -1,4 +1,5 @@
 // Prints the dump of a made-up web shop, as `kubectl get -o json` would: nine nodes in three zones.
+// With --priority, the database can preempt the other pods.
 
 const namespace = 'shop';
 const zoneLabel = 'topology.kubernetes.io/zone';
@@ -78,7 +79,11 @@ function addWorkload({ kind, name, cpu, memory, on, budget }) {
       ownerReferences: [{ apiVersion: 'apps/v1', ...owner, controller: true }],
     };
     const volumes = kind === 'StatefulSet' ? [addDisk(`data-${pod.name}`, nodeName[0], claimSpec)] : [];
-    add('v1', 'Pod', pod, { spec: { nodeName, containers, volumes }, status: { phase: 'Running' } });
+    const priority = name === 'db' && process.argv.includes('--priority') ? 1000 : undefined;
+    add('v1', 'Pod', pod, {
+      spec: { nodeName, containers, volumes, priority },
+      status: { phase: 'Running' },
+    });
   }
 }
 

@@ -53,15 +53,13 @@ export function readAddition(path: string, cluster: ClusterDump, warn: (line: st
   });
   const appliedNames = new Set(applied.map(applicationName));
   const kept = cluster.entries
-    .filter(({ isDecoded, isDeleted }) => isDecoded && !isDeleted)
+    .filter(({ isDeleted }) => !isDeleted)
     .map(({ object }) => object)
     .filter((object) => !appliedNames.has(applicationName(object)))
     .filter(
       (object) => object.kind !== 'Pod' || !applications.has(findApplication(object as Pod, cluster).name),
     );
-  const dump = new ClusterDump(
-    [...kept, ...applied, ...cluster.list('PodMetrics')].map((value) => ({ value, origin: path })),
-  );
+  const dump = new ClusterDump([...kept, ...applied].map((value) => ({ value, origin: path })));
   for (const kind of cluster.kinds) dump.kinds.add(kind);
   return { dump, applications };
 }
@@ -108,7 +106,7 @@ export function describeAdded(inventory: Inventory, arrangement: Arrangement): r
 }
 
 /** Returns a pod like this one that does not preempt. */
-function nextReplica(pod: PlanPod, dump: ClusterDump): PlanPod {
+export function nextReplica(pod: PlanPod, dump: ClusterDump): PlanPod {
   const { name, shape } = pod.view;
   // A replica of a StatefulSet gets claims of its own. This pod's can stand for them unless they are in use.
   const claims = pod.view.claims.filter((claim) => {
@@ -119,9 +117,13 @@ function nextReplica(pod: PlanPod, dump: ClusterDump): PlanPod {
   return { ...pod, view: { ...pod.view, claims, shape: { ...shape, preempts: false } } };
 }
 
-function countMoreReplicas(placement: Placement, model: PlanPod): AddedApplication['more'] {
+export function countMoreReplicas(
+  placement: Placement,
+  model: PlanPod,
+  enough = Infinity,
+): NonNullable<AddedApplication['more']> {
   return placement.trial(() => {
-    for (let replicas = 0; replicas < moreReplicasMax; replicas += replicasPerStep) {
+    for (let replicas = 0; replicas < Math.min(enough, moreReplicasMax); replicas += replicasPerStep) {
       const { unfit } = placement.schedule(
         Array.from({ length: replicasPerStep }, (_, i) => ({
           ...model,
@@ -131,6 +133,6 @@ function countMoreReplicas(placement: Placement, model: PlanPod): AddedApplicati
       const [reason] = unfit.values();
       if (reason !== undefined) return { replicas: replicas + replicasPerStep - unfit.size, reason };
     }
-    return { replicas: moreReplicasMax, reason: 'no more were tried' };
+    return { replicas: Math.min(enough, moreReplicasMax), reason: 'no more were tried' };
   });
 }

@@ -48,10 +48,14 @@ export class Inventory {
   readonly added: ReadonlySet<string>;
   readonly disruptions: Disruptions;
   readonly objects: readonly ObjectInput[];
+  readonly hasUsage: boolean;
+  readonly warn: (line: string) => void;
   readonly #views = new PodViews();
   readonly #applications = new Map<string, Application>();
   readonly #nodePods: NodePods;
-  readonly #warn: (line: string) => void;
+  readonly #byNode: ReadonlyMap<string | undefined, readonly PlanPod[]>;
+  /** The usage of one pod of each application, which stands for its pods that have no metrics yet. */
+  readonly #usages = new Map<string, PodUsage>();
   readonly #podsOfNode = new WeakMap<Node, readonly PlanPod[]>();
   /** The names of the pods to which each remark applies. */
   readonly #remarks = new Map<string, string[]>();
@@ -64,13 +68,19 @@ export class Inventory {
     added: ReadonlySet<string> = new Set(),
   ) {
     this.dump = dump;
-    this.#warn = warn;
+    this.warn = warn;
     this.nodes = nodes.map((node) => (isNotReady(node) ? withTaint(node, notReadyTaint) : node));
     this.added = added;
     this.disruptions = new Disruptions(dump);
     this.#nodePods = nodePodsOf(dump, warn);
     const active = dump.pods.filter((pod) => !isPodTerminal(pod));
+    for (const pod of active) {
+      const usage = readDumpedUsage(pod, dump, warn);
+      if (usage !== undefined) this.#usages.set(findApplication(pod, dump).name, usage);
+    }
+    this.hasUsage = this.#usages.size > 0;
     this.pods = active.filter((pod) => !isNodePod(pod)).flatMap((pod) => this.#admit(pod) ?? []);
+    this.#byNode = groupedBy(this.pods, ({ view }) => view.nodeName);
     this.replicas = groupByApplication(this.pods);
     this.objects = schedulerInputsOf(dump, active, warn);
     for (const [remark, [first, ...others]] of this.#remarks)
@@ -94,6 +104,11 @@ export class Inventory {
       this.#podsOfNode.set(node, pods);
     }
     return pods;
+  }
+
+  /** Returns the pods of a node before any change. */
+  presentPodsOn(node: Node): readonly PlanPod[] {
+    return [...this.podsOfNode(node), ...(this.#byNode.get(nameOf(node)) ?? [])];
   }
 
   /** Returns undefined for a pod that is left out. */
@@ -139,7 +154,7 @@ export class Inventory {
     return {
       object,
       view: { ...this.#views.of({ ...object, spec: { ...spec, schedulerName } }), terminating: false },
-      usage: readDumpedUsage(object, this.dump, this.#warn),
+      usage: readDumpedUsage(object, this.dump, this.warn) ?? this.#usages.get(application.name),
       application,
       budgets: this.disruptions.budgetsOf(object),
       belongsToNode: isNodePod(object),

@@ -1,7 +1,7 @@
 import { dumpedKinds, type ClusterDump } from '../../../sim/manifests/dumps/cluster-dump.ts';
 import type { PersistentVolume } from '../../../src/api/types/storage.ts';
 
-export function dumpCommand(names: readonly string[] = Object.values(dumpedKinds)): string {
+export function dumpCommand(names: readonly string[] = [...Object.values(dumpedKinds), 'hpa']): string {
   return `kubectl get ${names.join(',')} -A -o json`;
 }
 

@@ -3,6 +3,7 @@
 import { groupedBy } from '../../../src/base/lists.ts';
 import type { LossRisk, NewRisk, PlanRow } from './plan-types.ts';
 
+type Harm = Omit<NewRisk, 'before' | 'losses' | 'lossesBefore'>;
 type Risks = Pick<PlanRow, 'nodeLoss' | 'zoneLoss' | 'labelLosses'>;
 
 export function risksByLevel({ nodeLoss, zoneLoss, labelLosses }: Risks): readonly [string, LossRisk][] {
@@ -15,12 +16,23 @@ export function findNewRisks(row: Risks, present: readonly Risks[]): readonly Ne
   return Array.from(worstHarms([row]), ([key, harm]) => ({
     ...harm,
     before: known.get(key)?.count ?? 0,
-  })).filter(({ count, before }) => count > before);
+    losses: countLosses(row, harm),
+    lossesBefore: Math.max(...present.map((each) => countLosses(each, harm))),
+  })).filter(
+    (risk) => risk.count > risk.before || (risk.harm === 'unfit' && risk.losses > risk.lossesBefore),
+  );
+}
+
+function countLosses(risks: Risks, { level, harm, name }: Harm): number {
+  const { losses = [] } = new Map(risksByLevel(risks)).get(level) ?? {};
+  return losses.filter((loss) =>
+    loss[harm].some((each) => ('budget' in each ? each.budget : each.application) === name),
+  ).length;
 }
 
 /** Returns the worst loss for each level, kind of harm, and application or budget. */
-function worstHarms(outcomes: readonly Risks[]): ReadonlyMap<string, Omit<NewRisk, 'before'>> {
-  const worst = new Map<string, Omit<NewRisk, 'before'>>();
+function worstHarms(outcomes: readonly Risks[]): ReadonlyMap<string, Harm> {
+  const worst = new Map<string, Harm>();
   for (const [level, { losses }] of outcomes.flatMap(risksByLevel)) {
     for (const { domain, down, budgets, unfit } of losses) {
       const record = (harm: NewRisk['harm'], name: string, count: number): void => {

@@ -2,11 +2,14 @@
 
 import { zoneOf } from '../../../sim/cluster/node-groups.ts';
 import type { Node, Taint } from '../../../src/api/types/node.ts';
+import { sum } from '../../../src/base/lists.ts';
 import { suggestion } from '../../../src/base/nearest.ts';
 import { usageError } from '../../../src/host/options.ts';
 import { poolLabels } from '../replay/node-pools.ts';
 
 export const instanceTypeLabels = ['node.kubernetes.io/instance-type', 'beta.kubernetes.io/instance-type'];
+/** On a new node, names the node of the dump whose CSINode applies to it. */
+export const volumeLimitsAnnotation = 'drydock.dev/volume-limits-of';
 const controlPlaneLabels = ['control-plane', 'controlplane', 'master', 'etcd'].map(
   (role) => `node-role.kubernetes.io/${role}`,
 );
@@ -29,6 +32,15 @@ export function instanceTypeOf(node: Node): string | undefined {
 export function priceOf(node: Node): number | undefined {
   const price = Number.parseFloat(firstLabel(node, [poolLabels.price]) ?? '');
   return price >= 0 ? price : undefined;
+}
+
+/** Returns NaN if a node has no price. */
+export function costOf(nodes: readonly Node[]): number {
+  return Number(sum(nodes.map((node) => priceOf(node) ?? Number.NaN)).toPrecision(12));
+}
+
+export function csiNodeNameOf({ metadata }: Node): string {
+  return metadata.annotations?.[volumeLimitsAnnotation] ?? metadata.name;
 }
 
 export function isControlPlane(node: Node): boolean {

@@ -10,7 +10,7 @@ import type { NodeView } from '../../../src/scheduler/state/node-view.ts';
 import type { PodView } from '../../../src/scheduler/state/pod-view.ts';
 import { demandOf, measure } from '../usage/model.ts';
 import { identityOf, type PlanPod } from './inventory.ts';
-import { nameOf, withTaint } from './nodes.ts';
+import { csiNodeNameOf, nameOf, withTaint } from './nodes.ts';
 
 /** Only a policy that keeps nominating or holding the same pods needs more cycles than this for each. */
 const cyclesPerPodMax = 100;
@@ -111,7 +111,11 @@ export class Placement {
   addNode(node: Node, pods: readonly PlanPod[]): void {
     this.#nodes.set(nameOf(node), node);
     this.#setNode(node);
-    this.#reportUsage(nameOf(node));
+    const [name, source] = [nameOf(node), csiNodeNameOf(node)];
+    const value = source === name ? undefined : this.#core.snapshot().objects.volumeLimits.get(source);
+    if (value)
+      this.#core.step({ type: 'object', kind: 'volumeLimits', name, value, atMillis: this.#nowMillis });
+    this.#reportUsage(name);
     for (const pod of pods) this.#bind(pod, pod.view);
   }
 
@@ -128,6 +132,14 @@ export class Placement {
 
   evict(pod: PlanPod): void {
     this.#unbind(pod);
+  }
+
+  /** Gives the node and the GPUs of a placed pod to `other`, which it returns. */
+  substitute(pod: PlanPod, other: PlanPod): PlanPod {
+    const { nodeName, devices } = must(this.#bound.get(pod));
+    this.#unbind(pod);
+    this.#bind(other, { ...other.view, nodeName, devices });
+    return other;
   }
 
   /** Moves a pod if the scheduler accepts it on that node without preemption, and reports whether it did. */

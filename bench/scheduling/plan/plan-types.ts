@@ -29,6 +29,10 @@ export interface PlanOptions {
   readonly cheapest?: boolean;
   /** The loss that it must survive: `none`, `node`, `zone`, `LABEL` or `LABEL=VALUE`. Defaults to `node`. */
   readonly survive?: string;
+  /** The highest requests and usage of CPU and memory on each of its nodes, in percent. Defaults to 100. */
+  readonly maxUtilization?: number;
+  /** DaemonSets, as `namespace/name`, for which it keeps no nodes. */
+  readonly release?: readonly string[];
   /** Labels whose nodes fail together if they have the same value. `LABEL=VALUE` tries only that value. */
   readonly failureDomains?: readonly string[];
   /** The hourly prices of the present nodes, by name, instance type or `LABEL=VALUE`. `*` is for all others. */
@@ -51,7 +55,16 @@ export interface PlanResult {
 /** One alternative. Apart from `metrics`, it describes the outcome of its worst seed. */
 export interface PlanRow {
   readonly name: string;
-  readonly kind: 'present' | 'policy' | 'shape' | 'drain' | 'add' | 'add-nodes' | 'combined' | 'cheapest';
+  readonly kind:
+    | 'present'
+    | 'policy'
+    | 'shape'
+    | 'drain'
+    | 'add'
+    | 'add-nodes'
+    | 'combined'
+    | 'drain-only'
+    | 'cheapest';
   /** The range of each figure over all seeds. A figure that is unknown, such as a cost without prices, is absent. */
   readonly metrics: { readonly [M in PlanMetric]?: { readonly min: number; readonly max: number } };
   readonly seed: number;
@@ -80,22 +93,47 @@ export interface PlanRow {
   /** The losses for each of `failureDomains`. */
   readonly labelLosses: Readonly<Record<string, LossRisk>>;
   readonly newRisks: readonly NewRisk[];
-  /** Only in the row of that kind. */
+  /** The shortfalls with any seed that the present cluster does not have, or has less of. */
+  readonly newShortfalls: readonly Shortfall[];
+  /** Only in the rows of the kinds `cheapest` and `drain-only`. */
   readonly cheapest?: {
     readonly survive: string;
     /** No cluster of the offered nodes that includes `keptNodes` and qualifies costs less per hour. */
     readonly lowerBound: number;
     /** Empty if the row qualifies. Otherwise no cluster was found that does, and the row qualifies apart from these. */
     readonly obstacles: readonly Obstacle[];
+    /** The overloads and failures of rollouts that the present cluster has too, and that do not disqualify the row. */
+    readonly existing: readonly Obstacle[];
+    /** The seeds with which the row was checked after the search. */
+    readonly confirmedSeeds: readonly number[];
+    readonly rulePrices: readonly RulePrice[];
     /** The nodes that the search may not remove. */
     readonly keptNodes: readonly { readonly node: string; readonly reason: string }[];
   };
 }
 
+/** The cheapest cluster that is found after all of `remedies`. Its cost is per hour. */
+export interface RulePrice {
+  readonly remedies: readonly { readonly remedy: string; readonly subjects: readonly string[] }[];
+  readonly cost: number;
+  readonly nodes: number;
+}
+
+export interface Shortfall {
+  readonly kind: 'rollout' | 'overload' | 'autoscaler' | 'overcommit';
+  readonly name: string;
+  /** The percentage of the node, the replicas that an autoscaler lacks, or 1 for a rollout. */
+  readonly amount: number;
+  readonly reason: string;
+}
+
 export interface Obstacle {
-  /** `down` and `no-room` occur in the loss of `domain`, and the others in the steps. */
-  readonly kind: 'blocked' | 'pending' | 'stopped' | 'down' | 'no-room';
+  /** One with a `domain` occurs in its loss. `restart` occurs during or after a restart of all Deployments. */
+  readonly kind: 'blocked' | 'pending' | 'stopped' | 'down' | 'no-room' | 'overload' | 'rollout' | 'restart';
+  /** For the load of a node, a text such as `memory usage`, and `percent` is set. */
   readonly application: string;
+  readonly percent?: number;
+  readonly seed?: number;
   readonly pod?: string;
   readonly domain?: string;
   readonly reason: string;
@@ -145,6 +183,9 @@ export interface NewRisk {
   /** The pods that have no room or that the budget lacks, or 1 for `down`. */
   readonly count: number;
   readonly before: number;
+  /** How many losses do this harm. For `unfit`, more of them are a new risk too. */
+  readonly losses: number;
+  readonly lossesBefore: number;
 }
 
 /** `cpu`, `memory` and `gpu` are percentages, and `cost` is per hour. Each risk is the maximum over all losses. */

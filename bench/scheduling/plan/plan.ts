@@ -1,13 +1,13 @@
 /** bench/scheduling/plan computes what a change to a cluster saves and what it risks, for `drydock bench plan`. */
 
 import type { Node } from '../../../src/api/types/node.ts';
-import { usageError } from '../../../src/host/options.ts';
+import { integerOption, usageError } from '../../../src/host/options.ts';
 import { createAlternatives } from './alternatives.ts';
 import { withRun } from './arrange.ts';
 import { listUntested, nodeWarnings } from './caveats.ts';
 import type { Alternative } from './changes.ts';
 import { createOffer } from './changes.ts';
-import { findCheapest } from './cheapest/cheapest-row.ts';
+import { createCheapestRow, findCheapestRows } from './cheapest/cheapest-row.ts';
 import type { PlanPod } from './inventory.ts';
 import { missingKindWarnings } from './missing-kinds.ts';
 import { findNewRisks } from './new-risks.ts';
@@ -15,6 +15,7 @@ import type { PlanOptions, PlanResult, PlanRow } from './plan-types.ts';
 import { readCluster } from './read-cluster.ts';
 import { domainsOf } from './risk.ts';
 import { measure, rangesOf, worstOutcome, type Outcome } from './row.ts';
+import { findNewShortfalls } from './shortfalls.ts';
 
 export const seedsMax = 100;
 export const nodeLossesDefault = 100;
@@ -35,7 +36,16 @@ export interface Plan {
 
 /** Checks the options of a caller that may have no type checker. @throws UserError */
 export function checkPlanOptions(options: PlanOptions): void {
-  const lists = ['policies', 'shapes', 'drains', 'additions', 'addedNodes', 'failureDomains', 'seeds'];
+  const lists = [
+    'policies',
+    'shapes',
+    'drains',
+    'additions',
+    'addedNodes',
+    'failureDomains',
+    'seeds',
+    'release',
+  ];
   const names = [
     ...lists,
     'dump',
@@ -49,6 +59,7 @@ export function checkPlanOptions(options: PlanOptions): void {
     'combine',
     'cheapest',
     'survive',
+    'maxUtilization',
   ];
   for (const [name, value] of Object.entries(options).filter(([, given]) => given !== undefined)) {
     if (!names.includes(name)) throw usageError(`unknown option "${name}": expected ${names.join(', ')}`);
@@ -60,8 +71,11 @@ export function checkPlanOptions(options: PlanOptions): void {
 
 /** @throws UserError, with exit code 2 for an invalid input */
 export async function computePlan(options: PlanOptions): Promise<Plan> {
-  const { nodeLosses = nodeLossesDefault, survive = 'node' } = options;
+  const { nodeLosses = nodeLossesDefault, survive = 'node', maxUtilization = 100, release = [] } = options;
   if (options.survive !== undefined && !options.cheapest) throw usageError('--survive requires --cheapest');
+  if ((options.maxUtilization !== undefined || release.length > 0) && !options.cheapest)
+    throw usageError('--max-utilization and --release require --cheapest');
+  const utilizationMax = integerOption('--max-utilization', `${maxUtilization}`, 1, 100);
   if (!(nodeLosses >= 1)) throw usageError(`invalid nodeLosses ${nodeLosses}: expected a positive number`);
   const dump = await readCluster(options);
   const { seeds = dump.pods.length > smallClusterPodsMax ? [1] : [1, 2, 3, 4, 5] } = options;
@@ -71,13 +85,16 @@ export async function computePlan(options: PlanOptions): Promise<Plan> {
   const warn = (line: string): void => void warnings.add(line);
   const alternatives = [...(await createAlternatives(dump, options, warn))];
   const offer = options.cheapest ? createOffer(alternatives[0]!, options, warn) : undefined;
-  if (offer) alternatives.push(findCheapest(alternatives[0]!, offer, survive, seeds));
+  const settings = { level: survive, seeds, utilizationMax, released: release, directsPods: true };
+  const request = offer && { ...settings, present: alternatives[0]!, offer };
+  if (request) alternatives.push(...findCheapestRows(request));
   // The losses of nodes and zones are in every row.
   const failureDomains = [...new Set([...(options.failureDomains ?? []), survive])].filter(
     (level) => !standardLevels.includes(level),
   );
+  // A row also runs the seed of its first obstacle, which may occur with none of the others.
   const runSeeds = (alternative: Alternative): readonly Outcome[] =>
-    seeds.map((seed) =>
+    [...new Set([...seeds, alternative.cheapest?.obstacles[0]?.seed ?? seeds[0]!])].map((seed) =>
       withRun(alternative, seed, (run) =>
         measure(run, alternative.arrange(run), { nodeLosses, failureDomains }),
       ),
@@ -99,6 +116,7 @@ export async function computePlan(options: PlanOptions): Promise<Plan> {
         inherited,
         ...(cheapest && { cheapest }),
         newRisks: findNewRisks(details, present),
+        newShortfalls: findNewShortfalls(outcomes, presentOutcomes),
       },
       source: { ...alternative, nodes, nodeOf },
     };
@@ -117,13 +135,18 @@ export async function computePlan(options: PlanOptions): Promise<Plan> {
   for (const line of nodeWarnings(sources.map(({ nodes }) => nodes))) warnings.add(line);
   const compareLevels = (): readonly PlanRow[] =>
     [...new Set([...standardLevels, survive])].flatMap((level) => {
-      if (offer === undefined) return [];
+      if (request === undefined) return [];
       if (level === survive) return rows.at(-1)!;
       if (level === 'zone' && rows.at(-1)!.zoneLoss === null) return [];
-      return compute(findCheapest(alternatives[0]!, offer, level, seeds)).row;
+      return compute(createCheapestRow({ ...request, level })).row;
     });
   return {
-    result: { seeds, rows, warnings: [...warnings], notTested: listUntested(rows, seeds) },
+    result: {
+      seeds,
+      rows,
+      warnings: [...warnings],
+      notTested: listUntested(alternatives[0]!.inventory, rows, seeds),
+    },
     sources,
     compareLevels,
   };

@@ -6,10 +6,12 @@ import { podsOfWorkload, type Workload } from '../../../sim/manifests/dumps/pods
 import { apiVersionOf } from '../../../src/api/meta/resource.ts';
 import { builtinResources } from '../../../src/api/meta/resources.ts';
 import { isApiError } from '../../../src/api/meta/status.ts';
+import type { ApiObject } from '../../../src/api/types/meta.ts';
 import { must } from '../../../src/base/assert.ts';
 import { listOf } from '../../../src/base/text.ts';
 import { createListRetrier } from '../../../src/client/list-retries.ts';
 import { listAllPages } from '../../../src/client/reflector.ts';
+import { horizontalPodAutoscalers, podMetrics } from '../../../src/client/resources.ts';
 import { selectKubeconfig } from '../../../src/host/kubeconfig/selection.ts';
 import { usageError } from '../../../src/host/options.ts';
 import { readClusterDump } from '../traces/dump.ts';
@@ -53,8 +55,7 @@ function withMissingPods(dump: ClusterDump): ClusterDump {
     return dump;
   }
   const objects = [
-    ...Object.keys(dumpedKinds).flatMap((kind) => dump.list(kind)),
-    ...dump.list('PodMetrics'),
+    ...dump.entries.flatMap(({ object, isDeleted }) => (isDeleted ? [] : object)),
     ...missing.flatMap(podsOfWorkload),
   ];
   const completed = new ClusterDump(objects.map((value) => ({ value, origin: 'the dump' })));
@@ -80,19 +81,25 @@ async function listCluster(
       'drydock-bench-plan',
     );
     const retry = createListRetrier(platform);
-    for (const kind of Object.keys(dumpedKinds)) {
-      const resource = must(builtinResources.find((each) => each.kind === kind));
-      const [origin, apiVersion] = [resource.resource, apiVersionOf(resource)];
+    const dumped = Object.keys(dumpedKinds).map((kind) =>
+      must(builtinResources.find((each) => each.kind === kind)),
+    );
+    for (const resource of [...dumped, horizontalPodAutoscalers, podMetrics]) {
+      const { kind } = resource;
+      // A broken metrics server is common, and must neither delay nor prevent a plan.
+      const isMetrics = resource === podMetrics;
+      const [origin, apiVersion] = [isMetrics ? 'podmetrics' : resource.resource, apiVersionOf(resource)];
       try {
+        const source = client.resource<ApiObject>(resource);
         const list = await listAllPages({
-          list: (page) => retry(() => client.resource(resource).list(page)),
+          list: (page) => (isMetrics ? source.list(page) : retry(() => source.list(page))),
         });
         items.push({ value: { kind: `${kind}List` }, origin });
         for (const item of list.items) items.push({ value: { ...item, apiVersion, kind }, origin });
       } catch (error) {
-        const isUnavailable = isApiError(error, 'Forbidden') || isApiError(error, 'NotFound');
+        const isUnavailable = isMetrics || isApiError(error, 'Forbidden') || isApiError(error, 'NotFound');
         if (!isUnavailable || kind === 'Node' || kind === 'Pod') throw error;
-        notices.push(`cannot list ${origin}: ${error.message}`);
+        notices.push(`cannot list ${origin}: ${(error as Error).message}`);
       }
     }
   } catch (error) {

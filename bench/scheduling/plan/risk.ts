@@ -1,11 +1,10 @@
 /** Finds what the loss of a failure domain, such as a node or a zone, does to an arrangement. */
 
-import { mapOf } from '../../../src/api/formats/json.ts';
-import { matchesLabelSelector, type Labels } from '../../../src/api/meta/selector.ts';
 import type { Node } from '../../../src/api/types/node.ts';
 import { groupedBy } from '../../../src/base/lists.ts';
 import { keyOf } from '../../../src/client/informer.ts';
 import { shuffle, type Arrangement, type Run } from './arrange.ts';
+import { servesClients } from './daemon-services.ts';
 import { createStatusReader, groupByBudget, isHealthyIn } from './health.ts';
 import { groupByApplication, type Inventory, type PlanPod } from './inventory.ts';
 import { nameOf, zoneOf } from './nodes.ts';
@@ -41,13 +40,14 @@ export function domainsOf(nodes: Iterable<Node>, level: string): ReadonlyMap<str
   return groupedBy(members, (node) => domainOf(node)!);
 }
 
-/** Returns a function that tries the loss of some nodes, and then undoes it. */
+/** Returns a function that tries the loss of some nodes, calls `inspect`, and then undoes the loss. */
 export function createLossCheck(
   run: Run,
   arrangement: Arrangement,
+  inspect: () => void,
 ): (domain: string, nodes: readonly Node[]) => Loss {
   const countLoss = createLossCounter(run, arrangement);
-  return (domain, nodes) => reschedule(run, arrangement, countLoss(domain, nodes));
+  return (domain, nodes) => reschedule(run, arrangement, countLoss(domain, nodes), inspect);
 }
 
 export function assessLosses(
@@ -92,8 +92,17 @@ export function highestCount(risk: LossRisk | null, harm: keyof typeof harmCount
   return risk?.losses.reduce((most, loss) => Math.max(most, harmCounts[harm](loss)), 0);
 }
 
-function reschedule({ seed }: Run, { placement }: Arrangement, { nodes, pods, ...loss }: Candidate): Loss {
-  const unfit = [...placement.tryWithout(nodes, shuffle(pods, seed)).unfit]
+function reschedule(
+  { seed }: Run,
+  { placement }: Arrangement,
+  { nodes, pods, ...loss }: Candidate,
+  inspect?: () => void,
+): Loss {
+  const isKept = (): boolean => {
+    inspect?.();
+    return false;
+  };
+  const unfit = [...placement.tryWithout(nodes, shuffle(pods, seed), isKept).unfit]
     .filter(([pod]) => !pod.isPlaceholder)
     .map(([pod, reason]) => ({
       pod: pod.view.key,
@@ -147,19 +156,10 @@ function createLossCounter(
   };
 }
 
-/** A DaemonSet serves only its own nodes, unless a Service selects it. Headless ones mostly exist for metrics. */
-export function canBeDown(
-  { dump }: Inventory,
-  { application, belongsToNode, isPlaceholder, object }: PlanPod,
-): boolean {
-  if (application.kind !== 'DaemonSet') return !belongsToNode && !isPlaceholder && application.kind !== 'Job';
-  const { namespace, labels } = object.metadata;
-  return dump.list('Service').some((service) => {
-    const { selector, clusterIP } = mapOf(mapOf(service)['spec']);
-    if (service.metadata.namespace !== namespace || selector === undefined || clusterIP === 'None')
-      return false;
-    return matchesLabelSelector({ matchLabels: selector as Labels }, labels);
-  });
+export function canBeDown(inventory: Inventory, pod: PlanPod): boolean {
+  const { kind } = pod.application;
+  if (kind === 'DaemonSet') return servesClients(inventory, pod);
+  return !pod.belongsToNode && !pod.isPlaceholder && kind !== 'Job';
 }
 
 function selectSuspects(candidates: readonly Candidate[], countMax: number): ReadonlySet<Candidate> {

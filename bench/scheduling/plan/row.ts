@@ -9,15 +9,17 @@ import type { Run } from './arrange.ts';
 import type { Execution } from './carry-out.ts';
 import { findInterruptions } from './interruptions.ts';
 import type { PlanPod } from './inventory.ts';
-import { isVirtual, nameOf, priceOf, zoneOf } from './nodes.ts';
+import { costOf, isVirtual, nameOf, priceOf, zoneOf } from './nodes.ts';
 import type { Placement } from './placement.ts';
-import type { PlanMetric, PlanNode, PlanOptions, PlanRow, PodProblem } from './plan-types.ts';
+import type { PlanMetric, PlanNode, PlanOptions, PlanRow, PodProblem, Shortfall } from './plan-types.ts';
 import { assessLosses, highestCount } from './risk.ts';
+import { findShortfalls } from './shortfalls.ts';
 
 /** The result of one alternative for one seed. */
 export interface Outcome {
   readonly values: Readonly<Record<PlanMetric, number | undefined>>;
-  readonly details: Omit<PlanRow, 'name' | 'kind' | 'metrics' | 'inherited' | 'newRisks'>;
+  readonly details: Omit<PlanRow, 'name' | 'kind' | 'metrics' | 'inherited' | 'newRisks' | 'newShortfalls'>;
+  readonly shortfalls: readonly Shortfall[];
   readonly nodes: readonly Node[];
   /** The final node of each pod that is not where the dump has it. */
   readonly moves: ReadonlyMap<PlanPod, string | undefined>;
@@ -67,13 +69,13 @@ export function measure(
     ),
   };
   const { nodeLoss, zoneLoss } = details;
-  const cost = sum(nodes.map((node) => priceOf(node) ?? Number.NaN));
+  const cost = costOf(nodes);
   const more = added.flatMap((each) => each.more?.replicas ?? []);
   const knowsBudgets = inventory.dump.kinds.has('PodDisruptionBudget');
   const values = {
     nodes: nodes.length,
     ...allocationOf(nodes.filter((node) => !isVirtual(node)).map((node) => placement.viewOf(node))),
-    cost: Number.isNaN(cost) ? undefined : Number(cost.toPrecision(12)),
+    cost: Number.isNaN(cost) ? undefined : cost,
     moved: [...stopped].filter((pod) => !unfit.has(pod)).length,
     unfit: details.unfit.length,
     blocked: details.blocked.length,
@@ -90,7 +92,8 @@ export function measure(
     zoneLossUnfit: highestCount(zoneLoss, 'Unfit'),
   };
   const moved = inventory.pods.filter((pod) => placement.nodeOf(pod) !== pod.view.nodeName);
-  return { values, details, nodes, moves: new Map(moved.map((pod) => [pod, placement.nodeOf(pod)])) };
+  const moves = new Map(moved.map((pod) => [pod, placement.nodeOf(pod)]));
+  return { values, details, nodes, moves, shortfalls: [...findShortfalls(run, placement)] };
 }
 
 export function worstOutcome(outcomes: readonly Outcome[]): Outcome {

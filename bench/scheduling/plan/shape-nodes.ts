@@ -7,7 +7,15 @@ import { usageError } from '../../../src/host/options.ts';
 import { poolLabels } from '../replay/node-pools.ts';
 import { parseCluster } from '../traces/cluster.ts';
 import { renamed } from '../traces/node-settings.ts';
-import { instanceTypeLabels, isControlPlane, isVirtual, nameOf, zoneOf } from './nodes.ts';
+import {
+  csiNodeNameOf,
+  instanceTypeLabels,
+  isControlPlane,
+  isVirtual,
+  nameOf,
+  volumeLimitsAnnotation,
+  zoneOf,
+} from './nodes.ts';
 import { inheritResources } from './shape-resources.ts';
 
 /** The labels of a generated node that are only defaults. */
@@ -60,12 +68,13 @@ export function parseShape(
   } catch (error) {
     throw error instanceof UserError ? invalid(error.message.replaceAll('--cluster', 'shape')) : error;
   }
-  const { status, inherited } = inheritResources(generated[0]!, replaced, type, warn);
+  const { status, inherited, source } = inheritResources(generated[0]!, replaced, type, warn);
   const prefix = reservePrefix(type.split(',')[0]!, names);
   const models = generated.map((node, i) => {
     // `zones=2` means two of the present zones, as far as they exist, because volumes and selectors name those.
     const peers = type.includes(',zone=') ? zones.get(zoneOf(node)) : [...zones.values()][i];
-    return inherit({ ...node, status }, peers, replaced, type);
+    const annotations = { ...node.metadata.annotations, [volumeLimitsAnnotation]: csiNodeNameOf(source) };
+    return inherit({ ...node, metadata: { ...node.metadata, annotations }, status }, peers, replaced, type);
   });
   const nodes: Node[] = [];
   return {

@@ -14,7 +14,11 @@ export function inheritResources(
   peers: readonly Node[],
   text: string,
   warn: (line: string) => void,
-): { readonly status: NonNullable<Node['status']>; readonly inherited: readonly string[] } {
+): {
+  readonly status: NonNullable<Node['status']>;
+  readonly inherited: readonly string[];
+  readonly source: Node;
+} {
   const [cores, gib] = text.split(/[cg]/);
   const capacity = { cpu: cores!, memory: `${gib}Gi` };
   const size = listedAmounts(capacity);
@@ -44,7 +48,7 @@ export function inheritResources(
         'pods can use all resources of a shape, unless it reserves some for the system, as in 8c32g,reserved=cpu=100m:memory=2Gi',
       );
   }
-  return { status: { capacity: { ...allocatable, ...capacity }, allocatable }, inherited };
+  return { status: { capacity: { ...allocatable, ...capacity }, allocatable }, inherited, source };
 }
 
 function capacityOf({ status }: Node): CpuAndMemory {

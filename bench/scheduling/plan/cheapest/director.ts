@@ -5,6 +5,7 @@ import { sum } from '../../../../src/base/lists.ts';
 import { amountNamed, type Amounts } from '../../../../src/scheduler/state/amounts.ts';
 import { moveToFront, placeRunning, type Run } from '../arrange.ts';
 import { identityOf, type PlanPod } from '../inventory.ts';
+import { findOverloads } from '../load.ts';
 import { isVirtual, nameOf, zoneOf } from '../nodes.ts';
 import type { Placement } from '../placement.ts';
 import { canBeDown, domainsOf } from '../risk.ts';
@@ -71,8 +72,7 @@ export class Director {
       const zones = new Set(this.#nodesOfPeers(pod).map((node) => node && zoneOf(node)));
       const isSpread = (node: Node): boolean =>
         this.#goal.level === 'none' || zones.size > 1 || !zones.has(zoneOf(node));
-      const target = ranked.find(isSpread) ?? ranked[0];
-      if (target !== undefined) return this.#placement.move(pod, nameOf(target));
+      if (moveToFront(ranked, isSpread).some((node) => this.#move(pod, node))) return true;
       return chainLength > 0 && this.#clearings++ < clearingsMax && this.#makeRoom(pod, chainLength);
     }, Boolean);
   }
@@ -91,7 +91,7 @@ export class Director {
         return [others, others.toReversed()].flatMap((order) =>
           placement.trial(() =>
             this.#displace(pod, node, order)
-              ? { node, victims: order.filter((other) => !placement.move(other, nameOf(node))) }
+              ? { node, victims: order.filter((other) => !this.#move(other, node)) }
               : [],
           ),
         );
@@ -109,7 +109,15 @@ export class Director {
 
   #displace(pod: PlanPod, node: Node, victims: readonly PlanPod[]): boolean {
     for (const victim of victims) this.#placement.evict(victim);
-    return this.#placement.move(pod, nameOf(node));
+    return this.#move(pod, node);
+  }
+
+  #move(pod: PlanPod, node: Node): boolean {
+    const { inventory, utilizationMax } = this.#goal;
+    const isOverloaded = (): boolean =>
+      utilizationMax !== undefined &&
+      findOverloads(inventory, this.#placement, utilizationMax, [node]).some(({ isNew }) => isNew);
+    return this.#placement.trial(() => this.#placement.move(pod, nameOf(node)) && !isOverloaded(), Boolean);
   }
 
   /** Sorts nodes by their room, without those on which the pod would join all other replicas in one domain. */

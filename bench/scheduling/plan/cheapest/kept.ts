@@ -2,6 +2,7 @@
 
 import type { Node } from '../../../../src/api/types/node.ts';
 import { groupedBy } from '../../../../src/base/lists.ts';
+import { usageError } from '../../../../src/host/options.ts';
 import type { Run } from '../arrange.ts';
 import { findUnevictable } from '../carry-out.ts';
 import { interruptionsOf, isProtected } from '../interruptions.ts';
@@ -14,10 +15,12 @@ export interface Kept {
   readonly pods: ReadonlySet<PlanPod>;
   /** Each node with the reason. */
   readonly nodes: ReadonlyMap<Node, string>;
+  /** The DaemonSets that keep nodes, as `namespace/name`. */
+  readonly daemonSets: ReadonlySet<string>;
 }
 
 /** `offered` has the present and the new nodes from which the search can choose. */
-export function findKept(run: Run, offered: readonly Node[]): Kept {
+export function findKept(run: Run, offered: readonly Node[], released: readonly string[] = []): Kept {
   const { inventory } = run;
   const pods = findUnevictable(run, offered);
   for (const pod of inventory.pods.filter(({ view }) => view.nodeName !== undefined)) {
@@ -25,7 +28,7 @@ export function findKept(run: Run, offered: readonly Node[]): Kept {
     if (interruptionsOf(pod).includes('no-retry')) pods.set(pod, 'its Job would fail');
   }
   const byNode = groupedBy(pods.keys(), ({ view }) => view.nodeName);
-  const daemons = findServingDaemons(inventory);
+  const daemons = findServingDaemons(inventory, released);
   const reasonOf = (node: Node): string | undefined => {
     if (isControlPlane(node)) return 'part of the control plane';
     if (isVirtual(node)) return 'virtual';
@@ -41,21 +44,28 @@ export function findKept(run: Run, offered: readonly Node[]): Kept {
     const reason = inventory.nodes.includes(node) ? reasonOf(node) : undefined;
     if (reason !== undefined) nodes.set(node, reason);
   }
-  return { pods: new Set(pods.keys()), nodes };
+  const names = Array.from(daemons, ({ application }) => /^DaemonSet (.*)/.exec(application.name)?.[1] ?? []);
+  return { pods: new Set(pods.keys()), nodes, daemonSets: new Set(names.flat()) };
 }
 
 /**
  * Returns the pods of DaemonSets such as ingress or storage: they run on selected nodes, and either have those to
- * themselves or are behind a Service. The number of their nodes is their number of replicas. Static pods count too.
+ * themselves or serve clients. The number of their nodes is their number of replicas. Static pods count too.
  */
-function findServingDaemons(inventory: Inventory): ReadonlySet<PlanPod> {
+function findServingDaemons(inventory: Inventory, released: readonly string[]): ReadonlySet<PlanPod> {
   const busy = new Set(inventory.pods.flatMap(({ view }) => view.nodeName ?? []));
   const workers = inventory.nodes.filter((node) => isGeneralWorker(node) && !isNotReady(node));
   const daemons = inventory.nodes.flatMap((node) => inventory.podsOfNode(node));
   // The kubelet appends the name of its node to that of a static pod.
   const setOf = ({ application, view }: PlanPod): string =>
     application.kind === 'DaemonSet' ? application.name : view.key.replace(`-${view.nodeName}`, '');
-  const serving = [...groupedBy(daemons, setOf)].filter(([set, pods]) => {
+  const sets = groupedBy(daemons, setOf);
+  for (const name of new Set(released))
+    if (!sets.delete(`DaemonSet ${name}`))
+      throw usageError(
+        `invalid --release ${JSON.stringify(name)}: expected NAMESPACE/NAME of a DaemonSet with pods`,
+      );
+  const serving = [...sets].filter(([set, pods]) => {
     if (workers.every((node) => inventory.podsOfNode(node).some((pod) => setOf(pod) === set))) return false;
     const isAlone = pods.every(({ view }) => !busy.has(view.nodeName ?? ''));
     return isAlone || pods[0]!.application.kind !== 'DaemonSet' || canBeDown(inventory, pods[0]!);

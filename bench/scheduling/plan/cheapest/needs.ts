@@ -3,9 +3,11 @@
 import type { Node } from '../../../../src/api/types/node.ts';
 import { groupedBy, sum } from '../../../../src/base/lists.ts';
 import type { PodView } from '../../../../src/scheduler/state/pod-view.ts';
+import { demandOf as usageOf } from '../../usage/model.ts';
 import { placeRunning, type Run } from '../arrange.ts';
 import { groupByApplication, identityOf, type PlanPod } from '../inventory.ts';
-import { nameOf, zoneOf } from '../nodes.ts';
+import { loadOf, loadResources } from '../load.ts';
+import { isVirtual, nameOf, zoneOf } from '../nodes.ts';
 import type { Placement } from '../placement.ts';
 import type { Goal } from './check.ts';
 import { amountOf, resourcesOf } from './director.ts';
@@ -58,6 +60,7 @@ export function findNeeds(goal: Goal, run: Run, offered: readonly Node[]): reado
   return [
     ...needsForRoom(goal, empty, [{ pods: [], nodes: offered }, ...reaches]),
     ...needsForRoom(goal, empty, zonal).map((need): Need => ({ ...need, kind: 'hint', demandAfterLoss: 0 })),
+    ...needsForLoad(goal, empty, required),
     ...reaches
       .filter((reach) => needsNodeEach(empty, reach))
       .map(({ pods, nodes }) => ({ ...oneEach(nodes), ...demandOf(goal, pods, 'pods') })),
@@ -89,14 +92,33 @@ function needsForRoom(goal: Goal, empty: Placement, reaches: readonly Reach[]): 
   });
 }
 
+/** The nodes must hold the usage and the requests within the highest utilization, and the usage after a loss. */
+function needsForLoad(goal: Goal, empty: Placement, pods: readonly PlanPod[]): readonly Need[] {
+  const { inventory, tolerated, utilizationMax = 100 } = goal;
+  const nodes = [...empty.nodes.values()];
+  if ((utilizationMax === 100 && !inventory.hasUsage) || nodes.some(isVirtual)) return [];
+  return loadResources.flatMap(([resource, key]) => {
+    const need = (percent: number, demand: number, demandAfterLoss: number): Need => {
+      const share = Math.max(percent, tolerated.get(`overload ${resource} usage`) ?? 0) / 100;
+      const roomOn = (node: Node): number =>
+        Math.max(share * empty.viewOf(node).allocatable[key], loadOf(inventory.presentPodsOn(node))[key]);
+      const supply = new Map(nodes.map((node) => [node, roomOn(node)]));
+      return { kind: 'room', resource, supply, demand, demandAfterLoss };
+    };
+    const used = demandOf(goal, pods, ({ usage, view }) => usageOf(usage, view.shape.requests)[key]);
+    const load = Math.max(used.demand, demandOf(goal, pods, resource).demand);
+    return [need(utilizationMax, load, 0), need(100, used.demand, used.demandAfterLoss)];
+  });
+}
+
 function demandOf(
   { tolerated, level }: Goal,
   pods: readonly PlanPod[],
-  resource: string,
+  resource: string | ((pod: PlanPod) => number),
 ): Omit<Need, 'kind' | 'supply'> {
   let [demand, demandAfterLoss] = [0, 0];
   for (const [{ name }, replicas] of groupByApplication(pods)) {
-    const placed = requestsOf(replicas, resource)
+    const placed = (typeof resource === 'string' ? requestsOf(replicas, resource) : replicas.map(resource))
       .toSorted((a, b) => b - a)
       .slice(tolerated.get(`pending ${name}`));
     demand += sum(placed);

@@ -24,7 +24,15 @@ export function applyPolicy(run: Run): Execution {
   // Do not count a pending pod that fits only by displacing a running one.
   const pending = (unfit.every(isPending) ? unfit : [...unfit, ...inventory.pods]).filter(isPending);
   const goal = tolerating(
-    { inventory, level: 'none', kept, seeds: [seed], tolerated: new Map(), withRun: (_, use) => use(run) },
+    {
+      inventory,
+      level: 'none',
+      directsPods: true,
+      kept,
+      seeds: [seed],
+      tolerated: new Map(),
+      withRun: (_, use) => use(run),
+    },
     [Array.from(new Set(pending), ({ application }) => ({ kind: 'pending', application: application.name }))],
   );
   const used = inventory.nodes.filter((node) =>

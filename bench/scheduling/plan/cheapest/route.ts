@@ -4,7 +4,7 @@ import type { Node } from '../../../../src/api/types/node.ts';
 import { displacedPods } from '../arrange.ts';
 import { carryOut, type Change } from '../carry-out.ts';
 import type { Obstacle } from '../plan-types.ts';
-import { findObstacles, type Goal } from './check.ts';
+import { findObstacles, untolerated, type Goal } from './check.ts';
 import { Director } from './director.ts';
 
 /** Each round also directs the applications that failed in the one before. The last directs all displaced pods. */
@@ -16,7 +16,7 @@ export interface Route {
   readonly change: Change;
   /** The most pods that move with any seed. */
   readonly moves: number;
-  /** The lists of `findObstacles`. There are none if the change qualifies. */
+  /** The untolerated obstacles in each list of `findObstacles`. There are none if the change qualifies. */
   readonly obstacles: readonly (readonly Obstacle[])[];
 }
 
@@ -28,9 +28,12 @@ export function findRoute(goal: Goal, nodes: readonly Node[], extent: 'first' | 
   );
   const failed = new Set<string>();
   let last = checkChange(goal, { nodes }, extent);
+  if (!goal.directsPods) return last;
   let best = last;
   for (let round = 1, count = 0; last.obstacles.length > 0 && count < displaced.length; round++) {
-    const curable = last.obstacles.flat().filter(({ kind }) => kind !== 'no-room' && kind !== 'stopped');
+    const curable = last.obstacles.flat().filter(isCurable);
+    // A restart undoes any directions.
+    if (last.obstacles.flat().every(({ kind }) => kind === 'restart')) break;
     if (curable.length === 0 && displaced.length > packedPodsMax) break;
     for (const { application } of curable) failed.add(application);
     const some = displaced.filter(({ application }) => failed.has(application.name));
@@ -39,9 +42,20 @@ export function findRoute(goal: Goal, nodes: readonly Node[], extent: 'first' | 
     const targets = goal.withRun(seed, (run) => new Director(goal, run, nodes).direct(directed));
     if (targets === undefined) break;
     last = checkChange(goal, { nodes, targets }, extent);
-    if (last.obstacles.flat().length < best.obstacles.flat().length) best = last;
+    if ((countOf(last, true) - countOf(best, true) || countOf(last, false) - countOf(best, false)) < 0)
+      best = last;
   }
   return best;
+}
+
+/** Counts the obstacles that keep a pod from running, or the others. */
+function countOf({ obstacles }: Route, isImmediate: boolean): number {
+  return obstacles.flat().filter(({ kind }) => (kind === 'pending' || kind === 'blocked') === isImmediate)
+    .length;
+}
+
+function isCurable({ kind, domain }: Obstacle): boolean {
+  return kind === 'overload' ? domain === undefined : ['blocked', 'pending', 'down'].includes(kind);
 }
 
 /** With the extent `first`, it stops as soon as it has an obstacle other than an application that is down. */
@@ -54,7 +68,8 @@ export function checkChange(goal: Goal, change: Change, extent: 'first' | 'all')
       const execution = carryOut(run, change);
       moves = Math.max(moves, execution.stopped.size);
       for (const list of findObstacles(goal, run, execution)) {
-        obstacles.push(list);
+        const found = untolerated(goal, list);
+        if (found.length > 0) obstacles.push(found.map((each) => ({ ...each, seed })));
         if (isDone()) break;
       }
     });

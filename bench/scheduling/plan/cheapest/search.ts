@@ -5,7 +5,7 @@
 
 import type { Node } from '../../../../src/api/types/node.ts';
 import { groupedBy, sum } from '../../../../src/base/lists.ts';
-import { nameOf } from '../nodes.ts';
+import { costOf, nameOf, zoneOf } from '../nodes.ts';
 import type { Goal } from './check.ts';
 import { findNeeds } from './needs.ts';
 import { Relaxation, type Headroom } from './relaxation.ts';
@@ -24,6 +24,8 @@ const workPerNode = 5;
 
 export class Search {
   readonly relaxation: Relaxation;
+  /** The kind and application of each obstacle that has disqualified a cluster. */
+  readonly encountered = new Set<string>();
   readonly #goal: Goal;
   readonly #offered: readonly Node[];
   readonly #podCounts: ReadonlyMap<Node, number>;
@@ -54,10 +56,11 @@ export class Search {
     };
   }
 
-  /** Returns the best route, given one that qualifies. */
-  improve(start: Route): Route {
+  /** Returns the best route, given one that qualifies and nodes that may. `effort` is the share of `workMax` to use. */
+  improve(start: Route, likely: readonly Node[], effort = 1): Route {
     this.#best = start;
-    this.#try(this.#offered.filter((node) => this.#podCounts.has(node)));
+    for (const nodes of [likely, this.#offered.filter((node) => this.#podCounts.has(node))])
+      if (this.#isBetter(nodes)) this.#try(nodes);
     const unimproved = this.#best;
     const enough = findLeast((share) => this.#tryProposal(() => share, true));
     // With several types of nodes, it can be cheaper to have plenty of one resource and little of the other.
@@ -72,8 +75,23 @@ export class Search {
       findLeast((share) =>
         this.#tryProposal(() => headroomFirst, true, spare.slice(0, Math.ceil(share * spare.length))),
       );
-    this.#work = 0;
+    this.#work = (1 - effort) * workMax;
     while (distances.some((distance) => this.#tryNeighbours(distance)));
+    return this.#best;
+  }
+
+  /** Returns a qualifying route with at least `count` more nodes, taken from the zones in turn. */
+  enlarge({ change: { nodes } }: Route, count: number): Route | undefined {
+    const zones = groupedBy(
+      this.#offered.filter((node) => !nodes.includes(node)),
+      zoneOf,
+    );
+    const turnOf = (node: Node): number => zones.get(zoneOf(node))!.indexOf(node);
+    const spare = [...zones.values()].flat().toSorted((a, b) => turnOf(a) - turnOf(b));
+    this.#best = undefined;
+    this.#verdicts.clear();
+    for (let more = count; more < spare.length; more = Math.ceil(1.5 * more))
+      if (this.#try([...nodes, ...spare.slice(0, more)])) break;
     return this.#best;
   }
 
@@ -152,6 +170,8 @@ export class Search {
     const key = nodes.map(nameOf).join();
     if (!this.#verdicts.has(key)) {
       const route = findRoute(this.#goal, nodes);
+      for (const { kind, application } of route.obstacles.flat())
+        this.encountered.add(`${kind} ${application}`);
       this.#verdicts.set(key, route.obstacles.length === 0);
       if (route.obstacles.length === 0 && this.#isBetter(nodes, route.moves)) this.#best = route;
     }
@@ -165,7 +185,6 @@ export class Search {
   ): boolean {
     if (this.#best === undefined) return true;
     const rival = this.#best.change.nodes;
-    const costOf = (some: readonly Node[]): number => this.relaxation.costOf(this.#countsOf(some));
     const newIn = (some: readonly Node[]): number => some.filter((node) => !this.#podCounts.has(node)).length;
     return (costOf(nodes) - costOf(rival) || moves - this.#best.moves || newIn(nodes) - newIn(rival)) < 0;
   }

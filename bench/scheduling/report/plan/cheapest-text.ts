@@ -3,8 +3,9 @@
 import { groupedBy } from '../../../../src/base/lists.ts';
 import { listOf } from '../../../../src/base/text.ts';
 import { risksByLevel } from '../../plan/new-risks.ts';
-import type { Obstacle, PlanRow } from '../../plan/plan-types.ts';
+import type { Obstacle, PlanRow, RulePrice } from '../../plan/plan-types.ts';
 import type { Detail } from '../page.ts';
+import { counted } from '../tables.ts';
 
 const obstacleLabels: Readonly<Record<Obstacle['kind'], string>> = {
   blocked: 'Cannot evict',
@@ -12,6 +13,9 @@ const obstacleLabels: Readonly<Record<Obstacle['kind'], string>> = {
   stopped: 'It stops',
   down: 'A loss takes down',
   'no-room': 'No room after a loss for',
+  overload: 'Too much',
+  rollout: 'A rollout stalls for',
+  restart: 'After a restart of all Deployments, no room for',
 };
 
 const subjectOf = ({ pod, application }: Obstacle): string => pod ?? application;
@@ -45,20 +49,31 @@ function findStillDown(row: PlanRow, survive: string, obstacles: readonly Obstac
   );
 }
 
-export function cheapestDetails({ cheapest }: PlanRow): readonly Detail[] {
-  const { obstacles = [], keptNodes = [] } = cheapest ?? {};
-  const causes = groupedBy(obstacles, ({ kind, reason }) => kind + reason.replaceAll(/\d+/g, ''));
+function describePrice({ remedies, cost, nodes }: RulePrice, { metrics }: PlanRow): Detail {
+  return {
+    text: `${(metrics.cost!.max - cost).toFixed(2)} an hour: the cluster needs ${counted(nodes, 'node')} for ${cost.toFixed(2)} if you`,
+    children: remedies.map(({ remedy, subjects }) => ({ text: remedy, items: subjects })),
+  };
+}
+
+export function cheapestDetails(row: PlanRow): readonly Detail[] {
+  if (row.cheapest === undefined) return [];
+  const { obstacles, existing, keptNodes, rulePrices, confirmedSeeds } = row.cheapest;
   const describe = (text: string, items: readonly string[], reason: string): Detail => ({
     text,
     items,
     reason: reason.replace(/\.$/, ''),
   });
-  return [
+  const byCause = (all: readonly Obstacle[]): readonly Detail[] =>
+    Array.from(groupedBy(all, ({ kind, reason }) => kind + reason.replaceAll(/\d+/g, '')).values(), (group) =>
+      describe(obstacleLabels[group[0]!.kind], group.map(subjectOf), group[0]!.reason),
+    );
+  const lists = [
+    { text: 'What prevents it, even with all offered nodes:', children: byCause(obstacles) },
+    { text: 'What can fail now, and still can:', children: byCause(existing) },
     {
-      text: 'What prevents it, even with all offered nodes:',
-      children: Array.from(causes.values(), (group) =>
-        describe(obstacleLabels[group[0]!.kind], group.map(subjectOf), group[0]!.reason),
-      ),
+      text: 'What rules cost, found by planning again without them:',
+      children: rulePrices.map((each) => describePrice(each, row)),
     },
     {
       text: 'Nodes that the search may not remove:',
@@ -73,4 +88,5 @@ export function cheapestDetails({ cheapest }: PlanRow): readonly Detail[] {
       ),
     },
   ].filter(({ children }) => children.length > 0);
+  return [{ text: `Confirmed with ${confirmedSeeds.length} seeds that the search did not use.` }, ...lists];
 }

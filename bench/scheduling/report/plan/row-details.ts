@@ -58,6 +58,10 @@ export function detailsOf(row: PlanRow): readonly Detail[] {
     ),
     ...describeProblems('Cannot evict', row.blocked),
     ...describeProblems('No room for', row.unfit),
+    ...nested(
+      'New shortfalls',
+      row.newShortfalls.map(({ kind, name, reason }) => ({ text: `${name} (${kind}): ${reason}` })),
+    ),
     ...listed('Preempted', row.preempted),
     ...row.interruptions.flatMap(({ kind, names }) => listed(interruptionLabels[kind], names)),
     ...listed(
@@ -93,7 +97,8 @@ function describeNewRisks(risks: readonly NewRisk[]): readonly Detail[] {
   return [...groupedBy(risks, ({ harm }) => harm)].flatMap(([harm, group]) =>
     listed(
       harmLabels[harm],
-      group.map(({ name, domain, count, before }) => {
+      group.map(({ name, domain, count, before, losses, lossesBefore }) => {
+        if (count <= before) return `${name} (in ${losses} losses, now ${lossesBefore})`;
         const extent = `: ${counted(count, 'pod')} short, now ${before}`;
         return `${name} (if ${domain} is lost${harm === 'down' ? '' : extent})`;
       }),

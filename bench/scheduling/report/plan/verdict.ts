@@ -1,12 +1,18 @@
 /** Answers the question of a plan's row in a few sentences. */
 
 import { listOf } from '../../../../src/base/text.ts';
-import type { PlanRow } from '../../plan/plan-types.ts';
+import type { PlanRow, Shortfall } from '../../plan/plan-types.ts';
 import { counted } from '../tables.ts';
 import { withCheapestVerdict } from './cheapest-text.ts';
 import { formatMetric } from './plan-table.ts';
 
 const namesMax = 3;
+const shortfallSentences: Readonly<Record<Shortfall['kind'], string>> = {
+  rollout: 'It stalls the rollouts of',
+  overload: 'Usage exceeds the',
+  autoscaler: 'These autoscalers cannot reach their maximum:',
+  overcommit: 'It overcommits the memory of',
+};
 
 export function verdictOf(row: PlanRow, present: PlanRow): string {
   const namesOf = (...kinds: PlanRow['interruptions'][number]['kind'][]): readonly string[] =>
@@ -30,6 +36,12 @@ export function verdictOf(row: PlanRow, present: PlanRow): string {
     ...sentence(
       'It adds risk for',
       row.newRisks.map(({ harm, name }) => (harm === 'budgets' ? `budget ${name}` : name)),
+    ),
+    ...Object.entries(shortfallSentences).flatMap(([kind, start]) =>
+      sentence(
+        start,
+        row.newShortfalls.flatMap((each) => (each.kind === kind ? each.name : [])),
+      ),
     ),
   ].join(' ');
 }

@@ -38,6 +38,7 @@ interface PlanFlags extends Pick<
   | 'combine'
   | 'cheapest'
   | 'survive'
+  | 'release'
 > {
   readonly shape?: readonly string[];
   readonly drain?: readonly string[];
@@ -45,6 +46,7 @@ interface PlanFlags extends Pick<
   readonly addNodes?: readonly string[];
   readonly failureDomain?: readonly string[];
   readonly prices?: readonly string[];
+  readonly maxUtilization?: string;
   readonly seeds?: string;
   readonly nodeLosses: string;
   readonly save?: string;
@@ -104,6 +106,15 @@ export function addPlanCommand(bench: Command): void {
       'loss after which --cheapest must still have room: none, node, zone or LABEL[=VALUE] (default: node)',
     )
     .option(
+      '--max-utilization <percent>',
+      'highest requests and usage of CPU and memory to which --cheapest fills a node (default: 100)',
+    )
+    .option(
+      '--release <daemonset>',
+      'NAMESPACE/NAME of a DaemonSet for which --cheapest keeps no nodes (repeatable)',
+      collect,
+    )
+    .option(
       '--failure-domain <label>',
       'also test the loss of all nodes with the same value of LABEL, or with LABEL=VALUE (repeatable)',
       collect,
@@ -140,10 +151,11 @@ The exit code is 0 whatever the rows show, and 2 if an input is invalid or unrea
 
 Examples:
   ${dumpCommand()} > cluster.json
+  ${dumpCommand(['podmetrics'])} > usage.json
   drydock bench plan cluster.json --prices 0.38 --policies most-allocated --shape 16c64g,price=0.77
   drydock bench plan --kubeconfig ~/.kube/config --drain node-3,node-4 --add manifests/
   drydock bench plan cluster.json --combine --add manifests/ --add-nodes 8c32g
-  drydock bench plan cluster.json --prices 0.38 --cheapest --survive zone`,
+  drydock bench plan cluster.json usage.json --prices 0.38 --cheapest --survive zone`,
     )
     .action(runPlanCommand);
 }
@@ -159,10 +171,6 @@ async function runPlanCommand(dump: readonly string[], flags: PlanFlags): Promis
     out,
   } = flags;
   const policies = (flags.policies ?? []).flatMap((text) => splitPolicies(text));
-  const rowCount =
-    1 +
-    policies.length +
-    (flags.combine ? 1 : [shapes, drains, additions, addedNodes].flat().length + (flags.cheapest ? 1 : 0));
   if (flags.row !== undefined && (save ?? script) === undefined)
     throw usageError('--row requires --save or --script');
   const inputs = [...dump, ...additions, flags.kubeconfig ?? []].flat().map((path) => resolve(path));
@@ -171,8 +179,7 @@ async function runPlanCommand(dump: readonly string[], flags: PlanFlags): Promis
       throw usageError(`--${flag} ${file} is an input, which would be overwritten: choose another file`);
   if (save !== undefined && script !== undefined && resolve(save) === resolve(script))
     throw usageError('--save and --script name the same file: choose another for one of them');
-  const savedRow = integerOption('--row', flags.row ?? `${rowCount}`, 1, rowCount);
-  const { seeds, ...others } = flags;
+  const { seeds, maxUtilization, ...others } = flags;
   const { result, sources, compareLevels } = await computePlan({
     ...others,
     dump,
@@ -185,7 +192,11 @@ async function runPlanCommand(dump: readonly string[], flags: PlanFlags): Promis
     prices: parsePrices(flags.prices ?? []),
     nodeLosses: integerOption('--node-losses', flags.nodeLosses, 1, Number.MAX_SAFE_INTEGER),
     ...(seeds !== undefined && { seeds: parseSeedList(seeds) }),
+    ...(maxUtilization !== undefined && {
+      maxUtilization: integerOption('--max-utilization', maxUtilization, 1, 100),
+    }),
   });
+  const savedRow = integerOption('--row', flags.row ?? `${sources.length}`, 1, sources.length);
   if (flags.json === true) printJson(result, result.warnings);
   else printTable(renderPlanText(result), result.warnings);
   if (out !== undefined) {
