@@ -115,7 +115,9 @@ describe(
     });
 
     it('follows the ConfigMap with own names and forwarding', async () => {
-      const data = { hosts: '192.0.2.7 nas.test', forward: `corp.test ${h1.address}` };
+      // The pod's host port takes the queries to port 53 of the node's address.
+      await shell(h1, `${dnsmasq} --port 5353`);
+      const data = { hosts: '192.0.2.7 nas.test', forward: `corp.test ${h1.address}:5353` };
       await client.resource(configMaps).create({ metadata: { name: 'drydock-dns' }, data }, 'kube-system');
       const resolve = (name) =>
         shell(
