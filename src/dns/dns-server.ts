@@ -15,7 +15,6 @@
 
 import { parseDnsSettings, type DnsSettings } from '../api/services/dns-settings.ts';
 import { defineLimit } from '../base/limits.ts';
-import type { Containment } from '../platform/containment.ts';
 import type { DatagramSocket } from '../platform/datagrams.ts';
 import { NetworkError } from '../platform/errors.ts';
 import type { NamespaceSockets } from '../platform/namespace-sockets.ts';
@@ -24,10 +23,9 @@ import type { Platform } from '../platform/platform.ts';
 import type { Alias, ClusterZone } from './cluster-zone.ts';
 import { readAddresses, readHeader, readQuery, writeResponse, writeQuery } from './dns-message.ts';
 import type { DnsResponse, DnsRecord } from './dns-message.ts';
-import { Forwarders } from './forwarders.ts';
-import { resolveOwnName } from './own-names.ts';
+import { domainsOf, resolveOwnName } from './own-names.ts';
 import { TcpSession } from './tcp-session.ts';
-import type { UpstreamOptions } from './upstream.ts';
+import { Upstream, type UpstreamOptions } from './upstream.ts';
 
 /** The default TTL of records, the same as in CoreDNS's kubernetes plugin. */
 const ttlSecondsDefault = 5;
@@ -55,9 +53,10 @@ export interface DnsServerOptions extends UpstreamOptions {
 }
 
 export class DnsServer {
-  readonly #containment: Containment;
+  readonly #platform: Platform;
   readonly #options: DnsServerOptions;
-  readonly #forwarders: Forwarders;
+  readonly #upstream: Upstream;
+  readonly #upstreamsByDomain = new Map<string, Upstream>();
   #socket: DatagramSocket | undefined;
   #listener: Listener | undefined;
   #waiting = 0;
@@ -75,9 +74,9 @@ export class DnsServer {
   }
 
   private constructor(platform: Platform, options: DnsServerOptions) {
-    this.#containment = platform.containment;
+    this.#platform = platform;
     this.#options = options;
-    this.#forwarders = new Forwarders(platform, options, () => this.#settings.forward);
+    this.#upstream = new Upstream(platform, options);
   }
 
   get #settings(): DnsSettings {
@@ -91,7 +90,7 @@ export class DnsServer {
   async close(): Promise<void> {
     await this.#socket?.close();
     await this.#listener?.close();
-    this.#forwarders.close();
+    for (const upstream of [this.#upstream, ...this.#upstreamsByDomain.values()]) upstream.close();
   }
 
   async #listenOnFreePort(platform: Platform): Promise<void> {
@@ -142,15 +141,27 @@ export class DnsServer {
         local = this.#resolveLocally(query.name, query.type);
       } else if (local !== undefined && !this.#options.isReady()) return undefined;
       if (local === undefined)
-        return (await this.#forwarders.select(query.name).forward(message, transport)) ?? failure;
+        return (await this.#selectUpstream(query.name).forward(message, transport)) ?? failure;
       if (!this.#options.isReady()) return failure;
       if (!('alias' in local)) return reply(local);
       const records = await this.#resolveAlias(local.alias.data, query.type);
       return records === undefined ? failure : reply({ code: 'NOERROR', answers: [local.alias, ...records] });
     } catch (error) {
-      this.#containment.contain('request', error, { server: 'dns', transport });
+      this.#platform.containment.contain('request', error, { server: 'dns', transport });
       return failure;
     }
+  }
+
+  /** Returns the servers of the name's longest forwarded domain, or else the host's resolvers. */
+  #selectUpstream(name: string): Upstream {
+    const [{ forward }, upstreams] = [this.#settings, this.#upstreamsByDomain];
+    for (const [domain, upstream] of upstreams)
+      if (!forward.has(domain) && upstreams.delete(domain)) upstream.close();
+    const domain = domainsOf(name).find((each) => forward.has(each));
+    if (domain === undefined) return this.#upstream;
+    const options = { ...this.#options, upstream: () => this.#settings.forward.get(domain) ?? [] };
+    if (!upstreams.has(domain)) upstreams.set(domain, new Upstream(this.#platform, options));
+    return upstreams.get(domain)!;
   }
 
   #resolveLocally(name: string, type: number): DnsResponse | Alias | undefined {
@@ -174,7 +185,7 @@ export class DnsServer {
   async #resolveOutside(name: string, type: number): Promise<readonly DnsRecord[] | undefined> {
     const query = writeQuery(0, name, type);
     for (const transport of ['udp', 'tcp'] as const) {
-      const response = await this.#forwarders.select(name).forward(query, transport);
+      const response = await this.#selectUpstream(name).forward(query, transport);
       if (response === undefined || readHeader(response).isFailure) break;
       if (!readHeader(response).isTruncated) return readAddresses(response);
     }

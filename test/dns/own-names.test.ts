@@ -56,7 +56,6 @@ it('responds from the most specific entry, until the ConfigMap is deleted', asyn
   const { lookUp, handler } = await start({
     hosts:
       '\uFEFF# Storage\r\n192.0.2.1\tNAS.test. # old\r\n192.0.2.2 nas.test *.test *.local\r\nfd00::1 nas.test',
-    aliases: 'dns.test kube-dns.kube-system.svc.cluster.local\ngit.test a.corp.test\nloop.test loop.test',
     forward: `corp.test ${corp.address}\nlab.corp.test ${lab.address}`,
   });
   const expected = {
@@ -67,9 +66,6 @@ it('responds from the most specific entry, until the ConfigMap is deleted', asyn
     'a.test AAAA': 'ENODATA',
     'corp.test': '192.0.2.8',
     'a.lab.corp.test': '192.0.2.9',
-    'dns.test': '10.96.0.10',
-    'git.test': '192.0.2.8',
-    'loop.test': 'ESERVFAIL',
     'a.b.svc.cluster.local': 'ENOTFOUND',
   };
   for (const [query, result] of Object.entries(expected))
@@ -89,8 +85,6 @@ it.each(['typo', '192.0.2.2 a.cluster.local'])('reports the line "%s" until it i
 it.each([
   { hosts: 'nas.test 192.0.2.1' },
   { hosts: '192.0.2.1 a.test 192.0.2.2 b.test' },
-  { aliases: 'a.test 192.0.2.1' },
-  { hosts: '192.0.2.1 a.test', aliases: 'a.test b.test' },
   { forward: '. 192.0.2.1' },
   { forward: 'test tls://192.0.2.1' },
   { forward: 'test 192.0.2.1#5353' },

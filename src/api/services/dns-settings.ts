@@ -13,10 +13,9 @@ interface Server {
   readonly port: number;
 }
 
-/** Names are in lower case, without a final dot. Those of `hosts` and `aliases` may begin with `*.`. */
+/** Names are in lower case, without a final dot. Those of `hosts` may begin with `*.`. */
 export interface DnsSettings {
   readonly hosts: Map<string, Set<string>>;
-  readonly aliases: Map<string, string>;
   readonly forward: Map<string, readonly Server[]>;
   /** The keys and lines that are ignored, with the reasons. */
   readonly problems: string[];
@@ -26,17 +25,10 @@ export interface DnsSettings {
 type LineReader = (words: readonly string[], settings: DnsSettings) => string | undefined;
 
 const readHost: LineReader = ([address = '', ...names], { hosts }) => {
-  if (parseIp(address) === undefined || names.length === 0 || !names.every(isPattern))
+  const domains = names.map((name) => name.replace(/^\*\./, ''));
+  if (parseIp(address) === undefined || names.length === 0 || !domains.every(isName))
     return 'expected an IP address and its names, such as "192.0.2.7 nas.example.com"';
   for (const name of names) hosts.set(name, (hosts.get(name) ?? new Set<string>()).add(address));
-  return undefined;
-};
-
-const readAlias: LineReader = ([name = '', target = '', ...rest], { hosts, aliases }) => {
-  if (!isPattern(name) || !isName(target) || rest.length > 0)
-    return 'expected a name and its target, such as "git.example.com git.default.svc.cluster.local"';
-  if (hosts.has(name) || aliases.has(name)) return 'the name is already defined';
-  aliases.set(name, target);
   return undefined;
 };
 
@@ -50,7 +42,7 @@ const readForward: LineReader = ([domain = '', ...words], { forward }) => {
   return undefined;
 };
 
-const readers = { hosts: readHost, aliases: readAlias, forward: readForward };
+const readers = { hosts: readHost, forward: readForward };
 
 /** Skips invalid lines, so that one of them does not take the other names away. */
 export function parseDnsSettings({
@@ -60,23 +52,16 @@ export function parseDnsSettings({
   const problems = [
     ...Object.keys(data ?? {})
       .filter((key) => !Object.hasOwn(readers, key))
-      .map((key) => `the key ${key} is ignored: expected hosts, aliases or forward`),
+      .map((key) => `the key ${key} is ignored: expected hosts or forward`),
     ...Object.keys(binaryData ?? {}).map((key) => `the key ${key} is ignored: expected text in UTF-8`),
   ];
-  const settings: DnsSettings = { hosts: new Map(), aliases: new Map(), forward: new Map(), problems };
+  const settings: DnsSettings = { hosts: new Map(), forward: new Map(), problems };
   for (const [key, read] of Object.entries(readers)) {
     for (const [index, line] of (data?.[key] ?? '').split(/\r\n?|\n/).entries()) {
       // Only after a space does # begin a comment, because dnsmasq's notation for a port must not be cut off.
-      const words = line
-        .replace(/(^|\s)#.*/, '')
-        .toLowerCase()
-        .match(/\S+/g);
-      const problem =
-        words &&
-        read(
-          words.map((word) => word.replace(/\.$/, '')),
-          settings,
-        );
+      const text = line.replace(/(^|\s)#.*/, '').toLowerCase();
+      const words = text.match(/\S+/g)?.map((word) => word.replace(/\.$/, ''));
+      const problem = words && read(words, settings);
       if (problem) problems.push(`line ${index + 1} of ${key} is ignored: ${problem}`);
     }
   }
@@ -85,10 +70,6 @@ export function parseDnsSettings({
 
 function isName(text: string): boolean {
   return text.length <= 253 && /^([\w-]{1,63}\.)*[\w-]{1,63}$/.test(text) && !/^[\d.]+$/.test(text);
-}
-
-function isPattern(text: string): boolean {
-  return isName(text.replace(/^\*\./, ''));
 }
 
 function parseServer(text: string): Server | undefined {

@@ -22,7 +22,7 @@ export function unusedK3sObject(
   if (kind === 'ConfigMap' && namespace === 'kube-system' && name === 'coredns-custom')
     return {
       cause: 'the built-in DNS server is not CoreDNS',
-      remedy: `move its names and forwarding to the keys hosts, aliases and forward of the ConfigMap ${dnsConfigMap.namespace}/${dnsConfigMap.name}`,
+      remedy: `move its names and forwarding to the keys hosts and forward of the ConfigMap ${dnsConfigMap.namespace}/${dnsConfigMap.name}`,
       reader: /\bcoredns\b/,
     };
   return undefined;

@@ -1,18 +1,14 @@
 import { mapOf } from '../../api/formats/json.ts';
 import { findIgnoredValues } from '../../api/kinds/gated-fields.ts';
 import { templatePath } from '../../api/pods/template-path.ts';
-import { dnsConfigMap, parseDnsSettings } from '../../api/services/dns-settings.ts';
 import { findingText, findUnsupported, nestRules } from '../../api/support/field-rule.ts';
 import type { FieldRule } from '../../api/support/field-rule.ts';
 import { unusedK3sObject } from '../../api/support/k3s-objects.ts';
 import { podRules } from '../../api/support/pod-fields.ts';
 import { serviceRules } from '../../api/support/service-fields.ts';
 import { claimRules, persistentVolumeRules } from '../../api/support/storage-fields.ts';
-import type { ConfigMap } from '../../api/types/core.ts';
 import type { AdmissionRequest } from './attributes.ts';
 import type { AdmissionPlugin } from './plugin.ts';
-
-const settingsWarningsMax = 10;
 
 /** The rules for the spec of each resource, apart from its pod template. */
 const specRules = new Map<string, readonly FieldRule[]>([
@@ -31,12 +27,9 @@ export function unsupportedFields(): AdmissionPlugin {
   return {
     handles: ({ subresource }) => subresource === '' || subresource === 'ephemeralcontainers',
     mutate({ resource, object, old, warn }) {
-      const { namespace, name } = object.metadata;
+      const { name } = object.metadata;
       const unused = unusedK3sObject(resource.group, resource.kind, object.metadata);
       if (unused) warn(`${resource.kind} ${name} is unused, because ${unused.cause}: ${unused.remedy}`);
-      if (resource.kind === 'ConfigMap' && namespace === dnsConfigMap.namespace && name === dnsConfigMap.name)
-        for (const problem of parseDnsSettings(object as ConfigMap).problems.slice(0, settingsWarningsMax))
-          warn(problem);
       for (const { warning } of findIgnoredValues(resource, object, old)) warn(warning);
       const warnings = warningsOf(resource, object);
       if (warnings.length === 0) return object;

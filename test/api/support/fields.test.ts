@@ -78,14 +78,14 @@ describe('UnsupportedFields', () => {
     expect((await h.call('POST', path, { metadata, spec })).headers['warning']).toContain(warning);
   });
 
-  it.each([
-    ['coredns-custom', 'is unused, because the built-in DNS server is not CoreDNS: move'],
-    ['drydock-dns', 'the key lan.server is ignored'],
-  ])('warns about a Corefile in %s', async (name, warning) => {
+  it('warns about coredns-custom', async () => {
     const h = await start();
-    const body = { metadata: { name }, data: { 'lan.server': 'lan { forward . 192.0.2.1 }' } };
+    const body = {
+      metadata: { name: 'coredns-custom' },
+      data: { 'lan.server': 'lan { forward . 192.0.2.1 }' },
+    };
     const { headers } = await h.call('POST', '/api/v1/namespaces/kube-system/configmaps', body);
-    expect(headers['warning']).toContain(warning);
+    expect(headers['warning']).toContain('is unused, because the built-in DNS server is not CoreDNS: move');
   });
 
   it('warns only about the unsupported values that a write introduces', async () => {

@@ -75,7 +75,7 @@ export function createDnsRecords(
 
 function publishProblems({ lastingErrors }: Platform, settings: DnsSettings, domain: string): void {
   const { namespace, name } = dnsConfigMap;
-  const names = [...settings.hosts.keys(), ...settings.aliases.keys(), ...settings.forward.keys()];
+  const names = [...settings.hosts.keys(), ...settings.forward.keys()];
   const isShadowed = names.some((each) => `.${each}`.endsWith(`.${domain}`));
   const cause = settings.problems[0] ?? (isShadowed ? `its names in ${domain} are ignored` : undefined);
   const object = `ConfigMap ${namespace}/${name}`;
