@@ -230,6 +230,28 @@ describe('a repository', requires('helm', 'kubectl'), () => {
     expect(readdirSync(root, { recursive: true })).toEqual(before);
   });
 
+  it('does not blame an object for the placeholder of a variable', () => {
+    const root = repository({
+      'cluster/all.yaml': flux('apps', {
+        postBuild: { substituteFrom: [{ kind: 'Secret', name: 'outside' }] },
+      }),
+      'apps/a.yaml': object('v1', 'Secret', 'a', { data: { key: '${TLS_KEY}' } }),
+      'apps/b.yaml': object('v1', 'Secret', 'b', { data: { key: 'not base64' } }),
+    });
+    const { gaps, found } = loadFrom(root, undefined, {}, { reportsInvalid: true });
+    expect(Object.keys(gaps)).toEqual(['a']);
+    expect(Object.keys(found).filter((id) => id.includes('/Secret/'))).toEqual([
+      'invalid-object/Secret/default/b',
+    ]);
+  });
+
+  it('shows a chart the given version and its kinds', () => {
+    const has = '{{ .Capabilities.APIVersions.Has `resource.k8s.io/v1/DeviceTaintRule` }}';
+    const root = repository(shop('shop', `{{ .Capabilities.KubeVersion }} ${has}`));
+    const { manifests } = loadFrom(root, { file: 'shop', kubeVersion: '1.37' });
+    expect(manifests[0].object.data.a).toBe('v1.37.0 true');
+  });
+
   const required = { interval: '1m', prune: true };
   const release = (name, spec = {}, version = 'v2') =>
     object(`helm.toolkit.fluxcd.io/${version}`, 'HelmRelease', name, {

@@ -54,10 +54,10 @@ export function repository(files): string {
 }
 
 /** Loads an item as `sim test` does. */
-export function loadFrom(root, item = { file: 'cluster' }, host = {}) {
+export function loadFrom(root, item = { file: 'cluster' }, host = {}, options = {}) {
   const catalog = new ObjectCatalog(
     { readFile: fileReader(root, host), directory: '' },
-    { hasStandIns: true, hookTimeoutMillis: 1000 },
+    { hasStandIns: true, hookTimeoutMillis: 1000, ...options },
   );
   const added = catalog.add([{ item, locate: () => '' }]);
   if (!added.ok) throw new Error(added.error[0].text);

@@ -21,7 +21,7 @@ function* typesIn(tree: SourceTree) {
         const values = constants.filter((one) => one.type === name).map((one) => one.expression.slice(1, -1));
         const removal = new RegExp(`\\*${name}\\) APILifecycleRemoved.*\\s+return 1, (\\d+)`).exec(source);
         const isKind = source.includes(`&${name}List{}`);
-        yield [`${home}.${name}`, { ...type, home, apiVersion, values, isKind, removal }] as const;
+        yield [`${home}.${name}` as string, { ...type, home, apiVersion, values, isKind, removal }] as const;
       }
     }
 }
