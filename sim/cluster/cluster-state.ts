@@ -84,6 +84,8 @@ export class ClusterState {
   /** By the UID of an existing object. */
   readonly #createRevisions = new Map<string, number>();
   readonly #warnings = new Map<string, ObjectWarning>();
+  /** The callers of `nextCreation`, by group and kind. */
+  readonly #awaitingCreation = new Map<string, (() => void)[]>();
 
   /** Returns the objects of a kind, in order of creation. */
   list<T extends ApiObject>(ref: GroupKind<T>): readonly T[] {
@@ -92,6 +94,13 @@ export class ClusterState {
 
   get<T extends ApiObject>(ref: GroupKind<T>, namespace: string | undefined, name: string): T | undefined {
     return this.#byKind.get(kindKey(ref))?.get(nameKey(namespace, name)) as T | undefined;
+  }
+
+  /** Resolves during the event that stores the next new object of a kind, which may be another host's event. */
+  nextCreation(ref: GroupKind<ApiObject>): Promise<void> {
+    const waiting = this.#awaitingCreation.get(kindKey(ref)) ?? [];
+    this.#awaitingCreation.set(kindKey(ref), waiting);
+    return new Promise((resolve) => waiting.push(resolve));
   }
 
   byUid(uid: string): ApiObject | undefined {
@@ -135,7 +144,10 @@ export class ClusterState {
     } else {
       objects.set(key, object);
       this.#byUid.set(uid, object);
-      if (previous === undefined) this.#createRevisions.set(uid, revision);
+      if (previous === undefined) {
+        this.#createRevisions.set(uid, revision);
+        for (const resolve of this.#awaitingCreation.get(kind)?.splice(0) ?? []) resolve();
+      }
     }
     this.onObjectChanged?.(object, isDeleted, revision);
     return previous;

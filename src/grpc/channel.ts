@@ -44,6 +44,8 @@ const messageBytesMaxDefault = 2 ** 31 - 1;
  * failure. It never retries a call; `GrpcError.sent` indicates whether a retry is safe.
  */
 export class GrpcChannel {
+  /** Called when a connection is lost, or the server stops accepting calls on it. */
+  onDisconnected: (() => void) | undefined;
   readonly #platform: Platform;
   readonly #address: Address;
   readonly #options: GrpcChannelOptions;
@@ -164,6 +166,7 @@ export class GrpcChannel {
   /** Stops using the connection for new calls. Calls in progress may finish. */
   #abandon(connection: Http2Connection): void {
     if (this.#connection === connection) this.#connection = undefined;
+    this.onDisconnected?.();
   }
 
   async #connect(): Promise<void> {

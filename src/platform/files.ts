@@ -35,6 +35,11 @@ export interface Files {
   usage(directory: string): Promise<DiskUsage>;
   /** Returns the capacity and free space of the file system that contains the directory. */
   space(directory: string): Promise<DiskSpace>;
+  /**
+   * Calls `changed` after an entry of the directory is created, renamed or removed, and possibly at other times.
+   * Returns the function that stops this, or undefined if the directory is missing or the host has no watches left.
+   */
+  watch(directory: string, changed: () => void): (() => void) | undefined;
 }
 
 export interface FileAccess {

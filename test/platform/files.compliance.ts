@@ -29,6 +29,17 @@ export function filesCompliance(name: string, make: () => Promise<DiskWorld>): v
       }
     };
 
+    it('notifies a watcher of new and removed entries', () =>
+      inWorld(async ({ disk, files, directory }) => {
+        const path = `${directory}/d`;
+        expect(files.watch(path, () => {})).toBeUndefined();
+        for (const change of [() => disk.makeDirectory(path), () => files.removeDirectory(path)]) {
+          let stop;
+          await Promise.all([new Promise((resolve) => (stop = files.watch(directory, resolve))), change()]);
+          stop();
+        }
+      }));
+
     it('returns the type and mode of a path', () =>
       inWorld(async ({ disk, files, directory }) => {
         await writeFile(disk, `${directory}/f`, 'x');

@@ -135,8 +135,8 @@ const loops = {
     void maintainTunnels(platform, { servers: () => [{ host: 'server', port: 1 }] }, signal);
   },
   'plugin watcher'(platform, attempt, signal) {
-    const disk = { exists: async () => true, list: () => attempt([]) };
-    void new PluginWatcher({ ...platform, disk }, '/plugins', new Map()).run(signal);
+    const disk = { exists: async () => true, makeDirectory: async () => {}, list: () => attempt([]) };
+    void new PluginWatcher({ ...platform, disk, files: { watch() {} } }, '/plugins', new Map()).run(signal);
   },
   'CSI volume'(platform, attempt, signal) {
     const record = { volumeHandle: 'a', targets: [], stagingPath: '/a' };

@@ -16,7 +16,9 @@ import { servePlugin } from './serve-plugin.ts';
 import type { VolumeCall } from './volume-facts.ts';
 
 const root = `${agentDirectory}/kubelet`;
-const pollMillis = 1000;
+const registrationSocketOf = (driver: string): string => `${root}/plugins_registry/${driver}-reg.sock`;
+/** The time until a new driver is served, or a failure is retried. */
+const startMillis = 1000;
 /** How soon a call that hangs continues after its fault has ended. */
 const recoveryMillis = 250;
 
@@ -43,8 +45,10 @@ export class NodePlugin {
   async run(): Promise<void> {
     do {
       const drivers = this.#state.list(persistentVolumes).flatMap(({ spec }) => spec.csi?.driver ?? []);
-      for (const driver of new Set(drivers)) await this.#serve(driver).catch(problemOf);
-    } while (await this.#platform.clock.sleep(pollMillis));
+      const unserved = new Set(drivers.filter((name) => !this.#sockets.has(registrationSocketOf(name))));
+      for (const driver of unserved) await this.#serve(driver).catch(problemOf);
+      if (unserved.size === 0) await this.#state.nextCreation(persistentVolumes);
+    } while (await this.#platform.clock.sleep(startMillis));
   }
 
   async #serve(name: string): Promise<void> {
@@ -52,8 +56,7 @@ export class NodePlugin {
     if (!this.#sockets.has(endpoint))
       await servePlugin(this.#platform, endpoint, nodeService, this.#handlersOf(name));
     this.#sockets.add(endpoint);
-    const socket = `${root}/plugins_registry/${name}-reg.sock`;
-    if (this.#sockets.has(socket)) return;
+    const socket = registrationSocketOf(name);
     await servePlugin(this.#platform, socket, registrationService, {
       GetInfo: () => ({ type: 'CSIPlugin', name, endpoint, supportedVersions: ['1.0.0'] }),
       NotifyRegistrationStatus: () => ({}),

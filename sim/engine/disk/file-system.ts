@@ -51,6 +51,7 @@ export class FileSystem {
     access: directoryAccess,
   };
   #pending: PendingNames[] = [];
+  readonly watchers = new Set<{ readonly directory: DirectoryInode; changed(): void }>();
 
   /** @throws DiskError ENOENT, ENOTDIR */
   find(path: string): Inode {
@@ -272,6 +273,7 @@ export class FileSystem {
     for (const { directory, name, inode } of changes) {
       if (inode === undefined) directory.entries.delete(name);
       else directory.entries.set(name, inode);
+      for (const watcher of this.watchers) if (watcher.directory === directory) watcher.changed();
     }
     this.#pending.push({ changes: undo });
   }

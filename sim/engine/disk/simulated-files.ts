@@ -79,6 +79,24 @@ export class SimulatedFiles implements Files {
     });
   }
 
+  watch(path: string, changed: () => void): (() => void) | undefined {
+    const { fileSystem } = this.#host;
+    const directory = fileSystem.lookUp(path);
+    if (directory?.type !== 'directory') return undefined;
+    const notify = () => fileSystem.watchers.has(watcher) && changed();
+    const watcher = {
+      directory,
+      changed: (): void => void this.#incarnation.after(0, 'files changed', notify),
+      incarnationEnded: (): void => void fileSystem.watchers.delete(watcher),
+    };
+    fileSystem.watchers.add(watcher);
+    this.#incarnation.attach(watcher);
+    return () => {
+      fileSystem.watchers.delete(watcher);
+      this.#incarnation.detach(watcher);
+    };
+  }
+
   #later<T>(operation: string, act: (fileSystem: FileSystem) => T): Promise<T> {
     const delayMillis = this.#incarnation.alive ? this.#host.millis('metadata') : 0;
     return this.#incarnation.later(delayMillis, `files ${operation}`, () => act(this.#host.fileSystem));

@@ -1,13 +1,17 @@
 import { TaskScope } from '../../base/task-scope.ts';
 import { Backoff } from '../../client/backoff.ts';
 import type { Platform } from '../../platform/platform.ts';
+import { Wakeup } from '../../platform/wakeup.ts';
 import { containFailure, problemOf } from '../failures.ts';
 import { listIfExists } from '../runtime/files.ts';
 import { PluginClient, PluginError } from './plugin-client.ts';
 import { registrationService } from './registration.ts';
 import type { PluginHandler } from './registration.ts';
 
+/** The least time between scans. It applies while a plugin is unregistered or a directory cannot be watched. */
 const pollMillis = 1_000;
+/** Covers changes that cause no notification, such as a mount over the directory. */
+const rescanMillis = 60_000;
 const timeoutMillis = 10_000;
 const retryBackoff = { baseMillis: 500, maxMillis: 10_000 };
 /** The number of directory entries that one scan examines. */
@@ -31,22 +35,30 @@ export class PluginWatcher {
   readonly #directory: string;
   readonly #handlers: ReadonlyMap<string, PluginHandler>;
   readonly #sockets = new Map<string, Socket>();
+  readonly #changed: Wakeup;
+  /** The results of `Files.watch` for the directories of the last scan. */
+  readonly #watches: ((() => void) | undefined)[] = [];
 
   /** `handlers` are keyed by plugin type, such as `CSIPlugin`. */
   constructor(platform: Platform, directory: string, handlers: ReadonlyMap<string, PluginHandler>) {
     this.#platform = platform;
     this.#directory = directory;
     this.#handlers = handlers;
+    this.#changed = new Wakeup(platform.clock);
   }
 
   async run(signal: AbortSignal): Promise<void> {
-    const { clock, logger } = this.#platform;
+    const { clock, disk, logger } = this.#platform;
     const scope = new TaskScope(signal);
     scope.add(async (scanSignal) => {
-      do {
+      // Only a directory that exists can be watched.
+      await disk.makeDirectory(this.#directory).catch(problemOf);
+      while (!scanSignal.aborted) {
         try {
           this.#reconcile(await this.#scan(), scope);
           this.#platform.lastingErrors?.clear('plugins', this.#directory);
+          await clock.sleep(pollMillis, scanSignal);
+          if (this.#isIdle) await this.#changed.wait(rescanMillis, scanSignal);
         } catch (error) {
           const problem = containFailure(this.#platform, 'background-task', error, {
             task: 'plugin watcher',
@@ -59,21 +71,35 @@ export class PluginWatcher {
           logger.warn('failed to list plugin sockets, retrying', { problem });
           await clock.sleep(retryBackoff.maxMillis, scanSignal);
         }
-      } while (await clock.sleep(pollMillis, scanSignal));
+      }
     });
     try {
       await scope.join();
     } finally {
+      this.#unwatch();
       for (const socket of this.#sockets.values()) this.#remove(socket);
       this.#platform.lastingErrors?.clear('plugins', this.#directory);
     }
+  }
+
+  get #isIdle(): boolean {
+    return (
+      !this.#watches.includes(undefined) &&
+      [...this.#sockets.values()].every(({ state }) => state === 'registered')
+    );
+  }
+
+  #unwatch(): void {
+    for (const stop of this.#watches.splice(0)) stop?.();
   }
 
   async #scan(): Promise<readonly string[]> {
     const { disk, files } = this.#platform;
     const directories = [this.#directory];
     const paths: string[] = [];
+    this.#unwatch();
     for (const directory of directories) {
+      this.#watches.push(files.watch(directory, () => this.#changed.notify()));
       for (const name of await listIfExists(disk, directory)) {
         if (name.startsWith('.')) continue;
         if (paths.length + directories.length > entriesMax)
@@ -94,6 +120,7 @@ export class PluginWatcher {
     for (const path of paths) {
       if (this.#sockets.has(path)) continue;
       const client = new PluginClient(this.#platform, path, registrationService);
+      client.channel.onDisconnected = () => this.#changed.notify();
       this.#sockets.set(path, {
         path,
         client,
@@ -125,6 +152,8 @@ export class PluginWatcher {
       await this.#handshake(socket, signal);
       socket.state = 'registered';
       socket.backoff.reset();
+      // A scan ignores the changes of a socket that is registering.
+      this.#changed.notify();
       this.#platform.lastingErrors?.clear('plugins', socket.path);
     } catch (error) {
       const problem = containFailure(this.#platform, 'background-task', error, {

@@ -49,6 +49,20 @@ describe('registration', () => {
       expect(listed()).toEqual([]);
     }));
 
+  it('does not poll while idle, unless the directory cannot be watched', () =>
+    withCsi(async (lab) => {
+      const { disk, files } = lab.world.platform;
+      await lab.startDriver();
+      await lab.sleep(5);
+      const list = vi.spyOn(disk, 'list');
+      const scans = () => list.mock.calls.filter(([path]) => path.endsWith('plugins_registry')).length;
+      await lab.sleep(50);
+      expect(scans()).toBe(0);
+      files.watch = () => undefined;
+      await lab.sleep(30);
+      expect(scans()).toBeGreaterThan(15);
+    }));
+
   it.each([
     ['plugins of type "DRAPlugin"', { type: 'DRAPlugin' }],
     ['expected 1.x', { supportedVersions: ['0.3.0'] }],

@@ -12,7 +12,7 @@ import {
   statfs,
   symlink,
 } from 'node:fs/promises';
-import { constants } from 'node:fs';
+import { constants, watch } from 'node:fs';
 import type { BigIntStats, Stats } from 'node:fs';
 import { dirname } from 'node:path';
 
@@ -35,6 +35,15 @@ export class OsFiles implements Files {
     } catch (error) {
       if (systemCode(error) === 'ENOENT') return undefined;
       throw diskError(error, 'stat', path);
+    }
+  }
+
+  watch(directory: string, changed: () => void): (() => void) | undefined {
+    try {
+      const watcher = watch(directory, changed).on('error', changed);
+      return () => watcher.close();
+    } catch {
+      return undefined;
     }
   }
 
