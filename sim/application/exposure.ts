@@ -22,6 +22,8 @@ export interface Exposure {
   readonly observationMinutes: number;
   /** Whether it has Jobs, or similar pods, that the installation does not wait for. */
   readonly hasJobs: boolean;
+  /** Whether a workload other than a DaemonSet has lasting pods. Otherwise a test leaves out some faults. */
+  readonly hasDrainablePods: boolean;
   readonly alwaysPulls: boolean;
   /** Whether old and new pods of a rollout use the same disk. */
   readonly sharesDisks: boolean;
@@ -90,6 +92,7 @@ export function exposureOf(
         .map((minutes) => Math.min(minutes, onsetMinutesMax) + reactionMinutes),
       behaviours.some(({ memory }) => memory === 'heap') ? reactionMinutes : 0,
     ),
+    hasDrainablePods: workloads.some((one) => isLongRunning(one) && one.kind !== 'DaemonSet'),
     hasJobs: workloads.some(
       (one) =>
         one.spec.restartPolicy !== 'Always' && one.manifest.hook === undefined && cronMinutesOf(one) === 0,
@@ -115,6 +118,10 @@ export function exposureOf(
     ),
     singleWriterServices: [...singleWriterServices],
   };
+}
+
+export function isLongRunning({ spec, replicas, manifest }: Workload): boolean {
+  return spec.restartPolicy === 'Always' && replicas > 0 && manifest.hook === undefined;
 }
 
 /** Returns the time in which a CronJob starts three Jobs or more, or 0 if it runs less often than every 15 minutes. */

@@ -8,12 +8,12 @@ import type { PodProblem } from '../cluster/pod-problems.ts';
 import type { SimulationReport } from '../scenario/report.ts';
 import { recoveryName, zonesOf } from './application-scenario.ts';
 import type { FaultKind, TestSettings } from './application.ts';
-import { cronMinutesOf } from './exposure.ts';
+import { cronMinutesOf, isLongRunning } from './exposure.ts';
 import { withBlockedStages } from './input-checks/sync-waves.ts';
 import type { TestPlan } from './plan-application.ts';
 import { compareStrings } from '../../src/base/order.ts';
 import { downtimes } from './trial-steps.ts';
-import { trialOf, trialText, whyInapplicable, type Origin } from './trials.ts';
+import { defaultSeeds, startsJobs, trialOf, trialText, whyInapplicable, type Origin } from './trials.ts';
 import { HealthSummary, type HealthResult } from './health-summary.ts';
 import {
   decideOutcome,
@@ -34,7 +34,6 @@ import { causeFindings, findingOf, mergeFindings, withoutConsequences } from './
 import {
   coverageOf,
   idleFaults,
-  isLongRunning,
   isOfCopy,
   workloadLabel,
   type Coverage,
@@ -429,9 +428,12 @@ export class TestSummary {
       traffic: notTested,
     });
     const crash = this.#violations.has('crash') ? 'a run of its group crashed' : undefined;
+    const hasJobs = (seed: number): boolean =>
+      startsJobs(this.#plan.application, trialOf(this.#plan.application.settings, seed));
     const { coverage, gaps } = coverageOf(workloads, this.#plan, {
       reached: this.#reached,
       ran: this.#ran,
+      skipsJobs: defaultSeeds(this.#plan.application).some(hasJobs) && ![...this.runs.keys()].some(hasJobs),
       silent: services.flatMap(({ service, requests, verdict, role }) =>
         requests === 0 && verdict !== 'not-tested' && role === undefined ? service : [],
       ),

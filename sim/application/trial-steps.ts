@@ -5,7 +5,7 @@ import type { RandomStream } from '../engine/core/random-streams.ts';
 import { targetsMax } from '../scenario/actions/procedure.ts';
 import type { RawStep } from '../scenario/read-timeline.ts';
 import type { Application } from './application.ts';
-import { spotNodesOf, whyInapplicable, type Trial } from './trials.ts';
+import { spotNodesOf, startsJobs, whyInapplicable, type Trial } from './trials.ts';
 
 /** How long a lost node or zone stays down at most. It covers detection, eviction and a leader election. */
 export const downtimes = {
@@ -29,8 +29,8 @@ export function stepsOf(trial: Trial, application: Application, random: RandomSt
     whyInapplicable(application, trial.kind) === undefined
       ? phasesOf(trial, application, random).filter((steps) => steps.length > 0)
       : [];
-  // Jobs come last, because a fault would rarely coincide with them. The registry stays down.
-  if (exposure.hasJobs && trial.kind !== 'registry')
+  // Jobs come last, because a fault would rarely coincide with them.
+  if (startsJobs(application, trial))
     phases.push([
       ...manualJobs.map((apply): RawStep => ({ apply, else: 'skip' })),
       { at: `+${jobStartTime}`, heal: 'all' },

@@ -85,6 +85,20 @@ export function upgradeSeed({ settings: { faults } }: Application): number {
   return faults.length + faults.indexOf('rollout') + 1;
 }
 
+/** Reports whether a trial starts the rare CronJobs, and waits for the pods of Jobs. One trial of a pass does. */
+export function startsJobs(application: Application, { kind, isPartition }: Trial): boolean {
+  const { settings, exposure, previous } = application;
+  // The registry stays down.
+  if (!exposure.hasJobs || kind === 'registry') return false;
+  // These can be the only run of a test.
+  if (kind === 'rollout' && isPartition && previous !== undefined) return true;
+  if (!exposure.hasDrainablePods) return true;
+  const first = settings.faults.find(
+    (one) => one !== 'registry' && whyInapplicable(application, one) === undefined,
+  );
+  return kind === (first ?? kind) && !isPartition;
+}
+
 /** Reports whether no manifest could keep a Service up in this trial, so that it only has to recover. */
 export function isOutageUnavoidable({ exposure }: Application, { kind }: Trial, service: string): boolean {
   if (kind === 'rollout' || kind === 'control-plane') return exposure.singleWriterServices.includes(service);

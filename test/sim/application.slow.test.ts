@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 
 import { applicationScenario } from '../../sim/application/application-scenario.ts';
+import { idleFaults } from '../../sim/application/findings/workload-coverage.ts';
 import { junitText } from '../../sim/application/junit.ts';
 import { planApplication, type TestPlan } from '../../sim/application/plan-application.ts';
 import { TestSummary, type TestReport } from '../../sim/application/test-report.ts';
@@ -178,6 +179,26 @@ describe('the scenarios of an application', () => {
     const lastStep = (seed: number) =>
       applicationScenario(application, seed).timeline!.at(-1)!['fail-in-turn'];
     expect([1, 2, 3].map(lastStep)).toMatchObject([{ by: 'crash' }, { by: 'cut' }, { by: 'crash' }]);
+  });
+
+  it('start a rare CronJob in one run, and in any that can be the only one', () => {
+    const { template } = workload('nightly', { pod: { restartPolicy: 'Never' } }).spec;
+    const spec = { schedule: '0 3 * * *', jobTemplate: { spec: { template } } };
+    const nightly = { apiVersion: 'batch/v1', kind: 'CronJob', metadata: { name: 'nightly' }, spec };
+    const starting = (objects, faults, old) => {
+      const plan = planOf([...objects, nightly], { faults }, old);
+      return defaultSeeds(plan.application, idleFaults(plan))
+        .map((seed) => applicationScenario(plan.application, seed))
+        .filter(({ timeline }) => timeline.some(({ apply }) => apply?.kind === 'Job'))
+        .map(({ name }) => name.replace('application-', ''));
+    };
+    expect(starting(web)).toEqual(['node-loss']);
+    expect(starting(web, 'spot,cluster-restart')).toEqual(['cluster-restart']);
+    expect(starting(web, undefined, web)).toEqual(['node-loss', 'rollout']);
+    expect(starting([])).toEqual(['rollout']);
+    expect(new TestSummary(planOf([...web, nightly]), () => '').report().untested).toContainEqual(
+      expect.objectContaining({ id: 'untested/CronJob/default/nightly', isMinor: true }),
+    );
   });
 
   it('test a Service with a wrong selector, but not one that is idle on purpose', () => {

@@ -7,6 +7,7 @@ import { isTurnedOff, type Workload } from '../../manifests/workloads.ts';
 import { serviceKey } from '../../cluster/traffic/endpoint-index.ts';
 import type { FaultKind } from '../application.ts';
 import { servicesIn } from '../container-facts.ts';
+import { isLongRunning } from '../exposure.ts';
 import type { TestPlan } from '../plan-application.ts';
 import type { Untested } from './coverage.ts';
 import { culpritLabel, type Finding } from './finding.ts';
@@ -29,12 +30,10 @@ interface Evidence {
   /** The Services that never answered, as `namespace/name`. */
   readonly silent: readonly string[];
   readonly findings: readonly Finding[];
+  /** Set if the seeds left out the run that starts Jobs. */
+  readonly skipsJobs: boolean;
   /** Why the test ended before its last run, as a clause. */
   readonly stop: string | undefined;
-}
-
-export function isLongRunning({ spec, replicas, manifest }: Workload): boolean {
-  return spec.restartPolicy === 'Always' && replicas > 0 && manifest.hook === undefined;
 }
 
 /** Returns the kinds of fault that would find no pod to disrupt. */
@@ -44,7 +43,7 @@ export function idleFaults({ workloads, containers, application }: TestPlan): re
   const hasActiveJobs = exposure.observationMinutes > 0 || containers.some(({ stated }) => 'exit' in stated);
   const lasting = workloads.filter(isLongRunning);
   if (lasting.length === 0) return hasActiveJobs ? [] : settings.faults.filter((kind) => kind !== 'rollout');
-  return lasting.every(({ kind }) => kind === 'DaemonSet') ? ['drain'] : [];
+  return exposure.hasDrainablePods ? [] : ['drain'];
 }
 
 export function workloadLabel({ kind, namespace, manifest }: Workload): string {
@@ -64,7 +63,7 @@ export function workloadGap(id: string, location: string, reason: string): Untes
 export function coverageOf(
   workloads: readonly Workload[],
   plan: TestPlan,
-  { reached, ran, silent, findings, stop }: Evidence,
+  { reached, ran, silent, findings, skipsJobs, stop }: Evidence,
 ): { readonly coverage: Coverage; readonly gaps: readonly Untested[] } {
   const coverage: Record<keyof Coverage, string[]> = { tested: [], untested: [], jobs: [], idle: [] };
   const gaps: Untested[] = [];
@@ -82,7 +81,15 @@ export function coverageOf(
     if (obstacle === undefined && reached.has(label)) coverage.tested.push(id);
     else if (isTurnedOff(workload) && scaler === undefined) coverage.idle.push(id);
     else if (stop === undefined && !isLongRunning(workload) && ran.has(id)) coverage.jobs.push(id);
-    else {
+    else if (
+      stop === undefined &&
+      skipsJobs &&
+      workload.spec.restartPolicy !== 'Always' &&
+      workload.manifest.hook === undefined
+    ) {
+      coverage.untested.push(id);
+      gaps.push({ ...workloadGap(id, location, 'the run that starts it was left out'), isMinor: true });
+    } else {
       const isAccepted = findings.some((one) => {
         const blamed = new Set([one.culprit && culpritLabel(one.culprit), one.details.workload]);
         const isOwn = [label, ...services.map((service) => `Service ${service}`)].some((own) =>

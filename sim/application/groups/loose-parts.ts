@@ -2,7 +2,7 @@
 
 import { mapOf } from '../../../src/api/formats/json.ts';
 import { stringsIn } from '../../manifests/placeholders.ts';
-import { isLongRunning } from '../findings/workload-coverage.ts';
+import { isLongRunning } from '../exposure.ts';
 import { intendedWorkload } from '../input-checks/selectors.ts';
 import type { Link } from './links.ts';
 import type { Part } from './parts.ts';

@@ -5,7 +5,7 @@
 
 import { DisjointSets } from '../../../src/base/disjoint-sets.ts';
 import { groupedBy } from '../../../src/base/lists.ts';
-import { isLongRunning } from '../findings/workload-coverage.ts';
+import { isLongRunning } from '../exposure.ts';
 import type { Link } from './links.ts';
 import { looseLinks } from './loose-parts.ts';
 import type { Part } from './parts.ts';
