@@ -102,7 +102,7 @@ export async function compareWithExhaustiveSearch(seed) {
 
   const [present] = await createAlternatives(await readCluster({ dump: fileOf(objects) }), options, () => {});
   const qualifies = ({ nodes }) =>
-    seeds.every((each) =>
+    [...seeds, ...row.cheapest.confirmedSeeds].every((each) =>
       withRun(present, each, (run) => {
         const execution = carryOut(run, { nodes });
         return (
