@@ -1,5 +1,7 @@
+import { writeFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 
+import { objectionTo } from '../../sim/application/remedies/harm.ts';
 import { loadScenario } from '../../sim/runner/source.ts';
 import { loadGroups } from '../../src/cli/commands/sim/test-application.ts';
 import { service, workload } from './application-manifests.ts';
@@ -90,6 +92,17 @@ it.each([
   const route = object('example.com/v1', 'Route', 'other', { spec });
   const headless = withSpec(service('web'), { clusterIP: 'None' });
   expect(await read([workload('other'), web(), headless, route])).toMatchObject({ clients });
+});
+
+it.each([
+  ['# Source: shop/templates/web.yaml', expect.stringContaining("chart's values")],
+  ['# Plain', undefined],
+])('patches replicas only outside a chart: %s', async (comment, advice) => {
+  const file = fileWith([]);
+  writeFileSync(file, `---\n${comment}\n${JSON.stringify(web())}\n`);
+  const { plan } = await load(file);
+  const culprit = { kind: 'Deployment', namespace: 'default', name: 'web' };
+  expect(objectionTo({ risk: 'adds-pod' }, { cause: 'single-replica', culprit }, plan)).toEqual(advice);
 });
 
 describe('the egress of a controller', () => {

@@ -27,6 +27,8 @@ export function objectionTo(
   );
   if (reason === undefined && scaler !== undefined && finding.cause === 'single-replica')
     return `if two pods may run at once, raise the minimum of ${titleOf(scaler)} to 2; do not set replicas, which each deployment would reset`;
+  if (reason === undefined && workload.manifest.renderedBy === 'helm' && finding.cause === 'single-replica')
+    return "if two pods may run at once, set 2 replicas and a PodDisruptionBudget in the chart's values; do not patch the rendered object, because the chart may derive settings such as leader election from that value";
   return (
     reason &&
     `do not just add a pod, because ${reason}; use the application's own mode for high availability, or accept this in a baseline`

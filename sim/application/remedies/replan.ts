@@ -17,8 +17,8 @@ export function replan(draft: Draft, original: TestPlan, options: PlanOptions): 
   if (!added.ok) return err(added.error[0]!.text);
   const sources = new Map(original.manifests.map((manifest) => [identityOf(manifest), manifest]));
   const manifests = added.value.map((manifest) => {
-    const { location, locate } = sources.get(identityOf(manifest)) ?? manifest;
-    return { ...manifest, location, ...(locate && { locate }) };
+    const { location, locate, renderedBy } = sources.get(identityOf(manifest)) ?? manifest;
+    return { ...manifest, location, ...(locate && { locate }), ...(renderedBy && { renderedBy }) };
   });
   // A patch can correct a selector, and the runs show whether it has.
   const inputCauses = (options.inputCauses ?? []).filter(({ reason }) => reason !== 'no-pods');

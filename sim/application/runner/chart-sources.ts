@@ -103,7 +103,7 @@ export function inTemplates(
     if (!charts.has(name)) charts.set(name, findChart(name));
     const { root = name, sources = {} } = charts.get(name) ?? {};
     const template = join(root, rest);
-    if (!isPipe && !(template in sources)) return manifest;
+    if (!isPipe && !(template in sources)) return { ...manifest, renderedBy: 'helm' };
     const locate: Manifest['locate'] = (path) =>
       templateLocation(sources, template, manifest.object.kind, path);
     return { ...manifest, locate, renderedBy: 'helm' };
