@@ -69,14 +69,10 @@ function keyOf(id: string): string {
 
 /** Reports whether a finding is a lasting failure that is only a warning because it rests on a guess. */
 export function isGuessedFailure({ guess, stall, cause, isAccepted }: Finding): boolean {
+  const isBroken =
+    hasTrait(cause, 'broken-route') || /^(?:probe-port|unknown-host|stale-address)$/.test(cause);
   return (
-    guess !== undefined &&
-    isAccepted !== true &&
-    (stall === 'start' ||
-      stall === 'response' ||
-      hasTrait(cause, 'broken-route') ||
-      cause === 'probe-port' ||
-      cause === 'unknown-host')
+    guess !== undefined && isAccepted !== true && (isBroken || stall === 'start' || stall === 'response')
   );
 }
 

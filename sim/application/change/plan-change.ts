@@ -120,12 +120,11 @@ function changedGroups(
   const known = new Set(oldCauses.map(causeKey));
   return groups.flatMap((group) => {
     const own = group.objects.filter((label) => (differences.get(label) ?? 'none') !== 'none');
-    // A deleted object belongs to the closest group, whose resilience only a budget or an autoscaler affects.
-    const isAltered = own.some(
-      (label) =>
-        differences.get(label) === 'other' &&
-        (now.has(label) || /^(?:PodDisruptionBudget|HorizontalPodAutoscaler) /.test(label)),
-    );
+    const gone = own.filter((label) => !now.has(label)).map((label) => before.get(label)!.object);
+    // A deleted application belongs to the closest group, whose resilience it does not affect.
+    const isAltered =
+      own.some((label) => now.has(label) && differences.get(label) === 'other') ||
+      (!gone.some(deploysPods) && gone.some(({ kind }) => /(?:Budget|Autoscaler)$/.test(kind)));
     const isAffected =
       own.length > 0 ||
       [...group.copies].some(
