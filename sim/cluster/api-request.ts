@@ -111,7 +111,10 @@ export function operationOf(request: ApiRequest, target: string): InvolvedOperat
 }
 
 /** Returns the user that a request claims to be. Credentials are not verified. */
-export function claimedUser({ headers }: HttpRequest, identity: Identity | undefined): string {
+export function claimedUser(
+  { headers }: Pick<HttpRequest, 'headers'>,
+  identity: Identity | undefined,
+): string {
   const token = headers['authorization'];
   if (token === undefined) return identity?.user ?? 'system:anonymous';
   return textOf(unverifiedClaims(token)['sub']) || 'system:anonymous';

@@ -14,7 +14,11 @@ export interface ClientUser {
 }
 
 /** Wraps an API client to report cache updates and bindings to the bus, without changing its behaviour. */
-export function observeApiClient(client: ApiClient, bus: ObservationBus, user: ClientUser): ApiClient {
+export function observeApiClient(
+  client: ApiClient,
+  bus: ObservationBus | undefined,
+  user: ClientUser,
+): ApiClient {
   return {
     read: (path, accept) => client.read(path, accept),
     withToken: (token) => observeApiClient(client.withToken?.(token) ?? client, bus, user),
@@ -34,12 +38,12 @@ export function observeApiClient(client: ApiClient, bus: ObservationBus, user: C
       return {
         get: (...args) => resource.get(...args),
         list: (options = {}) => {
-          const requested = options.continue === undefined && { listedAtMillis: bus.nowMillis };
+          const requested = options.continue === undefined && bus && { listedAtMillis: bus.nowMillis };
           return resource.list(options).then((list) => {
             const resourceVersion = Number(list.metadata.resourceVersion);
             // An informer replaces its cache after the last page.
             if ((list.metadata.continue ?? '') === '')
-              bus.emit({
+              bus?.emit({
                 type: 'cache-moved',
                 cache: cacheOf(options),
                 informer,
@@ -53,7 +57,7 @@ export function observeApiClient(client: ApiClient, bus: ObservationBus, user: C
         watch: (options) =>
           tapped(resource.watch(options), ({ object }) => {
             const resourceVersion = Number(object.metadata.resourceVersion);
-            bus.emit({
+            bus?.emit({
               type: 'cache-moved',
               cache: cacheOf(options),
               informer,
@@ -66,7 +70,7 @@ export function observeApiClient(client: ApiClient, bus: ObservationBus, user: C
         updateStatus: (...args) => resource.updateStatus(...args),
         patch: (...args) => {
           if (user.component === 'kube-scheduler' && ref.resource === 'pods')
-            bus.emit({ type: 'pod-rejected', podUid: textOf(mapOf(mapOf(args[1])['metadata'])['uid']) });
+            bus?.emit({ type: 'pod-rejected', podUid: textOf(mapOf(mapOf(args[1])['metadata'])['uid']) });
           return resource.patch(...args);
         },
         delete: (...args) => resource.delete(...args),
@@ -74,8 +78,8 @@ export function observeApiClient(client: ApiClient, bus: ObservationBus, user: C
           const response = resource.subresource<R>(...args);
           if (args[2] === 'binding') {
             const { metadata, target } = args[3]!.body as Binding;
-            bus.emit({ type: 'binding-sent', host: user.host, podUid: metadata.uid, node: target.name });
-            response.catch(() => bus.emit({ type: 'binding-failed', podUid: metadata.uid }));
+            bus?.emit({ type: 'binding-sent', host: user.host, podUid: metadata.uid, node: target.name });
+            response.catch(() => bus?.emit({ type: 'binding-failed', podUid: metadata.uid }));
           }
           return response;
         },

@@ -32,7 +32,7 @@ import {
   type ServerTuning,
 } from './server-host.ts';
 import { StoreHosts, type StoreHostsOptions } from './store-hosts.ts';
-import { leanClients } from './lean/lean-clients.ts';
+import { leanClients, type LeanOptions } from './lean/lean-clients.ts';
 import type { Cloud } from './cloud/cloud.ts';
 import { ClusterState } from './cluster-state.ts';
 import { ModelledWebhooks } from './traffic/modelled-webhooks.ts';
@@ -61,9 +61,8 @@ export interface ClusterOptions
   readonly facts?: FactSink;
   /** Wraps the platform of each server. */
   readonly observeServer?: (platform: Platform) => Platform;
-  /** A lean control plane stores every renewal of a Lease unless this returns false. */
-  readonly areLeasesObserved?: () => boolean;
-  readonly testsOnlyManifests?: boolean;
+  /** Without this, a lean control plane receives every request. */
+  readonly lean?: LeanOptions;
   /** Defaults to `differences.failover`. */
   readonly timing?: FailoverProfile;
   /** Replaces parts of `timing`. */
@@ -130,20 +129,15 @@ export class Cluster {
     // An overloaded server can fail the requests that lean clients leave out.
     const lean =
       this.store.isLean && options.apiCapacity === undefined
-        ? leanClients(
-            world,
-            this.store,
-            options.areLeasesObserved ?? (() => true),
-            options.testsOnlyManifests === true,
-          )
+        ? options.lean && leanClients(world, this.store, options.lean)
         : undefined;
-    const observeClient: typeof observe = (client, user) => observe(lean?.(client, user) ?? client, user);
+    const observeClient: typeof observe = (client, user) => observe(lean?.wrap(client, user) ?? client, user);
     this.#world = world;
     this.#replacements = options.guests?.replacements ?? [];
     this.#isStoreOnly = isStoreOnly;
     this.#failover = options.timing ?? differences.failover.value;
     this.#observeServer = options.observeServer ?? ((platform) => platform);
-    this.#tuning = options;
+    this.#tuning = { ...options, apiServer: lean?.apiServer };
     this.#policy = options.policy;
     this.#revokes = options.revokes ?? differences.revocations.value;
     this.#audits = options.audits === true;

@@ -13,6 +13,7 @@ import type { Fact, ObservationBus } from './observations.ts';
 import type { RequestTracker } from './request-tracker.ts';
 import { withoutSimulatedCipher } from './credentials/simulated-ciphers.ts';
 import { hashState } from './state-hash.ts';
+import type { RecentWrites } from '../../src/apiserver/storage/recent-writes.ts';
 
 const registryPrefix = '/registry/';
 const eventsPrefix = '/registry/events/';
@@ -88,8 +89,9 @@ export function observeMembers(bus: ObservationBus, requests?: RequestTracker): 
 export function observeLeanStores(
   bus: ObservationBus,
   requests: RequestTracker,
+  recent?: RecentWrites,
 ): (member: MemberId, store: Store) => void {
-  const history = new HistoryReporter(bus, requests);
+  const history = new HistoryReporter(bus, requests, recent);
   return (member, store) => void history.watch(member, store, store.revision + 1);
 }
 
@@ -97,6 +99,7 @@ export function observeLeanStores(
 class HistoryReporter {
   readonly #bus: ObservationBus;
   readonly #requests: RequestTracker | undefined;
+  readonly #recent: RecentWrites | undefined;
   /** The changes of the entry being applied, if its member is the first to apply it. */
   #changes: readonly Event[] = [];
   /** The latest value of each key, so that previous values need not be read from the store. */
@@ -104,9 +107,10 @@ class HistoryReporter {
   #newestRevision = 0;
   #newestIndex = 0 as Index;
 
-  constructor(bus: ObservationBus, requests: RequestTracker | undefined) {
+  constructor(bus: ObservationBus, requests: RequestTracker | undefined, recent?: RecentWrites) {
     this.#bus = bus;
     this.#requests = requests;
+    this.#recent = recent;
   }
 
   watch(member: MemberId, store: Store, startRevision: number): Watcher {
@@ -130,7 +134,7 @@ class HistoryReporter {
     let request: ApiRequest | undefined;
     for (const change of changes) {
       if (change.type === 'put' && change.kv.key.startsWith(eventsPrefix)) this.#recordWarning(change.kv);
-      const fact = objectChange(change, revision);
+      const fact = objectChange(change, revision, this.#recent);
       if (fact === undefined) continue;
       const { object } = fact;
       const previous = this.#bus.state.byUid(object.metadata.uid);
@@ -207,12 +211,13 @@ function byRevision(events: readonly Event[]): Map<number, Event[]> {
 export function objectChange(
   { type, kv, prevKv }: Event,
   revision: number,
+  recent?: RecentWrites,
 ): Extract<Fact, { type: 'object-changed' }> | undefined {
   if (!kv.key.startsWith(registryPrefix) || ignoredPrefixes.some((prefix) => kv.key.startsWith(prefix)))
     return undefined;
   const stored = type === 'delete' ? prevKv : kv;
   if (stored === undefined) return undefined;
-  const object = parseValue(stored.value);
+  const object = recent?.find(kv.key, stored.value) ?? parseValue(stored.value);
   if (!isApiObject(object)) return undefined;
   const change = type === 'delete' ? 'DELETED' : kv.version === 1 ? 'ADDED' : 'MODIFIED';
   return { type: 'object-changed', change, object, revision };

@@ -22,7 +22,7 @@ import {
   type ApiRequest,
 } from './api-request.ts';
 import { GuestReconciles } from './guests/guest-reconciles.ts';
-import { systemLeasesPath } from './lean/lease-observers.ts';
+import { systemLeasesPath } from './lean/request-observers.ts';
 import type { ObservationBus } from './observations.ts';
 import { loadAgentPrefix } from './load/load-tally.ts';
 

@@ -74,6 +74,7 @@ export interface ServerTuning {
   readonly apiCapacity?: ApiCapacity | undefined;
   /** Replaces the durations of the timing profile. */
   readonly leaderElection?: LeaderElectionTiming | undefined;
+  readonly apiServer?: ControlPlaneAdapters['apiServer'] | undefined;
 }
 
 interface SimulatedServer {
@@ -331,6 +332,7 @@ function controlPlaneAdapters(
     serveBackups: differences.snapshotDownload.value,
     apiServer: {
       ...differences.hostExtras.value,
+      ...tuning.apiServer,
       ...(tuning.apiCapacity && capacityOptions(platform, host, tuning.apiCapacity)),
       ...(audits && { audit: simulatedAudit(platform) }),
       routesToEndpoints: differences.routesToEndpoints.value,

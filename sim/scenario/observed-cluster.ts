@@ -13,11 +13,13 @@ import { withRaftTrace } from '../checks/history/raft-trace.ts';
 import { needsGrpc } from './workloads/registry.ts';
 import type { Scenario } from './scenario.ts';
 import type { SimulationOptions } from './simulation-options.ts';
-import { hasLeaseAdmission } from '../cluster/lean/lease-observers.ts';
+import { hasAdmissionRule } from '../cluster/lean/request-observers.ts';
 import type { Cloud } from '../cluster/cloud/cloud.ts';
 import { withWorstPlacement } from './scheduling/worst-placement.ts';
 import { rotateCa } from './actions/server-commands.ts';
 import type { DumpPlacement } from './dump/dump-placement.ts';
+import { RecentWrites } from '../../src/apiserver/storage/recent-writes.ts';
+import { directAccessOf } from './direct-access.ts';
 
 /** Creates a scenario's cluster. Its members, clients and requests report to `bus`. */
 export function createObservedCluster(
@@ -31,7 +33,11 @@ export function createObservedCluster(
   placement: DumpPlacement | undefined,
 ): Cluster {
   const requests = new RequestTracker(world, bus);
-  world.fabric.httpListener = requests;
+  const direct = directAccessOf(scenario);
+  const recentWrites = direct && new RecentWrites();
+  // The violation of an invariant names the request that caused it.
+  const isChecked = !direct || scenario.trustsCluster !== true || scenario.expect.invariants.length > 0;
+  if (isChecked) world.fabric.httpListener = requests;
   const observer = observeMembers(bus, requests);
   const cluster = new Cluster(world, {
     ...scenario.cluster,
@@ -48,10 +54,16 @@ export function createObservedCluster(
     state: bus.state,
     guests,
     observer: raftTrace === undefined ? observer : withRaftTrace(observer, raftTrace),
-    observeLeanStore: observeLeanStores(bus, requests),
-    areLeasesObserved: () => requests.hasGuestReadSystemLeases || hasLeaseAdmission(bus.state),
-    testsOnlyManifests: cloud.isManaged && scenario.guests.length === 0,
-    observeClient: (client, user) => observeApiClient(placement?.wrap(client) ?? client, bus, user),
+    observeLeanStore: observeLeanStores(bus, requests, recentWrites),
+    lean: {
+      isObserved: (group) => requests.hasGuestReadSystemLeases || hasAdmissionRule(bus.state, group),
+      testsOnlyManifests: cloud.isManaged && scenario.guests.length === 0,
+      direct,
+      recentWrites,
+    },
+    // The wrapper stays without checkers, because its promises affect the order of events in a replay.
+    observeClient: (client, user) =>
+      observeApiClient(placement?.wrap(client) ?? client, isChecked ? bus : undefined, user),
     observeStore: (etcd, server) => observeStoreClient(requests.observeStore(etcd, server), bus, server),
     ...(bus.wants('api-responded') && { observeServer: (platform) => observeResponses(platform, bus) }),
     ...(onDecision !== undefined && { onDecision }),

@@ -20,6 +20,7 @@ import type { RawScenario } from './raw-scenario.ts';
 import { ObjectCatalog } from '../manifests/object-catalog.ts';
 import type { ManifestFiles, ReadFile } from '../manifests/read-files.ts';
 import { ineffectiveSettings } from './ineffective-settings.ts';
+import { mentionsAccessControl } from './direct-access.ts';
 import { leanNotice, validateLeanControlPlane } from './lean-control-plane.ts';
 import { readNodeGroups, readServerZones } from './read-hosts.ts';
 import { isInlinePolicy, type LoadScenarioPolicy, type ScenarioPolicy } from './scenario-policy.ts';
@@ -190,6 +191,11 @@ export function parseScenario(
     cluster,
     manifests: [...first, ...manifests.value],
     ...(dump && { dump: { ...dump, manifestCount: first.length } }),
+    usesAccessControl: mentionsAccessControl([
+      raw.timeline,
+      raw.expect,
+      catalog.versions.map(({ object }) => object),
+    ]),
     guests,
     notices: [
       ...(cluster.controlPlane === 'lean' ? [leanNotice] : []),

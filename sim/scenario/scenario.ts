@@ -37,6 +37,8 @@ export interface Scenario {
   readonly manifests: readonly Manifest[];
   /** Set if the cluster starts from a dump, whose objects are the first `manifestCount` of `manifests`. */
   readonly dump?: DumpedCluster & { readonly manifestCount: number };
+  /** Whether the scenario may depend on the built-in roles, flow control or APIServices. */
+  readonly usesAccessControl: boolean;
   /** The user's controllers. */
   readonly guests: readonly GuestSpec[];
   /** What the scenario contains that is skipped, or does not take effect as it would on a real cluster. */

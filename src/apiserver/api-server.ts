@@ -115,6 +115,8 @@ export interface ApiServerOptions
   readonly compactionIntervalMillis?: number | undefined;
   /** Further conditions of the health endpoints, by name. Each reports whether its hook has finished. */
   readonly startHooks?: Readonly<Record<string, () => boolean>>;
+  /** Lets a simulation call the registries without a request, until `signal` aborts. */
+  readonly onStarted?: (registries: Registries, signal: AbortSignal) => void;
 }
 
 export const defaultVersion = 'v1.36.0+drydock';
@@ -185,7 +187,12 @@ export class ApiServer {
     flowControl.start(registries);
     this.#audit = options.audit && new Audit(platform, options.audit, metrics.audit);
     this.#definitions = new DefinitionController(routed, registries, () =>
-      reconcileLocalServices(registries, [...registries.resources, ...this.#router.virtualResources]),
+      reconcileLocalServices(
+        registries,
+        [...registries.resources, ...this.#router.virtualResources].filter(
+          ({ isCustom }) => isCustom === true || options.isBare !== true,
+        ),
+      ),
     );
     this.#aggregator = new Aggregator(routed, registries, options.proxyClient);
     const authenticators = createAuthenticators(platform, new CachedObjects(registries), trust, options);
@@ -254,6 +261,7 @@ export class ApiServer {
     });
     const { host, port } = this.#listener.address;
     logger.info('API server is listening', { host, port });
+    this.#options.onStarted?.(this.#registries, this.#abort.signal);
     return this.#listener;
   }
 
@@ -357,7 +365,14 @@ export class ApiServer {
     const { bootstrapObjects = [] } = this.#options;
     const own = [serviceRange(serviceCidrs), ...(trust === undefined ? [] : [trust]), ...bootstrapObjects];
     const registries = this.#registries;
-    this.#isBootstrapped = await bootstrap(this.#platform, etcd, registries, own, signal);
+    this.#isBootstrapped = await bootstrap(
+      this.#platform,
+      etcd,
+      registries,
+      own,
+      signal,
+      this.#options.isBare,
+    );
     if (this.#isBootstrapped) this.#options.onBootstrapped?.();
     this.#runInBackground('flow-schema-status', (each) =>
       reconcileSchemaStatus(this.#platform, registries, each),

@@ -14,22 +14,35 @@ export function overrideResource<T extends ApiObject>(
   );
 }
 
+/** What a client sends with each request. */
+export interface Credentials {
+  readonly token?: () => string;
+  readonly fencingToken?: string;
+}
+
 /** Returns a client in which `override` replaces some of the methods for any resource. */
 export function overrideResources(
   client: ApiClient,
   override: (
     resource: ResourceClient<ApiObject>,
     ref: ResourceRef<ApiObject>,
+    credentials: Credentials,
   ) => Partial<ResourceClient<ApiObject>> | undefined,
+  credentials: Credentials = {},
 ): ApiClient {
   return {
     read: (path, accept) => client.read(path, accept),
-    withTimeout: (millis) => overrideResources(client.withTimeout?.(millis) ?? client, override),
-    withToken: (token) => overrideResources(client.withToken?.(token) ?? client, override),
-    withFencingToken: (token) => overrideResources(client.withFencingToken?.(token) ?? client, override),
+    withTimeout: (millis) => overrideResources(client.withTimeout?.(millis) ?? client, override, credentials),
+    withToken: (token) =>
+      overrideResources(client.withToken?.(token) ?? client, override, { ...credentials, token }),
+    withFencingToken: (token) =>
+      overrideResources(client.withFencingToken?.(token) ?? client, override, {
+        ...credentials,
+        fencingToken: token,
+      }),
     resource<R extends ApiObject>(ref: ResourceRef<R>): ResourceClient<R> {
       const resource = client.resource(ref);
-      const methods = override(resource, ref) as Partial<ResourceClient<R>> | undefined;
+      const methods = override(resource, ref, credentials) as Partial<ResourceClient<R>> | undefined;
       if (methods === undefined) return resource;
       return {
         get: (...args) => resource.get(...args),

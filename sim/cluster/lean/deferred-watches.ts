@@ -9,7 +9,7 @@ import type { LeanMember } from '../lean-member.ts';
 let prefixes: ReadonlyMap<string, string | undefined> | undefined;
 
 /** Returns the prefix of a built-in resource's keys, with its final slash. */
-export function storagePrefixOf({ group, resource }: ResourceName): string | undefined {
+function storagePrefixOf({ group, resource }: ResourceName): string | undefined {
   prefixes ??= new Map(
     allResourceInfos().map((info) => [`${info.group}/${info.resource}`, info.storagePrefix]),
   );

@@ -12,6 +12,8 @@ import { ensureObject, namespaces, priorityClasses } from './bootstrap-objects.t
 export interface BootstrapOptions {
   /** Objects to create at bootstrap, in addition to those that every cluster has. */
   readonly bootstrapObjects?: readonly BootstrapObject[];
+  /** Omits the default roles, flow control objects and APIServices, for a simulation that does not use them. */
+  readonly isBare?: boolean;
   /** Called once all bootstrap objects exist. */
   readonly onBootstrapped?: () => void;
 }
@@ -33,6 +35,7 @@ export async function bootstrap(
   registries: Registries,
   own: readonly BootstrapObject[],
   signal: AbortSignal,
+  isBare = false,
 ): Promise<boolean> {
   const { clock, logger } = platform;
   // Concurrent writes share the store's disk syncs.
@@ -46,9 +49,9 @@ export async function bootstrap(
       const [first] = await ensureAll(namespaces);
       if (first === 'raced') await clock.sleep(yieldMillis, signal);
     },
-    'roles and bindings': () => ensureRbacPolicy(registries, platform.random),
+    ...(!isBare && { 'roles and bindings': () => ensureRbacPolicy(registries, platform.random) }),
     'priority classes': () => ensureAll(priorityClasses),
-    'priority levels and flow schemas': () => ensureAll(flowControlObjects),
+    ...(!isBare && { 'priority levels and flow schemas': () => ensureAll(flowControlObjects) }),
     'cluster-specific objects': () => ensureAll(own),
   };
   for (const [step, ensure] of Object.entries(steps)) {

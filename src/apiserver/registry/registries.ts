@@ -27,6 +27,7 @@ import { ValueCodec } from '../storage/stored-value.ts';
 import type { StorageMediaType } from '../storage/stored-value.ts';
 import type { HistoryBudget } from '../watch/event-history.ts';
 import { WatchCache } from '../watch/watch-cache.ts';
+import type { RecentWrites } from '../storage/recent-writes.ts';
 
 const serviceCidrs = { group: 'networking.k8s.io', version: 'v1', resource: 'servicecidrs' } as const;
 
@@ -40,6 +41,8 @@ export interface StorageOptions {
   readonly storageMediaType?: StorageMediaType;
   /** How long events are retained. Defaults to one hour. */
   readonly eventTtlSeconds?: number | undefined;
+  /** If set, the watch caches keep the written objects. That saves decoding, but costs memory. */
+  readonly recentWrites?: RecentWrites | undefined;
 }
 
 interface RegistriesOptions extends StorageOptions {
@@ -205,6 +208,7 @@ export class Registries implements RegistryLookup {
       resource.storagePrefix,
       new ValueCodec(resource, storageMediaType),
       expires ? () => this.#eventLease.current() : undefined,
+      resource.isCustom === true ? undefined : this.#options.recentWrites,
     );
     const cache = new WatchCache(
       this.#platform,

@@ -134,7 +134,7 @@ export class EncodedObject {
 
   /** Returns the same state with a later revision, for a DELETED event. */
   at(revision: number): EncodedObject {
-    return new EncodedObject(this.#codec, this.key, this.#value, revision);
+    return new EncodedObject(this.#codec, this.key, this.#value, revision, this.#written);
   }
 }
 

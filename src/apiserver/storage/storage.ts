@@ -14,6 +14,7 @@ import type { ValueCodec } from './stored-value.ts';
 import type { Claims, Change, Parent } from './claims.ts';
 import { runAtOnce } from '../../platform/step-pacer.ts';
 import type { StepRunner } from '../../platform/step-pacer.ts';
+import type { RecentWrites } from './recent-writes.ts';
 
 /** The number of attempts at a read-modify-write before the client gets a conflict. */
 export const updateAttemptsMax = defineLimit('apiserver.update-attempts', 64, [8, 16]);
@@ -99,14 +100,22 @@ export class Storage {
   readonly #prefix: Key;
   readonly #codec: ValueCodec;
   readonly #lease: (() => Promise<LeaseId>) | undefined;
+  readonly #recent: RecentWrites | undefined;
 
   /** For objects that expire, `lease` returns the etcd lease to attach their keys to. */
-  constructor(etcd: ObjectStore, storagePrefix: string, codec: ValueCodec, lease?: () => Promise<LeaseId>) {
+  constructor(
+    etcd: ObjectStore,
+    storagePrefix: string,
+    codec: ValueCodec,
+    lease?: () => Promise<LeaseId>,
+    recent?: RecentWrites,
+  ) {
     assert(!storagePrefix.endsWith('/'), 'a storage prefix must not end with a slash');
     this.#etcd = etcd;
     this.#prefix = storagePrefix;
     this.#codec = codec;
     this.#lease = lease;
+    this.#recent = recent;
   }
 
   /** Returns the prefix of all keys, or of one namespace's keys, without a trailing slash. */
@@ -131,7 +140,7 @@ export class Storage {
 
   /** Wraps a stored value, which is decoded on first use. */
   decode({ key, value, modRevision, isStale }: ReadValue): EncodedObject {
-    return new EncodedObject(this.#codec, key, value, modRevision, undefined, isStale);
+    return new EncodedObject(this.#codec, key, value, modRevision, this.#recent?.find(key, value), isStale);
   }
 
   /** Reads an object linearizably. `revision` is the store's revision at that time. */
@@ -182,7 +191,6 @@ export class Storage {
     { readonly type: 'created' | 'exists'; readonly object: EncodedObject } | { readonly type: 'claimed' }
   > {
     const written = this.#codec.write(object);
-    const { value } = written;
     if (options.dryRun === true) {
       const existing = (await this.get(key)).object;
       if (existing !== undefined) return { type: 'exists', object: existing };
@@ -191,7 +199,7 @@ export class Storage {
     const { claims, fence } = options;
     const response = await this.#write(fence, claims, {
       compare: [absent(key), ...claimCompares(claims)],
-      success: [await this.#put(key, value), ...claimOps(claims)],
+      success: [await this.#put(key, written), ...claimOps(claims)],
       failure: [{ type: 'range', request: { key } }],
     });
     if (response.succeeded) {
@@ -251,7 +259,7 @@ export class Storage {
       const response = await this.#write(options.fence, claims, {
         compare: [current === undefined ? absent(key) : unchangedSince(current), ...claimCompares(claims)],
         success: [
-          type === 'write' ? await this.#put(key, written.value) : { type: 'delete-range', request: { key } },
+          type === 'write' ? await this.#put(key, written) : { type: 'delete-range', request: { key } },
           ...claimOps(claims),
         ],
         failure: [{ type: 'range', request: { key } }],
@@ -339,7 +347,8 @@ export class Storage {
     return { key: `${prefix}/`, rangeEnd: prefixEnd(`${prefix}/`) };
   }
 
-  async #put(key: Key, value: Uint8Array): Promise<RequestOp> {
+  async #put(key: Key, { value, object }: ReturnType<ValueCodec['write']>): Promise<RequestOp> {
+    if (this.#recent && object && !this.#codec.hasLargeInteger(object)) this.#recent.add(key, value, object);
     const lease = await this.#lease?.();
     return { type: 'put', request: { key, value, ...(lease !== undefined && { lease }) } };
   }

@@ -9,19 +9,17 @@ const admissionKinds = [
   'ValidatingAdmissionPolicy',
 ].map((kind) => ({ group: 'admissionregistration.k8s.io', kind }));
 
-/** Reports whether an admission webhook or policy has a rule for the API group of Leases. */
-export function hasLeaseAdmission(state: ClusterState): boolean {
-  return admissionKinds.some((kind) => state.list(kind).some(matchesLeases));
+/** Reports whether an admission webhook or policy has a rule for an API group. */
+export function hasAdmissionRule(state: ClusterState, group: string): boolean {
+  return admissionKinds.some((kind) => state.list(kind).some((object) => matchesGroup(object, group)));
 }
 
-function matchesLeases(object: ApiObject): boolean {
+function matchesGroup(object: ApiObject, wanted: string): boolean {
   const { webhooks, spec } = mapOf(object);
   return [
     ...listOf(webhooks).flatMap((webhook) => listOf(mapOf(webhook)['rules'])),
     ...listOf(mapOf(mapOf(spec)['matchConstraints'])['resourceRules']),
-  ].some((rule) =>
-    listOf(mapOf(rule)['apiGroups']).some((group) => group === '*' || group === 'coordination.k8s.io'),
-  );
+  ].some((rule) => listOf(mapOf(rule)['apiGroups']).some((group) => group === '*' || group === wanted));
 }
 
 /** Matches the requests that can return the Lease of a node, the scheduler or the controller manager. */
