@@ -11,7 +11,7 @@ const observedHostPath = /^\/(var\/log|proc)(\/(pods|containers)?)?$/;
 
 export function servesClients({ dump }: Inventory, { object: { metadata, spec } }: PlanPod): boolean {
   const hostPorts = spec.containers.flatMap(({ ports = [] }) => ports.map(({ hostPort }) => hostPort));
-  if (hostPorts.includes(80) || hostPorts.includes(443)) return true;
+  if (hostPorts.some((port) => port === 80 || port === 443)) return true;
   const observesNode = spec.volumes?.some((volume) =>
     observedHostPath.test(textOf(mapOf(mapOf(volume)['hostPath'])['path'])),
   );

@@ -47,6 +47,8 @@ export interface PlanResult {
   readonly seeds: readonly number[];
   /** The present placement, followed by the policies, shapes, drains, additions and added nodes. */
   readonly rows: readonly PlanRow[];
+  /** If the cheapest row directs pods, the cheapest that needs only drains and has no more obstacles. */
+  readonly drainOnly?: PlanRow;
   readonly warnings: readonly string[];
   /** What the result does not cover. */
   readonly notTested: readonly string[];

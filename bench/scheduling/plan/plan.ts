@@ -25,7 +25,7 @@ const standardLevels = ['none', 'node', 'zone'];
 
 export interface Plan {
   readonly result: PlanResult;
-  /** What each row was computed from. It holds whole objects, so it must not be printed. */
+  /** The input of each row, and then of `drainOnly`. It holds whole objects, so it must not be printed. */
   readonly sources: readonly (Alternative & {
     readonly nodes: readonly Node[];
     nodeOf(pod: PlanPod): string | undefined;
@@ -123,6 +123,7 @@ export async function computePlan(options: PlanOptions): Promise<Plan> {
   };
   const computed = alternatives.map(compute);
   const rows = computed.map(({ row }) => row);
+  const drainOnly = rows.at(-1)!.kind === 'drain-only' ? rows.pop() : undefined;
   const sources = computed.map(({ source }) => source);
   // Only the new nodes of a row may have the label.
   const unknown = failureDomains.find(
@@ -144,6 +145,7 @@ export async function computePlan(options: PlanOptions): Promise<Plan> {
     result: {
       seeds,
       rows,
+      ...(drainOnly && { drainOnly }),
       warnings: [...warnings],
       notTested: listUntested(alternatives[0]!.inventory, rows, seeds),
     },

@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest';
 
 import { renderPlanText } from '../../../bench/scheduling/report/plan/plan-text.ts';
-import { budget, hostname, nodes, plan, pods, workload, zone } from './clusters.ts';
+import { bench, workspace } from '../bench-command.ts';
+import { budget, fileOf, hostname, nodes, plan, pods, workload, zone } from './clusters.ts';
 import { rulesOf } from './exhaustive-search.ts';
 
 const four = ['a1', 'a2', 'a3', 'a4'];
@@ -115,17 +116,32 @@ describe('the cheapest cluster', () => {
     expect(rows[1].newRisks).toMatchObject([{ harm: 'unfit', losses: 2, lossesBefore: 1 }]);
   });
 
-  it('follows a row that needs only drains, and holds with other seeds', async () => {
-    const apps = [2, 2, 3].flatMap((cpu, i) => pods(`app${i}`, cpu, [four[i]]));
-    const options = { prices: { '*': 1, a3: 5, a4: 5 } };
-    const { rows, row, seeds } = await cheapest([apps], options);
-    expect(rows.map(({ kind, metrics: { cost } }) => `${kind} ${cost.max}`)).toEqual([
-      'present 12',
-      'drain-only 6',
-      'cheapest 2',
-    ]);
-    expect(rows[1].steps.map(({ action }) => action).join()).toBe('cordon,drain,drain,delete');
-    expect(row.cheapest.confirmedSeeds.filter((seed) => !seeds.includes(seed))).toHaveLength(20);
+  it.each([
+    ['ReplicaSet', 3],
+    ['Deployment', 4],
+  ])('relies on the packing of a %s only if no restart undoes it', async (kind, count) => {
+    const cluster = [pods('big', 4, ['a1']), pods('web', 1, ['a2', 'a2'], { kind })];
+    expect((await cheapest(cluster, { survive: 'node' })).most.nodes).toBe(count);
+  });
+
+  it.each([
+    [[], 'a1,a2'],
+    [['--row=3'], 'a3'],
+  ])('stays the last of the rows beside the drain-only one, and %j saves %s', async (flags, names) => {
+    const dump = fileOf(
+      nodes(...four),
+      [2, 2, 3].flatMap((cpu, i) => pods(`app${i}`, cpu, [four[i]])),
+    );
+    const { path, read } = workspace();
+    const search = ['--cheapest', '--survive=none', '--prices=a3=5,a4=5', '--prices=1', '--json'];
+    const result = JSON.parse(await bench('plan', dump, ...search, `--save=${path('row.json')}`, ...flags));
+    const { rows, drainOnly, seeds } = result;
+    expect(rows.map(({ kind }) => kind)).toEqual(['present', 'cheapest']);
+    expect(rows[1].cheapest.confirmedSeeds.filter((seed) => !seeds.includes(seed))).toHaveLength(20);
+    expect(drainOnly.steps.map(({ action }) => action).join()).toBe('cordon,drain,drain,delete');
+    expect(renderPlanText(result)).toMatch(/3\. drain-only none +2 +6\.00/);
+    const saved = JSON.parse(read('row.json')).items.filter(({ kind }) => kind === 'Node');
+    expect(saved.map(({ metadata }) => metadata.name).join()).toContain(names);
   });
 
   it.each([

@@ -8,7 +8,7 @@ import type { Obstacle, RulePrice } from '../plan-types.ts';
 import { searchCheapest, type Found, type Request } from './confirmed-search.ts';
 import { priceRules } from './rule-prices.ts';
 
-/** Returns the cheapest row. If that directs pods, an equally qualified one that does not precedes it. @throws UserError */
+/** Returns the cheapest row. If that directs pods, an equally qualified one that does not follows it. @throws UserError */
 export function findCheapestRows(request: Request): readonly Alternative[] {
   const priced = (best: Found): Alternative => createCheapestRow(request, best, priceRules(request, best));
   const found = searchCheapest(request);
@@ -18,7 +18,7 @@ export function findCheapestRows(request: Request): readonly Alternative[] {
   if (drained.cost < found.cost && row.cheapest!.obstacles.length === 0) return [priced(drained)];
   const best = priced(found);
   if (row.cheapest!.obstacles.length > best.cheapest!.obstacles.length) return [best];
-  return [{ ...row, name: `drain-only ${request.level}`, kind: 'drain-only' }, best];
+  return [best, { ...row, name: `drain-only ${request.level}`, kind: 'drain-only' }];
 }
 
 /** @throws UserError (exit code 2) */

@@ -6,7 +6,7 @@ import { insetAxis, linearAxis } from '../svg/axis.ts';
 import { renderLineChart } from '../svg/line-chart.ts';
 import { warningNotes } from '../trace-notes.ts';
 import { nodesFigure } from './nodes-figure.ts';
-import { planColumns, planLegend, rowTitle } from './plan-table.ts';
+import { numberedRows, planColumns, planLegend, rowTitle } from './plan-table.ts';
 import { detailsOf } from './row-details.ts';
 import { verdictOf } from './verdict.ts';
 
@@ -22,7 +22,8 @@ interface TitledRow {
 
 /** `levels` has the cheapest cluster for each level of loss, or is empty. */
 export function planPage(result: PlanResult, levels: readonly PlanRow[], command: string): Page {
-  const { rows, warnings, notTested } = result;
+  const { warnings, notTested } = result;
+  const rows = numberedRows(result);
   const titled = rows.map((row, i) => ({ title: rowTitle(row, i), row }));
   const compared = [rows[0]!, ...levels].map((row) => ({ title: row.name, row }));
   const verdictsOf = (some: readonly TitledRow[]): readonly string[] =>

@@ -31,6 +31,11 @@ const harmColumns = [
   ['Unfit', 'No room'],
 ] as const;
 
+/** Returns the rows in the order of their numbers. */
+export function numberedRows({ rows, drainOnly }: PlanResult): readonly PlanRow[] {
+  return drainOnly === undefined ? rows : [...rows, drainOnly];
+}
+
 export function planColumns({ rows }: PlanResult): readonly Column[] {
   const figures = metricColumns
     .filter(([metric]) => metric !== 'gpu' || rows.some(({ metrics }) => metrics.gpu !== undefined))

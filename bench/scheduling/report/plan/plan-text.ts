@@ -2,7 +2,7 @@ import { groupedBy } from '../../../../src/base/lists.ts';
 import { listOf } from '../../../../src/base/text.ts';
 import type { PlanResult } from '../../plan/plan-types.ts';
 import type { Detail } from '../page.ts';
-import { planColumns, planLegend, rowTitle } from './plan-table.ts';
+import { numberedRows, planColumns, planLegend, rowTitle } from './plan-table.ts';
 import { detailsOf } from './row-details.ts';
 import { verdictOf } from './verdict.ts';
 
@@ -10,9 +10,9 @@ const childrenMax = 12;
 
 /** Renders a plan for the terminal, without its warnings. */
 export function renderPlanText(result: PlanResult): string {
-  const { rows, notTested } = result;
+  const rows = numberedRows(result);
   const paragraphs = [
-    renderTable(result),
+    renderTable({ ...result, rows }),
     planLegend(result),
     ...rows.map((row, i) => [
       `${rowTitle(row, i)}: ${verdictOf(row, rows[0]!)}`,
@@ -20,7 +20,7 @@ export function renderPlanText(result: PlanResult): string {
         .flatMap(renderDetail)
         .map((line) => `   ${line}`),
     ]),
-    ['Not tested:', ...notTested.map((line) => `   ${line}`)],
+    ['Not tested:', ...result.notTested.map((line) => `   ${line}`)],
   ];
   return `${paragraphs.map((lines) => lines.join('\n')).join('\n\n')}\n`;
 }

@@ -17,6 +17,7 @@ import { renderSavedRow } from '../../../../bench/scheduling/plan/saved-row.ts';
 import { renderScript } from '../../../../bench/scheduling/plan/script/render-script.ts';
 import { writePage } from '../../../../bench/scheduling/report/page.ts';
 import { planPage } from '../../../../bench/scheduling/report/plan/plan-page.ts';
+import { numberedRows } from '../../../../bench/scheduling/report/plan/plan-table.ts';
 import { renderPlanText } from '../../../../bench/scheduling/report/plan/plan-text.ts';
 import { parseSeeds, seedCount, seedsIn } from '../../../../sim/runner/seeds.ts';
 import { commandLine } from '../../../host/command-line.ts';
@@ -140,7 +141,10 @@ export function addPlanCommand(bench: Command): void {
     )
     .option('--save <file>', 'write the cluster of a row as input for another plan or `drydock sim test`')
     .option('--script <file>', 'write the steps of a row as a Bash script that uses kubectl')
-    .option('--row <n>', 'number of the row that --save and --script write (default: the last)')
+    .option(
+      '--row <n>',
+      'number of the row that --save and --script write (default: the cheapest, or else the last)',
+    )
     .option('--out <dir>', 'directory for plan.json, figures and an HTML report')
     .option('--json', 'print JSON')
     .addHelpText(
@@ -173,9 +177,9 @@ async function runPlanCommand(dump: readonly string[], flags: PlanFlags): Promis
   const policies = (flags.policies ?? []).flatMap((text) => splitPolicies(text));
   if (flags.row !== undefined && (save ?? script) === undefined)
     throw usageError('--row requires --save or --script');
-  const inputs = [...dump, ...additions, flags.kubeconfig ?? []].flat().map((path) => resolve(path));
+  const inputs = new Set([...dump, ...additions, flags.kubeconfig ?? []].flat().map((path) => resolve(path)));
   for (const [flag, file] of Object.entries({ save, script }))
-    if (file !== undefined && inputs.includes(resolve(file)))
+    if (file !== undefined && inputs.has(resolve(file)))
       throw usageError(`--${flag} ${file} is an input, which would be overwritten: choose another file`);
   if (save !== undefined && script !== undefined && resolve(save) === resolve(script))
     throw usageError('--save and --script name the same file: choose another for one of them');
@@ -196,7 +200,7 @@ async function runPlanCommand(dump: readonly string[], flags: PlanFlags): Promis
       maxUtilization: integerOption('--max-utilization', maxUtilization, 1, 100),
     }),
   });
-  const savedRow = integerOption('--row', flags.row ?? `${sources.length}`, 1, sources.length);
+  const savedRow = integerOption('--row', flags.row ?? `${result.rows.length}`, 1, sources.length);
   if (flags.json === true) printJson(result, result.warnings);
   else printTable(renderPlanText(result), result.warnings);
   if (out !== undefined) {
@@ -208,7 +212,7 @@ async function runPlanCommand(dump: readonly string[], flags: PlanFlags): Promis
   }
   if (save !== undefined) saveRow(save, sources[savedRow - 1]!);
   if (script !== undefined) {
-    const row = result.rows[savedRow - 1]!;
+    const row = numberedRows(result)[savedRow - 1]!;
     writeOutput('--script', script, renderScript(row, sources[savedRow - 1]!));
     process.stderr.write(
       `Wrote the steps of "${row.name}". Read them, and run: bash ${commandLine([script])}\n`,
