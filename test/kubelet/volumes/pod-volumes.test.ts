@@ -423,6 +423,29 @@ function volumesSuite(name: string, createWorld: () => Promise<RuntimeWorld>): v
           expect(await files.describe(`${directory}/${path}`)).toMatchObject({ mode: 0o700 });
       }));
 
+    it('completes an interrupted fsGroup change with OnRootMismatch', () =>
+      inWorld(async ({ world: { platform, directory } }) => {
+        const { disk, files } = platform;
+        const volume = `${directory}/volume`;
+        await disk.makeDirectory(`${volume}/a/b`);
+        const list = async (path: string) => {
+          const names = await disk.list(path);
+          if (names.includes('b')) throw new Error('the storage is unavailable');
+          return names;
+        };
+        const { group } = (await files.describe(directory))!;
+        const apply = (through) =>
+          applyFsGroup({ files, disk: through }, volume, group, {
+            readOnly: false,
+            policy: 'OnRootMismatch',
+          });
+        await expect(apply({ list })).rejects.toThrow('unavailable');
+        await apply(disk);
+        expect(await files.describe(`${volume}/a/b`)).toMatchObject({ mode: 0o2770 });
+        // The root matches now, so the files below it are not read again.
+        await apply({ list });
+      }));
+
     it('passes on mount propagation, and keeps the mount path below the root', () =>
       inWorld(async ({ volumes, pod }) => {
         for (const [mountPropagation, propagation] of [
