@@ -20,10 +20,10 @@ export function parseStrictIp(text: string): Ip | undefined {
 }
 
 function parseIpV4(text: string): Ip | undefined {
-  const parts = text.split('.');
-  if (parts.length !== 4 || !parts.every((part) => /^\d+$/.test(part) && Number(part) <= 255))
-    return undefined;
-  return parts.map(Number);
+  const match = /^(\d+)\.(\d+)\.(\d+)\.(\d+)$/.exec(text);
+  if (match === null) return undefined;
+  const bytes = [Number(match[1]), Number(match[2]), Number(match[3]), Number(match[4])];
+  return bytes.every((byte) => byte <= 255) ? bytes : undefined;
 }
 
 function parseIpV6(text: string): Ip | undefined {

@@ -50,7 +50,9 @@ export class FileSystem {
     path: '/',
     access: directoryAccess,
   };
-  #pending: PendingNames[] = [];
+  readonly #pending = new Set<PendingNames>();
+  /** The changes of each directory since its last sync. */
+  readonly #unsynced = new WeakMap<DirectoryInode, PendingNames[]>();
   readonly watchers = new Set<{ readonly directory: DirectoryInode; changed(): void }>();
 
   /** @throws DiskError ENOENT, ENOTDIR */
@@ -183,15 +185,13 @@ export class FileSystem {
 
   /** Makes all pending changes to this directory's entries durable. */
   syncDirectory(path: string): void {
-    const directory = this.directory(path);
-    this.#pending = this.#pending.filter((pending) =>
-      pending.changes.every((change) => change.directory !== directory),
-    );
+    for (const pending of this.#unsynced.get(this.directory(path))?.splice(0) ?? [])
+      this.#pending.delete(pending);
   }
 
   /** Reports whether a directory entry has no pending change, so that a power loss cannot undo it. */
   isNameDurable(directory: DirectoryInode, name: string): boolean {
-    return !this.#pending.some(({ changes }) =>
+    return ![...this.#pending].some(({ changes }) =>
       changes.some((change) => change.directory === directory && change.name === name),
     );
   }
@@ -218,7 +218,7 @@ export class FileSystem {
   copy(): FileSystem {
     const copy = new FileSystem();
     const undone = new Map<DirectoryInode, Map<string, Inode | undefined>>();
-    for (const { changes } of this.#pending.toReversed()) {
+    for (const { changes } of [...this.#pending].toReversed()) {
       for (const { directory, name, before } of changes.toReversed()) {
         let names = undone.get(directory);
         if (names === undefined) undone.set(directory, (names = new Map()));
@@ -244,14 +244,14 @@ export class FileSystem {
     const files = new Set<FileInode>();
     for (const { inode } of this.files()) files.add(inode);
     const select = faults.reordersDirectories === true ? selectLostSubset : selectLostSuffix;
-    const undone = select(this.#pending, () => random.chance(faults.keptProbability));
+    const undone = select([...this.#pending], () => random.chance(faults.keptProbability));
     for (const { changes } of undone) {
       for (const { directory, name, before } of changes.toReversed()) {
         if (before === undefined) directory.entries.delete(name);
         else directory.entries.set(name, before);
       }
     }
-    this.#pending = [];
+    this.#pending.clear();
     // A file restored by an undone removal can lose its unsynced contents too.
     for (const { inode } of this.files()) files.add(inode);
     let lost = 0;
@@ -270,12 +270,16 @@ export class FileSystem {
       name,
       before: directory.entries.get(name),
     }));
+    const pending = { changes: undo };
     for (const { directory, name, inode } of changes) {
+      const unsynced = this.#unsynced.get(directory) ?? [];
+      this.#unsynced.set(directory, unsynced);
+      unsynced.push(pending);
       if (inode === undefined) directory.entries.delete(name);
       else directory.entries.set(name, inode);
       for (const watcher of this.watchers) if (watcher.directory === directory) watcher.changed();
     }
-    this.#pending.push({ changes: undo });
+    this.#pending.add(pending);
   }
 
   /**

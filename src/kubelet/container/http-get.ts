@@ -7,6 +7,8 @@ import type { Platform } from '../../platform/platform.ts';
 const redirectStatuses: ReadonlySet<number> = new Set([301, 302, 303, 307, 308]);
 const requestsMax = 10;
 const bodyBytesMax = 512;
+/** Without a reason, each abort would capture a stack trace. */
+const abortReason = new Error('the probe has ended');
 
 export interface HttpGetResult {
   readonly status: number;
@@ -61,7 +63,7 @@ export async function sendHttpGet(
     throw new NetworkError('EOTHER', `stopped after ${requestsMax} redirects`);
   } finally {
     // Otherwise a streaming body would keep its connection open.
-    controller.abort();
+    controller.abort(abortReason);
   }
 }
 
