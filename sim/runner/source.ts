@@ -207,8 +207,12 @@ function loadWithOwnPolicy(
   seed: number,
   prepare: typeof prepareGuest,
 ): ParsedScenario {
-  if (source.type !== 'file')
-    return readScenario(scenarioText(generate(source, seed)), `${source.type}-${seed}.yaml`, process.cwd());
+  if (source.type !== 'file') {
+    const raw = generate(source, seed);
+    // Only a run with a chain of events cites the lines of `--print`.
+    const citesLines = source.type === 'swarm' || source.trustsCluster !== true;
+    return readScenario(citesLines ? scenarioText(raw) : raw, `${source.type}-${seed}.yaml`, process.cwd());
+  }
   rejectComponent(source, seed);
   const { path, isShipped } = locateScenario(source.file);
   const file = isShipped ? source.file : relative(process.cwd(), path);
@@ -270,7 +274,7 @@ export function locateScenario(file: string): { readonly path: string; readonly 
 
 /** Parses a scenario. `file` names it in errors; manifests are read from `directory`. @throws UserError */
 export function readScenario(
-  text: string,
+  text: string | RawScenario,
   file: string,
   directory: string,
   loadExtension: LoadExtension = (path) => readExtension(path, directory),

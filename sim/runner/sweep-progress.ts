@@ -3,7 +3,7 @@ import { SingleBar } from 'cli-progress';
 import type { TimedReport } from './scenario-run.ts';
 
 /** The interval between progress lines when standard error is not a terminal. */
-const progressIntervalMillis = 10_000;
+export const progressIntervalMillis = 10_000;
 
 /** Shows a progress bar on a terminal, and periodic progress lines otherwise. */
 export class Progress {

@@ -57,7 +57,7 @@ export function createObservedCluster(
     observeLeanStore: observeLeanStores(bus, requests, recentWrites),
     lean: {
       isObserved: (group) => requests.hasGuestReadSystemLeases || hasAdmissionRule(bus.state, group),
-      testsOnlyManifests: cloud.isManaged && scenario.guests.length === 0,
+      testsOnlyManifests: direct !== undefined || (cloud.isManaged && scenario.guests.length === 0),
       direct,
       recentWrites,
     },

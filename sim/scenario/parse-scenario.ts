@@ -3,7 +3,7 @@
  */
 
 import { readDocument, readDocuments } from '../../src/api/yaml/document.ts';
-import { lineOf, type YamlPath } from '../../src/api/yaml/node.ts';
+import { lineOf, type YamlNode, type YamlPath } from '../../src/api/yaml/node.ts';
 import { must } from '../../src/base/assert.ts';
 import { err, ok, type Result } from '../../src/base/result.ts';
 import { UserError } from '../../src/base/user-error.ts';
@@ -60,21 +60,19 @@ const errorsShownMax = 5;
 
 /**
  * Parses and validates a scenario. On failure it returns all errors that can be found without running it, in
- * line order. Each gives the file and line, the problem and a remedy.
+ * line order. Each gives the file and line, the problem and a remedy. A scenario that is given as data has
+ * only line 1.
  */
 export function parseScenario(
-  text: string,
+  text: string | RawScenario,
   file: string,
   readFile: ReadFile,
   loadPolicy?: LoadScenarioPolicy,
   prepareGuest?: PrepareGuest,
   loadExtension?: LoadExtension,
 ): Result<ParsedScenario, readonly string[]> {
-  const document = readDocument(text, 'scenario');
-  const misuse =
-    document.ok && !('apiVersion' in mapOf(document.value.value)) ? undefined : manifestsError(text, file);
-  if (misuse !== undefined) return err([misuse]);
-  if (!document.ok) return err([`${file}:${document.error.line}: ${document.error.message}`]);
+  const document = documentOf(text, file);
+  if (!document.ok) return err([document.error]);
   const { root, value } = document.value;
   const errors: ValidationError[] = [];
   const errorAt = (line: number, message: string): void => {
@@ -213,7 +211,22 @@ export function parseScenario(
     timeline,
     expect,
     durationMillis: durationMillis(raw.duration),
+    ...(raw.expect['internal-rules'] === false && { trustsCluster: true }),
   });
+}
+
+function documentOf(
+  text: string | RawScenario,
+  file: string,
+): Result<{ readonly root: YamlNode; readonly value: unknown }, string> {
+  // The copy drops undefined fields, and shares no object with another run.
+  if (typeof text !== 'string')
+    return ok({ root: { shape: 'mapping', line: 1, entries: [] }, value: JSON.parse(JSON.stringify(text)) });
+  const document = readDocument(text, 'scenario');
+  const misuse =
+    document.ok && !('apiVersion' in mapOf(document.value.value)) ? undefined : manifestsError(text, file);
+  if (misuse !== undefined) return err(misuse);
+  return document.ok ? document : err(`${file}:${document.error.line}: ${document.error.message}`);
 }
 
 /** Returns an error if the text consists of Kubernetes objects. */

@@ -39,6 +39,7 @@ export interface RawExpectations {
   readonly finally?: readonly RawFinal[];
   readonly within?: string;
   readonly effects?: boolean;
+  readonly 'internal-rules'?: boolean;
   readonly complete?: boolean;
 }
 
@@ -82,6 +83,7 @@ export function expectationsSchemaWith(added: readonly string[]): Schema {
     },
     within: durationSchema,
     effects: { type: 'boolean' },
+    'internal-rules': { type: 'boolean' },
     complete: { type: 'boolean' },
   });
 }
@@ -147,6 +149,14 @@ export function readExpectations(
       ' has assertions on objects, which require API servers; set `servers` and `agents` in cluster',
     );
   const names = always.filter((one) => typeof one === 'string');
+  const builtIn = names.find((name) => !added.has(name));
+  if (raw['internal-rules'] === false && (isStoreOnly || builtIn !== undefined))
+    report(
+      ['expect', 'internal-rules'],
+      isStoreOnly
+        ? ' does not apply to a `store` cluster; list its checkers in `always`'
+        : ` is false, but \`always\` names the built-in checker ${builtIn}; remove one`,
+    );
   return {
     always: names
       .filter((name) => !added.has(name))

@@ -8,6 +8,8 @@ export interface SimulationOptions {
   readonly engine: Engine;
   /** Called with each line of the cluster's log, prefixed with its virtual time. */
   readonly onLog?: (line: string) => void;
+  /** Called between batches of events, outside the simulation, with the virtual time. */
+  readonly onProgress?: (nowMillis: number) => void;
   /** Reseeds all random streams at the given virtual time. */
   readonly reseed?: { readonly atMillis: number; readonly seed: number };
   /** Stops the run at this virtual time, without checking the final expectations. */

@@ -142,7 +142,13 @@ class Simulation {
     this.#storeClient = storeClient ?? ((etcd) => etcd);
     this.world = new World({
       seed,
-      engine,
+      engine: {
+        ...engine,
+        macrotask: (callback) => {
+          options.onProgress?.(this.world.now);
+          engine.macrotask(callback);
+        },
+      },
       trace: { keepEvents },
       loop: { limits: scenario.cluster.limits },
       disk: { reordersDirectories: scenario.cluster.given['reorder-directories'] === true },
@@ -209,7 +215,7 @@ class Simulation {
     );
     this.#guests.addHosts();
     // An application test reports its own findings, so it does not pay for a chain.
-    if (!trustsCluster) {
+    if (!trustsCluster || scenario.expect.checksEffects) {
       this.chain = new ChainBuilder(scenario, this.world, this.#cluster);
       this.#bus.add([this.chain]);
     }
@@ -430,7 +436,8 @@ class Simulation {
   #scheduleTick(): void {
     this.world.schedule(tickMillis, 'tick', () => {
       this.#bus.emit({ type: 'tick' });
-      if (this.#scenario.trustsCluster !== true) this.#settlePhase.sample(this.#bus.state);
+      if (this.#scenario.trustsCluster !== true || this.#bus.wants('health-sampled'))
+        this.#settlePhase.sample(this.#bus.state);
       this.#scheduleTick();
     });
   }

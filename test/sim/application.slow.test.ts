@@ -196,9 +196,10 @@ describe('the scenarios of an application', () => {
     expect(starting(web, 'spot,cluster-restart')).toEqual(['cluster-restart']);
     expect(starting(web, undefined, web)).toEqual(['node-loss', 'rollout']);
     expect(starting([])).toEqual(['rollout']);
-    expect(new TestSummary(planOf([...web, nightly]), () => '').report().untested).toContainEqual(
-      expect.objectContaining({ id: 'untested/CronJob/default/nightly', isMinor: true }),
-    );
+    expect(
+      new TestSummary(planOf([...web, nightly]), () => '', { failOn: 'error', baseline: [] }).report()
+        .untested,
+    ).toContainEqual(expect.objectContaining({ id: 'untested/CronJob/default/nightly', isMinor: true }));
   });
 
   it('test a Service with a wrong selector, but not one that is idle on purpose', () => {

@@ -16,6 +16,7 @@ import { addHistoryCommand } from './history.ts';
 import { addListCommand } from './list.ts';
 import { addReplayCommand } from './replay.ts';
 import { runLive } from '../../../../sim/live/run-live.ts';
+import { costHint, isCostly, startProgressBar } from '../../../../sim/runner/costly-run.ts';
 import { tuneEngineForGuests } from '../../../../sim/runner/engine-tuning.ts';
 import { missedProbes, renderRun, renderSweep } from '../../../../sim/runner/report-text.ts';
 import { renderReal } from '../../../../sim/live/report-text.ts';
@@ -204,12 +205,16 @@ async function runOne(source: ScenarioSource, options: SimOptions): Promise<void
   const onLog = options.log === true ? (line: string) => void process.stderr.write(`${line}\n`) : undefined;
   const onDecision =
     options.decisions === undefined ? undefined : openSimulatedDecisionLog(options.decisions);
+  const isLong = source.type === 'file' && !isComponentScenario(scenario) && isCostly(scenario);
+  if (isLong) process.stderr.write(costHint(scenario));
+  const bar = isLong && onLog === undefined ? startProgressBar(scenario) : undefined;
   const run = await runTimedSimulation(scenario, {
     seed,
     twice: options.checkDeterminism === true,
     ...(onLog === undefined ? {} : { onLog }),
     ...(onDecision === undefined ? {} : { onDecision }),
-  });
+    onProgress: (nowMillis) => bar?.update(Math.floor(nowMillis / 1000)),
+  }).finally(() => bar?.stop());
   const report = withOutcome(run, scenarioThresholds(options, scenario));
   process.stdout.write(
     options.json === true
@@ -254,6 +259,7 @@ async function runSweep(source: ScenarioSource, options: SimOptions): Promise<vo
   // Report an invalid scenario before any thread starts.
   const scenario = loadComponentScenario(source, seeds.from) ?? loadScenario(source, seeds.from);
   if (!isComponentScenario(scenario)) await loadGuests(scenario.guests);
+  if (source.type === 'file' && !isComponentScenario(scenario)) process.stderr.write(costHint(scenario));
   const flags = flagsText(options, [
     'minutes',
     'shard',
