@@ -30,7 +30,7 @@ const diskMessages: Readonly<Record<string, readonly [DiskErrorCode, string]>> =
 
 /** Converts a failed file operation to a DiskError with a message for the operator. */
 export function diskError(error: unknown, action: string, path: string): DiskError {
-  const [code, message] = diskMessages[systemCode(error)] ?? ['EOTHER', messageOf(error)];
+  const [code, message] = diskMessages[systemCode(error)] ?? ['EOTHER', `failed with ${messageOf(error)}`];
   return new DiskError(code, path, `cannot ${action} ${path}: it ${message}`, { cause: error });
 }
 
