@@ -56,7 +56,7 @@ const pluginNames: Readonly<Record<string, string>> = {
 interface ReadyVolume extends Pick<VolumeState, 'driverStats' | 'volumeName'> {
   readonly path: string;
   readonly readOnly: boolean;
-  readonly needsProbe?: boolean;
+  readonly remount?: (() => void) | undefined;
   readonly recorded?: VolumeDirectory;
   readonly payload?: Payload;
   /** Set for an image volume, whose `path` is empty. */
@@ -157,7 +157,7 @@ export class PodVolumes {
     for (const mount of volumeMounts) {
       const volume = this.#require(mount.name);
       if (this.#nfsMounts.has(volume.path)) await this.#nfsMounts.checkServer(volume.path);
-      if (volume.needsProbe === true) await this.#probes.check(volume.path);
+      if (volume.remount !== undefined) await this.#requireMount(mount.name, volume.path, volume.remount);
       if (volume.recorded !== undefined) await this.#requireData(mount.name, volume.recorded);
       const subPath = expandSubPath(mount, environment);
       const containerPath = normalizeContainerPath(mount.mountPath);
@@ -195,6 +195,16 @@ export class PodVolumes {
       this.#ready.delete(name);
       throw error;
     }
+  }
+
+  /** A lost mount is set up again, so that no container starts on the empty directory below it. */
+  async #requireMount(name: string, path: string, remount: () => void): Promise<void> {
+    if (await this.#probes.isIntact(path)) return;
+    this.#ready.delete(name);
+    remount();
+    throw new VolumeError(
+      `the mount at ${path} is lost, requesting it from its CSI driver again: if this lasts, delete the pod`,
+    );
   }
 
   /** Creates the directories for the mounts below `outer`. The runtime cannot, because `outer` is read-only. */
@@ -340,9 +350,10 @@ export class PodVolumes {
       this.#ready.set(volume.name, { path, readOnly: true, payload });
       return;
     }
-    const { path, readOnly = false, appliesFsGroup = false } = content;
+    const { path, readOnly = false, appliesFsGroup = false, remount } = content;
+    if (remount !== undefined) await this.#probes.track(path);
     if (appliesFsGroup && !readOnly && fsGroup !== undefined) {
-      if (content.needsProbe === true) await this.#probes.check(path);
+      if (remount !== undefined) await this.#requireMount(volume.name, path, remount);
       await applyFsGroup(platform, path, fsGroup, { readOnly, policy });
     }
     this.#ready.set(volume.name, { ...content, readOnly });

@@ -109,8 +109,8 @@ export type VolumeContent =
       readonly readOnly?: boolean;
       /** Whether the pod's fsGroup is applied to it. */
       readonly appliesFsGroup?: boolean;
-      /** Whether the kubelet checks that the mount responds before it accesses it. */
-      readonly needsProbe?: boolean;
+      /** Requests a lost mount from its driver again. If set, the kubelet probes the mount before it accesses it. */
+      readonly remount?: (() => void) | undefined;
       /** Set for a directory that must still be there whenever a container starts. */
       readonly recorded?: VolumeDirectory;
       readonly driverStats?: VolumeState['driverStats'];

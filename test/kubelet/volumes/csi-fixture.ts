@@ -101,14 +101,18 @@ function csiTools({ api, world: { platform }, apply, node }: PluginFixture) {
     run(
       name: string,
       source,
-      { container = { volumeMounts: [{ name: 'v', mountPath: '/v' }] }, ...spec } = {},
+      {
+        container = { volumeMounts: [{ name: 'v', mountPath: '/v' }] },
+        program = { does: 'run' },
+        ...spec
+      } = {},
     ) {
       const volume = typeof source === 'string' ? { persistentVolumeClaim: { claimName: source } } : source;
-      apply(
-        name,
-        { does: 'run' },
-        { metadata: { uid: name }, container, spec: { ...spec, volumes: [{ name: 'v', ...volume }] } },
-      );
+      apply(name, program, {
+        metadata: { uid: name },
+        container,
+        spec: { ...spec, volumes: [{ name: 'v', ...volume }] },
+      });
     },
   };
 }

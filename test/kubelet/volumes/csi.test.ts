@@ -1,9 +1,11 @@
 import { describe, expect, it, vi } from 'vitest';
 
+import { encodeUtf8 } from '../../../src/base/bytes.ts';
 import { deferred } from '../../../src/base/deferred.ts';
 import { grpcCode } from '../../../src/grpc/status.ts';
 import { PluginError } from '../../../src/kubelet/plugins/plugin-client.ts';
 import { openEmpty } from '../../../src/kubelet/runtime/files.ts';
+import { writeText } from '../../../src/kubelet/runtime/isolation/host-access.ts';
 import { getText, withSimulatedKubelet } from '../kubelet-fixture.ts';
 import { root } from '../plugin-fixture.ts';
 import { driverName, withCsi } from './csi-fixture.ts';
@@ -341,6 +343,41 @@ describe('failures', () => {
       await lab.sleep(5);
       expect(resolve).toHaveBeenCalledWith(target);
       expect(lab.status('a').phase).toBe('Running');
+    }),
+  );
+
+  it.each(['disconnected', 'unmounted'])('a container restarts only after its %s volume is back', (fault) =>
+    withCsi(async (lab) => {
+      const { disk, processes } = lab.world.platform;
+      let state;
+      const setMount = (next) => {
+        state = next;
+        const path = state === 'unmounted' ? '/other' : target;
+        return writeText(disk, '/proc/self/mountinfo', `2 1 0:9 / ${path} rw - fuse ceph-fuse rw\n`);
+      };
+      vi.spyOn(processes, 'spawn').mockImplementation(async ({ output }) => {
+        if (state !== 'disconnected') return { exited: Promise.resolve({ exitCode: 0 }) };
+        output('stderr', encodeUtf8('stat: Transport endpoint is not connected'));
+        return { exited: Promise.resolve({ exitCode: 1 }) };
+      });
+      await disk.makeDirectory('/proc/self');
+      await (await openEmpty(disk, '/proc/self/mountinfo')).close();
+      await setMount('mounted');
+      await start(lab, { pod: { program: { does: 'exit', code: 1 } } });
+      expect(lab.order()).toBe('Stage Publish');
+
+      // The driver reports success, but repairs nothing.
+      await setMount(fault);
+      await lab.sleep(2);
+      const { restartCount } = lab.container('a');
+      await lab.sleep(10);
+      expect(lab.container('a').restartCount).toBe(restartCount);
+      expect(lab.events('a')).toContain(`the mount at ${target} is lost`);
+      expect(lab.order()).toMatch(/^Stage Publish( Stage Publish){1,20}$/);
+
+      lab.hooks.NodePublishVolume = async () => void (await setMount('mounted'));
+      await lab.sleep(20);
+      expect(lab.container('a').restartCount).toBeGreaterThan(restartCount);
     }),
   );
 

@@ -95,6 +95,11 @@ export class VolumeMounter {
     if (spec.requiresRepublish === true) await this.#publish(path, use, spec);
   }
 
+  /** Makes the next `publish` repeat NodeStageVolume. */
+  invalidateStaging(): void {
+    this.#isStaged = false;
+  }
+
   async expand(volumePath: string, use: VolumeUse): Promise<void> {
     if (use.readOnly || !this.#driver.supports('EXPAND_VOLUME')) return;
     await this.#expander.sync(use, async (requiredBytes) =>

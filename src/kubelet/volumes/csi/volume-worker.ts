@@ -190,12 +190,21 @@ export class VolumeWorker {
     try {
       const appliesFsGroup = await this.mounter.publish(path, use);
       observe(true);
-      const needsProbe = this.#context.mountsMayHang === true;
-      return { path, readOnly: use.readOnly, appliesFsGroup, needsProbe, driverStats: () => target.stats };
+      const remount = this.#context.mountsMayHang === true ? () => this.#remount(path, target) : undefined;
+      return { path, readOnly: use.readOnly, appliesFsGroup, remount, driverStats: () => target.stats };
     } catch (error) {
       if (!(error instanceof VolumeWaiting)) observe(false);
       throw error;
     }
+  }
+
+  /** Repeats the calls as after a restart. It backs off, because a driver can succeed without repairing the mount. */
+  #remount(path: string, target: Target): void {
+    if (this.#targets.get(path) !== target) return;
+    this.mounter.invalidateStaging();
+    const dueAtMillis = this.#nowMillis + target.backoff.nextMillis();
+    this.#targets.set(path, { ...target, content: undefined, dueAtMillis });
+    this.#wakeup.notify();
   }
 
   /** Runs an operation. If it fails, reports that and schedules a retry. */
