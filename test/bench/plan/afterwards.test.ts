@@ -116,6 +116,11 @@ describe('the cheapest cluster', () => {
     expect(rows[1].newRisks).toMatchObject([{ harm: 'unfit', losses: 2, lossesBefore: 1 }]);
   });
 
+  it('may shift replicas between zones whose losses fail anyway', async () => {
+    const uneven = pods('web', 1, ['a1', 'a2', 'a3', 'a4', 'b1'], { spec: rulesOf('web').spread });
+    expect((await cheapest([nodes('b1'), uneven], { survive: 'zone' })).most.nodes).toBe(2);
+  });
+
   it.each([
     ['ReplicaSet', 3],
     ['Deployment', 4],

@@ -25,14 +25,15 @@ export interface Goal {
   readonly directsPods: boolean;
   /** The accepted `extentOf` obstacles, by `keyOf`. The key without a domain has the maximum over the domains. */
   readonly tolerated: ReadonlyMap<string, number>;
+  /** The only domains in whose loss `no-room` is tolerated, so that no further loss fails. */
+  readonly failingDomains?: ReadonlySet<string>;
   withRun<T>(seed: number, use: (run: Run) => T): T;
 }
 
 type Subject = Omit<Obstacle, 'reason'>;
 
-/** A lack of room is tolerated only in the same loss, so that no further loss fails. */
 function keyOf({ kind, application, domain }: Subject): string {
-  if (kind === 'no-room' || kind === 'overload') return `${kind} ${application} in ${domain}`;
+  if (kind === 'overload') return `${kind} ${application} in ${domain}`;
   // After a restart, chance decides which domain has a pod.
   if (kind === 'restart') return `${kind} ${application} ${domain === undefined ? 'at once' : 'in a loss'}`;
   return `${kind} ${application}`;
@@ -48,13 +49,15 @@ export function tolerating(goal: Goal, lists: readonly (readonly Subject[])[]): 
   for (const [exact, group] of lists.flatMap((list) => [...groupedBy(list, keyOf)]))
     for (const key of [exact, `${group[0]!.kind} ${group[0]!.application}`])
       tolerated.set(key, Math.max(extentOf(group), tolerated.get(key) ?? 0));
-  return { ...goal, tolerated };
+  const failing = lists.flat().flatMap(({ kind, domain }) => (kind === 'no-room' ? domain! : []));
+  return { ...goal, tolerated, failingDomains: new Set([...(goal.failingDomains ?? []), ...failing]) };
 }
 
-export function untolerated({ tolerated }: Goal, list: readonly Obstacle[]): readonly Obstacle[] {
-  return [...groupedBy(list, keyOf)].flatMap(([key, group]) =>
-    extentOf(group) > (tolerated.get(key) ?? 0) ? group : [],
-  );
+export function untolerated(goal: Goal, list: readonly Obstacle[]): readonly Obstacle[] {
+  return [...groupedBy(list, keyOf)].flatMap(([key, group]) => {
+    const isNewLoss = group[0]!.kind === 'no-room' && !goal.failingDomains?.has(group[0]!.domain!);
+    return isNewLoss || extentOf(group) > (goal.tolerated.get(key) ?? 0) ? group : [];
+  });
 }
 
 /** Yields the obstacles in the steps, in each loss and in rollouts, each tried only on demand. It changes the placement. */
