@@ -2,9 +2,10 @@
 import { execFile } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
+import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 
-import { bench } from '../../bench/bench-command.ts';
+import { scriptPath } from '../../../src/host/program.ts';
 import { ApiServerProcess } from '../../e2e/apiserver-process.ts';
 import { requires } from '../../requirements.ts';
 import { oneOf, seedsUpTo } from '../../thorough.ts';
@@ -23,6 +24,7 @@ const timeout = 900_000;
 const stallMillis = 90_000;
 
 const allRun = (pods, isSettled) => isSettled && pods.every(({ spec }) => spec.nodeName);
+const isOld = ({ metadata }) => metadata.labels['pod-template-hash'] && !metadata.annotations;
 const placesOf = (pods) => pods.map(({ metadata, spec }) => `${metadata.labels.app} ${spec.nodeName}`);
 
 describe('the script of a plan', requires('kubernetes', 'kubectl', 'etcd'), () => {
@@ -51,15 +53,18 @@ describe('the script of a plan', requires('kubernetes', 'kubectl', 'etcd'), () =
     await cluster.start();
     const dump = server.path('dump.json');
     writeFileSync(dump, await cluster.dump());
-    const output = await bench(
+    // In this process, a search would block the connections to the server until they time out.
+    const args = [
+      'bench',
       'plan',
       dump,
       '--prices=1',
       '--json',
       `--script=${server.path('steps.sh')}`,
       ...flags,
-    );
-    return { cluster, row: JSON.parse(output).rows.at(-1) };
+    ];
+    const { stdout } = await promisify(execFile)(process.execPath, [scriptPath('drydock'), ...args]);
+    return { cluster, row: JSON.parse(stdout).rows.at(-1) };
   }
 
   /** `onRound` gets the script's process and its output so far. */
@@ -89,9 +94,8 @@ describe('the script of a plan', requires('kubernetes', 'kubectl', 'etcd'), () =
 
   it.for(oneOf(seedsUpTo(20)))('ends as predicted on cluster %i', { timeout }, async (seed) => {
     const generated = generateSpareCluster(seed);
-    const { namespace, objects } = generated;
-    const shapes =
-      seed % 2 === 0 ? ['--combine', '--shape=3x12c48g,price=1.1', '--shape=4c16g,price=0.55'] : [];
+    const { namespace } = generated;
+    const shapes = seed % 2 === 0 ? ['--combine', '--shape=3x12c48g,price=1.1'] : [];
     const { cluster, row } = await startAndPlan(generated, '--cheapest', ...shapes);
     expect(row.removedNodes).not.toEqual([]);
     const added = row.nodes.filter(({ name }) => row.addedNodes.includes(name));
@@ -112,16 +116,13 @@ describe('the script of a plan', requires('kubernetes', 'kubectl', 'etcd'), () =
     let pods = await cluster.syncUntil(allRun, stallMillis);
     expect(pods.filter(({ spec }) => row.removedNodes.includes(spec.nodeName))).toEqual([]);
 
-    for (const { metadata } of objects.filter(({ kind }) => kind === 'Deployment')) {
-      await cluster.kubectl('rollout', 'restart', '-n', namespace, `deployment/${metadata.name}`);
-      const isOld = ({ metadata: { labels, annotations } }) => labels.app === metadata.name && !annotations;
-      pods = await cluster.syncUntil(
-        (now, isSettled) => allRun(now, isSettled) && !now.some(isOld),
-        stallMillis,
-      );
-    }
+    expect(row.cheapest).toMatchObject({ obstacles: [], existing: [] });
+    await cluster.kubectl('rollout', 'restart', '-n', namespace, 'deployments');
+    pods = await cluster.syncUntil(
+      (now, isSettled) => allRun(now, isSettled) && !now.some(isOld),
+      stallMillis,
+    );
 
-    expect(row.cheapest.obstacles).toEqual([]);
     const lost = pods[seed % pods.length].spec.nodeName;
     await cluster.kubectl('taint', 'node', lost, 'lost:NoSchedule');
     await cluster.kubectl(
