@@ -3,7 +3,7 @@
 import { scaleIntOrPercent } from '../../../src/api/formats/int-or-percent.ts';
 import type { DaemonSet, Deployment } from '../../../src/api/types/apps.ts';
 import { groupedBy } from '../../../src/base/lists.ts';
-import { boundsOf, type Bounds } from '../../../src/controllers/workloads/rollout.ts';
+import { boundsOf, type Bounds } from '../../../src/api/pods/rollout-bounds.ts';
 import type { PodShape } from '../../../src/scheduler/state/pod-view.ts';
 import { RandomStream } from '../statistics/random-stream.ts';
 import { shuffle, type Run } from './arrange.ts';

@@ -1,6 +1,6 @@
+import { boundsOf } from '../../api/pods/rollout-bounds.ts';
 import { formatTime, parseTime } from '../../api/formats/time.ts';
 import type { Deployment, DeploymentCondition, DeploymentStatus, ReplicaSet } from '../../api/types/apps.ts';
-import { boundsOf } from './rollout.ts';
 
 /** Computes a Deployment's status (deployment/progress.go, sync.go: calculateStatus). */
 

@@ -1,3 +1,4 @@
+import { boundsOf } from '../../api/pods/rollout-bounds.ts';
 import { equalJson } from '../../api/formats/json.ts';
 import { isApiError } from '../../api/meta/status.ts';
 import type { Pod } from '../../api/types/pod.ts';
@@ -31,7 +32,6 @@ import {
   revisionOf,
 } from './revisions.ts';
 import {
-  boundsOf,
   desiredReplicasAnnotation,
   maxReplicasAnnotation,
   newestReplicas,

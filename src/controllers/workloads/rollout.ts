@@ -1,4 +1,4 @@
-import { scaleIntOrPercent } from '../../api/formats/int-or-percent.ts';
+import { boundsOf } from '../../api/pods/rollout-bounds.ts';
 import type { Deployment, ReplicaSet } from '../../api/types/apps.ts';
 import { compareStrings } from '../../base/order.ts';
 
@@ -10,25 +10,6 @@ import { compareStrings } from '../../base/order.ts';
 /** Annotations that record the Deployment's size on a ReplicaSet, to distinguish scaling from a rollout. */
 export const desiredReplicasAnnotation = 'deployment.kubernetes.io/desired-replicas';
 export const maxReplicasAnnotation = 'deployment.kubernetes.io/max-replicas';
-
-/** How far a rollout may temporarily go above and below the desired pod count. */
-export interface Bounds {
-  readonly maxSurge: number;
-  readonly maxUnavailable: number;
-}
-
-export function boundsOf({ spec }: Deployment): Bounds {
-  const { rollingUpdate, type = 'RollingUpdate' } = spec.strategy ?? {};
-  const replicas = spec.replicas ?? 1;
-  if (type === 'Recreate') return { maxSurge: 0, maxUnavailable: 0 };
-  const maxSurge = scaleIntOrPercent(rollingUpdate?.maxSurge ?? '25%', replicas, Math.ceil);
-  const maxUnavailable = scaleIntOrPercent(rollingUpdate?.maxUnavailable ?? '25%', replicas, Math.floor);
-  // If rounding made both 0, the rollout could never progress.
-  return {
-    maxSurge,
-    maxUnavailable: maxSurge === 0 && maxUnavailable === 0 ? 1 : Math.min(maxUnavailable, replicas),
-  };
-}
 
 /** Sorts by creation time. Ties are broken by name, so that the order is deterministic. */
 export function oldestFirst(a: ReplicaSet, b: ReplicaSet): number {
