@@ -13,7 +13,7 @@ import { withTestedPorts } from './guesses/ports.ts';
 import { inputCauses } from './input-checks/input-causes.ts';
 import { isNamed, selectServices, type UntestedService } from './select-services.ts';
 import { roleAssumptions, withRoles } from './service-roles.ts';
-import { standInsFor } from './stand-ins.ts';
+import { standInsBefore, standInsFor } from './stand-ins.ts';
 import { specOf, workloadsOf, type Workload } from '../manifests/workloads.ts';
 import {
   assumptionsOf,
@@ -169,7 +169,7 @@ export function planApplication(
     exposure: exposureOf(manifests, workloads, behaviours, containers),
     ...(from && {
       previous: {
-        objects: [...standInsFor(oldManifests, oldWorkloads).map(({ object }) => object), ...from.objects],
+        objects: [...standInsBefore(manifests, oldManifests, oldWorkloads), ...from.objects],
         reloaded: workloads
           .filter((one) => isRestartable(one) && stale.reloaded.has(one.manifest))
           .map(({ manifest }) => referenceTo(manifest)),

@@ -5,7 +5,7 @@ import { listOf, mapOf } from '../../src/api/formats/json.ts';
 import type { ApiObject, NewObject } from '../../src/api/types/meta.ts';
 import { classFieldsFor } from '../cluster/cloud/storage-classes.ts';
 import { fieldAt } from '../manifests/fields.ts';
-import type { Manifest } from '../manifests/manifest.ts';
+import { identityOf, titleOf, type Manifest } from '../manifests/manifest.ts';
 import { podTemplateOf } from '../manifests/pod-templates.ts';
 import type { Workload } from '../manifests/workloads.ts';
 import type { ObjectNote } from '../manifests/notices.ts';
@@ -37,6 +37,23 @@ export function standInsFor(
       workloads.map(({ spec }) => spec.priorityClassName),
     ),
   ];
+}
+
+/** The new version supplies the storage and classes that the old one lacked, because their fields are immutable. */
+export function standInsBefore(
+  current: readonly Manifest[],
+  old: readonly Manifest[],
+  workloads: readonly Workload[],
+): readonly StandIn['object'][] {
+  const assumed = new Set(old.filter(({ isStandIn }) => isStandIn).map(identityOf));
+  const storage = current.filter(
+    (one) => one.object.kind.startsWith('PersistentVolume') && assumed.has(identityOf(one)),
+  );
+  const given = storage.filter(({ isStandIn }) => isStandIn !== true);
+  const classes = standInsFor([...old, ...given], workloads).map(
+    ({ object }) => current.find((one) => titleOf(one.object) === titleOf(object))?.object ?? object,
+  );
+  return [...classes, ...given.map(({ object }) => object)];
 }
 
 /**

@@ -1,7 +1,7 @@
 import { isPodReady, isPodTerminating } from '../../src/api/pods/state.ts';
 import type { ApiObject, Condition } from '../../src/api/types/meta.ts';
 import type { ContainerStatus, Pod } from '../../src/api/types/pod.ts';
-import { pods } from '../../src/client/resources.ts';
+import { persistentVolumeClaims, pods } from '../../src/client/resources.ts';
 import { objectLabel, type ClusterState, type ObjectWarning } from './cluster-state.ts';
 
 /** A pod that is not running and ready, or a controller that cannot create its pods. */
@@ -75,7 +75,7 @@ export function whyNotRunning(pod: Pod, state: ClusterState): string | undefined
     ...(status.containerStatuses ?? []).map((one) => containerReason(one, 'container')),
     conditionReason(status.conditions?.find(({ type }) => type === 'Ready')),
   ];
-  const reason = reasons.find((one) => one !== undefined) ?? defaultReason(pod);
+  const reason = reasons.find((one) => one !== undefined) ?? defaultReason(pod, state);
   // The scheduler's events repeat the PodScheduled condition, and are outdated once the pod has a node.
   const event =
     warning === undefined || warning.reason === 'FailedScheduling' || reason.includes(warning.message)
@@ -84,7 +84,12 @@ export function whyNotRunning(pod: Pod, state: ClusterState): string | undefined
   return `${status.phase ?? 'Pending'}: ${reason}${event}`;
 }
 
-function defaultReason({ spec }: Pod): string {
+function defaultReason({ metadata, spec }: Pod, state: ClusterState): string {
+  for (const name of spec.volumes?.flatMap((one) => one.persistentVolumeClaim?.claimName ?? []) ?? []) {
+    const claim = state.get(persistentVolumeClaims, metadata.namespace, name);
+    if (claim?.status?.phase === 'Pending')
+      return withDetail(`its claim ${name} is not bound`, state.warningOf(claim.metadata.uid)?.message);
+  }
   return spec.nodeName === undefined
     ? `the scheduler ${spec.schedulerName ?? 'default-scheduler'} has not considered it`
     : `the kubelet of ${spec.nodeName} has not reported on it`;

@@ -7,7 +7,7 @@ import type { PodSpec } from '../../src/api/types/pod.ts';
 import { fieldAt, withoutFields } from './fields.ts';
 import { namespaceOf, type Manifest } from './manifest.ts';
 import type { Notices } from './notices.ts';
-import { roleAllows } from './placeholders.ts';
+import { roleAllows, stringsIn } from './placeholders.ts';
 import { labelsOf, podTemplateOf, podTemplatePathOf } from './pod-templates.ts';
 
 interface Removal {
@@ -29,12 +29,30 @@ export function withoutOutsideFields(
   // Without a role binding no pod may set labels, so a large dump need not compare each Service with each workload.
   const labellers = all.some(({ object }) => 'roleRef' in object) ? all : [];
   return manifests.map((manifest) => {
+    if (manifest.object.kind === 'PersistentVolume' && nodeNames.size === 0)
+      return unpinned(manifest, notices);
     const removals =
       manifest.resource === services
         ? [...addressesOf(manifest), ...runTimeLabelsOf(manifest, labellers)]
         : [...readinessGatesOf(manifest), ...placementOf(manifest, all, nodeNames)];
     return applyRemovals(manifest, removals, notices);
   });
+}
+
+/** A local volume must have a node affinity, so one that names only unknown nodes is widened to all. */
+function unpinned(manifest: Manifest, notices: Notices): Manifest {
+  const { object, original = object } = manifest;
+  const spec = mapOf(fieldAt(object, 'spec'));
+  const has = (word: RegExp): boolean => stringsIn(spec['nodeAffinity']).some((one) => word.test(one));
+  if (!has(/\/(?:hostname|node|nodename)$/) || has(/^agent-\d+$/)) return manifest;
+  notices.addFor(
+    manifest,
+    'is usable on every node, because the simulated cluster lacks its own',
+    'stand-in',
+  );
+  const nodeSelectorTerms = [{ matchExpressions: [{ key: 'kubernetes.io/os', operator: 'Exists' }] }];
+  const widened = { ...object, spec: { ...spec, nodeAffinity: { required: { nodeSelectorTerms } } } };
+  return { ...manifest, original, object: widened };
 }
 
 function applyRemovals(manifest: Manifest, removals: readonly Removal[], notices: Notices): Manifest {

@@ -209,3 +209,21 @@ it('does not patch the replicas that a ScaledObject sets', async () => {
     'minimum of ScaledObject web',
   );
 });
+
+it('lets every node use a local volume whose own node is unknown', async () => {
+  const matchExpressions = [{ key: 'kubernetes.io/hostname', operator: 'In', values: ['nas'] }];
+  const spec = {
+    accessModes: ['ReadWriteOnce'],
+    capacity: { storage: '1Gi' },
+    local: { path: '/data' },
+    nodeAffinity: { required: { nodeSelectorTerms: [{ matchExpressions }] } },
+  };
+  const { manifests } = await planOf([
+    web({}, mounting('data')),
+    claim({ volumeName: 'disk' }),
+    object('PersistentVolume', 'disk', { spec }),
+  ]);
+  expect(
+    JSON.stringify(manifests.find((one) => one.object.kind === 'PersistentVolume').object),
+  ).not.toContain('nas');
+});

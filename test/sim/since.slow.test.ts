@@ -4,9 +4,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeEach, expect, it } from 'vitest';
 
+import { blockedReleases } from '../../sim/application/change/definitions.ts';
 import { renderMarkdown } from '../../sim/application/runner/application-markdown.ts';
 import { runApplicationTest } from '../../sim/application/runner/application-test.ts';
 import { renderTest } from '../../sim/application/runner/application-text.ts';
+import { releaseAnnotation } from '../../sim/manifests/manifest.ts';
 import { loadGroups } from '../../src/cli/commands/sim/test-application.ts';
 import { fileWith, load } from './outage-examples.ts';
 import { object, podSpec } from './repository-files.ts';
@@ -179,4 +181,84 @@ it('prints a command that fetches the revision into a shallow clone', async () =
   const { message } = await plan({ since: 'origin/target' }).catch((error) => error);
   git(.../`git (.*)`/.exec(message)[1].split(' '));
   expect((await plan({ since: 'origin/target' })).groups).toEqual([]);
+});
+
+function withPod(fields, container = {}) {
+  const deployment = web(container);
+  Object.assign(deployment.spec.template.spec, fields);
+  return deployment;
+}
+const mounting = (...names) =>
+  withPod(
+    { volumes: names.map((name) => ({ name, persistentVolumeClaim: { claimName: 'data' } })) },
+    { volumeMounts: names.map((name) => ({ name, mountPath: `/${name}` })) },
+  );
+const serving = (...ports) =>
+  withPod({
+    containers: ports.map((containerPort) => ({
+      name: `c${containerPort}`,
+      image: 'web:1',
+      ports: [{ name: 'http', containerPort }],
+    })),
+  });
+const allowing = (matchLabels) => ({
+  policy: object('networking.k8s.io/v1', 'NetworkPolicy', 'in', {
+    spec: { podSelector: {}, ingress: [{ from: [{ namespaceSelector: {}, podSelector: { matchLabels } }] }] },
+  }),
+});
+const moved = (container = {}) => ({
+  web: web({ ports: [{ containerPort: 81 }], ...container }),
+  service: service(81),
+});
+
+it.each([
+  ['repeated-claim', {}, { web: mounting('a', 'b') }],
+  ['', { web: mounting('a', 'b') }, { web: mounting('a', 'c') }],
+  ['repeated-port-name', {}, { web: serving(80, 81), service: service('http') }],
+  ['', {}, { web: serving(80, 81) }],
+  ['clients', allowing({ app: 'traefik' }), allowing({ app: 'traefik', team: 'shop' })],
+  ['', allowing({ app: 'traefik', team: 'shop' }), allowing({ app: 'traefik' })],
+  ['port-81', {}, moved()],
+  ['', {}, moved({ image: 'web:2' })],
+  ['', {}, moved({ args: ['--port=81'] })],
+  ['', {}, moved({ readinessProbe: { tcpSocket: { port: 81 } } })],
+])('plans the major gap "%s" in case %#', async (expected, before, after) => {
+  const { untested } = (await change(before, after)).rest;
+  expect(untested.flatMap(({ id, isMinor }) => (isMinor ? [] : id.split('/').at(-1))).join()).toBe(expected);
+});
+
+it('plans no assumption about an object that an error names', async () => {
+  const { groups } = await change({ web: mounting('a') }, { secret: null });
+  expect(groups[0].plan.value.doubts.map(({ cause }) => cause)).toEqual([
+    expect.stringContaining('refers to PersistentVolumeClaim data, which'),
+  ]);
+});
+
+it('plans the old version with the claim that it lacked', async () => {
+  const { groups } = await change({ web: mounting('a') }, { claim: claim() });
+  expect(groups[0].plan.value.application.previous.objects[0]).toMatchObject(claim());
+});
+
+it.each([
+  [1, true, 'Kustomization a/b', 0],
+  [1, false, 'Kustomization a/b', 0],
+  [0, true, 'Kustomization a/c', 0],
+  [0, false, 'Kustomization a/b', 1],
+])('plans %i blocked releases in case %#', (count, isRendered, parent, oldCount) => {
+  const items = [
+    ['helm.toolkit.fluxcd.io/v2', 'HelmRelease', 'Kustomization a/b'],
+    ['db.io/v1', 'Database', parent],
+    ...(isRendered ? [['apiextensions.k8s.io/v1', 'CustomResourceDefinition', 'HelmRelease db']] : []),
+  ].map(([apiVersion, kind, owner]) => [
+    `${kind} db`,
+    {
+      kind,
+      name: 'db',
+      isRendered,
+      object: object(apiVersion, kind, 'db', { spec: { group: 'db.io' } }, { [releaseAnnotation]: owner }),
+    },
+  ]);
+  expect([
+    ...blockedReleases({ now: new Map(items), before: new Map(items.slice(0, oldCount)) }),
+  ]).toHaveLength(count);
 });

@@ -11,9 +11,11 @@ import type { Untested } from '../findings/coverage.ts';
 import { culpritLabel, findingId } from '../findings/finding.ts';
 import type { PlannedGroup } from '../groups/plan-groups.ts';
 import { inputCauses } from '../input-checks/input-causes.ts';
+import { missingObjects } from '../input-checks/missing-objects.ts';
 import { readerFindings, staticFindings } from '../input-checks/reader-findings.ts';
 import type { TestPlan } from '../plan-application.ts';
 import type { TestReport } from '../test-report.ts';
+import { blockedReleases } from './definitions.ts';
 import { callsOfDeletedServices, deletedData, unservedServices } from './deletions.ts';
 import {
   compareVersions,
@@ -24,6 +26,7 @@ import {
 } from './inventory.ts';
 import { withExisting } from './new-findings.ts';
 import { brokenReferences } from './references.ts';
+import { riskyChanges } from './risks.ts';
 
 const routeKinds = /^(?:Ingress|Gateway|VirtualService|HTTPProxy)$|Route(?:TCP|UDP)?$/;
 const policyKinds = /NetworkPolicy$|^(?:AuthorizationPolicy|PeerAuthentication|SecurityPolicy)$/;
@@ -35,19 +38,33 @@ interface Planned {
 
 /** Adds the errors that the two versions show. With `since`, it also leaves out what has not changed. */
 export function withChange(
-  { groups, rest }: Planned,
+  { groups: planned, rest }: Planned,
   [current, old]: readonly [LoadedVersion, LoadedVersion],
   flags: { readonly since?: string; readonly namespace?: string; readonly complete?: boolean },
   behaviours: readonly Behaviour[],
 ): Planned {
   const { since, namespace, complete: isComplete = false } = flags;
   const change = compareVersions(current, old, namespace);
+  const references = [...brokenReferences(change, since !== undefined)];
+  const blocked = [...blockedReleases(change)];
   const broken = staticFindings([
-    ...brokenReferences(change, since !== undefined),
+    ...references,
+    ...blocked.filter(({ isRendered }) => isRendered),
     ...unservedServices(change, current, old),
     ...callsOfDeletedServices(change, current, behaviours),
     ...(since === undefined ? [] : deletedData(change)),
   ]);
+  const reported = references.flatMap(({ target }) => target ?? []);
+  const remaining = [...missingObjects(current.manifests, current.unapplied, isComplete, reported)];
+  // An object with an error keeps `assumed-object` only for its other references.
+  const revise = (doubt: Cause): readonly Cause[] =>
+    doubt.reason === 'assumed-object' && broken.some(({ culprit }) => equalJson(culprit, doubt.culprit))
+      ? remaining.filter((one) => causeKey(one) === causeKey(doubt))
+      : [doubt];
+  const groups = planned.map(({ plan, ...group }) => ({
+    ...group,
+    plan: plan.ok ? ok({ ...plan.value, doubts: plan.value.doubts.flatMap(revise) }) : plan,
+  }));
   if (since === undefined) return { groups, rest: { ...rest, findings: [...broken, ...rest.findings] } };
   const changed = changedGroups(
     groups,
@@ -65,6 +82,14 @@ export function withChange(
   });
   const gaps = untested.filter(({ isGap, isExisting }) => isGap && isExisting !== true);
   const all = [...gaps, ...untestedChanges(change).filter(({ id }) => !gaps.some((one) => one.id === id))];
+  all.push(...riskyChanges(current.manifests, old.manifests, behaviours));
+  for (const one of blocked.filter(({ isRendered }) => !isRendered))
+    all.push({
+      topic: 'change',
+      id: `${findingId('untested', one)}/kinds`,
+      text: `${one.message}.`,
+      isGap: true,
+    });
   const unchanged = countWorkloads(groups) - countWorkloads(changed);
   return {
     groups: changed,

@@ -32,7 +32,10 @@ const kindsByField = new Map(
 const builtIn = /^ClusterRole (?:system:|(?:view|edit|admin|cluster-admin)$)|^ServiceAccount .*\/default$/;
 
 /** With `checksAdded`, an input that relied on no outside object of a kind must not start to. */
-export function* brokenReferences(change: Comparison, checksAdded: boolean): Iterable<StaticEntry> {
+export function* brokenReferences(
+  change: Comparison,
+  checksAdded: boolean,
+): Iterable<StaticEntry & { readonly target?: Culprit }> {
   const { now, before } = change;
   const [targets, oldTargets] = [targetsIn(now), targetsIn(before)];
   const deleted = new Set(change.deleted.map(culpritLabel));
@@ -66,6 +69,7 @@ export function* brokenReferences(change: Comparison, checksAdded: boolean): Ite
       if (evidence === undefined || mayBeSupplied(target, item, change)) continue;
       yield {
         ...item,
+        target,
         cause: 'missing-reference',
         message: `${label} needs ${wanted}, which the input does not have; ${evidence}`,
         remedy: `correct the reference, or add ${wanted} to the input`,
@@ -127,8 +131,7 @@ function mayBeSupplied({ kind, namespace, name }: Culprit, user: Item, { now, be
     return true;
   return [...now].some(([key, one]) => {
     const { object, manifest } = one;
-    if (one.kind === kind && one.name === name)
-      return /reflect|replicat|kubed/.test(JSON.stringify(manifest?.translatedFrom ?? object.metadata));
+    if (one.kind === kind && one.name === name) return isCopied(manifest?.translatedFrom ?? object.metadata);
     const isOpaque = manifest === undefined ? one.isRendered !== true : manifest.resource.isCustom === true;
     if (!isOpaque || one === user || (before.has(key) && before.has(label))) return false;
     if (namespace !== undefined && (namespaceFor(one) ?? namespace) !== namespace) return false;
@@ -136,6 +139,13 @@ function mayBeSupplied({ kind, namespace, name }: Culprit, user: Item, { now, be
     const isTranslated = all.some(({ translatedFrom }) => translatedFrom === object);
     return /^(?:Secret|ConfigMap)$/.test(kind) && !isTranslated && stringsIn(object).includes(name);
   });
+}
+
+/** The annotations of the controllers that copy objects between namespaces can be in a nested template. */
+function isCopied(value: unknown): boolean {
+  return Object.entries(mapOf(value)).some(
+    ([key, one]) => /reflect|replicat|kubed/.test(key) || isCopied(one),
+  );
 }
 
 function missingKeys(item: Item | undefined, inventory: Inventory): readonly string[] {

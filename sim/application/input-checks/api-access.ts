@@ -28,7 +28,7 @@ export function* blockedControllers(
     ...foreign,
     ...manifests.flatMap((one) => (one.resource.isCustom === true ? one.object : [])),
   ]
-    .filter((one) => one.kind.endsWith('NetworkPolicy') && JSON.stringify(one).includes('"egress":'))
+    .filter((one) => one.kind.endsWith('NetworkPolicy') && hasEgress(one))
     .map(({ kind, metadata }) => (/Cluster|Global|Admin/.test(kind) ? undefined : metadata.namespace));
   for (const workload of workloads) {
     const { namespace, labels, spec } = workload;
@@ -72,4 +72,8 @@ function coversApiPort({ port, endPort, protocol = 'TCP' }: PolicyPort): boolean
     protocol === 'TCP' &&
     (typeof port !== 'number' || apiPorts.some((one) => port <= one && one <= (endPort ?? port)))
   );
+}
+
+function hasEgress(policy: object): boolean {
+  return [fieldAt(policy, 'spec'), fieldAt(policy, 'specs')].flat().some((one) => fieldAt(one, 'egress'));
 }

@@ -6,6 +6,7 @@ import type { Cause } from '../../cluster/service-report.ts';
 import { blockedControllers } from './api-access.ts';
 import { regeneratedSecrets, repeatedKeys, waitsForDeletedJobs } from './deployments.ts';
 import { missingObjects } from './missing-objects.ts';
+import { repeatedNames } from './repeated-names.ts';
 import { emptySelectors } from './selectors.ts';
 import { blockedWaves } from './sync-waves.ts';
 
@@ -29,5 +30,6 @@ export function inputCauses(
     ...blockedWaves(manifests, workloads),
     ...blockedControllers(manifests, workloads, foreign),
     ...repeatedKeys(manifests),
+    ...workloads.flatMap((one) => [...repeatedNames(one, manifests)]),
   ];
 }

@@ -11,6 +11,7 @@ import { namespaceOf, titleOf, type Manifest } from '../../manifests/manifest.ts
 import { placementOf } from '../../manifests/outside-fields.ts';
 import { isImplied, requirementsOf, roleAllows, stringsIn } from '../../manifests/placeholders.ts';
 import { podTemplateOf } from '../../manifests/pod-templates.ts';
+import type { ObjectName } from '../../manifests/reader-report.ts';
 import { isSameRelease } from '../../manifests/releases.ts';
 import type { Cause } from '../../cluster/service-report.ts';
 import { areSimilar, areVariants, isMisspelling } from '../guesses/similar-names.ts';
@@ -28,17 +29,19 @@ const rolloutServices = ['activeService', 'previewService', 'stableService', 'ca
 /** Every cluster has these. */
 const builtIn = /^(?:PriorityClass system-|Service kubernetes$|Role (?:system:|extension-apiserver-))/;
 
+/** `reported` has the objects that an error already names. */
 export function* missingObjects(
   manifests: readonly Manifest[],
   foreign: readonly Manifest['object'][],
   isComplete: boolean,
+  reported: readonly ObjectName[] = [],
 ): Iterable<Cause> {
   const given = manifests.filter(
     ({ isStandIn, translatedFrom }) => isStandIn !== true || translatedFrom !== undefined,
   );
   const references = new Map(given.map((one) => [one, referencesOf(one, given)]));
   const used = new Set([...references.values()].flat().map(keyOf));
-  const defined = new Set(given.map(ownKeyOf));
+  const defined = new Set([...given.map(ownKeyOf), ...reported.map(keyOf)]);
   const custom = [
     ...foreign,
     ...given.flatMap(({ resource, object }) => (resource.isCustom === true ? object : [])),
@@ -199,7 +202,7 @@ function nameOf({ object }: Manifest): string {
   return object.metadata.name ?? '';
 }
 
-function keyOf({ kind, namespace, name }: Omit<Reference, 'from'>): string {
+function keyOf({ kind, namespace, name }: ObjectName): string {
   return `${kind} ${namespace}/${name}`;
 }
 

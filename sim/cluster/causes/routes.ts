@@ -1,4 +1,4 @@
-import { simulatedError, staticError, type CauseEntries } from './entry.ts';
+import { simulatedError, staticError, staticWarning, type CauseEntries } from './entry.ts';
 
 export const routeCauses = {
   'stopped-while-in-endpoints': {
@@ -55,6 +55,10 @@ export const routeCauses = {
     traits: ['avoidable', 'broken-route'],
     restsOn: 'port',
     text: 'A Service sends requests to a `targetPort` on which its pods do not listen.',
+  },
+  'repeated-port-name': {
+    ...staticWarning,
+    text: 'A Service targets a port name that two containers of a pod declare, so it reaches only the first.',
   },
   'service-port': {
     ...simulatedError,

@@ -26,6 +26,11 @@ export const startCauses = {
     patch: 'replica',
     text: 'A pod waited for a disk that attaches to one node at a time, and was still attached to another.',
   },
+  'repeated-claim': {
+    ...staticWarning,
+    field: 'pod.volumes',
+    text: 'Two volumes of a pod name one claim. Before Kubernetes 1.35, such a pod can stay in ContainerCreating.',
+  },
   'image-pull': {
     ...simulatedError,
     field: 'container.imagePullPolicy',

@@ -222,7 +222,9 @@ export class ServiceNetwork {
 
   #withoutEndpoints({ service, port }: ServiceRequest): RequestFailure {
     const members = typeof port.targetPort === 'string' ? this.endpoints.members(service) : [];
-    const isDeclared = members
+    // A pod without an address is not a member yet.
+    const selected = members.length === 0 ? [] : this.state.list(pods).filter((one) => selects(service, one));
+    const isDeclared = [...members, ...selected]
       .flatMap(({ spec }) => [...spec.containers, ...(spec.initContainers ?? [])])
       .some(({ ports = [] }) => ports.some(({ name }) => name === port.targetPort));
     return members.length === 0 || isDeclared
