@@ -218,6 +218,7 @@ it.each([
   ['', {}, { web: serving(80, 81) }],
   ['clients', allowing({ app: 'traefik' }), allowing({ app: 'traefik', team: 'shop' })],
   ['', allowing({ app: 'traefik', team: 'shop' }), allowing({ app: 'traefik' })],
+  ['clients', {}, allowing({ app: 'traefik' })],
   ['port-81', {}, moved()],
   ['', {}, moved({ image: 'web:2' })],
   ['', {}, moved({ args: ['--port=81'] })],

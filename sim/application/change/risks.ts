@@ -40,14 +40,14 @@ export function* riskyChanges(
     for (const reason of new Set([...repeatedNames(workload, now)].map((one) => one.reason)))
       if (!known.has(reason)) yield gap(reason, `No run can show whether the new ${reason} breaks ${label}`);
     if (old === undefined) continue;
-    const peers = clientsOf(workload, now) ?? [anyClient];
-    const lost = clientsOf(old, before)?.find(
+    const peers = clientsOf(workload, now);
+    const lost = clientsOf(old, before).find(
       (one) => isOutside(one) && !peers.some((peer) => covers(peer, one)),
     );
     if (lost !== undefined)
       yield gap(
         'clients',
-        `The NetworkPolicies of ${label} no longer allow all outside clients that match ${JSON.stringify(lost)}`,
+        `The NetworkPolicies of ${label} do not allow all former outside clients that match ${JSON.stringify(lost)}`,
       );
     if (equalJson(old.spec, workload.spec)) continue;
     const oldFacts = containerFactsOf(before, [old], behaviours);
@@ -88,15 +88,14 @@ function targetedPorts({ workload, container }: ContainerFacts, all: Manifests):
 
 const anyClient: PolicyPeer = { ipBlock: { cidr: '0.0.0.0/0' } };
 
-/** Returns undefined if no policy restricts the clients of the workload. */
-function clientsOf({ namespace, labels }: Workload, all: Manifests): readonly PolicyPeer[] | undefined {
+function clientsOf({ namespace, labels }: Workload, all: Manifests): readonly PolicyPeer[] {
   const policies = all
     .filter((one) => one.object.kind === 'NetworkPolicy' && namespaceOf(one) === namespace)
     .map((one) => specOf(one) as NonNullable<NetworkPolicy['spec']>)
     .filter(
       (one) => one.policyTypes?.includes('Ingress') && matchesLabelSelector(one.podSelector ?? {}, labels),
     );
-  if (policies.length === 0) return undefined;
+  if (policies.length === 0) return [anyClient];
   return policies
     .flatMap(({ ingress = [] }) => ingress)
     .flatMap(({ from = [] }) => (from.length > 0 ? from : anyClient));
