@@ -263,3 +263,11 @@ it.each([
     ...blockedReleases({ now: new Map(items), before: new Map(items.slice(0, oldCount)) }),
   ]).toHaveLength(count);
 });
+
+it.each([
+  [[], { imag: 'a', args: ['a'] }],
+  [['invalid-object/Deployment/default/web'], { comand: ['a'] }],
+])('plans the errors %j for an object that was already invalid', async (errors, container) => {
+  const { rest } = await change({ web: web({ imag: 'a' }) }, { web: web(container) });
+  expect(errorsOf(rest)).toEqual(errors);
+});

@@ -71,8 +71,13 @@ export function withChange(
     change,
     inputCauses(old.manifests, { foreign: old.unapplied, isComplete }),
   );
+  // An object that was already rejected is not accepted if it is now rejected for another reason.
+  const reasons = new Set(old.report.findings.map(({ message }) => message));
+  const worse = new Set(
+    current.report.findings.flatMap((one) => (reasons.has(one.message) ? [] : findingId(one.cause, one))),
+  );
   const { findings, untested } = withExisting(rest, {
-    findings: readerFindings(old.report, undefined, isComplete),
+    findings: readerFindings(old.report, undefined, isComplete).filter(({ id }) => !worse.has(id)),
     untested: old.unsimulated.map((one) => ({
       id: findingId('untested', one),
       topic: 'workload',
