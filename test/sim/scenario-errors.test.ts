@@ -273,7 +273,7 @@ const objects: Row[] = [
   [
     '{file: hello.yaml}',
     '{file: hello.yaml, kind: Pod}',
-    's.yaml:3: unknown key kind in objects[0]; expected one of file, namespace, values, set, release, upgrade, charts',
+    's.yaml:3: unknown key kind in objects[0]; expected one of file, namespace, values, set, release, upgrade, charts, kubeVersion',
   ],
   [
     '{file: hello.yaml}',

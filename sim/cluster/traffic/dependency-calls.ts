@@ -214,11 +214,22 @@ export class DependencyCalls {
         ? network.triedFrom(service, all, network.random.integer(all.length))
         : all;
     const failure = network.send({ host, client, service, port, timeoutMillis, fanOut }, tried);
+    // The proxy can still have the node's last endpoint after its pod has stopped.
+    if (failure !== undefined && this.#servesOnlyElsewhere(service, caller.facts.node))
+      return noLocalEndpoint(service, workloadOf(client, state));
     fanOut?.results.set(service, failure);
     if (failure !== undefined) return failure;
     this.#responded.add(callKey(call, client));
     this.#succeeded.add(call);
     return undefined;
+  }
+
+  #servesOnlyElsewhere(service: Service, node: string): boolean {
+    if (service.spec.internalTrafficPolicy !== 'Local' || service.spec.clusterIP === 'None') return false;
+    const ready = this.network.endpoints
+      .members(service)
+      .filter((pod) => isPodReady(pod) && pod.metadata.deletionTimestamp === undefined);
+    return ready.length > 0 && ready.every(({ spec }) => spec.nodeName !== node);
   }
 
   /** If the port of a headless Service is only a placeholder, the caller uses a port of the pods. */
