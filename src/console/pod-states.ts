@@ -24,7 +24,7 @@ export function podStateOf(pod: Pod): PodState {
 
 function classify(pod: Pod): PodState {
   const { status, spec } = pod;
-  if (status?.phase === 'Failed') return 'failing';
+  if (status?.phase === 'Failed') return isShutdownLeftover(pod) ? 'ended' : 'failing';
   if (status?.phase === 'Succeeded') return 'ended';
   if (isPodTerminating(pod)) return 'leaving';
   if ((spec.nodeName ?? '') === '') return 'waiting';
@@ -35,6 +35,14 @@ function classify(pod: Pod): PodState {
       !startupReasons.has(state?.waiting?.reason ?? '') || (state?.terminated?.exitCode ?? 0) !== 0,
   );
   return isStuck ? 'failing' : 'starting';
+}
+
+/** A ReplicaSet replaces the pods that a host's shutdown has stopped or rejected, but does not delete them. */
+function isShutdownLeftover({ metadata, status }: Pod): boolean {
+  return (
+    ['Terminated', 'NodeShutdown'].includes(status?.reason ?? '') &&
+    (metadata.ownerReferences ?? []).some(({ kind }) => kind === 'ReplicaSet')
+  );
 }
 
 /** The label of each state in the legend, as in `3 unscheduled`. */
