@@ -615,7 +615,7 @@ export class EmbeddedRuntime implements Runtime {
       if (hasItsAddress) {
         attached.delete(uid);
       } else {
-        logger.warn('pod lost its address, recreating its sandbox', { pod: sandbox.id, ip: sandbox.ip });
+        logger.warn('pod lost its address, stopping its sandbox', { pod: sandbox.id, ip: sandbox.ip });
         await this.stopPodSandbox(sandbox.id);
       }
     }
