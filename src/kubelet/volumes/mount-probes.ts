@@ -31,7 +31,7 @@ export class MountProbes {
 
   /**
    * Returns false if the mount's FUSE daemon has exited, as it does with its driver's pod, or if the mount is gone.
-   * ceph-csi unmounts a volume from all pods when it repairs it for one. Rejects with a VolumeError while the mount hangs.
+   * Rejects with a VolumeError while the mount hangs.
    */
   async isIntact(path: string): Promise<boolean> {
     const limits = { millisMax: Infinity, signal: this.#stopped.signal };

@@ -366,6 +366,8 @@ describe('failures', () => {
       await start(lab, { pod: { program: { does: 'exit', code: 1 } } });
       expect(lab.order()).toBe('Stage Publish');
 
+      // Even mkdir fails on a disconnected mount.
+      const makeDirectory = vi.spyOn(disk, 'makeDirectory');
       // The driver reports success, but repairs nothing.
       await setMount(fault);
       await lab.sleep(2);
@@ -373,7 +375,8 @@ describe('failures', () => {
       await lab.sleep(10);
       expect(lab.container('a').restartCount).toBe(restartCount);
       expect(lab.events('a')).toContain(`the mount at ${target} is lost`);
-      expect(lab.order()).toMatch(/^Stage Publish( Stage Publish){1,20}$/);
+      expect(lab.order()).toMatch(/^Stage Publish( Unpublish Stage Publish){1,20}$/);
+      expect(makeDirectory.mock.calls.filter(([path]) => path.endsWith('globalmount'))).toEqual([]);
 
       lab.hooks.NodePublishVolume = async () => void (await setMount('mounted'));
       await lab.sleep(20);

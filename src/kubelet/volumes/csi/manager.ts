@@ -7,7 +7,8 @@
  * - S2: An attached volume is mounted only after one version of the Node has listed it in both `volumesInUse` and
  *   `volumesAttached`. It stays in `volumesInUse` until it is unstaged.
  * - S3: Each volume has one worker, which makes one call at a time. Pod workers never wait for a call.
- * - S4: A volume is unpublished after the pod's containers have exited, and unstaged after it is unpublished.
+ * - S4: A volume is unpublished after the pod's containers have exited or its mount is lost, and unstaged after it is
+ *   unpublished.
  * - S5: The kubelet removes only mount points and empty directories, so it cannot delete a volume's data.
  */
 

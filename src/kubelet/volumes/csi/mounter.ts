@@ -6,6 +6,7 @@ import { parentOf } from '../../../platform/durable-directory.ts';
 import { problemOf } from '../../failures.ts';
 import { PluginError } from '../../plugins/plugin-client.ts';
 import type { MethodOf, RequestOf, ResponseOf } from '../../plugins/plugin-client.ts';
+import { listIfExists } from '../../runtime/files.ts';
 import { VolumeError } from '../volume.ts';
 import type { VolumeStats } from '../volume.ts';
 import { confirmAttachment } from './attachment.ts';
@@ -95,9 +96,12 @@ export class VolumeMounter {
     if (spec.requiresRepublish === true) await this.#publish(path, use, spec);
   }
 
-  /** Makes the next `publish` repeat NodeStageVolume. */
-  invalidateStaging(): void {
+  /** Clears a lost mount, and makes the next `publish` stage the volume again. The target stays recorded. */
+  async reset(targetPath: string): Promise<void> {
     this.#isStaged = false;
+    await this.#call('NodeUnpublishVolume', { volumeId: this.#record.volumeHandle, targetPath }).catch(
+      ignoreNotFound,
+    );
   }
 
   async expand(volumePath: string, use: VolumeUse): Promise<void> {
@@ -199,7 +203,13 @@ export class VolumeMounter {
     const isFirst = this.#record.stagingPath === undefined;
     const { stagingPath = stagingPathOf(rootDirectory, use) } = this.#record;
     if (isFirst) await this.#save({ stagingPath });
-    await platform.disk.makeDirectory(stagingPath);
+    // An existing path is not accessed, because it may be a broken mount that the driver must repair.
+    const parent = parentOf(stagingPath);
+    if (
+      isFirst ||
+      !(await listIfExists(platform.disk, parent)).includes(stagingPath.slice(parent.length + 1))
+    )
+      await platform.disk.makeDirectory(stagingPath);
     try {
       await this.#call('NodeStageVolume', { ...this.#location, ...request });
     } catch (error) {

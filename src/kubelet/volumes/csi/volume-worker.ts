@@ -37,6 +37,8 @@ interface Target extends Schedule {
   use?: VolumeUse | 'released';
   /** Set while the target is published. */
   content?: VolumeContent | undefined;
+  /** Whether an earlier mount broke or disappeared. */
+  readonly isLost?: boolean;
   stats?: VolumeStats | undefined;
 }
 
@@ -188,6 +190,8 @@ export class VolumeWorker {
         ?.group(KubeletMetrics)
         .observeMount(`${csiPlugin}:${use.source.driver}`, isSuccess, this.#nowMillis - startMillis);
     try {
+      // Unpublishing an inline volume would delete its data.
+      if (target.isLost === true && use.bound !== undefined) await this.mounter.reset(path);
       const appliesFsGroup = await this.mounter.publish(path, use);
       observe(true);
       const remount = this.#context.mountsMayHang === true ? () => this.#remount(path, target) : undefined;
@@ -198,12 +202,11 @@ export class VolumeWorker {
     }
   }
 
-  /** Repeats the calls as after a restart. It backs off, because a driver can succeed without repairing the mount. */
+  /** Publishes a target again. It backs off, because a driver can succeed without repairing the mount. */
   #remount(path: string, target: Target): void {
     if (this.#targets.get(path) !== target) return;
-    this.mounter.invalidateStaging();
     const dueAtMillis = this.#nowMillis + target.backoff.nextMillis();
-    this.#targets.set(path, { ...target, content: undefined, dueAtMillis });
+    this.#targets.set(path, { ...target, content: undefined, isLost: true, dueAtMillis });
     this.#wakeup.notify();
   }
 
