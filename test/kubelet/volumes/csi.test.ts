@@ -366,8 +366,6 @@ describe('failures', () => {
       await start(lab, { pod: { program: { does: 'exit', code: 1 } } });
       expect(lab.order()).toBe('Stage Publish');
 
-      // Even mkdir fails on a disconnected mount.
-      const makeDirectory = vi.spyOn(disk, 'makeDirectory');
       // The driver reports success, but repairs nothing.
       await setMount(fault);
       await lab.sleep(2);
@@ -375,14 +373,22 @@ describe('failures', () => {
       await lab.sleep(10);
       expect(lab.container('a').restartCount).toBe(restartCount);
       expect(lab.events('a')).toContain(`the mount at ${target} is lost`);
-      expect(lab.order()).toMatch(/^Stage Publish( Unpublish Stage Publish){1,20}$/);
-      expect(makeDirectory.mock.calls.filter(([path]) => path.endsWith('globalmount'))).toEqual([]);
+      expect(lab.order()).toMatch(/^Stage Publish( Unpublish Unstage Stage Publish){1,20}$/);
 
       lab.hooks.NodePublishVolume = async () => void (await setMount('mounted'));
       await lab.sleep(20);
       expect(lab.container('a').restartCount).toBeGreaterThan(restartCount);
     }),
   );
+
+  it('a restarted kubelet does not create the staging path again, which fails on a broken mount', () =>
+    withCsi(async (lab) => {
+      await start(lab);
+      const makeDirectory = vi.spyOn(lab.world.platform.disk, 'makeDirectory');
+      await lab.restart(() => {});
+      await lab.sleep(5);
+      expect(makeDirectory).not.toHaveBeenCalledWith(lab.requests('NodeStageVolume')[1].stagingTargetPath);
+    }));
 
   it('a call that hangs gives an event, blocks no other volume, and is undone', () =>
     withCsi(async (lab) => {

@@ -102,6 +102,8 @@ export class VolumeMounter {
     await this.#call('NodeUnpublishVolume', { volumeId: this.#record.volumeHandle, targetPath }).catch(
       ignoreNotFound,
     );
+    // A driver can take a broken staging mount for intact. CSI forbids unstaging while other pods have the volume.
+    if (this.#record.targets.length === 1) await this.unstage();
   }
 
   async expand(volumePath: string, use: VolumeUse): Promise<void> {
