@@ -42,6 +42,8 @@ export class SingleMember {
   readonly leader = id;
   readonly term = term(2);
   readonly learner = false;
+  readonly isStalled = false;
+  readonly onStall = () => () => {};
   readonly quotaBytes = 0;
   readonly electionTimeoutMillis = 1000;
   readonly #state: StateMachine;
