@@ -1,3 +1,4 @@
+import { claimsOf } from '../../src/api/storage/binding.ts';
 import { isPodReady, isPodTerminating } from '../../src/api/pods/state.ts';
 import type { ApiObject, Condition } from '../../src/api/types/meta.ts';
 import type { ContainerStatus, Pod } from '../../src/api/types/pod.ts';
@@ -84,8 +85,9 @@ export function whyNotRunning(pod: Pod, state: ClusterState): string | undefined
   return `${status.phase ?? 'Pending'}: ${reason}${event}`;
 }
 
-function defaultReason({ metadata, spec }: Pod, state: ClusterState): string {
-  for (const name of spec.volumes?.flatMap((one) => one.persistentVolumeClaim?.claimName ?? []) ?? []) {
+function defaultReason(pod: Pod, state: ClusterState): string {
+  const { metadata, spec } = pod;
+  for (const name of claimsOf(pod)) {
     const claim = state.get(persistentVolumeClaims, metadata.namespace, name);
     if (claim?.status?.phase === 'Pending')
       return withDetail(`its claim ${name} is not bound`, state.warningOf(claim.metadata.uid)?.message);

@@ -5,11 +5,11 @@ import type { Scenario, Step } from './scenario.ts';
 /** The steps that act on open connections. */
 const networkSteps = 'cut partition clog swizzle flap network reset half-open'.split(' ');
 /** The steps that act on nothing between a component and the registry. */
-const otherSteps = [
+const otherSteps = new Set([
   ...'apply patch delete scale rollout evict drain cordon uncordon recreate deploy'.split(' '),
   ...'crash kill kill-containers restart terminate pause heal clear-faults'.split(' '),
   ...'fail-in-turn upgrade-nodes reclaim registry take-down chaos'.split(' '),
-];
+]);
 const accessControl =
   /"(?:cluster)?role(?:binding)?s?[".]|"(?:system|drydock):|flowschema|prioritylevel|apiservice|authorizer/i;
 
@@ -25,7 +25,7 @@ export function directAccessOf(scenario: Scenario): DirectAccess | undefined {
     (cluster.policy ?? cluster.apiCapacity ?? cluster.given.audit) === undefined &&
     scenario.guests.length + expect.always.length + expect.extensionCheckers.length === 0 &&
     Object.keys(workload).every((name) => name === 'service' || name === 'health') &&
-    timeline.every(({ action }) => networkSteps.includes(action.name) || otherSteps.includes(action.name)) &&
+    timeline.every(({ action }) => networkSteps.includes(action.name) || otherSteps.has(action.name)) &&
     !scenario.usesAccessControl;
   return isDirect ? { hasNetworkFaults: timeline.some(isNetworkFault) } : undefined;
 }

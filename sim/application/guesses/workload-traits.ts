@@ -169,10 +169,12 @@ export function rolesOf({ spec, namespace }: Workload, manifests: readonly Manif
     kind === 'ServiceAccount' &&
     name === spec.serviceAccountName &&
     (name !== 'default' || home === namespace);
-  const names = manifests
-    .filter(({ object }) => listOf(fieldAt(object, 'subjects')).map(mapOf).some(isOwn))
-    .map(({ object }) => fieldAt(object, 'roleRef', 'name'));
-  return manifests.filter(({ object }) => names.includes(object.metadata.name));
+  const names = new Set(
+    manifests
+      .filter(({ object }) => listOf(fieldAt(object, 'subjects')).map(mapOf).some(isOwn))
+      .map(({ object }) => fieldAt(object, 'roleRef', 'name')),
+  );
+  return manifests.filter(({ object }) => names.has(object.metadata.name));
 }
 
 function isUnelectedController(workload: Workload, manifests: readonly Manifest[]): boolean {

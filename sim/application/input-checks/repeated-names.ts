@@ -1,9 +1,11 @@
 /** Finds the names that a pod repeats, which the API server accepts. */
 
+import { textOf } from '../../../src/api/formats/json.ts';
 import { allContainers } from '../../../src/api/pods/all-containers.ts';
 import { subjectOf } from '../../checks/operations/damage.ts';
 import { lastingContainers, selects } from '../../cluster/containers/pod-ports.ts';
 import type { Cause } from '../../cluster/service-report.ts';
+import { fieldAt } from '../../manifests/fields.ts';
 import { titleOf, type Manifest } from '../../manifests/manifest.ts';
 import type { Workload } from '../../manifests/workloads.ts';
 import { podOf, servicesIn } from '../container-facts.ts';
@@ -14,7 +16,7 @@ export function* repeatedNames(workload: Workload, manifests: readonly Manifest[
   const mounts = allContainers(spec).flatMap(({ volumeMounts = [] }) => volumeMounts);
   const claim = spec.volumes
     ?.filter(({ name }) => mounts.some((one) => one.name === name))
-    .flatMap((one) => one.persistentVolumeClaim?.claimName ?? [])
+    .flatMap((one) => textOf(fieldAt(one, 'persistentVolumeClaim', 'claimName')) || [])
     .find((name, i, all) => all.indexOf(name) < i);
   if (claim !== undefined)
     yield {
