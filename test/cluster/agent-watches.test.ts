@@ -26,7 +26,7 @@ it("an agent's components share one informer of each kind", async () => {
   );
   const report = await simulate(scenario, { seed: 1, engine, recorders: [recorder] });
   expect(report.violations).toEqual([]);
-  expect(watched.toSorted()).toEqual(['endpointslices', 'nodes', 'pods', 'services']);
+  expect(watched.toSorted()).toEqual(['configmaps', 'endpointslices', 'nodes', 'pods', 'services']);
 });
 
 it('the kubelet receives only the events of its own node from the informer of all nodes', async () => {
