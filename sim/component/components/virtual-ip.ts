@@ -203,7 +203,6 @@ export const virtualIpComponent: Component = {
         for: `${plan.magnitude(1000, 60_000)}ms`,
       });
     plan.mix(5, troubles.map(add));
-    return {};
   },
   setUp(run) {
     const subnet = new Subnet(run);
