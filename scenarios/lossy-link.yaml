@@ -1,4 +1,4 @@
-# The leader's host loses 10% of its packets, and later all hosts lose 20%. Operations may be delayed, but
+# The leader's host loses half of its packets, and later all hosts lose 20%. Operations may be delayed, but
 # never duplicated or lost.
 name: lossy-link
 about: Packet loss slows the cluster down but violates no guarantee.
@@ -11,7 +11,7 @@ workload:
   kv: {clients: 3, keys: 3, watchers: 1, pause: 50ms, client: grpc}
   api: {writers: 2, readers: 1}
 timeline:
-  - {when: {pods-running: {count: 3, labels: {app: hello}}}, network: {host: leader, loss: 10%}}
+  - {when: {pods-running: {count: 3, labels: {app: hello}}}, network: {host: leader, loss: 50%}}
   - {at: +5s, network: {host: servers, loss: 20%}}
   - {at: +1s, scale: {rc: hello, replicas: 5}}
   - {at: +6s, heal: all}
