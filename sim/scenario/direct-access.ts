@@ -14,8 +14,8 @@ const accessControl =
   /"(?:cluster)?role(?:binding)?s?[".]|"(?:system|drydock):|flowschema|prioritylevel|apiservice|authorizer/i;
 
 /**
- * Returns how the components may bypass the API server's filters, or undefined if the scenario could tell the
- * difference. With `provider: managed` the default checkers do not matter, so that they can check a replay.
+ * Returns how the components may bypass the API server's filters, or undefined if that could change the
+ * result. With `provider: managed` the default checkers do not matter, so that they can check a replay.
  */
 export function directAccessOf(scenario: Scenario): DirectAccess | undefined {
   const { cluster, timeline, workload, expect } = scenario;
