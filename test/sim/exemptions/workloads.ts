@@ -1,0 +1,3 @@
+import type { CasesOfExemptions } from './cases.ts';
+
+export const workloadsCases: CasesOfExemptions = {};
