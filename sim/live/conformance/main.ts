@@ -1,4 +1,10 @@
-/** `npm run conformance` runs Kubernetes' `e2e.test` against a cluster on test hosts, and prints the count. */
+/**
+ * `npm run conformance` runs Kubernetes' `e2e.test` against a cluster on test hosts, and prints the count.
+ *
+ * If you rebuild the suite's images, do not use Debian's BusyBox. Its shell drops variables with names such
+ * as `data-1`, which fails four specs. Another spec expects BusyBox's wording from `/bin/sh`, and one reads
+ * `Alpine Linux` in the `/etc/os-release` of the image `kitten`.
+ */
 import { once } from 'node:events';
 import { appendFileSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

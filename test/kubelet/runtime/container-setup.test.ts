@@ -1,3 +1,9 @@
+/**
+ * To test with the Rust coreutils, put a directory with their programs first on the PATH, and run
+ * `test/kubelet/runtime/`. With their version 0.8.0, the test of `exec` in a container of the first release
+ * fails, because that release needs GNU's.
+ */
+
 import { execFileSync, spawnSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { copyFile, mkdir, mkdtemp, open, rename, rm, symlink, writeFile } from 'node:fs/promises';

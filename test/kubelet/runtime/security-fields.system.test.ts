@@ -1,3 +1,9 @@
+/**
+ * The cached containerd 1.6 lacks user namespaces and other security fields. To test those, set
+ * `DRYDOCK_TEST_CONTAINERD_2` to a directory with containerd 2, its shim, `ctr` and runc 1.2 or later, and
+ * run `npm run test:system -- security-fields`.
+ */
+
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 

@@ -1,4 +1,9 @@
-/** Compares the verdicts of `bench plan --drain` with `kubectl drain` on Kubernetes' own control plane. */
+/**
+ * Compares the verdicts of `bench plan --drain` with `kubectl drain` on Kubernetes' own control plane. Both
+ * must name the same blocking pods of generated clusters. The test acts as the kubelets.
+ *
+ * `npm run test:system -- kubernetes/drain` runs it, together with the scripts of plans.
+ */
 import { writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, it } from 'vitest';
 

@@ -1,4 +1,10 @@
-/** Gives generated queues to Slurm and to `multifactor`, which reads the files that this Slurm exports. */
+/**
+ * Gives generated queues to Slurm and to `multifactor`, which reads the files that this Slurm exports. It
+ * expects the same order and the same held jobs, and also compares the jobs that backfilling starts. The
+ * queues do not cover age, decay or limits on nodes.
+ *
+ * Run it with `npm run test:system -- slurm/comparison`. It needs root and `.ci/fetch-slurm`.
+ */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
