@@ -1,6 +1,10 @@
 # A StatefulSet's pod is replaced while the garbage collector's watch is broken, so its graph keeps the old UID as a
 # dependent. Orphaning then patches the new pod with the old UID, which the API server rejects every time. The
 # StatefulSet is never deleted.
+#
+# It also occurs on real Kubernetes 1.34.3 without leader election, if the API server restarts while the
+# controller manager is paused. It may have been reported upstream. With leader election, a long outage of the
+# API server restarts the controller manager, which clears the bug.
 name: collector-misses-dependent
 cluster: {servers: 1, agents: 1, control-plane: lean}
 objects:

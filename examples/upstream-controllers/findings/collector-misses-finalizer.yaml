@@ -1,6 +1,8 @@
 # The garbage collector orphans an object and misses its removal. A namesake is created and deleted in the same way
 # before the relist. deletionStartsWithFinalizer compares the two without their UIDs and finds no new deletion, so the
 # finalizer stays.
+#
+# https://github.com/kubernetes/kubernetes/issues/115570 has the same symptom.
 name: collector-misses-finalizer
 cluster: {servers: 1, agents: 1, control-plane: lean}
 objects:

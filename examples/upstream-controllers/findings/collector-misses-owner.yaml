@@ -1,6 +1,10 @@
 # An owner is deleted and created again while the garbage collector's watch is broken. After the relist, the informer
 # reports one update with a new UID. processGraphChanges adds the new UID to its graph and keeps the old one, so the
 # old owner's pod runs until the controller manager restarts.
+#
+# It also occurs on real Kubernetes 1.34.3 without leader election, if the API server restarts while the
+# controller manager is paused. It may have been reported upstream. With leader election, a long outage of the
+# API server restarts the controller manager, which clears the bug.
 name: collector-misses-owner
 cluster: {servers: 1, agents: 1, control-plane: lean}
 objects:

@@ -1,6 +1,8 @@
 # The response to the creation of a Job is lost. The retry gets AlreadyExists, and syncCronJob then fetches the Job
 # with an empty namespace, which fails. The Job never enters status.active, so the next one starts beside it in spite
 # of Forbid.
+#
+# Upstream report: https://github.com/kubernetes/kubernetes/issues/136918
 name: cronjob-forgets-job
 cluster: {servers: 1, agents: 1, control-plane: lean}
 behaviours: [{image: backup, exit: never}]

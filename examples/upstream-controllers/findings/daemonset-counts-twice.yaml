@@ -1,6 +1,9 @@
 # A rolling update deletes four pods. The controller counts every event of a terminating pod as a deletion, so the
 # first two alone satisfy all four expectations. With a cache that lacks the other deletions, it then picks further
 # pods, although maxUnavailable is 4. The exit of the helper gives each terminating pod its second event.
+#
+# It also occurs on real Kubernetes 1.34.3 without leader election, if two of four deletions are a few seconds
+# late, and then the events of pods. It may have been reported upstream.
 name: daemonset-counts-twice
 cluster: {servers: 1, agents: 10, control-plane: lean}
 behaviours: [{image: web, stop: 3s}, {image: helper, stop: 200ms}]

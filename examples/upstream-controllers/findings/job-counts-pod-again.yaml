@@ -1,6 +1,8 @@
 # The controller removes the tracking finalizer of a deleted pod, and the response is lost. The retry gets NotFound,
 # which clears the expectation that guards against a stale cache. Each sync then counts the cached pod again until the
 # cache catches up, so a Job can complete, or exceed its backoffLimit, with one pod.
+#
+# https://github.com/kubernetes/kubernetes/issues/105200 is closed, and has the race without a lost response.
 name: job-counts-pod-again
 cluster: {servers: 1, agents: 1, control-plane: lean}
 behaviours: [{image: backup, exit: never}]

@@ -1,5 +1,7 @@
 # A Job is deleted and created again while the controller creates its pod. Expectations are stored by name, and the
 # old Job's pod does not count for the new one. The new Job therefore waits for a pod that never comes.
+#
+# Upstream report: https://github.com/kubernetes/kubernetes/issues/131917
 name: job-inherits-expectation
 cluster: {servers: 1, agents: 1, control-plane: lean}
 behaviours: [{image: backup, exit: never}]

@@ -1,6 +1,8 @@
 # A Job is deleted and created again while the controller's watch is broken, and its pod ends meanwhile. After the
 # relist, the informer reports one update with a new UID. Only deleteJob would release the old Job's pods, so the pod
 # keeps its tracking finalizer and stays terminating.
+#
+# No upstream report is known.
 name: job-keeps-finalizer
 cluster: {servers: 1, agents: 1, control-plane: lean}
 behaviours: [{image: backup, exit: never}]

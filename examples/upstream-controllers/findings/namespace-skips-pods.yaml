@@ -1,5 +1,7 @@
 # The pods of a namespace must be deleted before its other objects. If the request to delete them fails, the controller
 # counts no remaining pods and continues, so the pods keep running without their NetworkPolicy.
+#
+# No upstream report is known.
 name: namespace-skips-pods
 cluster: {servers: 1, agents: 1, control-plane: lean}
 objects:

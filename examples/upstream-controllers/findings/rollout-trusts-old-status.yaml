@@ -1,6 +1,9 @@
 # A rollback is followed by another update while a ReplicaSet's status still counts a pod that was scaled away.
 # scaleDownOldReplicaSetsForRollingUpdate adds up availableReplicas without limiting it to spec.replicas, so it
 # removes the last available pod in spite of maxUnavailable.
+#
+# It also occurs on real Kubernetes 1.34.3 without leader election, if status writes of ReplicaSets are a few
+# seconds late. It may have been reported upstream.
 name: rollout-trusts-old-status
 cluster: {servers: 1, agents: 1, control-plane: lean}
 objects:

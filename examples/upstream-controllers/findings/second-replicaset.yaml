@@ -1,6 +1,9 @@
 # A Deployment is deleted and created again, and gets a new ReplicaSet with the old name. The next reconcile still
 # finds the old ReplicaSet in its cache, so getNewReplicaSet takes AlreadyExists for a hash collision. It creates a
 # second ReplicaSet for the same template, which doubles the pods for a while.
+#
+# It also occurs on real Kubernetes 1.34.3 without leader election, if events of ReplicaSets are a few seconds
+# late. It may have been reported upstream.
 name: second-replicaset
 cluster: {servers: 1, agents: 1, control-plane: lean}
 objects:

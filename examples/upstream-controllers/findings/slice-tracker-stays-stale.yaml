@@ -1,6 +1,8 @@
 # An EndpointSlice is created and deleted while the controller's watch is broken. Its tracker keeps waiting for that
 # slice, so every later sync of a Service with this name fails with "EndpointSlice informer cache is out of date". The
 # same happens if the deletion's event arrives before the response to the controller's write.
+#
+# https://github.com/kubernetes/kubernetes/pull/141593 has the variant without a relist.
 name: slice-tracker-stays-stale
 cluster: {servers: 1, agents: 1, control-plane: lean}
 objects:
