@@ -51,7 +51,8 @@ const internalSections = [
 const exemptions = Object.entries(exemptionTable).map(([name, text]) => [`\`${name}\``, text]);
 
 it.each([
-  ['reference/checkers.md', publicSections.map(sectionText)],
+  ['reference/checkers.md', publicSections.filter((title) => title !== 'Suspicion').map(sectionText)],
+  ['design/suspicion.md', [sectionText('Suspicion').replace('## Suspicion', '## Checkers')]],
   [
     'design/rules.md',
     [...internalSections.map(sectionText), table('Exemptions', 'Exemption | What it allows', exemptions)],
