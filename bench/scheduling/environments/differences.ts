@@ -1,3 +1,11 @@
+/**
+ * Compares runs of one trace in different environments. Besides latency, a cluster differs from a replay in
+ * several ways. Simultaneous jobs arrive one by one, so `sjf` may start one before it sees a shorter one. The
+ * pods of a job end one by one, so without a queue policy small jobs take the freed cores. A new leader
+ * starts the policy with fresh state, and random tie-breaks differ. A policy's timer does not keep the run
+ * going beyond the idle limit.
+ */
+
 import type { LoggedDecision } from '../replay/decision-log.ts';
 import type { JobRecord } from '../replay/metrics.ts';
 import type { ReplayReport } from '../replay/run-recorder.ts';
