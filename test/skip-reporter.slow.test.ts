@@ -76,11 +76,12 @@ it('strict mode exempts system packages only if CI cannot install them', () => {
   expect(strictModeExemptions(true, false)).not.toHaveProperty('chromium');
 });
 
-it('strict mode exempts no reference data in thorough mode', () => {
-  const parts = Object.entries(requirements).filter(([, { remedy }]) => remedy.includes('Reference data'));
-  expect(parts).toHaveLength(7);
-  for (const [name] of parts) {
-    expect(strictModeExemptions(true, false)).toHaveProperty(name);
-    expect(strictModeExemptions(true, true)).not.toHaveProperty(name);
-  }
+it('strict mode exempts no public reference data in thorough mode', () => {
+  const parts = Object.keys(requirements).filter((name) =>
+    requirements[name].remedy.includes('Reference data'),
+  );
+  const exempt = (isThorough) => parts.filter((name) => name in strictModeExemptions(true, isThorough));
+  expect(parts).toHaveLength(8);
+  expect(exempt(false)).toEqual(parts);
+  expect(exempt(true)).toEqual(['request-recordings']);
 });

@@ -16,6 +16,12 @@ interface SkippedTest {
 }
 
 const listedItemsMax = 5;
+const isStrict = process.env['DRYDOCK_STRICT_TESTS'] === '1';
+const exemptions = isStrict ? strictModeExemptions(isRoot, isThorough) : {};
+
+export function isForbidden({ unmet }: SkippedTest): boolean {
+  return isStrict && (unmet.length === 0 || !unmet.every((name) => name in exemptions));
+}
 
 export class SkipReporter implements Reporter {
   #vitest!: Vitest;
@@ -25,17 +31,13 @@ export class SkipReporter implements Reporter {
   }
 
   onTestRunEnd(modules: readonly TestModule[]): void {
-    const isStrict = process.env['DRYDOCK_STRICT_TESTS'] === '1';
     // `vitest -t` skips every test that does not match, which is not worth listing.
     const isFiltered = !isStrict && this.#vitest.config.testNamePattern !== undefined;
     const skipped = modules.flatMap(findSkipped).filter(({ unmet }) => !isFiltered || unmet.length > 0);
     if (isFiltered && skipped.length === 0) return;
-    const exemptions = isStrict ? strictModeExemptions(isRoot, isThorough) : {};
-    const lines = skipped.length === 0 ? ['No tests were skipped.'] : summarize(skipped, exemptions);
-    const rejected = skipped.filter(
-      ({ unmet }) => unmet.length === 0 || !unmet.every((name) => name in exemptions),
-    );
-    if (isStrict && rejected.length > 0) {
+    const lines = skipped.length === 0 ? ['No tests were skipped.'] : summarize(skipped);
+    const rejected = skipped.filter(isForbidden);
+    if (rejected.length > 0) {
       lines.push('', `FAIL: strict mode does not allow skipping ${countTests(rejected)}:`);
       lines.push(...abbreviate(rejected.map(({ file, name }) => `${file} > ${name}`)));
       process.exitCode = 1;
@@ -44,7 +46,7 @@ export class SkipReporter implements Reporter {
   }
 }
 
-function findSkipped({ children, relativeModuleId: file }: TestModule): SkippedTest[] {
+export function findSkipped({ children, relativeModuleId: file }: TestModule): SkippedTest[] {
   // A skipped suite may define no tests at all, and then stands in for them.
   const emptySuites = [...children.allSuites()].filter(
     (suite) => suite.children.size === 0 && suite.state() === 'skipped',
@@ -56,10 +58,7 @@ function findSkipped({ children, relativeModuleId: file }: TestModule): SkippedT
   }));
 }
 
-function summarize(
-  skipped: readonly SkippedTest[],
-  exemptions: Partial<Record<Requirement, string>>,
-): string[] {
+function summarize(skipped: readonly SkippedTest[]): string[] {
   const lines = [`Skipped ${countTests(skipped)}.`];
   for (const name of new Set(skipped.flatMap(({ unmet }) => unmet).toSorted())) {
     const tests = skipped.filter(({ unmet }) => unmet.includes(name));

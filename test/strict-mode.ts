@@ -13,10 +13,9 @@ export function strictModeExemptions(
   const packages = 'only root can install system packages';
   const data = 'the data is neither in the repository nor in a package registry';
   return {
-    // The release check runs in thorough mode, and needs all of the data.
+    // The release check runs in thorough mode, and needs all of the public data.
     ...(!isThorough && {
       'reference-data': data,
-      'request-recordings': data,
       'easy-kth-data': data,
       'fgd-data': data,
       'muri-data': data,
@@ -24,6 +23,7 @@ export function strictModeExemptions(
       'rlscheduler-data': data,
       'service-affinity-data': data,
     }),
+    'request-recordings': 'the data has no public source',
     'release-history': 'the checkout may be a shallow clone or an exported tree',
     root: privileges,
     'non-root': privileges,

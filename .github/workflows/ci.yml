@@ -77,7 +77,7 @@ jobs:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
       - run: git config --system --add safe.directory '*'
-      - run: .ci/release-check ${{ matrix.step }}
+      - run: .ci/release-check ${{ matrix.step }} --results /tmp/results.tsv
       - if: failure()
         uses: actions/upload-artifact@v4
         with:
@@ -89,20 +89,18 @@ jobs:
   # The scripts in .ci/ install Debian's packages, and test hosts need namespaces, cgroups and loop devices.
   system:
     runs-on: ubuntu-24.04
-    timeout-minutes: 240
+    timeout-minutes: 100
     strategy:
       fail-fast: false
       matrix:
         node: [20, 24]
-        # The release check runs every file itself.
-        shard: ${{ fromJSON((github.ref_type == 'tag' || github.event_name == 'workflow_dispatch') && '[1]' || '[1, 2, 3, 4]') }}
+        shard: [1, 2, 3, 4]
     container:
       image: node:${{ matrix.node }}-bookworm
       # /tmp is a volume, because an overlay cannot be the upper layer of another.
       options: --privileged --init --cgroupns=host --volume /dev:/dev --volume /tmp
     env:
       DRYDOCK_TEST_NODE: ${{ matrix.node }}
-      IS_RELEASE: ${{ github.ref_type == 'tag' || github.event_name == 'workflow_dispatch' }}
     steps:
       - uses: actions/checkout@v4
         with:
@@ -115,24 +113,8 @@ jobs:
       - run: |
           git config --system --add safe.directory '*'
           apt-get update && apt-get install -y --no-install-recommends systemd python3-venv
-      - if: env.IS_RELEASE != 'true'
-        run: .ci/run --all --shard ${{ matrix.shard }}/4
+      - run: .ci/run --all --shard ${{ matrix.shard }}/4
         timeout-minutes: 90
-      - if: env.IS_RELEASE == 'true'
-        name: Download the reference data
-        env:
-          REFERENCE_DATA_URL: ${{ secrets.REFERENCE_DATA_URL }}
-        run: |
-          if [ -z "$REFERENCE_DATA_URL" ]; then
-            echo '::error::the secret REFERENCE_DATA_URL is not set: see "Reference data" in CONTRIBUTING.md'
-            exit 1
-          fi
-          curl --fail --silent --show-error --location --retry 3 --output /tmp/data.tar.gz "$REFERENCE_DATA_URL"
-          mkdir /tmp/reference-data
-          tar -xzf /tmp/data.tar.gz -C /tmp/reference-data
-          echo DRYDOCK_REFERENCE_DATA=/tmp/reference-data >>"$GITHUB_ENV"
-      - if: env.IS_RELEASE == 'true'
-        run: .ci/release-check
       - if: failure()
         uses: actions/upload-artifact@v4
         with:
@@ -140,3 +122,16 @@ jobs:
           path: .cache/host-logs
           include-hidden-files: true
           if-no-files-found: ignore
+
+  # A tag needs committed results of the release check for its source.
+  release:
+    if: github.ref_type == 'tag'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 15
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 24
+      - run: test "$GITHUB_REF_NAME" = "v$(node -p 'require("./package.json").version')"
+      - run: .ci/release-check --status

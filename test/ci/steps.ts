@@ -6,7 +6,7 @@ import { availableParallelism, tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 import { projectOf, root, type Project } from './projects.ts';
-import type { FileResult } from './result-reporter.ts';
+import { failureOf, type FileResult } from './result-reporter.ts';
 
 const excerptCharsMax = 8000;
 
@@ -20,29 +20,45 @@ const launchers: Readonly<Record<Project, readonly string[]>> = {
   system: ['env', `VITEST_MAX_WORKERS=${availableParallelism() + 1}`],
 };
 
+export interface RunOptions {
+  readonly env?: Readonly<Record<string, string>>;
+  /** Called as each test file ends, and again if an error is later attributed to it. */
+  readonly onResult?: (result: FileResult) => void;
+}
+
 export class Steps {
   readonly results: FileResult[] = [];
   readonly #times: string[] = [];
   readonly #excerpts: string[] = [];
 
   /** Runs a command, and reports whether it succeeded. */
-  async run(name: string, [program, ...args]: readonly string[] = name.split(' ')): Promise<boolean> {
+  async run(
+    name: string,
+    [program, ...args]: readonly string[] = name.split(' '),
+    options: RunOptions = {},
+  ): Promise<boolean> {
     const started = performance.now();
     const directory = mkdtempSync(join(tmpdir(), 'drydock-ci-'));
     const results = join(directory, 'results');
     writeFileSync(results, '');
-    const env = { ...process.env, DRYDOCK_TEST_RESULTS: results };
+    const env = { ...process.env, ...options.env, DRYDOCK_TEST_RESULTS: results };
     const child = spawn(program!, args, { cwd: root, env, stdio: ['ignore', 'pipe', 'pipe'] });
     let excerpt = '';
+    let collected = 0;
+    const collect = (): void => {
+      const lines = readFileSync(results, 'utf8').split('\n').slice(collected, -1);
+      collected += lines.length;
+      for (const line of lines) this.#add(JSON.parse(line), options);
+    };
     for (const stream of [child.stdout, child.stderr]) {
       stream.setEncoding('utf8').on('data', (text: string) => {
         process.stdout.write(text);
         excerpt = (excerpt + text).slice(-excerptCharsMax);
+        collect();
       });
     }
     const [code] = await once(child, 'close');
-    for (const line of readFileSync(results, 'utf8').split('\n').slice(0, -1))
-      this.results.push(JSON.parse(line));
+    collect();
     rmSync(directory, { recursive: true });
     this.#times.push(`${((performance.now() - started) / 1000).toFixed(0).padStart(6)} s  ${name}`);
     if (code !== 0) this.#excerpts.push(`The step "${name}" failed. Its output ended with:\n${excerpt}`);
@@ -50,16 +66,23 @@ export class Steps {
   }
 
   /** Runs those of `selected` that belong to a project, and reports whether all of them ran and passed. */
-  async test(project: Project, selected: readonly string[]): Promise<boolean> {
+  async test(project: Project, selected: readonly string[], options: RunOptions = {}): Promise<boolean> {
     const files = selected.filter((file) => projectOf(file) === project);
     if (files.length === 0) return true;
     const vitest = ['node_modules/.bin/vitest', 'run', '--project', project, ...files];
-    const hasSucceeded = await this.run(`${project} tests`, [...launchers[project], ...vitest]);
+    const hasSucceeded = await this.run(`${project} tests`, [...launchers[project], ...vitest], options);
     // A file has no result if its worker crashed.
     const missing = files.filter((file) => !this.results.some((result) => result.file === file));
-    for (const file of missing)
-      this.results.push({ file, state: 'failed', wallSeconds: 0, cpuSeconds: undefined });
+    const hasFailure = this.results.some(({ file, state }) => files.includes(file) && state === 'failed');
+    // If no file explains the exit code, any of them can be the cause.
+    for (const file of hasSucceeded || hasFailure || missing.length > 0 ? missing : files)
+      this.#add(failureOf(file), options);
     return hasSucceeded && missing.length === 0;
+  }
+
+  #add(result: FileResult, { onResult }: RunOptions): void {
+    this.results.push(result);
+    onResult?.(result);
   }
 
   /** The output is long, so it ends with what failed. */

@@ -25,7 +25,11 @@ function currentCommit() {
   if (!existsSync('.git')) {
     return /^[0-9a-f]+$/.test(archivedCommit) ? archivedCommit.slice(0, abbreviatedLength) : 'unknown';
   }
-  const describe = ['describe', '--always', '--dirty', '--exclude=*', `--abbrev=${abbreviatedLength}`];
-  const { status, stdout } = spawnSync('git', describe, { encoding: 'utf8' });
-  return status === 0 ? stdout.trim() : 'unknown';
+  const { status, stdout } = spawnSync('git', ['rev-parse', `--short=${abbreviatedLength}`, 'HEAD'], {
+    encoding: 'utf8',
+  });
+  if (status !== 0) return 'unknown';
+  // The release check records its results before it builds the archive.
+  const changes = spawnSync('git', ['diff', '--quiet', 'HEAD', '--', ':!.ci/release-results.tsv']);
+  return stdout.trim() + (changes.status === 0 ? '' : '-dirty');
 }

@@ -1,0 +1,78 @@
+/** The record of the release check. Rows are only appended, so that a later pass does not hide a failure. */
+import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+
+/** A step or a test file, with the digests of the source that it depends on. */
+export interface Check {
+  readonly name: string;
+  readonly product: string;
+  /** The digest of its own files, such as the test and its helpers. */
+  readonly inputs: string;
+}
+
+export interface Result extends Check {
+  /** `kept` carries an earlier pass over to this source, and `retry` allows another run after a failure. */
+  readonly outcome: 'passed' | 'failed' | 'kept' | 'retry';
+  readonly commit: string;
+  /** The unmet requirements of the tests that were skipped. */
+  readonly leftOut: readonly string[];
+  readonly reason: string;
+}
+
+export type State = 'passed' | 'kept' | 'failed' | 'out of date' | 'not run';
+
+const header = 'version\tname\toutcome\tcommit\tproduct\tinputs\tleft_out\treason';
+const rowPattern = /^(\S+)\t(\S+)\t(passed|failed|kept|retry)\t(\w+)\t(\w+)\t(\w+)\t(\S+)\t(.+)$/;
+
+export class Results {
+  readonly #file: string;
+  readonly #version: string;
+  readonly #rows: Result[] = [];
+
+  /** Reads the results of a version. Those of other versions are dropped with the next write. */
+  constructor(file: string, version: string) {
+    this.#file = file;
+    this.#version = version;
+    const lines = existsSync(file) ? readFileSync(file, 'utf8').split(/\r?\n/) : [];
+    for (const [index, line] of lines.entries()) {
+      if (line === '' || line === header) continue;
+      const [, rowVersion, name, outcome, commit, product, inputs, leftOut, reason] =
+        rowPattern.exec(line) ?? [];
+      if (rowVersion === undefined)
+        throw new Error(
+          `invalid result in ${file}:${index + 1}: restore the file, or pass another --results`,
+        );
+      if (rowVersion !== version) continue;
+      const row = { name, outcome, commit, product, inputs, reason: reason === '-' ? '' : reason };
+      this.#rows.push({ ...row, leftOut: leftOut === '-' ? [] : leftOut!.split(',') } as Result);
+    }
+  }
+
+  add(result: Result): void {
+    this.#rows.push({ ...result, reason: result.reason.replaceAll(/\s+/g, ' ').trim() });
+    const lines = this.#rows.map(({ name, outcome, commit, product, inputs, leftOut, reason }) =>
+      [this.#version, name, outcome, commit, product, inputs, leftOut.join(',') || '-', reason || '-'].join(
+        '\t',
+      ),
+    );
+    writeFileSync(`${this.#file}.partial`, `${[header, ...lines].join('\n')}\n`, { flush: true });
+    renameSync(`${this.#file}.partial`, this.#file);
+  }
+
+  /** Returns the results of a check on any source, the oldest first. */
+  historyOf({ name }: Check): readonly Result[] {
+    return this.#rows.filter((row) => row.name === name);
+  }
+
+  /** Returns the latest result on the check's source. A reverted change therefore restores the earlier result. */
+  currentOf(check: Check): Result | undefined {
+    return this.historyOf(check).findLast(
+      ({ product, inputs }) => product === check.product && inputs === check.inputs,
+    );
+  }
+
+  stateOf(check: Check): State {
+    const outcome = this.currentOf(check)?.outcome;
+    if (outcome === undefined) return this.historyOf(check).length > 0 ? 'out of date' : 'not run';
+    return outcome === 'retry' ? 'not run' : outcome;
+  }
+}

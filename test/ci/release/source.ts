@@ -1,0 +1,78 @@
+/** Identifies the source that a result of the release check depends on. */
+import { execFileSync } from 'node:child_process';
+import { createHash } from 'node:crypto';
+import { readFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+
+export const defaultResultsFile = '.ci/release-results.tsv';
+
+const manual = /^(docs\/|[^/]+\.md$)/;
+/** Every other file belongs to the product, so that a new directory cannot be overlooked. */
+const checks = /^(test\/|bench\/(?!scheduling\/)|\.|knip\.json$|vitest\.config\.ts$)/;
+const readsManual = /['`/](docs|[\w-]+\.md)['`/]/;
+
+/** The files of the commit that is checked out. */
+export class Source {
+  readonly commit: string;
+  /** The digest of the product. Commits that change only tests or the manual have the same one. */
+  readonly product: string;
+  readonly #root: string;
+  readonly #blobs = new Map<string, string>();
+
+  constructor(root: string) {
+    this.#root = root;
+    this.commit = this.#git('rev-parse', '--short=12', 'HEAD').trim();
+    for (const entry of this.#git('ls-tree', '-rz', 'HEAD').split('\0').slice(0, -1)) {
+      const [blob, path] = entry.split('\t') as [string, string];
+      if (path !== defaultResultsFile) this.#blobs.set(path, blob);
+    }
+    this.product = this.#digest((path) => !manual.test(path) && !checks.test(path));
+  }
+
+  /** Returns the files that now differ from the commit. A result would not describe the commit if there are any. */
+  listChanges(): string[] {
+    const changed = this.#git('diff', '--name-only', this.commit);
+    const added = this.#git('ls-files', '--others', '--exclude-standard');
+    return (changed + added).split('\n').filter((path) => path !== '' && path !== defaultResultsFile);
+  }
+
+  /**
+   * Returns the digest of the files whose paths start with one of `prefixes`. It includes the test helpers that they
+   * import, and the manual if any of them names a page.
+   */
+  digestOf(prefixes: readonly string[]): string {
+    const paths = [...this.#blobs.keys()];
+    const inputs = new Set(paths.filter((path) => prefixes.some((prefix) => path.startsWith(prefix))));
+    let needsManual = false;
+    for (const path of inputs) {
+      if (!checks.test(path) || !path.endsWith('.ts')) continue;
+      const text = readFileSync(join(this.#root, path), 'utf8');
+      needsManual ||= readsManual.test(text);
+      for (const [, specifier] of text.matchAll(/(?:from |import\(?) ?'(\.[^']+)'/g)) {
+        const imported = join(dirname(path), specifier!);
+        if (checks.test(imported) && this.#blobs.has(imported)) inputs.add(imported);
+      }
+    }
+    return this.#digest((path) => inputs.has(path) || (needsManual && manual.test(path)));
+  }
+
+  /** Returns the digest of a test file, with the data files in and below its directory. */
+  digestOfTest(file: string): string {
+    const isData = (path: string): boolean => path.startsWith(`${dirname(file)}/`) && !path.endsWith('.ts');
+    return this.digestOf([file, ...[...this.#blobs.keys()].filter(isData)]);
+  }
+
+  #digest(isIncluded: (path: string) => boolean): string {
+    const entries = [...this.#blobs].filter(([path]) => isIncluded(path));
+    return createHash('sha256').update(JSON.stringify(entries)).digest('hex').slice(0, 12);
+  }
+
+  #git(...args: readonly string[]): string {
+    return execFileSync('git', args, {
+      cwd: this.#root,
+      encoding: 'utf8',
+      stdio: 'pipe',
+      maxBuffer: 1 << 26,
+    });
+  }
+}

@@ -1,0 +1,144 @@
+/** The steps of the release check. Those that fail most often come first. */
+import { availableParallelism } from 'node:os';
+import { join } from 'node:path';
+
+import { areMet, requirements, type Requirement } from '../../requirements.ts';
+import { releaseCommits, toolCache } from '../../tools.ts';
+import { listTestFiles } from '../projects.ts';
+import { swarmSeedsOf } from './swarm-seeds.ts';
+
+type Command = readonly string[];
+
+export interface Step {
+  readonly name: string;
+  readonly about: string;
+  /** The prefixes of the paths that it depends on besides the product. */
+  readonly inputs?: readonly string[];
+  /** Returns what this machine lacks for the step, each with its remedy. */
+  readonly findMissing?: () => readonly string[];
+  /** They install what it needs. Their failure says nothing about the source, so it is not recorded. */
+  readonly setup?: readonly Command[];
+  readonly commands?: readonly Command[];
+  /** Test files to run in place of commands. Each has its own result. */
+  readonly files?: readonly string[];
+  /** Set if a release does not need it. It then runs only if it is named. */
+  readonly isOptional?: true;
+}
+
+const publicData = Object.keys(requirements).filter((name) => name.endsWith('-data')) as Requirement[];
+
+function findMissing(...names: readonly Requirement[]): string[] {
+  return names
+    .filter((name) => !areMet(name))
+    .map((name) => `${requirements[name].description}: ${requirements[name].remedy}`);
+}
+
+const words = (command: string): string[] => command.split(' ');
+const installTools = ['.ci/install-tools'];
+const build = words('npm run build');
+
+function machineStep(name: string, arch: string, about: string, setup: Command[], ...files: string[]): Step {
+  const vitest = words(`env DRYDOCK_VM_ARCH=${arch} npx vitest run --config test/vm/vitest.config.ts`);
+  return {
+    name,
+    about,
+    inputs: ['test/vm/', '.ci/build-vm'],
+    findMissing: () => findMissing('root'),
+    setup: [...setup, ['.ci/build-vm', arch], build],
+    commands: [[...vitest, ...files]],
+  };
+}
+
+function cloneStep(major: number): Step {
+  return {
+    name: `clone-${major}`,
+    about: `run npm ci, npm start and npm test in a fresh clone on Node.js ${major}, without root or data`,
+    inputs: [''],
+    commands: [['.ci/check-clone', String(major)]],
+  };
+}
+
+function conformanceStep(): Step {
+  const variables = ['DRYDOCK_CONFORMANCE_SUITE', 'DRYDOCK_CONFORMANCE_REGISTRY'];
+  const [suite = '', registry = ''] = variables.map((name) => process.env[name]);
+  return {
+    name: 'conformance',
+    about: "run Kubernetes' conformance suite",
+    findMissing: () => [
+      ...findMissing('root'),
+      ...variables
+        .filter((name) => !process.env[name])
+        .map((name) => `$${name}: see "Conformance suite" in CONTRIBUTING.md`),
+    ],
+    setup: [installTools],
+    commands: [[...words('npm run conformance -- --procs 20'), '--suite', suite, '--registry', registry]],
+  };
+}
+
+/** @param archiveFlags further flags of `npm run release` */
+export function listSteps(version: string, archiveFlags: readonly string[]): Step[] {
+  const runc = join(toolCache, 'runc/bin/runc');
+  const lastRelease = ['.ci/build-release', releaseCommits.find((one) => one.startsWith('7f718515'))!];
+  const seeds = swarmSeedsOf(version);
+  return [
+    {
+      name: 'swarm',
+      about: `run the seeds ${seeds.join(' and ')}`,
+      setup: [build],
+      commands: seeds.map((range) => words(`node dist/program/cli/drydock.js sim --swarm --seeds ${range}`)),
+    },
+    {
+      name: 'upstream',
+      about: "compare with Kubernetes' own controllers",
+      inputs: ['bench/performance/upstream/'],
+      setup: [['.ci/fetch-go']],
+      commands: [words('npm run bench -- upstream --findings --seeds 1..20')],
+    },
+    {
+      name: 'tests',
+      about:
+        'run the system and slow test files with all their cases, including the upgrade of every release',
+      findMissing: () => findMissing('release-history', ...publicData),
+      setup: [installTools, build],
+      files: listTestFiles('slow', 'system'),
+    },
+    {
+      name: 'witnesses',
+      about: 'verify the witness of every mutant',
+      inputs: ['bench/mutants/', 'test/sim/found'],
+      setup: [build],
+      commands: [words(`npm run mutants -- --witnesses-only --jobs ${availableParallelism()}`)],
+    },
+    conformanceStep(),
+    machineStep('vm', 'x64', 'install, operate and upgrade Debian 13 in a virtual machine', [
+      ['.ci/fetch-runc'],
+      lastRelease,
+    ]),
+    {
+      name: 'unit',
+      about: 'run the unit test files with all their cases',
+      inputs: listTestFiles('unit'),
+      commands: [words('env DRYDOCK_THOROUGH=1 DRYDOCK_STRICT_TESTS=1 npm run test:quick')],
+    },
+    cloneStep(20),
+    cloneStep(24),
+    {
+      name: 'archive',
+      about: 'build the release archive with --strict',
+      setup: [['.ci/fetch-runc']],
+      commands: [
+        [...words('npm run release -- --strict --node'), process.execPath, '--runc', runc, ...archiveFlags],
+      ],
+    },
+    {
+      ...machineStep(
+        'vm-arm64',
+        'arm64',
+        'as vm, on ARM64 and without the upgrade',
+        [['.ci/fetch-arm64']],
+        'one-host',
+      ),
+      isOptional: true,
+    },
+  ];
+}
