@@ -35,6 +35,23 @@ describe.each(releases)('files written for release $commit', requires('release')
     expect(JSON.parse(report)).toMatchObject({ scenario, verdict: 'passed', violations: [] });
   });
 
+  // Earlier releases have no baselines.
+  const outages = [
+    ['no-budget', 'drain'],
+    ['no-readiness-probe', 'rollout'],
+  ];
+  it.each(isBefore(release, '5df562cb') ? [] : oneOf(outages))(
+    'its baseline accepts the findings of %s',
+    async (example, faults) => {
+      const test = ['sim', 'test', join(release.root, 'examples/outages', example, 'faulty.yaml')];
+      const flags = ['--faults', faults, '--jobs', '1'];
+      await workspace.run('released', ...test, ...flags, '--write-baseline', 'baseline.yaml');
+      expect(readFileSync(join(workspace.directory, 'baseline.yaml'), 'utf8')).toContain('severity: error');
+      await workspace.run('current', ...test, ...flags, '--baseline', 'baseline.yaml');
+      await expect(workspace.run('current', ...test, ...flags)).rejects.toThrow('exited with 1');
+    },
+  );
+
   // The release retried and logged every waiting job at each event, in the order of their backoffs. So the
   // decision logs differ, and so do the results of a trace in which waiting jobs compete for one place.
   it('a policy passes its check and produces the same metrics', async () => {
