@@ -7,7 +7,14 @@ import { readPage, root } from './pages.ts';
 const manual = readdirSync(join(root, 'docs'), { recursive: true, encoding: 'utf8' })
   .filter((name) => name.endsWith('.md'))
   .map((name) => `docs/${name}`);
-const pages = ['README.md', 'CONTRIBUTING.md', 'SECURITY.md', 'examples/README.md', ...manual];
+const pages = [
+  'README.md',
+  'CHANGELOG.md',
+  'CONTRIBUTING.md',
+  'SECURITY.md',
+  'examples/README.md',
+  ...manual,
+];
 
 const proseOf = (page) => readPage(page).replaceAll(/^```[\s\S]*?^```$/gm, '');
 
@@ -45,6 +52,13 @@ describe.each(pages)('%s', (page) => {
     const commands = readPage(page).match(/^```[\s\S]*?^```$/gm) ?? [];
     expect(commands.join('\n')).not.toMatch(/\b(npx|npm (i|install|exec)) (-\S+ )*drydock(@|\s)/);
   });
+});
+
+it('has a section of the changelog for this version, and the commit of each earlier release', () => {
+  const changelog = readPage('CHANGELOG.md');
+  expect(changelog).toContain(`\n## ${JSON.parse(readPage('package.json')).version}\n`);
+  for (const commit of readPage('.ci/released-commits').trim().split('\n'))
+    expect(changelog).toContain(`Commit \`${commit.slice(0, 8)}\``);
 });
 
 it('lists every page of the manual in an index', () => {

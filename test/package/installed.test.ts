@@ -84,6 +84,7 @@ describe.each(sampled)('the package installed from $name', { timeout: 120_000 },
     expect(kibibytes * 1024).toBeLessThanOrEqual(installedBytesMax);
     const list = (path: string) => readdirSync(join(installation, path)).toSorted();
     expect(list('.')).toEqual([
+      'CHANGELOG.md',
       'LICENSE',
       'README.md',
       'bench',
