@@ -6,6 +6,8 @@
  *
  * The HTML comments `<!-- power-off HOST -->`, `<!-- power-on HOST -->` and `<!-- empty HOST -->` mark steps
  * that the reader performs by hand.
+ *
+ * A `console` block takes the same words. It has one command after `$`, and then its output, with `...` for omissions.
  */
 import { readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
@@ -14,12 +16,14 @@ export const root = resolve(import.meta.dirname, '../..');
 
 export const readPage = (page) => readFileSync(join(root, page), 'utf8');
 
+const optionsOf = (words) => Object.fromEntries(words.split(' ').map((word) => word.split('=')));
+
 export function readSteps(page) {
   const matches = readPage(page).matchAll(
     /^```sh\b(.*)\n([\s\S]*?)^```$|^<!-- (power-off|power-on|empty) (\w+) -->$/gm,
   );
   return [...matches].map(([, words = '', script, action, host]) => {
-    const options = Object.fromEntries(words.split(' ').map((word) => word.split('=')));
+    const options = optionsOf(words);
     return {
       script,
       manual: action && { action, host },
@@ -27,6 +31,21 @@ export function readSteps(page) {
       hosts: options.hosts?.split(','),
     };
   });
+}
+
+/** Returns the steps of the `console` blocks, each with the output that the page shows. */
+export function readTranscripts(page) {
+  const matches = readPage(page).matchAll(/^```console\b(.*)\n\$ ((?:.*\\\n)*.*\n)([\s\S]*?)^```$/gm);
+  return [...matches].map(([, words, script, shown]) => {
+    const options = optionsOf(words);
+    return { script, shown, exitCode: Number(options.exit ?? 0), hosts: options.hosts?.split(',') };
+  });
+}
+
+/** Returns the name and text of each code block whose first line is a comment with a file name. */
+export function readFiles(page) {
+  const matches = readPage(page).matchAll(/^```\w+\n((?:#|\/\/) ([\w-]+\.\w+)\n[\s\S]*?)^```$/gm);
+  return [...matches].map(([, text, name]) => ({ name, text }));
 }
 
 /** Joins steps into one bash script that traces its commands and stops at the first unexpected exit code. */

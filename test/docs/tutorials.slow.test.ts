@@ -1,8 +1,37 @@
-/** Runs the first tutorials of the simulator and of the scheduling testbed, as they are written. */
+/** Runs the README's examples and the first tutorials of the simulator and of the scheduling testbed, as they are written. */
 import { describe, expect, it } from 'vitest';
 
 import { requires } from '../requirements.ts';
-import { runLocally } from './run-guide.ts';
+import { readFiles, readTranscripts } from './pages.ts';
+import { expectShown, runLocally, runSteps } from './run-guide.ts';
+
+/** Another trace can select another node, and shift a time by some seconds. */
+const withoutTrace = (text) =>
+  text
+    .replaceAll(/agent-\d/g, 'agent')
+    .replaceAll(/ +(\d+\.\d) s\b/g, (_, seconds) => ` ${Math.round(seconds / 60)} min`);
+
+describe('the README', requires('bash'), () => {
+  const [scenario, comparison, ...others] = readTranscripts('README.md').filter(({ hosts }) => !hosts);
+  const files = readFiles('README.md');
+  const example = 'examples/outages/replicas-together';
+
+  it('shows the failure of its scenario, which the fixed application passes', async () => {
+    const script = `sed -i s/faulty.yaml/fixed.yaml/ lost-node.yaml && ${scenario.script.trim()} > fixed.txt\n`;
+    const { stdout, read } = await runSteps([scenario, { script, exitCode: 0 }], { example, files });
+    expectShown(stdout, scenario.shown, withoutTrace);
+    expect(read('fixed.txt')).toMatch(/^✔ passed/);
+  });
+
+  it('shows the comparison of its policy', async () => {
+    const { stdout } = await runSteps([comparison], { files });
+    expectShown(stdout, comparison.shown);
+  });
+
+  it('shows no other local output, which would be untested', () => {
+    expect(others).toEqual([]);
+  });
+});
 
 describe('the manual', requires('bash'), () => {
   it('finds, shrinks and fixes a failing scenario', async () => {

@@ -8,13 +8,16 @@ import { currentArchive } from '../package/release-archive.ts';
 import { requires } from '../requirements.ts';
 import { isThorough } from '../thorough.ts';
 import { findTool } from '../tools.ts';
-import { joinSteps, readSteps } from './pages.ts';
-import { expectSuccess } from './run-guide.ts';
+import { joinSteps, readSteps, readTranscripts } from './pages.ts';
+import { expectShown, expectSuccess } from './run-guide.ts';
 
 const runOn = async (host, script) =>
   expectSuccess(await host.run('bash', ['-c', `mkdir -p ~ && cd\n${script}`]));
 
 const setPath = 'export PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin\n';
+
+/** Removes the numbers, roles and column widths of `drydock status`, which vary between runs. */
+const withoutState = (text) => text.replaceAll(/^(h\d) +\S+ +\S+:6443 +.*$/gm, '$1').replaceAll(/ +/g, ' ');
 
 async function prepare(host, release) {
   copyRelease(host, release);
@@ -66,6 +69,10 @@ describe('the manual', { timeout: 900_000 }, () => {
             expect(stdout).toMatch(/^Suspect, but still counted as ready with their pods: h1$/m);
             expect(stdout).toMatch(/^hello$/m);
             expect(stdout).not.toMatch(/agent tunnels.*h1/);
+          }
+          if (step.script.includes('node/h1 node/h2 node/h3')) {
+            const status = readTranscripts('README.md').find((each) => each.hosts !== undefined);
+            expectShown(stdout.slice(stdout.indexOf('SERVER')), status.shown, withoutState);
           }
           token ||= readFileSync(h1.pathOf('/var/lib/drydock/server/server-token'), 'utf8').trim();
           if (step.script === 'drydock token create --server\n') [token] = stdout.match(/\w{6}\.\w{16}\.\w+/);
