@@ -2,20 +2,23 @@
 export const exemptionTable = {
   // Workloads
   'exempt-blocked-ordinal':
-    'A StatefulSet may postpone its later steps while one of its pods cannot be created.',
+    'A Parallel StatefulSet may postpone the steps after one of its pods, while that pod cannot be created.',
   'exempt-failed-daemon-pod':
-    'A daemon pod that fails on a node under pressure may stay until it is 20 s old, or 15 minutes with a guest.',
-  'exempt-guest-backoff': "A guest's controller may back off for 1,000 s without a failed request.",
+    'A failed daemon pod may stay while its node is under pressure, until it is 20 s old, or 15 minutes with a guest.',
+  'exempt-guest-backoff':
+    "An object that a guest's controller reconciles may wait for 1,000 s after its last change or a lag of the caches.",
   'exempt-missed-pod-event':
-    "A controller may wait for 5 minutes if a relist skips a pod's deletion, or the pod loses its owner.",
-  'exempt-namesake-history': 'A CronJob may prune the finished Jobs of a deleted CronJob with its name.',
-  'exempt-released-job-pod': 'A pod that finishes while its Job is already removing it need not be counted.',
+    "A pod's owner may wait for 5 minutes after a relist has skipped the pod's whole time with it, or after it has lost a pod that is then deleted.",
+  'exempt-namesake-history':
+    "A guest may prune a deleted CronJob's finished Job while it exceeds the history limit of a CronJob with the same name.",
+  'exempt-released-job-pod':
+    "A pod need not be counted if a guest's Job was already removing it, and the guest had not seen it finish.",
   'exempt-adopted-revision':
-    "As in Kubernetes, a StatefulSet that adopts another set's revision of its own template may replace its pods.",
+    "As in Kubernetes, a StatefulSet that adopts another set's revision of its own template may replace a pod, while that pod lacks the newest such revision.",
   'exempt-stale-surge':
-    'A Deployment may exceed `maxSurge` while its cache lacks the latest size of a ReplicaSet.',
+    'A Deployment may exceed `maxSurge` while its cache lacks the latest size of one of its ReplicaSets.',
   'exempt-surplus-daemon-pod':
-    'An old daemon pod may be deleted if its node accepts no surge pod and enough others are available.',
+    'An old daemon pod may be deleted while its node accepts no surge pod and enough others are available.',
 
   // Other objects
   'exempt-immutable-info': 'An immutable ConfigMap cluster-info keeps its old signatures.',

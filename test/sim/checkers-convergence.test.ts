@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 
 import { ClusterConverges } from '../../sim/checks/checkers/cluster/cluster-converges.ts';
 import { discrepanciesOf } from '../../sim/checks/rules/registry.ts';
+import { afterExpectations } from '../../sim/checks/checkers/cluster/convergence/expectations.ts';
 import { restlessNamespaces } from '../../sim/checks/checkers/cluster/convergence/restless.ts';
 import { Snapshot } from '../../sim/checks/checkers/cluster/convergence/snapshot.ts';
 import { ClusterState } from '../../sim/cluster/cluster-state.ts';
@@ -130,6 +131,28 @@ describe('exemptions from convergence', () => {
     ];
     expect(problemsAt(0, objects)).not.toContain('still lists p');
     expect(problemsAt(0, [set, ...objects])).toContain('still lists p');
+  });
+
+  it.each([
+    ['a relist skips its whole life', 'listed created deleted relisted', true],
+    ['a relist skips only its deletion', 'created listed deleted relisted', false],
+    ['a relist skips its time with the owner', 'listed created orphaned relisted', true],
+    ['it loses its owner', 'listed created orphaned', false],
+    ['it loses its owner and is deleted', 'listed created orphaned deleted', true],
+  ])('decides whether a ReplicaSet may wait for a pod if %s', (_, events, mayWait) => {
+    const set = workload('ReplicaSet', {});
+    const cache = 'server-1 kube-controller-manager pods';
+    const bus = new ObservationBus(() => 0, []);
+    const facts = {
+      listed: () => caughtUp(cache),
+      relisted: () => ({ ...caughtUp(cache), relisted: true }),
+      created: () => stored(podOf('p', {}, ownedBy(set))),
+      orphaned: () => stored(podOf('p'), 'MODIFIED'),
+      deleted: () => stored(bus.state.byUid('p'), 'DELETED'),
+    };
+    for (const event of events.split(' ')) bus.emit(facts[event]());
+    const snapshot = new Snapshot({ ...sampled(), state: bus.state, nowMillis: 0 });
+    expect(afterExpectations(set, snapshot).excusedUntilMillis).toBe(mayWait ? 300_000 : -Infinity);
   });
 
   it('lets a Parallel StatefulSet stop at a pod whose name is taken', () => {

@@ -1,3 +1,5 @@
 import type { CasesOfExemptions } from './cases.ts';
+import { workloadDecisionCases } from './workload-decisions.ts';
+import { workloadWaitCases } from './workload-waits.ts';
 
-export const workloadsCases: CasesOfExemptions = {};
+export const workloadsCases: CasesOfExemptions = { ...workloadWaitCases, ...workloadDecisionCases };

@@ -359,16 +359,20 @@ describe('job-rules', () => {
   });
 
   it.each([
-    [true, undefined],
-    [false, 'has not recorded it'],
-  ])('checks a release that arrives after the pod has succeeded, with suspend: %s', (suspend, problem) => {
-    const fed = cluster(job({ suspend, completions: 1 }), pod('a'))
-      .at(2000)
-      .put(pod('a', 'Succeeded'));
-    fed.write(author, pod('a', 'Succeeded', []), { sentAtMillis: 100 });
-    const message = fed.put(job({ completions: 1 })).write(author, pod('b'));
-    expect(message).toEqual(problem && expect.stringContaining(problem));
-  });
+    [true, 'app', undefined],
+    [false, 'app', 'has not recorded it'],
+    [true, undefined, 'has not recorded it'],
+  ])(
+    'checks a late release of a pod that has succeeded, with suspend: %s and the guest %s',
+    (suspend, guest, problem) => {
+      const fed = cluster(job({ suspend, completions: 1 }), pod('a'))
+        .at(2000)
+        .put(pod('a', 'Succeeded'));
+      fed.write(author, pod('a', 'Succeeded', []), { sentAtMillis: 100, guest });
+      const message = fed.put(job({ completions: 1 })).write(author, pod('b'));
+      expect(message).toEqual(problem && expect.stringContaining(problem));
+    },
+  );
 
   it('accepts a deletion before the status has the outcome only if the Job is due to end', () => {
     const remove = (...others: ApiObject[]) =>
@@ -485,11 +489,21 @@ describe('cronjob-rules', () => {
     );
   });
 
-  it('may prune only the finished Jobs of a deleted CronJob', () => {
-    const prune = (one: ApiObject) => cluster({}, one).remove(cronJob()).delete(author, one);
-    expect(prune(job('a', 1000, 'Failed'))).toBeUndefined();
-    expect(prune(job('a', 1000))).toContain('belongs to no CronJob');
-  });
+  it.each([
+    ['app', 'Failed', 0, undefined],
+    ['app', 'Failed', 1, 'belongs to no CronJob'],
+    ['app', 'Suspended', 0, 'belongs to no CronJob'],
+    [undefined, 'Failed', 0, 'belongs to no CronJob'],
+  ])(
+    'checks the guest %s, which prunes a %s Job of a namesake to a limit of %i',
+    (guest, type, limit, problem) => {
+      const spec = { failedJobsHistoryLimit: limit, concurrencyPolicy: 'Replace' };
+      const successor = object('CronJob', 'work', { metadata: { uid: 'successor' }, spec });
+      const one = job('a', 1000, type);
+      const message = cluster({}, one).remove(cronJob()).put(successor).delete(author, one, { guest });
+      expect(message).toEqual(problem && expect.stringContaining(problem));
+    },
+  );
 
   it('keeps the newest Jobs of its history', () => {
     const jobs = [job('a', 1000, 'Failed'), job('b', 2000, 'Failed')] as const;

@@ -4,7 +4,14 @@ import type { CronJob, Job } from '../../../../src/api/types/batch.ts';
 import { cronJobs, jobs } from '../../../../src/client/resources.ts';
 import { isKind, objectLabel } from '../../../cluster/cluster-state.ts';
 import { conditionOf } from './job-pods.ts';
-import { controllerUidOf, controllerUidsOf, isSameObject, isTerminating, versionsSince } from './objects.ts';
+import {
+  controllerRefOf,
+  controllerUidOf,
+  controllerUidsOf,
+  isSameObject,
+  isTerminating,
+  versionsSince,
+} from './objects.ts';
 import { isFrom, unlessAny, WorkloadChecker, type Problem, type Write } from './workload-checker.ts';
 
 export class CronJobRules extends WorkloadChecker {
@@ -15,11 +22,6 @@ export class CronJobRules extends WorkloadChecker {
     if ((previous !== undefined && !isDeletion) || !isKind(job, jobs)) return undefined;
     if (!isFrom(request, 'cronjob-controller')) return undefined;
     this.exercised = true;
-    // Kubernetes finds a CronJob's history by the owner's name, so it also prunes that of a deleted namesake.
-    const ownerUid = controllerUidOf(job);
-    const isGarbage = ownerUid !== undefined && state.byUid(ownerUid) === undefined;
-    const isInherited = isDeletion && isGarbage && finishOf(job) !== undefined;
-    if (state.exemptions.grant('exempt-namesake-history', job.metadata.uid, isInherited)) return undefined;
     const knowledge = isDeletion ? 'batch' : 'expectations';
     const problem = unlessAny(
       controllerUidsOf(state.history, job).flatMap((uid) => view.versions(cronJobs, uid)),
@@ -32,8 +34,27 @@ export class CronJobRules extends WorkloadChecker {
         }),
       'it belongs to no CronJob',
     );
-    return problem && `${isDeletion ? 'deleted' : 'created'} ${objectLabel(job)}, but ${problem}`;
+    if (problem === undefined) return undefined;
+    const isInherited = isDeletion && exceedsHistoryOfNamesake(write as Write<Job>);
+    if (state.exemptions.grant('exempt-namesake-history', job.metadata.uid, isInherited)) return undefined;
+    return `${isDeletion ? 'deleted' : 'created'} ${objectLabel(job)}, but ${problem}`;
   }
+}
+
+/** Kubernetes finds a CronJob's history by the owner's name, so it also prunes that of a deleted namesake. */
+function exceedsHistoryOfNamesake({ object: job, request, view, state }: Write<Job>): boolean {
+  const owner = controllerRefOf(job);
+  if (request.guest === undefined || owner === undefined || finishOf(job) === undefined) return false;
+  if (state.byUid(owner.uid) !== undefined) return false;
+  const { namespace } = job.metadata;
+  const hasOwnerName = (one: Job): boolean =>
+    one.metadata.namespace === namespace && controllerRefOf(one)?.name === owner.name;
+  const histories = Array.from(view.snapshots(jobs, hasOwnerName), ({ objects }) =>
+    objects.filter(hasOwnerName),
+  );
+  return view
+    .named(cronJobs, namespace, owner.name)
+    .some((cronJob) => cronJob && histories.some((seen) => checkDeletion(cronJob, job, seen) === undefined));
 }
 
 function checkCreation(

@@ -62,17 +62,19 @@ export class JobRules extends WorkloadChecker {
 
   /**
    * Kubernetes releases the unfinished pods that a Job no longer needs with an unconditional patch. A pod that
-   * finishes before the patch arrives is never counted.
+   * finishes before the patch arrives is never counted. The built-in controller's patch has a precondition.
    */
   #checkRelease(write: Write<Pod>): Problem {
-    const { object: pod, view, state } = write;
+    const { object: pod, request, view, state } = write;
     if (controllerUidOf(pod) !== controllerUidOf(write.previous!)) return undefined;
     const problem = checkRecorded(write) ?? checkReplaced(write);
-    if (problem === undefined || view.versions(pods, pod.metadata.uid).every(isPodTerminal)) return problem;
+    if (problem === undefined || request.guest === undefined) return problem;
+    if (view.versions(pods, pod.metadata.uid).every(isPodTerminal)) return problem;
     const job = jobOf(pod, state)!;
-    const hasOutcome = conditionOf(job, ...outcomeConditions) !== undefined;
-    if (!hasOutcome && this.#checkDecision({ ...write, isDeletion: true }) !== undefined) return problem;
-    state.exemptions.grant('exempt-released-job-pod', pod.metadata.uid, true);
+    const isUnneeded =
+      conditionOf(job, ...outcomeConditions) !== undefined ||
+      this.#checkDecision({ ...write, isDeletion: true }) === undefined;
+    if (!state.exemptions.grant('exempt-released-job-pod', pod.metadata.uid, isUnneeded)) return problem;
     this.#pods.exempt(job, pod);
     return undefined;
   }

@@ -48,7 +48,6 @@ export class RolloutBounds extends WorkloadChecker {
       view.versions(deployments, controllerUidOf(set)),
       (deployment) => {
         const reason = checkResize(write, deployment);
-        if (reason === undefined) countStaleSurge(write, deployment);
         return reason && `${objectLabel(deployment)} ${reason}`;
       },
       'it belongs to no Deployment',
@@ -85,7 +84,8 @@ function checkResize(write: Write<ReplicaSet>, deployment: Deployment): Problem 
       if (deployment.spec.strategy?.type !== 'Recreate')
         return replicasOf(set) === 0
           ? undefined
-          : checkSurge(deployment, sumOf([set, ...others], replicasOf));
+          : (checkSurge(deployment, sumOf([set, ...others], replicasOf)) ??
+              checkStoredSurge(write, deployment));
       const isStarting = before === 0 && replicasOf(set) > 0 && !isScaling;
       return (
         checkSurge(deployment, replicasOf(set)) ?? (isStarting ? checkRecreate(write, others) : undefined)
@@ -119,15 +119,12 @@ function checkSurge(deployment: Deployment, total: number): Problem {
   return `then has ${total} replicas, and may have only ${replicas + maxSurge} (replicas ${replicas}, maxSurge ${maxSurge})`;
 }
 
-function countStaleSurge({ object: set, previous, state }: Write<ReplicaSet>, deployment: Deployment): void {
+/** Call it only if a state that the author can have seen respects `maxSurge`, so that any excess is due to its cache. */
+function checkStoredSurge({ state }: Write, deployment: Deployment): Problem {
   const { uid } = deployment.metadata;
   const stored = state.list(replicaSets).filter((one) => controllerUidOf(one) === uid);
-  if (replicasOf(set) > (previous?.spec.replicas ?? 0))
-    state.exemptions.grant(
-      'exempt-stale-surge',
-      uid,
-      checkSurge(deployment, sumOf(stored, replicasOf)) !== undefined,
-    );
+  const problem = checkSurge(deployment, sumOf(stored, replicasOf));
+  return state.exemptions.grant('exempt-stale-surge', uid, problem !== undefined) ? undefined : problem;
 }
 
 /** The shares refer to the recorded total. One ReplicaSet absorbs the rounding of each other one. */

@@ -15,6 +15,7 @@ import {
   controllerRefOf,
   controllerUidOf,
   controllerUidsOf,
+  hasRevision,
   isSameTemplate,
   isTerminating,
   isUpdated,
@@ -106,7 +107,11 @@ function checkUpdate(decision: PodDecision<StatefulSet>, ordinal: number): Probl
   const { type, rollingUpdate } = set.spec.updateStrategy ?? {};
   if (
     isUpdated(state.history, set, pod) === true &&
-    !state.exemptions.grant('exempt-adopted-revision', set.metadata.uid, hasAdoptedTemplate(decision))
+    !state.exemptions.grant(
+      'exempt-adopted-revision',
+      pod.metadata.uid,
+      hasAdoptedTemplate(decision) && mayBeSuperseded(decision),
+    )
   )
     return `needs it for its ${replicasOf(set)} replicas, and it has the current template`;
   if (type === 'OnDelete') return 'has the OnDelete update strategy';
@@ -137,6 +142,18 @@ function hasAdoptedTemplate({ owner: set, state }: PodDecision<StatefulSet>): bo
         controllerRefOf(one)?.name !== set.metadata.name &&
         isSameTemplate(templateOfRevision(one), set.spec.template),
     );
+}
+
+/** Reports whether the pod can have appeared to lack the newest of the set's revisions of its template. */
+function mayBeSuperseded({ owner: set, pod, view }: PodDecision<StatefulSet>): boolean {
+  const { selector, template } = set.spec;
+  return [...view.dependents(controllerRevisions, set.metadata.uid, 'batch')].some(({ objects }) => {
+    const equal = objects.filter(
+      (one) => selects(selector, one.metadata.labels) && isSameTemplate(templateOfRevision(one), template),
+    );
+    const own = equal.find(({ metadata }) => hasRevision(pod, metadata.name));
+    return own === undefined || equal.some((one) => one !== own && one.revision >= own.revision);
+  });
 }
 
 /** An owner reference makes the garbage collector delete a claim, so the retention policy must allow it. */

@@ -15,21 +15,25 @@ type Find = (snapshot: Snapshot) => Iterable<Discrepancy>;
  */
 export function withGuestWaits(find: Find): Find {
   return function* (snapshot) {
-    const { state, health } = snapshot;
+    const { state, health, nowMillis } = snapshot;
     for (const discrepancy of find(snapshot)) {
       const track = state.history.track(discrepancy.uid ?? '');
       if (track === undefined || !isReconciledByGuest(track, state.history)) {
         yield discrepancy;
         continue;
       }
-      const { excusedUntilMillis = 0 } = afterExpectations(track[0]!.object, snapshot);
+      const { object } = track[0]!;
+      const { excusedUntilMillis = 0 } = afterExpectations(object, snapshot);
+      if (excusedUntilMillis > 0) {
+        yield { ...discrepancy, excusedUntilMillis };
+        continue;
+      }
       const retryAtMillis =
         Math.max(health.informersLagUntilMillis, track.at(-1)!.atMillis) + backoffMillisMax;
-      state.exemptions.grant('exempt-guest-backoff', discrepancy.label, excusedUntilMillis <= 0);
-      yield {
-        ...discrepancy,
-        excusedUntilMillis: excusedUntilMillis > 0 ? excusedUntilMillis : retryAtMillis,
-      };
+      const isExcused =
+        nowMillis >= retryAtMillis ||
+        state.exemptions.grant('exempt-guest-backoff', object.metadata.uid, true);
+      yield isExcused ? { ...discrepancy, excusedUntilMillis: retryAtMillis } : discrepancy;
     }
   };
 }

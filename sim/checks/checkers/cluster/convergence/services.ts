@@ -32,7 +32,11 @@ export const serviceRules = [
     of: ['endpointslice-controller'],
     appliesTo: (one) => isKind(one, services) && selectsPods(one),
     isPublic: true,
-    find: withGuestWaits(serviceDiscrepancies),
+    *find(snapshot) {
+      yield* withGuestWaits(serviceDiscrepancies)(snapshot);
+      for (const service of snapshot.state.list(services).filter(selectsPods))
+        yield* routeDiscrepancies(service, snapshot);
+    },
   }),
   defineGoal({
     name: 'slices-describe-pods',
@@ -123,7 +127,6 @@ function* serviceDiscrepancies(snapshot: Snapshot): Iterable<Discrepancy> {
   for (const service of state.list(services).filter(selectsPods)) {
     yield* entryDiscrepancies(service, 'EndpointSlice', managedSlicesOf(service, snapshot), snapshot);
     yield* entryDiscrepancies(service, 'Endpoints', slicesOf(service, legacy), snapshot);
-    yield* routeDiscrepancies(service, snapshot);
   }
   for (const one of legacy)
     if (!state.get(services, one.metadata.namespace, one.metadata.name) && !isTerminating(one))

@@ -60,10 +60,11 @@ function nextStep(
     const pod = byName.get(name);
     if (pod === undefined) {
       const isTaken = snapshot.state.get(podResource, set.metadata.namespace, name) !== undefined;
-      const isBlocked = isTaken || !canCreate(set, name, snapshot);
-      if (snapshot.state.exemptions.grant('exempt-blocked-ordinal', set.metadata.uid, isBlocked))
+      if (!isTaken && canCreate(set, name, snapshot)) return `has not created the pod ${name}`;
+      // A Parallel set creates its pods in batches, and a failed batch ends the reconcile.
+      if (isOrdered || snapshot.state.exemptions.grant('exempt-blocked-ordinal', set.metadata.uid, true))
         return undefined;
-      return `has not created the pod ${name}`;
+      continue;
     }
     if (isPodTerminal(pod) && !isTerminating(pod)) return `has not replaced the finished pod ${name}`;
     if (isOrdered && !isHealthy(pod)) return undefined;
