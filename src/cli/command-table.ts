@@ -3,6 +3,8 @@ import type { Command } from 'commander';
 interface CommandEntry {
   /** The command's line in `drydock --help`, which must print without loading any command. */
   readonly summary: string;
+  /** Omits a command for drydock's developers from `drydock --help`. The reference still has it. */
+  readonly isUnlisted?: true;
   /** Imports the command's code and returns the function that registers it. */
   load(): Promise<(program: Command) => void>;
 }
@@ -104,6 +106,7 @@ export const commandGroups: Readonly<Record<string, Commands>> = {
     },
     maelstrom: {
       summary: 'run the store as a node of a Maelstrom test',
+      isUnlisted: true,
       load: async () => (await import('./commands/maelstrom.ts')).addMaelstromCommand,
     },
   },

@@ -1,6 +1,6 @@
 /** The layout of the long help pages. */
 
-import type { Command, Option } from 'commander';
+import type { Command, HelpContext, Option } from 'commander';
 
 import { must } from '../base/assert.ts';
 
@@ -40,16 +40,6 @@ const leadingGroups: Readonly<Record<string, Groups>> = {
     'Generated scenarios': 'swarm scope component',
     'Code under test': 'policy replace with real',
   },
-  'sim test': {
-    'Common options': 'faults service max-outage patch details controller',
-    'Manifests and charts': 'namespace values set release kube-version from behaviours write-behaviours',
-    'Conditions for passing':
-      'min-availability max-lost-requests max-downtime quorum wait fail-on fail-on-gaps baseline write-baseline',
-    'Simulated cluster':
-      'zones nodes node-capacity failover load-balancer-delay control-plane policy replace with',
-    Runs: 'seeds seed fail-fast skip-remedies jobs',
-    Output: 'json junit sarif sarif-source print save',
-  },
   'bench plan': {
     'Common options': 'prices policies drain shape replace add',
     'Present cluster': 'kubeconfig context scheduler',
@@ -85,4 +75,48 @@ export function groupFlags(command: Command, path = command.name()): void {
   const otherHeading = 'Other options:';
   for (const option of options) option.helpGroupHeading ??= otherHeading;
   command.optionsGroup(otherHeading).helpOption(true);
+}
+
+/** The help of one mode of a command. */
+export interface HelpPage {
+  /** The flag that selects the mode, unless it is the default. */
+  readonly flag?: string;
+  readonly usage: string;
+  /** One sentence, which may be followed by an empty line and preformatted text. */
+  readonly description: string;
+  /** All flags of the mode. */
+  readonly groups: Groups;
+  /** The descriptions of flags that mean something else in this mode, by name. */
+  readonly descriptions?: Readonly<Record<string, string>>;
+  readonly notes: string;
+}
+
+/** The pages of the commands that have modes. Each page is a command that only prints help. */
+export const helpPages = new WeakMap<Command, readonly Command[]>();
+
+/** Replaces the help of `command` with the page that `select` returns. Call it once all flags are added. */
+export function setHelpPages(command: Command, pages: readonly HelpPage[], select: () => HelpPage): void {
+  const printers = pages.map((page) => printerOf(command, page));
+  helpPages.set(command, printers);
+  command.outputHelp = (context) => printers[pages.indexOf(select())]!.outputHelp(context as HelpContext);
+}
+
+function printerOf(command: Command, page: HelpPage): Command {
+  const { flag, usage, description, groups, descriptions = {}, notes } = page;
+  const name = flag === undefined ? command.name() : `${command.name()} ${flag}`;
+  const printer = command.createCommand(name).usage(usage).description(description);
+  printer.parent = command.parent;
+  for (const argument of command.registeredArguments) printer.addArgument(argument);
+  for (const [heading, names] of Object.entries(groups)) {
+    printer.optionsGroup(`${heading}:`);
+    for (const each of names.split(' ')) {
+      const option = must(
+        command.options.find((one) => one.name() === each),
+        `${name} has no --${each}`,
+      );
+      const copy = command.createOption(option.flags, descriptions[each] ?? option.description);
+      printer.addOption(option.argChoices === undefined ? copy : copy.choices(option.argChoices));
+    }
+  }
+  return printer.optionsGroup('Other options:').helpOption(true).addHelpText('after', notes);
 }

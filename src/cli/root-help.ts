@@ -11,7 +11,9 @@ export function versionText(): string {
 /** Returns the text of `drydock --help` without loading any command. */
 export function rootHelp(): string {
   const groups = Object.entries(commandGroups).map(([heading, commands]) => {
-    const lines = Object.entries(commands).map(([name, { summary }]) => `  ${name.padEnd(20)}${summary}`);
+    const lines = Object.entries(commands)
+      .filter(([, { isUnlisted }]) => isUnlisted !== true)
+      .map(([name, { summary }]) => `  ${name.padEnd(20)}${summary}`);
     return `${heading}:\n${lines.join('\n')}`;
   });
   return `Usage: drydock [options] [command]

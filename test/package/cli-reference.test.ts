@@ -20,6 +20,15 @@ describe('docs/reference/cli', () => {
     expect(pages['sim.md']).toMatch(/^## drydock sim shrink\n[^#]*\| `scenario` \|[^#]*\| `--runs <n>` \|/m);
   });
 
+  it('has a section for each mode of a command, which links to the flags that it shares', () => {
+    const [application, controller] = pages['sim.md'].split(/^## drydock sim test.*\n/m).slice(1);
+    expect(application).toContain('| `--release <name>` |');
+    expect(application).toContain('drydock sim test ./chart --values prod.yaml');
+    expect(controller).toContain('| `--changes <file>` |');
+    expect(controller).toMatch(/^As in \[`sim test`\]\(#drydock-sim-test\): .*`--release`/m);
+    expect(controller).not.toContain('| `--release');
+  });
+
   it('lists flags that are not implemented by name only', () => {
     expect(pages['etcd.md']).toMatch(/no effect:\*\* .*`--max-wals`/);
     expect(pages['etcd.md']).not.toContain('| `--max-wals');

@@ -45,7 +45,7 @@ describe('loading commands on demand', () => {
     expect(scripts).not.toContain('maelstrom');
   });
 
-  it('lists every command in the help and in completion scripts', async () => {
+  it('lists every command in completion scripts, and all but maelstrom in the help', async () => {
     const [help, bash, fish] = await Promise.all([
       drydock('--help'),
       drydock('completion', 'bash'),
@@ -53,7 +53,7 @@ describe('loading commands on demand', () => {
     ]);
     expect(await drydock('help')).toBe(help);
     for (const name of Object.keys(commandTable)) {
-      expect(help).toContain(`\n  ${name} `);
+      expect(help.includes(`\n  ${name} `), name).toBe(name !== 'maelstrom');
       expect(bash).toContain(`\n    ${name}\\ *) words=`);
       expect(fish).toContain(`__fish_use_subcommand -a ${name} `);
     }
@@ -62,6 +62,7 @@ describe('loading commands on demand', () => {
 
   it('prints the full help of a command for `help COMMAND`', async () => {
     expect(await drydock('help', 'up')).toMatch(/^Usage: drydock up [^]*--once/);
+    expect(await drydock('help', 'maelstrom')).toMatch(/^Usage: drydock maelstrom /);
   });
 
   it.each([

@@ -1,5 +1,7 @@
 import type { Command } from 'commander';
 
+import { helpPages } from '../help-groups.ts';
+
 /** The hidden `drydock describe-commands` prints every command as JSON, for src/tools/cli-reference. */
 export function addDescribeCommandsCommand(program: Command): void {
   program.command('describe-commands', { hidden: true }).action(() => {
@@ -9,7 +11,10 @@ export function addDescribeCommandsCommand(program: Command): void {
 
 function describe(command: Command, path: string): object {
   const help = command.createHelp();
-  const subcommands = help.visibleCommands(command).filter((each) => each.name() !== 'help');
+  const subcommands = help
+    .visibleCommands(command)
+    .filter((each) => each.name() !== 'help')
+    .flatMap((each) => helpPages.get(each) ?? each);
   return {
     path,
     aliases: command.aliases(),

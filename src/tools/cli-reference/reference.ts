@@ -27,6 +27,9 @@ const unimplementedFlags = [
   { marker: '(unsupported:', title: 'Flags of unsupported features' },
 ];
 
+/** A description with fewer characters is repeated, because a link to it would be no shorter. */
+const linkedLengthMin = 30;
+
 /** Returns the Markdown reference of the built program by file name: an index, and a page for each command. */
 export function generateCliReference(): Record<string, string> {
   const json = execFileSync(process.execPath, [scriptPath('drydock'), 'describe-commands'], {
@@ -47,7 +50,9 @@ export function generateCliReference(): Record<string, string> {
   ];
   return Object.fromEntries([
     ['README.md', page(blocks)],
-    ...root.commands.map((command) => [fileNameOf(command.path), page(section(command, '#'))] as const),
+    ...root.commands.map(
+      (command) => [fileNameOf(command.path), page(section(command, '#', new Map()))] as const,
+    ),
   ]);
 }
 
@@ -59,8 +64,11 @@ function page(blocks: readonly string[]): string {
   return `${blocks.join('\n\n')}\n`;
 }
 
-function section(command: CommandDescription, heading: string): string[] {
-  const { path, aliases, description, usage, notes } = command;
+/** `described` has the command that first described each flag on this page. */
+function section(command: CommandDescription, heading: string, described: Map<string, string>): string[] {
+  const { path, aliases, usage } = command;
+  const [description = '', ...examples] = command.description.split('\n\n');
+  const notes = [...examples, command.notes].join('\n\n').trimEnd();
   const options = command.options.filter(
     (option) => !unimplementedFlags.some(({ marker }) => option.description.includes(marker)),
   );
@@ -74,9 +82,10 @@ function section(command: CommandDescription, heading: string): string[] {
     ...itemTable('Argument', command.arguments),
     ...groups.flatMap((title) => [
       ...(groups.length > 1 ? [`**${title.replace(/:$/, '')}**`] : []),
-      ...itemTable(
-        'Flag',
+      ...flagBlocks(
         options.filter(({ group }) => group === title),
+        path,
+        described,
       ),
     ]),
     ...(hidden.length > 0 ? ['**Flags that `--help` omits**', ...itemTable('Flag', hidden)] : []),
@@ -87,13 +96,33 @@ function section(command: CommandDescription, heading: string): string[] {
       ),
     ),
     ...(notes === '' ? [] : [codeBlock(notes)]),
-    ...command.commands.flatMap((subcommand) => section(subcommand, `${heading}#`)),
+    ...command.commands.flatMap((subcommand) => section(subcommand, `${heading}#`, described)),
   ];
 }
 
+/** Returns a table of the flags, but only a link for those that the page has already described in the same words. */
+function flagBlocks(flags: readonly Item[], path: string, described: Map<string, string>): string[] {
+  const firstPaths = flags.map(({ term, description }) => {
+    const key = `${term} ${description}`;
+    if (!described.has(key) && description.length >= linkedLengthMin) described.set(key, path);
+    return described.get(key) ?? path;
+  });
+  const flagsOf = (first: string): Item[] => flags.filter((_, i) => firstPaths[i] === first);
+  const links = [...new Set(firstPaths)]
+    .filter((first) => first !== path)
+    .map((first) => {
+      const link = `[\`${first.replace('drydock ', '')}\`](#${first.replaceAll(' ', '-')})`;
+      return `As in ${link}: ${namesOf(flagsOf(first))}.`;
+    });
+  return [...itemTable('Flag', flagsOf(path)), ...links];
+}
+
 function nameList(title: string, flags: readonly Item[]): string[] {
-  const names = flags.map(({ term }) => `\`${term.replace(/ [<[].*/, '')}\``);
-  return names.length === 0 ? [] : [`**${title}:** ${names.join(', ')}.`];
+  return flags.length === 0 ? [] : [`**${title}:** ${namesOf(flags)}.`];
+}
+
+function namesOf(flags: readonly Item[]): string {
+  return flags.map(({ term }) => `\`${term.replace(/ [<[].*/, '')}\``).join(', ');
 }
 
 function itemTable(title: string, items: readonly Item[]): string[] {

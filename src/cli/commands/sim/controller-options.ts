@@ -48,24 +48,15 @@ const runFlags = [
   'ignore',
   'settle',
 ] as const;
-export const controllerFlags = [
-  ...runFlags,
-  'minutes',
-  'firstSeed',
-  'continue',
-  'plan',
-  'onlyChanges',
-] as const;
 
 export const settleDefaults = { simulated: '65s', real: '5s' } as const;
 export const minutesDefault = '10';
 
 export function addControllerOptions(command: Command): Command {
   return command
-    .optionsGroup('Options for testing a controller:')
     .option(
       '--controller <program>',
-      'search for bugs in this controller: a Go package directory, a .wasm, JavaScript or TypeScript file, or an executable',
+      'the controller: a Go package directory, a .wasm, JavaScript or TypeScript file, or an executable',
     )
     .option(
       '--changes <file>',

@@ -3,15 +3,14 @@ import { Option, type Command } from 'commander';
 import { controlPlanes } from '../../../../sim/cluster/lean-member.ts';
 import { ApplicationInput } from '../../../../sim/application/runner/application-input.ts';
 import { toolFor } from '../../../../sim/application/runner/render-manifests.ts';
-import { faultKinds } from '../../../../sim/application/application.ts';
-import { strategies } from '../../../../sim/search/controller-test/generate-plans.ts';
 import { failLevels, gapLevels } from '../../../../sim/search/fail-on.ts';
 import { printableLines } from '../../../base/printable.ts';
 import { collect, usageError } from '../../../host/options.ts';
 import { policySyntaxHelp } from '../../flags/policy-option.ts';
-import { addControllerOptions, controllerFlags, flagOf } from './controller-options.ts';
+import { addControllerOptions } from './controller-options.ts';
 import { addReplaceOptions } from './replace-options.ts';
 import { testApplication } from './test-application.ts';
+import { addTestHelp, rejectForeignFlags } from './test-help.ts';
 import { outageMaxDefault, waitDefault, type TestOptions } from './test-options.ts';
 
 /** The flags that concern an application's findings. */
@@ -70,10 +69,7 @@ export function addTestCommand(sim: Command): void {
       '--group <workload>',
       'test only the group of this workload, as NAME, NAMESPACE/NAME or KIND/NAMESPACE/NAME',
     )
-    .option(
-      '--faults <list>',
-      `kinds of fault to inject (default: ${faultKinds.join(',')}; with --controller: ${strategies.join(',')})`,
-    )
+    .option('--faults <list>', 'kinds of fault to inject, such as drain,rollout (default: all)')
     .addOption(
       new Option(
         '--failover <profile>',
@@ -127,14 +123,9 @@ export function addTestCommand(sim: Command): void {
     )
     .option(
       '--seeds <from..to>',
-      'seeds to run; consecutive seeds cycle through the faults (default: one for each kind that can affect the application, and a partition of nodes). With --controller, the seeds of the random plans (default: 1..20)',
+      'seeds to run; consecutive seeds cycle through the faults (default: one for each kind that can affect the application, and a partition of nodes)',
     )
-    .addOption(
-      new Option(
-        '--seed <n>',
-        'run only this seed; with --controller, the seed of the systematic plans or of --plan',
-      ).conflicts('seeds'),
-    )
+    .addOption(new Option('--seed <n>', 'run only this seed').conflicts('seeds'))
     .option('--fail-fast', 'start no more seeds after the first failure')
     .option('--jobs <n>', 'number of threads (default: one per core)')
     .addOption(
@@ -152,7 +143,7 @@ export function addTestCommand(sim: Command): void {
     .addOption(
       new Option(
         '--fail-on-gaps <level>',
-        'which gaps fail the test; major ones are untested workloads and faults, or with --controller an empty search (default: major, unless --fail-on is set)',
+        'which gaps fail the test; major ones are untested workloads and faults (default: major, unless --fail-on is set)',
       ).choices(gapLevels),
     )
     .option(
@@ -190,51 +181,30 @@ export function addTestCommand(sim: Command): void {
         'write the scenario of --seed to a file, for `sim`, `sim view` and `sim shrink`',
       ).conflicts(['seeds', 'json', 'junit', 'failOn', 'failOnGaps', ...findingFlags]),
     );
-  addControllerOptions(addReplaceOptions(command))
-    .addHelpText(
-      'after',
-      `
-Examples:
-  drydock sim test ./manifests
-  drydock sim test clusters/production --since origin/main --markdown summary.md
-  drydock sim test ./chart --values prod.yaml --fail-on-gaps all --junit report.xml
-  drydock sim test ./manifests --faults drain,rollout --max-outage 0s
-  drydock sim test ./manifests --patch fixes.yaml
-  drydock sim test ./manifests --fail-on incomplete --baseline accepted.yaml --sarif report.sarif
-  drydock sim test ./manifests --seed 2 --save outage.yaml
-  drydock sim test ./manifests --controller ./cmd/manager --changes changes.yaml
-
-Exit codes:
-  0  nothing failed the test; the last line reports if gaps were accepted
-  1  an error or an untested workload is not in the baseline, or something reached the level of --fail-on
-     or --fail-on-gaps, or drydock violated one of its own checks;
-     with --controller, also if no fault happened or nothing that it creates was compared
-  2  a manifest or a flag is invalid, or helm or kubectl is missing;
-     with --controller, also if it does nothing or RBAC denies it without faults`,
-    )
-    .action(async (paths: readonly string[], options: TestOptions) => {
-      const input = new ApplicationInput();
-      const oldInput = new ApplicationInput();
-      let keepsCopies = false;
-      try {
-        rejectForeignFlags(options);
-        rejectUnusedChartFlags(paths, options);
-        const { controller } = options;
-        keepsCopies = await (controller === undefined
-          ? testApplication(paths, input, oldInput, options)
-          : (await import('./test-controller.ts')).testController(controller, paths, input, options));
-        if (keepsCopies && (input.hasCopies || oldInput.hasCopies))
-          process.stderr.write(
-            'The replay commands read a temporary copy of the piped input. On another machine, pipe it in again and use - as the path.\n',
-          );
-      } catch (error) {
-        // Messages quote the input and the output of Helm.
-        if (error instanceof Error) error.message = printableLines(error.message);
-        throw error;
-      } finally {
-        if (!keepsCopies) for (const each of [input, oldInput]) each.removeCopies();
-      }
-    });
+  addTestHelp(addControllerOptions(addReplaceOptions(command)));
+  command.action(async (paths: readonly string[], options: TestOptions) => {
+    const input = new ApplicationInput();
+    const oldInput = new ApplicationInput();
+    let keepsCopies = false;
+    try {
+      rejectForeignFlags(command);
+      rejectUnusedChartFlags(paths, options);
+      const { controller } = options;
+      keepsCopies = await (controller === undefined
+        ? testApplication(paths, input, oldInput, options)
+        : (await import('./test-controller.ts')).testController(controller, paths, input, options));
+      if (keepsCopies && (input.hasCopies || oldInput.hasCopies))
+        process.stderr.write(
+          'The replay commands read a temporary copy of the piped input. On another machine, pipe it in again and use - as the path.\n',
+        );
+    } catch (error) {
+      // Messages quote the input and the output of Helm.
+      if (error instanceof Error) error.message = printableLines(error.message);
+      throw error;
+    } finally {
+      if (!keepsCopies) for (const each of [input, oldInput]) each.removeCopies();
+    }
+  });
 }
 
 function rejectUnusedChartFlags(paths: readonly string[], options: TestOptions): void {
@@ -242,36 +212,5 @@ function rejectUnusedChartFlags(paths: readonly string[], options: TestOptions):
   if (flag !== undefined && !paths.concat(options.from ?? []).some((path) => toolFor(path) === 'helm'))
     throw usageError(
       `--${flag} applies to charts, but no path is one; name a directory that has a Chart.yaml`,
-    );
-}
-
-/** The flags that only apply without `--controller`. */
-const applicationFlags = [
-  'from',
-  'since',
-  'service',
-  'group',
-  'complete',
-  'failover',
-  'maxOutage',
-  'minAvailability',
-  'maxLostRequests',
-  'maxDowntime',
-  'loadBalancerDelay',
-  'quorum',
-  'policy',
-  'zones',
-  'nodeCapacity',
-  ...findingFlags,
-] as const;
-
-function rejectForeignFlags(options: TestOptions): void {
-  const hasController = options.controller !== undefined;
-  const flag = (hasController ? applicationFlags : controllerFlags).find(
-    (name) => options[name] !== undefined,
-  );
-  if (flag !== undefined)
-    throw usageError(
-      `${flagOf(flag)} ${hasController ? 'cannot be combined with' : 'requires'} --controller`,
     );
 }
