@@ -27,7 +27,8 @@ export async function bundleSimulator(directory: string, mutant?: Mutant): Promi
   return join(scripts, 'trial.js');
 }
 
-function mutate(mutant: Mutant): Plugin {
+/** Returns the bundler plugin that applies the edits of a mutant. */
+export function mutate(mutant: Mutant): Plugin {
   const pending = new Set(mutant.edits.map(({ file }) => file));
   return {
     name: 'mutate',

@@ -12,7 +12,8 @@ const electionTicksMin = 5;
 const quick = {
   'bcrypt-cost': '4',
   'grpc-keepalive-min-time': '500ms',
-  'watch-progress-notify-interval': '3s',
+  // etcd 3.5 accepts only this name.
+  'experimental-watch-progress-notify-interval': '3s',
 };
 
 /**

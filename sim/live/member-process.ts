@@ -32,10 +32,11 @@ export interface MemberProcessOptions {
 /** A `drydock etcd` process that can be killed, paused and restarted on the same data. */
 export class MemberProcess implements RealMember {
   readonly name: string;
-  readonly id: MemberId;
+  id: MemberId;
   readonly client: MemberClient;
   readonly #options: MemberProcessOptions;
   #child: ManagedProcess | undefined;
+  #isIdKnown: boolean;
   #wanted = false;
   #closed = false;
   #pausedUntilMillis = 0;
@@ -44,6 +45,8 @@ export class MemberProcess implements RealMember {
     this.#options = options;
     this.name = options.name;
     this.id = options.id;
+    // Only `drydock etcd` derives the ID that was predicted. etcd itself has no subcommand.
+    this.#isIdKnown = options.command.slice(1).includes('etcd');
     this.client = new MemberClient(platform, options.clientAddress);
   }
 
@@ -53,6 +56,11 @@ export class MemberProcess implements RealMember {
 
   get logFile(): string {
     return join(this.#options.folder, `${this.name}.log`);
+  }
+
+  learnId(id: MemberId): void {
+    if (!this.#isIdKnown) this.id = id;
+    this.#isIdKnown = true;
   }
 
   start(): void {
@@ -145,7 +153,7 @@ export class MemberProcess implements RealMember {
 }
 
 /** Starts a member's process, and appends its start, output and exit to `logFile`. */
-export function spawnMember(
+function spawnMember(
   command: readonly string[],
   logFile: string,
   onLog: (line: string) => void,

@@ -11,8 +11,10 @@ import type { Platform } from '../../src/platform/platform.ts';
 import type { LiveCluster } from './live-cluster.ts';
 
 export interface RealActorsOptions {
-  /** How long clients keep starting new operations. */
-  readonly durationMillis: number;
+  /** Reports whether clients should start no more operations. */
+  readonly isOver: () => boolean;
+  /** Resolves when a revision may be compacted, because the run has read it for the checkers. */
+  readonly awaitRead: (revision: number) => Promise<void>;
   /** Wraps the clients' connections to the store. */
   readonly storeClient: (etcd: StoreConnection) => StoreConnection;
 }
@@ -86,7 +88,7 @@ export class RealActors {
         return this.#options.storeClient(this.#recordingRevisions(etcd, node));
       },
       grpcAddresses: addresses,
-      stopped: () => this.#closed || cluster.now >= this.#options.durationMillis,
+      stopped: () => this.#closed || this.#options.isOver(),
       membership: undefined,
       ...(apiClient !== undefined && { apiClient }),
     };
@@ -108,7 +110,8 @@ export class RealActors {
       put: (request) => recorded(etcd.put(request)),
       deleteRange: (request) => recorded(etcd.deleteRange(request)),
       txn: (request) => recorded(etcd.txn(request)),
-      compact: (revision) => {
+      compact: async (revision) => {
+        await this.#options.awaitRead(revision);
         offlineChecker.emit(compactionRequested(revision));
         return recorded(etcd.compact(revision));
       },

@@ -6,4 +6,6 @@ import type { MemberClient } from './member-client.ts';
 export interface RealMember extends TargetHost {
   readonly id: MemberId;
   readonly client: MemberClient;
+  /** Receives the ID in each status response, before it is compared with `id`. */
+  learnId?(id: MemberId): void;
 }

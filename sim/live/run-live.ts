@@ -13,7 +13,7 @@ import { LiveObjects } from './live-objects.ts';
 import { HistoryCollector } from '../checks/checkers/offline/history-collector.ts';
 import { coverageOf } from '../scenario/run-coverage.ts';
 import type { Scenario } from '../scenario/scenario.ts';
-import { Timeline } from '../scenario/timeline.ts';
+import { Timeline, type Roles } from '../scenario/timeline.ts';
 import { auditor } from '../scenario/workloads/auth-workload.ts';
 import type { StoreConnection } from '../scenario/workloads/workload.ts';
 import { GrpcEtcdClient } from '../../src/etcd/client/grpc-client.ts';
@@ -41,6 +41,13 @@ export interface RealOptions {
   readonly drydock?: readonly string[];
   /** The command that accepts etcd's flags, for scenarios with only a store. Defaults to `drydock etcd`. */
   readonly command?: readonly string[];
+  /** An empty directory for data and logs. The default is a temporary one that is kept only on failure. */
+  readonly directory?: string;
+  /**
+   * Adapts the run to the machine's speed: a leader counts as present only while all members respond, and the
+   * clients stop after the last step.
+   */
+  readonly isPaced?: boolean;
   /** Receives every log line of every process. */
   readonly onLog?: (line: string) => void;
   /** Receives progress messages. */
@@ -70,15 +77,30 @@ export async function runLive(scenario: Scenario, options: RealOptions): Promise
   return run.run();
 }
 
+function isReady({ view, members }: LiveCluster): boolean {
+  return view.leader() !== undefined && members.every((member) => view.statusOf(member) !== undefined);
+}
+
+function pacedRoles(cluster: LiveCluster): Roles<TargetHost> {
+  const { servers, agents, store } = cluster;
+  return {
+    servers,
+    agents,
+    store: { ...store, leader: () => (isReady(cluster) ? store.leader() : undefined) },
+  };
+}
+
 class LiveRun {
   readonly #scenario: Scenario;
   readonly #options: RealOptions;
   readonly #platform: Platform;
-  readonly #directory = mkdtempSync(join(tmpdir(), 'drydock-real-'));
+  readonly #directory: string;
   readonly #violations: Violation[] = [];
   readonly #notices: string[] = [];
   readonly #steps = new Map<string, number>();
   readonly #elected = new Set<string>();
+  /** The revision that each member last reported. */
+  readonly #revisions = new Map<RealMember, number>();
   readonly #offlineChecker = new OfflineChecker(() => this.#cluster?.now ?? 0);
   readonly #live: LiveObjects;
   readonly #truth: HistoryCollector;
@@ -94,6 +116,7 @@ class LiveRun {
   constructor(scenario: Scenario, options: RealOptions) {
     this.#scenario = scenario;
     this.#options = options;
+    this.#directory = options.directory ?? mkdtempSync(join(tmpdir(), 'drydock-real-'));
     this.#platform = createOsPlatform({
       hostname: 'operator',
       logger: new ConsoleLogger({ level: 'warn', write: (line) => options.onLog?.(line.trimEnd()) }),
@@ -153,7 +176,8 @@ class LiveRun {
       .map((violation) => ({ ...violation, message: cluster.view.withNames(violation.message) }))
       .toSorted((a, b) => a.atMillis - b.atMillis);
     const passed = violations.length === 0;
-    if (passed) rmSync(this.#directory, { recursive: true, force: true });
+    if (passed && this.#options.directory === undefined)
+      rmSync(this.#directory, { recursive: true, force: true });
     return withAliases<RealReport>({
       mode: 'real',
       scenario: this.#scenario.name,
@@ -189,17 +213,20 @@ class LiveRun {
     const scenario = this.#scenario;
     await this.#start(cluster);
     if (this.#over) return;
+    const { isPaced = false } = this.#options;
+    let hasEnded = false;
     const actors = new RealActors(cluster, this.#offlineChecker, {
-      durationMillis: scenario.durationMillis,
+      isOver: () => hasEnded || cluster.now >= scenario.durationMillis,
+      awaitRead: (revision) => this.#awaitHistory(() => revision <= 1 || this.#truth.revisions.has(revision)),
       storeClient: this.#options.storeClient ?? ((etcd) => etcd),
     });
     const failed = actors.boot(scenario.workload);
     const api = cluster.apiClient(0);
     const watching = this.#pollContinuously(cluster);
     const timeline = new Timeline<TargetHost>(this.#platform, {
-      scenario,
+      scenario: isPaced ? { ...scenario, durationMillis: 0 } : scenario,
       world: cluster,
-      cluster,
+      cluster: isPaced ? pacedRoles(cluster) : cluster,
       api,
       notice: (text) => this.#notices.push(text),
       perform: (step, stage) => performLive(step, stage, api),
@@ -213,6 +240,7 @@ class LiveRun {
     this.#timeline = timeline;
     try {
       await Promise.race([timeline.run(), failed, watching]);
+      hasEnded = true;
       await this.#settle(cluster, timeline);
     } finally {
       // Do this even after a failed step, or a revision that was not read yet would look lost.
@@ -273,10 +301,7 @@ class LiveRun {
     await cluster.start();
     const { clock } = this.#platform;
     const startedAt = performance.now();
-    const ready = (): boolean =>
-      cluster.view.leader() !== undefined &&
-      cluster.members.every((member) => cluster.view.statusOf(member) !== undefined);
-    while (!ready() && !this.#over) {
+    while (!isReady(cluster) && !this.#over) {
       if (performance.now() - startedAt > startMillisMax) {
         throw new ScenarioError(
           `the members were not ready within ${startMillisMax} ms; see ${this.#directory}`,
@@ -317,13 +342,28 @@ class LiveRun {
   }
 
   #pollStatus(cluster: LiveCluster): Promise<void> {
-    return cluster.view.refresh((_member, { leader, term, revision }) => {
+    // Polls overlap, so a response is compared only with those that arrived before its request.
+    const earlier = new Map(this.#revisions);
+    return cluster.view.refresh((member, { leader, term, revision }) => {
+      this.#checkRevision(member, earlier.get(member) ?? 0, revision);
       this.#offlineChecker.noteRevision(revision);
       const election = `${term} ${leader}`;
       if (cluster.view.memberOf(leader) === undefined || this.#elected.has(election)) return;
       this.#elected.add(election);
       this.#offlineChecker.emit({ type: 'role-changed', member: leader, role: 'leader', term, leader });
     });
+  }
+
+  /** A member of a store serves only after it has caught up, so not even a restart may lower its revision. */
+  #checkRevision(member: RealMember, earlier: number, revision: number): void {
+    const { cluster, expect } = this.#scenario;
+    if (cluster.agents !== undefined || !expect.always.includes('no-time-travel')) return;
+    this.#revisions.set(member, revision);
+    if (revision < earlier)
+      this.#addViolation(
+        'no-time-travel',
+        `the revision of ${member.name} fell from ${earlier} to ${revision}`,
+      );
   }
 
   /** Waits until every acknowledged revision has been read, then records each member's hash. */
@@ -336,10 +376,11 @@ class LiveRun {
     await this.#awaitHistory();
   }
 
-  async #awaitHistory(): Promise<void> {
-    const { revisions } = this.#truth;
+  async #awaitHistory(
+    isRead = (): boolean => this.#offlineChecker.missing(this.#truth.revisions) === undefined,
+  ): Promise<void> {
     const startedAt = performance.now();
-    while (this.#offlineChecker.missing(revisions) !== undefined) {
+    while (!isRead() && !this.#over) {
       if (performance.now() - startedAt > readRemainingMillisMax) break;
       await this.#platform.clock.sleep(pollMillis);
     }

@@ -22,6 +22,7 @@ export class StoreView {
         if (!member.isUp) return;
         try {
           const status = await member.client.status(statusMillisMax);
+          member.learnId?.(status.id);
           assert(
             status.id === member.id,
             () => `${member.name} reports the ID ${status.id}, expected ${member.id}`,

@@ -1,4 +1,4 @@
-/** The parts that the randomized fault tests of the store and of its gRPC client share. */
+/** The checkers, operations and seeds of the gRPC client's randomized fault test. */
 
 import { expect } from 'vitest';
 

@@ -130,6 +130,60 @@ describe('checkers for real runs', () => {
     expect(skippedCheckers).toEqual(['log-matching', 'monotonic']);
   });
 
+  describe('linearizable with a history that no client has read', () => {
+    const lease = 7n as LeaseId;
+    const write = (key: string, value: string) => ({ type: 'put', key, value });
+    const both = { type: 'txn', compare: [], success: [write('a', '1'), write('b', '2')], failure: [] };
+    const erase = { type: 'delete', key: 'a' };
+    const [a, b] = [put('a', '1', 2), put('b', '2', 2)];
+    const leased = [put('a', '1', 2, lease), put('b', '2', 2, lease)];
+    const overwritten = (value: string, version: number, createRevision: number) => ({
+      type: 'put',
+      kv: { ...put('a', value, 3).kv, version, createRevision },
+    });
+
+    function check(operations, revisions, outcome = 'unknown'): string | undefined {
+      const facts = operations.flatMap((operation, i) => [
+        { type: 'client-call', client: `c${i}`, operation },
+        { type: 'client-return', client: `c${i}`, outcome: { type: outcome } },
+      ]);
+      const history = new Map(revisions.map((events, i) => [i + 2, events]));
+      return recorded(...facts).check(checkersForRealRun(['linearizable']).checkers, history)[0]?.message;
+    }
+
+    it.each([
+      ['a call that has no effect', [both], []],
+      ['a whole transaction and a deletion', [both, erase], [[a, b], [remove('a', 3)]]],
+      ['the end of a lease', [both], [leased, [remove('a', 3), remove('b', 3)]]],
+      ['the next version', [both, write('a', '3')], [[a, b], [overwritten('3', 2, 2)]]],
+      ['a key that no client writes', [both], [[put('other', '1', 2)]]],
+    ])('accepts %s', (_, operations, revisions) => {
+      expect(check(operations, revisions)).toBeUndefined();
+    });
+
+    it.each([
+      ['half a transaction', [both], [[a]], 'explains the put of a at 2'],
+      ['a write that is applied twice', [write('a', '1')], [[a], [overwritten('1', 2, 2)]], 'put of a at 3'],
+      ['an invented value', [write('a', '0')], [[a]], 'explains the put of a at 2'],
+      ['an unrequested deletion', [both], [[a, b], [remove('a', 3)]], 'explains the delete of a at 3'],
+      [
+        'a deletion that is applied twice',
+        [write('a', '1'), write('a', '3'), erase],
+        [[a], [remove('a', 3)], [put('a', '3', 4)], [remove('a', 5)]],
+        'explains the delete of a at 5',
+      ],
+      ['a lease that ends in part', [both], [leased, [remove('a', 3)]], 'explains the delete of a at 3'],
+      ['a wrong version', [both, write('a', '3')], [[a, b], [overwritten('3', 1, 2)]], 'instead of 2 and 2'],
+      ['a wrong creation', [both, write('a', '3')], [[a, b], [overwritten('3', 2, 3)]], 'instead of 2 and 2'],
+    ])('detects %s', (_, operations, revisions, message) => {
+      expect(check(operations, revisions)).toContain(message);
+    });
+
+    it('detects a write that was rejected but applied', () => {
+      expect(check([write('a', '1')], [[a]], 'refused')).toContain('explains the put of a at 2');
+    });
+  });
+
   describe('lease-rules without observed expiry', () => {
     const id = 7n as LeaseId;
     const call = (what: 'grant' | 'keep-alive' | 'revoke'): Fact => ({
@@ -166,6 +220,12 @@ describe('checkers for real runs', () => {
       expect(check(...granted, call('revoke'), returns({ type: 'revoked' }), ...gone)).toBeUndefined();
       const dies = [applied(2, put('k', 'v', 2, id)), 7000, ...gone, applied(3, remove('k', 3))];
       expect(check(...granted, ...dies)).toBeUndefined();
+    });
+
+    it('detects a lease or a key that outlives an acknowledged revocation', () => {
+      const revoked = [call('revoke'), returns({ type: 'revoked' })];
+      expect(check(...granted, ...revoked, 10, ...renewed)).toContain('but it had already ended');
+      expect(check(...granted, applied(2, put('k', 'v', 2, id)), ...revoked)).toContain('k still exists');
     });
 
     it('detects an early expiry', () => {

@@ -34,7 +34,7 @@ interface Call {
  * - Renewals succeed until it ends and fail afterwards.
  *
  * Where expiry cannot be observed directly (`ends: 'reported'`), a lease has ended once a client is told that
- * it is gone, and leftover keys are checked at the end of the run.
+ * it is gone or revoked, and leftover keys are checked at the end of the run.
  */
 export class LeaseRules implements Checker {
   readonly name = 'lease-rules';
@@ -126,6 +126,8 @@ export class LeaseRules implements Checker {
       );
       return undefined;
     }
+    if (outcome.type === 'revoked' && this.#ends === 'reported')
+      this.#lease(called.lease).endedAt ??= atMillis;
     if (outcome.type !== 'renewed') return undefined;
     const lease = this.#lease(called.lease);
     if (outcome.ttlSeconds === 0) {

@@ -143,7 +143,7 @@ function wrote(call: KvCall): boolean {
  * Compares two lists of writes in order, because a revision's changes follow the order of the transaction's
  * steps.
  */
-function differenceOfWrites(
+export function differenceOfWrites(
   expected: readonly KvWrite[],
   actual: readonly KvWrite[] | undefined,
 ): string | undefined {

@@ -1,15 +1,19 @@
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 
-import { SingleBar } from 'cli-progress';
 import { Option, type Command } from 'commander';
 
-import { Violation } from './history.ts';
+import { usageError } from '../../../src/host/options.ts';
+import { scriptPath } from '../../../src/host/program.ts';
+import { RandomStreams } from '../../engine/core/random-streams.ts';
+import { readScenario } from '../../runner/source.ts';
+import { scenarioText } from '../../search/swarm/generate-scenario.ts';
+import type { RealReport } from '../real-report.ts';
+import { renderReal } from '../report-text.ts';
+import { runLive } from '../run-live.ts';
+import { generateKills } from './generate-kills.ts';
 import { positive } from './options.ts';
-import { soak, type SoakFigures } from './soak.ts';
-
-/** The options of `npm run soak`. This file parses them and reports progress, and soak.ts does the work. */
 
 interface Options {
   readonly cycles: number;
@@ -17,13 +21,15 @@ interface Options {
   readonly seed?: string;
   readonly workers: number;
   readonly drydock: string;
-  readonly basePort: number;
+  readonly basePort?: string;
   readonly dataDir?: string;
   readonly json?: boolean;
 }
 
-const plainLineCycles = 10;
+/** A run keeps its whole history in memory until it is checked, so longer soaks are split into rounds. */
+const roundCyclesMax = 50;
 
+/** `npm run soak`: runs generated scenarios that kill real store members. */
 export function addMembersCommand(program: Command): void {
   program
     .command('members', { isDefault: true })
@@ -33,28 +39,25 @@ export function addMembersCommand(program: Command): void {
     .option('--cycles <n>', 'number of kill and restart cycles', positive, 200)
     .addOption(new Option('--members <n>', 'size of the cluster').choices(['1', '3']).default('1'))
     .option('--seed <text>', 'seed for the requests and the kill times (default: a new one for each run)')
-    .option('--workers <n>', 'number of concurrent clients', positive, 12)
+    .option('--workers <n>', 'number of concurrent clients, at most 100', positive, 12)
     .option(
       '--drydock <path>',
       'the drydock.js to test, or any program that accepts the flags of etcd',
-      join(import.meta.dirname, '../../../program/cli/drydock.js'),
+      scriptPath('drydock'),
     )
-    .option('--base-port <n>', 'first of two ports per member', positive, 27_100)
+    .addOption(new Option('--base-port <n>').hideHelp())
     .option(
       '--data-dir <path>',
       'directory in which to keep data and logs (default: a temporary one that is kept only on failure)',
     )
-    .option('--json', 'print the figures as JSON')
+    .option('--json', 'print the reports as JSON')
     .addHelpText(
       'after',
       `
-After every cycle it checks that no acknowledged write is lost or applied twice, that a write with an unknown
-outcome is applied at most once, that every read and comparison was correct at its revision, that revisions never
-decrease, that watches deliver each event once and in order, that leases last for their TTL, and that all members
-have the same HashKV.
+Each round of ${roundCyclesMax} cycles starts a new store, and ends with the checkers of \`drydock sim --real\`.
 The same seed gives the same requests and kill times, but what a kill interrupts depends on the machine.
 
-Exit codes: 0 all checks passed; 1 a check failed, and the data, the members' logs and soak.log are kept; 2 usage error.
+Exit codes: 0 all checks passed; 1 a check failed, and the scenario, the data and the members' logs are kept; 2 usage error.
 
 Examples:
   npm run soak                                     200 cycles of one member
@@ -65,107 +68,46 @@ Examples:
 }
 
 async function soakMembers(options: Options): Promise<number> {
-  const seed = options.seed ?? String(Date.now() % 1_000_000);
-  const members = options.members === '3' ? 3 : 1;
-  const directory = emptyDirectory(options.dataDir);
+  const { seed = String(Date.now() % 1_000_000), workers, drydock, json } = options;
+  if (workers > 100) throw usageError(`invalid --workers "${workers}": expected at most 100`);
+  const members = Number(options.members);
+  const root = emptyDirectory(options.dataDir);
+  const log = (line: string): void => void process.stderr.write(`soak: ${line}\n`);
+  if (options.basePort !== undefined) log('--base-port is ignored, because members use free ports');
   for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => process.exit(130));
-  const show = progress(options.cycles, `${members} ${members === 1 ? 'member' : 'members'}, seed ${seed}`);
-  let done = 0;
-  try {
-    const figures = await soak({
-      seed,
-      cycles: options.cycles,
-      members,
-      workers: options.workers,
+  const reports: RealReport[] = [];
+  let ok = true;
+  for (let done = 0; ok && done < options.cycles; done += roundCyclesMax) {
+    const cycles = Math.min(roundCyclesMax, options.cycles - done);
+    log(`seed ${seed}, cycles ${done + 1} to ${done + cycles} of ${options.cycles}`);
+    const name = `round-${reports.length + 1}`;
+    const [directory, file] = [join(root, name), join(root, `${name}.yaml`)];
+    const random = new RandomStreams(seed).stream(name);
+    const text = scenarioText(generateKills(random, { cycles, members, workers }));
+    mkdirSync(directory);
+    writeFileSync(file, text);
+    const scenario = readScenario(text, file, root);
+    const report = await runLive(scenario, {
+      seed: /^\d{1,15}$/.test(seed) ? Number(seed) : random.integer(1_000_000),
+      command: drydock.endsWith('.js') ? [process.execPath, drydock, 'etcd'] : [drydock],
       directory,
-      command: options.drydock.endsWith('.js')
-        ? [process.execPath, options.drydock, 'etcd']
-        : [options.drydock],
-      basePort: options.basePort,
-      onCycle: (each) => {
-        done = each.cycles;
-        show.update(each);
-      },
+      isPaced: true,
     });
-    show.stop();
-    process.stdout.write(
-      options.json === true
-        ? `${JSON.stringify({ ok: true, seed, members, ...figures }, null, 2)}\n`
-        : summary(seed, members, figures),
-    );
-    if (options.dataDir === undefined) rmSync(directory, { recursive: true, force: true });
-    return 0;
-  } catch (error) {
-    show.stop();
-    const reason =
-      error instanceof Violation
-        ? error.message
-        : String(error instanceof Error ? (error.stack ?? error.message) : error);
-    if (options.json === true) {
-      const failure = { ok: false, seed, members, cycle: done + 1, directory, reason };
-      process.stdout.write(`${JSON.stringify(failure, null, 2)}\n`);
-    }
-    process.stderr.write(`soak: cycle ${done + 1}, seed ${seed}: ${reason}\ndata and logs: ${directory}\n`);
-    return 1;
+    reports.push(report);
+    ok = report.verdict === 'passed';
+    const effects = (report.effects ?? []).filter(({ kind, tookEffect }) => kind !== 'step' || !tookEffect);
+    if (json !== true) process.stdout.write(`${renderReal(scenario, { ...report, effects })}\n`);
   }
+  if (json === true) process.stdout.write(`${JSON.stringify({ ok, seed, members, reports }, null, 2)}\n`);
+  if (ok && options.dataDir === undefined) rmSync(root, { recursive: true });
+  return ok ? 0 : 1;
 }
 
 function emptyDirectory(named: string | undefined): string {
   if (named === undefined) return mkdtempSync(join(tmpdir(), 'drydock-soak-'));
   const directory = resolve(named);
-  if (existsSync(directory) && readdirSync(directory).length > 0) {
-    process.stderr.write(`soak: --data-dir ${named} is not empty: specify a new directory\n`);
-    process.exit(2);
-  }
+  if (existsSync(directory) && readdirSync(directory).length > 0)
+    throw usageError(`--data-dir ${named} is not empty: specify a new directory`);
   mkdirSync(directory, { recursive: true });
   return directory;
-}
-
-function progress(
-  cycles: number,
-  title: string,
-): { readonly update: (figures: SoakFigures) => void; readonly stop: () => void } {
-  const line = (figures: SoakFigures): string =>
-    `${figures.acknowledged} acknowledged, ${figures.kills} kills, revision ${figures.revision}`;
-  if (!process.stderr.isTTY) {
-    process.stderr.write(`soak: ${title}\n`);
-    return {
-      update: (figures) => {
-        if (figures.cycles % plainLineCycles !== 0) return;
-        process.stderr.write(`soak: ${figures.cycles} of ${cycles} cycles, ${line(figures)}\n`);
-      },
-      stop: () => {},
-    };
-  }
-  const bar = new SingleBar({
-    format: `${title} [{bar}] {value}/{total} {text}`,
-    barsize: 20,
-    stream: process.stderr,
-  });
-  bar.start(cycles, 0, { text: '' });
-  return {
-    update: (figures) => bar.update(figures.cycles, { text: line(figures) }),
-    stop: () => bar.stop(),
-  };
-}
-
-function summary(seed: string, members: number, figures: SoakFigures): string {
-  const rows: readonly (readonly [string, string | number])[] = [
-    ['members', members],
-    ['seed', seed],
-    ['cycles', figures.cycles],
-    ['processes killed', figures.kills],
-    ['calls acknowledged', figures.acknowledged],
-    ['calls with unknown outcome', `${figures.unknown}, of which ${figures.unknownDone} were applied`],
-    ['calls rejected', figures.refused],
-    ['revision', figures.revision],
-    ['events watched', figures.watchEvents],
-    ['leases that ended with keys', figures.leasesEnded],
-    ['compactions', figures.compactions],
-    ['start to ready', `${figures.startMillisMean} ms on average, ${figures.startMillisMax} ms at most`],
-    ['time', `${figures.seconds} s`],
-  ];
-  const width = Math.max(...rows.map(([name]) => name.length));
-  const lines = rows.map(([name, value]) => `${name.padEnd(width)}  ${value}`);
-  return `${lines.join('\n')}\nno acknowledged write was lost, and all other guarantees held\n`;
 }

@@ -1,6 +1,7 @@
 import type { LeaseId } from '../../../src/etcd/client/client.ts';
 import { prefixEnd } from '../../../src/etcd/client/client.ts';
 import type { Platform } from '../../../src/platform/platform.ts';
+import { byteBounds, bytesRangeSchema } from '../../cluster/input/ranges.ts';
 import { durationMillis, durationSchema, objectSchema, type Schema } from '../../cluster/input/schema.ts';
 import type { KvOperation, KvStep } from '../../cluster/kv-history.ts';
 import { deleteSpan, pickSpan, readSpan, writeSpan } from './kv-spans.ts';
@@ -54,6 +55,8 @@ export interface KvWorkload {
   readonly mix?: Partial<Mix>;
   /** Mean time between a return and the next call. Defaults to 20ms. */
   readonly pause?: string;
+  /** The size of one in a hundred values of `put`, so that log segments and backend pages fill up. */
+  readonly 'large-values'?: string;
   readonly client?: ClientKind;
 }
 
@@ -61,6 +64,7 @@ export const kvPrefix = '/kv/';
 const all = { key: kvPrefix, rangeEnd: prefixEnd(kvPrefix) };
 const pauseMillisDefault = 20;
 const leaseSeconds = 2;
+const largeValueChance = 0.01;
 /** Maximum age, in revisions, of a read at a past revision. */
 const pastRevisionsMax = 50;
 
@@ -75,6 +79,7 @@ export const kvWorkload: Workload = {
       watchers: count,
       mix: objectSchema(Object.fromEntries(Object.keys(mixDefault).map((kind) => [kind, count]))),
       pause: durationSchema,
+      'large-values': bytesRangeSchema,
       client: clientSchema,
     },
     ['clients', 'keys'],
@@ -133,13 +138,19 @@ async function runClient(platform: Platform, workload: KvWorkload, context: Work
       if (state.lease === undefined) continue;
     }
     const operation = operationOf(kind, key, workload.keys, platform, state, session);
-    const outcome = await session.perform(operation);
+    const outcome = await session.perform(withLargeValue(operation, workload['large-values'], platform));
     if (outcome === undefined) continue;
     if ('revision' in outcome) state.newestRevision = Math.max(state.newestRevision, outcome.revision);
     if (outcome.type === 'got' && kind === 'get') state.values.set(key, outcome.value);
     // The lease has expired, so grant a new one next time.
     if (kind === 'lease' && outcome.type === 'refused') state.lease = undefined;
   }
+}
+
+function withLargeValue(operation: KvOperation, size: string | undefined, { random }: Platform): KvOperation {
+  if (size === undefined || operation.type !== 'put' || random.float() >= largeValueChance) return operation;
+  const [min, max] = byteBounds(size);
+  return { ...operation, value: operation.value.padEnd(min + random.float() * (max - min), '.') };
 }
 
 function pickWeighted(kinds: readonly (readonly [Kind, share: number])[], { random }: Platform): Kind {

@@ -2,13 +2,13 @@ import type { CheckerName } from '../registry.ts';
 import { checkers } from '../registry.ts';
 import { LeaseRules } from '../lease-rules.ts';
 import type { Checker } from '../../../cluster/observations.ts';
+import { AuditedHistory } from './audited-history.ts';
 
 /** The checkers that need only client-visible behaviour. */
 const clientVisible: ReadonlySet<CheckerName> = new Set<CheckerName>([
   'election-safety',
   'hash-kv-equal',
   'no-lost-ack',
-  'linearizable',
   'no-time-travel',
   'watch-guarantees',
   'watch-gap-free',
@@ -25,6 +25,7 @@ const clientVisible: ReadonlySet<CheckerName> = new Set<CheckerName>([
 
 function createChecker(name: CheckerName): Checker | undefined {
   if (name === 'lease-rules') return new LeaseRules({ ends: 'reported' });
+  if (name === 'linearizable') return new AuditedHistory();
   return clientVisible.has(name) ? checkers[name]() : undefined;
 }
 

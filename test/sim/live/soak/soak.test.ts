@@ -1,68 +1,61 @@
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { resolve } from 'node:path';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
-import { soak, type SoakOptions } from '../../../../sim/live/soak/soak.ts';
-
-const command = [
-  process.execPath,
-  resolve(import.meta.dirname, '../../../../dist/program/cli/drydock.js'),
-  'etcd',
-];
+import { RandomStreams } from '../../../../sim/engine/core/random-streams.ts';
+import { runLive } from '../../../../sim/live/run-live.ts';
+import { generateKills } from '../../../../sim/live/soak/generate-kills.ts';
+import { readScenario } from '../../../../sim/runner/source.ts';
+import { bundleWithBugs } from './planted-bugs.ts';
 
 /** A short version of `npm run soak`. Finding rare bugs takes hundreds of cycles. */
-describe('members that are killed while clients write', () => {
+describe('members that are killed while clients write', { timeout: 240_000 }, () => {
   let directory: string;
+  let memberWith: (bug: string) => string[];
 
-  beforeEach(() => {
-    directory = mkdtempSync(join(tmpdir(), 'drydock-soak-test-'));
+  beforeAll(async () => {
+    directory = mkdtempSync(resolve('dist/planted-'));
+    memberWith = await bundleWithBugs(directory);
+  }, 240_000);
+
+  afterAll(() => rmSync(directory, { recursive: true }));
+
+  function soak(bug: string, members: number, settings = {}) {
+    const raw = generateKills(new RandomStreams(1).stream('kills'), { cycles: 3, members, workers: 4 });
+    const scenario = readScenario({ ...raw, cluster: { ...raw.cluster, ...settings } }, 'soak.yaml', '.');
+    return runLive(scenario, {
+      seed: 1,
+      command: memberWith(bug),
+      directory: mkdtempSync(`${directory}/run-`),
+      isPaced: true,
+    });
+  }
+
+  it.each([1, 3])('keep all guarantees in a store of %i', async (members) => {
+    const report = await soak('none', members);
+    expect(report).toMatchObject({ violations: [], skippedCheckers: [] });
+    expect(report.untested).toBeUndefined();
+    expect(report.faults['kill']).toBeGreaterThanOrEqual(3);
+    expect(report.events).toBeGreaterThan(200);
   });
 
-  afterEach(() => rmSync(directory, { recursive: true, force: true }));
+  // With rare backend commits, the log has the only copy of the latest writes.
+  it.each(['ack-before-write', 'recovery-drops-unapplied-entries'])(
+    'are caught losing acknowledged writes with the bug %s',
+    async (bug) => {
+      const { violations } = await soak(bug, 1, { 'backend-commit': '60s' });
+      expect(violations.map(({ checker }) => checker)).toEqual(
+        expect.arrayContaining(['no-lost-ack', 'linearizable']),
+      );
+      if (bug === 'recovery-drops-unapplied-entries')
+        expect(violations.map(({ message }) => message).join('\n')).toMatch(/revision of server-1 fell from/);
+    },
+  );
 
-  const options = (more: Partial<SoakOptions>): SoakOptions => ({
-    seed: 1,
-    cycles: 3,
-    members: 1,
-    workers: 8,
-    directory,
-    command,
-    basePort: 27_300,
-    ...more,
-  });
-
-  it('keep all guarantees with one member', async () => {
-    const figures = await soak(options({}));
-    expect(figures.kills).toBeGreaterThanOrEqual(3);
-    expect(figures.acknowledged).toBeGreaterThan(50);
-    expect(figures.watchEvents).toBeGreaterThan(50);
-  }, 120_000);
-
-  it('keep all guarantees with three members', async () => {
-    const figures = await soak(options({ cycles: 2, members: 3, basePort: 27_310 }));
-    expect(figures.kills).toBeGreaterThanOrEqual(2);
-    expect(figures.acknowledged).toBeGreaterThan(50);
-  }, 120_000);
-
-  // Either the member refuses to start because its backend is ahead of its log, or the checker finds the lost
-  // writes.
-  it('are caught violating a guarantee if the end of their log is lost', async () => {
-    const loseTail = (data: string): void => {
-      const walDirectory = join(data, 'wal');
-      const newest = readdirSync(walDirectory)
-        .filter((name) => name.endsWith('.wal'))
-        .toSorted()
-        .at(-1);
-      const file = join(walDirectory, newest!);
-      const bytes = readFileSync(file);
-      // Find the end of the written data, before the preallocated zeros.
-      let end = bytes.length;
-      while (end > 0 && bytes[end - 1] === 0) end--;
-      writeFileSync(file, bytes.fill(0, Math.max(Math.floor(end * 0.6), 500)));
-    };
-    await expect(soak(options({ cycles: 5, basePort: 27_320, whileDown: loseTail }))).rejects.toThrow(
-      /exited unexpectedly|went back from|acknowledged at revision|is lost|reports revision/,
+  it('are caught resetting the versions of keys at recovery', async () => {
+    const { violations } = await soak('recovery-resets-versions', 1);
+    expect(violations).toContainEqual(
+      expect.objectContaining({ checker: 'linearizable', message: expect.stringContaining('has version 2') }),
     );
-  }, 120_000);
+  });
 });
