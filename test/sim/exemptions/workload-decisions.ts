@@ -35,7 +35,7 @@ function pruneInheritedJob(successorName: string, isSuccessorDeleted: boolean): 
   return listed(fed.delete('cronjob-controller', job, guest));
 }
 
-/** A guest releases a pod that succeeds after 2 s. The Job needs only one of its pods, and `unready` is surplus. */
+/** A guest releases a pod that succeeds after 2 s. The Job needs only its pod `ready`. */
 function releaseJobPod(name: string, sentAtMillis: number): string[] {
   const owner = object('Job', 'work', {
     spec: { parallelism: 1, completions: 3, template: templateOf('app:0') },
@@ -53,7 +53,7 @@ function releaseJobPod(name: string, sentAtMillis: number): string[] {
   return listed(fed.write('job-controller', pod(name, succeeded, []), { ...guest, sentAtMillis }));
 }
 
-/** The set `zero` gets the template of `web` as its second revision. It is deleted, and its revisions are orphaned. */
+/** The deleted set `zero` leaves an orphaned second revision, which has the template of `web`. */
 function adoptEqualRevision(): Promise<string[]> {
   const zero = { resource: 'statefulsets', object: 'default/zero' };
   const orphan = (index: number) => ({

@@ -21,7 +21,7 @@ const revisionOf = (owner) => object('ControllerRevision', 'web-1', { owner, dat
 const podOf = (name: string, owner, fields = {}) =>
   object('Pod', name, { owner, metadata: { labels: selector.matchLabels }, ...fields });
 
-/** Samples a goal until `untilSeconds` while no controller acts, and returns the deadline that is missed first. */
+/** Samples a goal until `untilSeconds` while no controller acts, and returns the first missed deadline. */
 function missedDeadline(name: string, untilSeconds: number, facts: Fact[], laterFacts = {}): string[] {
   const goal = goals.find((one) => one.name === name)!;
   const deadlines = new Deadlines();

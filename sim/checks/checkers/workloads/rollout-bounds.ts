@@ -119,7 +119,7 @@ function checkSurge(deployment: Deployment, total: number): Problem {
   return `then has ${total} replicas, and may have only ${replicas + maxSurge} (replicas ${replicas}, maxSurge ${maxSurge})`;
 }
 
-/** Call it only if a state that the author can have seen respects `maxSurge`, so that any excess is due to its cache. */
+/** The caller has found that the author's view respects `maxSurge`, so any excess is due to its cache. */
 function checkStoredSurge({ state }: Write, deployment: Deployment): Problem {
   const { uid } = deployment.metadata;
   const stored = state.list(replicaSets).filter((one) => controllerUidOf(one) === uid);

@@ -8,9 +8,9 @@ import type { Discrepancy, Snapshot } from './snapshot.ts';
 export const expectationMillis = 300_000;
 
 /**
- * Grants that wait only if the run can have withheld the event from the owner's controller. It misses a creation if
- * one relist skips both that and the pod's deletion or change of owner. It misses a deletion if the pod has lost its
- * owner reference by then.
+ * Grants that wait only if the run can have withheld the event from the owner's controller. It misses a
+ * creation if one relist skips both that and the pod's deletion or change of owner. It misses a deletion if
+ * the pod has lost its owner reference by then.
  */
 export function afterExpectations(
   { metadata: { uid } }: ApiObject,
