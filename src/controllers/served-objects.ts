@@ -13,7 +13,7 @@ import { isRequestError } from './request-error.ts';
 const discoveryMillisDefault = defineLimit('controllers.discovery-millis', 30_000, [3000, 15_000]);
 /** The time from a new CustomResourceDefinition to the discovery of its resource. */
 const definitionsMillis = 500;
-/** Maximum wait for the initial sync, so that one failing resource cannot block the others. */
+/** Maximum wait for the first list of a resource, so that one failing resource cannot block the others. */
 const syncMillisMax = 30_000;
 /** Resources that are not cached. Events are numerous and short-lived, and never own anything. */
 const ignored: ReadonlySet<string> = new Set(['events']);
@@ -26,6 +26,11 @@ export function kindNameOf(
   of: Pick<ApiObject, 'kind' | 'apiVersion'> | Pick<ServedRef, 'kind' | 'group'>,
 ): KindName {
   return `${of.kind}.${'apiVersion' in of ? splitGroupVersion(of.apiVersion).group : of.group}`;
+}
+
+/** Returns the name that the CustomResourceDefinition of a resource has. */
+function resourceNameOf({ resource, group }: ServedRef): string {
+  return `${resource}.${group}`;
 }
 
 export interface ServedObjectHandler {
@@ -60,6 +65,8 @@ export class ServedObjects {
    * NotFound.
    */
   readonly #refs = new Map<KindName, ServedRef>();
+  /** By `resource.group`, until when the first list of a newly defined or discovered resource is awaited. */
+  readonly #awaited = new Map<string, number>();
 
   /** Aborted to run discovery before its time. */
   #pause = new AbortController();
@@ -133,6 +140,24 @@ export class ServedObjects {
     }
   }
 
+  /** Reports whether a new resource has not been listed yet. Each resource counts for at most `syncMillisMax`. */
+  awaitsResource(): boolean {
+    const nowMillis = this.#platform.clock.monotonicMillis();
+    for (const [name, deadline] of this.#awaited) if (deadline <= nowMillis) this.#awaited.delete(name);
+    for (const { ref, informer } of this.#monitors.values())
+      if (informer.synced) this.#awaited.delete(resourceNameOf(ref));
+    return this.#awaited.size > 0;
+  }
+
+  /** Runs discovery before its time. */
+  discoverSoon(): void {
+    this.#pause.abort();
+  }
+
+  #awaitResource(name: string): void {
+    this.#awaited.set(name, this.#platform.clock.monotonicMillis() + syncMillisMax);
+  }
+
   #syncMonitors(served: readonly ServedRef[]): void {
     const requiredVerbs = ['list', 'watch', 'delete'];
     const desired = new Map(
@@ -147,6 +172,7 @@ export class ServedObjects {
       if (desired.get(name)?.version === ref.version) continue;
       stop.abort();
       this.#monitors.delete(name);
+      this.#awaited.delete(resourceNameOf(ref));
       for (const object of informer.lister.list()) this.#notify(object, (handler) => handler.lost?.(object));
     }
     for (const [name, ref] of desired) if (!this.#monitors.has(name)) this.#startMonitor(name, ref);
@@ -161,13 +187,20 @@ export class ServedObjects {
     const stop = new AbortController();
     this.#monitors.set(name, { ref, informer, stop });
     this.#refs.set(name, ref);
+    this.#awaitResource(resourceNameOf(ref));
     informer.addHandler({
       added: (object) => this.#notify(object, (handler) => handler.changed?.(undefined, object)),
       updated: (before, object) => this.#notify(object, (handler) => handler.changed?.(before, object)),
       deleted: (object) => this.#notify(object, (handler) => handler.deleted?.(object)),
     });
     if (ref.resource === 'customresourcedefinitions')
-      informer.addHandler({ added: () => this.#pause.abort() });
+      informer.addHandler({
+        added: ({ metadata }) => {
+          this.#awaitResource(metadata.name);
+          this.discoverSoon();
+        },
+        deleted: ({ metadata }) => void this.#awaited.delete(metadata.name),
+      });
     if (shared === undefined) void informer.run(stop.signal);
   }
 

@@ -66,6 +66,13 @@ export class FakeApiServer {
     this.#api.remove(ref, key);
   }
 
+  /** Serves a resource, which may be a custom one, and adds it to discovery. */
+  addResource(resource): void {
+    const api = this.#api;
+    if (resource.isCustom) api.resources = [...api.resources, resource];
+    api.discovered = [...api.discovered, api.refOf(resource.resource)];
+  }
+
   /** Makes watches from an earlier revision fail with 410. */
   compact(): void {
     this.#compacted = this.revision;

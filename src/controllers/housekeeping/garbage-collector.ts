@@ -1,5 +1,6 @@
 import { defineLimit } from '../../base/limits.ts';
 import { equalJson } from '../../api/formats/json.ts';
+import { parseTime } from '../../api/formats/time.ts';
 import { isApiError } from '../../api/meta/status.ts';
 import type { ApiObject, OwnerReference } from '../../api/types/meta.ts';
 import type { ResourceClient } from '../../client/api-client.ts';
@@ -14,6 +15,10 @@ import { decideDependent, decideOwner, waitsForDependents, type OwnerState } fro
 import { OwnedObjects } from './owned-objects.ts';
 
 const workers = 5;
+/** The interval at which an orphaning deletion checks whether new resources have been listed. */
+const newResourceMillis = 1000;
+/** The longest time for which new resources delay one orphaning deletion. */
+const orphaningMillisMax = 30_000;
 /** Capacity of the cache of absent owners. Entries stay valid because uids are never reused. */
 const absentMax = defineLimit('controllers.absent-owners', 500, [1, 4]);
 
@@ -147,6 +152,10 @@ class GarbageCollector {
       return;
     }
     if (decision.action === 'orphan') {
+      if (this.#mayHaveUnlistedDependents(owner)) {
+        this.#context.served.discoverSoon();
+        return this.#queue.addAfter(queueKeyOf(owner), newResourceMillis);
+      }
       await forEachParallel(decision.dependents, async (dependent) => {
         const { ownerReferences = [] } = dependent.metadata;
         const remaining = ownerReferences.filter((reference) => reference.uid !== uid);
@@ -162,6 +171,13 @@ class GarbageCollector {
       metadata: { uid, resourceVersion, finalizers: finalizers.filter((each) => each !== finalizer) },
     };
     await this.#resourceOf(owner)?.patch(name, patch, { type: 'merge', ...namespaceOption(owner) });
+  }
+
+  /** A dependent that is first listed after its owner has gone would be collected instead of orphaned. */
+  #mayHaveUnlistedDependents({ metadata: { deletionTimestamp = '' } }: ApiObject): boolean {
+    const { platform, served } = this.#context;
+    const waitedMillis = platform.clock.wallMillis() - (parseTime(deletionTimestamp) ?? 0);
+    return waitedMillis < orphaningMillisMax && served.awaitsResource();
   }
 
   async #setOwners(object: ApiObject, owners: readonly OwnerReference[]): Promise<void> {

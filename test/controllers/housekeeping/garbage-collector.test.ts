@@ -1,7 +1,10 @@
-import { afterEach, expect, it } from 'vitest';
+import { afterEach, describe, expect, it } from 'vitest';
 
+import { widgetDefinition, widgets } from '../../../sim/component/stand-ins/widgets.ts';
+import { formatTime } from '../../../src/api/formats/time.ts';
 import type { ApiObject, ObjectMeta, OwnerReference } from '../../../src/api/types/meta.ts';
 import { garbageCollector } from '../../../src/controllers/housekeeping/garbage-collector.ts';
+import { failure } from '../../client/fake-api-server.ts';
 import { meta } from '../builders.ts';
 import { ControllerHarness } from '../controller-harness.ts';
 
@@ -74,6 +77,73 @@ it('orphans the dependents of an owner on request', async () => {
   await lab.advanceSeconds(3);
   expect(remainingNames()).toEqual(['a']);
   expect(lab.pods()[0]?.metadata.ownerReferences).toEqual([]);
+});
+
+describe('an orphaning deletion with a dependent of a custom kind', () => {
+  const widgetOwners = () =>
+    lab.server.objects('/apis/example.com/v1/widgets').map(({ metadata }) => metadata.ownerReferences);
+  const define = () =>
+    lab.server.put('/apis/apiextensions.k8s.io/v1/customresourcedefinitions', widgetDefinition);
+  const serveWidget = (owner: ApiObject) => {
+    lab.server.addResource(widgets);
+    put('example.com/v1', 'Widget', 'a', ownedBy(owner));
+  };
+  const orphan = ({ metadata: { uid } }: ApiObject) => {
+    const deletionTimestamp = formatTime(lab.platform.clock.wallMillis());
+    put('apps/v1', 'ReplicaSet', 'web', { uid, deletionTimestamp, finalizers: ['orphan'] });
+  };
+  const failLists = () => {
+    lab.server.intercept = ({ path }) =>
+      path.includes('/widgets') ? failure(500, 'InternalError', 'conversion failed') : undefined;
+  };
+
+  async function start(): Promise<ApiObject> {
+    lab = new ControllerHarness(garbageCollector);
+    lab.server.addResource({ resource: 'customresourcedefinitions' });
+    const owner = put('apps/v1', 'ReplicaSet', 'web');
+    await lab.advanceSeconds(2);
+    return owner;
+  }
+
+  it.each([
+    ['has been listed', 3],
+    ['has just been defined', 0],
+  ])('keeps the dependent if its resource %s', async (_, seconds) => {
+    const owner = await start();
+    define();
+    await lab.platform.clock.advance(10);
+    serveWidget(owner);
+    await lab.advanceSeconds(seconds);
+    orphan(owner);
+    await lab.advanceSeconds(4);
+    expect(remainingNames()).toEqual([]);
+    expect(widgetOwners()).toEqual([[]]);
+  });
+
+  it('waits for the first list of the resource', async () => {
+    const owner = await start();
+    failLists();
+    define();
+    serveWidget(owner);
+    await lab.advanceSeconds(3);
+    orphan(owner);
+    await lab.advanceSeconds(10);
+    lab.server.intercept = () => undefined;
+    await lab.advanceSeconds(15);
+    expect(remainingNames()).toEqual([]);
+    expect(widgetOwners()).toEqual([[]]);
+  });
+
+  it('waits for at most 30 s for a resource that is never served', async () => {
+    const owner = await start();
+    define();
+    await lab.advanceSeconds(1);
+    orphan(owner);
+    await lab.advanceSeconds(27);
+    expect(remainingNames()).toEqual(['web']);
+    await lab.advanceSeconds(4);
+    expect(remainingNames()).toEqual([]);
+  });
 });
 
 it('does not treat an owner as absent because of a reference from another namespace', async () => {
