@@ -39,10 +39,17 @@ export interface EncryptionSource {
   readonly remedy: string;
 }
 
-/** How often a write is sent again because the keys changed. A write whose guard failed had no effect. */
+/** How often a request is sent again because the keys changed. A write whose guard failed had no effect. */
 const guardAttemptsMax = defineLimit('apiserver.key-guard-attempts', 8, [2, 4]);
 
 class DecryptionError extends EtcdError {}
+
+/** A response may need a key that was added and retired while it was delayed. The stored value then has a newer key. */
+class KeysChangedError extends EtcdError {
+  constructor() {
+    super('unavailable', 'failed to decrypt a response, because the encryption keys have changed: try again');
+  }
+}
 
 /**
  * Returns a client that encrypts the API objects below `prefix` as it writes them, and decrypts them as it
@@ -88,12 +95,18 @@ class EncryptingClient {
   }
 
   async range(request: Parameters<EtcdClient['range']>[0]): ReturnType<EtcdClient['range']> {
-    const { rules } = this.#source;
-    const response = await this.#etcd.range(request);
-    return this.#withKeys(rules, (each) => ({
-      ...response,
-      kvs: response.kvs.map((kv) => this.#decrypt(each, kv)),
-    }));
+    for (let attempt = 1; ; attempt++) {
+      const { rules } = this.#source;
+      const response = await this.#etcd.range(request);
+      try {
+        return await this.#withKeys(rules, (each) => ({
+          ...response,
+          kvs: response.kvs.map((kv) => this.#decrypt(each, kv)),
+        }));
+      } catch (error) {
+        if (!(error instanceof KeysChangedError) || attempt >= guardAttemptsMax.value) throw error;
+      }
+    }
   }
 
   async txn(request: TxnRequest): ReturnType<EtcdClient['txn']> {
@@ -159,8 +172,13 @@ class EncryptingClient {
       return decrypt(before);
     } catch (error) {
       if (!(error instanceof DecryptionError)) throw error;
-      await this.#source.refresh();
-      return decrypt(this.#source.rules);
+    }
+    await this.#source.refresh();
+    const { rules } = this.#source;
+    try {
+      return decrypt(rules);
+    } catch (error) {
+      throw error instanceof DecryptionError && rules !== before ? new KeysChangedError() : error;
     }
   }
 

@@ -157,6 +157,41 @@ describe('encryption at rest', () => {
     },
   );
 
+  describe('with a key that is added and retired while a response is delayed', () => {
+    const value = Uint8Array.of(1);
+
+    /** Returns a client that knows the key `one`, and whose first response has a value with the key `two`. */
+    async function delayedClient(method: 'range' | 'txn') {
+      const writer = await serverWith({ 'secrets.': [key('aesgcm', 'two')] });
+      const { client, configure, etcd } = await serverWith(
+        { 'secrets.': [key('aesgcm', 'one')] },
+        writer.etcd,
+      );
+      await writer.client.put({ key: storeKey, value });
+      const send = etcd[method].bind(etcd);
+      etcd[method] = async (request) => {
+        etcd[method] = send;
+        const response = await send(request);
+        for (const each of [writer.configure, configure]) each({ 'secrets.': [key('aesgcm', 'third', 3)] });
+        await writer.client.put({ key: storeKey, value });
+        return response;
+      };
+      return client;
+    }
+
+    it('repeats a read', async () => {
+      const client = await delayedClient('range');
+      expect((await client.range({ key: storeKey })).kvs[0]?.value).toEqual(value);
+    });
+
+    it('reports an unknown outcome of a write, and no loss of data', async () => {
+      const client = await delayedClient('txn');
+      await expect(client.deleteRange({ key: storeKey, prevKv: true })).rejects.toMatchObject({
+        code: 'unavailable',
+      });
+    });
+  });
+
   it('rejects an AES-GCM value that was copied to another key', async () => {
     const { api, etcd } = await serverWith({ 'secrets.': [key('aesgcm', 'one')] });
     await api.must('POST', secrets, secret('a'));
