@@ -39,6 +39,8 @@ export interface ApiRequest extends RequestTarget {
 export interface SenderKnowledge {
   /** Returns the revisions of its informers at each call of the reconcile. */
   cached(resource: string): readonly number[];
+  /** Reports whether its newest informer had listed before the reconcile. */
+  hasListed(resource: string): boolean;
   respondedAtMillis(resource: string): number;
   /** Returns the results of the reconcile's reads of one key, or of its lists. NotFound is an empty result. */
   reads(resource: string, key?: string): (readonly ApiObject[])[];

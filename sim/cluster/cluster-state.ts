@@ -63,7 +63,7 @@ export class ClusterState {
   readonly exemptions = new Exemptions();
   /** What the scenario asks for that a model could not simulate. Each gap makes the run incomplete. */
   readonly gaps = new Set<string>();
-  /** By `namespace/resource`, when a request last ended with a status that admission can cause. */
+  /** By `namespace/resource`, when a write of an object last ended with a status that admission can cause. */
   readonly rejectedAtMillis = new Map<string, number>();
   /** By attachment name, the last request to create it that failed and may still take effect. */
   readonly unknownAttachments = new Map<string, { readonly node: string; readonly atMillis: number }>();
@@ -153,9 +153,10 @@ export class ClusterState {
     return previous;
   }
 
-  applyResponse(path: string, status: number, atMillis: number): void {
-    if (status < 400 || status === 404 || status === 409) return;
-    const key = /\/namespaces\/([^/]+\/[^/?]+)/.exec(path)?.[1];
+  applyResponse(method: string, path: string, status: number, atMillis: number): void {
+    if (status < 400 || status === 404 || status === 409 || /^(get|list|watch)$/i.test(method)) return;
+    // A subresource, such as an eviction, does not match.
+    const key = /\/namespaces\/([^/]+\/[^/?]+)(\/[^/?]*)?\/?(\?|$)/.exec(path)?.[1];
     if (key !== undefined) this.rejectedAtMillis.set(key, atMillis);
   }
 

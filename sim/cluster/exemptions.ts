@@ -21,18 +21,19 @@ export const exemptionTable = {
     'An old daemon pod may be deleted while its node accepts no surge pod and enough others are available.',
 
   // Other objects
-  'exempt-immutable-info': 'An immutable ConfigMap cluster-info keeps its old signatures.',
+  'exempt-immutable-info': 'The ConfigMap cluster-info keeps its old signatures while it is immutable.',
   'exempt-repeated-port-name':
-    'As in Kubernetes, Endpoints that repeat a port name in a subset are not mirrored, because a slice may not repeat one.',
+    'As in Kubernetes, Endpoints are not mirrored while one of their subsets repeats a port name, which a slice may not.',
   'exempt-several-autoscalers':
-    'Autoscalers that share a namespace are not compared with their metrics, because the requests do not name them.',
-  'exempt-unavailable-api': 'While an aggregated API exists, a namespace may stay terminating.',
+    'An autoscaler is not compared with its metrics for 120 s after another in its namespace was evaluated, because requests name neither.',
+  'exempt-unavailable-api':
+    'A namespace that has been emptied may stay terminating while an aggregated API is not available.',
   'exempt-undiscovered-dependent':
-    'The garbage collector may overlook a dependent of a custom kind, which it can discover 30 s late.',
+    "The garbage collector may overlook a dependent until it has listed that resource, and a guest's a custom one for 60 s more.",
   'exempt-unknown-scale':
     'A budget keeps its old counts while the controller of one of its pods is missing or not built in.',
   'exempt-rejected-write':
-    'After a failed request in a namespace with admission rules, objects of that resource may be missing for 1,000 s.',
+    'For 1,000 s after a failed write in a namespace with admission rules, objects of that resource may be missing there.',
 
   // Scheduling, nodes and volumes
   'exempt-missed-untaint':
@@ -72,14 +73,14 @@ export const exemptionTable = {
     'Pods that a node rejects before it has its pressure taint may be replaced in a loop for 60 s.',
 
   // API servers and credentials
-  'exempt-retired-key': 'A read of a Secret may fail if its key was retired while the response was delayed.',
   'exempt-unconfirmed-credential':
-    'A valid credential may be rejected after a pause, or a failed or outdated response of its issuer or webhook.',
+    "A valid credential may be rejected up to 1 s after a pause, or after a failed or outdated response about it or its issuer's keys.",
   'exempt-unrecorded-removal':
-    'A removed server need not be revoked if the store rejected the record of its removal, or that record expired.',
-  'exempt-concurrent-commands': 'Each command that a server is serving may repeat a call up to the limit.',
+    'A server need not be revoked if it is removed right after a full store rejected the record of that, or 59 s after the last record.',
+  'exempt-concurrent-commands':
+    'In a window of 10 s, a server may repeat a call up to the limit for each command that it serves at the same time.',
   'exempt-mutating-admission':
-    'The labels and data of an object that a mutating webhook or policy selects may differ from the request.',
+    'An object may differ from its request while a mutating webhook or policy selects it, and for 300 s afterwards.',
 } satisfies Record<`exempt-${string}`, `${string}.`>;
 
 export type Exemption = keyof typeof exemptionTable;

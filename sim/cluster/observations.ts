@@ -515,7 +515,8 @@ export class ObservationBus implements FactSink {
       this.state.history.addPosition(fact.cache, fact.resourceVersion, fact.relisted, atMillis);
     else if (fact.type === 'container-changed')
       this.state.applyContainer(fact.process, fact.change === 'ended');
-    else if (fact.type === 'request-ended') this.state.applyResponse(fact.path, fact.status ?? 0, atMillis);
+    else if (fact.type === 'request-ended')
+      this.state.applyResponse(fact.method, fact.path, fact.status ?? 0, atMillis);
     else if (fact.type === 'health-sampled' && fact.contacts)
       this.state.contacts.add(fact.contacts, atMillis);
     this.deliver(observation);

@@ -29,8 +29,8 @@ export class Requests {
   user = 'system:component';
   /** By a controller's own copy of a ResourceRef, the user of that controller. */
   readonly users = new WeakMap<object, string>();
-  /** The number of commands that the instances are serving. */
-  commands = 0;
+  /** The commands that are being served, each with the index of its host. */
+  readonly commands = new Set<{ readonly hostIndex: number }>();
   readonly #run: ObservedRun;
   /** For each call, the calls whose responses led to it, and then the call itself. */
   readonly #chains = new Map<Call, readonly Sent[]>();
@@ -79,7 +79,8 @@ export class Requests {
     const request = this.#requests.get(call);
     if (request !== undefined) request.outcome = { atMillis, status };
     const user = (ref && this.users.get(ref)) ?? this.user;
-    const sender = { user, host: instance.host.name, commands: this.commands };
+    const commands = [...this.commands].filter(({ hostIndex }) => hostIndex === instance.host.index).length;
+    const sender = { user, host: instance.host.name, commands };
     // Calls to a dependency differ in their options too, such as a count and a list of the same range.
     const options = Object.keys(mapOf(listOf(call.body)[0]));
     const path =
@@ -141,6 +142,11 @@ function knowledgeOf(
         if (ref.resource === resource && chain.at(-1)!.revisions[i])
           indexes.set(JSON.stringify(selection), i);
       return chain.flatMap(({ revisions }) => [...indexes.values()].flatMap((i) => revisions[i] || []));
+    },
+    hasListed(resource) {
+      const started = seen.informers.slice(0, chain.at(-1)!.revisions.length);
+      const newest = started.findLastIndex(({ ref }) => ref.resource === resource);
+      return chain.every(({ revisions }) => (revisions[newest] ?? 0) > 0);
     },
     respondedAtMillis: (resource) =>
       calls.reduce((last, { target, verb, outcome }) => {

@@ -133,7 +133,9 @@ describe('the checkers of the API server', () => {
   });
 
   it('field-ownership exempts only the objects that a mutating webhook selects', () => {
-    const webhooks = [{ objectSelector: { matchLabels: { app: 'web' } } }];
+    const webhooks = [
+      { rules: [{ resources: ['configmaps'] }], objectSelector: { matchLabels: { app: 'web' } } },
+    ];
     const changed = (app) =>
       checking('field-ownership')(
         stored(

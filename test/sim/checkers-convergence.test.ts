@@ -211,11 +211,14 @@ describe('exemptions from convergence', () => {
 
   it('blames admission only after a recent rejection in that namespace', () => {
     const objects = [workload('ReplicaSet', {}), objectOf('v1', 'LimitRange', 'range')];
-    const rejected = (namespace) => ({
+    const rejected = (namespace, method = 'POST', path = 'pods?a=b') => ({
       type: 'request-ended',
-      path: `/api/v1/namespaces/${namespace}/pods?a=b`,
+      method,
+      path: `/api/v1/namespaces/${namespace}/${path}`,
       status: 403,
     });
+    expect(problemsAt(0, objects, rejected('default', 'GET'))).toContain('0 active pods');
+    expect(problemsAt(0, objects, rejected('default', 'POST', 'pods/a/eviction'))).toContain('0 active pods');
     expect(problemsAt(0, objects, rejected('default'))).not.toContain('0 active pods');
     expect(problemsAt(0, objects, rejected('other'))).toContain('0 active pods');
     expect(problemsAt(2_000_000, objects, rejected('default'))).toContain('0 active pods');

@@ -135,7 +135,7 @@ describe('shared rules', () => {
         run.api.put(configMaps, { metadata: { namespace: 'default', name: 'b' }, data: { v } });
       run.rules.onWrite(expires, configMaps, ({ view, state }) => {
         seen = [view.named(configMaps, 'default', 'b').map(({ data }) => data.v), view.listed(configMaps)];
-        state.exemptions.grant('exempt-retired-key', 'b', true);
+        state.exemptions.grant('exempt-immutable-info', 'b', true);
       });
       void createInformer(one.client, one.platform, configMaps).run(new AbortController().signal);
       for (const v of ['old', 'cached', 'withheld']) {
@@ -145,7 +145,7 @@ describe('shared rules', () => {
       await create(one);
     };
     const timeline = [{ at: '1500ms', stale: { resource: 'configmaps', for: '5s' } }];
-    expect((await runToy(work, { ...base, timeline })).probes).toEqual({ 'exempt-retired-key': 1 });
+    expect((await runToy(work, { ...base, timeline })).probes).toEqual({ 'exempt-immutable-info': 1 });
     expect(seen).toEqual([['cached'], []]);
   });
 });

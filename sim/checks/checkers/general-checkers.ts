@@ -26,9 +26,9 @@ const windowMillis = 10_000;
 export class NoRepeatedCalls extends FactChecker {
   readonly name = 'no-repeated-calls';
   readonly factTypes: readonly FactType[] = ['request-ended'];
-  readonly #counts = new Map<string, number>();
+  /** By call, its count in this window, and the most commands that its sender was serving at one of them. */
+  readonly #counts = new Map<string, { readonly count: number; readonly commands: number }>();
   #windowEndMillis = 0;
-  #commandsMax = 0;
 
   protected check(
     fact: Observation & { type: 'request-ended' },
@@ -38,19 +38,14 @@ export class NoRepeatedCalls extends FactChecker {
     this.exercised = true;
     if (fact.atMillis >= this.#windowEndMillis) {
       this.#counts.clear();
-      this.#commandsMax = 0;
       this.#windowEndMillis = fact.atMillis + windowMillis;
     }
     const call = `${fact.method} ${fact.path} by ${fact.user} on ${fact.host}`;
-    const count = (this.#counts.get(call) ?? 0) + 1;
-    this.#counts.set(call, count);
-    this.#commandsMax = Math.max(this.#commandsMax, fact.commands ?? 0);
+    const before = this.#counts.get(call) ?? { count: 0, commands: 0 };
+    const [count, commands] = [before.count + 1, Math.max(before.commands, fact.commands ?? 0)];
+    this.#counts.set(call, { count, commands });
     if (count <= callsMax) return undefined;
-    const isExempt = exemptions.grant(
-      'exempt-concurrent-commands',
-      call,
-      count <= callsMax * this.#commandsMax,
-    );
+    const isExempt = exemptions.grant('exempt-concurrent-commands', call, count <= callsMax * commands);
     return isExempt ? undefined : `${count} calls within ${windowMillis} ms: ${call}`;
   }
 }

@@ -45,7 +45,8 @@ export const expiryRules = [
       const { kubeconfig, ...data } = info?.data ?? {};
       // Clusters do not record encrypted Secrets.
       if (kubeconfig === undefined || !state.history.isComplete) return;
-      if (state.exemptions.grant('exempt-immutable-info', '', mapOf(info)['immutable'] === true)) return;
+      const isImmutable = mapOf(info)['immutable'] === true;
+      if (state.exemptions.grant('exempt-immutable-info', info!.metadata.uid, isImmutable)) return;
       const tokens = state.list(secrets).flatMap((one) => (!hasExpired(one, snapshot) && tokenOf(one)) || []);
       const expected = tokens.filter(({ signs }) => signs).map((token) => signatureOf(kubeconfig, token));
       const actual = Object.keys(data).flatMap((key) => (key.startsWith('jws-kubeconfig-') ? data[key] : []));

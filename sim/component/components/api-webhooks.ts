@@ -27,6 +27,8 @@ const rules = defineRules('api-webhooks', {
 });
 
 const ttlMillis = 10_000;
+/** The issuer's keys are fetched at most once in this time. */
+const keysMillis = 1001;
 const issuer = 'https://issuer';
 const claimMappings = { username: { claim: 'sub', prefix: '' }, groups: { claim: 'groups', prefix: '' } };
 const jwt = [{ issuer: { url: issuer, audiences: ['api'] }, claimMappings }];
@@ -41,6 +43,13 @@ const webhookOf = (host: string) =>
     version: 'v1',
     connection: async () => ({ tls: 'none', headers: {} }) as const,
   }) as const;
+
+/** Returns the credential that a call concerns, if it concerns only one. */
+function credentialOf({ target, key, body }: Call): unknown {
+  if (target === 'issuer') return /^\/groups\/(.*)/.exec(key)?.[1];
+  const { token, user } = mapOf(parseObject(body as Uint8Array)['spec']);
+  return token ?? user;
+}
 
 /** For each target, returns a function that reports whether the API server accepts a credential. */
 function openClients(platform: Platform) {
@@ -128,7 +137,7 @@ export const apiWebhooks: Component<{ readonly mode: AuditMode; readonly batchMa
           );
         const generationOf = ({ outcome }: Call) => mapOf(outcome?.result)['generation'];
         const what = () => `${target}: credential ${used} was ${isAccepted ? 'accepted' : 'rejected'}`;
-        // Keys stay valid until newer ones arrive, and are fetched at most once a second.
+        // Keys stay valid until newer ones arrive.
         const fetched = callsWithin(Infinity).findLast(
           (call) =>
             call.key === '/keys' &&
@@ -139,11 +148,12 @@ export const apiWebhooks: Component<{ readonly mode: AuditMode; readonly batchMa
         const isVouched = callsWithin(target === 'issuer' ? Infinity : ttlMillis + 1).some(
           (call) => generationOf(call) === used,
         );
+        // The issuer's keys concern every credential.
         const isExcused =
-          instance.host.pausedUntilMillis > startMillis - 1001 ||
-          callsWithin(target === 'issuer' ? 1001 : 0).some(
-            (call) => call.fault || (generationOf(call) ?? used) !== used,
-          );
+          instance.host.pausedUntilMillis > startMillis - keysMillis ||
+          callsWithin(target === 'issuer' ? keysMillis : 0)
+            .filter((call) => (credentialOf(call) ?? `${used}`) === `${used}`)
+            .some((call) => call.fault || (generationOf(call) ?? used) !== used);
         if (isAccepted)
           run.check(
             apiServerRules['rejects-invalid'],
@@ -153,7 +163,8 @@ export const apiWebhooks: Component<{ readonly mode: AuditMode; readonly batchMa
         else
           run.check(
             rules['accepts-valid'],
-            used !== generation || run.exemptions.grant('exempt-unconfirmed-credential', what(), isExcused),
+            used !== generation ||
+              run.exemptions.grant('exempt-unconfirmed-credential', `${target} ${used}`, isExcused),
             what,
           );
       });

@@ -115,7 +115,7 @@ class Rotations implements Contract {
   readonly #hosts;
   #rotation: Rotation | undefined;
   #stageStartMillis = 0;
-  readonly #keyrings: (Keyring & { readonly revision: number })[] = [];
+  #keyring: (Keyring & { readonly revision: number }) | undefined;
   /** The last revision that replaced a Secret with another key than the active one. */
   #rewrittenRevision = 0;
 
@@ -128,7 +128,7 @@ class Rotations implements Contract {
       }),
     secret: ([index, name, deletes]: [number, number, boolean]) =>
       this.#serving.call(index, async ({ encryption: { client } }, { platform }) => {
-        const [key, known] = [secretsPrefix + name, this.#keyrings.length];
+        const key = secretsPrefix + name;
         const value = encodeUtf8(JSON.stringify({ data: platform.random.float() }));
         try {
           await client.range({ key });
@@ -137,10 +137,7 @@ class Rotations implements Contract {
             : client.txn({ compare: [], success: [{ type: 'put', request: { key, value } }], failure: [] }));
         } catch (error) {
           if (!(error instanceof EtcdError)) throw error;
-          if (error.code !== 'data-loss') return;
-          const isRetired = this.#keyrings.slice(known).some(({ phase }) => phase === 'rewritten');
-          const isExempt = this.#run.exemptions.grant('exempt-retired-key', key, isRetired);
-          this.#run.check(rules['secrets-readable'], isExempt, () => error.message);
+          this.#run.check(rules['secrets-readable'], error.code !== 'data-loss', () => error.message);
         }
       }),
   };
@@ -172,7 +169,7 @@ class Rotations implements Contract {
           this.#rewrittenRevision = revision;
         if (kv.key !== keyringKey) continue;
         const keyring = decodeKeyring(kv.value);
-        this.#keyrings.push({ ...keyring, revision });
+        this.#keyring = { ...keyring, revision };
         const isCompacted = this.#rewrittenRevision <= Math.max(0, this.store.member.store.compactRevision);
         run.check(
           rules['secrets-readable'],
@@ -217,7 +214,7 @@ class Rotations implements Contract {
   }
 
   *unsettled(): Iterable<string> {
-    const [rotation, keyring] = [this.#rotation, this.#keyrings.at(-1)];
+    const [rotation, keyring] = [this.#rotation, this.#keyring];
     if (rotation?.isComplete === false && !rotation.isPaused)
       yield `the CA rotation is in the stage ${rotation.stage}`;
     if (keyring?.phase === 'rewriting') yield 'the Secrets are not rewritten';

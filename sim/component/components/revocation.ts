@@ -13,6 +13,7 @@ import {
   parseObject,
 } from '../../../src/cluster/revocation/revocation-list.ts';
 import { ServerRevocations } from '../../../src/cluster/revocation/server-revocations.ts';
+import type { Removal } from '../../../src/cluster/revocation/stored-revocations.ts';
 import { adminUser } from '../../../src/cluster/settings.ts';
 import { isRequestError } from '../../../src/controllers/request-error.ts';
 import { EtcdError } from '../../../src/etcd/errors.ts';
@@ -36,6 +37,8 @@ const rules = defineRules('revocation', {
 });
 
 const storeKey = '/drydock/revocations';
+/** How long the record of a removal lasts, less the error of the hosts' clocks. */
+const recordMillis = 59_000;
 /** For each target, a credential that is older than the run. Not even a reinstatement makes it valid again. */
 const credentials: Readonly<Record<string, Credential>> = {
   'user kim': { user: 'kim' },
@@ -117,7 +120,7 @@ class Revocations implements Contract {
   readonly settlesThroughout = true;
   readonly settlesEarly = true;
   /** The record of a failed removal expires after a minute. */
-  readonly settleMillis = () => (this.#removalMillis === undefined ? 20_000 : 80_000);
+  readonly settleMillis = () => (this.#hasChangedMembers ? 80_000 : 20_000);
   readonly #run: Run;
   readonly #store: StoreModel;
   readonly #serving: Serving<{ server: ServerRevocations; agent: AgentRevocations; own: { serial: string } }>;
@@ -125,10 +128,11 @@ class Revocations implements Contract {
   /** The targets that every host must come to revoke, and those that a host has confirmed. */
   readonly #due = new Set<string>();
   #confirmed: (readonly [host: string, target: string])[] = [];
-  #stored = { list: emptyList, removals: [] };
+  #stored = { list: emptyList, removals: [] as readonly Removal[] };
   #serverDirectory = '/server';
-  /** When the first removal of the server `lost` began. */
-  #removalMillis: number | undefined;
+  #hasChangedMembers = false;
+  /** By member ID, the last record of a removal that the store has had. */
+  readonly #records = new Map<string, Removal>();
 
   readonly actions = {
     disk: ([index, fault]: [number, 'failWrites' | 'failSyncs']) =>
@@ -153,7 +157,7 @@ class Revocations implements Contract {
         const member = store.members.find(({ name }) => name === 'lost');
         if (member === undefined)
           store.members = [...store.members, memberOf('lost', `${this.#run.world.now}`)];
-        this.#removalMillis ??= this.#run.world.now;
+        this.#hasChangedMembers = true;
         await (member ? server.removeServer(member, undefined) : server.admitServer('lost')).catch(
           (error: unknown) => isStepFailure(error) || Promise.reject(error),
         );
@@ -183,6 +187,7 @@ class Revocations implements Contract {
     store.onRevision.add(([event]) => {
       const { entries } = this.#stored.list;
       this.#stored = { list: emptyList, removals: [], ...parseObject(event!.kv.value) };
+      for (const removal of this.#stored.removals) this.#records.set(removal.id, removal);
       for (const entry of event!.type === 'put' ? entries : []) {
         const isKept = (findRevocation(this.#stored.list, entry)?.changedMillis ?? 0) >= entry.changedMillis;
         run.check(
@@ -193,13 +198,7 @@ class Revocations implements Contract {
       }
     });
     store.onRemoval = (id) => {
-      // A removal proceeds without its record if the store is full, and the record lasts for a minute.
-      const wasFull = run.instances.some(({ calls }) =>
-        calls.some(({ outcome }) => outcome?.error instanceof EtcdError && !outcome.error.outcomeUnknown),
-      );
-      const isUnrecorded =
-        run.world.now - this.#removalMillis! >= 59_000 || (wasFull && this.#stored.removals.length === 0);
-      if (id === 'lost' && !run.exemptions.grant('exempt-unrecorded-removal', id, isUnrecorded))
+      if (id === 'lost' && !run.exemptions.grant('exempt-unrecorded-removal', id, this.#isUnrecorded(id)))
         this.#due.add('server lost');
     };
   }
@@ -258,6 +257,21 @@ class Revocations implements Contract {
       if (host.digest !== digestOf(list)) yield `${name} has another list than the store`;
       for (const target of this.#due) if (!revokes(host, target)) yield `${name} accepts the ${target}`;
     }
+  }
+
+  /** Reports whether the removal that is taking effect may lack a record. */
+  #isUnrecorded(id: string): boolean {
+    const { api, calls } = this.#run;
+    const record = this.#records.get(id);
+    if (record !== undefined) return api.wallMillis() - record.atMillis >= recordMillis;
+    // If the store is full, the removal follows the rejected write at once.
+    const { instance, sentAtMillis } = calls.current!;
+    return instance.calls.some(
+      ({ outcome }) =>
+        outcome?.atMillis === sentAtMillis &&
+        outcome.error instanceof EtcdError &&
+        outcome.error.code === 'resource-exhausted',
+    );
   }
 
   #checkConfirmed(): void {

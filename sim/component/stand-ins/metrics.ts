@@ -33,6 +33,8 @@ export interface Evaluation {
 
 /** The second pod uses half as much as the first, and other pods have no metrics. */
 const measured = ['p', 'q'];
+/** How long the requests of an evaluation can overlap with those of another autoscaler. It covers two timeouts. */
+const evaluationMillisMax = 120_000;
 const milli = (text: string) => quantityMilliValue(mustParseQuantity(text));
 
 /** Serves the metrics APIs, and computes what each evaluation must recommend. */
@@ -55,7 +57,8 @@ export function serveMetrics(run: Run) {
   const isIn = (key: string) => (one: ApiObject) => one.metadata.namespace === namespaceOf(key);
   const evaluationsIn = (key: string): Evaluation[] => {
     const own = all.filter((one) => isIn(key)(one.autoscaler));
-    const isShared = new Set(own.map((one) => keyOf(one.autoscaler))).size > 1;
+    const recent = own.filter(({ atMillis }) => atMillis > own.at(-1)!.atMillis - evaluationMillisMax);
+    const isShared = new Set(recent.map((one) => keyOf(one.autoscaler))).size > 1;
     return run.exemptions.grant('exempt-several-autoscalers', namespaceOf(key)!, isShared) ? [] : own;
   };
   calls.onSend.add(({ instance, subresource, verb, key }) => {

@@ -30,6 +30,7 @@ export function withResponder(run: Run, instance: Instance, respond: Responder):
         target: host,
         verb: sent.method,
         key: sent.path,
+        body: sent.body,
         isWrite: sent.method !== 'GET',
         timeoutMillis,
       };
@@ -65,20 +66,20 @@ export class Serving<T> {
 
   /** Runs `task` in an instance. Resolves with undefined if that is down, or ends first. */
   call<R>(index: number, task: (parts: T, instance: Instance) => Promise<R>): Promise<R | undefined> {
-    const [instance, parts] =
-      this.live.find(([{ host }]) => host.index === index % this.#run.hosts.length) ?? [];
+    const { hosts, phase, requests } = this.#run;
+    const command = { hostIndex: index % hosts.length };
+    const [instance, parts] = this.live.find(([{ host }]) => host.index === command.hostIndex) ?? [];
     // Later calls are polls, of which one may be in flight at any time.
-    const count = Number(this.#run.phase === 'faults');
-    this.#run.requests.commands += count;
+    if (phase === 'faults') requests.commands.add(command);
     return new Promise<R | undefined>((resolve) => {
       if (instance === undefined) return resolve(undefined);
       instance.incarnation.attach({ incarnationEnded: () => resolve(undefined) });
       instance.host.runTask('serve', async () => resolve(await task(parts!, instance)));
-    }).finally(() => (this.#run.requests.commands -= count));
+    }).finally(() => requests.commands.delete(command));
   }
 
   *unsettled(): Iterable<string> {
     if (this.live.length < this.#run.hosts.length) yield 'an instance is down';
-    if (this.#run.requests.commands > 0) yield 'a request has not ended';
+    if (this.#run.requests.commands.size > 0) yield 'a request has not ended';
   }
 }

@@ -23,6 +23,9 @@ const cascadeFinalizers: Readonly<Record<string, string>> = {
   Foreground: 'foregroundDeletion',
 };
 
+/** Kubernetes' garbage collector discovers resources every 30 s, and then waits for their lists for as long. */
+const guestDiscoveryMillis = 60_000;
+
 /**
  * Checks finalizers and owner references. The API server honours a deletion's preconditions, propagation policy,
  * grace period and finalizers. Controllers remove a finalizer only when its work is done, and do not adopt for an
@@ -115,30 +118,40 @@ function checkFinalizer(write: Write, finalizer: string): Problem {
 
 /** Returns a dependent that matches in every version that the garbage collector can have seen. */
 function findDependent(write: Write, matches: (dependent: ApiObject, reference: OwnerReference) => boolean) {
-  const { object, request, state } = write;
+  const { object, view, state } = write;
   const { uid, namespace } = object.metadata;
   const isDependent = (one: ApiObject | undefined): boolean =>
     one?.metadata.ownerReferences?.some((owner) => owner.uid === uid && matches(one, owner)) === true &&
     one.metadata.namespace === (namespace ?? one.metadata.namespace);
-  const mayBeUndiscovered = (one: ApiObject): boolean =>
-    (request.guest ?? request.knowledge) !== undefined && !builtinResources.some((ref) => isKind(one, ref));
-  return [...state.history.ownedBy(uid)]
-    .filter((track) => collectorVersions(write, track).every(isDependent))
-    .map(([first]) => first!.object)
-    .find((one) => !state.exemptions.grant('exempt-undiscovered-dependent', uid, mayBeUndiscovered(one)));
+  const isOverlooked = (track: Track): boolean => {
+    const { object: last, isRemoval } = track.at(-1)!;
+    const cache = cacheOf(write, track);
+    if (cache !== undefined) return view.versionsOf(cache, track).every(isDependent);
+    return (
+      !isRemoval &&
+      isDependent(last) &&
+      !state.exemptions.grant('exempt-undiscovered-dependent', last.metadata.uid, true)
+    );
+  };
+  return [...state.history.ownedBy(uid)].find(isOverlooked)?.[0]!.object;
 }
 
-/** Returns the versions of an object that the garbage collector can have seen. */
-function collectorVersions({ view, request: { knowledge } }: Write, track: Track) {
+/** Returns the garbage collector's cache of an object's resource, or undefined if it need not have one yet. */
+function cacheOf({ view, request: { knowledge, guest, decidedAfterMillis } }: Write, track: Track) {
   const { object, request } = track[0]!;
-  const kind = object.kind ?? '';
+  const { kind = '' } = object;
   const resource = request?.resource ?? '';
-  if (knowledge?.cached(resource).length === 0) return [undefined];
-  if (view.lastList(resource) !== undefined) return view.versionsOf({ kind, resource }, track);
+  if (knowledge?.hasListed(resource) === false) return undefined;
+  const list = view.lastList(resource);
+  if (list !== undefined) {
+    // A guest's list may be that of another controller, which has discovered the resource earlier.
+    const isNew = guest !== undefined && decidedAfterMillis < list.atMillis + guestDiscoveryMillis;
+    return isNew && !builtinResources.some((ref) => isKind(object, ref)) ? undefined : { kind, resource };
+  }
   // A metadata informer starts later in a term than the others, and the collector may run before it has listed.
   const partial = `${resource} (metadata)`;
   const hasListed = (view.lastList(partial)?.atMillis ?? -1) >= (view.lastList('pods')?.atMillis ?? 0);
-  return hasListed ? view.versionsOf({ kind, resource: partial }, track) : [undefined];
+  return hasListed ? { kind, resource: partial } : undefined;
 }
 
 function checkNamespaceRemoval({ object, isRemoval, request, state }: Write): Problem {

@@ -101,7 +101,7 @@ function isInvalidPod(owner: ApiObject, { metadata, spec }: PodTemplateSpec): bo
   );
 }
 
-/** A rule that is not modelled here counts only after a request for the resource was rejected in the namespace. */
+/** A rule that is not modelled here counts only after a write of the resource was rejected in the namespace. */
 function isBlocked(
   namespace: string | undefined,
   resource: string,

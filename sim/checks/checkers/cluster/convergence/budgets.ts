@@ -46,10 +46,10 @@ function* disruptionDiscrepancies(budget: PodDisruptionBudget, snapshot: Snapsho
   const isAllowed = status?.conditions?.find(({ type }) => type === 'DisruptionAllowed')?.status === 'True';
   yield* mismatch(budget, 'DisruptionAllowed', isAllowed, (status?.disruptionsAllowed ?? 0) > 0);
   const counted = (minAvailable ?? maxUnavailable) === undefined ? [] : pods;
-  const expectedPods = typeof minAvailable === 'number' ? pods.length : scaleOf(counted, snapshot);
-  if (expectedPods === 'missing') yield* statusDiscrepancies(budget, { disruptionsAllowed: 0 });
-  if (typeof expectedPods === 'string')
-    return snapshot.state.exemptions.grant('exempt-unknown-scale', metadata.uid, true);
+  const { expectedPods, unknown }: TotalScale =
+    typeof minAvailable === 'number' ? { expectedPods: pods.length } : scaleOf(counted, snapshot);
+  if (unknown === 'missing') yield* statusDiscrepancies(budget, { disruptionsAllowed: 0 });
+  if (snapshot.state.exemptions.grant('exempt-unknown-scale', metadata.uid, unknown !== undefined)) return;
   const { disruptedPods = {} } = status ?? {};
   for (const [name, time] of Object.entries(disruptedPods))
     if (snapshot.millisSince(time)! > disruptedMillis || !remaining.some((pod) => pod.metadata.name === name))
@@ -59,7 +59,7 @@ function* disruptionDiscrepancies(budget: PodDisruptionBudget, snapshot: Snapsho
   ).length;
   const desiredHealthy = neededOf(budget, expectedPods);
   const disruptionsAllowed = expectedPods === 0 ? 0 : Math.max(0, currentHealthy - desiredHealthy);
-  return yield* statusDiscrepancies(budget, {
+  yield* statusDiscrepancies(budget, {
     expectedPods,
     currentHealthy,
     desiredHealthy,
@@ -67,17 +67,26 @@ function* disruptionDiscrepancies(budget: PodDisruptionBudget, snapshot: Snapsho
   });
 }
 
-/** Returns the total replicas of the pods' controllers, or why that is unknown. */
-function scaleOf(pods: readonly Pod[], { state }: Snapshot): number | 'missing' | 'custom' {
+interface TotalScale {
+  /** The total replicas of the built-in controllers. */
+  readonly expectedPods: number;
+  /** Why the first of the other controllers has no known scale. */
+  readonly unknown?: 'missing' | 'custom' | undefined;
+}
+
+function scaleOf(pods: readonly Pod[], { state }: Snapshot): TotalScale {
   const controllerOf = (one: ApiObject) => controllerRefOf(one) && ownerOf(one, controllerRefOf(one)!, state);
   const scaled = new Set<ApiObject>();
+  let unknown: TotalScale['unknown'];
   for (const owner of pods.filter(controllerRefOf).map(controllerOf)) {
-    if (owner === undefined) return 'missing';
-    if (!podOwners.some((ref) => isKind<ApiObject>(owner, ref))) return 'custom';
+    if (owner === undefined || !podOwners.some((ref) => isKind<ApiObject>(owner, ref))) {
+      unknown ??= owner === undefined ? 'missing' : 'custom';
+      continue;
+    }
     const parent = controllerOf(owner);
     scaled.add(owner.kind === 'ReplicaSet' && parent?.kind === 'Deployment' ? parent : owner);
   }
-  return sumOf([...scaled] as ReplicaSet[], replicasOf);
+  return { expectedPods: sumOf([...scaled] as ReplicaSet[], replicasOf), unknown };
 }
 
 function* quotaDiscrepancies(quota: ResourceQuota, state: ClusterState): Iterable<Discrepancy> {

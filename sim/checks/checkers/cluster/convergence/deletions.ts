@@ -14,6 +14,7 @@ import { discrepancy, waitMillisMax, type Discrepancy, type Snapshot } from './s
 /** The garbage collector and the quota controller discover resources at this interval. */
 export const discoveryMillis = 30_000;
 export const definitions = { group: 'apiextensions.k8s.io', kind: 'CustomResourceDefinition' };
+const apiServices = { group: 'apiregistration.k8s.io', kind: 'APIService' };
 
 export const deletionRules = [
   defineGoal({
@@ -115,9 +116,6 @@ function* namespaceDiscrepancies(namespace: Namespace, snapshot: Snapshot): Iter
     return;
   }
   if (!namespace.spec?.finalizers?.includes('kubernetes')) return;
-  const apis = state.list({ group: 'apiregistration.k8s.io', kind: 'APIService' });
-  const isAggregated = apis.some((api) => mapOf(mapOf(api)['spec'])['service'] !== undefined);
-  if (state.exemptions.grant('exempt-unavailable-api', uid, isAggregated)) return;
   // Pods are deleted before everything else.
   const ownPods = snapshot.podsIn(name);
   const contents =
@@ -125,11 +123,22 @@ function* namespaceDiscrepancies(namespace: Namespace, snapshot: Snapshot): Iter
   const left = contents.find((object) => !isTerminating(object));
   if (left !== undefined)
     yield discrepancy(namespace, `is terminating but has not deleted ${left.kind} ${left.metadata.name}`);
-  else if (contents.length === 0) yield discrepancy(namespace, 'is empty but still terminating');
-  else if (
+  else if (contents.length === 0) {
+    const isBlocked = state.list(apiServices).some(isUnavailable);
+    if (!state.exemptions.grant('exempt-unavailable-api', uid, isBlocked))
+      yield discrepancy(namespace, 'is empty but still terminating');
+  } else if (
     !listOf(mapOf(namespace.status)['conditions']).some(
       (one) => mapOf(one)['reason'] === 'SomeResourcesRemain',
     )
   )
     yield discrepancy(namespace, 'does not report its remaining content');
+}
+
+/** An aggregated API that is unavailable may have objects in any namespace. */
+function isUnavailable(apiService: ApiObject): boolean {
+  const { spec, status } = mapOf(apiService);
+  const conditions = listOf(mapOf(status)['conditions']).map(mapOf);
+  const available = conditions.find(({ type }) => type === 'Available');
+  return mapOf(spec)['service'] !== undefined && available?.['status'] !== 'True';
 }
