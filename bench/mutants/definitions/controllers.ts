@@ -257,6 +257,19 @@ export const controllerMutants: readonly Mutant[] = [
     witnesses: [`${witnesses}/cascades.yaml`],
   },
   {
+    name: 'orphaning-skips-custom-kind',
+    about: 'An orphaning deletion skips the dependents of a custom kind, which are then collected.',
+    edits: [
+      {
+        file: 'src/controllers/housekeeping/garbage-decision.ts',
+        find: "return { action: 'orphan', dependents };",
+        replace:
+          "return { action: 'orphan', dependents: dependents.filter(({ kind }) => kind !== 'Widget') };",
+      },
+    ],
+    witnesses: [`${witnesses}/orphaned-custom-kind.yaml`],
+  },
+  {
     name: 'foreground-deletion-does-not-wait',
     about: 'A foreground deletion ends as soon as the dependents are terminating.',
     edits: [
