@@ -289,7 +289,8 @@ export const controllerMutants: readonly Mutant[] = [
       {
         file: 'src/controllers/nodes/taint-eviction.ts',
         find: 'this.#delayMillis);',
-        replace: 'this.#delayMillis) ?? (taints.length > 0 ? this.#since.get(key)?.limit : undefined);',
+        replace:
+          'this.#delayMillis) ?? (this.#taintsOf(pod).length > 0 ? this.#since.get(pod.metadata.namespace + "/" + pod.metadata.name)?.limit : undefined);',
       },
       {
         file: 'src/controllers/nodes/taint-eviction.ts',

@@ -65,12 +65,8 @@ class TaintEvictor {
 
   async reconcile(key: string): Promise<void> {
     const pod = this.#podLister.get(key);
-    const taints = this.#nodeLister.get(pod?.spec.nodeName ?? '')?.spec.taints ?? [];
     const { platform, recorder } = this.#context;
-    const millis =
-      pod === undefined || isPodTerminating(pod)
-        ? undefined
-        : minTolerationMillis(pod.spec.tolerations ?? [], taints, this.#delayMillis);
+    const millis = this.#tolerationMillisOf(pod);
     if (pod === undefined || millis === undefined) {
       this.#since.delete(key);
       return;
@@ -82,7 +78,7 @@ class TaintEvictor {
     this.#since.set(key, since);
     const remainingMillis = since.millis + millis - nowMillis;
     if (remainingMillis > 0) return this.#queue.addAfter(key, remainingMillis);
-    const earlyMillis = since.millis + kubernetesTolerationMillis(pod, taints) - nowMillis;
+    const earlyMillis = since.millis + kubernetesTolerationMillis(pod, this.#taintsOf(pod)) - nowMillis;
     if (this.#pinned !== undefined && earlyMillis > 0) {
       this.#queue.addAfter(key, Math.min(earlyMillis, pinnedRecheckMillis));
       const changesBefore = this.#changeCount;
@@ -93,6 +89,16 @@ class TaintEvictor {
     }
     recorder.record(pod, 'Normal', 'TaintManagerEviction', `Marking for deletion Pod ${key}`);
     await disruptPod(this.#context, pod, { cause });
+  }
+
+  #taintsOf({ spec }: Pod): readonly Taint[] {
+    return this.#nodeLister.get(spec.nodeName ?? '')?.spec.taints ?? [];
+  }
+
+  /** Returns undefined if the pod need not be evicted. */
+  #tolerationMillisOf(pod: Pod | undefined): number | undefined {
+    if (pod === undefined || isPodTerminating(pod)) return undefined;
+    return minTolerationMillis(pod.spec.tolerations ?? [], this.#taintsOf(pod), this.#delayMillis);
   }
 
   #followDelay(): void {
@@ -110,7 +116,11 @@ class TaintEvictor {
 
   #addPodsOf(node: Node): void {
     this.#changeCount++;
-    for (const key of this.#podLister.indexKeys(byNode, node.metadata.name)) this.#queue.add(key);
+    for (const key of this.#podLister.indexKeys(byNode, node.metadata.name)) {
+      // The node may be tainted again before a worker is free, and the toleration must then start again.
+      if (this.#tolerationMillisOf(this.#podLister.get(key)) === undefined) this.#since.delete(key);
+      this.#queue.add(key);
+    }
   }
 }
 

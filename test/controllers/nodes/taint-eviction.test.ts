@@ -118,6 +118,16 @@ describe('a pod on a lost node', () => {
     ['a local volume and its own toleration', 20, { ...withClaim, tolerations: tolerating(20) }],
   ])('with %s is evicted after %d s', (_name, seconds, spec) => setup(spec).expectEvictionAfter(seconds));
 
+  it('starts its toleration again if the node returns briefly while no worker can handle it', async () => {
+    const { setNode, setDelay, isEvictedAfter } = setup({}, { searchMillis: 5000 });
+    setDelay('30s');
+    expect(await isEvictedAfter(32)).toBe(false);
+    setNode('n1', []);
+    expect(await isEvictedAfter(2)).toBe(false);
+    setNode('n1', unreachable);
+    expect([await isEvictedAfter(29), await isEvictedAfter(15)]).toEqual([false, true]);
+  });
+
   it('waits if its template names the node', async () => {
     const { server, expectEvictionAfter } = setup({}, { metadata: ownedByWeb });
     const spec = { template: { spec: { nodeName: 'n1' } } };
