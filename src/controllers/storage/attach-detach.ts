@@ -87,6 +87,14 @@ export const attachDetach: Controller = reconcilingController(
       spec.nodeName,
       ...usersOf(spec).flatMap((pod) => pod.spec.nodeName ?? []),
     ]);
+    /** The nodes that wait for a disk. Its attachment may name another PersistentVolume than their pods use. */
+    const contenders = new Set<string>();
+    informers.get(volumeAttachments).addHandler({
+      deleted: () => {
+        for (const name of contenders) queue.add(name);
+        contenders.clear();
+      },
+    });
     // Enqueue only nodes with volumes, so that other nodes' heartbeats cost no reconcile.
     const nodes = enqueueFrom(informers.get(nodeResource), queue, ({ metadata: { name }, status = {} }) =>
       [...(status.volumesAttached ?? []), ...(status.volumesInUse ?? [])].length > 0 ||
@@ -100,6 +108,7 @@ export const attachDetach: Controller = reconcilingController(
       const volume = volumes.get(spec.source.persistentVolumeName ?? '')?.spec;
       if (volume?.csi !== undefined && (allowsManyNodes(volume) || waits.reserve(volume.csi, spec)))
         return true;
+      contenders.add(spec.nodeName);
       queue.addAfter(spec.nodeName, contendedMillis);
       events.contended(spec);
       return false;
@@ -133,6 +142,7 @@ export const attachDetach: Controller = reconcilingController(
     return async (nodeName) => {
       const resource = client.resource(volumeAttachments);
       await waits.expireRequests((name) => getIfExists(resource, name));
+      contenders.delete(nodeName);
       const needed = neededOn(nodeName);
       const existing = attachments.byIndex(byNode, nodeName).filter(isManaged);
       // Another PersistentVolume may need the disk of one that has been deleted.

@@ -151,6 +151,22 @@ it('keeps a mounted disk whose volume is deleted, until its node is out of servi
   expect(stored()).toEqual([]);
 });
 
+it('attaches a disk as soon as it is detached under the name of another volume', async () => {
+  const stored = await contend('ReadWriteOnce');
+  const { server } = lab;
+  const { spec } = server.get('/api/v1/persistentvolumes/pv');
+  const claimRef = { namespace: 'default', name: 'alias' };
+  server.put('/api/v1/persistentvolumes', { metadata: { name: 'alias' }, spec: { ...spec, claimRef } });
+  server.put('/api/v1/persistentvolumeclaims', { metadata: meta('alias'), spec: { volumeName: 'alias' } });
+  server.put('/api/v1/nodes', { metadata: { name: 'n3' }, spec: {} });
+  const volumes = [{ name: 'data', persistentVolumeClaim: { claimName: 'alias' } }];
+  server.put('/api/v1/pods', pod('n3', { node: 'n3', spec: { volumes } }));
+  await lab.advanceSeconds(2);
+  for (const name of ['n2', 'n1']) server.remove(`/api/v1/namespaces/default/pods/${name}`);
+  await lab.advanceSeconds(2);
+  expect(stored()).toMatchObject([{ spec: { nodeName: 'n3' } }]);
+});
+
 it('keeps the disk of a pod that remains on an out-of-service node', async () => {
   const stored = await contend('ReadWriteOnce');
   const before = stored();
