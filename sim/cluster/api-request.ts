@@ -45,7 +45,10 @@ export interface SenderKnowledge {
   /** Returns the results of the reconcile's reads of one key, or of its lists. NotFound is an empty result. */
   reads(resource: string, key?: string): (readonly ApiObject[])[];
   /** Returns what it has received under an object's name, in order of arrival. */
-  received(resource: string, object: ApiObject): readonly { object: ApiObject; atMillis: number }[];
+  received(
+    resource: string,
+    object: ApiObject,
+  ): readonly { object: ApiObject; via: string; atMillis: number }[];
 }
 
 interface RequestTarget {

@@ -6,6 +6,7 @@ import { statefulSets } from '../../src/client/resources.ts';
 import type { ClusterModel } from './cluster-model.ts';
 import { ContactLog } from './contacts.ts';
 import { Exemptions } from './exemptions.ts';
+import { FailedWrites } from './failed-writes.ts';
 import { ObjectHistory, type Track } from './object-history.ts';
 import { PodNetworkFaults } from './chaos/pod-network-faults.ts';
 import type { LoadTally } from './load/load-tally.ts';
@@ -65,8 +66,7 @@ export class ClusterState {
   readonly gaps = new Set<string>();
   /** By `namespace/resource`, when a write of an object last ended with a status that admission can cause. */
   readonly rejectedAtMillis = new Map<string, number>();
-  /** By attachment name, the last request to create it that failed and may still take effect. */
-  readonly unknownAttachments = new Map<string, { readonly node: string; readonly atMillis: number }>();
+  readonly failedWrites = new FailedWrites();
   /** By the UID of an existing controller, why admission last rejected one of its objects. */
   readonly rejections = new Map<string, InspectedRejection['cause']>();
   readonly podNetwork = new PodNetworkFaults();

@@ -37,24 +37,25 @@ export const exemptionTable = {
 
   // Scheduling, nodes and volumes
   'exempt-missed-untaint':
-    'A toleration may count from an earlier taint whose absence the controller has seen for less than 1 s.',
+    "A pod's toleration may count from an earlier taint of its node, until the controller has seen that node without one for 1 s.",
   'exempt-changed-gang':
-    'A queue policy keeps the nodes that it selected for a gang whose pods or nodes then change.',
+    'A queue policy may keep the nodes of a gang while a member is bound, and for 120 s after a member or, for its spread, a node changed.',
   'exempt-shared-spread':
-    'A gang alone need not satisfy a spread constraint that also matches pods outside it.',
+    'A gang alone need not satisfy a spread constraint while it matches an unfinished pod outside the gang, and for 120 s after that.',
   'exempt-abandoned-resize':
-    'A fresh scheduler may resize and start a job whose resize its predecessor gave up after 120 s.',
+    'In its first 120 s, a fresh scheduler may resize and start a job that its predecessor resized and never started at that size.',
   'exempt-permit-timeout':
-    'A pod whose wait at Permit has timed out may wait for the periodic retry although it fits.',
+    'A pod whose wait at Permit has timed out, and its gang, may wait for 330 s, until the periodic retry, although they fit.',
   'exempt-held-by-policy':
-    'Pods that fit may wait if a policy, a blocked job or the order within a gang can hold them.',
+    "A pod that its policy, a blocked job or its gang's order can hold at the end of the settle time may wait or start in the remaining 240 s, as may the pods that its start affects.",
   'exempt-unbound-by-user':
-    'A claim may lose a volume whose claimRef or protection finalizer the administrator has changed.',
+    'A claim may lose a volume whose claimRef or protection finalizer the administrator has changed, until the controller has seen it bound to that claim again.',
   'exempt-reserved-volume':
-    'After an attachment with an unknown result, pods that use the volume on other nodes may wait for 150 s.',
+    "For 150 s after a failed request to attach a disk, or its retry, the disk's pods on other nodes may wait.",
   'exempt-slow-attachment':
-    'A free disk may stay unattached for 150 s, until a reservation for another node expires.',
-  'exempt-late-pod-condition': 'A pod may lack the reason Unschedulable for 330 s, until its periodic retry.',
+    'For 150 s after a failed request to attach a disk, or its retry, that disk may stay unattached to other nodes.',
+  'exempt-late-pod-condition':
+    'A pod whose status the scheduler failed to write may lack the reason Unschedulable for 330 s, until its periodic retry.',
 
   // Kubelet
   'exempt-delayed-pod-status':

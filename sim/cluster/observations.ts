@@ -519,6 +519,8 @@ export class ObservationBus implements FactSink {
       this.state.applyResponse(fact.method, fact.path, fact.status ?? 0, atMillis);
     else if (fact.type === 'health-sampled' && fact.contacts)
       this.state.contacts.add(fact.contacts, atMillis);
+    if (fact.type === 'request-ended')
+      this.state.failedWrites.requestEnded(fact.user, fact.path, fact.status, atMillis);
     this.deliver(observation);
   }
 

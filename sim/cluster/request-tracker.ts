@@ -136,8 +136,8 @@ export class RequestTracker implements HttpListener {
       if (request !== undefined) request.outcome = { atMillis: this.#world.now, status };
       this.#sink.emit({ type: 'request-ended', host, user, guest, method, path, status });
       bindingEnded?.(status);
-      if (target?.resource === 'volumeattachments' && target.verb === 'create' && (status ?? 500) >= 500)
-        this.#recordUnknownAttachment(http);
+      if (target?.resource === 'volumeattachments' && target.verb === 'create')
+        this.#sink.state.failedWrites.attachmentEnded(parseObject(http.body), status, this.#world.now);
       const mayBeRetried = status === 429 || (status === undefined && method === 'GET');
       const endsReconcile = isLastWrite && status === 200;
       if (guest !== undefined)
@@ -253,12 +253,6 @@ export class RequestTracker implements HttpListener {
     const sent = mapOf(mapOf(parseObject(body)['metadata'])['annotations']);
     const stored = this.#sink.state.get(deployments, namespace, name)?.metadata.annotations;
     return sent[revisionAnnotation] === stored?.[revisionAnnotation];
-  }
-
-  #recordUnknownAttachment({ body }: HttpRequest): void {
-    const { metadata, spec } = parseObject(body);
-    const request = { node: textOf(mapOf(spec)['nodeName']), atMillis: this.#world.now };
-    this.#sink.state.unknownAttachments.set(textOf(mapOf(metadata)['name']), request);
   }
 
   #decidedAfterMillis(client: string, guest: string | undefined): number {

@@ -78,6 +78,8 @@ export class Requests {
     const status = error === undefined ? 200 : error instanceof ApiError ? error.status.code : undefined;
     const request = this.#requests.get(call);
     if (request !== undefined) request.outcome = { atMillis, status };
+    if (target === 'volumeattachments' && method === 'create')
+      this.#run.bus.state.failedWrites.attachmentEnded(call.body, status, atMillis);
     const user = (ref && this.users.get(ref)) ?? this.user;
     const commands = [...this.commands].filter(({ hostIndex }) => hostIndex === instance.host.index).length;
     const sender = { user, host: instance.host.name, commands };

@@ -7,7 +7,7 @@ import { Snapshot } from '../checks/checkers/cluster/convergence/snapshot.ts';
 import { checkers, type CheckerName } from '../checks/checkers/registry.ts';
 import { actorsOfCheckers } from '../checks/rules/checker-table.ts';
 import { Deadlines } from '../checks/rules/deadlines.ts';
-import { countExemptions, duesOf, overdueText, type DueGoal, type Goal } from '../checks/rules/goal.ts';
+import { duesOf, findOverdue, overdueText, type DueGoal, type Goal } from '../checks/rules/goal.ts';
 import { goals, writeRules } from '../checks/rules/registry.ts';
 import type { Rule } from '../checks/rules/rule.ts';
 import { WriteChecker, type WriteRule } from '../checks/rules/write-rule.ts';
@@ -148,8 +148,7 @@ export class RunRules {
       actors: this.#actors,
     });
     const dues = this.goals.flatMap((goal) => duesOf(goal, snapshot, calmAtMillis));
-    const late = this.#deadlines.sample(world.now, dues);
-    countExemptions(this.#deadlines, snapshot);
+    const late = findOverdue(this.#deadlines, dues, snapshot);
     for (const { goal } of dues) this.#applicable.add(goal);
     for (const goal of this.#applicable) run.check(goal, late?.goal !== goal, () => overdueText(late!));
     // A long interval must not count towards a deadline, because the goal may have held in between.

@@ -164,8 +164,8 @@ describe('exemptions from convergence', () => {
 
   it.each([
     ['its volume on another node', 'disk', 'b', 151_000],
-    ['its volume on its own node', 'disk', 'a', 0],
-    ['another volume', 'other', 'b', 0],
+    ['its volume on its own node', 'disk', 'a', undefined],
+    ['another volume', 'other', 'b', undefined],
   ])(
     'bounds the wait of a pod after an unknown attachment of %s',
     (_, volumeHandle, node, excusedUntilMillis) => {
@@ -196,7 +196,7 @@ describe('exemptions from convergence', () => {
         startedAt: new Map(),
       });
       const waiting = discrepanciesOf(snapshot).find(({ problem }) => problem.includes('has not started'));
-      expect(waiting).toMatchObject({ excusedUntilMillis });
+      expect(waiting.excusedUntilMillis).toBe(excusedUntilMillis);
     },
   );
 

@@ -1,13 +1,17 @@
+import { equalJson } from '../../../src/api/formats/json.ts';
 import { isBound } from '../../../src/api/storage/binding.ts';
 import type { ApiObject } from '../../../src/api/types/meta.ts';
 import type { PersistentVolumeClaim as Claim } from '../../../src/api/types/storage.ts';
 import { keyOf } from '../../../src/client/informer.ts';
 import { persistentVolumeClaims as claims, persistentVolumes } from '../../../src/client/resources.ts';
-import { operationOf } from '../../cluster/api-request.ts';
+import { operationOf, type ApiRequest } from '../../cluster/api-request.ts';
 import { isKind, objectLabel, tracksOfKind, type ClusterState } from '../../cluster/cluster-state.ts';
 import type { Checker, FactType, Observation, Violation } from '../../cluster/observations.ts';
-import { holderOf } from './cluster/storage-writes.ts';
+import { AuthorView } from './workloads/author-view.ts';
 import { hasFinalizer } from './workloads/objects.ts';
+
+const administrator = 'kubernetes-admin';
+const protection = 'kubernetes.io/pv-protection';
 
 export class ClaimsStayBound implements Checker {
   readonly name = 'claims-stay-bound';
@@ -16,9 +20,9 @@ export class ClaimsStayBound implements Checker {
 
   observe(observation: Observation, state: ClusterState): Violation | undefined {
     if (observation.type !== 'object-changed') return undefined;
-    const { object, previous, change, request, atMillis } = observation;
+    const { object, request, atMillis } = observation;
     this.exercised ||= isKind(object, claims) && isBound(object);
-    const message = findProblem(object, previous, change === 'DELETED', state);
+    const message = findProblem(observation, state);
     if (message === undefined) return undefined;
     const label = objectLabel(object);
     const operations = request === undefined ? [] : [operationOf(request, label)];
@@ -27,19 +31,20 @@ export class ClaimsStayBound implements Checker {
 }
 
 function findProblem(
-  object: ApiObject,
-  previous: ApiObject | undefined,
-  isGone: boolean,
+  { object, previous, change, request }: Observation & { type: 'object-changed' },
   state: ClusterState,
 ) {
+  // The decision to scrub a volume is made when its pod is created.
+  const cause = object.kind === 'Pod' ? state.history.track(object.metadata.uid)?.[0]?.request : request;
   const { name, ownerReferences = [] } = object.metadata;
   const unlessFree = (volume: string | undefined, text: string): string | undefined => {
     const owner = volume && state.list(claims).find((one) => one !== object && boundVolumeOf(one) === volume);
     const isLost =
-      owner && !state.exemptions.grant('exempt-unbound-by-user', volume, wasUnbound(owner, state));
+      owner &&
+      !state.exemptions.grant('exempt-unbound-by-user', volume, isUnboundByUser(owner, cause, state));
     return isLost ? `${text} bound to ${keyOf(owner)}` : undefined;
   };
-  if (isGone)
+  if (change === 'DELETED')
     return isKind(object, persistentVolumes) ? unlessFree(name, `${name} was deleted while`) : undefined;
   // A PersistentVolume owns a pod only to have its data removed.
   const scrubbed = ownerReferences.find(({ kind }) => kind === 'PersistentVolume')?.name;
@@ -55,13 +60,32 @@ function findProblem(
 const boundVolumeOf = (one?: ApiObject) =>
   one && isKind(one, claims) && isBound(one) ? one.spec.volumeName : undefined;
 
-function wasUnbound({ spec }: Claim, state: ClusterState): boolean {
-  return tracksOfKind(state.history.ofKind('PersistentVolume'), persistentVolumes)
-    .flatMap((track) => track.slice(1))
+/** Reports whether the administrator has changed the claim's volume since the request's author last saw it bound. */
+function isUnboundByUser(
+  { metadata, spec }: Claim,
+  request: ApiRequest | undefined,
+  state: ClusterState,
+): boolean {
+  const knownRevision =
+    request === undefined || request.user === administrator
+      ? Infinity
+      : new AuthorView(state.history, request).oldestRevision(persistentVolumes);
+  const versions = tracksOfKind(state.history.ofKind('PersistentVolume'), persistentVolumes)
+    .filter(([first]) => first!.object.metadata.name === spec.volumeName)
+    .flatMap((track) => track.map((version, i) => ({ ...version, before: track[i - 1]?.object })));
+  const bound = versions.findLastIndex(
+    ({ object, revision }) =>
+      revision <= knownRevision &&
+      object.spec.claimRef?.uid === metadata.uid &&
+      object.status?.phase === 'Bound' &&
+      hasFinalizer(object, protection),
+  );
+  return versions
+    .slice(bound + 1)
     .some(
-      ({ object, request }) =>
-        object.metadata.name === spec.volumeName &&
-        request?.user === 'kubernetes-admin' &&
-        !(holderOf(object, state) && hasFinalizer(object, 'kubernetes.io/pv-protection')),
+      ({ object, before, request: write }) =>
+        before !== undefined &&
+        write?.user === administrator &&
+        !(equalJson(before.spec.claimRef, object.spec.claimRef) && hasFinalizer(object, protection)),
     );
 }

@@ -26,7 +26,12 @@ export function defineGoal(goal: Goal & SharedRule): Goal & SharedRule {
   return declareRule('Goals', goal);
 }
 
-export type DueGoal = Required<Due> & { readonly goal: Goal; readonly discrepancy: Discrepancy };
+export type DueGoal = Required<Due> & {
+  readonly goal: Goal;
+  readonly discrepancy: Discrepancy;
+  /** No fault other than the cause of the discrepancy's exemption explains a wait after this time. */
+  readonly calmAtMillis: number;
+};
 
 /** Returns a goal's discrepancies with their deadlines. No fault explains a wait after `calmAtMillis`. */
 export function duesOf(goal: Goal, snapshot: Snapshot, calmAtMillis: number): DueGoal[] {
@@ -35,6 +40,7 @@ export function duesOf(goal: Goal, snapshot: Snapshot, calmAtMillis: number): Du
     return {
       goal,
       discrepancy,
+      calmAtMillis,
       key: `${uid} ${identityOf(discrepancy)}`,
       withinMillis: reactionMillis + withinMillis,
       workingSinceMillis: isProgress === true ? Infinity : Math.max(calmAtMillis, excusedUntilMillis),
@@ -43,12 +49,20 @@ export function duesOf(goal: Goal, snapshot: Snapshot, calmAtMillis: number): Du
   });
 }
 
-/** Counts the exemptions of the discrepancies that would be overdue without them. */
-export function countExemptions({ open }: Deadlines<DueGoal>, { state, nowMillis }: Snapshot): void {
-  for (const { due, sinceMillis } of open.values()) {
-    const isNeeded = nowMillis > Math.max(sinceMillis, due.workingSinceMillis) + due.withinMillis;
-    if (due.discrepancy.exemption) state.exemptions.grant(due.discrepancy.exemption, due.key, isNeeded);
+/** Samples what is due, and returns the first that is overdue. An exemption is requested only once it is needed. */
+export function findOverdue(
+  deadlines: Deadlines<DueGoal>,
+  dues: readonly DueGoal[],
+  { state, nowMillis }: Snapshot,
+): DueGoal | undefined {
+  const late = deadlines.sample(nowMillis, dues);
+  if (late !== undefined) return late;
+  for (const { due, sinceMillis } of deadlines.open.values()) {
+    const { exemption, uid = due.key, isProgress } = due.discrepancy;
+    const isNeeded = !isProgress && nowMillis > Math.max(sinceMillis, due.calmAtMillis) + due.withinMillis;
+    if (exemption && isNeeded && !state.exemptions.grant(exemption, uid, true)) return due;
   }
+  return undefined;
 }
 
 export function overdueText({ discrepancy: { label, problem }, withinMillis, waitMillis }: DueGoal): string {

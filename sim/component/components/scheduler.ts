@@ -1,4 +1,3 @@
-import { equalJson } from '../../../src/api/formats/json.ts';
 import { isPodActive } from '../../../src/api/pods/state.ts';
 import { claimsOf } from '../../../src/api/storage/binding.ts';
 import type { Pod } from '../../../src/api/types/pod.ts';
@@ -9,7 +8,6 @@ import { queuePolicies } from '../../../src/scheduler/jobs/policies/registry.ts'
 import { policies } from '../../../src/scheduler/policies/registry.ts';
 import { Scheduler } from '../../../src/scheduler/scheduler.ts';
 import { flushMillis } from '../../checks/checkers/cluster/convergence/pending-pods.ts';
-import { capacityProblem } from '../../checks/checkers/cluster/placement.ts';
 import { volumeProblem } from '../../checks/checkers/cluster/scheduling-rules.ts';
 import { durationMillis } from '../../cluster/input/schema.ts';
 import { generateQueuePolicy } from '../../scenario/scheduling/generate-queue-policy.ts';
@@ -20,6 +18,7 @@ import { CheckedCore, schedulerRules } from '../scheduler/checked-core.ts';
 import { extenderConfiguration, extenderOf } from '../scheduler/extender.ts';
 import { backoffMillisMax, FaultyPolicy, pluginFaults, queueFaults } from '../scheduler/faulty-policy.ts';
 import { generateSteps } from '../scheduler/generate.ts';
+import { belongsTo, HeldPods } from '../scheduler/held-pods.ts';
 import { traitsOf } from '../scheduler/policy-traits.ts';
 import { startSurroundings, surroundingActions } from '../scheduler/surroundings.ts';
 import { Term, unitOf } from '../scheduler/term.ts';
@@ -90,9 +89,9 @@ function setUp(run: Run, { extender }: Settings): Contract {
   const breaksHooks = run.scenario.timeline.some((step) => 'break-hook' in step);
   const cores: CheckedCore[] = [];
   let needsFlush = false;
-  let hasAbandonedResize = false;
-  /** Set if pods may start at any later time: at the policy's timer, or in the new order of a fresh queue. */
-  let mayStartLater = false;
+  const held = new HeldPods(traits, run.exemptions);
+  /** The last core before the fresh instance. */
+  let predecessor: CheckedCore | undefined;
   checkWrites(run, (decision) => cores.some(({ decided }) => decided.has(decision)));
   if (traits.hasQueue) finishPods(run, runner, (uid) => cores.at(-1)?.term.preempted.has(uid) === true);
   run.calls.onOutcome.add(({ body, outcome }) => {
@@ -118,38 +117,35 @@ function setUp(run: Run, { extender }: Settings): Contract {
             ],
           }),
         createCore(options) {
-          const warn = (problem: string): void => {
-            hasAbandonedResize ||= problem.endsWith('is not resized again');
-            options.warn?.(problem);
-          };
           cores.push(
             new CheckedCore(
               run,
               new Term(instance.seen, options.needsExtenders !== undefined),
-              createCore({ ...options, warn }),
+              createCore(options),
               traits,
             ),
           );
+          if (run.phase !== 'fresh') predecessor = cores.at(-1);
           return cores.at(-1)!;
         },
       }).run(signal),
     *unsettled() {
       const core = cores.at(-1);
       if (core === undefined) return yield 'no scheduler leads';
+      const { term } = core;
       const hasTimer = traits.hasOwnTimers && core.nextWakeMillis() !== undefined;
-      mayStartLater ||= hasTimer || traits.mayHold || (traits.hasQueue && mayBeBlocked(core.term));
-      if (hasTimer) return;
-      for (const { pod } of core.term.placed()) {
-        if (pod.spec.nodeName === undefined) yield `${keyOf(pod)} is assumed, but not bound`;
-        if (core.term.preempted.has(pod.metadata.uid)) yield `${keyOf(pod)} is preempted, but not deleted`;
+      held.addHeld(term, hasTimer);
+      for (const { pod } of term.placed()) {
+        const isPreempted = term.preempted.has(pod.metadata.uid);
+        if ((pod.spec.nodeName !== undefined && !isPreempted) || (hasTimer && held.excuses(pod))) continue;
+        yield `${keyOf(pod)} is ${isPreempted ? 'preempted, but not deleted' : 'assumed, but not bound'}`;
       }
-      if (mayStartLater) return;
-      for (const unit of core.term.fittingUnits(traits.hasQueue))
-        yield `there is room for ${unit.map(keyOf)}, which did not start`;
-      if (traits.hasQueue) return;
-      for (const pod of core.term.pending())
-        if (core.term.nominated.has(pod.metadata.uid)) yield `${keyOf(pod)} is nominated, but not bound`;
-      mayStartLater = mayFitInOtherOrder(core.term);
+      for (const unit of term.fittingUnits(traits.hasQueue))
+        if (!held.excuses(unit[0]!)) yield `there is room for ${unit.map(keyOf)}, which did not start`;
+      for (const pod of traits.hasQueue ? [] : term.pending())
+        if (term.nominated.has(pod.metadata.uid) && !held.excuses(pod))
+          yield `${keyOf(pod)} is nominated, but not bound`;
+      held.addUnordered(term);
     },
     settleMillis() {
       const term = cores.at(-1)?.term;
@@ -158,15 +154,18 @@ function setUp(run: Run, { extender }: Settings): Contract {
       return election.settleMillis + (needsFlush ? flushMillis : 0) + (traits.hasQueue ? drainMillis : 0);
     },
     notices: () =>
-      run.exemptions.grant('exempt-held-by-policy', '', mayStartLater)
+      held.wasGranted
         ? ['waiting pods were not checked, because the policy or a blocked job may hold them']
         : [],
     backoffMillisMax,
-    // Each attempt may report another reason why a pod waits.
-    isRoutine: ({ resource, after }) =>
-      mayStartLater ||
-      (resource === 'pods' && after !== undefined && !(after as Pod).spec.nodeName) ||
-      run.exemptions.grant('exempt-abandoned-resize', '', run.phase === 'fresh' && hasAbandonedResize),
+    isRoutine({ resource, after, object }) {
+      // Each attempt may report another reason why a pod waits.
+      if (resource === 'pods' && after !== undefined && !(after as Pod).spec.nodeName) return true;
+      if (held.excusesWrite(object, cores.at(-1)!.term)) return true;
+      const abandoned = run.phase === 'fresh' ? predecessor?.gangs.unfinishedResizes() : undefined;
+      const pod = abandoned?.find((one) => belongsTo(object, one));
+      return pod !== undefined && run.exemptions.grant('exempt-abandoned-resize', unitOf(pod), true);
+    },
   };
 }
 
@@ -203,27 +202,4 @@ function finishPods(run: Run, runner: PodRunner, isPreempted: (uid: string) => b
     run.after(runMillis, finish);
   };
   run.after(durationMillis(run.scenario.duration) + runMillis, finish);
-}
-
-/** A gang whose pods differ and each fit alone may start at any attempt that begins with another pod. */
-function mayFitInOtherOrder(term: Term): boolean {
-  const pending = term.pending();
-  return pending.some((pod) => {
-    const gang = pending.filter((other) => unitOf(other) === unitOf(pod));
-    return (
-      gang.some(({ spec }) => !equalJson(spec, pod.spec)) &&
-      gang.every((one) => term.allFit([one], term.placed()))
-    );
-  });
-}
-
-/** A job that has the resources, but violates another constraint, may block the queue. */
-function mayBeBlocked(term: Term): boolean {
-  const hasCapacity: Term['fits'] = (pod, node, others) => capacityProblem(pod, node, others) === undefined;
-  const pending = term.pending();
-  // An elastic job may run with fewer pods.
-  return pending.some((pod, i) => {
-    const part = pending.slice(i).filter((other) => unitOf(other) === unitOf(pod));
-    return term.allFit(part, [], hasCapacity) && !term.allFit(part, []);
-  });
 }

@@ -1,11 +1,10 @@
 import { equalJson } from '../../../src/api/formats/json.ts';
-import { isPodActive } from '../../../src/api/pods/state.ts';
 import type { Pod } from '../../../src/api/types/pod.ts';
 import { keyOf } from '../../../src/client/informer.ts';
-import { nodes, podDisruptionBudgets, pods } from '../../../src/client/resources.ts';
+import { nodes, podDisruptionBudgets } from '../../../src/client/resources.ts';
 import type { Action, Input } from '../../../src/scheduler/core.ts';
 import type { ClusterCore, SchedulerAction } from '../../../src/scheduler/create-core.ts';
-import { elasticAnnotations } from '../../../src/scheduler/jobs/annotations.ts';
+import { flushMillis } from '../../checks/checkers/cluster/convergence/pending-pods.ts';
 import { placementProblem, withDevice } from '../../checks/checkers/cluster/placement.ts';
 import { resourceProblem, selects, type Placed } from '../../checks/checkers/cluster/scheduling-rules.ts';
 import { checkerTable } from '../../checks/rules/checker-table.ts';
@@ -13,6 +12,7 @@ import { defineRules } from '../../checks/rules/rule.ts';
 import type { Run } from '../run.ts';
 import { cacheProblem, type InspectedCore } from './cache-rules.ts';
 import type { PolicyTraits } from './policy-traits.ts';
+import { QueuedGangs } from './queued-gangs.ts';
 import { gangOfPod, priorityOf, unitOf, type Term } from './term.ts';
 
 /** These rules need the decisions of the core, which a cluster shows only as later requests. */
@@ -34,6 +34,7 @@ const constraintsOf = ({ metadata, spec }: Pod) => [metadata.labels ?? {}, spec.
 /** Wraps the core of one term, because a binding can be sent long after the decision that must be checked. */
 export class CheckedCore implements ClusterCore {
   readonly term: Term;
+  readonly gangs: QueuedGangs;
   /** The pods that it has decided to bind, as `UID NODE`, and to delete, as `UID`. */
   readonly decided = new Set<string>();
   readonly #run: Run;
@@ -43,13 +44,14 @@ export class CheckedCore implements ClusterCore {
   readonly #tried = new Map<string, unknown>();
   /** The pods for which, or for whose gang, a binding or eviction has failed. A change of the spec does not end their backoff. */
   readonly #backingOff = new Set<string>();
-  /** The pods whose last attempt reached a wait at Permit. After its timeout, they wait although they fit. */
-  readonly #held = new Set<string>();
+  /** By pod, when its last attempt began or ended a wait at Permit. After a timeout, it waits although it fits. */
+  readonly #heldAtMillis = new Map<string, number>();
   #awaitsExtenders = false;
 
   constructor(run: Run, term: Term, core: InspectedCore, traits: PolicyTraits) {
     this.#run = run;
     this.term = term;
+    this.gangs = new QueuedGangs(term, run.exemptions);
     this.#core = core;
     this.#traits = traits;
   }
@@ -60,6 +62,7 @@ export class CheckedCore implements ClusterCore {
   step(input: Input): readonly SchedulerAction[] {
     const { assumed, nominated } = this.term;
     const actions = this.#core.step(input);
+    this.gangs.observeInput(input);
     if (input.type === 'binding-failed') assumed.delete(input.uid);
     if (input.type === 'binding-failed' || input.type === 'eviction-failed') {
       const failed = this.term.find(input.uid);
@@ -70,8 +73,9 @@ export class CheckedCore implements ClusterCore {
     if (input.type === 'node-gone')
       for (const [uid, { node }] of nominated) if (node === input.name) nominated.delete(uid);
     for (const action of actions) this.#observe(action, input);
-    for (const action of actions) if (action.type === 'bind') this.#checkGang(action);
-    if (input.type === 'decide' && actions.length === 0 && !this.#awaitsExtenders) this.#checkIdle();
+    for (const action of actions) if (action.type === 'bind') this.#checkGang(action, input);
+    for (const action of actions) this.gangs.observeAction(action);
+    if (input.type === 'decide' && actions.length === 0 && !this.#awaitsExtenders) this.#checkIdle(input);
     return actions;
   }
 
@@ -99,8 +103,9 @@ export class CheckedCore implements ClusterCore {
     for (const each of term.pending())
       if (unitOf(each) === unitOf(pod)) this.#tried.set(each.metadata.uid, constraintsOf(each));
     if (action.type === 'ask') return;
-    if (action.type === 'hold') this.#held.add(uid);
-    else if (!term.assumed.has(uid)) this.#held.delete(uid);
+    if (action.type === 'hold' || (term.assumed.has(uid) && this.#heldAtMillis.has(uid)))
+      this.#heldAtMillis.set(uid, input.atMillis);
+    else this.#heldAtMillis.delete(uid);
     term.nominated.delete(uid);
     if (action.type === 'reject') return this.#rejected(pod, action.nominatedNode);
     if (action.type === 'bind') this.decided.add(`${uid} ${action.node}`);
@@ -141,52 +146,20 @@ export class CheckedCore implements ClusterCore {
     term.assumed.set(uid, { pod, node: name });
   }
 
-  #checkGang({ pod: { uid, key }, node }: Action & { type: 'bind' }): void {
-    const { term } = this;
+  #checkGang({ pod: { uid, key }, node }: Action & { type: 'bind' }, input: Input): void {
+    const { term, gangs } = this;
     const pod = term.assumed.get(uid)?.pod;
     const gang = pod && gangOfPod(pod);
     if (pod === undefined || gang === undefined) return;
-    const { hasQueue, hasOwnRules } = this.#traits;
-    if (
-      hasQueue
-        ? this.#run.exemptions.grant('exempt-changed-gang', gang.key, !this.#isAsPlanned(pod))
-        : hasOwnRules
-    )
-      return;
-    const others = term.placed().filter((one) => one.pod !== pod && unitOf(one.pod) === gang.key);
-    this.#report('whole-gangs', others.length + 1 < gang.podCountMin && `${key} was placed without its gang`);
-    if (!hasQueue) return;
-    // Finished pods count, because they may have run when the policy selected the nodes.
-    const outsiders = term.seen
-      .cached(pods)
-      .filter((one) => one.metadata.namespace === pod.metadata.namespace && unitOf(one) !== gang.key);
-    const topologySpreadConstraints = (pod.spec.topologySpreadConstraints ?? []).filter(
-      ({ labelSelector }) => {
-        const isShared = outsiders.some(({ metadata }) => selects(labelSelector, metadata.labels));
-        return !this.#run.exemptions.grant('exempt-shared-spread', gang.key, isShared);
-      },
-    );
-    const { nodeAffinity } = pod.spec.affinity ?? {};
-    const spec = {
-      ...pod.spec,
-      affinity: { ...(nodeAffinity && { nodeAffinity }) },
-      topologySpreadConstraints,
-    };
-    const { objects } = term.seen;
-    const problem = placementProblem(objects, { ...pod, spec }, objects.get(nodes, undefined, node)!, others);
-    this.#report('valid-placement', problem && `the gang of ${key} was placed, but ${problem}`);
-  }
-
-  /** A queue policy selects nodes before it releases a gang, and keeps them if members or nodes then change. */
-  #isAsPlanned(pod: Pod): boolean {
-    const { api } = this.#run;
-    const changes = api.historyOf(pods).changes.filter(({ object }) => unitOf(object as Pod) === unitOf(pod));
-    const isWaiting = (one?: Pod): boolean => one !== undefined && isPodActive(one) && !one.spec.nodeName;
-    const nodesRevision = Math.max(0, ...api.historyOf(nodes).changes.map(({ revision }) => revision));
-    return (
-      pod.metadata.annotations?.[elasticAnnotations.min] === undefined &&
-      changes.every(({ after, revision }) => isWaiting(after as Pod) && revision > nodesRevision)
-    );
+    const incomplete = `${key} was placed without its gang`;
+    if (this.#traits.hasQueue) {
+      const binding = { pod, node, atMillis: Math.min(input.atMillis, this.nextWakeMillis() ?? Infinity) };
+      this.#report('whole-gangs', !gangs.isWhole(binding) && incomplete);
+      this.#report('valid-placement', gangs.placementProblem(binding));
+    } else if (!this.#traits.hasOwnRules) {
+      const members = term.placed().filter((one) => unitOf(one.pod) === gang.key);
+      this.#report('whole-gangs', members.length < gang.podCountMin && incomplete);
+    }
   }
 
   #checkOrder(pod: Pod): void {
@@ -204,9 +177,12 @@ export class CheckedCore implements ClusterCore {
 
   #checkVictims({ victims, preemptor, node: name }: Action & { type: 'evict' }): void {
     const { term } = this;
-    for (const { uid } of victims) this.decided.add(uid);
-    if (this.#traits.hasOwnRules) return;
     const pod = term.find(preemptor.uid)!;
+    for (const { uid } of victims) {
+      this.decided.add(uid);
+      term.preemptors.set(uid, pod);
+    }
+    if (this.#traits.hasOwnRules) return;
     const node = term.seen.objects.get(nodes, undefined, name);
     const placed = term.placed();
     const evicted = placed.filter((one) => victims.some(({ uid }) => uid === one.pod.metadata.uid));
@@ -245,21 +221,18 @@ export class CheckedCore implements ClusterCore {
   }
 
   /** Checks at once that no event was missed, because the retry after five minutes would hide that. */
-  #checkIdle(): void {
+  #checkIdle({ atMillis }: Input): void {
     const { term } = this;
     this.#report('caches-match', cacheProblem(this.#core, term));
     const { active, backoff } = this.pendingCounts();
     if (this.#traits.hasOwnRules || active + backoff > 0) return;
     // An assumed pod wakes the pods with affinity to it only when its binding is observed.
     if (term.placed().some(({ pod }) => pod.spec.nodeName === undefined)) return;
-    const unit = term
-      .fittingUnits()
-      .find((all) =>
-        all.every(
-          ({ metadata }) =>
-            !this.#run.exemptions.grant('exempt-permit-timeout', metadata.uid, this.#held.has(metadata.uid)),
-        ),
-      );
+    const awaitsRetry = ({ metadata: { uid } }: Pod): boolean => {
+      const retryAtMillis = (this.#heldAtMillis.get(uid) ?? -Infinity) + flushMillis;
+      return this.#run.exemptions.grant('exempt-permit-timeout', uid, atMillis < retryAtMillis);
+    };
+    const unit = term.fittingUnits().find((all) => !all.some(awaitsRetry));
     this.#report(
       'no-missed-event',
       unit && `there is room for ${unit.map(keyOf)}, but the scheduler is idle`,

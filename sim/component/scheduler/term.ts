@@ -26,6 +26,8 @@ export class Term {
   readonly nominated = new Map<string, Placed>();
   /** The pods that its queue policy has preempted. */
   readonly preempted = new Set<string>();
+  /** By the UID of a victim, the pod that has preempted it. */
+  readonly preemptors = new Map<string, Pod>();
   readonly #hasExtenders: boolean;
 
   constructor(seen: Seen, hasExtenders: boolean) {

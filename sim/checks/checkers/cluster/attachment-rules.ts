@@ -7,14 +7,13 @@ import type { PersistentVolume, VolumeAttachment } from '../../../../src/api/typ
 import { csiDrivers, persistentVolumes, pods, volumeAttachments } from '../../../../src/client/resources.ts';
 import { isForeignClaim, isTerminating } from '../workloads/objects.ts';
 import type { Problem, Write } from '../workloads/workload-checker.ts';
-import { reservationMillis } from './convergence/reservations.ts';
-import { discrepancy, type Discrepancy, type Snapshot } from './convergence/snapshot.ts';
+import { reservedUntilMillis } from './convergence/reservations.ts';
+import { discrepancy, exemptUntil, type Discrepancy, type Snapshot } from './convergence/snapshot.ts';
 import { claimObjectsOf, volumeOf, type Objects } from './placement.ts';
 import { isReservedFor } from './volume-matching.ts';
 
 /** How long a node that is not ready keeps a mounted volume. */
 export const forcedDetachMillis = 360_000;
-const reserved = { extraMillis: reservationMillis, exemption: 'exempt-slow-attachment' } as const;
 
 export const diskOf = ({ spec }: PersistentVolume): string => (spec.csi ? csiVolumeName(spec.csi) : '');
 const isShared = ({ spec }: PersistentVolume) => spec.accessModes?.some((mode) => mode.endsWith('Many'));
@@ -69,10 +68,13 @@ export function* attachmentDiscrepancies({ state, nodes }: Snapshot): Iterable<D
     for (const disk of new Set([...listed, ...needed.map(diskOf)])) {
       const holders = state.list(volumeAttachments).filter((one) => attaches(one, disk));
       const own = holders.find(({ spec }) => spec.nodeName === name);
+      const volumes = needed.filter((one) => diskOf(one) === disk);
       if (listed.includes(disk) !== (own?.status?.attached === true && !isTerminating(own)))
         yield discrepancy(node, `is wrong about ${disk} in status.volumesAttached`);
-      else if (!own && (holders.length === 0 || needed.every((one) => diskOf(one) !== disk || isShared(one))))
+      else if (!own && (holders.length === 0 || volumes.every(isShared))) {
+        const reserved = exemptUntil('exempt-slow-attachment', reservedUntilMillis(volumes, name, state));
         yield discrepancy(node, `has no attachment of ${disk}`, reserved);
+      }
     }
   }
 }

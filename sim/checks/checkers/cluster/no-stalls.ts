@@ -3,7 +3,7 @@ import { takeoverMillis, type ClusterModel } from '../../../cluster/cluster-mode
 import type { ClusterState } from '../../../cluster/cluster-state.ts';
 import type { Checker, FactType, Observation, Violation } from '../../../cluster/observations.ts';
 import { Deadlines } from '../../rules/deadlines.ts';
-import { countExemptions, duesOf, overdueText, type DueGoal } from '../../rules/goal.ts';
+import { duesOf, findOverdue, overdueText, type DueGoal } from '../../rules/goal.ts';
 import { goals } from '../../rules/registry.ts';
 import { Snapshot } from './convergence/snapshot.ts';
 import { RetryBackoffs } from './retry-backoffs.ts';
@@ -64,8 +64,7 @@ export class NoStalls implements Checker {
       return duesOf(goal, snapshot, Math.max(calmAtMillis, retryAtMillis));
     });
     this.exercised ||= dues.length > 0;
-    const late = this.#deadlines.sample(nowMillis, dues);
-    countExemptions(this.#deadlines, snapshot);
+    const late = findOverdue(this.#deadlines, dues, snapshot);
     if (late === undefined) return undefined;
     const [objects, requirement] = [[late.discrepancy.label], late.goal.requires];
     return { checker: this.name, atMillis: nowMillis, message: overdueText(late), objects, requirement };

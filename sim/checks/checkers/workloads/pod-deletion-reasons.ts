@@ -111,7 +111,11 @@ function taintedSince({ object: pod, request, view, state }: Write<Pod>): number
     ({ object, isRemoval }) =>
       !isRemoval && track.some((one) => toleratedMillis(one.object, object, 0) < Infinity),
   );
-  const positions = state.history.positionsOf(cacheNameOf(request, 'nodes'));
+  // Only events count, because the result of a read or of an interrupted list does not reach the cache.
+  const events = (request.knowledge?.received('nodes', versions[0]!.object) ?? [])
+    .filter(({ via }) => via !== 'list' && via !== 'response')
+    .map(({ object, atMillis }) => ({ revision: Number(object.metadata.resourceVersion), atMillis }));
+  const positions = [...state.history.positionsOf(cacheNameOf(request, 'nodes')), ...events];
   return versions.findLast(({ revision, atMillis }, i) => {
     if (!tainted[i] || tainted[i - 1]) return false;
     if (i === tainted.indexOf(true)) return true;

@@ -15,10 +15,10 @@ import { findBehaviour } from '../../../../cluster/containers/behaviour.ts';
 import { servedPorts } from '../../../../cluster/containers/pod-ports.ts';
 import { isTerminating } from '../../workloads/objects.ts';
 import { graceMillisOf, localUidOf, outcomeOf, restartAfter, statusOf } from '../pod-policies.ts';
-import { afterReservations } from './reservations.ts';
-import { discrepancy, waitMillisMax, type Discrepancy, type Snapshot } from './snapshot.ts';
+import { reservedUntilMillis } from './reservations.ts';
+import { discrepancy, exemptUntil, waitMillisMax, type Discrepancy, type Snapshot } from './snapshot.ts';
 import { registryDownMessage } from '../../../../cluster/cloud/cloud.ts';
-import { isDiskUsedElsewhere } from '../../../../cluster/cloud/disks.ts';
+import { disksOf, isDiskUsedElsewhere } from '../../../../cluster/cloud/disks.ts';
 
 /** How long a container that runs to completion is awaited. */
 const completionMillis = 5000;
@@ -162,10 +162,15 @@ function* notRunning(
     const pullMillis = Math.max(0, ...snapshot.model.behaviours.map(({ pull }) => upperMillis(pull)));
     const extraMillis = pullMillis * allContainers(pod.spec).length;
     const problem = `has not started its container ${name}${message === undefined ? '' : ` (${message})`}`;
+    const reservedMillis = reservedUntilMillis(
+      disksOf(pod, snapshot.state),
+      pod.spec.nodeName,
+      snapshot.state,
+    );
     yield discrepancy(pod, problem, {
       extraMillis,
       isProgress: extraMillis > waitMillisMax,
-      ...afterReservations(pod, snapshot),
+      ...exemptUntil('exempt-reserved-volume', reservedMillis),
     });
   }
 }

@@ -3,14 +3,14 @@ import { isPodActive, isPodTerminal } from '../../../../../src/api/pods/state.ts
 import { isBound, selectedNodeAnnotation } from '../../../../../src/api/storage/binding.ts';
 import type { Node } from '../../../../../src/api/types/node.ts';
 import type { Pod } from '../../../../../src/api/types/pod.ts';
+import { keyOf } from '../../../../../src/client/informer.ts';
 import { canProvision, claimObjectsOf, placementProblem } from '../placement.ts';
 import type { Placed } from '../scheduling-rules.ts';
-import { discrepancy, type Discrepancy, type Snapshot } from './snapshot.ts';
+import { discrepancy, exemptUntil, type Discrepancy, type Snapshot } from './snapshot.ts';
 import { isProvisionable } from './volumes.ts';
 
 /** Only the periodic retry of unschedulable pods repeats a failed write, or ends a useless nomination. */
 export const flushMillis = 330_000;
-const untilFlush = { extraMillis: flushMillis, exemption: 'exempt-late-pod-condition' } as const;
 const gangLabel = 'pod-group.scheduling.sigs.k8s.io/name';
 /** The volume sources whose conflicts no rule describes. drydock cannot mount them. */
 const inlineDisks = ['awsElasticBlockStore', 'gcePersistentDisk', 'iscsi', 'rbd'];
@@ -55,9 +55,21 @@ export function* podScheduledDiscrepancies(snapshot: Snapshot): Iterable<Discrep
       hasKnownRules(pod) && !snapshot.model.hasOwnSchedulingRules && !reservedNodeOf(pod, snapshot);
     if (snapshot.isLive(pod.spec.nodeName) && condition?.status === 'False')
       yield discrepancy(pod, 'is bound but reported as not scheduled');
-    else if (pod.spec.nodeName === undefined && isTried && condition?.reason !== 'Unschedulable')
-      yield discrepancy(pod, 'is not reported as unschedulable', untilFlush);
+    else if (pod.spec.nodeName === undefined && isTried && condition?.reason !== 'Unschedulable') {
+      yield discrepancy(
+        pod,
+        'is not reported as unschedulable',
+        exemptUntil('exempt-late-pod-condition', retryMillisOf(pod, snapshot)),
+      );
+    }
   }
+}
+
+/** Returns when the scheduler repeats its last failed write of the pod's status, if there was one. */
+function retryMillisOf(pod: Pod, { state }: Snapshot): number | undefined {
+  const failedAtMillis = state.failedWrites.podStatusAtMillis.get(keyOf(pod)) ?? -Infinity;
+  const createdAtMillis = state.history.track(pod.metadata.uid)?.[0]?.atMillis ?? 0;
+  return failedAtMillis < createdAtMillis ? undefined : failedAtMillis + flushMillis;
 }
 
 /** Reports whether a bound pod's replacement certainly fits on another node. */

@@ -1,22 +1,16 @@
 import { attachmentName } from '../../../../../src/api/storage/attachment-name.ts';
-import type { Pod } from '../../../../../src/api/types/pod.ts';
-import { disksOf } from '../../../../cluster/cloud/disks.ts';
-import type { Discrepancy, Snapshot } from './snapshot.ts';
+import type { PersistentVolume } from '../../../../../src/api/types/storage.ts';
+import type { ClusterState } from '../../../../cluster/cluster-state.ts';
 
-/** How long a volume stays reserved after its attachment had an unknown result, including the next retry. */
-export const reservationMillis = 150_000;
-
-/** Lets a pod wait while one of its volumes is reserved for another node. */
-export function afterReservations(
-  pod: Pod,
-  { state, nowMillis }: Snapshot,
-): Pick<Discrepancy, 'excusedUntilMillis'> {
-  let excusedUntilMillis = 0;
-  for (const [name, { node, atMillis }] of state.unknownAttachments) {
-    if (node === pod.spec.nodeName) continue;
-    if (disksOf(pod, state).some(({ spec }) => attachmentName(spec.csi!, node) === name))
-      excusedUntilMillis = Math.max(excusedUntilMillis, atMillis + reservationMillis);
-  }
-  state.exemptions.grant('exempt-reserved-volume', pod.metadata.uid, nowMillis < excusedUntilMillis);
-  return { excusedUntilMillis };
+/** Returns when the last reservation of one of the volumes for a node other than `node` ends, if there was one. */
+export function reservedUntilMillis(
+  volumes: readonly PersistentVolume[],
+  node: string | undefined,
+  state: ClusterState,
+): number | undefined {
+  const ends = [...state.failedWrites.reservations]
+    .filter(([, reservation]) => reservation.node !== node)
+    .filter(([name, one]) => volumes.some(({ spec }) => attachmentName(spec.csi!, one.node) === name))
+    .map(([, { untilMillis }]) => untilMillis);
+  return ends.length === 0 ? undefined : Math.max(...ends);
 }

@@ -26,7 +26,7 @@ export interface Discrepancy {
   readonly withinMillis?: number;
   /** The usual timeout starts no earlier than this time, because a fault explains the wait until then. */
   readonly excusedUntilMillis?: number;
-  /** Counted if the discrepancy outlasts the usual timeout. A wait that is not a documented timer needs one. */
+  /** Must be granted once the discrepancy outlasts the usual timeout. An undocumented wait needs one. */
   readonly exemption?: Exemption;
   /** Set for normal progress, which is awaited but is never a violation. */
   readonly isProgress?: boolean;
@@ -42,6 +42,11 @@ export function discrepancy(
 ): Discrepancy {
   const { uid, namespace } = object.metadata;
   return { label: objectLabel(object), uid, namespace, problem, ...rest };
+}
+
+/** Returns the fields of a discrepancy that an exemption excuses until a time, or none if it had no cause. */
+export function exemptUntil(exemption: Exemption, millis: number | undefined) {
+  return millis === undefined ? {} : { exemption, excusedUntilMillis: millis };
 }
 
 /** Compares one aspect of an object with the value that it must reach. The order of an array does not matter. */
