@@ -49,6 +49,7 @@ import type {
   RuntimeVersion,
   TerminalSize,
 } from './runtime.ts';
+import { SandboxRollbacks } from './sandbox-rollbacks.ts';
 import { terminalResizer } from './terminal-size.ts';
 import { WritableLayers } from './writable-layers.ts';
 
@@ -83,6 +84,7 @@ export class EmbeddedRuntime implements Runtime {
   readonly #listeners = new Set<(podUid: string) => void>();
   readonly #exitHandlers = new Set<Promise<void>>();
   readonly #starts = new Semaphore(concurrentStartsMax.value);
+  readonly #rollbacks: SandboxRollbacks;
   /** Undefined if containers have no root file system of their own. */
   readonly #writableLayers: WritableLayers | undefined;
   #isShutDown = false;
@@ -98,6 +100,7 @@ export class EmbeddedRuntime implements Runtime {
   private constructor(platform: Platform, options: EmbeddedRuntimeOptions) {
     this.#platform = platform;
     this.#options = options;
+    this.#rollbacks = new SandboxRollbacks(platform);
     const { isolation, programPath } = options;
     const tools = new LayerTools(platform, {
       toolPath: programPath,
@@ -115,18 +118,25 @@ export class EmbeddedRuntime implements Runtime {
   async runPodSandbox(config: PodSandboxConfig): Promise<string> {
     const id = podLogName(config);
     if (this.#sandboxes.has(id)) return id;
-    if (config.firstHostId === undefined) return await this.#createSandbox(id, config);
-    const { isolation } = this.#options;
+    await this.#rollbacks.finish(id);
     try {
-      return await this.#createSandbox(id, config, must(await isolation.createUserNamespace?.(config)));
+      await this.#createSandbox(id, config);
     } catch (error) {
-      await isolation.removePod(config);
+      this.#sandboxes.delete(id);
+      await this.#rollbacks.start(id, async () => {
+        await this.#options.network.detach(config.uid);
+        if (config.firstHostId !== undefined) await this.#options.isolation.removePod(config);
+        await this.#platform.disk.removeTree(this.#sandboxDirectory(id));
+      });
       throw error;
     }
+    return id;
   }
 
-  async #createSandbox(id: string, config: PodSandboxConfig, networkPath?: string): Promise<string> {
-    const { network } = this.#options;
+  async #createSandbox(id: string, config: PodSandboxConfig): Promise<void> {
+    const { network, isolation } = this.#options;
+    const networkPath =
+      config.firstHostId === undefined ? undefined : must(await isolation.createUserNamespace?.(config));
     const { ips, namespacePath } = await network.attach(config.uid, config.hostPorts ?? [], networkPath);
     const sandbox: SandboxRecord = {
       id,
@@ -139,18 +149,10 @@ export class EmbeddedRuntime implements Runtime {
       saving: Promise.resolve(),
     };
     this.#sandboxes.set(id, sandbox);
-    try {
-      // Otherwise a power loss could drop the directory (R2), or bring back the pod's previous sandbox.
-      await makeDurableDirectory(this.#platform.disk, this.#sandboxDirectory(id));
-      await this.#platform.disk.makeDirectory(`${this.#sandboxDirectory(id)}/work`);
-      await this.#save(sandbox);
-    } catch (error) {
-      this.#sandboxes.delete(id);
-      await network.detach(config.uid);
-      await this.#platform.disk.removeTree(this.#sandboxDirectory(id)).catch(ignoreDiskError);
-      throw error;
-    }
-    return id;
+    // Otherwise a power loss could drop the directory (R2), or bring back the pod's previous sandbox.
+    await makeDurableDirectory(this.#platform.disk, this.#sandboxDirectory(id));
+    await this.#platform.disk.makeDirectory(`${this.#sandboxDirectory(id)}/work`);
+    await this.#save(sandbox);
   }
 
   async stopPodSandbox(sandboxId: string): Promise<void> {
@@ -423,6 +425,7 @@ export class EmbeddedRuntime implements Runtime {
     this.#isShutDown = true;
     await Promise.all([...this.#running.values()].map((container) => container.release()));
     await Promise.all(this.#exitHandlers);
+    await this.#rollbacks.shutdown();
     await this.#writableLayers?.shutdown();
   }
 
