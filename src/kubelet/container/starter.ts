@@ -8,7 +8,7 @@ import { containerResourcesOf } from './resources.ts';
 import { containerSecurityOf } from './security.ts';
 import type { StartTracker } from './start-tracker.ts';
 import type { PodDevices } from '../devices/pod-devices.ts';
-import { containFailure, problemOf } from '../failures.ts';
+import { problemOf } from '../failures.ts';
 import { ImagePuller, pullSecretsOf } from './image-puller.ts';
 import type { ImageRequest } from './image-puller.ts';
 import { latestAttempts } from '../pod/actions.ts';
@@ -58,6 +58,7 @@ export class ContainerStarter {
   readonly #dependencies: StarterDependencies;
   readonly #puller: ImagePuller;
   readonly #inPostStart = new Set<string>();
+  readonly #failedHooks = new Set<string>();
 
   constructor(context: PodWorkerContext, dependencies: StarterDependencies) {
     this.#context = context;
@@ -75,9 +76,17 @@ export class ContainerStarter {
     return this.#inPostStart;
   }
 
+  /** IDs of containers that must be stopped because their postStart hook has failed. They stay in `inPostStart`. */
+  get failedHooks(): ReadonlySet<string> {
+    return this.#failedHooks;
+  }
+
   /** A `sleep` or `httpGet` hook can outlive its container, but must neither hide the exit nor delay a restart. */
   observe(containers: readonly RuntimeContainer[]): void {
-    for (const { id, state } of containers) if (state === 'Exited') this.#inPostStart.delete(id);
+    for (const { id } of containers.filter(({ state }) => state === 'Exited')) {
+      this.#inPostStart.delete(id);
+      this.#failedHooks.delete(id);
+    }
   }
 
   /**
@@ -156,24 +165,19 @@ export class ContainerStarter {
 
   async #runPostStart(pod: Pod, container: Container, id: string, { podIPs }: PodPlacement): Promise<void> {
     const { platform, runtime } = this.#context;
-    const { clock, logger } = platform;
+    const { clock } = platform;
     const run = (
       command: readonly [string, ...string[]],
       timeoutMillis: number,
     ): ReturnType<typeof runInContainer> => runInContainer(clock, runtime, id, command, timeoutMillis);
     const target = { container, podIP: podIPs[0] ?? '', run };
     const problem = await runHook(platform, container.lifecycle!.postStart!, target, hookMillisMax);
-    if (problem !== undefined) {
+    if (problem === undefined) {
+      this.#inPostStart.delete(id);
+    } else {
       this.#dependencies.events.record('Warning', 'FailedPostStartHook', `PostStartHook failed: ${problem}`);
-      try {
-        await runtime.stopContainer(id, (pod.spec.terminationGracePeriodSeconds ?? 30) * 1000);
-      } catch (error) {
-        logger.warn('failed to stop container after postStart hook failure', {
-          problem: containFailure(platform, 'pod-sync', error, { container: container.name }),
-        });
-      }
+      if (this.#inPostStart.has(id)) this.#failedHooks.add(id);
     }
-    this.#inPostStart.delete(id);
     this.#dependencies.changed();
   }
 

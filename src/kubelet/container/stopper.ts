@@ -62,6 +62,8 @@ export class ContainerStopper {
       terminating: `Stopping container ${name}`,
       unhealthy: `Container ${name} failed liveness probe, will be restarted`,
       outdated: `Container ${name} definition changed, will be restarted`,
+      failedHook: 'FailedPostStartHook',
+      resumed: `Stopping container ${name}`,
       restartingAll: `Stopping container ${name} to restart all containers`,
     }[reason];
     this.#events.record('Normal', 'Killing', message);

@@ -25,6 +25,10 @@ export interface PodView {
   readonly lost?: Pick<ReadonlySet<string>, 'has'>;
   /** IDs of containers whose liveness or startup probe has failed. */
   readonly unhealthy: ReadonlySet<string>;
+  /** IDs of containers whose postStart hook has failed. */
+  readonly failedHooks?: ReadonlySet<string>;
+  /** By container ID, the grace periods of stops that have begun. They are completed even if their cause has ended. */
+  readonly stops?: ReadonlyMap<string, number>;
   /** IDs of containers that must restart to apply a resize. */
   readonly needsRestart: ReadonlySet<string>;
   /** IDs of running containers whose startup probe, if any, has succeeded. */
@@ -34,7 +38,13 @@ export interface PodView {
   readonly nowMillis: number;
 }
 
-export type StopReason = 'terminating' | 'unhealthy' | 'outdated' | 'restartingAll';
+export type StopReason =
+  | 'terminating'
+  | 'unhealthy'
+  | 'outdated'
+  | 'restartingAll'
+  | 'failedHook'
+  | 'resumed';
 
 export type PodAction =
   | { readonly type: 'runSandbox' }
@@ -228,6 +238,12 @@ export function planPod(view: PodView): PodPlan {
         attempt: nextAttempt(pod, container.name, current),
       });
     }
+  }
+  for (const each of running) {
+    if (actions.some((action) => action.type === 'stopContainer' && action.id === each.id)) continue;
+    const begunGraceMillis = view.stops?.get(each.id);
+    if (view.failedHooks?.has(each.id) === true) actions.push(stop(each, graceMillis, 'failedHook'));
+    else if (begunGraceMillis !== undefined) actions.push(stop(each, begunGraceMillis, 'resumed'));
   }
   return plan(actions, { wakeAtMillis });
 }

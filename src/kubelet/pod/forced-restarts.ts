@@ -9,23 +9,33 @@ import type { RuntimeContainer } from '../runtime/runtime.ts';
 import { isFinished, latestAttempts } from './actions.ts';
 import type { Attempt, PodAction } from './actions.ts';
 
-/** Each line is `ID SCOPE`. The name cannot collide with a volume's, because those have no dots. */
+/**
+ * Each line is `ID SCOPE` or `ID stop GRACE_MILLIS`. The name cannot collide with a volume's, because those have no
+ * dots.
+ */
 const fileName = 'forced.restarts';
 
 /**
- * Records which containers of a pod restart whatever their exit code. The record is written before they are
- * stopped, so that a restarted kubelet does not take their exit for the end of the pod.
+ * Records which containers of a pod are being stopped, and which restart whatever their exit code. The record is
+ * written before they are stopped, so that a restarted kubelet completes the stop, and does not take their exit for
+ * the end of the pod.
  */
 export class ForcedRestarts {
   readonly #platform: Platform;
   readonly #directory: string;
   /** By container ID. */
   readonly #scopes = new Map<string, Attempt['forcedRestart']>();
+  readonly #stops = new Map<string, number>();
   #isLoaded = false;
 
   constructor(platform: Platform, podDirectory: string) {
     this.#platform = platform;
     this.#directory = podDirectory;
+  }
+
+  /** By container ID, the grace periods of the stops that have begun, in milliseconds. */
+  get stops(): ReadonlyMap<string, number> {
+    return this.#stops;
   }
 
   /** Applies the pod's RestartAllContainers rules, and returns the containers with their `forcedRestart`. */
@@ -52,19 +62,24 @@ export class ForcedRestarts {
   /** An outdated container restarts under any policy, and an unhealthy one unless its policy is Never. */
   async beforeStop(
     { spec }: Pod,
-    { id, name, reason }: Extract<PodAction, { type: 'stopContainer' }>,
+    { id, name, reason, graceMillis }: Extract<PodAction, { type: 'stopContainer' }>,
   ): Promise<void> {
+    // `addTo` has recorded the restart of all containers.
+    if (reason === 'restartingAll') return;
     const container = allContainers(spec).find((each) => each.name === name);
     const policy = container?.restartPolicy ?? spec.restartPolicy ?? 'Always';
     const mustRestart = reason === 'outdated' || (reason === 'unhealthy' && policy !== 'Never');
     const restartsAnyway = policy === 'Always' && !canRestartAll(spec);
-    if (!mustRestart || restartsAnyway || this.#scopes.has(id)) return;
-    this.#scopes.set(id, 'container');
+    const isForced = mustRestart && !restartsAnyway && !this.#scopes.has(id);
+    if (!isForced && this.#stops.has(id)) return;
+    if (isForced) this.#scopes.set(id, 'container');
+    this.#stops.set(id, graceMillis);
     await this.#save();
   }
 
   forget(containerId: string): void {
     this.#scopes.delete(containerId);
+    this.#stops.delete(containerId);
   }
 
   /** Once the regular containers have finished, the kubelet stops the sidecars, whose exits then match no rule. */
@@ -79,7 +94,8 @@ export class ForcedRestarts {
   async #load(): Promise<void> {
     const bytes = await readFileIfExists(this.#platform.disk, `${this.#directory}/${fileName}`);
     for (const line of decodeUtf8(bytes ?? emptyBytes).split('\n')) {
-      const [id = '', scope] = line.split(' ');
+      const [id = '', scope, graceMillis] = line.split(' ');
+      if (scope === 'stop') this.#stops.set(id, Number(graceMillis));
       if (scope === 'container' || scope === 'pod') this.#scopes.set(id, scope);
     }
   }
@@ -87,7 +103,10 @@ export class ForcedRestarts {
   /** A failure is only logged, because a full disk must not keep an unhealthy container running. */
   async #save(): Promise<void> {
     const { disk, logger } = this.#platform;
-    const text = [...this.#scopes].map(([id, scope]) => `${id} ${scope}\n`).join('');
+    const text = [
+      ...[...this.#scopes].map(([id, scope]) => `${id} ${scope}\n`),
+      ...[...this.#stops].map(([id, graceMillis]) => `${id} stop ${graceMillis}\n`),
+    ].join('');
     try {
       await disk.makeDirectory(this.#directory);
       await writeFileAtomically(disk, this.#directory, fileName, encodeUtf8(text));

@@ -349,6 +349,8 @@ export class PodWorker {
         lost: lostContainers(this.#pod, this.#status, containers),
         needsRestart: this.#resizer.needsRestart,
         unhealthy: this.#probers.unhealthy,
+        failedHooks: this.#starter.failedHooks,
+        stops: this.#restarts.stops,
         started: this.#probers.started,
         startableAtMillis: (name) =>
           this.#isHookRunning || this.#isWithdrawn
@@ -593,7 +595,8 @@ export class PodWorker {
           !containers.some((one) => one.id === action.id && one.forcedRestart)
         )
           this.#starts.resetBackoff(action.name);
-        await this.#restarts.beforeStop(this.#pod, action);
+        // A deletion needs no record, because the API has it.
+        if (!this.#vanished && !this.#isDeleted) await this.#restarts.beforeStop(this.#pod, action);
         return this.#stopper.stop(this.#pod, podIPs[0] ?? '', action);
     }
   }

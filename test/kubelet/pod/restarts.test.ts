@@ -71,6 +71,48 @@ it.each([
   }),
 );
 
+it.each(['Always', 'Never'])(
+  'a restarted kubelet completes the stop for a failed hook under %s',
+  (restartPolicy) =>
+    withSimulatedKubelet(async ({ world, apply, container, until, restart }) => {
+      const signal = vi.spyOn(world.platform.processes, 'signal');
+      const lifecycle = { postStart: { exec: { command: ['exit', '1', ''] } } };
+      const spec = { restartPolicy, terminationGracePeriodSeconds: 3 };
+      apply('a', { does: 'ignore-sigterm' }, { spec, container: { lifecycle } });
+      await until('signalled', () => signal.mock.calls.length > 0);
+      await restart(() => {});
+      const end = await until(
+        'killed',
+        () => container('a').state.terminated ?? container('a').lastState?.terminated,
+      );
+      expect(end.exitCode).toBe(137);
+    }),
+);
+
+it('a restarted kubelet completes the stop for a failed probe, before the probe fails again', () =>
+  withSimulatedKubelet(async ({ world, apply, container, until, restart }) => {
+    const signal = vi.spyOn(world.platform.processes, 'signal');
+    const livenessProbe = { tcpSocket: { port: 1 }, failureThreshold: 2, periodSeconds: 30 };
+    const spec = { terminationGracePeriodSeconds: 3 };
+    apply('a', { does: 'ignore-sigterm' }, { spec, container: { livenessProbe } });
+    await world.platform.clock.sleep(30_000);
+    await until('signalled', () => signal.mock.calls.length > 0);
+    await restart(() => {});
+    await world.platform.clock.sleep(5000);
+    expect(container('a').restartCount).toBe(1);
+  }));
+
+it('retries the stop for a failed hook', () =>
+  withSimulatedKubelet(async ({ apply, status, until }) => {
+    const stop = vi
+      .spyOn(runtime, 'stopContainer')
+      .mockRejectedValueOnce(new ProcessError('EOTHER', 'failed'));
+    const lifecycle = { postStart: { exec: { command: ['exit', '1', ''] } } };
+    apply('a', { does: 'run' }, { spec: { restartPolicy: 'Never' }, container: { lifecycle } });
+    await until('ended', () => status('a')?.containerStatuses[0].state.terminated);
+    expect(stop.mock.calls.length).toBeGreaterThan(1);
+  }));
+
 it('completes a pod whose sidecar matches RestartAllContainers when the kubelet stops it', () =>
   withSimulatedKubelet(async ({ world, apply, container, status }) => {
     const restartPolicyRules = [
