@@ -59,19 +59,17 @@ export const exemptionTable = {
 
   // Kubelet
   'exempt-delayed-pod-status':
-    "A status patch has no precondition, so it may replace a pod's status that the kubelet has not received.",
+    "A patch may replace a pod's status that was stored after it was sent or that the kubelet has not received, and the kubelet has two acknowledged writes to correct that.",
   'exempt-lost-container-run':
-    'After a power cut, an unreported end of a pod, or a fault of the disk or runtime, the record of a container run may be lost or count as failed.',
+    "A container's run may be lost or count as failed after a power cut, a local fault of its pod or an unreported stop of its pod that follows its start.",
   'exempt-probed-after-exit':
-    'A container whose probe fails before the runtime reports its exit may run again, although it exited with 0.',
+    'A container that exited with 0 may run again if its own probe reaches the failure threshold within 20 s of the exit, or later after a fault.',
   'exempt-subpath-directory':
-    'As in Kubernetes, the directory that is created for a missing subPath hides a later key of that name.',
+    'As in Kubernetes, the directory that is created for a missing subPath hides a key of that name which arrives after the pod.',
   'exempt-forgotten-stop':
-    'A kubelet that restarts while it stops a container for a failed hook or probe may leave it running.',
-  'exempt-abandoned-sandbox':
-    'The files of a sandbox whose creation could not be undone may stay until the next restart.',
+    "A restarted kubelet may leave a container running if its pod's files had a disk fault between its start and its stop signal.",
   'exempt-untainted-pressure':
-    'Pods that a node rejects before it has its pressure taint may be replaced in a loop for 60 s.',
+    'Pods that a node evicts before they start may be replaced in a loop until it has a pressure taint, for at most 60 s without a fault.',
 
   // API servers and credentials
   'exempt-unconfirmed-credential':

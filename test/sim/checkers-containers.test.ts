@@ -122,12 +122,7 @@ describe('no-hot-loop', () => {
   });
 
   it('accepts rejections for node pressure only until the taint is written or overdue', () => {
-    const rejected = podOf(
-      'p',
-      { nodeName: 'a' },
-      {},
-      { message: 'The node had condition: [DiskPressure].' },
-    );
+    const rejected = podOf('p', { nodeName: 'a' }, {}, { reason: 'Evicted' });
     const loop = [...Array.from({ length: 100 }, () => stored(rejected, 'MODIFIED')), sampled()];
     const minute = Array.from({ length: 61 }, (_, i) => [1000 * i, stored(rejected, 'MODIFIED')]).flat();
     expect(firstViolation(new NoHotLoop(), [...minute, ...loop])).toMatch(/^66 changes/);

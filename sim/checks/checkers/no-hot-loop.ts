@@ -1,3 +1,4 @@
+import { allContainerStatuses } from '../../../src/api/pods/all-containers.ts';
 import type { ApiObject } from '../../../src/api/types/meta.ts';
 import { nodes, pods } from '../../../src/client/resources.ts';
 import { operationOf } from '../../cluster/api-request.ts';
@@ -128,7 +129,8 @@ export class NoHotLoop implements Checker {
 
   /** As in Kubernetes, the scheduler binds pods to a node under pressure until a write has tainted that node. */
   #isRejectedBeforeTaint(object: ApiObject, state: ClusterState, nowMillis: number): boolean {
-    if (!isKind(object, pods) || object.status?.message?.includes('The node had condition') !== true)
+    if (!isKind(object, pods) || object.status?.reason !== 'Evicted') return false;
+    if (allContainerStatuses(object.status).some(({ containerID }) => containerID !== undefined))
       return false;
     const { nodeName = '' } = object.spec;
     const taints = state.get(nodes, undefined, nodeName)?.spec.taints ?? [];

@@ -4,6 +4,7 @@ import { isPodTerminal } from '../../../src/api/pods/state.ts';
 import type { Pod } from '../../../src/api/types/pod.ts';
 import { pods } from '../../../src/client/resources.ts';
 import { objectLabel, type ClusterState } from '../../cluster/cluster-state.ts';
+import type { Track, Version } from '../../cluster/object-history.ts';
 import { containerDiscrepancies } from '../checkers/cluster/convergence/containers.ts';
 import { isCritical, outcomeOf, statusOf } from '../checkers/cluster/pod-policies.ts';
 import { isSameObject, isTerminating } from '../checkers/workloads/objects.ts';
@@ -30,39 +31,61 @@ export const kubeletRules = [
       if (isMirror(pod) || previous === undefined) return undefined;
       if (write.isDeletion) return `deleted ${objectLabel(pod)}, which was not terminating`;
       const problem = checkProgress(previous, pod) ?? checkEnd(previous, write);
-      if (problem === undefined || hadDelayedStatus(pod, state) || missedEnd(write)) return undefined;
+      if (problem === undefined || wasOvertaken(write) || hadDelayedStatus(pod, state) || missedEnd(write))
+        return undefined;
       return `${problem}: ${objectLabel(pod)}`;
     },
   }),
 ];
 
+/** The response to the first write shows the phase that a delayed patch has left, and the second one corrects it. */
+const correctingWritesMax = 2;
+
 /** Reports whether a write took effect late, and without the knowledge of its sender. */
+function isDelayed({ request, atMillis }: Version): boolean {
+  return request !== undefined && request.outcome?.status !== 200 && atMillis > request.sentAtMillis + 10;
+}
+
+/** Counts the acknowledged writes of the pod's kubelet that were stored after a version. */
+function acknowledgedAfter(track: Track, { revision }: Version): number {
+  return track.filter(
+    ({ request, revision: later }) =>
+      later > revision && request?.outcome?.status === 200 && request.user.startsWith('system:node:'),
+  ).length;
+}
+
+/** Reports whether another write to the pod was stored while this one was delayed. */
+function wasOvertaken({ object: { metadata }, request, state }: Write<Pod>): boolean {
+  const [other, own] = state.history.track(metadata.uid)!.slice(-2);
+  const isOvertaken = own !== undefined && isDelayed(own) && other!.atMillis >= request.sentAtMillis;
+  return state.exemptions.grant('exempt-delayed-pod-status', metadata.uid, isOvertaken);
+}
+
+/** Reports whether the pod's latest write can be the correction of an earlier one that was delayed. */
 export function hadDelayedStatus({ metadata: { uid } }: Pod, { history, exemptions }: ClusterState): boolean {
-  const wasDelayed = (history.track(uid) ?? []).some(
-    ({ request, atMillis }) =>
-      request && request.outcome?.status !== 200 && atMillis > request.sentAtMillis + 10,
-  );
-  return exemptions.grant('exempt-delayed-pod-status', uid, wasDelayed);
+  const track = history.track(uid) ?? [];
+  const delayed = track.slice(0, -1).findLast(isDelayed);
+  const isCorrecting = delayed !== undefined && acknowledgedAfter(track, delayed) < correctingWritesMax;
+  return exemptions.grant('exempt-delayed-pod-status', uid, isCorrecting);
 }
 
 /** Reports whether the write replaces a terminal phase that its sender has not received, or restores one. */
-function missedEnd({ object: pod, request, state }: Write<Pod>): boolean {
-  const track = state.history.track<Pod>(pod.metadata.uid) ?? [];
+function missedEnd({ object: pod, previous, request, state }: Write<Pod>): boolean {
+  const track = state.history.track<Pod>(pod.metadata.uid)!.slice(0, -1);
   const ends = track.filter(
     ({ object }, i) => isPodTerminal(object) && object.status?.phase !== track[i - 1]?.object.status?.phase,
   );
-  if (ends.every((end) => end.request?.user === request.user)) return false;
-  const isKnown = request.knowledge
-    ?.received('pods', pod)
-    .some(
-      ({ object, atMillis }) =>
-        atMillis < request.sentAtMillis && isSameObject(object, pod) && isPodTerminal(object as Pod),
-    );
-  return state.exemptions.grant(
-    'exempt-delayed-pod-status',
-    pod.metadata.uid,
-    !isKnown || isPodTerminal(pod),
-  );
+  const foreign = ends.findLast((end) => end.request?.user !== request.user);
+  if (foreign === undefined || previous?.status?.phase === pod.status?.phase) return false;
+  const isKnown =
+    request.knowledge
+      ?.received('pods', pod)
+      .some(
+        ({ object, atMillis }) =>
+          atMillis < request.sentAtMillis && isSameObject(object, pod) && isPodTerminal(object as Pod),
+      ) ?? acknowledgedAfter(track, foreign) > 0;
+  const restores = ends.some(({ object }) => object.status?.phase === pod.status?.phase);
+  return state.exemptions.grant('exempt-delayed-pod-status', pod.metadata.uid, !isKnown || restores);
 }
 
 function checkProgress(previous: Pod, pod: Pod): Problem {

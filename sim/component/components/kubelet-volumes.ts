@@ -33,6 +33,8 @@ import { populate } from '../objects/population.ts';
 import type { Run } from '../run.ts';
 import { durationSchema, keysSchema, textSchema } from '../value-schemas.ts';
 
+/** The longest delay of a watch event without a fault. */
+const watchMillis = 100;
 const everyKey = ['a', 'b'].map((key) => ({ key, path: key }));
 const volumes = [
   ...disks.map((name) => ({ name, persistentVolumeClaim: { claimName: name } })),
@@ -186,7 +188,8 @@ function* csiProblems({ run: { api }, processes }: Machine, csi: CsiDriver): Ite
     yield 'the driver is not reported';
 }
 
-function* fileProblems({ run, host, processes }: Machine, snapshot: Snapshot): Iterable<string> {
+function* fileProblems(machine: Machine, snapshot: Snapshot): Iterable<string> {
+  const { run, host, processes } = machine;
   const read = (path: string, encode = decodeUtf8): string | undefined => {
     const file = host.disk.fileSystem.lookUp(path);
     return file?.type === 'file' ? encode(file.read(0, file.sizeBytes)) : undefined;
@@ -219,21 +222,59 @@ function* fileProblems({ run, host, processes }: Machine, snapshot: Snapshot): I
       for (const { key, path } of source && !immutable ? listOf(items).map(mapOf) : [])
         files.set(path, base64Of(textOf(key)) ?? files.get(path));
       for (const [path, expected] of files) {
-        const isHidden =
-          host.disk.fileSystem.lookUp(`${root}/${path}`)?.type === 'directory' && hasSubPath(pod, name);
-        if (run.exemptions.grant('exempt-subpath-directory', uid, isHidden)) continue;
         const actual = read(`${root}/${path}`, encodeBase64);
-        if (actual !== expected && path !== token && (expected !== undefined || sources.length === 1))
+        if (actual === expected || path === token || (expected === undefined && sources.length > 1)) continue;
+        const keys = listOf(items)
+          .map(mapOf)
+          .filter((item) => item['path'] === path)
+          .map(({ key }) => textOf(key));
+        const isHidden =
+          host.disk.fileSystem.lookUp(`${root}/${path}`)?.type === 'directory' &&
+          hasSubPath(pod, name, textOf(path)) &&
+          mayHaveLacked(machine, pod, { kind: secret ? 'Secret' : 'ConfigMap', name: textOf(source), keys });
+        if (!run.exemptions.grant('exempt-subpath-directory', `${root}/${path}`, isHidden))
           yield `${root}/${path} is outdated`;
       }
     }
   }
 }
 
-function hasSubPath({ spec }: Pod, volume: string): boolean {
+/** Reports whether a mount of the volume can create a directory at `path`. A variable can expand to any name. */
+function hasSubPath({ spec }: Pod, volume: string, path: string): boolean {
   return allContainers(spec)
-    .flatMap(({ volumeMounts = [] }) => volumeMounts)
-    .some(({ name, subPath, subPathExpr }) => name === volume && (subPath || subPathExpr));
+    .flatMap(({ volumeMounts = [] }) => volumeMounts.filter(({ name }) => name === volume))
+    .some(
+      ({ subPath, subPathExpr = '' }) =>
+        subPathExpr.includes('$(') || segmentsOf(subPath || subPathExpr).startsWith(segmentsOf(path)),
+    );
+}
+
+function segmentsOf(path: string): string {
+  return path
+    .split('/')
+    .map((name) => (name === '' || name === '.' ? '' : `${name}/`))
+    .join('');
+}
+
+/** Reports whether the kubelet can have seen a source without any of the keys since the pod was created. */
+function mayHaveLacked(
+  machine: Machine,
+  { metadata }: Pod,
+  { kind, name, keys }: { kind: string; name: string; keys: readonly string[] },
+): boolean {
+  const { bus, calls, faults } = machine.run;
+  const versions = [...bus.state.history.ofKind(kind)]
+    .flat()
+    .filter(({ object }) => object.metadata.name === name);
+  const lacking = versions.findLastIndex(({ object, isRemoval }) => {
+    const { data, binaryData } = mapOf(object);
+    return isRemoval || !keys.some((key) => key in mapOf(data) || key in mapOf(binaryData));
+  });
+  const addedAtMillis = versions[lacking + 1]?.atMillis ?? Infinity;
+  const isStale =
+    Math.max(faults.heldUntilMillis, calls.faultyUntilMillis) > 0 || !machine.isCalmSince(addedAtMillis);
+  const createdAtMillis = machine.processes.versionsOf(metadata.uid)[0]!.atMillis;
+  return addedAtMillis > 0 && (isStale || addedAtMillis + watchMillis > createdAtMillis);
 }
 
 function readsOnly({ spec: { volumes = [] } }: Pod, claim: string): boolean {

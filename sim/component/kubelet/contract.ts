@@ -179,7 +179,9 @@ export function kubeletContract(machine: Machine, parts: ContractParts): Contrac
             status?.phase,
             ready && !state?.terminated,
             restartCount,
-            machine.hadLocalFault ? '' : (state?.terminated ?? lastState?.terminated)?.message,
+            machine.hadLocalFault(pod.metadata.uid)
+              ? ''
+              : (state?.terminated ?? lastState?.terminated)?.message,
           ])
           .join();
       if (restartsForever(pod) || parts.isRoutine?.(change) || parts.mayWait?.(pod)) return true;

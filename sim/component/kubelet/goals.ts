@@ -20,7 +20,7 @@ import { isTerminating } from '../../checks/checkers/workloads/objects.ts';
 import { defineRules } from '../../checks/rules/rule.ts';
 import { probeKinds } from '../../cluster/containers/behaviour.ts';
 import { type Machine, timing } from './machine.ts';
-import { hookOutcome, nodeName, restartsForever } from './processes.ts';
+import { type Attempt, hookOutcome, nodeName, restartsForever } from './processes.ts';
 
 const rules = defineRules('kubelet', {
   'processes-match-pods': "A container gets its pod's current image and resources, and its status follows.",
@@ -36,6 +36,11 @@ export function addGoals(machine: Machine, mayWait: (pod: Pod) => boolean): void
     timing.statusUpdateMillis,
     (snapshot) => nodeProblems(machine, snapshot),
   );
+  /** The containers whose stop the kubelet may have failed to record. */
+  const unrecorded = new Set<Attempt>();
+  machine.processes.onSignal.add((attempt) => {
+    if (machine.hadDiskFault(attempt.uid, attempt.startedAtMillis)) unrecorded.add(attempt);
+  });
   machine.run.rules.addGoal({
     ...rules['processes-match-pods'],
     appliesTo: ({ kind }) => kind === 'Pod',
@@ -53,7 +58,7 @@ export function addGoals(machine: Machine, mayWait: (pod: Pod) => boolean): void
           yield discrepancy(pod, 'is near its deadline', { isProgress: true });
         if (mayWait(pod) || restartsForever(pod)) continue;
         for (const container of allContainers(pod.spec)) {
-          const problem = checkContainer(machine, pod, container, snapshot);
+          const problem = checkContainer(machine, pod, container, snapshot, unrecorded);
           if (problem === undefined) continue;
           const subject = `${container.name}#r${statusOf(pod, container.name)?.restartCount}`;
           yield discrepancy(pod, `has ${subject}, which ${problem}`, {
@@ -84,7 +89,13 @@ function waitMillisOf(pod: Pod): number {
   return millis;
 }
 
-function checkContainer({ run, processes }: Machine, pod: Pod, container: Container, snapshot: Snapshot) {
+function checkContainer(
+  { run, processes }: Machine,
+  pod: Pod,
+  container: Container,
+  snapshot: Snapshot,
+  unrecorded: ReadonlySet<Attempt>,
+) {
   const { name, image, resources: { requests = {}, limits = {} } = {} } = container;
   const [status, role] = [statusOf(pod, name), roleOf(pod, name)];
   const [attempt] = processes.running(localUidOf(pod), name);
@@ -97,10 +108,11 @@ function checkContainer({ run, processes }: Machine, pod: Pod, container: Contai
     const isDue = message !== '' || (role === 'ephemeral' && !status?.state?.terminated);
     return isDue && !isInvalid && !lacksVolume(pod, snapshot) ? 'does not run' : undefined;
   }
-  const { uid, plan, ip, terminatedBy, resources } = attempt;
+  const { plan, ip, terminatedBy, resources } = attempt;
+  const isForgotten = terminatedBy?.incarnation.alive === false && unrecorded.has(attempt);
   if (
     role === 'init' ||
-    (terminatedBy && !run.exemptions.grant('exempt-forgotten-stop', uid, !terminatedBy.incarnation.alive))
+    (terminatedBy && !run.exemptions.grant('exempt-forgotten-stop', plan.id, isForgotten))
   )
     return 'has not ended';
   if (plan.config.image !== image) return `does not run ${image}`;
@@ -134,24 +146,16 @@ function* nodeProblems(machine: Machine, snapshot: Snapshot): Iterable<string> {
   const { run, host, processes } = machine;
   const { fileSystem } = host.disk;
   const running = processes.running().map(({ uid }) => uid);
-  // If the runtime cannot undo the creation of a sandbox, its next process does.
-  const isAbandoned = (uid: string): boolean =>
-    processes.of(uid).length === 0 &&
-    run.instances
-      .at(-1)!
-      .calls.some(({ fault, verb, key }) => fault && verb.startsWith('remove') && key.endsWith(uid));
   for (const directory of podDirectories.filter((name) => fileSystem.exists(`/data/${name}`))) {
     const kept = snapshot.pods.filter((pod) => podDirectories.indexOf(directory) < 2 || isPodActive(pod));
     const owners = new Set([...kept.map(localUidOf), ...running]);
     for (const name of fileSystem.list(`/data/${directory}`)) {
       if (name.endsWith('.draft') || name.split(/[_.]/).some((part) => owners.has(part))) continue;
-      const isExempt = ['pods', 'addresses'].includes(directory) && isAbandoned(name.split('_').at(-1)!);
-      if (!run.exemptions.grant('exempt-abandoned-sandbox', name, isExempt))
-        yield `${directory}/${name} is left`;
+      yield `${directory}/${name} is left`;
     }
   }
-  for (const pod of machine.isCalmSince(0) && !machine.hadLocalFault ? snapshot.pods : [])
-    for (const attempt of processes.of(pod.metadata.uid)) {
+  for (const pod of machine.isCalmSince(0) ? snapshot.pods : [])
+    for (const attempt of machine.hadLocalFault(pod.metadata.uid) ? [] : processes.of(pod.metadata.uid)) {
       const { uid, name, plan } = attempt;
       const path = `pods/${plan.pod.namespace}_${plan.pod.name}_${uid}/${name}/${plan.config.attempt}.log`;
       const isKept = processes.of(uid, name).slice(-2).includes(attempt) && pod.status?.reason !== 'Evicted';

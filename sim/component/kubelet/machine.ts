@@ -16,6 +16,7 @@ import type { Platform } from '../../../src/platform/platform.ts';
 import type { Snapshot } from '../../checks/checkers/cluster/convergence/snapshot.ts';
 import type { Goal } from '../../checks/rules/goal.ts';
 import { adaptPod, probeProgram } from '../../cluster/containers/adapt-pod.ts';
+import type { ProbeKind } from '../../cluster/containers/behaviour.ts';
 import { mapReads } from '../../cluster/containers/override-resource.ts';
 import { openSimulatedRuntime } from '../../cluster/containers/open-runtime.ts';
 import type { Incarnation } from '../../engine/core/incarnation.ts';
@@ -68,6 +69,10 @@ export const rareCalls = Object.entries({
   runtime: ['listContainers', 'exec', 'removeImage', 'imageFsInfo', 'version'],
 }).flatMap(([target, verbs]) => verbs.map((verb) => ({ target, verb })));
 
+/** The runtime's calls that change no record of a pod. */
+const harmlessVerbs = /^list|Stats$|[iI]mage|^version$/;
+const localTimeoutMillis = 20_000;
+
 /** Passes a call that a plugin has received through the run's faults. `key` identifies its object. */
 export type PluginCall = <T>(verb: string, key: string, perform: () => T) => Promise<T>;
 
@@ -81,6 +86,8 @@ export class Machine {
   pluginDownUntilMillis = 0;
   /** The pods that existed during node pressure or a shutdown, which the kubelet may therefore fail. */
   readonly evictable = new Set<string>();
+  /** The first start of a kubelet after the latest power cut. */
+  #boot = { powerCuts: 0, atMillis: -Infinity };
 
   constructor(run: Run) {
     this.run = run;
@@ -132,12 +139,35 @@ export class Machine {
     );
   }
 
-  /** Whether a fault can have failed the start of a container, or have lost a record of the node. */
-  get hadLocalFault(): boolean {
-    const hasFailed = this.wasHit(
-      ({ target, fault }) => fault !== 'kill' && rareCalls.some((one) => one.target === target),
+  /**
+   * Reports whether a fault can have failed the start of one of a pod's containers, or have lost one of its records,
+   * since a time. That defaults to the pod's creation.
+   */
+  hadLocalFault(uid: string, sinceMillis = this.processes.versionsOf(uid)[0]?.atMillis ?? 0): boolean {
+    return (
+      this.host.powerCuts > this.#boot.powerCuts ||
+      this.#boot.atMillis >= sinceMillis ||
+      this.hadDiskFault(uid, sinceMillis) ||
+      this.#hadFailedCall(uid, sinceMillis, ['files', 'processes', 'runtime'])
     );
-    return hasFailed || this.host.powerCuts > 0 || this.diskFailsUntilMillis >= 0;
+  }
+
+  hadDiskFault(uid: string, sinceMillis: number): boolean {
+    return this.diskFailsUntilMillis >= sinceMillis || this.#hadFailedCall(uid, sinceMillis, ['disk']);
+  }
+
+  /** A call counts for every pod, unless it names another pod or one of that pod's containers. */
+  #hadFailedCall(uid: string, sinceMillis: number, targets: readonly string[]): boolean {
+    return this.wasHit(
+      ({ target, verb, key, fault, sentAtMillis, outcome }) =>
+        fault !== 'kill' &&
+        targets.includes(target) &&
+        !(target === 'runtime' && harmlessVerbs.test(verb)) &&
+        (outcome?.atMillis ?? sentAtMillis + localTimeoutMillis) >= sinceMillis &&
+        !this.processes.attempts.some(
+          (one) => one.uid !== uid && (key.includes(one.uid) || key === one.plan.id),
+        ),
+    );
   }
 
   /**
@@ -170,6 +200,8 @@ export class Machine {
   }
 
   async runKubelet(instance: Instance, signal: AbortSignal, options: Partial<KubeletOptions>): Promise<void> {
+    const { powerCuts } = this.host;
+    if (powerCuts > this.#boot.powerCuts) this.#boot = { powerCuts, atMillis: this.run.world.now };
     const diskError = new DiskError('EIO', '/data', 'injected fault');
     const runtimeError = new RuntimeError('Unavailable', 'injected fault');
     const processError = new ProcessError('EOTHER', 'injected fault');
@@ -189,6 +221,14 @@ export class Machine {
         cloud: undefined,
         logRoot: options.logRoot,
       });
+      // The runtime rejects the probe of a container that has ended, so its process cannot record that.
+      const exec = embedded.exec.bind(embedded);
+      embedded.exec = (id, request) => {
+        const [program, kind] = request.command;
+        const attempt = this.processes.attempts.find(({ plan }) => plan.id === id);
+        if (program === probeProgram) attempt?.probedAtMillis[kind as ProbeKind].add(this.run.world.now);
+        return exec(id, request);
+      };
       const runtime = this.#withFaults(instance, 'runtime', embedded, runtimeCalls, runtimeError);
       const kubelet = new Kubelet(platform, {
         nodeName,
@@ -300,6 +340,10 @@ export class Machine {
         };
       },
     });
-    return calls.wrap(instance, target, local, { writes, errorOf: () => error, timeoutMillis: 20_000 });
+    return calls.wrap(instance, target, local, {
+      writes,
+      errorOf: () => error,
+      timeoutMillis: localTimeoutMillis,
+    });
   }
 }

@@ -25,6 +25,8 @@ const rules = defineRules('kubelet', {
 
 /** The longest sync of a pod without faults, including its pulls and its waits for devices. */
 const syncMillisMax = 20_000;
+/** The longest time that a probe is in flight. */
+const probeMillisMax = 50;
 
 /** Subscribes the rules that need the exit codes, signals and probe results of the node's processes. */
 export function checkPods(machine: Machine): void {
@@ -45,7 +47,7 @@ function checkerOf({ run }: Machine, { uid, name }: Pick<Attempt, 'uid' | 'name'
 /** Returns the exit codes that the kubelet can have seen. A fault can fail a start or lose an exit status. */
 function exitCodesOf(machine: Machine, uid: string, name: string): number[] {
   const exits = machine.processes.of(uid, name).flatMap(({ exitCode }) => exitCode ?? []);
-  return machine.hadLocalFault ? [...exits, 128, 137] : exits;
+  return machine.hadLocalFault(uid) ? [...exits, 128, 137] : exits;
 }
 
 function restartsAll(machine: Machine, pod: Pod): boolean {
@@ -108,36 +110,58 @@ function isInHook(machine: Machine, { startedAtMillis, container, endedAtMillis 
 
 /** `listed` is the first version of the pod that the current kubelet process received. */
 function mayRestart(machine: Machine, last: Attempt, listed: Pod): boolean {
-  const { uid, name, container, plan, exitCode, endedAtMillis = 0, probedAtMillis = -Infinity } = last;
+  const { name, container, plan, exitCode, startedAtMillis } = last;
   const { exemptions } = machine.run;
   if (restartAfter(listed, container, exitCode!) !== undefined) return true;
-  if (last.powerCuts !== machine.host.powerCuts || mayHaveForgottenEnd(machine, listed)) {
+  if (last.powerCuts !== machine.host.powerCuts || mayHaveForgottenEnd(machine, listed, startedAtMillis)) {
     const { state: { terminated, waiting } = {}, containerID = '' } = statusOf(listed, name) ?? {};
     const isLost = waiting !== undefined || !containerID.endsWith(plan.id) || roleOf(listed, name) === 'init';
     const restarts = restartAfter(listed, container, terminated?.exitCode ?? 137) !== undefined;
-    if (exemptions.grant('exempt-lost-container-run', uid, isLost || restarts)) return true;
+    if (exemptions.grant('exempt-lost-container-run', plan.id, isLost || restarts)) return true;
   }
   if ((container.restartPolicy ?? listed.spec.restartPolicy) === 'Never') return false;
   if (hasFailed(last, 'startup') || hasFailed(last, 'liveness')) return true;
-  const isProbed = (container.livenessProbe ?? container.startupProbe) !== undefined;
-  const isUnreported =
-    probedAtMillis > endedAtMillis - 50 || machine.run.calls.faultyUntilMillis > endedAtMillis;
-  return exemptions.grant('exempt-probed-after-exit', uid, isProbed && isUnreported);
+  const isProbed = failedAfterExit(machine, last, 'startup') || failedAfterExit(machine, last, 'liveness');
+  return exemptions.grant('exempt-probed-after-exit', plan.id, isProbed);
+}
+
+/** Reports whether a probe reached its failure threshold before the kubelet must have observed the exit. */
+function failedAfterExit(machine: Machine, attempt: Attempt, kind: ProbeKind): boolean {
+  const { container, probes, probedAtMillis, endedAtMillis = 0 } = attempt;
+  const dueMillis = machine.isCalmSince(endedAtMillis) ? endedAtMillis + syncMillisMax : Infinity;
+  const late = [...probedAtMillis[kind]].filter(
+    (at) => at > endedAtMillis - probeMillisMax && at <= dueMillis,
+  );
+  // The exit can also fail a probe that the container has passed, before its response is sent.
+  const earlier = /(-*)\+?$/.exec(probes[kind])![1]!;
+  return (
+    late.length > 0 && earlier.length + late.length >= (container[`${kind}Probe`]?.failureThreshold ?? 3)
+  );
 }
 
 /** A kubelet that has stopped a pod can exit before it reports that. The next one then replaces the sandbox. */
 function mayHaveForgottenEnd(
   { run, evictable, processes }: Machine,
   { metadata: { uid }, spec }: Pod,
+  sinceMillis: number,
 ): boolean {
   const wasStopped = processes
     .of(uid)
-    .some((one) => one.isSignalled && one.instance !== run.instances.at(-1));
+    .flatMap(({ signals }) => signals)
+    .some(({ instance, atMillis }) => atMillis >= sinceMillis && instance !== run.instances.at(-1));
   return wasStopped && (evictable.has(uid) || spec.activeDeadlineSeconds !== undefined);
 }
 
+/** Reports whether a record of the pod can have been lost since a time, which defaults to its creation. */
+function mayHaveLostRecord(machine: Machine, pod: Pod, sinceMillis?: number): boolean {
+  return (
+    machine.hadLocalFault(pod.metadata.uid, sinceMillis) ||
+    mayHaveForgottenEnd(machine, pod, sinceMillis ?? 0)
+  );
+}
+
 function checkProbe(machine: Machine, attempt: Attempt, kind: ProbeKind): void {
-  const { uid, container, probes, isSignalled = false, startedAtMillis } = attempt;
+  const { uid, container, probes, signals, startedAtMillis } = attempt;
   const check = checkerOf(machine, attempt);
   const { initialDelaySeconds = 0, periodSeconds = 10, failureThreshold = 3 } = container[`${kind}Probe`]!;
   check('probes', kind === 'startup' || hasPassed(attempt, 'startup'), 'was probed before it had started');
@@ -149,7 +173,7 @@ function checkProbe(machine: Machine, attempt: Attempt, kind: ProbeKind): void {
   const failures = /-*$/.exec(probes[kind])![0].length;
   if ((failures - failureThreshold) * periodSeconds <= lagSeconds) return;
   if (kind === 'readiness') check('probes', !isPodReady(pod), 'is still ready');
-  else check('probes', isSignalled || mayEnd(machine, pod), 'is not restarted');
+  else check('probes', signals.length > 0 || mayEnd(machine, pod), 'is not restarted');
 }
 
 /** Reports whether a pod's deadline, an eviction, a rejection or the exits of its containers can have ended it. */
@@ -200,7 +224,7 @@ function checkStatus(machine: Machine, before: Pod, pod: Pod): void {
     before.status?.phase === 'Running' &&
     phase === 'Pending' &&
     machine.isCalmSince(0) &&
-    !machine.hadLocalFault;
+    !machine.hadLocalFault(uid);
   machine.run.check(
     rules['own-status'],
     isJustified && !hasRegressed,
@@ -215,28 +239,31 @@ function checkStatus(machine: Machine, before: Pod, pod: Pod): void {
     check('probes', !(started || ready) || hasPassed(attempt, 'startup'), 'counts as started too early');
     check('probes', !ready || hasPassed(attempt, 'readiness'), 'counts as ready too early');
     const { exitCode = attempt.exitCode } = state?.terminated ?? {};
-    const isExact =
-      exitCode === attempt.exitCode && machine.processes.of(uid, name)[restartCount] === attempt;
     // As upstream, the exit code decides whether a container restarts after a failed postStart hook.
     const wasRestarting =
       isPodActive(before) &&
       pod.status?.phase === 'Succeeded' &&
       roleOf(pod, name) === 'regular' &&
-      attempt.isSignalled &&
+      attempt.signals.length > 0 &&
       (attempt.container.restartPolicy ?? pod.spec.restartPolicy) !== 'Never' &&
       !machine.evictable.has(uid) &&
       !machine.hookHasFailed(attempt);
-    if (isExact && !wasRestarting) continue;
-    const isExempt = machine.run.exemptions.grant(
-      'exempt-lost-container-run',
-      uid,
-      machine.hadLocalFault || mayHaveForgottenEnd(machine, pod),
-    );
-    check(
-      'own-status',
-      isExempt,
-      isExact ? 'ended during its restart' : 'has a wrong exit code or restart count',
-    );
+    const isLost = (sinceMillis: number | undefined): boolean =>
+      machine.run.exemptions.grant(
+        'exempt-lost-container-run',
+        attempt.plan.id,
+        mayHaveLostRecord(machine, pod, sinceMillis),
+      );
+    const { startedAtMillis } = attempt;
+    check('own-status', exitCode === attempt.exitCode || isLost(startedAtMillis), 'has a wrong exit code');
+    check('own-status', !wasRestarting || isLost(startedAtMillis), 'ended during its restart');
+    const runs = machine.processes.of(uid, name);
+    const previous = runs[runs.indexOf(attempt) - 1];
+    // A count that continues from the previous run inherits the error of any earlier loss.
+    const continues = restartCount === (previous?.plan.config.attempt ?? -1) + 1;
+    const isCounted =
+      runs[restartCount] === attempt || isLost(continues ? undefined : previous?.startedAtMillis);
+    check('own-status', isCounted, 'has a wrong restart count');
   }
 }
 

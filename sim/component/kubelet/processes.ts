@@ -38,12 +38,13 @@ export interface Attempt {
   readonly startedAtMillis: number;
   /** The results of each probe, oldest first: `+` for a success and `-` for a failure. */
   readonly probes: Record<ProbeKind, string>;
+  /** The times of each probe, including those after the exit. */
+  readonly probedAtMillis: Record<ProbeKind, Set<number>>;
   resources: ContainerResources | undefined;
-  probedAtMillis?: number;
   /** When its startup or liveness probe first reached the failure threshold. */
   failedAtMillis?: number;
-  /** The runtime has tried to send a signal. */
-  isSignalled?: boolean;
+  /** The runtime's attempts to send a signal. */
+  readonly signals: { readonly instance: Instance; readonly atMillis: number }[];
   terminatedBy?: Instance;
   endedAtMillis?: number;
   exitCode?: number;
@@ -112,7 +113,7 @@ export class NodeProcesses implements IsolatedContainers, ProcessSupervisor {
     if (attempt === undefined) return;
     for (const listener of this.onSignal) listener(attempt, action === 'kill');
     this.#run.bus.emit({ type: 'container-handled', action, process: processOf(attempt), podIp: attempt.ip });
-    attempt.isSignalled = true;
+    attempt.signals.push({ instance: this.#run.instances.at(-1)!, atMillis: this.#run.world.now });
   }
 
   modelOf(id: string): ReturnType<IsolatedContainers['modelOf']> {
@@ -168,6 +169,12 @@ export class NodeProcesses implements IsolatedContainers, ProcessSupervisor {
       powerCuts: instance.host.powerCuts,
       startedAtMillis: this.#run.world.now,
       probes: { startup: '', readiness: '', liveness: '' },
+      probedAtMillis: {
+        startup: new Set<number>(),
+        readiness: new Set<number>(),
+        liveness: new Set<number>(),
+      },
+      signals: [],
       resources: plan.config.resources,
     };
     this.#report(attempt, 'started');
@@ -185,7 +192,7 @@ export class NodeProcesses implements IsolatedContainers, ProcessSupervisor {
 
   probe(attempt: Attempt, kind: ProbeKind): boolean {
     const { now } = this.#run.world;
-    attempt.probedAtMillis = now;
+    attempt.probedAtMillis[kind].add(now);
     if (attempt.endedAtMillis !== undefined) return false;
     const passes = now >= this.failsUntilMillis[kind];
     attempt.probes[kind] += passes ? '+' : '-';
