@@ -142,7 +142,7 @@ export class ContainerStarter {
       return;
     }
     // Not awaited, so that a slow hook does not block deletion of the pod.
-    if (hook !== undefined) void this.#runPostStart(pod, container, id, placement);
+    if (hook !== undefined) void this.#runPostStart(container, id, placement);
   }
 
   /** Finds the container whose processes an ephemeral container joins. Throws a RuntimeError if it is not running. */
@@ -163,7 +163,7 @@ export class ContainerStarter {
     return { targetId: target.id };
   }
 
-  async #runPostStart(pod: Pod, container: Container, id: string, { podIPs }: PodPlacement): Promise<void> {
+  async #runPostStart(container: Container, id: string, { podIPs }: PodPlacement): Promise<void> {
     const { platform, runtime } = this.#context;
     const { clock } = platform;
     const run = (
