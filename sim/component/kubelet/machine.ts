@@ -165,7 +165,7 @@ export class Machine {
         !(target === 'runtime' && harmlessVerbs.test(verb)) &&
         (outcome?.atMillis ?? sentAtMillis + localTimeoutMillis) >= sinceMillis &&
         !this.processes.attempts.some(
-          (one) => one.uid !== uid && (key.includes(one.uid) || key === one.plan.id),
+          (one) => one.uid !== uid && (key.split(/[/_.]/).includes(one.uid) || key === one.plan.id),
         ),
     );
   }
