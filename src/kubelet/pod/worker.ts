@@ -166,7 +166,11 @@ export class PodWorker {
   update(pod: Pod): void {
     this.#pod = pod;
     // A terminal phase is final, whichever client has set it.
-    if (isTerminal(pod.status) && pod.status?.phase !== this.#status?.phase) this.#status = pod.status;
+    if (isTerminal(pod.status) && pod.status?.phase !== this.#status?.phase) {
+      // This version can be older than the write that reported the start time.
+      const startTime = this.#status?.startTime;
+      this.#status = { ...pod.status, ...(startTime !== undefined && { startTime }) };
+    }
     // The last write of an earlier process can take effect after this worker has started.
     if (!this.isTerminating) this.#failure = unfinishedFailureOf(pod.status);
     this.#writer.observe(pod);
