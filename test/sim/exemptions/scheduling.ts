@@ -104,7 +104,8 @@ function resizeOnce(name: string, by: 'settled' | 'fresh') {
   const { prototype } = JobAdmission;
   const { step, nextWakeMillis } = prototype;
   let dueAtMillis = by === 'settled' ? 950_000 : Infinity;
-  let [first, view] = [];
+  const cores = new Set();
+  let view;
   return [
     vi.spyOn(prototype, 'nextWakeMillis').mockImplementation(function () {
       return dueAtMillis === Infinity
@@ -113,11 +114,12 @@ function resizeOnce(name: string, by: 'settled' | 'fresh') {
     }),
     vi.spyOn(prototype, 'step').mockImplementation(function (input) {
       const actions = step.call(this, input);
-      first ??= this;
+      const isFresh = cores.size > 0 && !cores.has(this);
+      if (input.type === 'decide') cores.add(this);
       view ??= actions.find((one) => one.pod?.shape.owner?.name === name)?.pod;
-      const isDue = by === 'fresh' ? this !== first : input.atMillis >= dueAtMillis;
+      const isDue = by === 'fresh' ? isFresh : input.atMillis >= dueAtMillis;
       if (input.type !== 'decide' || !isDue) return actions;
-      [first, dueAtMillis] = [this, Infinity];
+      dueAtMillis = Infinity;
       return [...actions, { type: 'resize', pod: view, podCount: 1 }];
     }),
   ];
