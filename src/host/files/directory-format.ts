@@ -12,7 +12,7 @@ const unstoredVersions = { server: 6, agent: 9 };
 
 const formats = {
   server: new Format<object>('server directory format', unstoredVersions.server, [unchanged]),
-  agent: new Format<object>('agent directory format', unstoredVersions.agent, [unchanged]),
+  agent: new Format<object>('agent directory format', unstoredVersions.agent, [unchanged, unchanged]),
 };
 
 /** Call this before reading or changing anything in `directory`. @throws UserError if a newer release has used it */
