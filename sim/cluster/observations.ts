@@ -53,7 +53,14 @@ export type Fact =
   | StoreCallFact
   | SecretFact
   | VolumeFact
+  | ClockFact
   | ExtensionFact;
+
+/** A fault has set the rate of a host's clock, relative to real time. */
+export interface ClockFact {
+  readonly type: 'clock-rate-set';
+  readonly rate: number;
+}
 
 /** What an extension's action or workload reports to its checkers. */
 export interface ExtensionFact {

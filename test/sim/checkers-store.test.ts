@@ -48,15 +48,25 @@ describe('lease-rules', () => {
   });
 
   it('reports a lease that expires before its acknowledged TTL', () => {
-    expect(check(5000, ends())).toBeUndefined();
-    expect(check(4900, ends())).toBe(
-      'lease 7 expired at 4900 ms, but it was granted to c at 0 ms for 6 s and must not expire before 5000 ms',
+    expect(check(6000, ends())).toBeUndefined();
+    expect(check(5980, ends())).toBe(
+      'lease 7 expired at 5980 ms, but it was granted to c at 0 ms for 6 s and must not expire before 5994 ms',
     );
     expect(check(4000, call('keep-alive'), 4100, renewed(6), 6000, ends())).toContain(
       'renewed by c at 4000 ms for 6 s',
     );
-    expect(check(4000, call('keep-alive'), 4100, renewed(6), 9000, ends())).toBeUndefined();
+    expect(check(4000, call('keep-alive'), 4100, renewed(6), 10_000, ends())).toBeUndefined();
     expect(check(1000, call('revoke'), ends())).toBeUndefined();
+  });
+
+  it.each([
+    [0.5, 5994],
+    [1.1, 5449],
+    [2, 5000],
+  ])('allows for a clock with the rate %d, up to 1.2', (rate, earliestMillis) => {
+    const fault: Fact = { type: 'clock-rate-set', rate };
+    expect(check(fault, earliestMillis + 1, ends())).toBeUndefined();
+    expect(check(fault, earliestMillis - 1, ends())).toContain(`must not expire before ${earliestMillis} ms`);
   });
 
   it('requires all keys of a lease to be deleted with it, atomically and permanently', () => {

@@ -229,7 +229,7 @@ describe('checkers for real runs', () => {
     });
 
     it('detects an early expiry', () => {
-      expect(check(...granted, 3000, ...gone)).toContain('must not expire before 5000 ms');
+      expect(check(...granted, 3000, ...gone)).toContain('must not expire before 5994 ms');
     });
 
     it('detects a renewal of an ended lease', () => {

@@ -3,14 +3,15 @@ import type { Checker, FactType, Observation, Violation } from '../../cluster/ob
 
 /** How much faster than real time a leader's clock may run before its leases count as expiring early. */
 const clockRateMax = 1.2;
+/** The rate that is allowed until a fault makes a clock run faster. */
+const healthyClockRate = 1.001;
 
 interface Lease {
   readonly id: LeaseId;
-  /**
-   * The simulation time before which the lease must not expire, from the latest TTL that a client received.
-   */
-  guaranteedUntil: number;
-  /** Describes the grant or renewal behind that time, for violation messages. */
+  /** The time at which the client requested the last grant or renewal that it received, and its TTL. */
+  requestedAtMillis: number;
+  ttlSeconds: number;
+  /** Describes that grant or renewal, for violation messages. */
   guarantee: string;
   readonly keys: Set<string>;
   /** Whether a client has requested its revocation. */
@@ -43,6 +44,7 @@ export class LeaseRules implements Checker {
     'lease-return',
     'revision-applied',
     'request-applied',
+    'clock-rate-set',
   ];
   exercised = false;
   readonly #leases = new Map<LeaseId, Lease>();
@@ -51,6 +53,8 @@ export class LeaseRules implements Checker {
   readonly #ends: 'observed' | 'reported';
   /** The store's revision after the previous request. */
   #revision: number | undefined;
+  /** The highest rate of any clock so far, up to `clockRateMax`. */
+  #clockRate = healthyClockRate;
 
   constructor(options: { readonly ends?: 'observed' | 'reported' } = {}) {
     this.#ends = options.ends ?? 'observed';
@@ -58,6 +62,12 @@ export class LeaseRules implements Checker {
 
   observe(observation: Observation): Violation | undefined {
     switch (observation.type) {
+      case 'clock-rate-set':
+        this.#clockRate = Math.min(
+          clockRateMax,
+          Math.max(this.#clockRate, observation.rate * healthyClockRate),
+        );
+        return undefined;
       case 'lease-call':
         this.#calls.set(observation.client, {
           call: observation.call,
@@ -80,7 +90,9 @@ export class LeaseRules implements Checker {
         if (request.type === 'lease-checkpoint') {
           for (const { id, remainingTtlSeconds } of request.checkpoints)
             this.#lease(id).checkpointSeconds = remainingTtlSeconds;
-          const problems = request.checkpoints.map(({ id }) => checkCheckpoint(this.#lease(id), atMillis));
+          const problems = request.checkpoints.map(({ id }) =>
+            this.#checkCheckpoint(this.#lease(id), atMillis),
+          );
           return this.#violation(atMillis, problems.find(Boolean));
         }
         if (request.type !== 'lease-revoke') return undefined;
@@ -145,22 +157,36 @@ export class LeaseRules implements Checker {
       ttlSeconds,
       `renewed by ${client} at ${since} ms for ${ttlSeconds} s`,
     );
-    return checkCheckpoint(lease, atMillis);
+    return this.#checkCheckpoint(lease, atMillis);
   }
 
   #reportedGone(lease: Lease, client: string, atMillis: number): string | undefined {
     lease.endedAt = atMillis;
-    if (atMillis >= lease.guaranteedUntil) return undefined;
-    return `lease ${lease.id} was reported gone to ${client} at ${atMillis.toFixed(0)} ms without being revoked, but it was ${lease.guarantee} and must not expire before ${lease.guaranteedUntil.toFixed(0)} ms`;
+    if (atMillis >= this.#guaranteedUntil(lease)) return undefined;
+    return `lease ${lease.id} was reported gone to ${client} at ${atMillis.toFixed(0)} ms without being revoked, but it was ${lease.guarantee} and must not expire before ${this.#guaranteedUntil(lease).toFixed(0)} ms`;
   }
 
   #extendGuarantee(id: LeaseId, fromMillis: number, ttlSeconds: number, guarantee: string): void {
     this.exercised = true;
     const lease = this.#lease(id);
-    const until = fromMillis + (ttlSeconds * 1000) / clockRateMax;
-    if (until <= lease.guaranteedUntil) return;
-    lease.guaranteedUntil = until;
-    lease.guarantee = guarantee;
+    const granted = { requestedAtMillis: fromMillis, ttlSeconds, guarantee };
+    if (this.#guaranteedUntil(granted) > this.#guaranteedUntil(lease)) Object.assign(lease, granted);
+  }
+
+  /** Returns the simulation time before which a lease must not expire. */
+  #guaranteedUntil({
+    requestedAtMillis,
+    ttlSeconds,
+  }: Pick<Lease, 'requestedAtMillis' | 'ttlSeconds'>): number {
+    return requestedAtMillis + (ttlSeconds * 1000) / this.#clockRate;
+  }
+
+  #checkCheckpoint(lease: Lease, atMillis: number): string | undefined {
+    const { id, checkpointSeconds, guarantee, endedAt } = lease;
+    const expiryMillis = atMillis + checkpointSeconds * 1000;
+    if (checkpointSeconds === 0 || endedAt !== undefined || expiryMillis >= this.#guaranteedUntil(lease))
+      return undefined;
+    return `lease ${id} has a checkpoint of ${checkpointSeconds} s at ${atMillis.toFixed(0)} ms, but it was ${guarantee}`;
   }
 
   #changed(events: readonly Event[]): string | undefined {
@@ -195,8 +221,8 @@ export class LeaseRules implements Checker {
     if (left !== undefined) {
       return `lease ${id} ended at revision ${revision}, which deletes ${events.length} keys, but its key ${left} still exists`;
     }
-    if (lease.revoking || atMillis >= lease.guaranteedUntil) return undefined;
-    return `lease ${id} expired at ${atMillis.toFixed(0)} ms, but it was ${lease.guarantee} and must not expire before ${lease.guaranteedUntil.toFixed(0)} ms`;
+    if (lease.revoking || atMillis >= this.#guaranteedUntil(lease)) return undefined;
+    return `lease ${id} expired at ${atMillis.toFixed(0)} ms, but it was ${lease.guarantee} and must not expire before ${this.#guaranteedUntil(lease).toFixed(0)} ms`;
   }
 
   #lease(id: LeaseId): Lease {
@@ -204,7 +230,8 @@ export class LeaseRules implements Checker {
     if (lease === undefined) {
       lease = {
         id,
-        guaranteedUntil: 0,
+        requestedAtMillis: 0,
+        ttlSeconds: 0,
         guarantee: 'never granted',
         keys: new Set(),
         revoking: false,
@@ -219,17 +246,4 @@ export class LeaseRules implements Checker {
   #violation(atMillis: number, message: string | undefined): Violation | undefined {
     return message === undefined ? undefined : { checker: this.name, atMillis, message };
   }
-}
-
-function checkCheckpoint(
-  { id, checkpointSeconds, guaranteedUntil, guarantee, endedAt }: Lease,
-  atMillis: number,
-): string | undefined {
-  if (
-    checkpointSeconds === 0 ||
-    endedAt !== undefined ||
-    atMillis + checkpointSeconds * 1000 >= guaranteedUntil
-  )
-    return undefined;
-  return `lease ${id} has a checkpoint of ${checkpointSeconds} s at ${atMillis.toFixed(0)} ms, but it was ${guarantee}`;
 }

@@ -82,6 +82,7 @@ export const clock: Action = {
       }
       const hasJumped = hostClock.offsetMillis !== offsetMillis;
       const hasNewRate = hostClock.rate !== oldRate;
+      if (hasNewRate) context.facts.emit({ type: 'clock-rate-set', rate: hostClock.rate });
       changes.push(
         () =>
           (hasPower || each.epoch > epoch) &&
