@@ -155,7 +155,8 @@ it.each([
 ])('bounds the size of the events that it holds: a sink that responds %s loses %i', async (status, lost) => {
   const { h, sink } = await start({ batchMax: 400, bufferSize: 10_000 });
   sink.status = status;
-  const headers = { 'user-agent': 'x'.repeat(4 * 2 ** 20) };
+  // The server examines each character before the slash, to derive a field manager.
+  const headers = { 'user-agent': 'x/'.padEnd(4 * 2 ** 20, 'x') };
   for (let i = 0; i < 10; i++) {
     await h.call('GET', configMaps, undefined, { headers });
     await settle();
