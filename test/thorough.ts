@@ -29,6 +29,11 @@ export function oneOf<T>(cases: readonly T[]): readonly T[] {
   return shareOf(cases, cases.length);
 }
 
+/** Returns the `numRuns` of an expensive property test: `count` in thorough mode, and otherwise a fifth of it. */
+export function propertyRuns(count: number): number {
+  return isThorough ? count : Math.ceil(count / 5);
+}
+
 /** Returns the seeds from 1 to `last`. */
 export function seedsUpTo(last: number): readonly number[] {
   return Array.from({ length: last }, (_, index) => index + 1);

@@ -6,6 +6,7 @@ import type { JsonMap } from '../../src/api/formats/json.ts';
 import { applyMergePatch } from '../../src/api/patch/merge-patch.ts';
 import { structNamed } from '../../src/api/schema/library.ts';
 import { strategicMerge } from '../../src/api/patch/strategic-merge-patch.ts';
+import { propertyRuns } from '../thorough.ts';
 
 type Item = Readonly<{ name: string; image?: string; args?: readonly string[] }>;
 
@@ -117,7 +118,7 @@ describe('a strategic merge patch of a list with keys', () => {
         if (!result.ok || hasListOrDirective(patch)) return;
         expect(result.value).toEqual(applyMergePatch({ spec: original }, { spec: patch }));
       }),
-      { numRuns: 1000 },
+      { numRuns: propertyRuns(1000) },
     );
   });
 });

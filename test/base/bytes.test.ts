@@ -2,6 +2,7 @@ import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 
 import { readAllBytes, isZero } from '../../src/base/bytes.ts';
+import { propertyRuns } from '../thorough.ts';
 
 it('isZero finds a single non-zero byte at any alignment', () => {
   fc.assert(
@@ -17,7 +18,7 @@ it('isZero finds a single non-zero byte at any alignment', () => {
         expect(isZero(bytes, from)).toBe(bytes.subarray(from).every((byte) => byte === 0));
       },
     ),
-    { numRuns: 2000 },
+    { numRuns: propertyRuns(2000) },
   );
 });
 

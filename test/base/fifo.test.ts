@@ -2,6 +2,7 @@ import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 
 import { Fifo } from '../../src/base/fifo.ts';
+import { propertyRuns } from '../thorough.ts';
 
 it('behaves as an array that is pushed and shifted', () => {
   const step = fc.constantFrom('push', 'push', 'push', 'shift', 'shift', 'clear');
@@ -19,6 +20,6 @@ it('behaves as an array that is pushed and shifted', () => {
         expect([fifo.size, fifo.peek()]).toEqual([model.length, model[0]]);
       }
     }),
-    { numRuns: 30 },
+    { numRuns: propertyRuns(30) },
   );
 });

@@ -2,6 +2,7 @@ import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
 import { OrderedMap } from '../../src/base/ordered-map.ts';
+import { propertyRuns } from '../thorough.ts';
 
 /** A naive model of the map, as a sorted array. */
 class SortedArray {
@@ -94,7 +95,7 @@ describe('OrderedMap', () => {
         expect(read(map, '')).toEqual(model.entries);
         note(map);
       }),
-      { numRuns: 60 },
+      { numRuns: propertyRuns(60) },
     );
   });
 

@@ -4,6 +4,7 @@ import { expect, it } from 'vitest';
 import { RunRecorder } from '../../bench/scheduling/replay/run-recorder.ts';
 import { courseOf } from '../../bench/scheduling/runs/course.ts';
 import { traceNode, tracePod } from '../../bench/scheduling/traces/objects.ts';
+import { propertyRuns } from '../thorough.ts';
 
 const keys = {
   node: 'kubernetes.io/hostname',
@@ -195,7 +196,9 @@ function checkRun(specs, jobs, steps, isSnapshot): void {
 it('records and measures any history of placements as a brute-force calculation does', () => {
   const [nodes, jobs] = [anyNode, anyJob].map((item) => fc.array(item, { minLength: 3, maxLength: 6 }));
   const steps = fc.array(anyStep, { maxLength: 25, size: 'max' });
-  fc.assert(fc.property(nodes, jobs, steps, maybe(undefined, true), checkRun), { numRuns: 100 });
+  fc.assert(fc.property(nodes, jobs, steps, maybe(undefined, true), checkRun), {
+    numRuns: propertyRuns(100),
+  });
 });
 
 it('records a scattered job on a large cluster, and bounds the picture', () => {

@@ -7,6 +7,7 @@ import { createApiClient } from '../../src/client/http-api-client.ts';
 import { keyOf } from '../../src/client/informer.ts';
 import { configMaps } from '../../src/client/resources.ts';
 import { createInformer, Informers } from '../../src/client/shared-informer.ts';
+import { propertyRuns } from '../thorough.ts';
 import { FakeApiServer } from './fake-api-server.ts';
 import { createFakePlatform, settle } from './fake-platform.ts';
 
@@ -228,7 +229,7 @@ describe('an informer', () => {
         stop.abort();
         await running;
       }),
-      { numRuns: 60 },
+      { numRuns: propertyRuns(60) },
     );
   });
 });

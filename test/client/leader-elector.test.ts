@@ -5,6 +5,7 @@ import type { Lease } from '../../src/api/types/coordination.ts';
 import { createApiClient } from '../../src/client/http-api-client.ts';
 import { LeaderElector } from '../../src/client/leader-elector.ts';
 import { Wakeup } from '../../src/platform/wakeup.ts';
+import { propertyRuns } from '../thorough.ts';
 import { FakeApiServer, failure } from './fake-api-server.ts';
 import { createFakePlatform, FakeClock, FakeHttp, FakeRandom } from './fake-platform.ts';
 
@@ -238,7 +239,7 @@ describe('LeaderElector', () => {
           await Promise.all(campaigns);
         },
       ),
-      { numRuns: 25 },
+      { numRuns: propertyRuns(25) },
     );
   });
 });

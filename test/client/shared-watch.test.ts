@@ -4,6 +4,7 @@ import { expect, it } from 'vitest';
 import { createApiClient } from '../../src/client/http-api-client.ts';
 import { pods } from '../../src/client/resources.ts';
 import { createInformer, shareWatch } from '../../src/client/shared-informer.ts';
+import { propertyRuns } from '../thorough.ts';
 import { failure, FakeApiServer } from './fake-api-server.ts';
 import { createFakePlatform, settle } from './fake-platform.ts';
 
@@ -79,7 +80,7 @@ it('a subset ends its own watch, and never returns to an earlier version', () =>
       }
       await close();
     }),
-    { numRuns: 50 },
+    { numRuns: propertyRuns(50) },
   );
 });
 

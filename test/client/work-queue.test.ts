@@ -5,6 +5,7 @@ import { AssertionError } from '../../src/base/assert.ts';
 import { Metrics } from '../../src/base/metrics.ts';
 import { WorkQueueMetrics } from '../../src/client/client-metrics.ts';
 import { WorkQueue } from '../../src/client/work-queue.ts';
+import { propertyRuns } from '../thorough.ts';
 import { FakeClock, settle } from './fake-platform.ts';
 
 describe('WorkQueue', () => {
@@ -157,7 +158,7 @@ describe('WorkQueue', () => {
         }
         expect([...owed]).toEqual([]);
       }),
-      { numRuns: 100 },
+      { numRuns: propertyRuns(100) },
     );
     await settle();
   });

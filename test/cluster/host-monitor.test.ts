@@ -10,6 +10,7 @@ import { nodesToClear, nodesToSuspect } from '../../src/cluster/suspicion/decisi
 import { HostMonitor } from '../../src/cluster/suspicion/host-monitor.ts';
 import { apiAddressOf } from '../../src/cluster/suspicion/peer-reports.ts';
 import { createFakePlatform } from '../client/fake-platform.ts';
+import { propertyRuns } from '../thorough.ts';
 
 const ready = { type: 'Ready', status: 'True' };
 const contactOf = (ageMillis, isExempt = false) => ({ ageMillis, isExempt });
@@ -263,7 +264,7 @@ it('suspects at most half of the nodes, and none with a recent heartbeat or that
       }
     }
   });
-  fc.assert(property, { numRuns: 1000 });
+  fc.assert(property, { numRuns: propertyRuns(1000) });
   expect(suspicions).toBeGreaterThan(20);
 });
 

@@ -2,6 +2,7 @@ import { property, assert, integer } from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
 import { cellAt, layOutTiles } from '../../src/console/tile-layout.ts';
+import { propertyRuns } from '../thorough.ts';
 
 describe('the map', () => {
   it('shows names while there is room, and fits 1000 nodes on one screen', () => {
@@ -33,7 +34,7 @@ describe('the map', () => {
           }
         },
       ),
-      { numRuns: 60 },
+      { numRuns: propertyRuns(60) },
     );
   });
 });

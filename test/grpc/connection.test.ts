@@ -6,6 +6,7 @@ import { errorCode, flag, frameType, setting } from '../../src/grpc/frame.ts';
 import { GrpcServer } from '../../src/grpc/server.ts';
 import type { GrpcMethod, ServerCall } from '../../src/grpc/service.ts';
 import { createOsPlatform } from '../../src/platform/os/os-platform.ts';
+import { propertyRuns } from '../thorough.ts';
 import { describeFrames, data, frame, headers, hello, message, Recorder, settings, uint32 } from './wire.ts';
 
 const platform = createOsPlatform({ hostname: 'test' });
@@ -151,7 +152,7 @@ describe('a client session', () => {
           peer.send(bytes);
         },
       ),
-      { numRuns: 2_000 },
+      { numRuns: propertyRuns(2_000) },
     );
   });
 
@@ -167,7 +168,7 @@ describe('a client session', () => {
         const peer = connect();
         peer.send(hello, ...frames, tail);
       }),
-      { numRuns: 1_000 },
+      { numRuns: propertyRuns(1_000) },
     );
   });
 });

@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 
 import { concatBytes } from '../../src/base/bytes.ts';
 import { Output } from '../../src/grpc/output.ts';
+import { propertyRuns } from '../thorough.ts';
 
 /** A socket that reads its data late, which exposes any overwriting of that data in the meantime. */
 class LateSocket {
@@ -76,7 +77,7 @@ describe('Output', () => {
           expect(Buffer.compare(socket.bytes, all)).toBe(0);
         }
       }),
-      { numRuns: 300 },
+      { numRuns: propertyRuns(300) },
     );
   });
 

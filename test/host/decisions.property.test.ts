@@ -26,6 +26,7 @@ import { renderUnit } from '../../src/host/systemd.ts';
 import { readEnvironment, renderEnvironment, selectVariables } from '../../src/host/unit-environment.ts';
 import { generateAuthority } from '../../src/platform/os/crypto/pki.ts';
 import { NftModel } from '../linux/nft-model.ts';
+import { propertyRuns } from '../thorough.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'drydock-decisions-'));
 afterAll(() => rmSync(directory, { recursive: true }));
@@ -65,7 +66,7 @@ describe('quoting', () => {
         writeFileSync(join(directory, 'env'), renderEnvironment(variables));
         expect(readEnvironment(join(directory, 'env'))).toEqual(variables);
       }),
-      { numRuns: 40 },
+      { numRuns: propertyRuns(40) },
     );
   });
 });
@@ -139,7 +140,7 @@ describe('retention', () => {
           expect(readdirSync(logs).toSorted()).toEqual([...foreign, ...kept.flat()].toSorted());
         },
       ),
-      { numRuns: 30 },
+      { numRuns: propertyRuns(30) },
     );
   });
 });
@@ -303,7 +304,7 @@ describe('kubeconfigs', () => {
           contexts.map((item) => loadKubeconfig({ files, context: item.field('name').text() }).server.href),
         ).toEqual(urls);
       }),
-      { numRuns: 15, endOnFailure: true },
+      { numRuns: propertyRuns(15), endOnFailure: true },
     );
   });
 
@@ -336,7 +337,7 @@ describe('kubeconfigs', () => {
           token && server.startsWith('https') ? `Bearer ${token}` : '',
         ]);
       }),
-      { numRuns: 30 },
+      { numRuns: propertyRuns(30) },
     );
   });
 });
@@ -367,6 +368,6 @@ it('saves a snapshot at each scheduled time, and otherwise only to retry or to c
       expect(saves.filter((at, i) => results[i] === false && (saves[i + 1] ?? end) > at + 15)).toEqual([]);
       expect(new Set(saves).size).toBe(saves.length);
     }),
-    { numRuns: 30 },
+    { numRuns: propertyRuns(30) },
   );
 });

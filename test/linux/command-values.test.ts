@@ -12,6 +12,7 @@ import {
 } from '../../src/linux/command-values.ts';
 import { NetworkCommands } from '../../src/linux/network-commands.ts';
 import { SkippedValueLog } from '../../src/linux/skipped-values.ts';
+import { propertyRuns } from '../thorough.ts';
 
 it('returns addresses and CIDRs in canonical form', () => {
   expect(['10.0.0.1', '010.0.0.1', 'FD00:0::1', '::ffff:10.0.0.1'].map(parseIpAddress)).toEqual([
@@ -52,7 +53,7 @@ it('rejects a value with a separator at any position', () => {
         }
       },
     ),
-    { numRuns: 200 },
+    { numRuns: propertyRuns(200) },
   );
 });
 

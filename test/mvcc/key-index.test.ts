@@ -10,6 +10,7 @@ import { LeaseKeyTree } from '../../src/mvcc/index/lease-key-tree.ts';
 import { type KeyCursor, type KeyHistory, KeyIndex } from '../../src/mvcc/key-index.ts';
 import { unboundedEnd } from '../../src/mvcc/key-range.ts';
 import { type LeaseId, noLease } from '../../src/mvcc/types.ts';
+import { propertyRuns } from '../thorough.ts';
 
 interface ModelKey {
   key: string;
@@ -172,7 +173,7 @@ describe('KeyIndex', () => {
         pair.check('', unboundedEnd, pair.main);
         pair.index.checkInvariants();
       }),
-      { numRuns: 25 },
+      { numRuns: propertyRuns(25) },
     );
   });
 
@@ -255,7 +256,7 @@ describe('LeaseKeyTree', () => {
         }
         for (const [serial, own] of model) same(keys.list(serial, '', Infinity), [...own].toSorted());
       }),
-      { numRuns: 30 },
+      { numRuns: propertyRuns(30) },
     );
   });
 });

@@ -13,6 +13,7 @@ import {
   withoutValue,
 } from '../../src/mvcc/key-value-codec.ts';
 import { type LeaseId, revision } from '../../src/mvcc/types.ts';
+import { propertyRuns } from '../thorough.ts';
 
 const lease = (id: bigint): LeaseId => id as LeaseId;
 
@@ -60,7 +61,7 @@ describe('a record', () => {
           expect(withoutValue(record)).toEqual(encodeKeyValue({ ...kv, value: new Uint8Array() }));
         },
       ),
-      { numRuns: 200 },
+      { numRuns: propertyRuns(200) },
     );
   });
 });

@@ -5,6 +5,7 @@ import type { Lease } from '../../src/mvcc/lease-codec.ts';
 import { expiriesPerSecondMax, LeaseExpiry } from '../../src/mvcc/lease-expiry.ts';
 import { Budget, finish, unlimited } from '../../src/mvcc/slices.ts';
 import type { LeaseId } from '../../src/mvcc/types.ts';
+import { propertyRuns } from '../thorough.ts';
 import { leaseSource } from './lease-source.ts';
 
 const id = (n: number): LeaseId => BigInt(n) as LeaseId;
@@ -186,7 +187,7 @@ describe('LeaseExpiry', () => {
           expect(expiry.expired(now, 100)).toEqual(over.toSorted((a, b) => Number(a - b)));
         }
       }),
-      { numRuns: 100 },
+      { numRuns: propertyRuns(100) },
     );
   });
 });

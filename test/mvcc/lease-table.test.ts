@@ -3,6 +3,7 @@ import { expect, it } from 'vitest';
 
 import { LeaseTable } from '../../src/mvcc/lease-table.ts';
 import type { LeaseId } from '../../src/mvcc/types.ts';
+import { propertyRuns } from '../thorough.ts';
 
 it('behaves as a Map, through growth, reuse of rows and emptying', () => {
   const stride = fc.constantFrom(1n, -1n, 2n ** 32n, -(2n ** 54n), 0x9e37_79b9_7f4a_7c15n);
@@ -34,6 +35,6 @@ it('behaves as a Map, through growth, reuse of rows and emptying', () => {
       toggle(1n as LeaseId, true);
       expect([table.size, Array.from(table.rows(), (row) => table.idOf(row))]).toEqual([1, [1n]]);
     }),
-    { numRuns: 40 },
+    { numRuns: propertyRuns(40) },
   );
 });

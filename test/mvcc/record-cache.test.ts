@@ -10,6 +10,7 @@ import { MemoryBackend } from '../../src/mvcc/memory-backend.ts';
 import { RecordCache } from '../../src/mvcc/record-cache.ts';
 import { Store } from '../../src/mvcc/store.ts';
 import { noLease, type RangeRuns } from '../../src/mvcc/types.ts';
+import { propertyRuns } from '../thorough.ts';
 
 const keyOf = (i: number): string => `k${String(i).padStart(4, '0')}`;
 const everything = { key: '\0', rangeEnd: '\0' };
@@ -86,7 +87,7 @@ describe('runs of records', () => {
         expect(lastKey).toBe(last.ok ? (last.value.kvs[0]?.key ?? '') : undefined);
         store.checkInvariants();
       }),
-      { numRuns: 200 },
+      { numRuns: propertyRuns(200) },
     );
   });
 

@@ -6,6 +6,7 @@ import { decodedKvs, EncodedKvs } from '../../src/mvcc/kv-format.ts';
 import { Budget, type Sliced } from '../../src/mvcc/slices.ts';
 import { Store } from '../../src/mvcc/store.ts';
 import type { LeaseId, RangeRequest, TxnRequest } from '../../src/mvcc/types.ts';
+import { propertyRuns } from '../thorough.ts';
 
 /** Runs requests in slices of random sizes, with other work in between, and compares with one slice. */
 
@@ -120,7 +121,7 @@ it('a sliced read returns the state at its start, despite writes and a compactio
         runInSlices(size, (budget) => other.txnInSlices(txn, decodedKvs, budget), disturb(other)),
       ).toEqual(whole);
     }),
-    { numRuns: 100 },
+    { numRuns: propertyRuns(100) },
   );
 });
 
@@ -178,6 +179,6 @@ it('a sliced write has the result of an unsliced one, and nothing sees a part of
       expect(events).toHaveLength(store.revision - 201);
       store.checkInvariants();
     }),
-    { numRuns: 60 },
+    { numRuns: propertyRuns(60) },
   );
 });

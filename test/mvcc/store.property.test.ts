@@ -24,6 +24,7 @@ import type {
   TxnRequest,
 } from '../../src/mvcc/types.ts';
 import type { StoreWatchRequest, Watcher, WatchSink } from '../../src/mvcc/watcher.ts';
+import { propertyRuns } from '../thorough.ts';
 import { type NaiveRevision, NaiveStore } from './naive-store.ts';
 
 /** Makes random calls to both the store and the naive model, and compares everything observable. */
@@ -757,10 +758,15 @@ class ReusingBackend implements Backend {
 }
 
 const kinds: (Kind & { readonly numRuns: number })[] = [
-  { kind: 'memory', newBackend: () => new MemoryBackend(), cacheBytesMax: 1 << 20, numRuns: 300 },
+  {
+    kind: 'memory',
+    newBackend: () => new MemoryBackend(),
+    cacheBytesMax: 1 << 20,
+    numRuns: propertyRuns(300),
+  },
   // The cache holds four records, so that it always has something to evict.
-  { kind: 'reusing', newBackend: () => new ReusingBackend(), cacheBytesMax: 900, numRuns: 200 },
-  { kind: 'uncached', newBackend: () => new ReusingBackend(), cacheBytesMax: 0, numRuns: 50 },
+  { kind: 'reusing', newBackend: () => new ReusingBackend(), cacheBytesMax: 900, numRuns: propertyRuns(200) },
+  { kind: 'uncached', newBackend: () => new ReusingBackend(), cacheBytesMax: 0, numRuns: propertyRuns(50) },
 ];
 
 it.each(kinds)('matches the naive store on every call, with a $kind backend', ({ numRuns, ...kind }) => {

@@ -6,6 +6,7 @@ import { it } from 'vitest';
 import { policyObjects, replyObjects } from '../../src/network-policy/policy-rules.ts';
 import { PolicyTable } from '../../src/network-policy/policy-table.ts';
 import { isInCidr, NftModel } from '../linux/nft-model.ts';
+import { propertyRuns } from '../thorough.ts';
 
 const optional = (fields) => fc.record(fields, { requiredKeys: [] });
 const few = (item, maxLength = 2) => fc.array(item, { maxLength });
@@ -197,7 +198,7 @@ it('passes exactly the connections that the policies allow, and after a repair o
     egress: [{ to: [{ ipBlock: { cidr: '10.0.0.2/32' } }], ports: [{ port: 'web' }] }],
   };
   const examples = [[{ pods: [pod, pod, pod], policies: [{ namespace: 'a', spec }] }, 0, true]];
-  await fc.assert(property, { numRuns: 250, examples });
+  await fc.assert(property, { numRuns: propertyRuns(250), examples });
 });
 
 it('writes changes that the kernel accepts, and that give the same table as a full sync', async () => {
@@ -211,5 +212,5 @@ it('writes changes that the kernel accepts, and that give the same table as a fu
       );
     },
   );
-  await fc.assert(property, { numRuns: 25 });
+  await fc.assert(property, { numRuns: propertyRuns(25) });
 });

@@ -18,6 +18,7 @@ import {
   requestCertificate,
 } from '../../src/platform/os/crypto/pki.ts';
 import { certificateRequest } from '../controllers/certificates/requests.ts';
+import { propertyRuns } from '../thorough.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'drydock-signer-'));
 afterAll(() => rmSync(directory, { recursive: true, force: true }));
@@ -99,6 +100,6 @@ it('certifies exactly the requested user, groups and hosts, as OpenSSL reads the
         expect(certificate.subjectAltName.split(', ')).toHaveLength(hosts.length);
       }
     }),
-    { numRuns: 15, endOnFailure: true },
+    { numRuns: propertyRuns(15), endOnFailure: true },
   );
 });

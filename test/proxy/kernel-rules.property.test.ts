@@ -8,6 +8,7 @@ import { buildProxyTable, diffProxyTables } from '../../src/proxy/proxy-table.ts
 import { staleHandshakes } from '../../src/proxy/stale-handshakes.ts';
 import { staleUdpFlows } from '../../src/proxy/udp-flows.ts';
 import { isInCidr, NftModel } from '../linux/nft-model.ts';
+import { propertyRuns } from '../thorough.ts';
 import { ruleOf, serviceOf, sliceOf } from './objects.ts';
 
 /** The third part of an address. Both families have the same networks. */
@@ -194,7 +195,7 @@ it('sends each connection where its Service says, evenly, and again there with s
       }
     }
   });
-  fc.assert(property, { numRuns: 60 });
+  fc.assert(property, { numRuns: propertyRuns(60) });
 });
 
 it('writes changes that the kernel accepts, and that give the same table as a new proxy writes', () => {
@@ -210,7 +211,7 @@ it('writes changes that the kernel accepts, and that give the same table as a ne
     fresh.change({ set: tables.at(-1), removed: [] });
     deepStrictEqual(kernel.objects, new NftModel().apply(fresh.script()).objects);
   });
-  fc.assert(property, { numRuns: 60 });
+  fc.assert(property, { numRuns: propertyRuns(60) });
 });
 
 /** Reports whether `conntrack --delete` removes a flow, whose fields have the names of the flags. */
@@ -267,7 +268,7 @@ it('deletes the UDP flows that miss the serving endpoints of their Service, and 
       }
     }
   });
-  fc.assert(property, { numRuns: 100 });
+  fc.assert(property, { numRuns: propertyRuns(100) });
 });
 
 it('restarts the handshakes with newly suspect endpoints, and no established or untranslated connection', () => {
@@ -284,5 +285,5 @@ it('restarts the handshakes with newly suspect endpoints, and no established or 
     deepStrictEqual(deleted('SYN_SENT', true), added.length > 8 ? ips : added);
     deepStrictEqual([deleted('ESTABLISHED', true), deleted('SYN_SENT', false)], [[], []]);
   });
-  fc.assert(property, { numRuns: 40 });
+  fc.assert(property, { numRuns: propertyRuns(40) });
 });

@@ -4,6 +4,7 @@ import { describe, expect, it } from 'vitest';
 import type { EndpointSlice, Service } from '../../src/api/types/service.ts';
 import { buildProxyTable, diffProxyTables } from '../../src/proxy/proxy-table.ts';
 import type { ProxyTable } from '../../src/proxy/proxy-table.ts';
+import { propertyRuns } from '../thorough.ts';
 import { ruleOf, serviceOf, sliceOf } from './objects.ts';
 
 /** Formats each rule as a line such as `127.96.0.10:80/TCP default/web -> 127.20.0.2:8080`. */
@@ -107,7 +108,7 @@ describe('the proxy table', () => {
       fc.property(shuffled(services), shuffled(slices), (someServices, someSlices) => {
         expect(buildProxyTable(someServices, someSlices)).toEqual(expected);
       }),
-      { numRuns: 50 },
+      { numRuns: propertyRuns(50) },
     );
   });
 });

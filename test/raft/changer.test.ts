@@ -23,6 +23,7 @@ import {
 } from '../../src/raft/conf-change.ts';
 import { jointVoteResult } from '../../src/raft/quorum.ts';
 import type { ConfState, MemberId } from '../../src/raft/types.ts';
+import { propertyRuns } from '../thorough.ts';
 import { naiveChange } from './naive-changer.ts';
 import type { Change } from './naive-changer.ts';
 import { naiveVoteResult } from './naive-quorum.ts';
@@ -59,7 +60,7 @@ describe('any sequence of membership changes', () => {
           if (changed.ok) confState = changed.value;
         }
       }),
-      { numRuns: 500 },
+      { numRuns: propertyRuns(500) },
     );
   });
 

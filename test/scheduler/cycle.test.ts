@@ -8,6 +8,7 @@ import type { Profile } from '../../src/scheduler/framework.ts';
 import type { NodeView } from '../../src/scheduler/state/node-view.ts';
 import { defaultPolicy, policies } from '../../src/scheduler/policies/registry.ts';
 import { PodViews, type PodView } from '../../src/scheduler/state/pod-view.ts';
+import { propertyRuns } from '../thorough.ts';
 import { anyNodes, anyPods } from './arbitraries.ts';
 import { decideNaively } from './naive.ts';
 import { node, snapshotOf, view } from './objects.ts';
@@ -156,7 +157,7 @@ describe('SchedulingCycle', () => {
             for (const each of cache.snapshot().nodes) expect(isOverCommitted(each)).toBe(false);
           }
         }),
-        { numRuns: 150 },
+        { numRuns: propertyRuns(150) },
       );
     },
   );

@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 
 import { RecordingReplayer } from '../../src/scheduler/driver/recording.ts';
 import { defaultPolicy } from '../../src/scheduler/policies/registry.ts';
+import { propertyRuns } from '../thorough.ts';
 import { CoreDriver } from './core-driver.ts';
 import { node, pod, type NodeOptions, type PodOptions } from './objects.ts';
 
@@ -141,7 +142,7 @@ describe('preemption', () => {
       for (; world.now < 60_000; world.now += 10_000) world.decide();
       expect(world.decide()).toEqual([]);
     });
-    fc.assert(property, { seed: 1, numRuns: 100 });
+    fc.assert(property, { seed: 1, numRuns: propertyRuns(100) });
   });
 
   it('does not apply to pods with preemptionPolicy Never, or to victims of equal priority', () => {

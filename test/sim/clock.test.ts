@@ -2,6 +2,7 @@ import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
 import { World } from '../../sim/engine/world.ts';
+import { propertyRuns } from '../thorough.ts';
 import { engine } from './engine.ts';
 
 function worldOf(rate = 1) {
@@ -70,7 +71,7 @@ describe('HostClock', () => {
           }
         },
       ),
-      { numRuns: 100 },
+      { numRuns: propertyRuns(100) },
     ));
 
   it('preserves timer order and cancellations when the rate changes', async () => {

@@ -8,6 +8,7 @@ import type { Platform } from '../../src/platform/platform.ts';
 import { FileInode, sectorBytes } from '../../sim/engine/disk/inode.ts';
 import { RandomStream } from '../../sim/engine/core/random-streams.ts';
 import { World } from '../../sim/engine/world.ts';
+import { propertyRuns } from '../thorough.ts';
 import { engine } from './engine.ts';
 
 type Step =
@@ -82,7 +83,7 @@ describe('FileInode', () => {
           }
         },
       ),
-      { numRuns: 150 },
+      { numRuns: propertyRuns(150) },
     ));
 
   it('tears only the modified bytes of a sector', () => {

@@ -5,6 +5,7 @@ import { AssertionError } from '../../src/base/assert.ts';
 import type { Link } from '../../src/platform/links.ts';
 import { NetworkError } from '../../src/platform/errors.ts';
 import { World } from '../../sim/engine/world.ts';
+import { propertyRuns } from '../thorough.ts';
 import { engine } from './engine.ts';
 
 /** Starts a server that collects messages on port 1, and a client with a link to it. */
@@ -70,7 +71,7 @@ describe('links', () => {
           expect(got).toEqual(sent);
         },
       ),
-      { numRuns: 40 },
+      { numRuns: propertyRuns(40) },
     ));
 
   it.each([

@@ -5,6 +5,7 @@ import { AssertionError } from '../../src/base/assert.ts';
 import { decodeUtf8, encodeUtf8 } from '../../src/base/bytes.ts';
 import { Wal, WalError } from '../../src/wal/wal.ts';
 import type { WalRecord } from '../../src/wal/wal.ts';
+import { propertyRuns } from '../thorough.ts';
 import { MemoryDisk } from './memory-disk.ts';
 
 const directory = 'member/wal';
@@ -541,7 +542,7 @@ describe('a crash at any point', () => {
           }
         },
       ),
-      { numRuns: 300 },
+      { numRuns: propertyRuns(300) },
     );
   });
 });

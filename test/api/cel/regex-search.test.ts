@@ -3,6 +3,7 @@ import { RE2JS } from 're2js';
 import { expect, it } from 'vitest';
 
 import { compileRegex } from '../../../src/api/cel/regex.ts';
+import { propertyRuns } from '../../thorough.ts';
 
 const atoms =
   String.raw`a b K 😀 \n . (?s:.) [ab] [^a] \w \pL [^\s\S] ^ $ (?m:^) (?m:$) \b \B (?i:k) (?:)`.split(' ');
@@ -27,6 +28,6 @@ it('matches the same inputs as the search of RE2JS', () => {
       const [ours, theirs] = [compileRegex(source), RE2JS.compile(source)];
       expect(texts.map((one) => ours.test(one))).toEqual(texts.map((one) => theirs.matcher(one).find()));
     }),
-    { numRuns: 500 },
+    { numRuns: propertyRuns(500) },
   );
 });

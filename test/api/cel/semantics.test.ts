@@ -6,6 +6,7 @@ import { declarationOf } from '../../../src/api/cel/declarations.ts';
 import { jsonOfValue, valueOfJson } from '../../../src/api/cel/json-values.ts';
 import { dyn } from '../../../src/api/cel/types.ts';
 import { parseExactJson } from '../../../src/api/schema/json-reader.ts';
+import { propertyRuns } from '../../thorough.ts';
 
 const environment = environmentOf({ x: { type: dyn } });
 
@@ -216,7 +217,7 @@ describe('properties', () => {
         if (program.ok) program.value.run(() => valueOfJson({ a: [1] }));
         else expect(program.error).toMatch(/^ERROR: <input>:1:\d+: /);
       }),
-      { numRuns: 2000 },
+      { numRuns: propertyRuns(2000) },
     );
   });
 });

@@ -12,6 +12,7 @@ import type { Writer } from '../../../src/api/managed/tracking.ts';
 import { canonicalize } from '../../../src/api/schema/canonical.ts';
 import { structNamed } from '../../../src/api/schema/library.ts';
 import { finish } from '../../../src/base/sliced.ts';
+import { propertyRuns } from '../../thorough.ts';
 
 const pod = structNamed('v1.Pod');
 const configMap = structNamed('v1.ConfigMap');
@@ -107,7 +108,7 @@ describe('server-side apply on a map', () => {
           }
         }
       }),
-      { numRuns: 500 },
+      { numRuns: propertyRuns(500) },
     );
   });
 });

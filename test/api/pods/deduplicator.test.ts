@@ -2,6 +2,7 @@ import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 
 import { PodDeduplicator } from '../../../src/api/pods/deduplicator.ts';
+import { propertyRuns } from '../../thorough.ts';
 
 const textOf = (spec, uid = 'owner') =>
   JSON.stringify({ kind: 'Pod', apiVersion: 'v1', metadata: { ownerReferences: [{ uid }] }, spec });
@@ -32,7 +33,7 @@ it('never changes the JSON of a pod', () => {
     const texts = specs.map((spec) => textOf(spec));
     expect(parseAll(texts).map((pod) => JSON.stringify(pod))).toEqual(texts);
   });
-  fc.assert(property, { numRuns: 500 });
+  fc.assert(property, { numRuns: propertyRuns(500) });
 });
 
 it('retains neither large pods nor those of many owners', () => {

@@ -5,6 +5,7 @@ import { encodeUtf8 } from '../../../src/base/bytes.ts';
 import { allStructs, structNamed } from '../../../src/api/schema/library.ts';
 import { canonicalize } from '../../../src/api/schema/canonical.ts';
 import { decodeJson } from '../../../src/api/schema/decode.ts';
+import { propertyRuns } from '../../thorough.ts';
 import { arbitraryObject } from './arbitrary-object.ts';
 
 const kinds = allStructs().filter((struct) => struct.byName.has('kind') && struct.byName.has('metadata'));
@@ -32,7 +33,7 @@ describe('a JSON body of any kind', () => {
           else expect(canonicalize(decoded.value.object, struct).ok).toBe(true);
         },
       ),
-      { numRuns: 2000 },
+      { numRuns: propertyRuns(2000) },
     );
   });
 
@@ -45,7 +46,7 @@ describe('a JSON body of any kind', () => {
         const decoded = decodeJson(encodeUtf8(broken), 'v1.Pod', 'Strict');
         if (!decoded.ok) expect(decoded.error.status.code).toBe(400);
       }),
-      { numRuns: 1000 },
+      { numRuns: propertyRuns(1000) },
     );
   });
 
@@ -59,7 +60,7 @@ describe('a JSON body of any kind', () => {
           'strict decoding error: duplicate field "metadata"',
         );
       }),
-      { numRuns: 200 },
+      { numRuns: propertyRuns(200) },
     );
   });
 

@@ -5,6 +5,7 @@ import { parse } from 'yaml';
 import { parseYaml } from '../../../src/api/yaml/document.ts';
 import { formatYaml } from '../../../src/api/yaml/format.ts';
 import { readYaml } from '../../../src/api/yaml/request-body.ts';
+import { propertyRuns } from '../../thorough.ts';
 
 const piece = fc.constantFrom(
   ...'a yes n on null 0644 0o7 0b1 1_0 1e999 .inf << --- ... __proto__ 2001-01-01'.split(' '),
@@ -35,7 +36,7 @@ it('every reader returns the value that was written, in every layout', () => {
         expect(parseYaml(written, dialect)).toEqual(given);
       expect(parse(written)).toEqual(given);
     }),
-    { numRuns: 200 },
+    { numRuns: propertyRuns(200) },
   );
 });
 
@@ -46,6 +47,6 @@ it('a request of any text gives a value or an error, and never an exception', ()
       if (read.ok) expect(readYaml(formatYaml(read.value.value)).value.value).toEqual(read.value.value);
       else expect(read.error).toMatch(/^(yaml|json): /);
     }),
-    { numRuns: 1000 },
+    { numRuns: propertyRuns(1000) },
   );
 });

@@ -5,6 +5,7 @@ import { userOf } from '../../../src/apiserver/authentication/user.ts';
 import { stalledMillis } from '../../../src/apiserver/flow-control/response-account.ts';
 import { ResponseBudget } from '../../../src/apiserver/flow-control/response-budget.ts';
 import { testPlatform } from '../test-platform.ts';
+import { propertyRuns } from '../../thorough.ts';
 
 const megabytes = (count: number) => ({ byteLength: count * 1e6 });
 
@@ -80,6 +81,6 @@ it('stays within its limits however responses grow, and ends empty', async () =>
       for (const account of accounts) account.close();
       expect(budget.bytes).toBe(0);
     }),
-    { numRuns: 30 },
+    { numRuns: propertyRuns(30) },
   );
 });

@@ -6,6 +6,7 @@ import { watcherQueueMax } from '../../../src/apiserver/watch/watcher.ts';
 import type { Json } from '../harness.ts';
 import { Harness, WatchClient, configMap, configMaps } from '../harness.ts';
 import { settle } from '../test-platform.ts';
+import { propertyRuns } from '../../thorough.ts';
 
 describe('a watch', () => {
   let h: Harness;
@@ -339,7 +340,7 @@ describe('any watch', () => {
         }
         await h.server.stop();
       }),
-      { numRuns: 60 },
+      { numRuns: propertyRuns(60) },
     );
   });
 });

@@ -7,6 +7,7 @@ import type { EndpointSlice, Service } from '../../../src/api/types/service.ts';
 import { reconcileSlices } from '../../../src/controllers/network/endpointslice-decision.ts';
 import { endpointsPerSliceMax, type SliceChanges } from '../../../src/controllers/network/slice-changes.ts';
 import { meta, pod, service } from '../builders.ts';
+import { propertyRuns } from '../../thorough.ts';
 
 const serving = (name: string, ip = '10.244.0.5'): Pod => pod(name, { node: 'n1', ready: true, ip });
 
@@ -213,7 +214,7 @@ describe('reconcileSlices', () => {
           ).toBe(true);
         }
       }),
-      { numRuns: 30 },
+      { numRuns: propertyRuns(30) },
     );
   });
 });

@@ -15,6 +15,7 @@ import type { HttpResponse } from '../../../src/platform/http.ts';
 import { FakeApiServer, failure } from '../../client/fake-api-server.ts';
 import { createFakePlatform, settle } from '../../client/fake-platform.ts';
 import { pod, replicationController } from '../builders.ts';
+import { propertyRuns } from '../../thorough.ts';
 
 const podPath = (name: string): string => `/api/v1/namespaces/default/pods/${name}`;
 const webPath = '/api/v1/namespaces/default/replicationcontrollers/web';
@@ -270,7 +271,7 @@ describe('the replication controller', () => {
         expect(pods()).toHaveLength(desired);
         await end();
       }),
-      { numRuns: 40 },
+      { numRuns: propertyRuns(40) },
     );
   });
 });

@@ -4,6 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { AutoCompactor, type AutoCompaction } from '../../../src/etcd/member/auto-compaction.ts';
 import { FakeClock } from '../../client/fake-platform.ts';
 import { StoreCluster } from '../store-cluster.ts';
+import { propertyRuns } from '../../thorough.ts';
 
 const minute = 60_000;
 const hour = 60 * minute;
@@ -104,7 +105,7 @@ describe('periodic compaction', () => {
           if (due) target = old;
         }
       }),
-      { numRuns: 50 },
+      { numRuns: propertyRuns(50) },
     );
   });
 

@@ -11,6 +11,7 @@ import {
   RangeRequest,
   TxnRequest,
 } from '../../../src/etcd/proto/rpc.ts';
+import { propertyRuns } from '../../thorough.ts';
 import { allMessages, valueOf } from './values.ts';
 
 function read(text: string): JsonNode {
@@ -53,7 +54,7 @@ describe('messages as JSON', () => {
         const text = JSON.stringify(toJson(type, value));
         expect(type.decode(type.encode(fromJson(type, read(text)) as typeof value))).toEqual(value);
       }),
-      { numRuns: 20 },
+      { numRuns: propertyRuns(20) },
     );
   });
 
@@ -188,7 +189,7 @@ describe('messages as JSON', () => {
         }
         expect(actual).toEqual(expected);
       }),
-      { numRuns: 5000 },
+      { numRuns: propertyRuns(5000) },
     );
   });
 

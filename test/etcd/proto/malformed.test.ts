@@ -5,6 +5,7 @@ import { bytesOfByteString, ProtoError } from '../../../src/base/protobuf.ts';
 import { HealthCheckRequest } from '../../../src/etcd/proto/health.ts';
 import * as pb from '../../../src/etcd/proto/rpc.ts';
 import * as requests from '../../../src/etcd/wire/requests.ts';
+import { propertyRuns } from '../../thorough.ts';
 
 /** Malformed inputs, with the error messages observed from a real etcd. */
 const cases: readonly (readonly [bytes: string, inRange: string, inUserAdd: string])[] = [
@@ -85,7 +86,7 @@ describe('malformed messages', () => {
         const given = Uint8Array.from(list);
         expect(errorOf(() => handWritten(given))).toBe(errorOf(() => decode(given)));
       }),
-      { numRuns: 20_000 },
+      { numRuns: propertyRuns(20_000) },
     );
   });
 

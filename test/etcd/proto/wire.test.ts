@@ -26,6 +26,7 @@ import {
   revision,
   type TxnRequest,
 } from '../../../src/mvcc/types.ts';
+import { propertyRuns } from '../../thorough.ts';
 import { valueOf } from './values.ts';
 
 const header = new HeaderEncoder('cdf818194e3a8c32', '8e9e05c52164694d');
@@ -93,7 +94,7 @@ describe('the hand-written request codecs', () => {
         if (hasEmptyOp(value)) return;
         expect(pb.TxnRequest.decode(requests.encodeTxnRequest(decoded))).toEqual(settledTxn(value));
       }),
-      { numRuns: 500 },
+      { numRuns: propertyRuns(500) },
     );
   });
 
@@ -148,7 +149,7 @@ describe('the hand-written request codecs', () => {
           expect(error).toBeInstanceOf(ProtoError);
         }
       }),
-      { numRuns: 5000 },
+      { numRuns: propertyRuns(5000) },
     );
   });
 });

@@ -2,6 +2,7 @@ import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 
 import { applyVxlan } from '../../../src/kubelet/network/vxlan.ts';
+import { propertyRuns } from '../../thorough.ts';
 
 /** Models the VXLAN device of one host, with its neighbor and forwarding tables. */
 class Host {
@@ -75,6 +76,6 @@ it("delivers to each peer's device and to no former one, as nodes join, leave an
         }
       },
     ),
-    { numRuns: 50 },
+    { numRuns: propertyRuns(50) },
   );
 });

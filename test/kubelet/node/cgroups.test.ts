@@ -10,6 +10,7 @@ import { Cgroups } from '../../../src/kubelet/runtime/isolation/cgroups.ts';
 import { DiskError } from '../../../src/platform/errors.ts';
 import { LastingErrors } from '../../../src/platform/lasting-errors.ts';
 import { podOf } from '../objects.ts';
+import { propertyRuns } from '../../thorough.ts';
 
 /** A host with cgroup v2. `files` has the last value written to each file below /sys/fs/cgroup. */
 function fakeHost() {
@@ -158,6 +159,6 @@ it("keeps a pod's limits above those of its containers during resizes, and ends 
         expect(spare()).toEqual([0, 0]);
       }
     }),
-    { numRuns: 20 },
+    { numRuns: propertyRuns(20) },
   );
 });

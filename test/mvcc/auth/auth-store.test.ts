@@ -9,6 +9,7 @@ import { type Permission, permissionTypes } from '../../../src/mvcc/auth/auth-ty
 import type { LeaseKeys } from '../../../src/mvcc/auth/permission-check.ts';
 import { MemoryBackend } from '../../../src/mvcc/memory-backend.ts';
 import type { Key, KeyRange, LeaseId, RequestOp } from '../../../src/mvcc/types.ts';
+import { propertyRuns } from '../../thorough.ts';
 
 const { read, write, readWrite } = permissionTypes;
 const noLeases: LeaseKeys = { leaseKeys: () => undefined };
@@ -376,7 +377,7 @@ describe('permissions compared with a naive model, for every form of range (A5 i
           }
         },
       ),
-      { numRuns: 500 },
+      { numRuns: propertyRuns(500) },
     );
   });
 

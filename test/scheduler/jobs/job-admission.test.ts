@@ -6,6 +6,7 @@ import { jobAnnotations } from '../../../src/scheduler/jobs/annotations.ts';
 import { topology } from '../../../src/scheduler/jobs/policies/topology.ts';
 import type { JobInfo, Pass, QueuePolicy } from '../../../src/scheduler/jobs/queue-policy.ts';
 import { node } from '../objects.ts';
+import { propertyRuns } from '../../thorough.ts';
 import { FakeCluster } from './fake-cluster.ts';
 
 const fcfs = (): QueuePolicy => ({ blocking: true });
@@ -342,6 +343,6 @@ describe('a queue policy on a cluster', () => {
         expect([...jobs.keys()]).toEqual([]);
       },
     );
-    fc.assert(property, { seed: 26, numRuns: 30 });
+    fc.assert(property, { seed: 26, numRuns: propertyRuns(30) });
   });
 });

@@ -3,6 +3,7 @@ import { expect, it } from 'vitest';
 
 import { defaultFaults } from '../../../bench/scheduling/replay/faults.ts';
 import type { Pass } from '../../../src/scheduler/jobs/queue-policy.ts';
+import { propertyRuns } from '../../thorough.ts';
 import { anyGpuSize, anyJobs, gpuCluster, runJobs } from './policies/run-jobs.ts';
 
 const stateOf = ({ pending, running, free, nodes }: Pass) =>
@@ -69,6 +70,6 @@ it.each([1000, 9000])('shows a consistent cluster while nodes fail for %i ms', (
       const faults = { ...defaultFaults, nodeFailuresPerDay: 2000, leaderLossesPerDay: 500, nodeDownMillis };
       expect((await runJobs('srtf', gpuCluster, jobs, { around, faults, seed })).ends).not.toContain(null);
     }),
-    { numRuns: 10 },
+    { numRuns: propertyRuns(10) },
   ),
 );

@@ -2,6 +2,7 @@ import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
 import type { JobInfo, Pass } from '../../../../src/scheduler/jobs/queue-policy.ts';
+import { propertyRuns } from '../../../thorough.ts';
 import { conservativeStarts, easyStarts, fitsBeside } from './reference.ts';
 import { anyGpuSize, anyJobs, gpuCluster, runJobs, type TestJob } from './run-jobs.ts';
 
@@ -19,7 +20,7 @@ describe('on interchangeable processors', () => {
       fc.asyncProperty(overestimated, async (jobs) => {
         expect(await startsOf(policy, '3x4c16g', jobs)).toEqual(reference(jobs));
       }),
-      { numRuns: 25 },
+      { numRuns: propertyRuns(25) },
     ),
   );
 });
@@ -44,7 +45,7 @@ describe('on fragmented nodes with exact estimates', () => {
         });
         expect(starts.filter((start, i) => start === null || start > latest[i]!)).toEqual([]);
       }),
-      { numRuns: 25 },
+      { numRuns: propertyRuns(25) },
     );
 
   it.each(['easy', 'easy-sjbf+least-allocated', 'easy+topology'])(

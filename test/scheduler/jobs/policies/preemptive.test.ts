@@ -1,6 +1,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
+import { propertyRuns } from '../../../thorough.ts';
 import { fitsBeside, shortestRemainingEnds } from './reference.ts';
 import { anyGpuSize, anyJobs, gpuCluster, runJobs } from './run-jobs.ts';
 
@@ -11,7 +12,7 @@ describe('srtf and srsf', () => {
         const { ends } = await runJobs(policy, '3x4c16g', jobs);
         expect(ends).toEqual(shortestRemainingEnds(jobs, 12, policy === 'srsf'));
       }),
-      { numRuns: 25 },
+      { numRuns: propertyRuns(25) },
     ),
   );
 
@@ -33,7 +34,7 @@ describe('srtf and srsf', () => {
         });
         expect(wronglyWaiting).toEqual([]);
       }),
-      { numRuns: 25 },
+      { numRuns: propertyRuns(25) },
     ));
 
   it('spare a job whose node is not needed', async () => {

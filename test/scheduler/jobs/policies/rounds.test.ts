@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 
 import { solveWithHighs } from '../../../../src/host/policies/highs.ts';
 import { maxMinFractions } from '../../../../src/scheduler/jobs/policies/gavel.ts';
+import { propertyRuns } from '../../../thorough.ts';
 import { runJobs, type TestJob } from './run-jobs.ts';
 
 describe('tiresias-rounds', () => {
@@ -80,7 +81,7 @@ describe('gavel', () => {
           left -= share;
         }
       }),
-      { numRuns: 15 },
+      { numRuns: propertyRuns(15) },
     );
   });
 

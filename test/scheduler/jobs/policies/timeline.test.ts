@@ -2,6 +2,7 @@ import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 
 import type { JobInfo, Pass, Timeline } from '../../../../src/scheduler/jobs/queue-policy.ts';
+import { propertyRuns } from '../../../thorough.ts';
 import { fitsBeside } from './reference.ts';
 import { anyGpuSize, anyJobs, gpuCluster, runJobs, type TestJob } from './run-jobs.ts';
 
@@ -74,7 +75,7 @@ it('gives the earliest start on fragmented nodes', () =>
       };
       await runJobs({ schedule }, gpuCluster, jobs);
     }),
-    { numRuns: 20 },
+    { numRuns: propertyRuns(20) },
   ));
 
 it.each<[string, Parameters<typeof inFirstPass>[0]]>([
