@@ -122,8 +122,11 @@ describe('the hand-written request codecs', () => {
   });
 
   it('survive ten thousand nested transactions', () => {
-    let nested = new Uint8Array(0);
-    for (let i = 0; i < 10_000; i++) nested = wrap(wrap(nested, 0x22), 0x12);
+    const backwards: number[] = [];
+    for (let i = 0; i < 10_000; i++) {
+      for (const tag of [0x22, 0x12]) backwards.push(...fieldHeader(tag, backwards.length).toReversed());
+    }
+    const nested = Uint8Array.from(backwards.toReversed());
     expect(() => requests.decodeTxnRequest(nested)).not.toThrow();
   });
 
@@ -154,15 +157,11 @@ describe('the hand-written request codecs', () => {
   });
 });
 
-function wrap(content: Uint8Array, tag: number): Uint8Array<ArrayBuffer> {
-  const length: number[] = [];
-  let rest = content.length;
-  for (; rest >= 128; rest = Math.floor(rest / 128)) length.push((rest % 128) | 0x80);
-  length.push(rest);
-  const bytes = new Uint8Array(1 + length.length + content.length);
-  bytes.set([tag, ...length]);
-  bytes.set(content, 1 + length.length);
-  return bytes;
+function fieldHeader(tag: number, contentLength: number): number[] {
+  const header = [tag];
+  let rest = contentLength;
+  for (; rest >= 128; rest = Math.floor(rest / 128)) header.push((rest % 128) | 0x80);
+  return [...header, rest];
 }
 
 interface TableTxn {
