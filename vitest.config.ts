@@ -36,6 +36,8 @@ export default defineConfig({
           exclude: [...system, slow],
           // The default of Node.js 24. With the 16 MiB of earlier versions, short-lived objects get promoted.
           execArgv: ['--max-semi-space-size=64'],
+          // Lets the API servers of test/apiserver/harness.ts share one bootstrap.
+          provide: { reusesBootstrap: true },
         },
       },
       // Long simulations and searches. They have no real deadlines, so CI gives them what other tests leave.

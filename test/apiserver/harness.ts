@@ -1,3 +1,5 @@
+import { inject } from 'vitest';
+
 import type { AdmissionOptions } from '../../src/apiserver/admission/admission.ts';
 import { simulatedKeyRing } from '../../sim/engine/core/simulated-key-ring.ts';
 import { ApiServer } from '../../src/apiserver/api-server.ts';
@@ -65,8 +67,12 @@ export class Harness {
     });
   }
 
+  /** In a unit test, the server starts on a bootstrapped store. For a first start, pass an empty `etcd`. */
   static async start(options: ConstructorParameters<typeof Harness>[0] = {}): Promise<Harness> {
-    const harness = new Harness(options);
+    const { etcd, serviceCidrs, storageMediaType, more } = options;
+    const hasDefaultStore = (etcd ?? serviceCidrs ?? storageMediaType ?? more) === undefined;
+    const reuses = hasDefaultStore && inject('reusesBootstrap') === true;
+    const harness = new Harness(reuses ? { ...options, etcd: await bootstrappedStore() } : options);
     await harness.server.start();
     await settle();
     return harness;
@@ -125,6 +131,22 @@ export class Harness {
       throw new Error(`watch: ${response.status} ${await readText(response.body)}`);
     return new WatchClient(response.body as AsyncIterable<Uint8Array>);
   }
+}
+
+let bootstrapRecords: ReturnType<StoreClient['range']> | undefined;
+
+/**
+ * Returns a new store with the objects that a server creates at its first start. Creating them takes two thirds
+ * of a start, so only one server in each worker does.
+ */
+async function bootstrappedStore(): Promise<StoreClient> {
+  // Its seed is not that of a test's platform, so that the test does not generate the same UIDs.
+  bootstrapRecords ??= Harness.start({ etcd: new StoreClient(), platform: testPlatform(0xb007) }).then(
+    ({ etcd }) => etcd.range({ key: '\0', rangeEnd: '\0' }),
+  );
+  const etcd = new StoreClient();
+  for (const { key, value } of (await bootstrapRecords).kvs) etcd.store.put({ key, value });
+  return etcd;
 }
 
 export interface SeenEvent {

@@ -7,12 +7,14 @@ import { configMaps, controllerRevisions, leases, pods } from '../../src/client/
 import { CredentialGate } from '../../src/platform/credential-gate.ts';
 import { InProcessServer } from '../../src/platform/in-process-server.ts';
 import { admin, configMap, Harness, pod } from './harness.ts';
+import { StoreClient } from './store-client.ts';
 import { settle } from './test-platform.ts';
 
 const scheduler = { user: 'system:kube-scheduler', groups: [] };
 
+/** The store starts empty, because some tests watch from revision 1. */
 async function start(options = {}) {
-  const h = await Harness.start(options);
+  const h = await Harness.start({ etcd: new StoreClient(), ...options });
   const server = new InProcessServer(h.platform.clock, (request) => h.server.handle(request));
   const clientOf = (identity) => {
     const request = (_address, sent, given) =>
