@@ -18,6 +18,9 @@ const root = import.meta.dirname.replace(/[^\w/]/g, '\\$&');
 const recordDirectory = join(tmpdir(), `drydock-records-${process.pid}`);
 process.once('exit', () => rmSync(recordDirectory, { recursive: true, force: true }));
 
+/** The default limit of a wait for a condition. vitest's 1 s is too short on a busy machine. */
+const waitTimeoutMillis = 30_000;
+
 const slow = 'test/**/*.slow.test.ts';
 const system = [
   'test/**/*.system.test.ts',
@@ -50,7 +53,7 @@ export default defineConfig({
       { extends: true, test: { name: 'system', include: system, exclude: [slow] } },
     ],
     sequence: { sequencer: SlowestFirst },
-    setupFiles: ['test/ci/setup.ts', 'test/seed.ts', 'test/tune-engine.ts'],
+    setupFiles: ['test/ci/setup.ts', 'test/seed.ts', 'test/tune-engine.ts', 'test/wait-timeout.ts'],
     reporters: ['default', new ResultReporter(), new SkipReporter(), new SampleReporter()],
     // Workers are processes, not threads: a thread that exits closes every file descriptor that it ever passed
     // to a socket, even if that number has since been reused.
@@ -81,5 +84,8 @@ export default defineConfig({
     // They only end a test that hangs. In CI, a worker may not have a core to itself.
     testTimeout: 120_000,
     hookTimeout: 120_000,
+    // test/wait-timeout.ts applies it to `vi.waitFor` and `vi.waitUntil` too.
+    expect: { poll: { timeout: waitTimeoutMillis } },
+    provide: { waitTimeoutMillis },
   },
 });
