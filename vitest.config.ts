@@ -8,6 +8,7 @@ import { cacheDirectory } from './src/host/files/cache-directory.ts';
 import { systemDirectories } from './test/ci/projects.ts';
 import { ResultReporter } from './test/ci/result-reporter.ts';
 import { SlowestFirst } from './test/ci/sequencer.ts';
+import { UnitCostReporter } from './test/ci/unit-cost-reporter.ts';
 import { SampleReporter } from './test/sample-reporter.ts';
 import { SkipReporter } from './test/skip-reporter.ts';
 import { sampleNumber } from './test/thorough.ts';
@@ -54,7 +55,13 @@ export default defineConfig({
     ],
     sequence: { sequencer: SlowestFirst },
     setupFiles: ['test/ci/setup.ts', 'test/seed.ts', 'test/tune-engine.ts', 'test/wait-timeout.ts'],
-    reporters: ['default', new ResultReporter(), new SkipReporter(), new SampleReporter()],
+    reporters: [
+      'default',
+      new ResultReporter(),
+      new UnitCostReporter(),
+      new SkipReporter(),
+      new SampleReporter(),
+    ],
     // Workers are processes, not threads: a thread that exits closes every file descriptor that it ever passed
     // to a socket, even if that number has since been reused.
     pool: 'forks',

@@ -6,10 +6,19 @@ import { planRun } from './plan.ts';
 import { listTestFiles } from './projects.ts';
 import { rankRelated } from './related.ts';
 import { selectRotation, selectShard } from './selection.ts';
+import { describeExcess } from './unit-cost-reporter.ts';
+import {
+  readUnitCosts,
+  sumUnitCosts,
+  unitBudgetOf,
+  unitTotalCpuSecondsMax,
+  updateUnitCosts,
+} from './unit-costs.ts';
 
 const costs = readCosts();
 const files = listTestFiles('slow', 'system');
 const costOf = (selected) => sumCpuSeconds(costs.filter(({ file }) => selected.includes(file)));
+const mapOf = (object) => new Map(Object.entries(object));
 const select = (rotation, priorities = {}) =>
   selectRotation(costs, { rotation, failed: [], related: [], ...priorities });
 
@@ -29,6 +38,39 @@ describe('the table of costs', () => {
     expect(updateCosts(known, measured)).toEqual(
       known.toSpliced(3, 1, { file: '2', cpuSeconds: 1, turn: 2 }, { file: 'new', cpuSeconds: 1, turn: 2 }),
     );
+  });
+});
+
+describe('the table of unit costs', () => {
+  const unitFiles = listTestFiles('unit');
+  const unitCosts = readUnitCosts();
+
+  it('has no file above its budget', () => {
+    const above = unitFiles.filter((file) => unitCosts.get(file) > unitBudgetOf(file));
+    expect(above, 'make the file cheaper, or name it *.slow.test.ts').toEqual([]);
+  });
+
+  it('stays within the total budget', () => {
+    expect(sumUnitCosts(unitFiles, unitCosts), 'make a test cheaper').toBeLessThanOrEqual(
+      unitTotalCpuSecondsMax,
+    );
+  });
+
+  it('counts a file without a row, but not a row without a file', () => {
+    expect(sumUnitCosts(['listed', 'new'], mapOf({ listed: 3, deleted: 5 }))).toBe(3.25);
+  });
+
+  it('keeps the rows of files that were not measured, and drops those of cheap and deleted files', () => {
+    const known = mapOf({ kept: 3, faster: 4, slower: 2, deleted: 5 });
+    const measured = mapOf({ faster: 0.9, slower: 6.2, new: 1.6 });
+    expect(updateUnitCosts(['kept', 'faster', 'slower', 'new', 'cheap'], known, measured)).toEqual(
+      mapOf({ kept: 3, slower: 6, new: 2 }),
+    );
+  });
+
+  it('is not needed to report a file far above its budget', () => {
+    const measured = mapOf({ near: 2 * unitBudgetOf('near'), far: 100 });
+    expect(describeExcess(measured)).toEqual([expect.stringMatching(/^far took 100 CPU seconds/)]);
   });
 });
 

@@ -1,4 +1,4 @@
-/** The logs of a test file's hosts, and the cgroup that counts its CPU time under `.ci/run --measure`. */
+/** The logs of a test file's hosts, and the counters of its CPU time. A cgroup counts under `.ci/run --measure`. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
@@ -22,4 +22,13 @@ export function readCpuSeconds(file: string): number | undefined {
     .filter((path) => existsSync(path))
     .map((path) => Number(/^usage_usec (\d+)/.exec(readFileSync(path, 'utf8'))![1]));
   return Math.ceil(microseconds.reduce((sum, each) => sum + each, 0) / 1e6);
+}
+
+/** Returns the CPU time of this process and of its children that have exited. It needs no cgroup. */
+export function readOwnCpuSeconds(): number {
+  const { user, system } = process.cpuUsage();
+  const stat = existsSync('/proc/self/stat') ? readFileSync('/proc/self/stat', 'utf8') : '';
+  // These are `cutime` and `cstime` of proc(5), in hundredths of a second.
+  const children = stat.slice(stat.lastIndexOf(')')).split(' ').slice(14, 16);
+  return children.reduce((sum, ticks) => sum + Number(ticks) / 100, (user + system) / 1e6);
 }

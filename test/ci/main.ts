@@ -39,6 +39,7 @@ function startMeasuring(): void {
     throw new Error('cannot measure CPU time: run --measure as root, on a machine with a cgroup2 mount');
   mkdirSync(join(tree, cgroup));
   process.env['DRYDOCK_TEST_CGROUP'] = join(tree, cgroup);
+  process.env['DRYDOCK_MEASURE'] = '1';
 }
 
 function saveCosts(results: readonly FileResult[]): void {

@@ -17,7 +17,7 @@ Installs the test tools, and runs npm test, npm start and one rotation of the sy
   --failed       run only the files that failed when they last ran
   FILE...        run only these files
   --rotation N   use the files and samples of this rotation
-  --measure      write the costs of the files that pass to .ci/test-costs.tsv; needs root
+  --measure      write the costs of the files that pass to .ci/*-costs.tsv; needs root
   --list         print the selected files, and run nothing`;
 
 export interface Plan {

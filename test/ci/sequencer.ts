@@ -3,11 +3,13 @@ import { BaseSequencer, type TestSpecification } from 'vitest/node';
 
 import { readCosts } from './costs.ts';
 import { root } from './projects.ts';
+import { readUnitCosts } from './unit-costs.ts';
 
 /** Starts the slowest files of each project first, so that no run ends with one long file on an idle machine. */
 export class SlowestFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
-    const seconds = new Map(readCosts().map(({ file, wallSeconds }) => [file, wallSeconds]));
+    const seconds = new Map(readUnitCosts());
+    for (const { file, wallSeconds } of readCosts()) seconds.set(file, wallSeconds);
     const secondsOf = ({ moduleId }: TestSpecification): number => seconds.get(relative(root, moduleId)) ?? 0;
     // Projects stay apart, because a worker is reused only within one.
     return (await super.sort(files)).toSorted(

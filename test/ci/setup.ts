@@ -2,9 +2,9 @@
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import module from 'node:module';
 import { join, relative } from 'node:path';
-import { afterAll, expect } from 'vitest';
+import { afterAll, beforeAll, expect } from 'vitest';
 
-import { cgroupOf, hostLogsOf } from './file-records.ts';
+import { cgroupOf, hostLogsOf, readOwnCpuSeconds } from './file-records.ts';
 import { root } from './projects.ts';
 
 const file = relative(root, expect.getState().testPath!);
@@ -17,6 +17,16 @@ if (cgroup !== undefined) {
   mkdirSync(cgroup, { recursive: true });
   writeFileSync(join(cgroup, 'cgroup.procs'), String(process.pid));
 }
+
+// Imports do not count, because the first file of a worker loads the modules for the later ones.
+let cpuSecondsBefore = 0;
+beforeAll(() => {
+  cpuSecondsBefore = readOwnCpuSeconds();
+});
+// oxlint-disable-next-line no-empty-pattern -- vitest reads the names of fixtures from this pattern.
+afterAll(({}, { meta }) => {
+  meta.cpuSeconds = readOwnCpuSeconds() - cpuSecondsBefore;
+});
 
 // Node.js saves its compile cache when it exits, but vitest kills its workers.
 afterAll(() => module.flushCompileCache?.());
