@@ -94,6 +94,8 @@ export class SchedulerCore {
   /** The UIDs of the pending pods for which an eviction has failed. */
   readonly #failedPreemptors = new Set<string>();
   #attempt: Attempt | undefined;
+  /** The pod of that attempt for which the extenders were called last. */
+  #askedPod: PodView | undefined;
   /** The entries that the current cycle took from the queue. */
   #popped: readonly QueuedPod[] = [];
 
@@ -410,20 +412,35 @@ export class SchedulerCore {
     for (const entry of needsExtenders === undefined ? [] : attempt.entries) {
       const { pod } = entry;
       if (attempt.extenderResults.has(pod.uid) || !needsExtenders!(pod)) continue;
-      const nodes = this.#state.cycleOf(pod.shape).feasible(pod, this.snapshot());
+      const nodes = this.#candidatesOf(pod, attempt);
       // With no feasible node, skip the extenders and let the filters report the reason.
       if (nodes.length === 0) continue;
       if (this.#attempt === undefined) for (const each of attempt.entries) this.#queue.markInFlight?.(each);
       this.#attempt = attempt;
+      this.#askedPod = pod;
       return [{ type: 'ask', pod, nodes: nodes.map(({ name }) => name) }];
     }
     this.#attempt = undefined;
     return this.#placer.place(attempt, now);
   }
 
+  /** Returns the nodes for the extenders. Placing a gang ends its members' nominations, so those exclude no node. */
+  #candidatesOf(pod: PodView, { entries }: Attempt): readonly NodeView[] {
+    const cycle = this.#state.cycleOf(pod.shape);
+    if (entries.length === 1 || this.#options.hasVersion7Fixes === false)
+      return cycle.feasible(pod, this.snapshot());
+    return this.#cache.withoutNominations(
+      entries.map((each) => each.pod.uid),
+      () => cycle.feasible({ ...pod, nominatedNode: undefined }, this.snapshot()),
+    );
+  }
+
   #onExtenderResponse(results: ExtenderResults, now: number): readonly Action[] {
     const attempt = must(this.#attempt, 'received an extender response without a pending request');
-    const { pod } = must(attempt.entries.find(({ pod: { uid } }) => !attempt.extenderResults.has(uid)));
+    const pod =
+      this.#options.hasVersion7Fixes === false
+        ? must(attempt.entries.find((each) => !attempt.extenderResults.has(each.pod.uid))).pod
+        : must(this.#askedPod);
     attempt.extenderResults.set(pod.uid, results);
     const message = this.#isOutdated(attempt)
       ? 'the pod or its group changed during the attempt'

@@ -11,6 +11,8 @@ export class CoreDriver {
   readonly #core: SchedulerCore;
   /** The actions so far, formatted as `p → a`, `p: reason` or `p evicts q`. */
   readonly actions: string[] = [];
+  /** The nodes of the last call of the extenders. */
+  askedNodes: readonly string[] = [];
   now = 0;
 
   constructor(options: Partial<CoreOptions> = {}, ...plugins: readonly Plugin[]) {
@@ -60,6 +62,7 @@ export class CoreDriver {
 
   #record(action: Action): void {
     const name = 'pod' in action ? action.pod.name : '';
+    if (action.type === 'ask') this.askedNodes = action.nodes;
     if (action.type === 'bind') this.actions.push(`${name} → ${action.node}`);
     else if (action.type === 'evict')
       this.actions.push(...action.victims.map((victim) => `${action.preemptor.name} evicts ${victim.name}`));

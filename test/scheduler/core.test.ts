@@ -28,6 +28,42 @@ describe('gangs', () => {
     expect(world.decide()).toEqual(['r → c']);
   });
 
+  /** Returns the actions if an extender accepts every node that it receives. */
+  function decideWithExtender(world: CoreDriver): string[] {
+    const extender = { name: 'e', weight: 1, failed: {}, unresolvable: {}, scores: {} };
+    const actions = [...world.decide()];
+    while (actions.at(-1)?.endsWith('asks')) {
+      world.send({ type: 'extended', answer: { nodes: world.askedNodes, extenders: [extender] } });
+      actions.push(...world.decide());
+    }
+    return actions;
+  }
+
+  it.each([
+    [true, 2],
+    [false, 0],
+  ])('offer the extenders the nodes of their own nominations: %s', (hasVersion7Fixes, bindings) => {
+    const world = new CoreDriver({ hasVersion7Fixes, needsExtenders: () => true });
+    world.node('a', { allocatable: { cpu: '2' } });
+    world.pod('victim', { ...oneCpu, nodeName: 'a' });
+    for (const name of ['p', 'q']) world.pod(name, { ...oneCpu, priority: 1 }, member(2));
+    expect(decideWithExtender(world)).toContain('q evicts victim');
+    world.node('b', small);
+    world.now = 1000;
+    expect(decideWithExtender(world).filter((action) => action.includes('→'))).toHaveLength(bindings);
+  });
+
+  it.each([
+    [true, ['q asks', 'p → a', 'q → b']],
+    [false, ['q asks', 'q asks', expect.stringContaining('only 1 of 2'), expect.anything()]],
+  ])("apply the extenders' response only to the member that needs them: %s", (hasVersion7Fixes, actions) => {
+    const world = new CoreDriver({ hasVersion7Fixes, needsExtenders: ({ name }) => name === 'q' });
+    for (const name of ['a', 'b']) world.node(name, { labels: { name } });
+    world.pod('p', { nodeSelector: { name: 'a' } }, member(2));
+    world.pod('q', { nodeSelector: { name: 'b' } }, member(2));
+    expect(decideWithExtender(world)).toEqual(actions);
+  });
+
   it('are retried when the first node arrives', () => {
     const world = new CoreDriver();
     for (const name of ['p', 'q']) world.pod(name, oneCpu, member(2));

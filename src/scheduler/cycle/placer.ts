@@ -31,6 +31,11 @@ export interface PlacerOptions {
   /** Whether an attempt with an error ends the pod's nomination. Defaults to true. Recordings before version 5 need false. */
   readonly endsNominationOnError?: boolean;
   /**
+   * Whether the extenders also receive the nodes for which a pod's own gang is nominated, and their response applies to
+   * that pod even if an earlier member needed no call. Defaults to true. Recordings before version 7 need false.
+   */
+  readonly hasVersion7Fixes?: boolean;
+  /**
    * Receives an exception from a scheduling cycle or a queueing hint. If it returns, the pods concerned are retried
    * with backoff. By default the exception propagates from `step`.
    */

@@ -8,9 +8,9 @@ import type { AdmissionSettings } from '../jobs/admission/job-admission.ts';
  * Version 2 added `version` and `admission` to TermStart, and preemption for gangs. In version 3, a pod is retried
  * when preemption may have become possible or a nomination is released. For version 4, see `hasVersion4Fixes`.
  * Version 5 added the input `eviction-failed`, and ends a nomination after an error. Version 6 added the nodes' usage
- * and storage capacity.
+ * and storage capacity. For version 7, see `hasVersion7Fixes`.
  */
-export const recordingVersion = 6;
+export const recordingVersion = 7;
 
 /** One line of a recording, which holds all inputs of a scheduler in order, and its decisions. */
 export type RecordedLine = TermStart | Input | Choice;
@@ -84,6 +84,7 @@ export class RecordingReplayer {
         retriesPreemption: (line.version ?? 1) > 2,
         hasVersion4Fixes: (line.version ?? 1) > 3,
         endsNominationOnError: (line.version ?? 1) > 4,
+        hasVersion7Fixes: (line.version ?? 1) > 6,
       });
       return undefined;
     }

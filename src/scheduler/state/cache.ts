@@ -137,6 +137,22 @@ export class SchedulerCache {
     this.#nominations.set(pod.uid, info);
   }
 
+  /** Calls `run` while the pods with these UIDs are not nominated. */
+  withoutNominations<T>(uids: readonly string[], run: () => T): T {
+    const nominations = uids.flatMap((uid) => {
+      const node = this.#nominations.get(uid);
+      return node === undefined
+        ? []
+        : { pod: node.nominated.find((pod) => pod.uid === uid)!, node: node.name };
+    });
+    for (const { pod } of nominations) this.nominate(pod, undefined);
+    try {
+      return run();
+    } finally {
+      for (const { pod, node } of nominations) this.nominate(pod, node);
+    }
+  }
+
   /** Adds a pod to a node before the API confirms the binding. */
   assume(pod: PodView, nodeName: string, devices: readonly number[] = []): void {
     assert(!this.#pods.has(pod.uid), () => `pod ${pod.key} is already on a node`);
