@@ -1,5 +1,5 @@
 import { equalJson } from '../../../src/api/formats/json.ts';
-import { isBound } from '../../../src/api/storage/binding.ts';
+import { isBound, isVolumeBoundToClaim } from '../../../src/api/storage/binding.ts';
 import type { ApiObject } from '../../../src/api/types/meta.ts';
 import type { PersistentVolumeClaim as Claim } from '../../../src/api/types/storage.ts';
 import { keyOf } from '../../../src/client/informer.ts';
@@ -61,22 +61,19 @@ const boundVolumeOf = (one?: ApiObject) =>
   one && isKind(one, claims) && isBound(one) ? one.spec.volumeName : undefined;
 
 /** Reports whether the administrator has changed the claim's volume since the request's author last saw it bound. */
-function isUnboundByUser(
-  { metadata, spec }: Claim,
-  request: ApiRequest | undefined,
-  state: ClusterState,
-): boolean {
+function isUnboundByUser(claim: Claim, request: ApiRequest | undefined, state: ClusterState): boolean {
   const knownRevision =
     request === undefined || request.user === administrator
       ? Infinity
       : new AuthorView(state.history, request).oldestRevision(persistentVolumes);
   const versions = tracksOfKind(state.history.ofKind('PersistentVolume'), persistentVolumes)
-    .filter(([first]) => first!.object.metadata.name === spec.volumeName)
+    .filter(([first]) => first!.object.metadata.name === claim.spec.volumeName)
     .flatMap((track) => track.map((version, i) => ({ ...version, before: track[i - 1]?.object })));
   const bound = versions.findLastIndex(
     ({ object, revision }) =>
       revision <= knownRevision &&
-      object.spec.claimRef?.uid === metadata.uid &&
+      isVolumeBoundToClaim(object, claim) &&
+      object.spec.claimRef?.uid === claim.metadata.uid &&
       object.status?.phase === 'Bound' &&
       hasFinalizer(object, protection),
   );

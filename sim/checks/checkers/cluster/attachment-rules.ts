@@ -79,14 +79,20 @@ export function* attachmentDiscrepancies({ state, nodes }: Snapshot): Iterable<D
   }
 }
 
-export function checkNewAttachment({ object, view, state }: Write<VolumeAttachment>): Problem {
+export function checkNewAttachment({ object, request, view, state }: Write<VolumeAttachment>): Problem {
   const volumes = view
     .tracks(persistentVolumes)
     .flat()
     .map((one) => one.object);
   const disk = volumes.map(diskOf).find((one) => attaches(object, one));
   if (disk === undefined) return 'created an attachment whose name is that of no disk';
-  const other = state.list(volumeAttachments).find((one) => one !== object && attaches(one, disk));
+  // The controller must remember its own attachments, but learns of another client's only from its cache.
+  const isKnown = ({ metadata: { uid } }: VolumeAttachment): boolean =>
+    state.history.track(uid)?.[0]?.request?.user === request.user ||
+    !view.mayBeAbsent(volumeAttachments, uid);
+  const other = state
+    .list(volumeAttachments)
+    .find((one) => one !== object && attaches(one, disk) && isKnown(one));
   if (!other || volumes.some((one) => diskOf(one) === disk && isShared(one))) return undefined;
   return `attached ${disk} to ${object.spec.nodeName} while ${other.spec.nodeName} had it`;
 }
