@@ -148,10 +148,10 @@ describe('the release check', () => {
 
 it("the swarm's seeds follow from the version, and cover components and clusters", () => {
   const seeds = swarmSeedsOf('0.5.0');
-  expect(seeds).toEqual(['1000500000000..1000500009999', '500000000..500001259']);
+  expect(seeds).toEqual(['1000500000000..1000500009999', '500000000..500000599']);
   expect(seeds.map((range) => componentOf({}, Number.parseInt(range)) !== undefined)).toEqual([true, false]);
   expect(swarmSeedsOf('0.5.0-rc.2')).toEqual(seeds);
-  expect(swarmSeedsOf('1.0.1')[1]).toBe('10001000000..10001001259');
+  expect(swarmSeedsOf('1.0.1')[1]).toBe('10001000000..10001000599');
   expect(() => swarmSeedsOf('0.100.0')).toThrow('invalid version');
 });
 

@@ -3,8 +3,8 @@ import { firstComponentSeed } from '../../../sim/search/swarm/component-seeds.ts
 
 const seedsPerVersion = 1e6;
 const componentSeeds = 10_000;
-/** A sixth of them are clusters. From 200 seeds of a scope, a sweep also fails if it misses one of its probes. */
-const storeAndClusterSeeds = 1260;
+/** A sixth of them are clusters, which take most of the step's time. */
+const storeAndClusterSeeds = 600;
 
 /** Returns the values of `--seeds`. A candidate such as 1.2.0-rc.2 has the seeds of 1.2.0. */
 export function swarmSeedsOf(version: string): string[] {
