@@ -31,6 +31,7 @@ function createContext(count = 4, seed = 1) {
     world,
     api: {} as ApiClient,
     store: { member: () => undefined },
+    facts: { emit: () => {} },
     hosts: (role) => (role === 'servers' ? servers : [world.host(role)]),
     notice: () => {},
     sleep: async () => {},

@@ -51,6 +51,7 @@ describe('actions', () => {
       c,
       api: {} as ApiClient,
       store: { member: () => undefined },
+      facts: { emit: () => {} },
       hosts: (role) => [world.host(role)],
       objects: [],
       sleep: async () => {},

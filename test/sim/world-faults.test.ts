@@ -43,6 +43,7 @@ async function storm(seed: number, runOn: Engine) {
   const context: SimulationContext = {
     world,
     api: {} as ApiClient,
+    facts: { emit: () => {} },
     hosts: (role) => (role === 'servers' ? hosts : [world.host(role)]),
     sleep: async () => {},
     objects: [],
