@@ -1,6 +1,6 @@
 # A pod is created and deleted while the controller's watch is broken, so the controller keeps expecting it. The
 # expectation expires after 5 minutes, but nothing queues the ReplicaSet then. It has no pod until its next event or
-# the resync after 12 hours. Jobs and DaemonSets stall in the same way.
+# the resync after 12 hours. Jobs and DaemonSets stall in the same way, and a DaemonSet keeps its old revisions.
 #
 # https://github.com/kubernetes/kubernetes/issues/129795 discusses the missed event, but not the missing
 # retry.

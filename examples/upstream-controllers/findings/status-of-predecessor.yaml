@@ -1,6 +1,6 @@
 # A ReplicaSet is deleted and created again while a write of its status is under way. After the conflict,
 # updateReplicaSetStatus fetches the ReplicaSet by name and retries without comparing UIDs. The new ReplicaSet briefly
-# reports its predecessor's pods as available. storeDaemonSetStatus does the same for a DaemonSet.
+# reports its predecessor's pods as available. storeDaemonSetStatus and UpdateStatefulSetStatus do the same.
 #
 # It also occurs on real Kubernetes 1.34.3 without leader election, if status writes of ReplicaSets are a few
 # seconds late. It may have been reported upstream.
