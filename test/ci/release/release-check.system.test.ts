@@ -140,6 +140,13 @@ describe('the release check', () => {
     expect(status()).toMatch(/vm +not run/);
   });
 
+  it('keeps the results of a step that ran at the same time', async () => {
+    const checks = [open(), open()];
+    await checks[0].run([swarm], { run: async () => true });
+    await checks[1].run([vm], { run: async () => true });
+    expect(status()).toContain('These steps remain: tests.');
+  });
+
   it('rejects a damaged file of results', () => {
     write(defaultResultsFile, '\n1.0.0\tswarm\tpassed\n');
     expect(open).toThrow('release-results.tsv:2: restore the file');

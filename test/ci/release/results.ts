@@ -26,12 +26,18 @@ const rowPattern = /^(\S+)\t(\S+)\t(passed|failed|kept|retry)\t(\w+)\t(\w+)\t(\w
 export class Results {
   readonly #file: string;
   readonly #version: string;
-  readonly #rows: Result[] = [];
+  #rows: Result[];
 
   /** Reads the results of a version. Those of other versions are dropped with the next write. */
   constructor(file: string, version: string) {
     this.#file = file;
     this.#version = version;
+    this.#rows = this.#read();
+  }
+
+  #read(): Result[] {
+    const [file, version] = [this.#file, this.#version];
+    const rows: Result[] = [];
     const lines = existsSync(file) ? readFileSync(file, 'utf8').split(/\r?\n/) : [];
     for (const [index, line] of lines.entries()) {
       if (line === '' || line === header) continue;
@@ -43,11 +49,14 @@ export class Results {
         );
       if (rowVersion !== version) continue;
       const row = { name, outcome, commit, product, inputs, reason: reason === '-' ? '' : reason };
-      this.#rows.push({ ...row, leftOut: leftOut === '-' ? [] : leftOut!.split(',') } as Result);
+      rows.push({ ...row, leftOut: leftOut === '-' ? [] : leftOut!.split(',') } as Result);
     }
+    return rows;
   }
 
+  /** Reads the file again first, because another step may be running beside this one. */
   add(result: Result): void {
+    this.#rows = this.#read();
     this.#rows.push({ ...result, reason: result.reason.replaceAll(/\s+/g, ' ').trim() });
     const lines = this.#rows.map(({ name, outcome, commit, product, inputs, leftOut, reason }) =>
       [this.#version, name, outcome, commit, product, inputs, leftOut.join(',') || '-', reason || '-'].join(
