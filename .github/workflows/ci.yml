@@ -31,6 +31,7 @@ jobs:
           node-version: ${{ matrix.node }}
           cache: npm
       - run: npm ci
+      - run: npm run check
       - run: npm test
 
   # The commands that do not need Linux, from the installed package.

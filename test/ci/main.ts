@@ -17,7 +17,7 @@ async function runTiers({ scope, files }: Plan, steps: Steps): Promise<boolean> 
   const isWhole = scope !== 'files';
   const tiers = [
     () => (isWhole || !existsSync(join(root, 'node_modules')) ? [steps.run('npm ci')] : []),
-    () => [steps.run('npm run build')],
+    () => [steps.run('npm run build'), ...(isWhole ? [steps.run('npm run check')] : [])],
     () => [steps.run('.ci/install-tools'), ...(isWhole ? [steps.run('npm test')] : [])],
     // Commands in later tests would find a cluster in the default directory. `npm ci` erases this one.
     () => [

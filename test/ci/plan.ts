@@ -10,10 +10,10 @@ import { selectRotation, selectShard } from './selection.ts';
 
 export const usage = `Usage: .ci/run [--all | --shard I/N | --failed | FILE...] [--rotation N] [--measure] [--list]
 
-Installs the test tools, and runs npm test, npm start and one rotation of the system and slow test files.
+Installs the test tools, and runs npm run check, npm test, npm start and one rotation of the other test files.
 
   --all          run every file
-  --shard I/N    run one of N equal parts of the files; only the first also runs npm test and npm start
+  --shard I/N    run one of N equal parts of the files; only the first also runs the three npm commands
   --failed       run only the files that failed when they last ran
   FILE...        run only these files
   --rotation N   use the files and samples of this rotation

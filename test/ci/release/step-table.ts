@@ -116,9 +116,9 @@ export function listSteps(version: string, archiveFlags: readonly string[]): Ste
     ]),
     {
       name: 'unit',
-      about: 'run the unit test files with all their cases',
-      inputs: listTestFiles('unit'),
-      commands: [words('env DRYDOCK_THOROUGH=1 DRYDOCK_STRICT_TESTS=1 npm run test:quick')],
+      about: 'run the unit test files with all their cases, the type checks and the linters',
+      inputs: [''],
+      commands: [words('env DRYDOCK_THOROUGH=1 DRYDOCK_STRICT_TESTS=1 npm test'), words('npm run check')],
     },
     cloneStep(20),
     cloneStep(24),
