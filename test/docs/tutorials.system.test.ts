@@ -16,8 +16,12 @@ const runOn = async (host, script) =>
 
 const setPath = 'export PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin\n';
 
-/** Removes the numbers, roles and column widths of `drydock status`, which vary between runs. */
-const withoutState = (text) => text.replaceAll(/^(h\d) +\S+ +\S+:6443 +.*$/gm, '$1').replaceAll(/ +/g, ' ');
+/** Removes the numbers, roles, column widths and order of the servers in `drydock status`, which vary between runs. */
+const withoutState = (text) =>
+  text
+    .replaceAll(/^(h\d) +\S+ +\S+:6443 +.*$/gm, '$1')
+    .replace(/^(h\d\n)+/m, (rows) => rows.match(/.+\n/g).toSorted().join(''))
+    .replaceAll(/ +/g, ' ');
 
 async function prepare(host, release) {
   copyRelease(host, release);

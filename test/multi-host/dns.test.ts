@@ -153,7 +153,8 @@ describe(
     it('fails over when the agent is killed, also if either other node is down', async () => {
       await shell(h2, dnsmasq);
       await shell(h3, `${dnsmasq} --bind-dynamic`);
-      await until(async () => (await inDns(h1, 'nft list ruleset')).match(/daddr set/g)).toHaveLength(2);
+      // The rule that answers the probes of other nodes sets no fixed address.
+      await until(async () => (await inDns(h1, 'nft list ruleset')).match(/daddr set \d/g)).toHaveLength(2);
       const [, agent] = /pid=(\d+)/.exec(await inDns(h1, 'ss -Hlntp'));
       // The server would restart its agent.
       await shell(h1, `kill -KILL $(ps -o ppid= ${agent}) ${agent}`);
