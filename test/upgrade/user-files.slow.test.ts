@@ -45,7 +45,8 @@ describe.each(releases)('files written for release $commit', requires('release')
     async (example, faults) => {
       const test = ['sim', 'test', join(release.root, 'examples/outages', example, 'faulty.yaml')];
       const flags = ['--faults', faults, '--jobs', '1'];
-      await workspace.run('released', ...test, ...flags, '--write-baseline', 'baseline.yaml');
+      const writing = workspace.run('released', ...test, ...flags, '--write-baseline', 'baseline.yaml');
+      await expect(writing).rejects.toThrow('exited with 1');
       expect(readFileSync(join(workspace.directory, 'baseline.yaml'), 'utf8')).toContain('severity: error');
       await workspace.run('current', ...test, ...flags, '--baseline', 'baseline.yaml');
       await expect(workspace.run('current', ...test, ...flags)).rejects.toThrow('exited with 1');
