@@ -129,6 +129,8 @@ it(
     await shell('find /dev/shm -user 1000 -delete');
     await expectFiles('new', 2);
     await kubectl('delete', 'pod', 'old');
-    expect([await unsafePods(), await shell('ls /dev/shm/*')]).toEqual([[], '']);
+    expect(await shell('ls /dev/shm/*')).toBe('');
+    // The agent publishes its lasting errors asynchronously.
+    await expect.poll(unsafePods, patiently).toEqual([]);
   },
 );
