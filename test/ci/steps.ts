@@ -1,7 +1,7 @@
 /** Runs the commands of .ci/run, and collects their times and the results of the test files. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { closeSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs';
 import { availableParallelism, tmpdir } from 'node:os';
 import { join } from 'node:path';
 
@@ -40,14 +40,15 @@ export class Steps {
     const started = performance.now();
     const directory = mkdtempSync(join(tmpdir(), 'drydock-ci-'));
     const results = join(directory, 'results');
-    writeFileSync(results, '');
+    const descriptor = openSync(results, 'w+');
     const env = { ...process.env, ...options.env, DRYDOCK_TEST_RESULTS: results };
     const child = spawn(program!, args, { cwd: root, env, stdio: ['ignore', 'pipe', 'pipe'] });
     let excerpt = '';
-    let collected = 0;
+    let partialLine = '';
     const collect = (): void => {
-      const lines = readFileSync(results, 'utf8').split('\n').slice(collected, -1);
-      collected += lines.length;
+      // With a descriptor, the read continues where the previous one ended.
+      const lines = (partialLine + readFileSync(descriptor, 'utf8')).split('\n');
+      partialLine = lines.pop()!;
       for (const line of lines) this.#add(JSON.parse(line), options);
     };
     for (const stream of [child.stdout, child.stderr]) {
@@ -59,6 +60,7 @@ export class Steps {
     }
     const [code] = await once(child, 'close');
     collect();
+    closeSync(descriptor);
     rmSync(directory, { recursive: true });
     this.#times.push(`${((performance.now() - started) / 1000).toFixed(0).padStart(6)} s  ${name}`);
     if (code !== 0) this.#excerpts.push(`The step "${name}" failed. Its output ended with:\n${excerpt}`);
