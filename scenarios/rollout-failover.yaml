@@ -3,9 +3,6 @@ name: rollout-failover
 about: A rolling update stays within its limits and completes while the controllers and the scheduler fail over.
 cluster:
   servers: 3
-  # With fast heartbeats, the nodes of the server that is cut off can become NotReady before they find another.
-  timing: default
-  leader-election: {lease-duration: 5s, renew-deadline: 3500ms, retry-period: 1s}
   agents: [{zone: a}, {zone: b}, {zone: c}]
 objects:
   - file: manifests/web.yaml

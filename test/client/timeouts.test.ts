@@ -3,8 +3,10 @@ import { describe, expect, it } from 'vitest';
 import { encodeUtf8 } from '../../src/base/bytes.ts';
 import { createApiClient } from '../../src/client/http-api-client.ts';
 import { LeaderElector } from '../../src/client/leader-elector.ts';
-import { configMaps } from '../../src/client/resources.ts';
+import { configMaps, leases } from '../../src/client/resources.ts';
 import { createInformer } from '../../src/client/shared-informer.ts';
+import { timingOf } from '../../src/cluster/timing.ts';
+import { NodeLease } from '../../src/kubelet/node/lease.ts';
 import { FakeApiServer } from './fake-api-server.ts';
 import { createFakePlatform } from './fake-platform.ts';
 
@@ -94,6 +96,26 @@ describe('a slow API server', () => {
     expect(http.requests.at(-1)).toMatch(/^2 PUT .*leases/);
     stop.abort();
   });
+
+  it.each(Object.entries(timingOf))(
+    "leaves time to renew a node's Lease elsewhere within the grace period of the profile %s",
+    async (_profile, { kubelet, controllers }) => {
+      let hangs = false;
+      const { platform, clock, client, http } = setup([1, 2], ({ path }, port) =>
+        hangs && port === 1 && path.includes('leases') ? 600_000 : 0,
+      );
+      const metadata = { namespace: 'kube-node-lease', name: 'a' };
+      await client.resource(leases).create({ apiVersion: 'coordination.k8s.io/v1', kind: 'Lease', metadata });
+      const stop = new AbortController();
+      void new NodeLease(platform, { client, nodeName: 'a', timing: kubelet }).run(stop.signal);
+      await clock.advance(1);
+      expect(http.requests.at(-1)).toMatch(/^1 PUT .*leases/);
+      hangs = true;
+      await clock.advance(controllers.nodeMonitorGraceMillis - 2);
+      expect(http.requests.at(-1)).toMatch(/^2 PUT .*leases/);
+      stop.abort();
+    },
+  );
 });
 
 describe('an API server whose host has lost power', () => {

@@ -15,7 +15,12 @@ const leaseNamespace = 'kube-node-lease';
  * Far shorter than the timeout of other requests, so that a renewal reaches another server before the lease
  * expires.
  */
-const leaseTimeoutMillis = 3_000;
+const leaseTimeoutMillisMax = 3_000;
+/**
+ * A node's grace period can be as short as four renewal intervals. One passes before a renewal starts, and
+ * the retry at another server needs the last one.
+ */
+const leaseTimeoutIntervalsMax = 2;
 
 type LeaseOptions = Pick<KubeletOptions, 'client' | 'nodeName' | 'timing'>;
 
@@ -34,10 +39,11 @@ export class NodeLease {
   constructor(platform: Platform, options: LeaseOptions) {
     this.#platform = platform;
     this.#options = options;
-    const client = options.client.withTimeout?.(leaseTimeoutMillis) ?? options.client;
+    const { leaseRenewMillis } = options.timing;
+    const timeoutMillis = Math.min(leaseTimeoutMillisMax, leaseTimeoutIntervalsMax * leaseRenewMillis);
+    const client = options.client.withTimeout?.(timeoutMillis) ?? options.client;
     this.#leases = client.resource(leases);
     this.#nodes = client.resource(nodes);
-    const { leaseRenewMillis } = options.timing;
     this.#backoff = new Backoff(platform.random, { baseMillis: 200, maxMillis: leaseRenewMillis });
   }
 
