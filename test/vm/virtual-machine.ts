@@ -1,6 +1,15 @@
 /** A disposable Debian host under QEMU, from the disk that .ci/build-vm builds. It has no outside network. */
 import { execFileSync, spawn } from 'node:child_process';
-import { closeSync, mkdirSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  closeSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  openSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
@@ -37,6 +46,8 @@ set -e -o pipefail
 
 function hasKvm(): boolean {
   if (arch !== process.arch) return false;
+  // PVM provides /dev/kvm without hardware support, and only boots kernels that were built for it.
+  if (existsSync('/sys/module/kvm_pvm')) return false;
   try {
     closeSync(openSync('/dev/kvm', 'r+'));
     return true;
@@ -120,7 +131,9 @@ export class VirtualMachine {
     );
     this.#qemu = qemu;
     while ((await this.#ssh('root', 'true', 'ConnectTimeout=20')).code !== 0) {
-      if (qemu.hasEnded) throw new Error(`QEMU exited, see ${this.#logs}: ${qemu.output}`);
+      // After an error of KVM, QEMU pauses the guest and keeps running.
+      if (qemu.hasEnded || qemu.output.includes('KVM internal error'))
+        throw new Error(`QEMU stopped, see ${this.#logs}: ${qemu.output}`);
       await setTimeout(1000);
     }
     await this.run('systemctl is-system-running --wait || { systemctl --failed; false; }');
