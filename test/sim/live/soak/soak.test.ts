@@ -54,8 +54,12 @@ describe('members that are killed while clients write', { timeout: 240_000 }, ()
 
   it('are caught resetting the versions of keys at recovery', async () => {
     const { violations } = await soak('recovery-resets-versions', 1);
-    expect(violations).toContainEqual(
-      expect.objectContaining({ checker: 'linearizable', message: expect.stringContaining('has version 2') }),
-    );
+    const message = violations.find(({ checker }) => checker === 'linearizable')?.message;
+    const wrongVersion = /has version (\d+) and create revision (\d+), instead of (\d+) and \2$/;
+    expect(message).toMatch(wrongVersion);
+    // The version restarts at 1, and each put that the member replays from its log raises it again.
+    const [, version, , correct] = wrongVersion.exec(message).map(Number);
+    expect(version).toBeGreaterThanOrEqual(2);
+    expect(version).toBeLessThan(correct);
   });
 });
