@@ -7,7 +7,7 @@ import { ImageStore } from '../../kubelet/runtime/images/image-store.ts';
 import type { Registries } from '../../kubelet/runtime/images/registries.ts';
 import type { CgroupDriver } from '../../kubelet/runtime/isolation/cgroups.ts';
 import { chooseIsolation, isolationForStopping } from '../../kubelet/runtime/isolation/choose-isolation.ts';
-import { isolationLevels, requiresRoot } from '../../kubelet/runtime/isolation/isolation.ts';
+import { isolationLevels } from '../../kubelet/runtime/isolation/isolation.ts';
 import { LoopbackNetwork } from '../../kubelet/runtime/loopback-network.ts';
 import type { Runtime } from '../../kubelet/runtime/runtime.ts';
 import type { PodNetwork } from '../../kubelet/runtime/pod-network.ts';
@@ -91,8 +91,8 @@ export async function openNodeRuntime(
         reasons: rejections.join('; '),
       });
     for (const [feature, problem] of Object.entries(problems)) {
-      // An agent without root is expected to have no limits, and its node reports that.
-      const severity = feature === 'limits' && !requiresRoot(isolation.level) ? 'info' : 'warn';
+      // An agent without the machine's root is expected to have no limits, and its node reports that.
+      const severity = feature === 'limits' && isolation.expectsCgroups !== true ? 'info' : 'warn';
       platform.logger[severity]('container runtime feature is unavailable', { feature, problem });
     }
     const images = await openImages(platform, directory, programPath, options.registries);
@@ -107,7 +107,7 @@ export async function openNodeRuntime(
         logRoot,
         logBounds: options.logBounds,
       }),
-      cgroupDriver: ['process', 'user-namespaces'].includes(isolation.level) ? undefined : 'cgroupfs',
+      cgroupDriver: isolation.expectsCgroups === true ? 'cgroupfs' : undefined,
       labels: {
         'drydock.dev/isolation': isolation.level,
         'drydock.dev/seccomp': String(isolation.supportsSeccomp),

@@ -129,8 +129,10 @@ export class ContainerStarter {
     const hook = container.lifecycle?.postStart;
     if (hook !== undefined) this.#inPostStart.add(id);
     try {
-      await runtime.startContainer(id);
+      const warning = await runtime.startContainer(id);
       events.record('Normal', 'Started', `Container ${name} started`);
+      if (typeof warning === 'string')
+        events.record('Warning', 'UnsupportedField', `Container ${name} ${warning}`);
     } catch (error) {
       this.#inPostStart.delete(id);
       if (!(error instanceof RuntimeError)) throw error;

@@ -58,6 +58,8 @@ import { WritableLayers } from './writable-layers.ts';
  * as the last.
  */
 const concurrentStartsMax = defineLimit('kubelet.concurrent-starts', 8, [1, 2]);
+/** How much of the end of a failed container's log is searched for the cause. */
+const explainedLog = { tailLines: 10, limitBytes: 4096 };
 
 /**
  * The built-in container runtime, which needs nothing installed. Each container is a process under its own
@@ -266,11 +268,11 @@ export class EmbeddedRuntime implements Runtime {
     return container.id;
   }
 
-  async startContainer(containerId: string): Promise<void> {
-    await this.#starts.run(() => this.#start(containerId));
+  async startContainer(containerId: string): Promise<string | undefined> {
+    return await this.#starts.run(() => this.#start(containerId));
   }
 
-  async #start(containerId: string): Promise<void> {
+  async #start(containerId: string): Promise<string | undefined> {
     const { clock, disk, processes } = this.#platform;
     const container = this.#container(containerId);
     const { config, imageMounts = [] } = container;
@@ -283,9 +285,12 @@ export class EmbeddedRuntime implements Runtime {
     const runDirectory = this.#runDirectory(container);
     await disk.makeDirectory(runDirectory);
     let program: DetachedProcess;
+    let warning: string | undefined;
     try {
       const plan = await this.#plan(container, sandbox, { config, imageMounts });
-      const { launch, handle } = await this.#options.isolation.prepare(plan);
+      const prepared = await this.#options.isolation.prepare(plan);
+      const { launch, handle } = prepared;
+      warning = prepared.warning;
       container.state = 'Running';
       container.bootId = processes.bootId;
       container.startedAtMillis = clock.wallMillis();
@@ -310,6 +315,7 @@ export class EmbeddedRuntime implements Runtime {
     if (container.place.oci !== undefined) container.user = await readBundleUser(disk, runDirectory);
     this.#follow(container, program, ContainerLog.begin({ ...this.#logOptions(container), program }));
     this.#notify(sandbox);
+    return warning;
   }
 
   async stopContainer(containerId: string, timeoutMillis: number): Promise<void> {
@@ -540,12 +546,23 @@ export class EmbeddedRuntime implements Runtime {
       atMillis: this.#platform.clock.wallMillis(),
     };
     const end = exit && { ...exit, reason: exit.exitCode === 0 ? 'Completed' : 'Error' };
+    if (end?.reason === 'Error' && this.#options.isolation.explainFailure !== undefined)
+      await this.#attempt('explain the failure', container, () => this.#explainFailure(container));
     // If this fails, the next agent process finds the exit status in the shim's directory.
     await this.#attempt('record the exit', container, () => this.#recordExit(container, end ?? unknown));
     this.#running.delete(container.id);
     running.markExited();
     const sandbox = this.#sandboxes.get(container.sandboxId);
     if (sandbox !== undefined) await this.#attempt('notify', container, () => this.#notify(sandbox));
+  }
+
+  async #explainFailure(container: ContainerRecord): Promise<void> {
+    const options = { ...explainedLog, follow: false, timestamps: false };
+    let log = '';
+    for await (const bytes of this.containerLogs(container.id, options, new AbortController().signal))
+      log += decodeUtf8(bytes);
+    const message = this.#options.isolation.explainFailure?.(log);
+    if (message !== undefined) container.message = message;
   }
 
   /** Runs a step of a container's exit. Disk errors are logged, and all other exceptions are contained. */

@@ -50,9 +50,9 @@ export interface Runtime {
   updateContainerResources(containerId: string, resources: ContainerResources): Promise<void>;
   /**
    * Starts a created container. Rejects with 'StartFailed' if its process cannot start, and the container is
-   * then Exited.
+   * then Exited. Resolves with a warning if the container runs differently than its image specifies.
    */
-  startContainer(containerId: string): Promise<void>;
+  startContainer(containerId: string): Promise<string | void>;
   /**
    * Sends the stop signal, then SIGKILL after `timeoutMillis` (immediately for 0). Resolves when the
    * container has exited. A later call may shorten the timeout but never extends it.

@@ -9,6 +9,7 @@
 import { parentOf } from '../../../platform/durable-directory.ts';
 import type { Platform } from '../../../platform/platform.ts';
 import { removeIfExists } from '../files.ts';
+import { explainMissingId, readIdMaps } from '../isolation/id-maps.ts';
 import { RuntimeError } from '../runtime.ts';
 import { ArchiveFile } from './archive-file.ts';
 import { indexPathOf, readMergedTree, writeLayerIndex } from './layer-index.ts';
@@ -114,7 +115,8 @@ async function extract(
   const file = await disk.open(archivePath, 'read');
   try {
     const archive = new ArchiveFile(file, await file.size());
-    const tree = new LayerTree({ keepsDevices: tools.isRoot });
+    const ids = await readIdMaps(disk);
+    const tree = new LayerTree({ keepsDevices: tools.isRoot && ids.isInitial });
     for await (const entry of readTarEntries(archive)) tree.add(entry);
     const entries = tree.list(await readMergedTree(disk, tree.dependsOnLowerLayers() ? lower : []));
     const options = [
@@ -122,12 +124,18 @@ async function extract(
       '--file=-',
       `--directory=${draftOf(layer)}/root`,
       '--preserve-permissions',
-      tools.isRoot ? '--numeric-owner' : '--no-same-owner',
+      tools.isRoot && !ids.hasOneUser ? '--numeric-owner' : '--no-same-owner',
       '--xattrs',
       '--xattrs-include=*',
       '--warning=no-timestamp',
     ];
     const result = await tools.run(['tar', ...options], { input: writeTar(entries, archive) });
+    if (
+      result.exitCode !== 0 &&
+      !ids.isInitial &&
+      /Cannot change ownership.*Invalid argument/.test(result.stderr)
+    )
+      throw unpackError(`${result.stderr.split('; ', 1).join('')}; ${explainMissingId(ids)}`);
     requireSuccess(result);
     // For example, the file system does not support an extended attribute. containerd also continues then.
     if (result.stderr !== '')

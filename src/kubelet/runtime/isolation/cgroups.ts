@@ -4,7 +4,7 @@ import { DiskError } from '../../../platform/errors.ts';
 import type { Platform } from '../../../platform/platform.ts';
 import type { ContainerResources, ContainerStats } from '../runtime.ts';
 import { readKernelFile } from './host-access.ts';
-import { readMountTable } from './mount-table.ts';
+import { findMountOf, readMountTable } from './mount-table.ts';
 
 export const cgroupRoot = '/sys/fs/cgroup';
 const controllersV1 = ['memory', 'cpu', 'cpuacct', 'pids'];
@@ -81,6 +81,21 @@ export class Cgroups {
     // The controller `io` of version 2 only supplies metrics, so it may be missing.
     this.#controllers = [...required, 'io'].filter((name) => available.includes(name));
     this.missingControllers = required.filter((name) => !available.includes(name));
+  }
+
+  /** Reports whether the agent may create cgroups that limit CPU or memory. */
+  async isDelegated(): Promise<boolean> {
+    if (!this.#controllers.includes('cpu') && !this.#controllers.includes('memory')) return false;
+    const path = '/drydock-probe';
+    try {
+      for (const directory of this.directories(path)) await this.#platform.disk.makeDirectory(directory);
+      return true;
+    } catch (error) {
+      if (error instanceof DiskError) return false;
+      throw error;
+    } finally {
+      await this.remove(path);
+    }
   }
 
   directories(path: string): readonly string[] {
@@ -302,8 +317,12 @@ export class Cgroups {
 async function findHierarchies(disk: Disk): Promise<readonly Hierarchy[]> {
   const memberships = ((await readKernelFile(disk, '/proc/self/cgroup')) ?? '').split('\n');
   const found = new Map<string, Hierarchy>();
-  for (const { type, path, root, options } of await readMountTable(disk)) {
+  const table = await readMountTable(disk);
+  for (const mount of table) {
+    const { type, path, root, options } = mount;
     if (type !== 'cgroup' || !path.startsWith(`${cgroupRoot}/`)) continue;
+    // A new /sys hides the hierarchies of the one below it.
+    if (findMountOf(table, path) !== mount) continue;
     for (const membership of memberships) {
       const [, controller = '', own = ''] = /^\d+:([^:,]+)[^:]*:(.*)$/.exec(membership) ?? [];
       if (!options.includes(controller)) continue;

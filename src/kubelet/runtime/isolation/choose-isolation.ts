@@ -84,7 +84,7 @@ export async function isolationForStopping(
   try {
     const base = await prepareBase(platform, directory, toolPath);
     const level = base.isRoot ? 'namespaces' : 'user-namespaces';
-    const cgroups = base.isRoot ? await Cgroups.detect(platform) : undefined;
+    const cgroups = await findCgroups(platform, base);
     isolation = new NamespaceIsolation(platform, {
       base,
       level,
@@ -100,6 +100,12 @@ export async function isolationForStopping(
   return { isolation, rejections: [], problems: {} };
 }
 
+/** The root of a user namespace also sees the machine's cgroups, which it cannot write. */
+async function findCgroups(platform: Platform, { isRoot, ids }: Host['base']): Promise<Cgroups | undefined> {
+  const cgroups = isRoot ? await Cgroups.detect(platform) : undefined;
+  return ids.isInitial || (await cgroups?.isDelegated()) === true ? cgroups : undefined;
+}
+
 /** What the probes of all levels need to know about the host. */
 interface Host extends Pick<NamespaceIsolationOptions, 'base' | 'programs' | 'seccomp'> {
   readonly seccompProblem: string | undefined;
@@ -109,9 +115,9 @@ type ProbedLevel = Pick<IsolationChoice, 'isolation' | 'problems'>;
 
 async function inspectHost(platform: Platform, request: IsolationRequest): Promise<Host> {
   const { directory, toolPath, profileDirectory, bundledRuntime } = request;
-  const base = await prepareBase(platform, directory, toolPath);
   let seccompProblem: string | undefined;
   const report = (problem: string): void => void (seccompProblem = problem);
+  const base = await prepareBase(platform, directory, toolPath);
   const seccomp = await Seccomp.detect(platform, toolPath, report, profileDirectory);
   const programs = base.isRoot ? await findOciPrograms(platform, toolPath, bundledRuntime) : [];
   return { base, programs, seccomp, seccompProblem };
@@ -156,23 +162,27 @@ async function probeLevel(
 ): Promise<ProbedLevel> {
   const problems: IsolationProblems = {};
   const hasUserNamespace = level === 'user-namespaces';
+  const { ids } = host.base;
+  if (level === 'namespaces' && !host.base.isRoot)
+    throw new ProcessError('EOTHER', 'the agent does not run as root');
   const features = level === 'oci' ? await prepareOciFeatures(platform, { ...host, toolPath }) : undefined;
   const create = (cgroups: Cgroups | undefined): Isolation =>
     new NamespaceIsolation(platform, { ...host, level, cgroups, features, toolPath });
   const probe = (isolation: Isolation, layerCount: number) =>
     probeIsolation(platform, isolation, { directory: `${directory}/probe`, toolPath, layerCount });
 
-  const cgroups = hasUserNamespace ? undefined : await Cgroups.detect(platform);
+  const cgroups = hasUserNamespace ? undefined : await findCgroups(platform, host.base);
   const missing = cgroups?.missingControllers ?? [];
   if (cgroups === undefined) {
-    problems.limits = hasUserNamespace
-      ? 'limits need an agent that runs as root'
-      : '/sys/fs/cgroup is not mounted';
+    if (hasUserNamespace) problems.limits = 'limits need an agent that runs as root';
+    else if (ids.isInitial) problems.limits = '/sys/fs/cgroup is not mounted';
+    else problems.limits = "no cgroups are delegated to the agent's user namespace";
   } else if (missing.length > 0) {
     const remedy = missing.includes('memory') ? '; boot the kernel with cgroup_enable=memory' : '';
     problems.limits = `missing cgroup controllers: ${missing.join(', ')}${remedy}`;
   }
-  if (level === 'oci' && cgroups === undefined) throw new ProcessError('EOTHER', 'the host has no cgroups');
+  if (level === 'oci' && cgroups === undefined && ids.isInitial)
+    throw new ProcessError('EOTHER', 'the host has no cgroups');
   let isolation = create(cgroups);
   if (!isolation.supportsSeccomp && seccompProblem !== undefined) problems.seccomp = seccompProblem;
   let result = await probe(isolation, probeLayerCount);

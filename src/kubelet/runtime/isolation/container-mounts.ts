@@ -84,7 +84,8 @@ function numberLayers(spec: ContainerSpec): { layerLinks: readonly string[]; low
   const lowerOption: LowerOption = (layers) => {
     // overlayfs rejects a directory that occurs twice. The upper occurrence hides the lower one anyway.
     const numbers = [...new Set(layers)].map((layer) => layerLinks.push(layer) - 1);
-    return [`lowerdir=${numbers.join(':')}`, ...(spec.privileges.hasUserNamespace ? ['userxattr'] : [])];
+    const canUseTrusted = spec.base.ids.isInitial && !spec.privileges.hasUserNamespace;
+    return [`lowerdir=${numbers.join(':')}`, ...(canUseTrusted ? [] : ['userxattr'])];
   };
   return { layerLinks, lowerOption };
 }
@@ -110,7 +111,7 @@ function rootEntries(
   const { base, root, layers, privileges } = spec;
   const overlay = (target: string, lower: readonly string[], upper: string): string =>
     entry(
-      'overlay',
+      target === root ? spec.rootSource : 'overlay',
       target,
       'overlay',
       ...flags,
@@ -122,21 +123,24 @@ function rootEntries(
     overlay(root, [...(layers ?? [base.hostLayer]), base.bottomLayer], 'up'),
     ...(layers === undefined ? base.hostDirectories : []).map(({ name, hasMounts }, i) =>
       // A user namespace may not uncover what is below a mount, so such a directory is not copy-on-write.
-      privileges.hasUserNamespace && hasMounts
+      (privileges.hasUserNamespace || !base.ids.isInitial) && hasMounts
         ? entry(`/${name}`, `${root}/${name}`, 'none', 'rbind', 'rprivate')
         : overlay(`${root}/${name}`, [`/${name}`], `host/${i}`),
     ),
   ];
 }
 
+/** Returns the options of /dev/pts. Group 5 is tty. */
+export function terminalOptions({ privileges }: ContainerSpec): readonly string[] {
+  return ['newinstance', 'ptmxmode=0666', 'mode=0620', ...(privileges.hasOneUser ? [] : ['gid=5'])];
+}
+
 function deviceEntries(spec: ContainerSpec): readonly string[] {
   const { base, root, pod, shares } = spec;
   const shm = shares.ipc ? '/dev/shm' : pod?.shmDirectory;
-  // Group 5 is tty. It is not mapped in a user namespace, where `pod` is undefined.
-  const terminals = ['newinstance', 'ptmxmode=0666', 'mode=0620', ...(pod === undefined ? [] : ['gid=5'])];
   return [
     filesystem(spec, '/dev', 'tmpfs', 'nosuid', 'strictatime', 'mode=755', 'size=65536k'),
-    filesystem(spec, '/dev/pts', 'devpts', 'nosuid', 'noexec', ...terminals, 'X-mount.mkdir'),
+    filesystem(spec, '/dev/pts', 'devpts', 'nosuid', 'noexec', ...terminalOptions(spec), 'X-mount.mkdir'),
     shm === undefined
       ? entry('shm', `${root}/dev/shm`, 'tmpfs', ...restricted, 'mode=1777', 'size=65536k', 'X-mount.mkdir')
       : entry(

@@ -15,6 +15,8 @@ export interface ContainerSpec {
   readonly runDirectory: string;
   /** The empty directory on which the container's root is assembled. */
   readonly root: string;
+  /** The source name of the root's mount, by which the container's processes can be recognized. */
+  readonly rootSource: string;
   /** The layer directories, top layer first. Undefined for the image "host". */
   readonly layers: readonly string[] | undefined;
   readonly hostname: string;

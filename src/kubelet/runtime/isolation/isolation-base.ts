@@ -4,6 +4,7 @@ import { lastStepProgram } from '../seccomp/loader.ts';
 import { isInMask } from './capabilities.ts';
 import { kernelPaths } from './kernel-paths.ts';
 import { readKernelFile, runScript } from './host-access.ts';
+import { readIdMaps, type IdMaps } from './id-maps.ts';
 import { toolNames } from './privileges.ts';
 import { readTail } from '../files.ts';
 
@@ -32,7 +33,9 @@ export interface IsolationBase {
   readonly capabilityMask: bigint;
   /** The lowest OOM score adjustment that the agent may give to a process. */
   readonly oomScoreAdjustMin: number;
+  /** Whether the agent is root, if only of a user namespace. */
   readonly isRoot: boolean;
+  readonly ids: IdMaps;
 }
 
 /** The character devices of every container, with their major and minor numbers. */
@@ -141,8 +144,7 @@ export async function prepareBase(
   };
   const status = (await readKernelFile(disk, '/proc/self/status')) ?? '';
   const capabilityMask = BigInt(`0x${/^CapBnd:\s*(\w+)/m.exec(status)?.[1] ?? '0'}`);
-  const isInitialUserNamespace =
-    (await readKernelFile(disk, '/proc/self/uid_map'))?.includes('4294967295') ?? true;
+  const ids = await readIdMaps(disk);
   const ownScore = Number((await readKernelFile(disk, '/proc/self/oom_score_adj')) ?? 0);
   return {
     toolsDirectory: `${directory}/tools`,
@@ -159,7 +161,8 @@ export async function prepareBase(
     maskedPaths: await findExisting(kernelPaths.maskedPaths),
     hasMessageQueues: /\bmqueue$/m.test((await readKernelFile(disk, '/proc/filesystems')) ?? ''),
     capabilityMask,
-    oomScoreAdjustMin: isInMask(capabilityMask, 'SYS_RESOURCE') && isInitialUserNamespace ? -1000 : ownScore,
+    oomScoreAdjustMin: isInMask(capabilityMask, 'SYS_RESOURCE') && ids.isInitial ? -1000 : ownScore,
     isRoot: /^Uid:\s+\d+\s+0\s/m.test(status),
+    ids,
   };
 }

@@ -10,6 +10,9 @@
  *   hostname, and images, but no limits and no other users.
  * - `process` has no requirements. It provides only a directory, an address and a log.
  *
+ * The root of a user namespace is sufficient for the first two levels. Containers then have the IDs of that
+ * namespace, and limits only if cgroups are delegated to it.
+ *
  * Invariants:
  * - I1: A feature that a level lacks is either rejected by name (mounts, images, users) or published on the
  *   Node (limits). It is never ignored silently.
@@ -41,6 +44,8 @@ export interface Isolation {
   readonly description: string;
   readonly unenforced: NonNullable<RuntimeVersion['unenforced']>;
   readonly features?: RuntimeVersion['features'];
+  /** Whether containers are in cgroups of their own, or should be because the agent is the machine's root. */
+  readonly expectsCgroups?: boolean;
   /** Whether seccomp filters are supported. */
   readonly supportsSeccomp: boolean;
   /** Whether containers can have their own root file system. */
@@ -54,6 +59,8 @@ export interface Isolation {
    * Prepares the container and returns how to launch it. With a terminal, the process runs under script(1).
    */
   prepare(container: ContainerPlan): Promise<PreparedContainer>;
+  /** Returns the likely cause of a container's failure, given the end of its log. Absent if the level knows none. */
+  readonly explainFailure?: ((log: string) => string | undefined) | undefined;
   /** Creates the user namespace of a pod with `firstHostId`. Returns the path of a network namespace that it owns. */
   createUserNamespace?(pod: PodSandboxConfig): Promise<string>;
   /** Removes the user namespaces of all other pods. A crash can leave one whose sandbox was not yet persisted. */
@@ -115,6 +122,8 @@ export interface ImageMount {
 export interface PreparedContainer {
   readonly launch: Omit<LaunchSpec, 'directory'>;
   readonly handle: ContainerHandle;
+  /** Describes how the container will differ from its image or its configuration. */
+  readonly warning?: string | undefined;
 }
 
 /**
@@ -127,6 +136,8 @@ export interface ContainerHandle {
   readonly stopSignal: string;
   /** The name of the container's cgroup, if it has one. */
   readonly cgroup?: string;
+  /** `ContainerSpec.rootSource`, if neither a cgroup nor a PID namespace contains only the container's processes. */
+  readonly rootSource?: string;
   /** Present if an OCI runtime started the container. Its privileges are then in its bundle. */
   readonly oci?: OciContainer;
   /** `PodSandboxConfig.firstHostId` of the container's pod. */

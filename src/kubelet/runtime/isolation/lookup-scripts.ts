@@ -5,20 +5,18 @@
 
 import { quote } from '../../../base/shell.ts';
 import type { ContainerSpec } from './container-spec.ts';
+import { explainMissingId, idMax, type IdRange } from './id-maps.ts';
 
-/** The largest valid UID. The next one is -1, with which setresuid(2) leaves a process as root. */
-const idMax = 2 ** 32 - 2;
+/** The cause and the remedy for a user other than root at the level `user-namespaces`. */
+export const oneUserCause =
+  'an agent without root has only one user: run the agent as root, or use a cluster of `drydock local create`';
 
 /**
  * Returns a script that sets uid, gid, groups and home from `user` or `user:group` and the image's
  * /etc/passwd and /etc/group, whose paths are in `$userFile` and `$groupFile`.
  */
-export function findUserScript({
-  user,
-  supplementalGroups,
-  hasStrictGroups,
-  mustNotBeRoot,
-}: ContainerSpec): string {
+export function findUserScript(spec: ContainerSpec): string {
+  const { user, supplementalGroups, hasStrictGroups, mustNotBeRoot } = spec;
   const [name = '', group = ''] = user.split(':', 2).map((part) => part.replace(/^0+(?=\d+$)/, ''));
   return `user=${quote(name === '' ? '0' : name)} group=${quote(group)} uid= gid=0 home=/ login= groups=
 case $user in *[!0-9]*) ;; *) uid=$user ;; esac
@@ -41,7 +39,29 @@ unset IFS
 case $uid$gid in *[!0-9]*) fail "the image has an invalid id for user $user" ;; esac
 case $groups in *[!0-9,]*) fail "the image has an invalid group id for user $user" ;; esac
 [ "$uid" -le ${idMax} ] 2>/dev/null || fail "the image has an invalid id for user $user"
-${mustNotBeRoot ? '[ "$uid" -ne 0 ] || fail container has runAsNonRoot and image will run as root' : ''}`;
+${mustNotBeRoot ? '[ "$uid" -ne 0 ] || fail container has runAsNonRoot and image will run as root' : ''}
+${checkIdsScript(spec)}`;
+}
+
+/** Returns a script that fails if uid, gid or one of the groups does not exist in the user namespace. */
+function checkIdsScript({ base: { ids }, privileges, mustNotBeRoot }: ContainerSpec): string {
+  if (privileges.hasUserNamespace) {
+    // Earlier releases ran such an image as root. The kubelet records a warning.
+    return mustNotBeRoot
+      ? `fail "container has runAsNonRoot and cannot run as user $uid, because" ${quote(oneUserCause)}`
+      : 'uid=0 gid=0 groups=0';
+  }
+  if (ids.isInitial) return '';
+  const check = (kind: string, ranges: readonly IdRange[]): string =>
+    [
+      ...ranges.map(({ first, last }) => `{ [ "$id" -ge ${first} ] && [ "$id" -le ${last} ]; }`),
+      `fail "cannot run as ${kind} $id, because" ${quote(explainMissingId(ids))}`,
+    ].join(' || ');
+  // Images such as Alpine list root in many groups, which give it no further access.
+  return `${ids.hasOneUser ? 'groups=$gid' : ''}
+id=$uid; ${check('user', ids.users)}
+IFS=,
+for id in $groups; do unset IFS; ${check('group', ids.groups)}; done`;
 }
 
 /**

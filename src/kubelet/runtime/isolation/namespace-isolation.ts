@@ -1,5 +1,6 @@
 import { must } from '../../../base/assert.ts';
 import { Batcher } from '../../../base/batcher.ts';
+import { fnv1a64 } from '../../../base/hash.ts';
 import type { Platform } from '../../../platform/platform.ts';
 import type { ChildProcess, DetachedProcess } from '../../../platform/processes.ts';
 import { OciDriver } from '../oci/oci-driver.ts';
@@ -9,6 +10,7 @@ import { RuntimeError } from '../runtime.ts';
 import type {
   ContainerConfig,
   ContainerResources,
+  ContainerSecurity,
   ContainerStats,
   ExecOptions,
   PodSandboxConfig,
@@ -19,6 +21,7 @@ import type { ContainerDriver, StartFiles } from './container-driver.ts';
 import type { ContainerSpec } from './container-spec.ts';
 import { cleanPath, isReservedPath, prepareVolumes } from './container-volumes.ts';
 import { runScript, writeText } from './host-access.ts';
+import { explainMissingId, hasId } from './id-maps.ts';
 import type {
   ContainerHandle,
   ContainerPlan,
@@ -26,6 +29,7 @@ import type {
   IsolationLevel,
   PreparedContainer,
 } from './isolation.ts';
+import { oneUserCause } from './lookup-scripts.ts';
 import { unsupportedPodFeatures } from './pod-features.ts';
 import { PodNamespaces } from './pod-namespaces.ts';
 import { ProcessIsolation } from './process-isolation.ts';
@@ -34,6 +38,15 @@ import type { ScriptDriverOptions } from './script-driver.ts';
 
 /** The number of signals that one shell sends. */
 const batchSignalsMax = 256;
+/** Kills the processes whose root is a mount of the source `$1`. It repeats, because they may fork meanwhile. */
+const killByRootScript = `for round in 1 2 3 4 5 6 7 8; do
+  pids=$(grep -lsF " - overlay $1 " /proc/[0-9]*/mountinfo | cut -d/ -f3)
+  [ -n "$pids" ] || break
+  kill -s KILL $pids
+done`;
+/** Matches what programs print when they change to a user, or give a file to one, that does not exist. */
+const failedIdChange =
+  /(chown|chgrp|ownership|set(e|re|res)?[ug]id|(set|init) ?groups|switching to).*(invalid argument|not permitted)/i;
 
 export interface NamespaceIsolationOptions extends OciDriverOptions, Pick<ScriptDriverOptions, 'cgroups'> {
   readonly level: Exclude<IsolationLevel, 'process'>;
@@ -48,6 +61,8 @@ export class NamespaceIsolation implements Isolation {
   readonly description: string;
   readonly unenforced: readonly 'resources'[];
   readonly features: Isolation['features'];
+  readonly expectsCgroups: boolean;
+  readonly explainFailure: Isolation['explainFailure'];
   readonly supportsSeccomp: boolean;
   readonly supportsImages = true;
   readonly #platform: Platform;
@@ -64,14 +79,20 @@ export class NamespaceIsolation implements Isolation {
   constructor(platform: Platform, options: NamespaceIsolationOptions) {
     const { base, cgroups, level, programs, seccomp, toolPath } = options;
     const hasUserNamespace = level === 'user-namespaces';
+    const hasOneUser = hasUserNamespace || base.ids.hasOneUser;
     this.#platform = platform;
     this.#options = options;
     this.#processIsolation = new ProcessIsolation(platform);
     this.#pods = hasUserNamespace ? undefined : new PodNamespaces(platform, toolPath, base.toolsDirectory);
     this.#oci = new OciDriver(platform, options);
-    this.#scripts = new ScriptDriver(platform, { ...options, hasUserNamespace });
+    this.#scripts = new ScriptDriver(platform, { ...options, hasUserNamespace, hasOneUser });
     this.level = level;
     this.features = options.features;
+    this.expectsCgroups = !hasUserNamespace && (cgroups !== undefined || base.ids.isInitial);
+    const cause = hasUserNamespace ? oneUserCause : explainMissingId(base.ids);
+    const explain = (log: string): string | undefined =>
+      failedIdChange.test(log) ? `the log shows a failed change of a user or an owner; ${cause}` : undefined;
+    this.explainFailure = hasOneUser ? explain : undefined;
     const limited = ['CPU', 'memory'].filter(
       (name) => cgroups !== undefined && !cgroups.missingControllers.includes(name.toLowerCase()),
     );
@@ -80,7 +101,7 @@ export class NamespaceIsolation implements Isolation {
       limited.length === 0
         ? 'no limits on CPU and memory'
         : `limits on ${limited.join(' and ')}${limited.length === 1 ? ' only' : ''}`;
-    const users = hasUserNamespace ? 'one user' : 'users and capabilities';
+    const users = hasOneUser ? 'one user' : 'users and capabilities';
     this.supportsSeccomp = (level === 'oci' ? seccomp : seccomp?.perlCalls) !== undefined;
     const calls = this.supportsSeccomp ? 'seccomp' : 'no seccomp';
     const program = level === 'oci' ? programs[0] : undefined;
@@ -96,18 +117,15 @@ export class NamespaceIsolation implements Isolation {
     const { seccomp, level, programs } = this.#options;
     const hasUserNamespace = level === 'user-namespaces';
     const handlers = level === 'oci' ? [...new Set(programs.map(({ name }) => name))] : [];
-    const { user, group, supplementalGroups = [], seccompProfile } = security;
+    const { seccompProfile } = security;
     await (level === 'oci' ? seccomp?.profileFor(security) : seccomp?.filterFor(security));
-    const others = [user, group, ...supplementalGroups].filter(
-      (id) => ![undefined, '', 0, 'root'].includes(id),
-    );
     return [
       ...unsupportedPodFeatures(pod, handlers),
       // Both need a runtime that stays in the foreground, which `create` does not.
       (terminal === true || seccomp?.perlCalls === undefined) &&
         programs.some((program) => program.name === pod.runtimeHandler && isAddOnRuntime(program)) &&
         `the handler "${pod.runtimeHandler}" with a terminal or on a host without perl (needs containerd)`,
-      hasUserNamespace && others.length > 0 && 'users and groups other than root',
+      this.#unsupportedIds(security),
       (hasUserNamespace || pod.firstHostId !== undefined) &&
         mounts.some(({ propagation }) => propagation === 'Bidirectional') &&
         'Bidirectional mount propagation in a user namespace',
@@ -128,6 +146,20 @@ export class NamespaceIsolation implements Isolation {
     ].filter((feature) => feature !== false);
   }
 
+  /** The start script checks the IDs that come from the image. */
+  #unsupportedIds({ user, group, supplementalGroups = [] }: ContainerSecurity): string | false {
+    const { ids } = this.#options.base;
+    const groups = [group, ...supplementalGroups];
+    if (this.level === 'user-namespaces')
+      return ![user, ...groups].every(isRoot) && `users and groups other than root (${oneUserCause})`;
+    const missing = [
+      ...(typeof user === 'number' && !hasId(ids.users, user) ? [`user ${user}`] : []),
+      ...groups.flatMap((id) => (typeof id === 'number' && !hasId(ids.groups, id) ? [`group ${id}`] : [])),
+    ];
+    if (ids.isInitial || missing.length === 0) return false;
+    return `${[...new Set(missing)].join(' and ')} (${explainMissingId(ids)})`;
+  }
+
   createUserNamespace(pod: PodSandboxConfig): Promise<string> {
     return must(this.#pods).createUserNamespace(pod);
   }
@@ -140,7 +172,11 @@ export class NamespaceIsolation implements Isolation {
     const spec = await this.#buildSpec(plan);
     const { runDirectory, workingDirectory, environment } = spec;
     const start = await (this.level === 'oci' ? this.#oci : this.#scripts).prepare(spec, plan);
+    const ignoresUser = this.level === 'user-namespaces' && !plan.user.split(':').every(isRoot);
     return {
+      warning: ignoresUser
+        ? `runs as root instead of the image's user ${plan.user}, because ${oneUserCause}`
+        : undefined,
       launch: {
         command: await this.#writeFiles(spec, start),
         environment: { PATH: this.#options.toolPath },
@@ -154,6 +190,7 @@ export class NamespaceIsolation implements Isolation {
         runFolder: runDirectory,
         ...start.handle,
         ...(spec.cgroup !== undefined && { cgroup: cgroupOf(plan) }),
+        ...(this.#needsRootSource(plan) && { rootSource: spec.rootSource }),
       },
     };
   }
@@ -180,10 +217,10 @@ export class NamespaceIsolation implements Isolation {
     containers: ReadonlyMap<string, { readonly handle: ContainerHandle; readonly program: DetachedProcess }>,
   ): Promise<readonly Omit<ContainerStats, 'atMillis'>[]> {
     const { cgroups } = this.#options;
-    if (cgroups === undefined) return await this.#processIsolation.stats(containers);
+    if (cgroups === undefined) return await this.#measureProcesses(containers);
     // Without the memory controller, memory is measured from the processes.
     const measured = cgroups.missingControllers.includes('memory')
-      ? await this.#processIsolation.stats(containers)
+      ? await this.#measureProcesses(containers)
       : [];
     const stats: Omit<ContainerStats, 'atMillis'>[] = [];
     for (const [containerId, { handle }] of containers) {
@@ -195,12 +232,24 @@ export class NamespaceIsolation implements Isolation {
     return stats;
   }
 
+  /** Measures the process group of each container. An OCI runtime starts a new one with the first process. */
+  async #measureProcesses(containers: Parameters<Isolation['stats']>[0]): ReturnType<Isolation['stats']> {
+    const leaders = new Map<string, { readonly program: Pick<DetachedProcess, 'pid'> }>();
+    for (const [id, { handle, program }] of containers) {
+      const pid = handle.oci === undefined ? program.pid : await this.#oci.firstProcess(program, handle);
+      if (pid !== undefined) leaders.set(id, { program: { pid } });
+    }
+    return await this.#processIsolation.stats(leaders);
+  }
+
   async update({ cgroup }: ContainerHandle, resources: ContainerResources): Promise<void> {
     if (cgroup !== undefined) await this.#options.cgroups?.update(cgroup, resources);
   }
 
-  async finish({ cgroup, oci }: ContainerHandle): Promise<{ readonly isOutOfMemory: boolean }> {
-    const { cgroups } = this.#options;
+  async finish({ cgroup, oci, rootSource }: ContainerHandle): Promise<{ readonly isOutOfMemory: boolean }> {
+    const { cgroups, toolPath } = this.#options;
+    if (rootSource !== undefined)
+      await runScript(this.#platform.processes, toolPath, killByRootScript, rootSource);
     const isOutOfMemory = cgroup !== undefined && (await cgroups?.isOutOfMemory(cgroup)) === true;
     if (oci !== undefined) await this.#oci.delete(oci, cgroup && cgroups?.directories(cgroup)[0]);
     if (cgroup !== undefined) await cgroups?.remove(cgroup);
@@ -227,6 +276,7 @@ export class NamespaceIsolation implements Isolation {
       base,
       runDirectory,
       root: shared?.rootMountPoint ?? `${runDirectory}/root`,
+      rootSource: this.#needsRootSource(plan) ? `drydock-${fnv1a64(runDirectory).toString(16)}` : 'overlay',
       layers: plan.layers,
       hostname: pod.hostname ?? pod.name,
       shares: { pid: pod.host?.pid === true, ipc: pod.host?.ipc === true },
@@ -269,6 +319,11 @@ export class NamespaceIsolation implements Isolation {
     };
   }
 
+  #needsRootSource({ pod, target }: ContainerPlan): boolean {
+    const sharesPids = pod.host?.pid === true || pod.sharesProcesses === true || target !== undefined;
+    return sharesPids && this.#options.cgroups === undefined;
+  }
+
   async #findPidNamespace({ handle, program }: NonNullable<ContainerPlan['target']>): Promise<string> {
     const pid = await this.#driverOf(handle).firstProcess(program, handle);
     if (pid === undefined) throw new RuntimeError('NotFound', 'the target container has exited');
@@ -294,6 +349,10 @@ export class NamespaceIsolation implements Isolation {
   #driverOf({ oci }: ContainerHandle): ContainerDriver {
     return oci === undefined ? this.#scripts : this.#oci;
   }
+}
+
+function isRoot(id: string | number | undefined): boolean {
+  return [undefined, '', 0, '0', 'root'].includes(id);
 }
 
 function podCgroupOf({ cgroupParent, uid }: PodSandboxConfig): string {

@@ -12,8 +12,10 @@ import type { SeccompFilter } from '../seccomp/loader.ts';
 import { quote, quoteAll } from '../../../base/shell.ts';
 
 export interface Privileges {
-  /** In a user namespace there is only one user. */
+  /** Whether the container has its own user namespace, as at the level `user-namespaces`. */
   readonly hasUserNamespace: boolean;
+  /** Whether root is the only user, in the container's user namespace or in the agent's. */
+  readonly hasOneUser: boolean;
   /** The capability bounding set, in the syntax of setpriv. */
   readonly boundingSet: string;
   readonly noNewPrivileges: boolean;
@@ -66,7 +68,7 @@ export function finalSteps(
   variableCount: number,
   program: string,
 ): string {
-  const { hasUserNamespace, boundingSet, noNewPrivileges, filter } = privileges;
+  const { hasUserNamespace, hasOneUser, boundingSet, noNewPrivileges, filter } = privileges;
   // With no_new_privs, file capabilities apply only if the previous program had them as permitted
   // capabilities, as runc does. Ambient capabilities carry them to the last step, which clears the ambient
   // set again.
@@ -74,7 +76,7 @@ export function finalSteps(
     noNewPrivileges && !hasUserNamespace && boundingSet.startsWith('-all,') ? privileges.capset : undefined;
   const setpriv = [
     tool(toolsPath, 'setpriv'),
-    ...(hasUserNamespace ? [] : ['--reuid="$uid" --regid="$gid" --groups="$groups"']),
+    ...(hasOneUser ? [] : ['--reuid="$uid" --regid="$gid" --groups="$groups"']),
     quoteAll([
       ...(noNewPrivileges ? ['--no-new-privs'] : []),
       `--bounding-set=${boundingSet}`,

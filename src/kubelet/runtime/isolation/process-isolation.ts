@@ -92,7 +92,7 @@ export class ProcessIsolation implements Isolation {
   }
 
   async stats(
-    containers: ReadonlyMap<string, { readonly program: DetachedProcess }>,
+    containers: ReadonlyMap<string, { readonly program: Pick<DetachedProcess, 'pid'> }>,
   ): Promise<readonly Omit<ContainerStats, 'atMillis'>[]> {
     const pids = [...containers.values()].map(({ program }) => program.pid);
     const usage = await this.#platform.processes.usage(pids);

@@ -20,6 +20,7 @@ import type { Privileges } from './privileges.ts';
 export interface ScriptDriverOptions {
   /** Maps the container's root to the agent's user, so that the agent does not need root. */
   readonly hasUserNamespace: boolean;
+  readonly hasOneUser: boolean;
   /** If undefined, resources are not limited. */
   readonly cgroups: Cgroups | undefined;
   /** If undefined, system calls are not filtered. */
@@ -107,9 +108,10 @@ export class ScriptDriver implements ContainerDriver {
     noNewPrivileges: boolean | undefined,
     filter: Privileges['filter'],
   ): Privileges {
-    const { hasUserNamespace, seccomp } = this.#options;
+    const { hasUserNamespace, hasOneUser, seccomp } = this.#options;
     return {
       hasUserNamespace,
+      hasOneUser,
       boundingSet: bounding,
       noNewPrivileges: noNewPrivileges === true,
       filter,

@@ -2,7 +2,12 @@
 
 import { ociCapabilities } from '../isolation/capabilities.ts';
 import { cgroupRoot } from '../isolation/cgroups.ts';
-import { imageVolumeMountPoint, propagationOptions, restricted } from '../isolation/container-mounts.ts';
+import {
+  imageVolumeMountPoint,
+  propagationOptions,
+  restricted,
+  terminalOptions,
+} from '../isolation/container-mounts.ts';
 import { hasBidirectionalVolume } from '../isolation/container-spec.ts';
 import type { ContainerSpec } from '../isolation/container-spec.ts';
 import { kernelPaths } from '../isolation/kernel-paths.ts';
@@ -106,14 +111,14 @@ function namespacesOf({ spec, pidNamespacePath }: BundleInputs) {
   ].filter((namespace) => namespace !== false);
 }
 
-function systemMounts({ base, pod, shares, isPrivileged, volumes, networkPath }: ContainerSpec) {
+function systemMounts(spec: ContainerSpec) {
+  const { base, cgroup, pod, shares, isPrivileged, volumes, networkPath } = spec;
   const access = isPrivileged ? 'rw' : 'ro';
   const shm = shares.ipc ? '/dev/shm' : pod?.shmDirectory;
   const covered = new Set(volumes.map(({ containerPath }) => containerPath));
-  const terminals = ['newinstance', 'ptmxmode=0666', 'mode=0620', 'gid=5'];
   const dev = [
     filesystemMount('/dev', 'tmpfs', 'nosuid', 'strictatime', 'mode=755', 'size=65536k'),
-    filesystemMount('/dev/pts', 'devpts', 'nosuid', 'noexec', ...terminals),
+    filesystemMount('/dev/pts', 'devpts', 'nosuid', 'noexec', ...terminalOptions(spec)),
     ...(base.hasMessageQueues ? [filesystemMount('/dev/mqueue', 'mqueue', ...restricted)] : []),
     ...(shm === undefined ? [] : [bindMount('/dev/shm', shm, 'rprivate', ...restricted)]),
   ];
@@ -124,7 +129,9 @@ function systemMounts({ base, pod, shares, isPrivileged, volumes, networkPath }:
     pod?.users !== undefined && networkPath === undefined
       ? bindMount('/sys', '/sys', 'rprivate', 'rro')
       : filesystemMount('/sys', 'sysfs', ...restricted, access),
-    filesystemMount(cgroupRoot, 'cgroup', ...restricted, 'relatime', access),
+    ...(cgroup === undefined
+      ? []
+      : [filesystemMount(cgroupRoot, 'cgroup', ...restricted, 'relatime', access)]),
   ].filter(({ destination }) => !covered.has(destination));
 }
 

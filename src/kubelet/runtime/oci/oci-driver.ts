@@ -73,8 +73,9 @@ export class OciDriver implements ContainerDriver {
       programs.find((each) => each.name === (pod.runtimeHandler ?? each.name)),
     );
     await this.#restoreProfile();
-    const container = { name, path, stateDirectory: this.#stateDirectory(id) };
-    const pause = { name, path, stateDirectory: this.#pauseDirectory(pod) };
+    const program = { name, path, ...(spec.cgroup === undefined && { hasNoCgroup: true }) };
+    const container = { ...program, stateDirectory: this.#stateDirectory(id) };
+    const pause = { ...program, stateDirectory: this.#pauseDirectory(pod) };
     const { layerLinks, system } = buildBundleMountTable(spec);
     const mapped = mapSources(spec, layerLinks);
     const bundle = buildBundleConfig({

@@ -12,12 +12,15 @@ const userNamespaceKernel = '6.3';
 /** Detects the features of the level `oci`, and loads the default AppArmor profile. */
 export async function prepareOciFeatures(
   platform: Platform,
-  { programs, seccomp, toolPath }: Pick<OciDriverOptions, 'programs' | 'seccomp' | 'toolPath'>,
+  { base, programs, seccomp, toolPath }: Pick<OciDriverOptions, 'base' | 'programs' | 'seccomp' | 'toolPath'>,
 ): Promise<RuntimeFeatures> {
   const { disk, processes } = platform;
   const kernel = (await readKernelFile(disk, '/proc/sys/kernel/osrelease')) ?? '';
   const hasKernel = (version: string): boolean => compareRuntimeVersions(kernel, version) >= 0;
+  // ID-mapped mounts and AppArmor profiles need the machine's root.
+  const { isInitial } = base.ids;
   const canMapUsers =
+    isInitial &&
     hasKernel(userNamespaceKernel) &&
     seccomp?.perlCalls !== undefined &&
     Number(await readKernelFile(disk, '/proc/sys/user/max_user_namespaces')) > 0;
@@ -32,6 +35,6 @@ export async function prepareOciFeatures(
     if (handlers.length === 0) handlers.push({ name: '', features });
     handlers.push({ name, features });
   }
-  const appArmor = await loadDefaultProfile(platform, toolPath);
+  const appArmor = isInitial && (await loadDefaultProfile(platform, toolPath));
   return { handlers, supplementalGroupsPolicy: true, appArmor, seLinux: false };
 }

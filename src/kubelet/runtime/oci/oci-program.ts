@@ -2,6 +2,7 @@
 
 import { fnv1a64 } from '../../../base/hash.ts';
 import type { Platform } from '../../../platform/platform.ts';
+import { cgroupRoot } from '../isolation/cgroups.ts';
 import { runScript } from '../isolation/host-access.ts';
 import { compareRuntimeVersions } from './oci-versions.ts';
 
@@ -18,6 +19,8 @@ export interface OciProgram {
 export interface OciContainer extends Pick<OciProgram, 'name' | 'path'> {
   /** Holds the runtime's state and PID files. It is in /run, so it outlasts a full disk but not a reboot. */
   readonly stateDirectory: string;
+  /** Set if the agent cannot create cgroups. */
+  readonly hasNoCgroup?: boolean;
 }
 
 /** Each container has its own state directory, so all have the same ID for the runtime. */
@@ -69,8 +72,20 @@ export function stateDirectoryOf(agentPath: string, id: string): string {
   return `/run/drydock/oci/${fnv1a64(agentPath).toString(16)}-${encodeURIComponent(id)}`;
 }
 
-export function runtimeCommand({ path, stateDirectory }: OciContainer, ...args: readonly string[]): string[] {
-  return [path, '--root', stateDirectory, ...args];
+/**
+ * Runs a runtime that must not use cgroups. runc fails if it finds none. If it finds a writable hierarchy, it puts all
+ * containers into the cgroup `containerId`, and kills them together. A read-only cgroup v2 avoids both. The tmpfs is
+ * below it because the kernel does not mount a file system directly on itself.
+ */
+const withoutCgroups = [
+  ...'unshare --mount --cgroup --propagation=unchanged sh -c'.split(' '),
+  `mount -n --make-rslave /sys && mount -n -t tmpfs none ${cgroupRoot} &&
+mount -n -t cgroup2 -o ro none ${cgroupRoot} && exec "$0" "$@"`,
+];
+
+export function runtimeCommand(container: OciContainer, ...args: readonly string[]): string[] {
+  const { path, stateDirectory, hasNoCgroup = false } = container;
+  return [...(hasNoCgroup ? withoutCgroups : []), path, '--root', stateDirectory, ...args];
 }
 
 /**

@@ -5,6 +5,7 @@ import { restricted } from '../isolation/container-mounts.ts';
 import { toolsPath } from '../isolation/container-spec.ts';
 import type { ContainerSpec } from '../isolation/container-spec.ts';
 import { runScript } from '../isolation/host-access.ts';
+import { hasId } from '../isolation/id-maps.ts';
 import { kernelPaths } from '../isolation/kernel-paths.ts';
 import { tool } from '../isolation/privileges.ts';
 import { RuntimeError } from '../runtime.ts';
@@ -85,6 +86,7 @@ export function pauseConfig(
   apparmorProfile: string | undefined,
 ) {
   const { base, cgroup, networkPath, pod } = spec;
+  const id = hasId(base.ids.users, pauseUser) && hasId(base.ids.groups, pauseUser) ? pauseUser : 0;
   // The kernel reaps the children of a process that ignores SIGCHLD.
   const command = `${tool(toolsPath, 'env')} --ignore-signal=CHLD ${tool(toolsPath, 'sleep')} infinity`;
   return {
@@ -108,7 +110,7 @@ export function pauseConfig(
     process: {
       args: command.split(' '),
       cwd: '/',
-      user: { uid: pauseUser, gid: pauseUser },
+      user: { uid: id, gid: id },
       capabilities: { bounding: [], effective: [], permitted: [] },
       noNewPrivileges: true,
       apparmorProfile,
