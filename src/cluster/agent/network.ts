@@ -9,9 +9,10 @@ import { BridgeNetwork } from '../../kubelet/network/bridge-network.ts';
 import { repairPodNetwork } from '../../kubelet/network/network-repair.ts';
 import { NodeRoutes } from '../../kubelet/network/node-routes.ts';
 import { findUnderlay } from '../../kubelet/network/vxlan.ts';
+import { readIdMaps } from '../../kubelet/runtime/isolation/id-maps.ts';
 import type { PodNetwork } from '../../kubelet/runtime/pod-network.ts';
 import type { Runtime } from '../../kubelet/runtime/runtime.ts';
-import { joinScripts } from '../../linux/command-text.ts';
+import { cmd, joinScripts } from '../../linux/command-text.ts';
 import { parseIpAddress, parseIpPrefix } from '../../linux/command-values.ts';
 import { NetworkCommands } from '../../linux/network-commands.ts';
 import { deleteTableScript } from '../../linux/nft-family.ts';
@@ -19,6 +20,7 @@ import { NftMonitor } from '../../linux/nft-monitor.ts';
 import { SavedState } from '../../linux/saved-state.ts';
 import { tableName as policyTable } from '../../network-policy/policy-rules.ts';
 import { PolicyEnforcer } from '../../network-policy/policy-enforcer.ts';
+import { reportUnenforcedPolicies } from '../../network-policy/unenforced-policies.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { LoopbackPorts, loopbackTable } from '../../proxy/loopback-ports.ts';
 import { NftablesBackend } from '../../proxy/nftables-backend.ts';
@@ -29,10 +31,11 @@ import { UserError } from '../../base/user-error.ts';
 import { must } from '../../base/assert.ts';
 import { hasExternalCni } from '../cluster-network.ts';
 import type { AgentSettings } from '../settings.ts';
-import { probeNftables } from './nftables-probe.ts';
+import { canRewritePackets, probeBridge, probeNftables, type NftablesProblem } from './nftables-probe.ts';
 import {
-  openLoopbackDns,
+  localDnsAddressOf,
   openPodNetworkDns,
+  openRelayedDns,
   removePodNetworkDns,
   type DnsAdapters,
   type NodeDns,
@@ -76,7 +79,7 @@ export interface AgentNetworkOptions extends NetworkSettings {
 export interface AgentNetwork extends NodeDns {
   /** Undefined if the service proxy is disabled. */
   readonly backend: ProxyBackend | undefined;
-  /** Whether the userspace proxy relays Services, at loopback addresses instead of their ClusterIPs. */
+  /** Whether Services are at loopback addresses instead of their ClusterIPs. */
   readonly isRelayed: boolean;
   /** Absent if pods use loopback addresses or an external CNI plugin. */
   readonly pods?: PodNetwork;
@@ -93,7 +96,8 @@ export interface AgentNetwork extends NodeDns {
 /**
  * Sets up the node's network. With nftables, pods are attached to a bridge, and nftables routes Services and
  * enforces NetworkPolicies. With a loopback pod network, or without root, the userspace proxy relays
- * connections and NetworkPolicies are not enforced.
+ * connections and NetworkPolicies are not enforced. The same holds without nftables, but in a user namespace
+ * pods are then still attached to the bridge.
  */
 export async function openAgentNetwork(
   platform: Platform,
@@ -103,11 +107,20 @@ export async function openAgentNetwork(
   const { podCidr, clusterCidr = podCidr, serviceCidr, client, nodeName, network = {} } = options;
   const commands = new NetworkCommands(platform);
   if (hasExternalCni(network) || network.disableKubeProxy === true) await requireNftables(commands, options);
-  else if (!(await usesNftables(platform, commands, adapters.proxyMode, options)))
-    return openRelayedNetwork(platform, options, adapters);
+  else {
+    const choice = await chooseNetwork(platform, commands, adapters.proxyMode, options);
+    if (choice.kind === 'loopback') return openRelayedNetwork(platform, options, adapters);
+    if (choice.kind === 'bridge')
+      return openPlainBridge(platform, commands, options, adapters, choice.problem);
+  }
+  const canRewrite = (await readIdMaps(platform.disk)).isInitial || (await canRewritePackets(commands));
+  if (!canRewrite)
+    platform.logger.info(
+      'probes, DNS failover and Services on 127.0.0.1 are unavailable in this user namespace',
+    );
   const monitor = new NftMonitor(platform, commands);
   const host = { commands, monitor, stateDirectory: `${adapters.dataDirectory}/network` };
-  const cluster = { ...host, nodes: options.informers.get(nodes) };
+  const cluster = { ...host, nodes: options.informers.get(nodes), hasFailover: canRewrite };
   const { flannelBackend = 'auto' } = network;
   const { podNetworkBackend: chosen = 'auto' } = adapters;
   const bridge =
@@ -128,7 +141,7 @@ export async function openAgentNetwork(
     ...dns,
     isRelayed: false,
     probes:
-      bridge === undefined || network.disableKubeProxy === true
+      bridge === undefined || network.disableKubeProxy === true || !canRewrite
         ? undefined
         : await openProbeLink(platform, commands, bridge.pods, must(adapters.socketsIn)),
     backend:
@@ -137,11 +150,13 @@ export async function openAgentNetwork(
         : new NftablesBackend(platform, {
             ...host,
             ...cidrs,
-            loopback: new LoopbackPorts(platform, {
-              commands,
-              monitor,
-              nodeAddress: options.nodeAddress,
-              datagrams: adapters.datagrams,
+            ...(canRewrite && {
+              loopback: new LoopbackPorts(platform, {
+                commands,
+                monitor,
+                nodeAddress: options.nodeAddress,
+                datagrams: adapters.datagrams,
+              }),
             }),
           }),
     tasks: [...dns.tasks, (signal) => monitor.run(signal), ...(bridge?.tasks ?? [])],
@@ -157,7 +172,12 @@ async function openRelayedNetwork(
   adapters: NetworkAdapters,
 ): Promise<AgentNetwork> {
   const { serviceAddress, nodeAddress } = options;
-  const dns = await openLoopbackDns(platform, adapters, options, options.containerd !== undefined);
+  const dns = await openRelayedDns(
+    platform,
+    adapters,
+    options,
+    options.containerd === undefined ? 'loopback' : 'containerd',
+  );
   const backend = new UserspaceBackend(platform, {
     serviceAddress,
     nodePortHost: nodeAddress,
@@ -165,6 +185,36 @@ async function openRelayedNetwork(
     datagrams: adapters.datagrams,
   });
   return { ...dns, backend, isRelayed: true, probes: adapters.probeLinkOf?.(options.podCidr) };
+}
+
+/** Sets up a bridge without nftables. The whole service CIDR is local, so the userspace proxy can bind ClusterIPs. */
+async function openPlainBridge(
+  platform: Platform,
+  commands: NetworkCommands,
+  options: AgentNetworkOptions,
+  adapters: NetworkAdapters,
+  problem: NftablesProblem,
+): Promise<AgentNetwork> {
+  const { client, informers, network, nodeAddress, nodeName, serviceCidr } = options;
+  platform.logger.info('nftables is unavailable, using the userspace proxy', { problem: problem.cause });
+  const stateDirectory = `${adapters.dataDirectory}/network`;
+  const host = { commands, monitor: undefined, stateDirectory, nodes: informers.get(nodes) };
+  // VXLAN needs the bridge's table, which guards its port.
+  const bridge = await openBridge(platform, host, options, 'host-gw');
+  const local = [new AddressBlock(serviceCidr).cidr, localDnsAddressOf(options) ?? []].flat();
+  await commands.ip(local.map((prefix) => cmd`route replace local ${prefix} dev lo`));
+  const serviceAddress = (clusterIP: string): string => clusterIP;
+  const dns = await openRelayedDns(platform, adapters, { ...options, serviceAddress }, 'bridge');
+  const tasks = [...dns.tasks, ...bridge.tasks];
+  if (network?.disableNetworkPolicy !== true)
+    tasks.push((signal) => reportUnenforcedPolicies(platform, { client, nodeName, ...problem }, signal));
+  const backend = new UserspaceBackend(platform, {
+    serviceAddress,
+    nodePortHost: nodeAddress,
+    servesLoopback: true,
+    datagrams: adapters.datagrams,
+  });
+  return { ...bridge, ...dns, tasks, backend, isRelayed: false, probes: undefined };
 }
 
 /** Sets up the built-in pod network: the bridge, and the routes to other nodes. */
@@ -178,7 +228,8 @@ async function openBridge(
   }: {
     readonly nodes: Informer<Node>;
     readonly commands: NetworkCommands;
-    readonly monitor: NftMonitor;
+    /** Undefined without nftables. */
+    readonly monitor: NftMonitor | undefined;
     readonly stateDirectory: string;
   },
   { podCidr, nodeName, nodeAddress }: AgentNetworkOptions,
@@ -188,7 +239,13 @@ async function openBridge(
   const underlay = address === undefined ? undefined : await findUnderlay(commands, address);
   // With `auto`, a node in another subnet may join while a pod runs.
   const routeMtu = podNetworkBackend === 'host-gw' ? undefined : underlay?.tunnelMtu;
-  const pods = await BridgeNetwork.open({ podCidrs: [podCidr], routeMtu, commands, logger: platform.logger });
+  const pods = await BridgeNetwork.open({
+    podCidrs: [podCidr],
+    routeMtu,
+    commands,
+    hasTable: monitor !== undefined,
+    logger: platform.logger,
+  });
   const savedRoutes = new SavedState(platform, stateDirectory, 'routes.json');
   const annotations = backendAnnotations(podNetworkBackend, underlay?.subnet);
   const own = address === undefined ? undefined : { annotations, address };
@@ -212,39 +269,51 @@ export async function openLeftoverNetwork(
   node: NetworkSettings,
 ): Promise<{ readonly pods: PodNetwork | undefined; readonly remove: () => Promise<void> } | undefined> {
   const commands = new NetworkCommands(platform);
-  if (!(await usesNftables(platform, commands, 'auto', node))) return undefined;
+  const { kind } = await chooseNetwork(platform, commands, 'auto', node);
+  if (kind === 'loopback') return undefined;
   const { network = {} } = node;
   const pods = hasExternalCni(network)
     ? undefined
-    : await BridgeNetwork.open({ podCidrs: [node.podCidr], commands });
+    : await BridgeNetwork.open({ podCidrs: [node.podCidr], commands, hasTable: kind === 'nftables' });
   // Kubernetes' kube-proxy, which may replace the built-in proxy, uses the same table.
   const tables = network.disableKubeProxy === true ? [policyTable] : [proxyTable, loopbackTable, policyTable];
   const remove = async (): Promise<void> => {
     await pods?.remove();
+    if (kind === 'bridge')
+      return await commands.ip([
+        cmd`route flush table local type local ${new AddressBlock(node.serviceCidr).cidr}`,
+      ]);
     await commands.nft(joinScripts(tables.map(deleteTableScript)));
     await removePodNetworkDns(commands, node);
   };
   return { pods, remove };
 }
 
-async function usesNftables(
+type NetworkChoice =
+  | { readonly kind: 'nftables' | 'loopback' }
+  | { readonly kind: 'bridge'; readonly problem: NftablesProblem };
+
+async function chooseNetwork(
   platform: Platform,
   commands: NetworkCommands,
   proxy: ProxyMode,
   { podCidr, podNetwork, network }: NetworkSettings,
-): Promise<boolean> {
+): Promise<NetworkChoice> {
   const isLoopback = podNetwork === 'loopback';
-  if (proxy === 'userspace' || (proxy === 'auto' && isLoopback)) return false;
+  if (proxy === 'userspace' || (proxy === 'auto' && isLoopback)) return { kind: 'loopback' };
   if (isLoopback) {
     throw new UserError(
       `--proxy nftables requires a pod network, but this node's pods use loopback addresses (${podCidr}): use --proxy userspace`,
     );
   }
   const problem = await probeNftables(commands, { needsBridge: !hasExternalCni(network) });
-  if (problem === undefined) return true;
+  if (problem === undefined) return { kind: 'nftables' };
   const { cause } = problem;
   const remedy = `${problem.remedy}; or pass --proxy userspace, which does not enforce NetworkPolicies`;
   if (proxy === 'nftables') throw new UserError(`--proxy nftables: ${cause}: ${remedy}`);
+  // The creator of a user namespace can route the pod CIDR. Elsewhere, pods need masquerading to leave the cluster.
+  if (!(await readIdMaps(platform.disk)).isInitial && (await probeBridge(commands)) === undefined)
+    return { kind: 'bridge', problem };
   const outcome = 'nftables is unavailable, using the userspace proxy and not enforcing NetworkPolicies';
   platform.logger.warn(outcome, { problem: cause, remedy });
   platform.lastingErrors?.publish({
@@ -254,7 +323,7 @@ async function usesNftables(
     remedy,
     isImmediate: true,
   });
-  return false;
+  return { kind: 'loopback' };
 }
 
 async function requireNftables(commands: NetworkCommands, { network }: NetworkSettings): Promise<void> {

@@ -34,8 +34,8 @@ const expressionTrials: Trials = [
   ['CONFIG_NFT_FIB_IPV6', cmd`table ip6 probe { chain c { fib daddr type local; }; }`],
 ];
 const linkTrials: Trials = [
-  ['CONFIG_BRIDGE', cmd`link add probe type bridge`],
-  ['CONFIG_VETH', cmd`link add probe type veth`],
+  ['CONFIG_BRIDGE', cmd`link add probe0 type bridge`],
+  ['CONFIG_VETH', cmd`link add probe1 type veth`],
 ];
 
 const kernelRemedy =
@@ -63,13 +63,24 @@ export async function probeNftables(
     }
     return { cause: `drydock's rules are rejected: ${rejection}`, remedy: 'upgrade nftables and the kernel' };
   }
-  if (!needsBridge || !canUnshare) return undefined;
+  return needsBridge && canUnshare ? await probeBridge(commands) : undefined;
+}
+
+/** Returns what prevents this process from attaching pods to a bridge, or undefined. */
+export async function probeBridge(commands: NetworkCommands): Promise<NftablesProblem | undefined> {
+  const attempt = (script: CommandText) =>
+    failureOf(commands.run(['unshare', cmd`--net`, cmd`ip`, cmd`-batch`, cmd`-`], script));
+  if ((await attempt(joinLines(linkTrials.map(([, line]) => line)))) === undefined) return undefined;
   const noIp = await failureOf(commands.run(['ip', cmd`-V`]));
   if (noIp !== undefined) return { cause: noIp, remedy: 'install iproute2' };
-  const missing = await findMissing(linkTrials, (script) =>
-    failureOf(commands.run(['unshare', cmd`--net`, cmd`ip`, cmd`-batch`, cmd`-`], script)),
-  );
+  const missing = await findMissing(linkTrials, attempt);
   return missing.length > 0 ? lacking(missing) : undefined;
+}
+
+/** Reports whether rules may change a packet's header without NAT. Recent kernels forbid that in a user namespace. */
+export async function canRewritePackets(commands: NetworkCommands): Promise<boolean> {
+  const script = joinLines([cmd`table ip probe { chain c { udp dport set 1; }; }`]);
+  return (await failureOf(commands.run(['nft', cmd`--check`, cmd`-f`, cmd`-`], script))) === undefined;
 }
 
 /** Returns a node's tables, with one Service that has session affinity and two endpoints. */

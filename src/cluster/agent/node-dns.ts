@@ -79,7 +79,7 @@ export async function openPodNetworkDns(
   platform: Platform,
   { datagrams, upstreamDnsServers, socketsIn }: DnsAdapters,
   options: DnsOptions,
-  host: Pick<NamespaceServerOptions, 'commands' | 'monitor' | 'nodes'>,
+  host: Pick<NamespaceServerOptions, 'commands' | 'monitor' | 'nodes' | 'hasFailover'>,
   pods: BridgeNetwork | undefined,
 ): Promise<NodeDns & { readonly nameserver?: IpAddress }> {
   const { informers, network, nodeName, nodeAddress, podCidr, clusterCidr = podCidr } = options;
@@ -127,22 +127,22 @@ export async function removePodNetworkDns(commands: NetworkCommands, settings: D
   if (local !== undefined) await commands.ip([cmd`address flush dev lo to ${local}`]);
 }
 
-/** Starts the DNS server of a node with the userspace proxy, on port 53 of a loopback address. */
-export async function openLoopbackDns(
+/** Starts the DNS server of a node with the userspace proxy, on port 53 of an address of the proxy. */
+export async function openRelayedDns(
   platform: Platform,
   { datagrams, upstreamDnsServers }: DnsAdapters,
   options: DnsOptions & { readonly serviceAddress: (clusterIP: string) => string },
-  usesContainerd: boolean,
+  pods: 'containerd' | 'loopback' | 'bridge',
 ): Promise<NodeDns> {
   const { informers, network, serviceAddress } = options;
   const [host, domain] = [serviceAddress(dnsAddressOf(options)), domainOf(network)];
-  const dns = { servers: [host], domain };
+  const dns = { servers: [host], domain, ...(pods === 'bridge' && { options: retryOptions }) };
   const dnsHealth = new DnsHealth(platform.logger);
   const unsupported = (cause: string): NodeDns => {
     dnsHealth.fail(`${cause}, so pods use the node's resolvers`, 'ClusterDNSNotSupported');
     return { dnsHealth, tasks: [] };
   };
-  if (usesContainerd) return unsupported('the pods of containerd cannot reach the userspace proxy');
+  if (pods === 'containerd') return unsupported('the pods of containerd cannot reach the userspace proxy');
   if (network?.disableCoredns === true) return { dns, tasks: [] };
   const records = createDnsRecords(platform, {
     informers,
@@ -156,7 +156,7 @@ export async function openLoopbackDns(
       ...records,
       listen: { host, port: dnsPort },
       datagrams,
-      sharesLoopback: true,
+      sharesLoopback: pods === 'loopback',
     }).catch((error: unknown) => {
       if (error instanceof NetworkError) return error;
       throw error;

@@ -68,6 +68,11 @@ export interface BridgeNetworkOptions {
    * still receive full-sized packets. It is recorded in the bridge's alias, where the CNI plugin finds it.
    */
   readonly routeMtu?: number | undefined;
+  /**
+   * Whether the bridge has its nftables table. Without it there are no host ports, and no masquerading, so the
+   * surrounding network must route the pod CIDR. Defaults to true.
+   */
+  readonly hasTable?: boolean;
   /** Receives warnings about pod settings that were skipped as invalid. */
   readonly logger?: Pick<Logger, 'warn'>;
 }
@@ -76,6 +81,7 @@ export class BridgeNetwork implements PodNetwork {
   readonly #commands: NetworkCommands;
   readonly #logger: Pick<Logger, 'warn'>;
   readonly #bridge: Name;
+  readonly #hasTable: boolean;
   readonly #blocks: readonly [AddressBlock, ...AddressBlock[]];
   /** Host numbers whose allocation is in progress. */
   readonly #pending = new Set<number>();
@@ -107,6 +113,7 @@ export class BridgeNetwork implements PodNetwork {
     const [first, ...others] = podCidrs;
     this.#blocks = [new AddressBlock(first), ...others.map((cidr) => new AddressBlock(cidr))];
     this.#bridge = bridge;
+    this.#hasTable = options.hasTable ?? true;
     this.#commands = commands;
     this.#logger = logger;
     this.#routeMtu = options.routeMtu;
@@ -123,6 +130,12 @@ export class BridgeNetwork implements PodNetwork {
     const ownNamespace = this.#namespaceOf(id);
     const namespacePath = must(parseAbsolutePath(`${namespaceDirectory}/${ownNamespace}`));
     const ports = this.#parsePorts(id, hostPorts);
+    if (ports.length > 0 && !this.#hasTable) {
+      throw new RuntimeError(
+        'Unsupported',
+        'cannot open a hostPort, because the node cannot use nftables: install nftables and restart the node, or use a NodePort Service',
+      );
+    }
     const existing = existingPath === undefined ? undefined : must(parseAbsolutePath(existingPath));
     const plugged = this.#attachments
       .run({ uid: id, namespacePath, interfaceName: podInterface, ownNamespace, existing, ports })
@@ -248,7 +261,7 @@ export class BridgeNetwork implements PodNetwork {
    * errors by pod CIDR.
    */
   setRoutes(routes: readonly NodeRoute[]): Promise<ReadonlyMap<string, string>> {
-    return applyNodeRoutes(this.#commands, this.#bridge, this.#blocks, routes);
+    return applyNodeRoutes(this.#commands, this.#bridge, this.#blocks, routes, this.#hasTable);
   }
 
   /** Removes the bridge, its pods' namespaces, and all routes and rules. */
@@ -256,6 +269,7 @@ export class BridgeNetwork implements PodNetwork {
     for (const uid of [...(await this.list()).keys(), dnsUid]) await this.detach(uid);
     await this.setRoutes([]);
     await this.#commands.ip([cmd`link delete ${this.#bridge}`]);
+    if (!this.#hasTable) return;
     await this.#commands.nft(
       joinLines(this.#blocks.map((block) => cmd`delete table ${familyOf(block.cidr).table} ${this.#bridge}`)),
     );
@@ -295,6 +309,7 @@ export class BridgeNetwork implements PodNetwork {
       cmd`link set ${bridge} up`,
     ]);
     await this.enableForwarding();
+    if (!this.#hasTable) return;
     const scripts = this.#blocks.flatMap((block) => [
       bridgeTable(bridge, block),
       joinLines([cmd`add element ${familyOf(block.cidr).table} ${bridge} cluster { ${block.cidr} }`]),

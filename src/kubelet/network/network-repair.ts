@@ -22,7 +22,8 @@ const defaultSysctlMillis = 30_000;
 
 export interface NetworkRepairOptions {
   readonly commands: NetworkCommands;
-  readonly monitor: NftMonitor;
+  /** Undefined if the bridge has no nftables table. */
+  readonly monitor: NftMonitor | undefined;
   readonly network: BridgeNetwork;
   readonly routes: { resync(): void };
   /** Knows the host ports of the pods, also while no API server responds. */
@@ -38,7 +39,7 @@ export async function repairPodNetwork(
 ): Promise<void> {
   const { clock, logger } = platform;
   const [table, links] = [new Wakeup(clock), new Wakeup(clock)];
-  monitor.watch(network.name, () => {
+  monitor?.watch(network.name, () => {
     logger.warn('nftables table was changed by another program, restoring it', {
       subject: 'pod network',
       table: network.name,
@@ -52,6 +53,7 @@ export async function repairPodNetwork(
     onStart: () => links.notify(),
   } as const;
   const repairTable = async (): Promise<void> => {
+    if (monitor === undefined) return;
     await monitor.ready;
     // NodeRoutes fills the table's sets.
     routes.resync();

@@ -15,9 +15,18 @@ const portsSuffix = cmd` ports`;
 /** Lets every user of a pod bind ports below 1024 and send pings, as containerd 2 does. */
 const defaultSysctls = [
   [cmd`net/ipv4/ip_unprivileged_port_start`, cmd`0`],
-  // This one fails in a user namespace that does not map all of these groups.
-  [cmd`net/ipv4/ping_group_range`, cmd`0 2147483647`],
+  [cmd`net/ipv4/ping_group_range`, cmd`0 $lastGroup`],
 ] as const;
+
+/** Sets `lastGroup`. The kernel accepts only a group that exists in the user namespace, and none above 2^31 - 1. */
+const findLastGroup = [
+  cmd`export lastGroup=2147483647`,
+  cmd`[ ! -e /proc/self/gid_map ] || {`,
+  cmd`  end=1`,
+  cmd`  while read -r first _ count; do end=$((first + count > end ? first + count : end)); done </proc/self/gid_map`,
+  cmd`  lastGroup=$((end > lastGroup ? lastGroup : end - 1))`,
+  cmd`}`,
+];
 
 /** The bridge end of one pod's veth pair. */
 export interface BridgePort {
@@ -67,6 +76,7 @@ export async function connectLinks(
   const script = joinLines([
     ...links.flatMap(namingLines),
     ...creationLines(bridge, blocks, links),
+    ...findLastGroup,
     ...configurationLines(blocks, links, routeMtu),
   ]);
   const output = await commands.run(['sh', cmd`-es`], script);

@@ -30,6 +30,7 @@ export async function applyNodeRoutes(
   bridge: Name,
   blocks: readonly AddressBlock[],
   routes: readonly NodeRoute[],
+  hasTable: boolean,
 ): Promise<ReadonlyMap<IpPrefix, string>> {
   const device = vxlanDeviceOf(bridge);
   const routesOf = ({ cidr }: AddressBlock): readonly NodeRoute[] =>
@@ -50,6 +51,7 @@ export async function applyNodeRoutes(
     for (const [podCidr, problem] of await replaceRoutes(commands, block.family, device, desired)) {
       if (!problems.has(podCidr)) problems.set(podCidr, problem);
     }
+    if (!hasTable) continue;
     // Writing the table again restores the protection of the loopback addresses if the ruleset was flushed.
     await commands.nft(
       joinScripts([bridgeTable(bridge, block), setsScript(bridge, block, desired, problems)]),

@@ -40,6 +40,8 @@ export interface NamespaceServerOptions {
   readonly nodeName: string;
   /** Watches all Nodes. The caller runs it. */
   readonly nodes: Informer<Node>;
+  /** Whether other nodes respond to this node's pods while the agent is stopped. Defaults to true. */
+  readonly hasFailover?: boolean;
   readonly domain: string;
   readonly records: DnsRecords;
   readonly health: DnsHealth;
@@ -138,8 +140,9 @@ export class NamespaceServer {
   }
 
   #neighbors({ inherited }: DnsNamespace): DnsNeighbors {
-    const { nodes, nodeName, link } = this.#options;
-    return nodes.synced ? findDnsNeighbors(nodes.lister.list(), nodeName, link) : inherited;
+    const { nodes, nodeName, link, hasFailover = true } = this.#options;
+    const neighbors = nodes.synced ? findDnsNeighbors(nodes.lister.list(), nodeName, link) : inherited;
+    return hasFailover ? neighbors : { ...neighbors, peers: [] };
   }
 
   async #probe(datagrams: Datagrams | undefined, signal: AbortSignal): Promise<void> {
