@@ -131,6 +131,7 @@ export function readHeader(bytes: Uint8Array): {
   readonly isAuthoritative: boolean;
   readonly isTruncated: boolean;
   readonly isFailure: boolean;
+  readonly isNxdomain: boolean;
 } {
   const view = viewOf(bytes);
   const flags = view.getUint16(2);
@@ -141,6 +142,7 @@ export function readHeader(bytes: Uint8Array): {
     isAuthoritative: (flags & 0x0400) !== 0,
     isTruncated: (flags & 0x0200) !== 0,
     isFailure: code !== codes.NOERROR && code !== codes.NXDOMAIN,
+    isNxdomain: code === codes.NXDOMAIN,
   };
 }
 

@@ -13,7 +13,7 @@
  * - D4: A response that does not fit in a datagram is truncated, so that the client retries over TCP.
  */
 
-import { parseDnsSettings, type DnsSettings } from '../api/services/dns-settings.ts';
+import { domainsOf, parseDnsSettings, type DnsSettings } from '../api/services/dns-settings.ts';
 import { defineLimit } from '../base/limits.ts';
 import type { DatagramSocket } from '../platform/datagrams.ts';
 import { NetworkError } from '../platform/errors.ts';
@@ -23,7 +23,7 @@ import type { Platform } from '../platform/platform.ts';
 import type { Alias, ClusterZone } from './cluster-zone.ts';
 import { readAddresses, readHeader, readQuery, writeResponse, writeQuery } from './dns-message.ts';
 import type { DnsResponse, DnsRecord } from './dns-message.ts';
-import { domainsOf, resolveOwnName } from './own-names.ts';
+import { replaceNxdomain, resolveOwnName } from './own-names.ts';
 import { TcpSession } from './tcp-session.ts';
 import { Upstream, type UpstreamOptions } from './upstream.ts';
 
@@ -140,8 +140,13 @@ export class DnsServer {
         this.#waiting--;
         local = this.#resolveLocally(query.name, query.type);
       } else if (local !== undefined && !this.#options.isReady()) return undefined;
-      if (local === undefined)
-        return (await this.#selectUpstream(query.name).forward(message, transport)) ?? failure;
+      if (local === undefined) {
+        const forwarded = (await this.#selectUpstream(query.name).forward(message, transport)) ?? failure;
+        const own = readHeader(forwarded).isNxdomain
+          ? replaceNxdomain(this.#settings, query.name)
+          : undefined;
+        return own === undefined ? forwarded : reply(own);
+      }
       if (!this.#options.isReady()) return failure;
       if (!('alias' in local)) return reply(local);
       const records = await this.#resolveAlias(local.alias.data, query.type);

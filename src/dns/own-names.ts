@@ -1,4 +1,4 @@
-import type { DnsSettings } from '../api/services/dns-settings.ts';
+import { domainsOf, type DnsSettings } from '../api/services/dns-settings.ts';
 import { addressRecord, buildResponse } from './cluster-zone.ts';
 import { recordTypes, type DnsResponse } from './dns-message.ts';
 
@@ -19,8 +19,12 @@ export function resolveOwnName(
   return undefined;
 }
 
-/** Returns the name and the domains above it, in lower case, the longest first. */
-export function domainsOf(name: string): readonly string[] {
-  const labels = name.toLowerCase().split('.');
-  return labels.map((_, index) => labels.slice(index).join('.'));
+/**
+ * Returns the empty response that replaces a forwarded NXDOMAIN for an own name or a domain above one. NXDOMAIN would
+ * deny all types of the name, and all names below it (RFC 2308 §5, RFC 8020).
+ */
+export function replaceNxdomain(settings: DnsSettings, name: string): DnsResponse | undefined {
+  const own = resolveOwnName(settings, name, recordTypes.A);
+  if (own === undefined && !settings.parents.has(name.toLowerCase())) return undefined;
+  return { code: 'NOERROR', answers: [], zone: own?.zone ?? name };
 }

@@ -13,7 +13,7 @@ import { silent } from '../kubelet/worlds.ts';
 const platform = createOsPlatform({ hostname: 'dns', logger: silent });
 
 /** Starts a server whose ConfigMap has `data`. It has no resolvers of the host, so other names get SERVFAIL. */
-async function start(data) {
+async function start(data, domain = 'cluster.local') {
   let handler;
   const informer = {
     lister: new ObjectStore(),
@@ -26,7 +26,7 @@ async function start(data) {
     { ...platform, lastingErrors },
     {
       informers: { get: () => informer },
-      domain: 'cluster.local',
+      domain,
       serverAddress: '10.96.0.10',
       upstream: () => [],
     },
@@ -72,6 +72,27 @@ it('responds from the most specific entry, until the ConfigMap is deleted', asyn
     expect(await lookUp(...query.split(' ')), query).toBe(result);
   handler.deleted();
   expect([await lookUp('nas.test'), await lookUp('corp.test')]).toEqual(['ESERVFAIL', 'ESERVFAIL']);
+});
+
+it('never returns NXDOMAIN for an own name or a domain above one', async () => {
+  // This resolver's cluster domain is `test`, so it denies the names below that.
+  const outside = await start({}, 'test');
+  const { lookUp } = await start({
+    hosts: '192.0.2.1 nas.home.test *.apps.test',
+    forward: `test ${outside.address}`,
+  });
+  for (const name of [
+    'NAS.home.test',
+    'home.test',
+    'a.b.apps.test',
+    'apps.test',
+    'svc.cluster.local',
+    '1-2-3-4.a.pod.cluster.local',
+  ])
+    for (const type of ['MX', 'TXT', 'SRV', 'AAAA'])
+      expect(await lookUp(name, type), `${name} ${type}`).toBe('ENODATA');
+  for (const name of ['other.test', 'a.nas.home.test'])
+    expect(await lookUp(name, 'MX'), name).toBe('ENOTFOUND');
 });
 
 it.each(['typo', '192.0.2.2 a.cluster.local'])('reports the line "%s" until it is removed', async (line) => {

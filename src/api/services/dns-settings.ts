@@ -16,6 +16,8 @@ interface Server {
 /** Names are in lower case, without a final dot. Those of `hosts` may begin with `*.`. */
 export interface DnsSettings {
   readonly hosts: Map<string, Set<string>>;
+  /** The domains above the names of `hosts`. */
+  readonly parents: Set<string>;
   readonly forward: Map<string, readonly Server[]>;
   /** The keys and lines that are ignored, with the reasons. */
   readonly problems: string[];
@@ -24,11 +26,12 @@ export interface DnsSettings {
 /** Adds a line to the settings, or returns why it is invalid. */
 type LineReader = (words: readonly string[], settings: DnsSettings) => string | undefined;
 
-const readHost: LineReader = ([address = '', ...names], { hosts }) => {
+const readHost: LineReader = ([address = '', ...names], { hosts, parents }) => {
   const domains = names.map((name) => name.replace(/^\*\./, ''));
   if (parseIp(address) === undefined || names.length === 0 || !domains.every(isName))
     return 'expected an IP address and its names, such as "192.0.2.7 nas.example.com"';
   for (const name of names) hosts.set(name, (hosts.get(name) ?? new Set<string>()).add(address));
+  for (const parent of names.flatMap((name) => domainsOf(name).slice(1))) parents.add(parent);
   return undefined;
 };
 
@@ -55,7 +58,7 @@ export function parseDnsSettings({
       .map((key) => `the key ${key} is ignored: expected hosts or forward`),
     ...Object.keys(binaryData ?? {}).map((key) => `the key ${key} is ignored: expected text in UTF-8`),
   ];
-  const settings: DnsSettings = { hosts: new Map(), forward: new Map(), problems };
+  const settings: DnsSettings = { hosts: new Map(), parents: new Set(), forward: new Map(), problems };
   for (const [key, read] of Object.entries(readers)) {
     for (const [index, line] of (data?.[key] ?? '').split(/\r\n?|\n/).entries()) {
       // Only after a space does # begin a comment, because dnsmasq's notation for a port must not be cut off.
@@ -66,6 +69,12 @@ export function parseDnsSettings({
     }
   }
   return settings;
+}
+
+/** Returns the name and the domains above it, in lower case, the longest first. */
+export function domainsOf(name: string): readonly string[] {
+  const labels = name.toLowerCase().split('.');
+  return labels.map((_, index) => labels.slice(index).join('.'));
 }
 
 function isName(text: string): boolean {
