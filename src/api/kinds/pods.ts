@@ -5,6 +5,7 @@ import { isMap, listOf, mapOf, textOf } from '../formats/json.ts';
 import type { JsonMap } from '../formats/json.ts';
 import { dnsSubdomainProblems } from '../validation/names.ts';
 import { checkAnnotationUpdate, checkPodAnnotations } from '../pods/annotations.ts';
+import { withAppArmorFields } from '../pods/app-armor.ts';
 import { checkImageSpace } from '../pods/containers.ts';
 import { defaultPodSpec } from '../pods/defaults.ts';
 import { eachAt } from '../pods/each.ts';
@@ -54,7 +55,7 @@ export const pods: Resource = define('v1', 'pods', {
   gracefulDeletion: podGracePeriodSeconds,
   defaults: (pod) =>
     withParts(pod, { spec: defaultPodSpec(mapOf(pod['spec'])), ...defaultStatus(pod['status']) }),
-  prepareForCreate: withKeysInSelectors,
+  prepareForCreate: (pod) => withAppArmorFields(withKeysInSelectors(pod)),
   newStatus,
   prepareForStatusUpdate(pod, old) {
     const status = mapOf(pod['status']);

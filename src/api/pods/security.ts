@@ -134,7 +134,7 @@ function checkSeccomp(profile: unknown, path: string, errors: FieldErrors): void
 
 const appArmorProfileMaxLength = 4095;
 
-function checkAppArmor(profile: unknown, path: string, errors: FieldErrors): void {
+export function checkAppArmor(profile: unknown, path: string, errors: FieldErrors): void {
   if (!isMap(profile)) return;
   const { type, localhostProfile } = profile;
   const field = `${path}.localhostProfile`;

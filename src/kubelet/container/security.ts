@@ -1,4 +1,5 @@
 import { appArmorPrefix } from '../../api/pods/annotations.ts';
+import { parseAppArmorAnnotation } from '../../api/pods/app-armor.ts';
 import type { Container, Pod, SecurityContext } from '../../api/types/pod.ts';
 import { err, ok } from '../../base/result.ts';
 import type { Result } from '../../base/result.ts';
@@ -56,11 +57,7 @@ export function appArmorProfileOf(
   if (securityContext?.appArmorProfile !== undefined) return securityContext.appArmorProfile;
   const annotation = metadata.annotations?.[appArmorPrefix + name] ?? '';
   if (annotation === '') return spec.securityContext?.appArmorProfile;
-  if (annotation === 'unconfined') return { type: 'Unconfined' };
-  const localhostProfile = /^localhost\/(.+)/s.exec(annotation)?.[1];
-  return localhostProfile === undefined
-    ? { type: 'RuntimeDefault' }
-    : { type: 'Localhost', localhostProfile };
+  return parseAppArmorAnnotation(annotation) ?? { type: 'RuntimeDefault' };
 }
 
 function capabilityName(name: string): string {

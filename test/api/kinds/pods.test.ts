@@ -25,6 +25,23 @@ function rejects(cases: readonly [Change, ...string[]][]): void {
   });
 }
 
+describe('the AppArmor annotation', () => {
+  const unconfined = { securityContext: { appArmorProfile: { type: 'Unconfined' } } };
+  it.each([
+    ['runtime/default', {}, { type: 'RuntimeDefault' }],
+    ['localhost/a', spec(unconfined), { type: 'Localhost', localhostProfile: 'a' }],
+    ['unconfined', {}, { type: 'Unconfined' }],
+    ['unconfined', spec(unconfined), undefined],
+    ['runtime/default', container(unconfined), { type: 'Unconfined' }],
+    ['localhost/ a', {}, undefined],
+    ['', {}, undefined],
+  ])('"%s" with %j gives the container the profile %j', (value, change, profile) => {
+    const annotations = { 'container.apparmor.security.beta.kubernetes.io/c': value };
+    const [made] = pod.make({ 'metadata.annotations': annotations, ...change }).spec.containers;
+    expect(made.securityContext?.appArmorProfile).toEqual(profile);
+  });
+});
+
 describe('containers', () => {
   rejects([
     [spec({ containers: [] }), 'spec.containers: Required value'],
