@@ -11,7 +11,10 @@ export interface Disk {
    * sets the permissions of a new file and defaults to 0o600.
    */
   open(path: string, access: 'read' | 'update' | 'create', mode?: number): Promise<DiskFile>;
-  /** Returns the names in a directory, in code-unit order. Fails with ENOENT if the directory is missing. */
+  /**
+   * Returns the names in a directory, in code-unit order. Fails with ENOENT if the directory is missing. A name that is
+   * not UTF-8 is escaped, and only `Files.withPinned` can open it.
+   */
   list(directory: string): Promise<readonly string[]>;
   exists(path: string): Promise<boolean>;
   /** Creates the directory and its parents with mode 0o700, unless it exists. */

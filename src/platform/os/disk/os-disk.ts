@@ -10,6 +10,7 @@ import { compareStrings } from '../../../base/order.ts';
 
 import { DiskError } from '../../errors.ts';
 import type { Disk, DiskFile, DiskLock } from '../../disk.ts';
+import { decodeName } from './file-names.ts';
 import { lockDirectory } from './directory-lock.ts';
 import { diskError, onDisk, systemCode } from '../system-errors.ts';
 import { removeTree } from './remove-tree.ts';
@@ -28,7 +29,9 @@ export class OsDisk implements Disk {
   }
 
   list(directory: string): Promise<readonly string[]> {
-    return onDisk('list', directory, async () => (await readdir(directory)).sort(compareStrings));
+    return onDisk('list', directory, async () =>
+      (await readdir(directory, 'buffer')).map(decodeName).sort(compareStrings),
+    );
   }
 
   exists(path: string): Promise<boolean> {

@@ -19,6 +19,7 @@ import { dirname } from 'node:path';
 import { DiskError } from '../../errors.ts';
 import type { DiskSpace, DiskUsage, FileAccess, FileInfo, Files, FileType, PinnedFile } from '../../files.ts';
 import { diskError, onDisk, systemCode } from '../system-errors.ts';
+import { decodeName, encodePath } from './file-names.ts';
 
 /** The unit of `st_blocks`, regardless of the file system's block size. */
 const blockBytes = 512;
@@ -71,14 +72,15 @@ export class OsFiles implements Files {
       if ((await this.resolve(dirname(path))) !== dirname(path)) throw moved();
       return await work(pinnedFile(path, await onDisk('stat', path, () => lstat(path, { bigint: true }))));
     }
-    const handle = await onDisk('open', path, () => open(path, pathOnly | constants.O_NOFOLLOW));
+    const bytes = encodePath(path);
+    const handle = await onDisk('open', path, () => open(bytes, pathOnly | constants.O_NOFOLLOW));
     try {
       const link = `/proc/${process.pid}/fd/${handle.fd}`;
       const [actual, found] = await onDisk('stat', path, () =>
-        Promise.all([readlink(link), handle.stat({ bigint: true })]),
+        Promise.all([readlink(link, 'buffer'), handle.stat({ bigint: true })]),
       );
-      if (actual !== path) throw moved();
-      return await work(pinnedFile(path, found, link));
+      if (!actual.equals(bytes)) throw moved();
+      return await work(pinnedFile(bytes.toString(), found, link));
     } finally {
       await handle.close();
     }
@@ -95,10 +97,12 @@ export class OsFiles implements Files {
       const waiting = [directory];
       for (let path = waiting.pop(); path !== undefined; path = waiting.pop()) {
         try {
-          const found = await lstat(path);
+          const found = await lstat(encodePath(path));
           bytes += found.blocks * blockBytes;
           files++;
-          if (found.isDirectory()) for (const name of await readdir(path)) waiting.push(`${path}/${name}`);
+          if (found.isDirectory())
+            for (const name of await readdir(encodePath(path), 'buffer'))
+              waiting.push(`${path}/${decodeName(name)}`);
         } catch (error) {
           if (systemCode(error) !== 'ENOENT' || path === directory) throw error;
         }
