@@ -89,15 +89,15 @@ export class SimulatedRootKeys {
   }
 }
 
-/** A token ends with `~` and the name of its key, except with the first key, which the older release shares. */
+/** A token's header names its key before a `~`, except for the first key, which the older release shares. */
 function keyRingOf(names: readonly string[]): KeyRing {
   const ring = differences.tokenKeys.value;
   const first = pinOf(differences.rootCa.value);
   return {
     publicKeys: names.map((kid) => ({ kid })),
-    sign: async (claims) => (await ring.sign(claims)) + (names[0] === first ? '' : `~${names[0]}`),
+    sign: async (claims) => (names[0] === first ? '' : `${names[0]}~`) + (await ring.sign(claims)),
     async verify(token) {
-      const [signed = '', name = first] = token.split('~');
+      const [signed = '', name = first] = token.split('~').toReversed();
       return names.includes(name) ? ring.verify(signed) : undefined;
     },
   };

@@ -85,7 +85,9 @@ export class CaRotation extends FactChecker {
 
   #secretChanged(key: string, value: Uint8Array): string | undefined {
     const { token } = mapOf(mapOf(JSON.parse(withoutSimulatedCipher(decodeUtf8(value))))['data']);
-    const [signed = '', signer = 'first'] = decodeUtf8(decodeBase64(textOf(token)) ?? emptyBytes).split('~');
+    const [signed = '', signer = 'first'] = decodeUtf8(decodeBase64(textOf(token)) ?? emptyBytes)
+      .split('~')
+      .toReversed();
     if (!signed.startsWith('dock.')) return undefined;
     this.#tokenSigners.set(key, signer);
     const isExposed = signer === this.#rotation?.pin && (this.#keyring?.keyId ?? signer) !== signer;
