@@ -26,10 +26,12 @@ export class FakeApiClient implements ApiClient {
   beforePatch = (_name: string): void => {};
   afterPatch = (_object: ApiObject): void => {};
 
+  #tokens = 0;
+  issueToken = (spec) => ({ spec, status: { token: `token-${++this.#tokens}` } });
+
   constructor() {
-    let tokens = 0;
     this.#api.handlers
-      .set('serviceaccounts/token', ({ spec }) => ({ spec, status: { token: `token-${++tokens}` } }))
+      .set('serviceaccounts/token', ({ spec }) => this.issueToken(spec))
       .set('subjectaccessreviews', ({ spec }) => ({ spec, status: { allowed: this.trusted.has(spec.user) } }))
       .set('tokenreviews', ({ spec }) => {
         const username = /^token-of-(.+)$/.exec(spec.token)?.[1];

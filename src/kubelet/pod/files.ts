@@ -1,8 +1,8 @@
 import type { Container, Pod } from '../../api/types/pod.ts';
-import { decodeUtf8, encodeUtf8 } from '../../base/bytes.ts';
+import { decodeUtf8, emptyBytes, encodeUtf8 } from '../../base/bytes.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { hostsFileOf } from './hosts-file.ts';
-import { openEmpty, readFileIfExists } from '../runtime/files.ts';
+import { openEmpty, readFileIfExists, readTail } from '../runtime/files.ts';
 import type { Mount } from '../runtime/runtime.ts';
 import type { TerminationMessages } from '../container/termination-messages.ts';
 
@@ -50,14 +50,18 @@ export class PodFiles {
       this.#domain,
       nodeHostsFile === undefined ? '' : decodeUtf8(nodeHostsFile),
     );
+    const bytes = encodeUtf8(text);
     // Volumes share this directory, and their names have no dots.
     const hostPath = `${this.#directory}/etc.hosts`;
     await disk.makeDirectory(this.#directory);
-    const file = await openEmpty(disk, hostPath);
-    try {
-      await file.write(0, encodeUtf8(text));
-    } finally {
-      await file.close();
+    // The pod's running containers have mounted the file, and must not see it empty.
+    if (decodeUtf8((await readTail(disk, hostPath, bytes.length + 1)) ?? emptyBytes) !== text) {
+      const file = await openEmpty(disk, hostPath);
+      try {
+        await file.write(0, bytes);
+      } finally {
+        await file.close();
+      }
     }
     await files.setAccess(hostPath, { mode: hostsMode });
     const isNeeded = (pod.spec.hostAliases ?? []).length > 0;

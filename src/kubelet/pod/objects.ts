@@ -172,8 +172,8 @@ export class PodObjects implements VolumeObjects {
     return (await this.#client.resource(resources.runtimeClasses).get(name)).handler;
   }
 
-  token(request: TokenProjection): Promise<string> {
-    return this.tokens.get(request);
+  token(request: TokenProjection, path?: string): Promise<string> {
+    return this.tokens.get(request, path);
   }
 
   async renewTokens(): Promise<void> {

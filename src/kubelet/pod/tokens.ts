@@ -1,3 +1,7 @@
+import { mapOf } from '../../api/formats/json.ts';
+import { formatTime, parseTime } from '../../api/formats/time.ts';
+import { decodeBase64 } from '../../base/base64.ts';
+import { decodeUtf8, emptyBytes } from '../../base/bytes.ts';
 import { defineLimit } from '../../base/limits.ts';
 import type { ServiceAccount } from '../../api/types/core.ts';
 import type { Pod } from '../../api/types/pod.ts';
@@ -6,6 +10,7 @@ import type { ResourceClient } from '../../client/api-client.ts';
 import { isMisdated, type TokenDates } from '../../client/token-dates.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { problemOf } from '../failures.ts';
+import { readIfPossible } from '../volumes/payload-writer.ts';
 import { isApiError } from '../../api/meta/status.ts';
 
 /**
@@ -47,9 +52,9 @@ export class PodTokens {
 
   /**
    * Returns a valid token. Rejects with ApiError or NetworkError if the request fails and no cached token is
-   * still valid.
+   * still valid. `path` is the file in which an earlier process has given the pod a token.
    */
-  async get({ audience, expirationSeconds = defaultSeconds }: TokenOptions): Promise<string> {
+  async get({ audience, expirationSeconds = defaultSeconds }: TokenOptions, path?: string): Promise<string> {
     const { clock, logger } = this.#platform;
     const key = keyOf(audience, expirationSeconds);
     const cached = this.#tokens.get(key);
@@ -58,11 +63,12 @@ export class PodTokens {
       cached !== undefined &&
       cached.requestedAtMillis >= this.#renewedAtMillis &&
       !isMisdated(clock, cached) &&
-      ageMillis < Math.min(cached.lifetimeMillis * refreshFraction, refreshMillisMax.value)
+      ageMillis < refreshMillisOf(cached)
     )
       return cached.text;
     try {
-      const token = await this.#request(audience, expirationSeconds);
+      let token = await this.#request(audience, expirationSeconds);
+      if (cached === undefined && path !== undefined) token = (await this.#adopt(path, token)) ?? token;
       this.#tokens.set(key, token);
       return token.text;
     } catch (error) {
@@ -99,6 +105,19 @@ export class PodTokens {
     }
   }
 
+  /** Returns the token in `path` if it is not due, and differs from `fresh` only in its dates and its ID. */
+  async #adopt(path: string, fresh: Token): Promise<Token | undefined> {
+    const text = decodeUtf8((await readIfPossible(this.#platform.disk, path)) ?? emptyBytes);
+    const [old, current] = [parseToken(text), parseToken(fresh.text)];
+    const expiryMillis = parseTime(fresh.expirationTimestamp);
+    if (old === undefined || old.identity !== current?.identity || expiryMillis === undefined)
+      return undefined;
+    const ageMillis = current.issuedAtMillis - old.issuedAtMillis;
+    if (!(ageMillis >= 0 && ageMillis < refreshMillisOf(fresh))) return undefined;
+    const expirationTimestamp = formatTime(expiryMillis - ageMillis);
+    return { ...fresh, text, expirationTimestamp, requestedAtMillis: fresh.requestedAtMillis - ageMillis };
+  }
+
   async #request(audience: string | undefined, expirationSeconds: number): Promise<Token> {
     const { metadata, spec } = this.#pod;
     const requestedAtMillis = this.#platform.clock.monotonicMillis();
@@ -121,6 +140,25 @@ export class PodTokens {
     const lifetimeMillis = (response.spec.expirationSeconds ?? expirationSeconds) * 1000;
     const { token: text, expirationTimestamp } = response.status;
     return { audience, expirationSeconds, text, expirationTimestamp, requestedAtMillis, lifetimeMillis };
+  }
+}
+
+function refreshMillisOf({ lifetimeMillis }: Token): number {
+  return Math.min(lifetimeMillis * refreshFraction, refreshMillisMax.value);
+}
+
+/** Parses a JWT without verifying it. `identity` covers the signing key's ID, the lifetime and the subject. */
+function parseToken(text: string): { identity: string; issuedAtMillis: number } | undefined {
+  const [header, payload = ''] = text.split('.');
+  try {
+    const claims = mapOf(JSON.parse(decodeUtf8(decodeBase64(payload) ?? emptyBytes)));
+    const { iss, sub, aud, iat, exp } = claims;
+    const { warnafter: _, ...objects } = mapOf(claims['kubernetes.io']);
+    const identity = JSON.stringify([header, iss, sub, aud, objects, Number(exp) - Number(iat)]);
+    return { identity, issuedAtMillis: Number(iat) * 1000 };
+  } catch (error) {
+    if (error instanceof SyntaxError) return undefined;
+    throw error;
   }
 }
 

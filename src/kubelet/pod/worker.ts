@@ -40,6 +40,7 @@ import { readProcFile } from '../volumes/host-tools.ts';
 import { checkRemovable, removeLocalPath } from '../volumes/local-path.ts';
 import { PodVolumes, waitingForDriver } from '../volumes/pod-volumes.ts';
 import { VolumeImages } from '../volumes/volume-images.ts';
+import { historyOf } from '../volumes/volume-history.ts';
 import type { PodWorkerContext } from './worker-context.ts';
 
 /** The pod's state in the runtime. */
@@ -125,6 +126,7 @@ export class PodWorker {
       memoryDirectory: `${directories.memory}/${uid}`,
       formerMemoryDirectory: directories.formerMemory && `${directories.formerMemory}/${uid}`,
       filesMayVanish: context.filesMayVanish,
+      events,
       objects,
       usedDirectories: context.usedDirectories,
       capacity: context.capacity,
@@ -341,7 +343,7 @@ export class PodWorker {
       if (remainingMillis <= 0) this.#failure ??= deadlineExceeded;
       const finished = this.#failure !== undefined || isTerminal(this.#status);
       const isRemoving = this.#vanished || this.#isDeleted;
-      if (!finished && !isRemoving) await this.#setUpVolumes();
+      if (!finished && !isRemoving) await this.#setUpVolumes(now);
       const nowMillis = clock.monotonicMillis();
       const plan = planPod({
         pod: this.#pod,
@@ -522,9 +524,11 @@ export class PodWorker {
     return { pod, sandbox, containers, podIPs, resizing };
   }
 
-  async #setUpVolumes(): Promise<void> {
+  async #setUpVolumes({ containers }: Observation): Promise<void> {
     const { layout, timing } = this.#context;
-    const missing = await this.#volumes.setUp(this.#pod);
+    const missing = await this.#volumes.setUp(this.#pod, (volume) =>
+      historyOf(volume, this.#pod, this.#status, containers),
+    );
     if (layout !== undefined) await layout.sync(this.#pod, this.#volumes.statesOf(this.#pod));
     this.#reportStep('pod volumes', missing);
     if (missing === undefined) return this.#starts.release(volumesHold);

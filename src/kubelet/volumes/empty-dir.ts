@@ -1,9 +1,11 @@
 import { bytesOf, podResourcesOf } from '../container/resources.ts';
+import { listMountPoints } from '../runtime/isolation/mount-table.ts';
 import { canMount, runTool } from './host-tools.ts';
 import type { VolumeContext, VolumeKind } from './volume.ts';
 
 /** World-writable, because the pod's containers may run as any user. */
 const mode = 0o777;
+const tmpfsMode = 0o1777;
 
 /**
  * A directory that lives as long as the pod. With medium `Memory` it is a tmpfs and is charged to the writer's
@@ -12,14 +14,16 @@ const mode = 0o777;
 export const emptyDir: VolumeKind = {
   source: 'emptyDir',
   async prepare({ emptyDir: { medium = '', sizeLimit } = {} }, context) {
-    const { platform, directory, memoryDirectory } = context;
+    const { platform, directory, memoryDirectory, newDirectories, history } = context;
     const path = medium === 'Memory' ? memoryDirectory : directory;
-    if (!(await platform.disk.exists(path))) {
+    const create = async (): Promise<void> => {
       await platform.disk.makeDirectory(path);
       await platform.files.setAccess(path, { mode });
       if (medium === 'Memory') await mountTmpfs(context, path, sizeLimit);
-    }
-    return { path, appliesFsGroup: true };
+      await context.applyFsGroup(path);
+    };
+    await newDirectories.ensure(path, create, history === 'unused');
+    return { path };
   },
 };
 
@@ -36,7 +40,9 @@ async function mountTmpfs(
   const limits = [bytesOf(sizeLimit), podResourcesOf(pod.spec).memoryLimitBytes, bytesOf(capacity['memory'])];
   const size = Math.min(...limits.map((bytes = 0) => (bytes > 0 ? bytes : Infinity)));
   const target = await platform.files.resolve(path);
-  const options = `nosuid,nodev,mode=1777,size=${size}`;
+  if ((await listMountPoints(platform.disk, target)).includes(target))
+    return await platform.files.setAccess(target, { mode: tmpfsMode });
+  const options = `nosuid,nodev,mode=${tmpfsMode.toString(8)},size=${size}`;
   const mount = (all: string) =>
     runTool(platform, ['mount', '-n', '-t', 'tmpfs', '-o', all, 'tmpfs', target]);
   // Linux has `noswap` since 6.4.

@@ -2,7 +2,7 @@ import type { HostPathSource } from '../../api/types/volumes.ts';
 import type { FileType } from '../../platform/files.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { VolumeError } from './volume.ts';
-import type { VolumeKind } from './volume.ts';
+import type { VolumeContext, VolumeKind } from './volume.ts';
 
 const directoryMode = 0o755;
 const fileMode = 0o644;
@@ -21,8 +21,8 @@ const requiredTypes: Readonly<Record<string, readonly [type: FileType, noun: str
 /** A file or directory on the node. */
 export const hostPath: VolumeKind = {
   source: 'hostPath',
-  async prepare({ hostPath: source }, { platform }) {
-    return { path: await prepareHostPath(platform, source!) };
+  async prepare({ hostPath: source }, context) {
+    return { path: await prepareHostPath(context, source!) };
   },
 };
 
@@ -31,19 +31,17 @@ export const hostPath: VolumeKind = {
  * VolumeError on a mismatch.
  */
 export async function prepareHostPath(
-  platform: Platform,
+  { platform, newDirectories }: VolumeContext,
   { path, type = '' }: HostPathSource,
 ): Promise<string> {
-  const found = await platform.files.describe(path);
+  // Container runtimes also create a missing source without a type as a directory.
+  if (type === '' || type === 'DirectoryOrCreate')
+    await newDirectories.ensure(path, () => makeDirectory(platform, path));
+  if (type === '') return path;
   const required = requiredTypes[type];
-  if (required === undefined) {
-    if (type !== '') throw new VolumeError(`unknown hostPath type ${JSON.stringify(type)}`);
-    // Container runtimes also create a missing source as a directory.
-    if (found === undefined) await makeDirectory(platform, path);
-    return path;
-  }
-  if (found === undefined && type === 'DirectoryOrCreate') await makeDirectory(platform, path);
-  else if (found === undefined && type === 'FileOrCreate') await makeFile(platform, path);
+  if (required === undefined) throw new VolumeError(`unknown hostPath type ${JSON.stringify(type)}`);
+  const found = await platform.files.describe(path);
+  if (found === undefined && type === 'FileOrCreate') await makeFile(platform, path);
   else if (found?.type !== required[0])
     throw new VolumeError(`hostPath type check failed: ${path} is not a ${required[1]}`);
   return path;

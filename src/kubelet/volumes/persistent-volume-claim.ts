@@ -24,7 +24,7 @@ export async function resolveClaim(
   readOnly: boolean,
   context: VolumeContext,
 ): Promise<VolumeContent> {
-  const { objects, platform, pod, nfsMounts, directory } = context;
+  const { objects, pod, nfsMounts, directory } = context;
   const claim = await objects.claim(claimName);
   if (claim === undefined) throw new VolumeError(`persistentvolumeclaim "${claimName}" not found`);
   const { volumeName = '', volumeMode } = claim.spec;
@@ -50,7 +50,7 @@ export async function resolveClaim(
   if (volumeMode === 'Block') {
     if (local === undefined)
       throw new VolumeError(`PVC ${claimName} has volumeMode Block, which needs a csi or local volume`);
-    return { path: await prepareHostPath(platform, { path: local.path, type: 'BlockDevice' }), readOnly };
+    return { path: await prepareHostPath(context, { path: local.path, type: 'BlockDevice' }), readOnly };
   }
   if (nfs !== undefined) {
     const share = { ...nfs, readOnly: readOnly || nfs.readOnly === true };
@@ -63,8 +63,9 @@ export async function resolveClaim(
 async function prepareOnNode(
   { metadata, spec: { local, hostPath } }: PersistentVolume,
   readOnly: boolean,
-  { platform, usedDirectories }: VolumeContext,
+  context: VolumeContext,
 ): Promise<VolumeContent> {
+  const { platform, usedDirectories, history } = context;
   const { name: volumeName, uid = '', annotations = {} } = metadata;
   const isProvisioned = annotations[provisionedByAnnotation] === localPathProvisioner;
   const type = isProvisioned ? 'DirectoryOrCreate' : 'Directory';
@@ -78,10 +79,11 @@ async function prepareOnNode(
   await usedDirectories.check(recorded, annotations[usedAnnotation] === 'true');
   if (isProvisioned && source.type === 'DirectoryOrCreate') {
     if (!(await platform.disk.exists(path))) await usedDirectories.checkParent(path);
-    await createLocalPath(platform, path);
+    // A container can give its empty volume a mode that `createLocalPath` would replace.
+    if (history !== 'mounted') await createLocalPath(platform, path);
     await usedDirectories.recordParent(path);
   }
-  await prepareHostPath(platform, source);
+  await prepareHostPath(context, source);
   await usedDirectories.record(recorded);
   // Any other hostPath volume holds the node's own files, whose owners a pod must not change.
   const appliesFsGroup = isProvisioned || local !== undefined;

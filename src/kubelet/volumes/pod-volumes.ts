@@ -6,12 +6,14 @@ import { must } from '../../base/assert.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { problemOf } from '../failures.ts';
 import { KubeletMetrics } from '../kubelet-metrics.ts';
+import type { PodEvents } from '../pod/events.ts';
 import { checkRelativePath, normalizeContainerPath } from '../pod/paths.ts';
 import type { EmptyDir } from '../pod/storage.ts';
 import type { Device, Mount } from '../runtime/runtime.ts';
 import { MountProbes } from './mount-probes.ts';
+import { NewDirectories } from './new-directories.ts';
 import { NfsMounts } from './nfs-mounts.ts';
-import { applyFsGroup } from './ownership.ts';
+import { applyFsGroup, isReplaced, type FsGroupOptions } from './ownership.ts';
 import { hasAllFiles, isSamePayload, writePayload } from './payload-writer.ts';
 import { PodMemory } from './pod-memory.ts';
 import { volumeKinds } from './registry.ts';
@@ -21,6 +23,7 @@ import { SubPathPins } from './sub-path-pins.ts';
 import type { UsedDirectories } from './used-directories.ts';
 import { csiPlugin, VolumeError } from './volume.ts';
 import type { VolumeState, ImageSource, Payload, PodCsi, VolumeDirectory, VolumeObjects } from './volume.ts';
+import type { VolumeHistory } from './volume-history.ts';
 
 export interface PodVolumesOptions {
   /** The pod's own directory, which is created on demand. */
@@ -30,6 +33,7 @@ export interface PodVolumesOptions {
   /** Replaces `memoryDirectory` if an earlier release has created it. */
   readonly formerMemoryDirectory?: string | undefined;
   readonly filesMayVanish?: boolean | undefined;
+  readonly events: PodEvents;
   readonly objects: VolumeObjects;
   readonly usedDirectories: UsedDirectories;
   /** The node's capacity. */
@@ -79,6 +83,7 @@ export class PodVolumes {
   /** The results of `mountsOf` whose source a container could replace. */
   readonly #replaceable = new WeakSet<Mount>();
   readonly #pins: SubPathPins;
+  readonly #newDirectories: NewDirectories;
   #isUnmounting = false;
   readonly #nfsMounts: NfsMounts;
   readonly #probes: MountProbes;
@@ -89,6 +94,7 @@ export class PodVolumes {
     this.#platform = platform;
     this.#options = options;
     this.#pins = new SubPathPins(platform, options.directory);
+    this.#newDirectories = new NewDirectories(platform, options.directory);
     this.#nfsMounts = new NfsMounts(platform);
     this.#probes = new MountProbes(platform);
     this.#memory = new PodMemory(platform, options.memoryDirectory, options.formerMemoryDirectory);
@@ -99,7 +105,10 @@ export class PodVolumes {
    *
    * @returns the error message of the first volume that is not ready, or undefined if all are ready
    */
-  async setUp(pod: Pod): Promise<string | undefined> {
+  async setUp(
+    pod: Pod,
+    historyOf: (volume: string) => VolumeHistory = () => 'unused',
+  ): Promise<string | undefined> {
     const { clock, metrics } = this.#platform;
     let missing: string | undefined;
     let isPending = false;
@@ -111,7 +120,7 @@ export class PodVolumes {
       const startMillis = this.#ready.has(volume.name) ? undefined : clock.monotonicMillis();
       try {
         if (checksFiles) await this.#restoreFiles(volume.name, pod);
-        await this.#setUp(volume, pod);
+        await this.#setUp(volume, pod, historyOf);
         const ready = this.#ready.get(volume.name);
         isPending ||= ready === undefined;
         if (ready !== undefined) this.#memory.reportIfUnsafe(pod, ready.path, mayHaveUserFiles(ready));
@@ -173,7 +182,7 @@ export class PodVolumes {
       const { mountPropagation: propagation, recursiveReadOnly = 'Disabled' } = mount;
       const isToken = mount.mountPath === tokenDirectory && mount.name.startsWith(tokenVolumePrefix);
       mounts.push({
-        hostPath: subPath === '' ? volume.path : await resolveSubPath(this.#platform, volume.path, subPath),
+        hostPath: subPath === '' ? volume.path : await this.#resolveSubPath(volume.path, subPath),
         containerPath,
         readOnly: volume.readOnly || mount.readOnly === true,
         ...(supportsRecursiveReadOnly && recursiveReadOnly !== 'Disabled' && { recursiveReadOnly: true }),
@@ -185,6 +194,10 @@ export class PodVolumes {
     for (const [i, { name }] of volumeMounts.entries())
       if (this.#require(name).payload !== undefined) await this.#createMountPoints(mounts[i]!, mounts);
     return mounts;
+  }
+
+  #resolveSubPath(volumePath: string, subPath: string): Promise<string> {
+    return resolveSubPath(this.#platform, this.#newDirectories, volumePath, subPath);
   }
 
   /** A volume whose data has gone missing must be set up again, so that the pod waits as it would at its start. */
@@ -213,7 +226,7 @@ export class PodVolumes {
     for (const { containerPath, hostPath, image } of mounts) {
       if (!containerPath.startsWith(prefix)) continue;
       if (image !== undefined || (await this.#platform.files.describe(hostPath))?.type === 'directory')
-        await resolveSubPath(this.#platform, outer.hostPath, containerPath.slice(prefix.length));
+        await this.#resolveSubPath(outer.hostPath, containerPath.slice(prefix.length));
     }
   }
 
@@ -300,17 +313,24 @@ export class PodVolumes {
       pod: pod.metadata.name,
       path,
     });
-    await this.#write(pod, path, payload);
+    await this.#write(pod, name, path, payload);
   }
 
-  #write({ spec }: Pod, path: string, payload: Payload): Promise<void> {
+  #write(pod: Pod, name: string, path: string, payload: Payload, mayAdopt = false): Promise<void> {
+    const setOwnership = (written: string) => this.#applyFsGroup(pod, name, written, { readOnly: true });
+    return writePayload(this.#platform, path, payload, setOwnership, mayAdopt);
+  }
+
+  async #applyFsGroup({ spec }: Pod, name: string, path: string, options: FsGroupOptions): Promise<void> {
     const fsGroup = spec.securityContext?.fsGroup;
-    return writePayload(this.#platform, path, payload, async (written) => {
-      if (fsGroup !== undefined) await applyFsGroup(this.#platform, written, fsGroup, { readOnly: true });
-    });
+    if (fsGroup === undefined) return;
+    const { count, cause } = await applyFsGroup(this.#platform, path, fsGroup, options);
+    if (cause === undefined) return;
+    const message = `fsGroup ${fsGroup} was not applied to ${count} of the files in volume "${name}", which containers may be unable to use: ${cause}`;
+    this.#options.events.record('Warning', 'VolumePermissionChangeFailed', message);
   }
 
-  async #setUp(volume: Volume, pod: Pod): Promise<void> {
+  async #setUp(volume: Volume, pod: Pod, historyOf: (volume: string) => VolumeHistory): Promise<void> {
     const kind = volumeKinds.find(({ source }) => volume[source] !== undefined);
     if (kind === undefined) {
       const sources = Object.keys(volume).filter((field) => field !== 'name');
@@ -319,6 +339,7 @@ export class PodVolumes {
     const before = this.#ready.get(volume.name);
     // Only payload volumes can change after setup.
     if (before !== undefined && before.payload === undefined) return;
+    const history = historyOf(volume.name);
     const { objects, usedDirectories, capacity, csi } = this.#options;
     const directory = `${this.#options.directory}/${volume.name}`;
     const memoryDirectory = `${await this.#memory.locate()}/${volume.name}`;
@@ -327,6 +348,9 @@ export class PodVolumes {
       platform,
       pod,
       name: volume.name,
+      history,
+      newDirectories: this.#newDirectories,
+      applyFsGroup: (path) => this.#applyFsGroup(pod, volume.name, path, { readOnly: false }),
       nfsMounts: this.#nfsMounts,
       directory,
       memoryDirectory,
@@ -346,15 +370,17 @@ export class PodVolumes {
       if (isSamePayload(payload, before?.payload)) return;
       for (const file of payload.keys()) checkPayloadPath(file);
       const path = content.isSecret ? memoryDirectory : directory;
-      await this.#write(pod, path, payload);
+      await this.#write(pod, volume.name, path, payload, before === undefined && history !== 'unused');
       this.#ready.set(volume.name, { path, readOnly: true, payload });
       return;
     }
     const { path, readOnly = false, appliesFsGroup = false, remount } = content;
     if (remount !== undefined) await this.#probes.track(path);
-    if (appliesFsGroup && !readOnly && fsGroup !== undefined) {
+    if (appliesFsGroup && !readOnly && fsGroup !== undefined && history !== 'mounted') {
       if (remount !== undefined) await this.#requireMount(volume.name, path, remount);
-      await applyFsGroup(platform, path, fsGroup, { readOnly, policy });
+      // A second pass would open the files that containers have made private.
+      if (history === 'unused' || (await isReplaced(platform, path, fsGroup)))
+        await this.#applyFsGroup(pod, volume.name, path, { readOnly, policy });
     }
     this.#ready.set(volume.name, { ...content, readOnly });
   }

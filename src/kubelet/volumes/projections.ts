@@ -68,10 +68,11 @@ const tokenMode = 0o600;
 export async function tokenFiles(
   token: TokenProjection,
   mode: number,
-  { objects, pod }: VolumeContext,
+  { objects, pod, history, memoryDirectory }: VolumeContext,
 ): Promise<Payload> {
   const hasFsGroup = pod.spec.securityContext?.fsGroup !== undefined;
-  const bytes = encodeUtf8(await objects.token(token));
+  const path = history === 'unused' ? undefined : `${memoryDirectory}/${token.path}`;
+  const bytes = encodeUtf8(await objects.token(token, path));
   return new Map([
     [token.path, { bytes, mode: hasFsGroup ? tokenMode : mode, owner: commonUserOf(pod.spec) }],
   ]);

@@ -4,6 +4,7 @@ import { DiskError } from '../../platform/errors.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { expandVariables, variablesIn } from '../pod/environment.ts';
 import { checkRelativePath } from '../pod/paths.ts';
+import type { NewDirectories } from './new-directories.ts';
 import { VolumeError } from './volume.ts';
 
 /**
@@ -31,11 +32,12 @@ export function expandSubPath(
  */
 export async function resolveSubPath(
   platform: Platform,
+  newDirectories: NewDirectories,
   volumePath: string,
   subPath: string,
 ): Promise<string> {
   try {
-    return await walkSubPath(platform, volumePath, subPath);
+    return await walkSubPath(platform, newDirectories, volumePath, subPath);
   } catch (error) {
     if (!(error instanceof DiskError)) throw error;
     throw new VolumeError(`failed to prepare subPath ${JSON.stringify(subPath)}: ${error.message}`, {
@@ -44,15 +46,21 @@ export async function resolveSubPath(
   }
 }
 
-async function walkSubPath({ disk, files }: Platform, volumePath: string, subPath: string): Promise<string> {
+async function walkSubPath(
+  { disk, files }: Platform,
+  newDirectories: NewDirectories,
+  volumePath: string,
+  subPath: string,
+): Promise<string> {
   const root = await files.resolve(volumePath);
   const volume = await files.describe(root);
   let at = root;
   for (const name of subPath.split('/')) {
     if (name === '' || name === '.') continue;
     const next = `${asPrefix(at)}${name}`;
-    if ((await files.describe(next, 'shown')) === undefined) {
-      await files.withPinned(at, async (parent) => {
+    const parentPath = at;
+    await newDirectories.ensure(next, async () => {
+      await files.withPinned(parentPath, async (parent) => {
         if (parent.type !== 'directory')
           throw new VolumeError(`subPath ${JSON.stringify(subPath)} has a parent that is not a directory`);
         await disk.makeDirectory(`${parent.path}/${name}`);
@@ -60,7 +68,7 @@ async function walkSubPath({ disk, files }: Platform, volumePath: string, subPat
       // Give the new directory the same permissions as the volume.
       if (volume !== undefined)
         await files.withPinned(next, (created) => created.setAccess({ mode: volume.mode }));
-    }
+    });
     at = await files.resolve(next);
     if (at !== root && !at.startsWith(asPrefix(root)))
       throw new VolumeError(`subPath ${JSON.stringify(subPath)} leads outside its volume`);

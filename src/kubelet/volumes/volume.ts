@@ -4,6 +4,8 @@ import type { Pod } from '../../api/types/pod.ts';
 import type { PersistentVolume, PersistentVolumeClaim } from '../../api/types/storage.ts';
 import type { CsiSource, NfsSource, TokenProjection, Volume } from '../../api/types/volumes.ts';
 import type { Platform } from '../../platform/platform.ts';
+import type { NewDirectories } from './new-directories.ts';
+import type { VolumeHistory } from './volume-history.ts';
 
 /**
  * Volumes are the files and directories that a pod's containers see in addition to their image.
@@ -12,7 +14,8 @@ import type { Platform } from '../../platform/platform.ts';
  * them. Each volume type is one file and one line in registry.ts.
  *
  * Invariants:
- * - V1: Setup is idempotent, so a restarted agent finds its pods' data again.
+ * - V1: A restarted agent finds its pods' data again, and changes no file, mode or owner whose source is unchanged.
+ *   It finishes a setup that was interrupted.
  * - V2: The files of a ConfigMap, Secret or downward API volume change atomically: a reader sees either all
  *   old or all new files.
  * - V3: Data that the pod does not own (hostPath, NFS and persistent volumes) is never removed.
@@ -35,6 +38,10 @@ export interface VolumeContext {
   readonly pod: Pod;
   /** The volume's name in the pod. */
   readonly name: string;
+  readonly history: VolumeHistory;
+  readonly newDirectories: NewDirectories;
+  /** Applies the pod's fsGroup, if it has one, to a directory that `prepare` has just created. */
+  applyFsGroup(path: string): Promise<void>;
   readonly nfsMounts: {
     mount(source: NfsSource, options: readonly string[], directory: string): Promise<VolumeContent>;
   };
@@ -98,8 +105,8 @@ export interface VolumeObjects {
   secret(name: string): Promise<Secret | undefined>;
   claim(name: string): Promise<PersistentVolumeClaim | undefined>;
   persistentVolume(name: string): Promise<PersistentVolume | undefined>;
-  /** Returns a token of the pod's service account that is not yet due for refresh. */
-  token(request: TokenProjection): Promise<string>;
+  /** Returns a token of the pod's service account that is not yet due for refresh, if possible the one in `path`. */
+  token(request: TokenProjection, path?: string): Promise<string>;
 }
 
 export type VolumeContent =
@@ -107,7 +114,7 @@ export type VolumeContent =
   | {
       readonly path: string;
       readonly readOnly?: boolean;
-      /** Whether the pod's fsGroup is applied to it. */
+      /** Whether the pod's fsGroup is applied to it before the pod's first use. */
       readonly appliesFsGroup?: boolean;
       /** Requests a lost mount from its driver again. If set, the kubelet probes the mount before it accesses it. */
       readonly remount?: (() => void) | undefined;

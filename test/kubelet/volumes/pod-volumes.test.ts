@@ -1,5 +1,5 @@
 import { execSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, renameSync, rmSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, renameSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { describe, expect, it, onTestFinished } from 'vitest';
 
@@ -127,6 +127,13 @@ function volumesSuite(name: string, createWorld: () => Promise<RuntimeWorld>): v
         expect(await hostPathOf(web)).toBe(`${directory}/former/u1/v`);
         await volumes.tearDown();
         expect(await hostPathOf(web)).toBe(`${directory}/memory/u1/v`);
+      }));
+
+    it('finishes an emptyDir that an earlier release had only begun', () =>
+      inWorld(async ({ world: { platform, directory }, pod, hostPathOf }) => {
+        await platform.disk.makeDirectory(`${directory}/volumes/u1/v`);
+        const path = await hostPathOf(pod({ emptyDir: {} }));
+        expect(await platform.files.describe(path)).toMatchObject({ mode: 0o777 });
       }));
 
     it('creates a subPath with the mode of its volume', () =>
@@ -497,6 +504,17 @@ function volumesSuite(name: string, createWorld: () => Promise<RuntimeWorld>): v
 
 volumesSuite('os', osWorld);
 volumesSuite('sim', simWorld);
+
+it('applies fsGroup below a directory whose name is not UTF-8, and measures it', async () => {
+  const root = mkdtempSync(`${tmpdir()}/names-`);
+  onTestFinished(() => void execSync(`rm -r ${root}`));
+  const inner = Buffer.concat([Buffer.from(`${root}/é`), Buffer.of(0xff), Buffer.from('/💀')]);
+  mkdirSync(inner, { recursive: true, mode: 0o700 });
+  const platform = createOsPlatform({ hostname: 'node' });
+  expect(await applyFsGroup(platform, root, statSync(root).gid, { readOnly: false })).toEqual({ count: 0 });
+  expect(statSync(inner).mode & 0o7777).toBe(0o2770);
+  expect(await platform.files.usage(root)).toMatchObject({ files: 3 });
+});
 
 it('rejects an empty directory in place of a used one, until its record is removed', async () => {
   const root = mkdtempSync(`${tmpdir()}/used-`);

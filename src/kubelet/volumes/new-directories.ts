@@ -1,0 +1,35 @@
+import { fnv1a64 } from '../../base/hash.ts';
+import type { Platform } from '../../platform/platform.ts';
+
+/**
+ * Creates a pod's directories once. That takes several steps, so a marker exists while they run. It tells a directory
+ * that a crash left unfinished from one whose mode a container or the operator has chosen.
+ */
+export class NewDirectories {
+  readonly #platform: Platform;
+  readonly #podDirectory: string;
+
+  constructor(platform: Platform, podDirectory: string) {
+    this.#platform = platform;
+    this.#podDirectory = podDirectory;
+  }
+
+  /**
+   * Calls `create`, which must be idempotent, if `path` is missing or unfinished. With `isUnused`, an empty directory
+   * counts as unfinished without a marker, because releases up to 0.5.0 wrote none.
+   */
+  async ensure(path: string, create: () => Promise<void>, isUnused = false): Promise<void> {
+    const { disk, files } = this.#platform;
+    // The name cannot collide with a volume's, because those have no dots.
+    const marker = `${this.#podDirectory}/unfinished.${fnv1a64(path).toString(16)}`;
+    const found = await files.describe(path, 'shown');
+    if (found !== undefined) {
+      if (found.type !== 'directory' || !(isUnused || (await disk.exists(marker)))) return;
+      // A power failure can bring a marker back.
+      if ((await disk.list(path)).length > 0) return;
+    }
+    await disk.makeDirectory(marker);
+    await create();
+    await files.removeDirectory(marker);
+  }
+}
