@@ -41,7 +41,7 @@ export class SimulatedImages {
   }
 
   /** The image of a pod that may not pull counts as preloaded. */
-  async #pull(clock: Clock, image: string, { always, never, pulling }: PullOptions): Promise<string> {
+  async #pull(clock: Clock, image: string, { always, never, pulling, signal }: PullOptions): Promise<string> {
     this.#cloud?.onImageNeeded?.();
     const isPresent = this.#present.has(image);
     if (never === true || (isPresent && always !== true)) return image;
@@ -57,9 +57,11 @@ export class SimulatedImages {
     const time = behaviours.find(({ pull }) => pull !== undefined)?.pull;
     if (!isPresent && time !== undefined) {
       this.#containers.reportPull(image);
-      await clock.sleep(sampleMillis(time, this.#containers.random));
+      await clock.sleep(sampleMillis(time, this.#containers.random), signal);
     } else if (!isPresent && this.#cloud?.isManaged === true)
-      await clock.sleep(this.#cloud.sampleMillis('pull'));
+      await clock.sleep(this.#cloud.sampleMillis('pull'), signal);
+    if (signal?.aborted === true)
+      throw new RuntimeError('ImagePull', `the pull of image "${image}" was canceled`);
     this.#present.add(image);
     return image;
   }

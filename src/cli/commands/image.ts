@@ -88,7 +88,8 @@ Examples:
   withDataDirOption(image.command('remove <name>'))
     .description('remove an image by name or ID')
     .action(async (name: string, { dataDir }: { dataDir?: string }) => {
-      for (const [, images] of await openAgentImageStores(dataDir)) await images.remove(name);
+      for (const [, images] of await openAgentImageStores(dataDir))
+        await images.remove(name, { keepsLeftovers: true });
     });
 }
 

@@ -42,6 +42,7 @@ export class ImagePuller {
   async pull(
     { name, image, imagePullPolicy }: ImageRequest,
     credentials: PodCredentials,
+    signal?: AbortSignal,
   ): Promise<Result<string, PullFailure>> {
     const { imagePullBackoffMillis, imagePullBackoffMaxMillis } = this.#timing;
     if (!imagePattern.test(image) || /[A-Z]/.test(pathOf(image))) {
@@ -57,6 +58,7 @@ export class ImagePuller {
     try {
       const imageRef = await this.#images.pull(image, credentials, {
         pulling,
+        ...(signal && { signal }),
         ...(policy === 'Always' && { always: true }),
         ...(policy === 'Never' && { never: true }),
       });
@@ -74,7 +76,7 @@ export class ImagePuller {
         previousDelayMillis === undefined
           ? imagePullBackoffMillis
           : Math.min(previousDelayMillis * 2, imagePullBackoffMaxMillis);
-      this.#delays.set(name, delayMillis);
+      if (signal?.aborted !== true) this.#delays.set(name, delayMillis);
       if (previousDelayMillis === undefined)
         return err({ reason: 'ErrImagePull', message: error.message, delayMillis });
       const message = `Back-off pulling image "${image}": ${error.message}`;

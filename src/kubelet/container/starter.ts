@@ -38,6 +38,8 @@ export interface StarterDependencies {
   readonly events: PodEvents;
   /** Reports whether a shutdown forbids starts. One can begin during a pull. */
   readonly isWithdrawn: () => boolean;
+  /** Reports whether the container may still start with the image that it names. */
+  readonly isWanted: (container: Container) => boolean;
   /** Called when a container's postStart hook has succeeded or failed. */
   readonly changed: () => void;
 }
@@ -59,6 +61,7 @@ export class ContainerStarter {
   readonly #puller: ImagePuller;
   readonly #inPostStart = new Set<string>();
   readonly #failedHooks = new Set<string>();
+  #currentPull: { readonly container: Container; readonly controller: AbortController } | undefined;
 
   constructor(context: PodWorkerContext, dependencies: StarterDependencies) {
     this.#context = context;
@@ -87,6 +90,12 @@ export class ContainerStarter {
       this.#inPostStart.delete(id);
       this.#failedHooks.delete(id);
     }
+  }
+
+  /** Ends the pull in progress if its container is no longer wanted, because the pod's sync waits for it. */
+  cancelUnwantedPull(): void {
+    const pull = this.#currentPull;
+    if (pull !== undefined && !this.#dependencies.isWanted(pull.container)) pull.controller.abort();
   }
 
   /**
@@ -223,14 +232,20 @@ export class ContainerStarter {
     return imageRefs;
   }
 
-  /** Returns the image's reference, or holds `container` back and returns undefined. */
+  /** Returns the image's reference, or undefined if `container` is held back or no longer wanted. */
   async #pull(
     container: Container,
     request: ImageRequest,
     secrets: readonly Secret[],
   ): Promise<string | undefined> {
-    const { starts, events, objects } = this.#dependencies;
-    const pulled = await this.#puller.pull(request, { secrets, account: objects });
+    const { starts, events, objects, isWanted } = this.#dependencies;
+    if (!isWanted(container)) return undefined;
+    const controller = new AbortController();
+    this.#currentPull = { container, controller };
+    const pulled = await this.#puller
+      .pull(request, { secrets, account: objects }, controller.signal)
+      .finally(() => (this.#currentPull = undefined));
+    if (controller.signal.aborted) return undefined;
     if (pulled.ok) return pulled.value;
     const { reason, message, delayMillis } = pulled.error;
     const isFirst = reason !== 'ImagePullBackOff';

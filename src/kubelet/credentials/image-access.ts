@@ -54,8 +54,12 @@ export class ImageAccess {
     const pulling = async (): Promise<void> => {
       isVerified = true;
       await options.pulling?.();
-      provided =
-        (await this.#providers?.provide(image, pod.account, (problem) => problems.push(problem))) ?? [];
+      const providing = this.#providers?.provide(image, pod.account, (problem) => problems.push(problem));
+      // A provider's call is shared with other pods, so a canceled pull only stops waiting for it.
+      const canceled = new Promise<void>((resolve) =>
+        options.signal?.addEventListener('abort', () => resolve()),
+      );
+      provided = (await Promise.race([providing, canceled])) ?? [];
       if (pod.secrets.length > 0 || provided.some(({ owner }) => owner !== undefined))
         intent = await records.begin(image);
     };

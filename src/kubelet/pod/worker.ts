@@ -1,6 +1,6 @@
 import { parseTime } from '../../api/formats/time.ts';
 import { isPodReady } from '../../api/pods/state.ts';
-import type { Pod, PodSpec, PodStatus } from '../../api/types/pod.ts';
+import type { Container, Pod, PodSpec, PodStatus } from '../../api/types/pod.ts';
 import { cleanerTargetOf, directoryCleanedBy } from '../../api/storage/cleaner-pod.ts';
 import { must } from '../../base/assert.ts';
 import { defineLimit } from '../../base/limits.ts';
@@ -84,6 +84,7 @@ export class PodWorker {
   #isRunning = false;
   #isSyncing = false;
   #isWithdrawn = false;
+  #isKubeletStopping = false;
   #shutdownGraceMillis = Infinity;
   /** Why the kubelet has failed the pod, and the maximum grace period for stopping it. */
   #failure: (PodFailure & { readonly graceMillis?: number }) | undefined;
@@ -155,6 +156,7 @@ export class PodWorker {
       files,
       events,
       isWithdrawn: () => this.#isWithdrawn,
+      isWanted: (container) => this.#isWanted(container),
       changed,
     });
     this.#stopper = new ContainerStopper(platform, runtime, events, () =>
@@ -176,14 +178,14 @@ export class PodWorker {
     // The last write of an earlier process can take effect after this worker has started.
     if (!this.isTerminating) this.#failure = unfinishedFailureOf(pod.status);
     this.#writer.observe(pod);
-    this.#wakeup.notify();
+    this.wake();
   }
 
   /** Handles the pod's removal from the API. `last` is its last known version. */
   markRemoved(last: Pod): void {
     this.#pod = last;
     this.#vanished = true;
-    this.#wakeup.notify();
+    this.wake();
   }
 
   /** Sets the mirror of this static pod, or undefined if there is none. */
@@ -196,13 +198,13 @@ export class PodWorker {
     if (this.isTerminating) return;
     this.#failure = { ...failure, graceMillis };
     this.#events.record('Warning', failure.reason, failure.message);
-    this.#wakeup.notify();
+    this.wake();
   }
 
   /** Reports the pod as not ready from now on, and starts no more containers. */
   withdraw(): void {
     this.#isWithdrawn = true;
-    this.#wakeup.notify();
+    this.wake();
   }
 
   /** Like `fail`, but also limits the grace period of a pod that is already terminating. */
@@ -274,8 +276,15 @@ export class PodWorker {
     return this.#pod.metadata.deletionTimestamp !== undefined;
   }
 
-  /** Triggers a sync because a container or a referenced object has changed. */
+  #isWanted({ name, image }: Container): boolean {
+    if (this.isTerminating || this.#isWithdrawn || this.#isKubeletStopping) return false;
+    const { initContainers = [], containers } = this.#pod.spec;
+    return ![...initContainers, ...containers].some((each) => each.name === name && each.image !== image);
+  }
+
+  /** Triggers a sync because the pod, a container or a referenced object has changed. */
   wake(): void {
+    this.#starter.cancelUnwantedPull();
     this.#wakeup.notify();
   }
 
@@ -283,7 +292,11 @@ export class PodWorker {
   async run(signal: AbortSignal): Promise<void> {
     const { platform, timing } = this.#context;
     const writerController = new AbortController();
-    const onAbort = (): void => writerController.abort();
+    const onAbort = (): void => {
+      this.#isKubeletStopping = true;
+      this.#starter.cancelUnwantedPull();
+      writerController.abort();
+    };
     signal.addEventListener('abort', onAbort, { once: true });
     const writing = this.#writer.run(writerController.signal);
     this.#context.admission.register(this);

@@ -131,6 +131,8 @@ export interface PullOptions {
   readonly keyring?: Keyring;
   /** Called before the image is requested from its registry. */
   readonly pulling?: () => Promise<void> | void;
+  /** Ends the pull, which then rejects with 'ImagePull'. Other pulls of the image continue. Use one per pull. */
+  readonly signal?: AbortSignal;
 }
 
 /** Returns the credentials to try for a repository, in order. `registry` is a host with an optional port. */

@@ -8,6 +8,8 @@ import { ImagePuller } from '../../../src/kubelet/container/image-puller.ts';
 import { defaultKubeletTiming } from '../../../src/kubelet/kubelet-options.ts';
 import { parseResolverFile, podSandboxConfigOf } from '../../../src/kubelet/pod/sandbox-config.ts';
 import { RuntimeError } from '../../../src/kubelet/runtime/runtime.ts';
+import { ImageAccess } from '../../../src/kubelet/credentials/image-access.ts';
+import { DiskError } from '../../../src/platform/errors.ts';
 import type { PullOptions } from '../../../src/kubelet/runtime/runtime.ts';
 import { podOf } from '../objects.ts';
 
@@ -189,4 +191,22 @@ describe('images', () => {
     for (const image of ['Not An Image', 'UPPER/case', 'a::b'])
       expect((await failure(image))?.[0]).toBe('InvalidImageName');
   });
+});
+
+it('stops waiting for a credential provider when the pull is canceled', async () => {
+  const controller = new AbortController();
+  const providers = { provide: () => new Promise(() => queueMicrotask(() => controller.abort())) };
+  const runtime = {
+    async pullImage(_image, { pulling, signal }) {
+      await pulling();
+      signal.throwIfAborted();
+    },
+  };
+  const emptyDisk = { open: () => Promise.reject(new DiskError('ENOENT', '', '')) };
+  const pull = new ImageAccess(emptyDisk, '/', runtime, providers).pull(
+    'a:1',
+    { secrets: [] },
+    { signal: controller.signal },
+  );
+  await expect(pull).rejects.toThrow('aborted');
 });

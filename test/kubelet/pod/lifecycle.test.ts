@@ -106,6 +106,39 @@ describe('a change of image', () => {
     change(5000, (readiness) => expect(readiness).toContain('False')));
 });
 
+describe('a pull that does not finish', () => {
+  it.each([
+    ['the pod is deleted', ({ api }) => api.delete('pods', 'web', 'default', 30)],
+    ['the pod is deleted by force', ({ api }) => api.delete('pods', 'web', 'default', 0)],
+    [
+      'the image changes',
+      ({ api }) => updatePod(api, 'web', (pod) => (pod.spec.containers[0].image = 'host')),
+    ],
+    ['the kubelet stops', ({ restart }) => restart(() => {})],
+  ])('is canceled without a failure when %s', (_, act) =>
+    withSimulatedKubelet(async (fixture) => {
+      const { world, api, apply, until } = fixture;
+      const signals = [];
+      vi.spyOn(runtime, 'pullImage').mockImplementation(async (image, { signal } = {}) => {
+        if (image === 'host') return image;
+        signals.push(signal);
+        await world.platform.clock.sleep(600_000, signal);
+        throw new RuntimeError('ImagePull', 'canceled');
+      });
+      apply('web', { does: 'run' }, { container: { image: 'slow:1' } });
+      await until('pulling', () => signals.length === 1);
+      const written = recordStatusWrites(api);
+      const startMillis = world.platform.clock.monotonicMillis();
+      await act(fixture);
+      await world.platform.clock.sleep(1000);
+      expect(signals[0].aborted).toBe(true);
+      expect(world.platform.clock.monotonicMillis() - startMillis).toBeLessThan(5000);
+      expect(JSON.stringify(written)).not.toContain('ErrImagePull');
+      expect(api.get('pods', 'web', 'default')?.metadata.deletionTimestamp).toBeUndefined();
+    }),
+  );
+});
+
 describe('a resize', () => {
   const cpu = (amount) => ({ requests: { cpu: amount } });
 
@@ -252,6 +285,7 @@ describe('image volumes', () => {
         always: true,
         pulling: expect.any(Function),
         keyring: expect.any(Function),
+        signal: expect.any(AbortSignal),
       });
       expect(pull.mock.lastCall[0].keyring('example.com', 'data')).toEqual([
         { username: 'u', password: 'p' },

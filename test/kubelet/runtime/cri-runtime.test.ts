@@ -11,6 +11,7 @@ import { must } from '../../../src/base/assert.ts';
 import { removePods } from '../../../src/host/runtime/node-cleanup.ts';
 import { decodeUtf8 } from '../../../src/base/bytes.ts';
 import { CriRuntime } from '../../../src/kubelet/runtime/cri/cri-runtime.ts';
+import { parallelPullsMax } from '../../../src/kubelet/runtime/pull-locks.ts';
 import { createOsPlatform } from '../../../src/platform/os/os-platform.ts';
 import type { Program } from '../../platform/worlds.ts';
 import { areMet, requires } from '../../requirements.ts';
@@ -189,7 +190,7 @@ describe('CriRuntime on containerd', { ...requires('containerd'), timeout: 120_0
 });
 
 describe('a registry that requires a password', { ...requires('containerd'), timeout: 120_000 }, () => {
-  it('serves its images only with the credentials', async () => {
+  it('serves its images only with the credentials, within a bound, and until the pull is canceled', async () => {
     const blobs = new Map<string, Buffer>();
     const add = (mediaType: string, bytes: Buffer) => {
       const digest = `sha256:${createHash('sha256').update(bytes).digest('hex')}`;
@@ -234,6 +235,21 @@ describe('a registry that requires a password', { ...requires('containerd'), tim
       await expect(runtime.pullImage(name)).rejects.toThrow('failed to pull image');
       const credentials = { username: 'mate', password: 'a:b' };
       expect(await runtime.pullImage(name, { keyring: () => [credentials] })).toBe(manifest.config.digest);
+
+      const stalled = new Set();
+      registry.removeAllListeners('request').on('request', (_, response) => {
+        stalled.add(response.on('close', () => stalled.delete(response)));
+      });
+      const controllers = Array.from({ length: parallelPullsMax + 1 }, () => new AbortController());
+      const pulls = controllers.map(({ signal }, index) =>
+        runtime.pullImage(`${name}-${index}`, { signal }).catch(String),
+      );
+      await vi.waitUntil(() => stalled.size >= parallelPullsMax, 20_000);
+      await runtime.listImages();
+      expect(stalled.size).toBe(parallelPullsMax);
+      for (const controller of controllers) controller.abort();
+      for (const pull of pulls) expect(await pull).toContain('was canceled');
+      await vi.waitUntil(() => stalled.size === 0, 20_000);
     } finally {
       await runtime.shutdown();
       registry.close();

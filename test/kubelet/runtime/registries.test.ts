@@ -9,6 +9,7 @@ import { stringify } from 'yaml';
 import { readRegistriesFile } from '../../../src/host/files/registries-file.ts';
 import { keyringOf } from '../../../src/kubelet/container/pull-secrets.ts';
 import { ImageStore } from '../../../src/kubelet/runtime/images/image-store.ts';
+import { parallelPullsMax } from '../../../src/kubelet/runtime/pull-locks.ts';
 import { createAuthority, issueCertificate } from '../../../src/platform/os/crypto/pki.ts';
 import { createOsPlatform } from '../../../src/platform/os/os-platform.ts';
 import { serve, startProxy, type Handler } from '../../platform/outbound-servers.ts';
@@ -256,6 +257,126 @@ describe('the layers of an image', () => {
     await expect(pull(`${registry.host}/a`)).rejects.toThrow('not found');
     expect(countOf(registry, '/blobs/')).toBe(4);
     expect(await pull(`${registry.host}/a`)).toBe(digestOf(files[0]));
+  });
+});
+
+describe('parallel pulls', () => {
+  /** Serves the image `ab` with the layers `a` and `b`. The layers from `n` on have files in upper case, and stall until `release`. */
+  async function startStalling() {
+    const layerOf = (path) => tar([{ path, bytes: Buffer.alloc(2000, path) }]);
+    const stalled = new Map();
+    const state = { isReleased: false, beforeHead: async () => {} };
+    const registry = await start(async ({ url, method, headers }, response) => {
+      const [, , name, kind, digest] = url!.split('/');
+      const paths = [...name].map((path) => (path > 'm' ? path.toUpperCase() : path));
+      const files = imageLayout(name, paths.map(layerOf)).slice(2);
+      if (method === 'HEAD') await state.beforeHead();
+      const file = kind === 'manifests' ? files.at(-1) : files.find((each) => digestOf(each) === digest);
+      response.setHeader('docker-content-digest', digestOf(file));
+      if (state.isReleased || headers.range || !/^[N-Z]\0/.test(file.bytes.toString()))
+        return void response.end(file.bytes);
+      response.write(file.bytes.subarray(0, 1000));
+      stalled.set(response, () => response.end(file.bytes.subarray(1000)));
+      response.on('close', () => stalled.delete(response));
+    });
+    const store = await ImageStore.open(createOsPlatform({ hostname: 'node', logger: silent }), {
+      directory: join(directory, 'images'),
+      architecture: 'amd64',
+      toolPath: process.env['PATH']!,
+      isRoot: process.getuid!() === 0,
+    });
+    const begin = (name) => {
+      const controller = new AbortController();
+      const done = store.pull(`${registry.host}/${name}`, { always: true, signal: controller.signal });
+      const cancel = () => {
+        controller.abort();
+        return expect(done).rejects.toMatchObject({
+          code: 'ImagePull',
+          message: expect.stringContaining('was canceled'),
+        });
+      };
+      return { done, cancel };
+    };
+    const release = () => {
+      state.isReleased = true;
+      for (const finish of stalled.values()) finish();
+    };
+    const untilStalled = (count) =>
+      vi.waitUntil(() => stalled.size === count, { interval: 5, timeout: 20_000 });
+    const filesOf = async (id) =>
+      (await store.find(id))!.layers.flatMap((path) => readdirSync(path)).join('');
+    return { ...registry, store, state, stalled, begin, release, untilStalled, filesOf };
+  }
+  const stored = (name) => readdirSync(join(directory, 'images', name));
+
+  it('do not wait for a slow image, however many pods want it, and end with the last of them', async () => {
+    const { begin, untilStalled, filesOf, requests } = await startStalling();
+    const first = begin('x');
+    await untilStalled(1);
+    const others = Array.from({ length: parallelPullsMax }, () => begin('x'));
+    expect(await filesOf(await begin('a').done)).toBe('a');
+    for (const other of others) await other.cancel();
+    await first.cancel();
+    await untilStalled(0);
+    expect(requests.filter(({ url }) => url.includes('/x/'))).toHaveLength(3);
+  });
+
+  it('continue the download of a canceled pull', async () => {
+    const { begin, untilStalled, filesOf, requests } = await startStalling();
+    const first = begin('x');
+    await untilStalled(1);
+    const second = begin('x');
+    const sizes = () => stored('blobs').map((name) => statSync(join(directory, 'images/blobs', name)).size);
+    await vi.waitUntil(() => sizes().includes(1000), 20_000);
+    await first.cancel();
+    expect(await filesOf(await second.done)).toBe('X');
+    expect(requests.at(-1).range).toBe('bytes=1000-');
+  });
+
+  it('are bounded, except for the check of a stored image', async () => {
+    const { begin, untilStalled, stalled, release } = await startStalling();
+    const id = await begin('a').done;
+    const pulls = [...'nopqrstuvwxyz'].slice(0, parallelPullsMax + 1).map(begin);
+    await untilStalled(parallelPullsMax);
+    expect(await begin('a').done).toBe(id);
+    expect(stalled.size).toBe(parallelPullsMax);
+    release();
+    await Promise.all(pulls.map(({ done }) => done));
+  });
+
+  it('download shared layers once, in whichever order the images have them', async () => {
+    const { begin, untilStalled, release, filesOf, requests } = await startStalling();
+    const pulls = ['xy', 'yx', 'xya'].map(begin);
+    await untilStalled(2);
+    await vi.waitUntil(() => stored('blobs').length === 6, 20_000);
+    release();
+    const files = await Promise.all(pulls.map(async ({ done }) => filesOf(await done)));
+    expect(files).toEqual(['YX', 'XY', 'aYX']);
+    expect(requests.filter(({ url }) => url.includes('/blobs/'))).toHaveLength(6);
+    expect(stored('blobs')).toHaveLength(3);
+  });
+
+  it('keep their layers and drafts during a removal, which frees those of a canceled pull', async () => {
+    const { store, begin, untilStalled, release, filesOf } = await startStalling();
+    const id = await begin('a').done;
+    const [running, canceled] = [begin('ax'), begin('by')];
+    await untilStalled(2);
+    await vi.waitUntil(() => stored('layers').filter((name) => !name.includes('.')).length === 2, 20_000);
+    await canceled.cancel();
+    await store.remove(id);
+    release();
+    expect(await filesOf(await running.done)).toBe('Xa');
+    expect([stored('layers').length, stored('blobs').filter((name) => name.endsWith('.draft'))]).toEqual([
+      4,
+      [],
+    ]);
+  });
+
+  it('download a stored image again if it is removed during its check', async () => {
+    const { store, state, begin, filesOf } = await startStalling();
+    const id = await begin('a').done;
+    state.beforeHead = () => store.remove(id);
+    expect(await filesOf(await begin('a').done)).toBe('a');
   });
 });
 

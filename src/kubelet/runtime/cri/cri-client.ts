@@ -45,6 +45,7 @@ export class CriClient {
     method: M,
     request: Request<M>,
     timeoutMillis: number = callMillisMax,
+    signal?: AbortSignal,
   ): Promise<Response<M>> {
     const [requestType, responseType] = methods[method] as readonly [
       MessageType<object>,
@@ -53,7 +54,11 @@ export class CriClient {
     const isSnapshotCall = method in snapshotService;
     const criService = method in runtimeService ? 'runtime.v1.RuntimeService' : 'runtime.v1.ImageService';
     const path = `/${isSnapshotCall ? 'containerd.services.snapshots.v1.Snapshots' : criService}/${method}`;
-    const options = { timeoutMillis, ...(isSnapshotCall && { metadata: criNamespace }) };
+    const options = {
+      timeoutMillis,
+      ...(signal && { signal }),
+      ...(isSnapshotCall && { metadata: criNamespace }),
+    };
     try {
       const bytes = await this.#channel.unary(path, requestType.encode(request), options);
       return responseType.decode(bytes) as Response<M>;

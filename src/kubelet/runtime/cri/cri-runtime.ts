@@ -26,6 +26,7 @@ import { noRegistries, type Registries } from '../images/registries.ts';
 import { ociOnlyFeatures } from '../oci-only.ts';
 import { supportsCdi } from './cdi-support.ts';
 import { pullAttempts } from './pull-credentials.ts';
+import { PullLocks, reportCancellation } from '../pull-locks.ts';
 import { RuntimeError } from '../runtime.ts';
 import type {
   AttachOptions,
@@ -97,6 +98,7 @@ export class CriRuntime implements Runtime {
   readonly #hostLogs: HostLogs | undefined;
   readonly #watch: ContainerWatch;
   readonly #imageVolumes: ImageVolumes;
+  readonly #pullLocks = new PullLocks();
   readonly #listeners = new Set<(podUid: string) => void>();
   /** Sandbox creations in progress, by pod UID. */
   readonly #starting = new Map<string, Promise<string>>();
@@ -229,10 +231,28 @@ export class CriRuntime implements Runtime {
     if (known !== undefined) return known.id;
     if (options.never === true) throw new RuntimeError('ImagePull', `image "${image}" is not on this node`);
     await options.pulling?.();
+    return await reportCancellation(image, options.signal, this.#pullWithinBound(image, options));
+  }
+
+  /** An image that is present needs no download slot, because its pull is usually one request. */
+  async #pullWithinBound(image: string, options: PullOptions): Promise<string> {
+    const pull = (): Promise<string> => this.#pullFromRegistry(image, options);
+    const isPresent = async (): Promise<boolean> => (await this.#imageStatus(image)) !== undefined;
+    if (await isPresent()) return await pull();
+    // Another pod may have pulled the image during the wait. This pod's credentials must still be verified.
+    const id = await this.#pullLocks.download(image, options.signal, async () =>
+      (await isPresent()) ? undefined : await pull(),
+    );
+    return id ?? (await pull());
+  }
+
+  async #pullFromRegistry(image: string, { keyring, signal }: PullOptions): Promise<string> {
     const reasons = new Set<string>();
-    for (const auth of pullAttempts(this.#options.registries ?? noRegistries, image, options.keyring)) {
+    for (const auth of pullAttempts(this.#options.registries ?? noRegistries, image, keyring)) {
+      signal?.throwIfAborted();
       try {
-        return (await this.#client.call('PullImage', { image: { image }, auth }, pullMillisMax)).imageRef;
+        return (await this.#client.call('PullImage', { image: { image }, auth }, pullMillisMax, signal))
+          .imageRef;
       } catch (error) {
         if (!(error instanceof RuntimeError)) throw error;
         reasons.add(error.message);

@@ -6,6 +6,7 @@ import type { Disk } from '../../../platform/disk.ts';
 import { DiskError } from '../../../platform/errors.ts';
 import type { Platform } from '../../../platform/platform.ts';
 import { removeIfExists } from '../files.ts';
+import type { PullLocks } from '../pull-locks.ts';
 import { RuntimeError } from '../runtime.ts';
 import type { Descriptor } from './manifest.ts';
 
@@ -22,9 +23,20 @@ export interface ImageSource {
   close?(): void;
 }
 
+/** The context in which the blobs of the image `name` are copied from `source` to `directory`. */
+export interface Download {
+  readonly platform: Platform;
+  readonly directory: string;
+  /** A blob and its draft are locked and claimed under the blob's path. */
+  readonly locks: PullLocks;
+  readonly source: ImageSource;
+  readonly name: string;
+  readonly signal: AbortSignal | undefined;
+}
+
 const chunkBytes = 1024 * 1024;
 const draftSuffix = '.draft';
-/** The number of interrupted downloads that are retained besides those of the current image. */
+/** The number of interrupted downloads that are retained besides those in progress. */
 const draftsMax = 8;
 
 export function digestOf(bytes: Uint8Array): string {
@@ -35,36 +47,33 @@ export function blobPath(directory: string, digest: string): string {
   return `${directory}/${digest.replace(':', '-')}`;
 }
 
-/** Downloads a blob of the image `name` into `directory` and verifies it, unless it is already there. */
-export async function downloadBlob(
-  platform: Platform,
-  directory: string,
-  source: ImageSource,
-  blob: Descriptor,
-  name: string,
-): Promise<void> {
+/** Downloads a blob and verifies it, unless it is already there. */
+export async function downloadBlob(download: Download, blob: Descriptor): Promise<void> {
+  const { platform, directory, locks, signal } = download;
   const path = blobPath(directory, blob.digest);
-  const found = await downloadDraft(platform, directory, source, blob, name);
-  if (found === path) return;
-  await platform.disk.rename(found, path);
-  await platform.disk.syncDirectory(directory);
+  await locks.run(path, signal, async () => {
+    const found = await findOrDownload(download, blob);
+    if (found === path) return;
+    await platform.disk.rename(found, path);
+    await platform.disk.syncDirectory(directory);
+  });
 }
 
 /** Like `downloadBlob`, but leaves a new download as a draft, for a blob that is needed only briefly. Returns its path. */
-export async function downloadDraft(
-  platform: Platform,
-  directory: string,
-  source: ImageSource,
-  blob: Descriptor,
-  name: string,
-): Promise<string> {
+export function downloadDraft(download: Download, blob: Descriptor): Promise<string> {
+  const { directory, locks, signal } = download;
+  return locks.run(blobPath(directory, blob.digest), signal, () => findOrDownload(download, blob));
+}
+
+async function findOrDownload(download: Download, blob: Descriptor): Promise<string> {
+  const { platform, directory, source, name } = download;
   const { disk } = platform;
   const path = blobPath(directory, blob.digest);
   if (await disk.exists(path)) return path;
   const draft = path + draftSuffix;
   for (;;) {
     const isResumed = await disk.exists(draft);
-    const damage = await completeDraft(platform, draft, source, blob).catch(async (error: unknown) => {
+    const damage = await completeDraft(download, draft, blob).catch(async (error: unknown) => {
       // A draft must not keep a disk full.
       if (error instanceof DiskError) await removeIfExists(disk, draft);
       throw error;
@@ -77,34 +86,24 @@ export async function downloadDraft(
   }
 }
 
-/** Prepares `directory` for the download of `blobs`. */
-export async function prepareDownloads(
-  disk: Disk,
-  directory: string,
-  blobs: readonly Descriptor[],
-): Promise<void> {
-  await disk.makeDirectory(directory);
-  const current = blobs.map(({ digest }) => blobPath(directory, digest) + draftSuffix);
-  await removeDrafts(disk, directory, draftsMax, current);
-}
-
-/** Removes the interrupted downloads in `directory`, apart from `current` and `retained` others. */
+/** Removes the interrupted downloads in `directory` that no pull has claimed, apart from `retained` of them. */
 export async function removeDrafts(
   disk: Disk,
   directory: string,
-  retained = 0,
-  current: readonly string[] = [],
+  locks: PullLocks,
+  retained = draftsMax,
 ): Promise<void> {
-  const paths = (await disk.list(directory)).map((name) => `${directory}/${name}`);
-  const drafts = paths.filter((path) => path.endsWith(draftSuffix) && !current.includes(path));
-  for (const path of drafts.slice(retained)) await removeIfExists(disk, path);
+  const blobs = (await disk.list(directory))
+    .filter((name) => name.endsWith(draftSuffix))
+    .map((name) => `${directory}/${name.slice(0, -draftSuffix.length)}`);
+  for (const path of blobs.filter((each) => !locks.isClaimed(each)).slice(retained))
+    await locks.removeUnlessClaimed(path, () => removeIfExists(disk, path + draftSuffix));
 }
 
 /** Appends the missing bytes to a draft. Returns what is wrong with the result, if anything. */
 async function completeDraft(
-  { disk, createSha256 }: Platform,
+  { platform: { disk, createSha256 }, source, signal }: Download,
   path: string,
-  source: ImageSource,
   { digest, size }: Descriptor,
 ): Promise<string | undefined> {
   const file = await disk.open(path, (await disk.exists(path)) ? 'update' : 'create');
@@ -112,6 +111,7 @@ async function completeDraft(
   let offset = 0;
   try {
     for await (const chunk of chunksOf(disk, path, 0)) {
+      signal?.throwIfAborted();
       hash.update(chunk);
       offset += chunk.length;
     }

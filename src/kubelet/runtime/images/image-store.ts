@@ -2,16 +2,17 @@ import { decodeUtf8, encodeUtf8 } from '../../../base/bytes.ts';
 import { compareStrings } from '../../../base/order.ts';
 import { DiskError } from '../../../platform/errors.ts';
 import type { Platform } from '../../../platform/platform.ts';
-import { readFileIfExists, removeIfExists, writeFileAtomically } from '../files.ts';
+import { listIfExists, readFileIfExists, removeIfExists, writeFileAtomically } from '../files.ts';
+import { PullLocks, reportCancellation } from '../pull-locks.ts';
 import { RuntimeError } from '../runtime.ts';
-import type { ImageFilesystem, Keyring, PullOptions, RuntimeImage } from '../runtime.ts';
+import type { ImageFilesystem, PullOptions, RuntimeImage } from '../runtime.ts';
 import {
   blobPath,
   chunksOf,
   digestOf,
   downloadBlob,
-  prepareDownloads,
   removeDrafts,
+  type Download,
   type ImageSource,
 } from './blob-download.ts';
 import { downloadLayers } from './layer-downloads.ts';
@@ -20,7 +21,7 @@ import type { LayerToolsOptions } from './layer-tools.ts';
 import { removeLayer, unpackLayer } from './layer-unpacker.ts';
 import type { LayerUnpacker } from './layer-unpacker.ts';
 import { chooseManifest, parseConfig, parseManifest } from './manifest.ts';
-import type { Descriptor, ImageConfig } from './manifest.ts';
+import type { Descriptor, ImageConfig, Manifest } from './manifest.ts';
 import { parseReference } from './reference.ts';
 import type { ImageReference } from './reference.ts';
 import { noRegistries, type Registries } from './registries.ts';
@@ -66,8 +67,12 @@ interface ImageContent extends Pick<StoredImage, 'id' | 'sizeBytes' | 'layers'> 
   readonly digest: string;
 }
 
+type ImageRequest = Pick<Download, 'source' | 'name' | 'signal'>;
+type Origin = 'pulled' | 'imported';
+
 /** Layer names are short, because all of an image's must fit in one mount option of 4096 bytes. */
 const layerNameLength = 16;
+const layerNamePattern = new RegExp(`^[\\da-f]{${layerNameLength}}$`);
 /**
  * The version of the layer directories. Format 1 lacks extended attributes, the attributes of unlisted
  * directories, some whiteouts and the index. The version is part of a layer's name, so formats never mix.
@@ -83,15 +88,19 @@ const layerFormat = 2;
  * - M2: An image is in images.json only if all its layers exist. The next pull reuses what an interrupted
  *   pull left.
  * - M3: A layer directory never changes. An image that is unpacked again gets new directories.
+ * - M4: A pull claims its layers and blobs until its image is in images.json. A removal skips what is claimed.
  */
 export class ImageStore {
   readonly #platform: Platform;
   readonly #options: ImageStoreOptions;
   readonly #unpacker: LayerUnpacker;
-  /** Upgrades of images in an older layer format, by image ID. Each is attempted once per process. */
-  readonly #upgrades = new Map<string, Promise<void>>();
+  readonly #locks = new PullLocks();
+  /** The IDs of images in an older layer format whose upgrade was attempted. That happens once per process. */
+  readonly #upgraded = new Set<string>();
   #images: readonly StoredImage[] = [];
-  /** Serializes pulls and removals. */
+  /** Counts the writes of images.json, so that a slow read cannot undo one. */
+  #writes = 0;
+  /** Serializes removals and the other changes of images.json. */
   #queue: Promise<unknown> = Promise.resolve();
 
   static async open(platform: Platform, options: ImageStoreOptions): Promise<ImageStore> {
@@ -142,7 +151,12 @@ export class ImageStore {
   }
 
   /** Pulls an image according to the options and returns its ID. */
-  async pull(image: string, { always, never, keyring, pulling }: PullOptions = {}): Promise<string> {
+  pull(image: string, options: PullOptions = {}): Promise<string> {
+    return reportCancellation(image, options.signal, this.#pull(image, options));
+  }
+
+  async #pull(image: string, options: PullOptions): Promise<string> {
+    const { always, never, pulling } = options;
     const reference = parseReference(image);
     if (reference === undefined) throw new RuntimeError('ImagePull', `invalid image reference "${image}"`);
     // Reload, because `drydock image import` may have added the image.
@@ -150,12 +164,15 @@ export class ImageStore {
     const known = this.#find(image);
     if (known !== undefined && always !== true) {
       if (never !== true && known.layerFormat === undefined)
-        await this.#upgradeOnce(known, reference, keyring);
+        await this.#upgradeOnce(known, reference, options);
       return known.id;
     }
     if (never === true) throw new RuntimeError('ImagePull', `image "${image}" is not on this node`);
     await pulling?.();
-    return await this.#pullFromRegistry(reference, keyring);
+    // Pods with the same image take turns, so that only the first one's request counts against a rate limit.
+    return await this.#locks.run(`name ${reference.name}`, options.signal, () =>
+      this.#pullFromRegistry(reference, options),
+    );
   }
 
   /**
@@ -193,25 +210,36 @@ export class ImageStore {
         manifests.length === 1 ? manifests[0]! : chooseManifest({ manifests }, this.#options.architecture);
       const manifest = await source.manifest(digest);
       requireDigest(digest, digestOf(manifest), each);
-      await this.#serialized(async () =>
-        this.#record(await this.#download(source, manifest, each), each, 'imported'),
-      );
+      await this.#install({ source, name: each, signal: undefined }, manifest, 'imported');
     }
     return [...entriesByName.keys()];
   }
 
-  async remove(image: string): Promise<void> {
+  /**
+   * Removes an image. Garbage collection calls this on a nearly full disk, so it also removes what interrupted pulls
+   * have left. Another process than the agent must set `keepsLeftovers`, because it cannot see the agent's claims.
+   */
+  async remove(image: string, { keepsLeftovers = false } = {}): Promise<void> {
+    const { disk } = this.#platform;
     await this.#serialized(async () => {
       await this.#read();
       const removed = this.#find(image);
       if (removed === undefined) return;
-      this.#images = this.#images.filter((each) => each !== removed);
-      await this.#write();
-      await this.#removeUnusedLayers(allLayersOf(removed), this.#images);
-      await removeIfExists(this.#platform.disk, this.#blobPath(removed.id));
-      // Images are removed when the disk is nearly full.
-      await removeDrafts(this.#platform.disk, this.#blobs);
-      this.#upgrades.delete(removed.id);
+      const remaining = this.#images.filter((each) => each !== removed);
+      await this.#write(remaining);
+      await this.#removeUnusedLayers(allLayersOf(removed), remaining);
+      const config = this.#blobPath(removed.id);
+      await this.#locks.removeUnlessClaimed(config, () => removeIfExists(disk, config));
+      this.#upgraded.delete(removed.id);
+      if (keepsLeftovers) return;
+      await removeDrafts(disk, this.#blobs, this.#locks, 0);
+      const names = await listIfExists(disk, `${this.#options.directory}/layers`);
+      // `drydock image` may have changed the file during the removal.
+      await this.#read();
+      await this.#removeUnusedLayers(
+        names.filter((name) => layerNamePattern.test(name)),
+        this.#images,
+      );
     });
   }
 
@@ -228,34 +256,33 @@ export class ImageStore {
       await this.#removeUnusedLayers(retired, withoutRetired());
       // `drydock image` may have changed the file during the removal.
       await this.#read();
-      this.#images = withoutRetired();
-      await this.#write();
+      await this.#write(withoutRetired());
     });
   }
 
   async #removeUnusedLayers(layers: readonly string[], remaining: readonly StoredImage[]): Promise<void> {
     const used = new Set(remaining.flatMap(allLayersOf));
-    for (const layer of layers)
-      if (!used.has(layer)) await removeLayer(this.#unpacker, this.#layerPath(layer));
+    for (const path of layers.filter((each) => !used.has(each)).map((each) => this.#layerPath(each)))
+      await this.#locks.removeUnlessClaimed(path, () => removeLayer(this.#unpacker, path));
   }
 
-  async #pullFromRegistry(reference: ImageReference, keyring: Keyring | undefined): Promise<string> {
-    const registry = RegistryClient.create(
-      this.#platform,
-      reference,
-      this.#options.registries ?? noRegistries,
-      keyring,
-    );
-    return await this.#serialized(async () => {
-      try {
-        const { name, version } = reference;
-        const found = await registry.manifestUnlessStored(version, await this.#contentsOf(reference));
-        const content = found instanceof Uint8Array ? await this.#download(registry, found, name) : found;
-        return await this.#record(content, name, 'pulled');
-      } finally {
-        registry.close();
-      }
-    });
+  async #pullFromRegistry(reference: ImageReference, { keyring, signal }: PullOptions): Promise<string> {
+    const { name, version } = reference;
+    const { registries = noRegistries } = this.#options;
+    const source = RegistryClient.create(this.#platform, reference, registries, keyring);
+    const close = (): void => source.close();
+    signal?.addEventListener('abort', close);
+    try {
+      const found = await source.manifestUnlessStored(version, await this.#contentsOf(reference));
+      const isManifest = found instanceof Uint8Array;
+      // The stored image may have been removed during the request.
+      if (!isManifest && (await this.#record(found, name, 'pulled'))) return found.id;
+      const manifest = isManifest ? found : await source.manifest(found.digest);
+      return await this.#install({ source, name, signal }, manifest, 'pulled');
+    } finally {
+      signal?.removeEventListener('abort', close);
+      close();
+    }
   }
 
   /**
@@ -283,16 +310,21 @@ export class ImageStore {
   async #upgradeOnce(
     { id, digests }: StoredImage,
     { registry, repository, name }: ImageReference,
-    keyring: Keyring | undefined,
+    options: PullOptions,
   ): Promise<void> {
     const pinned = parseReference(
       digests.find((each) => each.startsWith(`${registry}/${repository}@`)) ?? '',
     );
     if (pinned === undefined) return;
-    const upgrade = async (): Promise<void> => {
+    await this.#locks.run(`upgrade ${id}`, options.signal, async () => {
+      if (this.#upgraded.has(id)) return;
+      this.#upgraded.add(id);
       try {
-        await this.#pullFromRegistry(pinned, keyring);
+        await this.#pullFromRegistry(pinned, options);
       } catch (error) {
+        // A canceled attempt does not count.
+        if (options.signal?.aborted === true) this.#upgraded.delete(id);
+        options.signal?.throwIfAborted();
         if (!(error instanceof RuntimeError || error instanceof DiskError)) throw error;
         this.#platform.logger.warn(
           'failed to pull an image of an older layer format again, using its old layers',
@@ -303,18 +335,12 @@ export class ImageStore {
           },
         );
       }
-    };
-    if (this.#upgrades.has(id)) return await this.#upgrades.get(id);
-    const attempt = upgrade();
-    // Only the first caller receives an unexpected exception, so that the old layers stay usable after one.
-    this.#upgrades.set(
-      id,
-      attempt.catch(() => {}),
-    );
-    await attempt;
+    });
   }
 
-  async #download(source: ImageSource, manifest: Uint8Array, name: string): Promise<ImageContent> {
+  /** Downloads and records the image of a manifest or index, and returns its ID. */
+  async #install(request: ImageRequest, manifest: Uint8Array, origin: Origin): Promise<string> {
+    const { source, name, signal } = request;
     let parsed = parseManifest(manifest);
     // For a multi-platform image this is the digest of the index, which is what users pin.
     const digest = digestOf(manifest);
@@ -327,8 +353,32 @@ export class ImageStore {
     if ('manifests' in parsed)
       throw new RuntimeError('ImagePull', `${name} has nested image indexes, which are not supported`);
     const { config, layers } = parsed;
-    await prepareDownloads(this.#platform.disk, this.#blobs, [config, ...layers]);
-    await downloadBlob(this.#platform, this.#blobs, source, config, name);
+    const claimed = new Set([this.#blobPath(config.digest)]);
+    return await this.#locks.claim(claimed, async () => {
+      const names = await this.#locks.download(config.digest, signal, () =>
+        this.#download(request, { config, layers }, claimed),
+      );
+      const sizeBytes = layers.reduce((sum, { size }) => sum + size, config.size);
+      if (await this.#record({ id: config.digest, digest, sizeBytes, layers: names }, name, origin))
+        return config.digest;
+      throw new RuntimeError('ImagePull', `another process removed a part of image "${name}": try again`);
+    });
+  }
+
+  /** Downloads what is missing of an image. Adds its layers to `claimed`, and returns their names, top layer first. */
+  async #download(
+    request: ImageRequest,
+    { config, layers }: Manifest,
+    claimed: Set<string>,
+  ): Promise<readonly string[]> {
+    const { disk } = this.#platform;
+    const { signal } = request;
+    const locks = this.#locks;
+    const download = { ...request, platform: this.#platform, directory: this.#blobs, locks };
+    await disk.makeDirectory(this.#blobs);
+    const blobs = new Set(layers.map(({ digest }) => this.#blobPath(digest)));
+    await locks.claim(blobs, () => removeDrafts(disk, this.#blobs, locks));
+    await downloadBlob(download, config);
     const missing: (Descriptor & { readonly path: string; readonly lower: readonly string[] })[] = [];
     const layerNames: string[] = [];
     let chain = `format ${layerFormat}`;
@@ -336,20 +386,34 @@ export class ImageStore {
       chain = digestOf(encodeUtf8(`${chain} ${layer.digest}`));
       const layerName = chain.slice('sha256:'.length).slice(0, layerNameLength);
       const path = this.#layerPath(layerName);
-      if (!(await this.#platform.disk.exists(path)))
+      claimed.add(path);
+      if (!(await locks.run(path, signal, () => disk.exists(path))))
         missing.push({ ...layer, path, lower: layerNames.map((each) => this.#layerPath(each)) });
       layerNames.unshift(layerName);
     }
-    for await (const { layer, archive } of downloadLayers(this.#platform, this.#blobs, source, missing, name))
-      await unpackLayer(this.#unpacker, archive, layer.path, layer.lower);
-    const sizeBytes = layers.reduce((sum, { size }) => sum + size, config.size);
-    return { id: config.digest, digest, sizeBytes, layers: layerNames };
+    await downloadLayers(download, missing, ({ path, lower }, archive) =>
+      locks.run(path, signal, async () => {
+        // A parallel pull may have unpacked the layer.
+        if (!(await disk.exists(path)))
+          await unpackLayer({ ...this.#unpacker, signal }, archive, path, lower);
+      }),
+    );
+    return layerNames;
   }
 
-  /** Gives `name` to an image in images.json, and returns its ID. */
-  async #record(content: ImageContent, name: string, origin: 'pulled' | 'imported'): Promise<string> {
+  /** Gives `name` to an image in images.json. Returns false instead if a part of the image has been removed. */
+  #record(content: ImageContent, name: string, origin: Origin): Promise<boolean> {
+    return this.#serialized(async () => {
+      for (const path of [this.#blobPath(content.id), ...content.layers.map((each) => this.#layerPath(each))])
+        if (!(await this.#platform.disk.exists(path))) return false;
+      await this.#read();
+      await this.#write(this.#imagesWith(content, name, origin));
+      return true;
+    });
+  }
+
+  #imagesWith(content: ImageContent, name: string, origin: Origin): readonly StoredImage[] {
     const { digest, sizeBytes, layers } = content;
-    await this.#read();
     const repository = name.replace(/@.*|:[^:/]*$/, '');
     const before = this.#images.find(({ id }) => id === content.id);
     const isTag = !name.includes('@');
@@ -377,9 +441,7 @@ export class ImageStore {
         tags: withoutName(other.tags),
         importedNames: withoutName(other.importedNames),
       }));
-    this.#images = [...others, image];
-    await this.#write();
-    return image.id;
+    return [...others, image];
   }
 
   #find(image: string): StoredImage | undefined {
@@ -399,18 +461,19 @@ export class ImageStore {
   }
 
   async #read(): Promise<void> {
+    const writes = this.#writes;
     const bytes = await readFileIfExists(this.#platform.disk, `${this.#options.directory}/images.json`);
-    if (bytes !== undefined) this.#images = JSON.parse(decodeUtf8(bytes)) as StoredImage[];
+    if (bytes !== undefined && writes === this.#writes)
+      this.#images = JSON.parse(decodeUtf8(bytes)) as StoredImage[];
   }
 
-  async #write(): Promise<void> {
+  async #write(images: readonly StoredImage[]): Promise<void> {
     const { disk } = this.#platform;
-    // A concurrent `#read` may replace the list with that of the old file.
-    const images = this.#images;
     await disk.makeDirectory(this.#options.directory);
     const text = encodeUtf8(JSON.stringify(images, undefined, 2));
     await writeFileAtomically(disk, this.#options.directory, 'images.json', text);
     this.#images = images;
+    this.#writes++;
   }
 
   get #blobs(): string {

@@ -15,7 +15,7 @@ export interface ToolOptions {
   /** The program's standard input. If the iteration throws, the program is killed. */
   readonly input?: AsyncIterable<Uint8Array>;
   /** Kills the program when it aborts. */
-  readonly signal?: AbortSignal;
+  readonly signal?: AbortSignal | undefined;
 }
 
 export interface ToolResult {

@@ -21,6 +21,8 @@ import { writeTar } from './tar-writer.ts';
 
 export interface LayerUnpacker extends Pick<Platform, 'disk' | 'logger'> {
   readonly tools: LayerTools;
+  /** Stops the unpacking when it aborts. */
+  readonly signal?: AbortSignal | undefined;
 }
 
 /**
@@ -89,14 +91,18 @@ function draftOf(layer: string): string {
 }
 
 /** Returns the path of the uncompressed archive: `target`, or `blob` if that is not compressed. */
-async function decompress({ disk, tools }: LayerUnpacker, blob: string, target: string): Promise<string> {
+async function decompress(
+  { disk, tools, signal }: LayerUnpacker,
+  blob: string,
+  target: string,
+): Promise<string> {
   const file = await disk.open(blob, 'read');
   const start = toByteString(await file.read(0, magicBytesMax).finally(() => file.close()));
   const decompressor = decompressors.find(({ magic }) => magic.some((each) => start.startsWith(each)));
   if (decompressor === undefined) return blob;
   const { program, packageName } = decompressor;
   const script = 'exec "$1" -dc <"$2" >"$3"';
-  const result = await tools.run(['sh', '-c', script, 'drydock-unpack', program, blob, target]);
+  const result = await tools.run(['sh', '-c', script, 'drydock-unpack', program, blob, target], { signal });
   if (result.exitCode === commandNotFound && result.stderr.includes(program)) {
     throw unpackError(
       `it is compressed with ${program}, which is not on PATH: install the package ${packageName}`,
@@ -107,7 +113,7 @@ async function decompress({ disk, tools }: LayerUnpacker, blob: string, target: 
 }
 
 async function extract(
-  { disk, logger, tools }: LayerUnpacker,
+  { disk, logger, tools, signal }: LayerUnpacker,
   archivePath: string,
   layer: string,
   lower: readonly string[],
@@ -117,7 +123,10 @@ async function extract(
     const archive = new ArchiveFile(file, await file.size());
     const ids = await readIdMaps(disk);
     const tree = new LayerTree({ keepsDevices: tools.isRoot && ids.isInitial });
-    for await (const entry of readTarEntries(archive)) tree.add(entry);
+    for await (const entry of readTarEntries(archive)) {
+      signal?.throwIfAborted();
+      tree.add(entry);
+    }
     const entries = tree.list(await readMergedTree(disk, tree.dependsOnLowerLayers() ? lower : []));
     const options = [
       '--extract',
@@ -129,7 +138,7 @@ async function extract(
       '--xattrs-include=*',
       '--warning=no-timestamp',
     ];
-    const result = await tools.run(['tar', ...options], { input: writeTar(entries, archive) });
+    const result = await tools.run(['tar', ...options], { input: writeTar(entries, archive), signal });
     if (
       result.exitCode !== 0 &&
       !ids.isInitial &&

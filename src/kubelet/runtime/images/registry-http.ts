@@ -10,13 +10,13 @@ const documentBytesMax = 4 * 1024 * 1024;
 const errorBytesMax = 16 * 1024;
 const reasonLengthMax = 400;
 const redirectsMax = 10;
-/** The idle timeout while reading a response body. A stalled pull blocks all other pulls on the node. */
+/** The idle timeout while reading a response body. */
 const idleMillisMax = 60_000;
 /** Timeouts, rate limits and the errors of a server or gateway that is restarting. */
 const transientStatuses = new Set([408, 429, 500, 502, 503, 504]);
 /** The delays before the retries of a request that got such a status, or whose connection was reset. */
 const retryDelaysMillis = [250, 750];
-/** A longer Retry-After fails the request, because the wait would block all other pulls on the node. */
+/** A longer Retry-After fails the request, so that the pod reports the cause and backs off. */
 const retryAfterMillisMax = 5_000;
 
 export type ReadMethod = 'GET' | 'HEAD';
@@ -81,7 +81,7 @@ export class RegistryHttp {
       } catch (error) {
         if (!isReset(error)) throw error;
       }
-      await this.#platform.clock.sleep(Math.max(delayMillis, retryAfterMillis));
+      await this.#platform.clock.sleep(Math.max(delayMillis, retryAfterMillis), this.#current?.signal);
     }
     return await this.#sendOnce(method, url, headers, body);
   }
