@@ -26,6 +26,7 @@ Examples:
   drydock image build site/ --tag site:1 --entrypoint '/bin/httpd -f -p 80'
   drydock image build site/ --tag site:1 --output site.tar
   drydock image import app.tar --name app:1
+  docker save app:1 db:2 | drydock image import -
   drydock image list
   drydock image remove app:1`,
     );
@@ -64,16 +65,23 @@ Examples:
         ...(stopSignal !== undefined && { StopSignal: stopSignal }),
       };
       await withBuiltLayout({ directory, name: tag, architecture, config }, async (layout) => {
-        if (output === undefined) return await importInto(options.dataDir, layout, undefined);
+        if (output === undefined)
+          return await importInto(await openAgentImageStores(options.dataDir), layout, undefined);
         exportLayout(layout, resolve(output));
         process.stdout.write(`${resolve(output)}\n`);
       });
     });
   withDataDirOption(image.command('import <path>'))
-    .description('import an image from an OCI layout directory or tar archive (docker save, skopeo, buildah)')
-    .option('--name <name>', 'image name that pods refer to (default: the name in the layout)')
+    .description(
+      'import the images that docker, podman, buildah, skopeo or ctr has saved, from a directory, a tar archive that may be compressed, or standard input (-)',
+    )
+    .option(
+      '--name <name>',
+      'image name that pods refer to; among several images, it selects the one with that name or tag (default: the saved names)',
+    )
     .action(async (path: string, options: { dataDir?: string; name?: string }) => {
-      await withLayout(resolve(path), (layout) => importInto(options.dataDir, layout, options.name));
+      const stores = await openAgentImageStores(options.dataDir);
+      await withLayout(path, (layout) => importInto(stores, layout, options.name));
     });
   withDataDirOption(image.command('list'))
     .description('list the images of each agent')
@@ -106,11 +114,11 @@ interface BuildOptions {
 }
 
 async function importInto(
-  dataDir: string | undefined,
+  stores: Awaited<ReturnType<typeof openAgentImageStores>>,
   layout: string,
   name: string | undefined,
 ): Promise<void> {
-  for (const [agent, images] of await openAgentImageStores(dataDir)) {
+  for (const [agent, images] of stores) {
     const names = await withUserErrors(images.importLayout(layout, name));
     for (const each of names) process.stdout.write(`${agent}: ${each}\n`);
   }

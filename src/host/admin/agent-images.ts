@@ -1,9 +1,23 @@
-import { cpSync, existsSync, mkdtempSync, readdirSync, statSync } from 'node:fs';
+import { execFileSync, spawnSync } from 'node:child_process';
+import {
+  closeSync,
+  cpSync,
+  createReadStream,
+  existsSync,
+  mkdtempSync,
+  openSync,
+  readdirSync,
+  readSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { execFileSync } from 'node:child_process';
 
 import type { ImageStore } from '../../kubelet/runtime/images/image-store.ts';
+import { findDecompressor, type Decompressor } from '../../kubelet/runtime/images/layer-unpacker.ts';
 import { RuntimeError } from '../../kubelet/runtime/runtime.ts';
+import { DiskError } from '../../platform/errors.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';
 import { UserError } from '../../base/user-error.ts';
 import { defaultDataDirectory, holds } from '../data-directory.ts';
@@ -51,29 +65,78 @@ function findAgents(dataDir: string | undefined): readonly string[] {
   );
 }
 
-/** Calls `work` with the OCI layout at `path`. A tar archive is first extracted to a temporary directory. */
-export async function withLayout(path: string, work: (layout: string) => Promise<void>): Promise<void> {
-  if (!existsSync(path)) throw new UserError(`${path} does not exist`);
-  if (statSync(path).isDirectory()) return await work(path);
-  const layout = mkdtempSync(`${path}-`);
+/**
+ * Calls `work` with the path of a directory or an uncompressed archive that has the content of `input`, where `-` is
+ * standard input. A pipe or a compressed file is first copied to a temporary file.
+ */
+export async function withLayout(input: string, work: (layout: string) => Promise<void>): Promise<void> {
+  const descriptors: number[] = [];
+  const hold = (descriptor: number): number => {
+    descriptors.push(descriptor);
+    return descriptor;
+  };
   try {
-    execFileSync('tar', ['-xf', path, '-C', layout], { stdio: ['ignore', 'ignore', 'pipe'] });
-    await work(layout);
+    if (input === '-' && process.stdin.isTTY) throw new UserError('it is a terminal: pipe an archive to it');
+    const stats = input === '-' ? undefined : statSync(input, { throwIfNoEntry: false });
+    if (input !== '-' && stats === undefined) throw new UserError('it does not exist');
+    if (stats?.isDirectory() === true) return await work(resolve(input));
+    const file = hold(stats?.isFile() === true ? openSync(input, 'r') : openTemporaryFile());
+    if (stats?.isFile() !== true)
+      for await (const chunk of input === '-' ? process.stdin : createReadStream(input))
+        writeFileSync(file, chunk as Buffer);
+    const start = Buffer.alloc(512);
+    if (readSync(file, start, 0, start.length, 0) === 0) throw new UserError('it is empty');
+    const decompressor = findDecompressor(start);
+    if (decompressor === undefined) return await work(pathOf(file));
+    const archive = hold(openTemporaryFile());
+    decompress(decompressor, hold(openSync(pathOf(file), 'r')), archive);
+    await work(pathOf(archive));
   } catch (error) {
-    if (error instanceof UserError) throw error;
-    throw new UserError(`failed to read ${path}: ${error instanceof Error ? error.message : String(error)}`, {
-      cause: error,
-    });
+    if (!(error instanceof UserError || (error instanceof Error && 'syscall' in error))) throw error;
+    const remedy = /ENOSPC|No space left|mkdtemp/.test(error.message)
+      ? `; temporary files are in ${tmpdir()}, which TMPDIR sets`
+      : '';
+    throw new UserError(
+      `failed to import ${input === '-' ? 'standard input' : input}: ${error.message}${remedy}`,
+      { cause: error },
+    );
   } finally {
-    removeTreeSync(layout);
+    for (const descriptor of descriptors) closeSync(descriptor);
   }
 }
 
-/** Awaits `work`, converting a RuntimeError to a UserError. */
+/** The file has no name, so that it disappears even if the process is killed. */
+function openTemporaryFile(): number {
+  const directory = mkdtempSync(join(tmpdir(), 'drydock-import-'));
+  try {
+    return openSync(join(directory, 'archive'), 'w+');
+  } finally {
+    removeTreeSync(directory);
+  }
+}
+
+function pathOf(descriptor: number): string {
+  return `/proc/self/fd/${descriptor}`;
+}
+
+function decompress({ program, options = [], packageName }: Decompressor, from: number, to: number): void {
+  const { error, status, stderr } = spawnSync(program, [...options, '-dc'], {
+    stdio: [from, to, 'pipe'],
+    encoding: 'utf8',
+  });
+  if (error !== undefined)
+    throw new UserError(
+      `it is compressed with ${program}, which failed to run (${error.message}): install the package ${packageName}`,
+    );
+  if (status !== 0) throw new UserError(stderr.trim() || `${program} failed`);
+}
+
+/** Awaits `work`, converting a RuntimeError or DiskError to a UserError. */
 export async function withUserErrors<T>(work: Promise<T>): Promise<T> {
   try {
     return await work;
   } catch (error) {
-    throw error instanceof RuntimeError ? new UserError(error.message, { cause: error }) : error;
+    const isExpected = error instanceof RuntimeError || error instanceof DiskError;
+    throw isExpected ? new UserError(error.message, { cause: error }) : error;
   }
 }

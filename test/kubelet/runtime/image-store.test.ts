@@ -1,4 +1,5 @@
 import { execFileSync } from 'node:child_process';
+import { createHash } from 'node:crypto';
 import {
   closeSync,
   existsSync,
@@ -20,11 +21,13 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { Readable } from 'node:stream';
 import { gzipSync } from 'node:zlib';
 
 import * as fc from 'fast-check';
-import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 
+import { withLayout, withUserErrors } from '../../../src/host/admin/agent-images.ts';
 import { ArchiveFile } from '../../../src/kubelet/runtime/images/archive-file.ts';
 import { ImageStore } from '../../../src/kubelet/runtime/images/image-store.ts';
 import { readMergedTree } from '../../../src/kubelet/runtime/images/layer-index.ts';
@@ -140,6 +143,15 @@ describe('a layer', () => {
       expect(readFileSync(`${top}/a`, 'utf8')).toBe(program);
     },
   );
+
+  it('may have a zstd window above 128 MiB', requires('compressors'), async () => {
+    // A frame whose header states a window of 1 GiB, with one raw block.
+    const layer = tar([text('a', 'wide')]);
+    const header = Buffer.from('28b52ffd00a0000000', 'hex');
+    header.writeUIntLE(layer.length * 8 + 1, 6, 3);
+    const [top] = await unpack([Buffer.concat([header, layer])]);
+    expect(readFileSync(`${top}/a`, 'utf8')).toBe('wide');
+  });
 
   it('names the package when its decompressor is missing', async () => {
     mkdirSync(`${directory}/bin`);
@@ -263,11 +275,151 @@ describe('an imported image', () => {
   });
 });
 
+describe('saved images', () => {
+  const json = (value) => Buffer.from(JSON.stringify(value));
+  const digestOf = (bytes, algorithm = 'sha256') =>
+    `${algorithm}:${createHash(algorithm).update(bytes).digest('hex')}`;
+  const layerOf = (name) => tar([text(name)]);
+  const configOf = (names, architecture = 'amd64') =>
+    json({ os: 'linux', architecture, rootfs: { diff_ids: names.map((name) => digestOf(layerOf(name))) } });
+  let blobs;
+  beforeEach(() => void (blobs = []));
+
+  function put(bytes, fields = {}, algorithm = 'sha256') {
+    const digest = digestOf(bytes, algorithm);
+    blobs.push({ path: `./blobs/${digest.replace(':', '/')}`, bytes });
+    return { digest, size: bytes.length, ...fields };
+  }
+  const mediaType = 'application/vnd.oci.image.layer.v1.tar+gzip';
+  const image = (file, { architecture = 'amd64', algorithm = 'sha256', more = [] } = {}) => {
+    const layers = [put(layerOf(file), { mediaType, annotations: null }, algorithm), ...more];
+    return put(json({ config: put(configOf([file], architecture), {}, algorithm), layers }), {}, algorithm);
+  };
+  const index = (...manifests) => put(json({ manifests }));
+  const on = (architecture, entry) => ({ ...entry, platform: { os: 'linux', architecture } });
+  const named = (name, entry) => ({ ...entry, annotations: { 'org.opencontainers.image.ref.name': name } });
+  const oci = (...manifests) => tar([...blobs, { path: 'index.json', bytes: json({ manifests }) }]);
+  const nest = (depth, entry) => (depth === 0 ? entry : nest(depth - 1, index(entry)));
+
+  /** Like the archive of Docker 24, it has a link instead of a layer that it has already. */
+  const docker = (...overrides) =>
+    tar([
+      { path: '1/layer.tar', bytes: layerOf('a') },
+      { path: '2/layer.tar', link: '../1/layer.tar' },
+      { path: '3.tar.gz', bytes: gzipSync(layerOf('b')) },
+      { path: 'a.json', bytes: configOf(['a']) },
+      { path: 'b.json', bytes: configOf(['a', 'b']) },
+      {
+        path: 'manifest.json',
+        bytes: json([
+          { Config: 'a.json', RepoTags: ['a:1', 'a:2'], Layers: ['1/layer.tar'] },
+          { Config: 'b.json', RepoTags: ['b:1'], Layers: ['2/layer.tar', '3.tar.gz'] },
+        ]),
+      },
+      ...overrides,
+    ]);
+
+  /** Imports like the command, and returns each name with the files of its layers. */
+  async function importArchive(archive, name?, input = `${directory}/archive`) {
+    writeFileSync(`${directory}/archive`, archive);
+    const store = await openStore();
+    const found = [];
+    await withLayout(input, async (path) => {
+      expect(readdirSync(directory).filter((each) => each !== 'images')).toEqual(['archive']);
+      for (const each of await withUserErrors(store.importLayout(path, name))) {
+        const files = (await store.find(each))!.layers.flatMap((layer) => readdirSync(layer));
+        found.push(`${each.replace('docker.io/library/', '')}=${files.join('')}`);
+      }
+    });
+    return found.join(' ');
+  }
+
+  it.each([
+    ['nested indexes', () => nest(3, image('a'))],
+    [
+      'a first nested index for another platform',
+      () => index(index(on('s390x', image('b'))), index(on('x86_64', image('a')))),
+    ],
+    ['platforms only in the configs', () => index(image('b', { architecture: 'arm64' }), image('a'))],
+    ['SHA-512 digests', () => image('a', { algorithm: 'sha512' })],
+    [
+      'an attachment among its layers',
+      () => image('a', { more: [put(json({}), { mediaType: 'application/spdx+json' })] }),
+    ],
+  ])('may have %s', async (_, create) => {
+    expect(await importArchive(oci(named('app:1', create())))).toBe('app:1=a');
+  });
+
+  it('may have no layers', async () => {
+    expect(
+      await importArchive(oci(named('app:1', put(json({ config: put(configOf([])), layers: null }))))),
+    ).toBe('app:1=');
+    expect((await (await openStore()).find('app:1'))!.layers).toHaveLength(1);
+  });
+
+  it("may be in Docker's archive, which may be compressed and piped", async () => {
+    expect(await importArchive(docker())).toBe('a:1=a a:2=a b:1=ba');
+    const emptyIndex = { path: 'index.json', bytes: json({ manifests: null }) };
+    expect(await importArchive(gzipSync(docker(emptyIndex)), 'b:1')).toBe('b:1=ba');
+    const stdin = vi.spyOn(process, 'stdin', 'get').mockReturnValue(Readable.from([gzipSync(docker())]));
+    onTestFinished(() => stdin.mockRestore());
+    expect(await importArchive('', undefined, '-')).toBe('a:1=a a:2=a b:1=ba');
+  });
+
+  it("may be skopeo's directory", async () => {
+    image('a');
+    const files = blobs.map(({ path, bytes }) => ({ path: path.slice(-64), bytes }));
+    expect(await importArchive(tar([...files, { ...files.at(-1), path: 'manifest.json' }]), 'app:1')).toBe(
+      'app:1=a',
+    );
+  });
+
+  it('are selected by their tag', async () => {
+    expect(await importArchive(oci(named('1', image('a')), named('2', image('b'))), 'app:1')).toBe('app:1=a');
+  });
+
+  it.each([
+    ['only a tag', () => oci(named('1.4', image('a'))), 'has only the tag "1.4": specify a name'],
+    ['no name', () => oci(image('a')), 'has no name'],
+    ['an invalid name', () => oci(image('a')), 'invalid image name "A B"', 'A B'],
+    ['one name for several images', docker, '--name must match one of a:1, a:2, b:1', 'c:1'],
+    ['no image', () => oci(), 'it lists no image'],
+    [
+      'another platform',
+      () => oci(named('a:1', nest(1, index(on('s390x', image('a')))))),
+      'platforms are linux/s390x',
+    ],
+    ['endless nesting', () => oci(named('a:1', nest(40, image('a')))), 'more than 32 nested entries'],
+    ['schema 1', () => oci(named('a:1', put(json({ fsLayers: [] })))), 'obsolete schema 1'],
+    ['a damaged layer', () => docker({ path: '1/layer.tar', bytes: layerOf('x') }), 'is damaged'],
+    [
+      'a link out of the archive',
+      () => docker({ path: 'a.json', link: `${directory}/archive` }),
+      '"a.json" of manifest.json is missing',
+    ],
+    [
+      'a loop of links',
+      () => docker({ path: 'a.json', link: 'a.json' }),
+      '"a.json" of manifest.json is missing',
+    ],
+    ['a root file system', () => layerOf('bin'), 'use `drydock image build`'],
+    ['no bytes', () => '', 'it is empty'],
+    ['text', () => 'text'.repeat(200), 'not a tar archive'],
+    ['one word', () => 'text', 'not a tar archive'],
+    ['a truncated archive', () => docker().subarray(0, 1000), 'truncated'],
+    ['truncated gzip', () => gzipSync(docker()).subarray(0, 100), 'unexpected end of file'],
+  ])('with %s are rejected', async (_, create, message, name?) => {
+    const error = await importArchive(create(), name).catch((each) => each);
+    expect(error).toMatchObject({ name: 'UserError', message: expect.stringContaining(message) });
+    expect(error.message).toContain(`failed to import ${directory}/archive: `);
+  });
+});
+
 describe('values of an image', () => {
   it.each([
     [{ config: { digest: `sha256:${'0'.repeat(64)}`, size: 1 }, layers: [] }, 'is not an image index'],
     [
-      { manifests: [{ digest: `sha256:${'0'.repeat(64)}`, size: 1, annotations: null }] },
+      { manifests: [{ digest: `sha256:${'0'.repeat(64)}`, size: 1, annotations: { name: 1 } }] },
       'invalid manifest: expected an image manifest or an image index',
     ],
     [
@@ -286,6 +438,10 @@ describe('values of an image', () => {
       code: 'ImagePull',
       message: expect.stringContaining(message),
     });
+  });
+
+  it('in the config have keys in any case', () => {
+    expect(parseConfig(Buffer.from('{"Config":{"cmd":["a"]}}'))).toEqual({ Cmd: ['a'] });
   });
 
   it('in the config yield only named variables and an absolute working directory', () => {

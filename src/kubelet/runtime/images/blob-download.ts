@@ -1,5 +1,5 @@
 /** Copies blobs to disk. An interrupted copy stays as `NAME.draft`, and the next attempt continues it. */
-import { sha256 } from '@noble/hashes/sha2.js';
+import { sha256, sha512 } from '@noble/hashes/sha2.js';
 
 import { toHex } from '../../../base/bytes.ts';
 import type { Disk } from '../../../platform/disk.ts';
@@ -10,7 +10,7 @@ import type { PullLocks } from '../pull-locks.ts';
 import { RuntimeError } from '../runtime.ts';
 import type { Descriptor } from './manifest.ts';
 
-/** A source of manifests and blobs: a registry or an OCI layout on disk. */
+/** A source of manifests and blobs: a registry, or saved images on disk. */
 export interface ImageSource {
   manifest(version: string): Promise<Uint8Array>;
   /** Yields a blob's bytes from the offset `start`. */
@@ -41,6 +41,22 @@ const draftsMax = 8;
 
 export function digestOf(bytes: Uint8Array): string {
   return `sha256:${toHex(sha256(bytes))}`;
+}
+
+export async function digestOfChunks(chunks: AsyncIterable<Uint8Array>): Promise<string> {
+  const hash = sha256.create();
+  for await (const chunk of chunks) hash.update(chunk);
+  return `sha256:${toHex(hash.digest())}`;
+}
+
+/** Throws a RuntimeError unless a document of the image `name` has the digest `expected`. */
+export function requireDigest(expected: string, bytes: Uint8Array, name: string): void {
+  const found = expected.startsWith('sha512:') ? `sha512:${toHex(sha512(bytes))}` : digestOf(bytes);
+  if (found !== expected)
+    throw new RuntimeError(
+      'ImagePull',
+      `image "${name}" is damaged: expected digest ${expected}, got ${found}`,
+    );
 }
 
 export function blobPath(directory: string, digest: string): string {
@@ -107,7 +123,8 @@ async function completeDraft(
   { digest, size }: Descriptor,
 ): Promise<string | undefined> {
   const file = await disk.open(path, (await disk.exists(path)) ? 'update' : 'create');
-  const hash = createSha256?.() ?? sha256.create();
+  const [algorithm] = digest.split(':');
+  const hash = algorithm === 'sha512' ? sha512.create() : (createSha256?.() ?? sha256.create());
   let offset = 0;
   try {
     for await (const chunk of chunksOf(disk, path, 0)) {
@@ -115,7 +132,7 @@ async function completeDraft(
       hash.update(chunk);
       offset += chunk.length;
     }
-    for await (const chunk of offset > 0 && offset >= size ? [] : source.blob(digest, offset)) {
+    for await (const chunk of offset >= size ? [] : source.blob(digest, offset)) {
       if (offset + chunk.length > size)
         return `${digest} is longer than the ${size} bytes that its manifest states`;
       hash.update(chunk);
@@ -126,7 +143,7 @@ async function completeDraft(
   } finally {
     await file.close();
   }
-  const found = `sha256:${toHex(hash.digest())}`;
+  const found = `${algorithm}:${toHex(hash.digest())}`;
   return found === digest ? undefined : `expected digest ${digest}, got ${found}`;
 }
 

@@ -1,4 +1,4 @@
-import { decodeUtf8, encodeUtf8 } from '../../../base/bytes.ts';
+import { decodeUtf8, emptyBytes, encodeUtf8 } from '../../../base/bytes.ts';
 import { compareStrings } from '../../../base/order.ts';
 import { DiskError } from '../../../platform/errors.ts';
 import type { Platform } from '../../../platform/platform.ts';
@@ -6,26 +6,22 @@ import { listIfExists, readFileIfExists, removeIfExists, writeFileAtomically } f
 import { PullLocks, reportCancellation } from '../pull-locks.ts';
 import { RuntimeError } from '../runtime.ts';
 import type { ImageFilesystem, PullOptions, RuntimeImage } from '../runtime.ts';
-import {
-  blobPath,
-  chunksOf,
-  digestOf,
-  downloadBlob,
-  removeDrafts,
-  type Download,
-  type ImageSource,
-} from './blob-download.ts';
+import { blobPath, digestOf, downloadBlob, removeDrafts, type Download } from './blob-download.ts';
+import { withImageFiles } from './image-files.ts';
 import { downloadLayers } from './layer-downloads.ts';
 import { LayerTools } from './layer-tools.ts';
 import type { LayerToolsOptions } from './layer-tools.ts';
 import { removeLayer, unpackLayer } from './layer-unpacker.ts';
 import type { LayerUnpacker } from './layer-unpacker.ts';
-import { chooseManifest, parseConfig, parseManifest } from './manifest.ts';
+import { parseConfig, parseManifest, withoutAttachments } from './manifest.ts';
 import type { Descriptor, ImageConfig, Manifest } from './manifest.ts';
+import { findManifest, type FoundManifest } from './platforms.ts';
 import { parseReference } from './reference.ts';
 import type { ImageReference } from './reference.ts';
 import { noRegistries, type Registries } from './registries.ts';
 import { RegistryClient } from './registry-client.ts';
+import { SavedImages } from './saved-images.ts';
+import { InvalidLayerError } from './tar-format.ts';
 
 export interface ImageStoreOptions extends LayerToolsOptions {
   /** The absolute path of a directory that only the store uses. */
@@ -78,6 +74,8 @@ const layerNamePattern = new RegExp(`^[\\da-f]{${layerNameLength}}$`);
  * directories, some whiteouts and the index. The version is part of a layer's name, so formats never mix.
  */
 const layerFormat = 2;
+/** The layer of an image that has none, because overlayfs needs a lower directory. */
+const emptyLayer: Descriptor = { digest: digestOf(emptyBytes), size: 0 };
 
 /**
  * Stores the images of a node. Layers are unpacked once and shared. `layers/ID` is named after the layer and
@@ -176,43 +174,26 @@ export class ImageStore {
   }
 
   /**
-   * Imports the images of an OCI layout on disk and returns their names. `name` overrides the name in the
-   * layout.
+   * Imports the saved images in a directory or an uncompressed tar archive, and returns their names. `name` selects or
+   * renames one image.
    */
-  async importLayout(directory: string, name?: string): Promise<readonly string[]> {
-    const { disk } = this.#platform;
-    const read = async (path: string): Promise<Uint8Array> => {
-      const bytes = await readFileIfExists(disk, `${directory}/${path}`);
-      if (bytes === undefined)
-        throw new RuntimeError('ImagePull', `${directory} is not an OCI image layout: ${path} is missing`);
-      return bytes;
-    };
-    const blobOf = (digest: string): string => `blobs/${digest.replace(':', '/')}`;
-    const source: ImageSource = {
-      manifest: (digest) => read(blobOf(digest)),
-      blob: (digest, start) => chunksOf(disk, `${directory}/${blobOf(digest)}`, start),
-    };
-    const entriesByName = new Map<string, readonly Descriptor[]>();
-    const index = parseManifest(await read('index.json'));
-    if (!('manifests' in index))
-      throw new RuntimeError('ImagePull', `${directory}/index.json is not an image index`);
-    for (const entry of index.manifests) {
-      const { annotations = {} } = entry;
-      const own = annotations['io.containerd.image.name'] ?? annotations['org.opencontainers.image.ref.name'];
-      const reference = parseReference(name ?? own ?? '');
-      if (reference === undefined)
-        throw new RuntimeError('ImagePull', `the image in ${directory} has no name: specify one with --name`);
-      // If several entries are equally suitable, the last one gets the name.
-      entriesByName.set(reference.name, [entry, ...(entriesByName.get(reference.name) ?? [])]);
+  async importLayout(path: string, name?: string): Promise<readonly string[]> {
+    const { architecture } = this.#options;
+    try {
+      return await withImageFiles(this.#platform, path, async (files) => {
+        const source = new SavedImages(files);
+        const images = await source.list(architecture, name);
+        for (const [each, entries] of images) {
+          // The only entry is imported whatever its platform, because the host may emulate that.
+          const manifests = entries.length === 1 ? [{ ...entries[0]!, platform: undefined }] : entries;
+          const found = await findManifest(source, { manifests }, architecture, each);
+          await this.#install({ source, name: each, signal: undefined }, found, 'imported');
+        }
+        return [...images.keys()];
+      });
+    } catch (error) {
+      throw error instanceof InvalidLayerError ? new RuntimeError('ImagePull', error.message) : error;
     }
-    for (const [each, manifests] of entriesByName) {
-      const { digest } =
-        manifests.length === 1 ? manifests[0]! : chooseManifest({ manifests }, this.#options.architecture);
-      const manifest = await source.manifest(digest);
-      requireDigest(digest, digestOf(manifest), each);
-      await this.#install({ source, name: each, signal: undefined }, manifest, 'imported');
-    }
-    return [...entriesByName.keys()];
   }
 
   /**
@@ -268,7 +249,7 @@ export class ImageStore {
 
   async #pullFromRegistry(reference: ImageReference, { keyring, signal }: PullOptions): Promise<string> {
     const { name, version } = reference;
-    const { registries = noRegistries } = this.#options;
+    const { architecture, registries = noRegistries } = this.#options;
     const source = RegistryClient.create(this.#platform, reference, registries, keyring);
     const close = (): void => source.close();
     signal?.addEventListener('abort', close);
@@ -277,8 +258,12 @@ export class ImageStore {
       const isManifest = found instanceof Uint8Array;
       // The stored image may have been removed during the request.
       if (!isManifest && (await this.#record(found, name, 'pulled'))) return found.id;
-      const manifest = isManifest ? found : await source.manifest(found.digest);
-      return await this.#install({ source, name, signal }, manifest, 'pulled');
+      const bytes = isManifest ? found : await source.manifest(found.digest);
+      const parsed = parseManifest(bytes);
+      const { manifest } =
+        'manifests' in parsed ? await findManifest(source, parsed, architecture, name) : { manifest: parsed };
+      // For a multi-platform image this is the digest of the index, which is what users pin.
+      return await this.#install({ source, name, signal }, { manifest, digest: digestOf(bytes) }, 'pulled');
     } finally {
       signal?.removeEventListener('abort', close);
       close();
@@ -338,25 +323,18 @@ export class ImageStore {
     });
   }
 
-  /** Downloads and records the image of a manifest or index, and returns its ID. */
-  async #install(request: ImageRequest, manifest: Uint8Array, origin: Origin): Promise<string> {
-    const { source, name, signal } = request;
-    let parsed = parseManifest(manifest);
-    // For a multi-platform image this is the digest of the index, which is what users pin.
-    const digest = digestOf(manifest);
-    if ('manifests' in parsed) {
-      const chosen = chooseManifest(parsed, this.#options.architecture);
-      const bytes = await source.manifest(chosen.digest);
-      requireDigest(chosen.digest, digestOf(bytes), name);
-      parsed = parseManifest(bytes);
-    }
-    if ('manifests' in parsed)
-      throw new RuntimeError('ImagePull', `${name} has nested image indexes, which are not supported`);
-    const { config, layers } = parsed;
+  /** Downloads and records an image, and returns its ID. */
+  async #install(
+    request: ImageRequest,
+    { manifest, digest }: FoundManifest,
+    origin: Origin,
+  ): Promise<string> {
+    const { name, signal } = request;
+    const { config, layers } = manifest;
     const claimed = new Set([this.#blobPath(config.digest)]);
     return await this.#locks.claim(claimed, async () => {
       const names = await this.#locks.download(config.digest, signal, () =>
-        this.#download(request, { config, layers }, claimed),
+        this.#download(request, manifest, claimed),
       );
       const sizeBytes = layers.reduce((sum, { size }) => sum + size, config.size);
       if (await this.#record({ id: config.digest, digest, sizeBytes, layers: names }, name, origin))
@@ -379,10 +357,14 @@ export class ImageStore {
     const blobs = new Set(layers.map(({ digest }) => this.#blobPath(digest)));
     await locks.claim(blobs, () => removeDrafts(disk, this.#blobs, locks));
     await downloadBlob(download, config);
+    const proper = withoutAttachments(
+      layers,
+      (await readFileIfExists(disk, this.#blobPath(config.digest))) ?? emptyBytes,
+    );
     const missing: (Descriptor & { readonly path: string; readonly lower: readonly string[] })[] = [];
     const layerNames: string[] = [];
     let chain = `format ${layerFormat}`;
-    for (const layer of layers) {
+    for (const layer of proper.length === 0 ? [emptyLayer] : proper) {
       chain = digestOf(encodeUtf8(`${chain} ${layer.digest}`));
       const layerName = chain.slice('sha256:'.length).slice(0, layerNameLength);
       const path = this.#layerPath(layerName);
@@ -491,12 +473,4 @@ export class ImageStore {
 
 function allLayersOf({ layers, retiredLayers = [] }: StoredImage): readonly string[] {
   return [...layers, ...retiredLayers];
-}
-
-function requireDigest(expected: string, found: string, name: string): void {
-  if (expected === found) return;
-  throw new RuntimeError(
-    'ImagePull',
-    `image "${name}" is damaged: expected digest ${expected}, got ${found}`,
-  );
 }

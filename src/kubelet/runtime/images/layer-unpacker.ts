@@ -25,22 +25,35 @@ export interface LayerUnpacker extends Pick<Platform, 'disk' | 'logger'> {
   readonly signal?: AbortSignal | undefined;
 }
 
-/**
- * The program that decompresses each format, with the magic numbers of that format and its Debian package.
- */
-const decompressors = [
+/** The program that decompresses a format, with its Debian package and the magic numbers of that format. */
+export interface Decompressor {
+  readonly program: string;
+  readonly options?: readonly string[];
+  readonly packageName: string;
+  readonly magic: readonly string[];
+}
+
+const decompressors: readonly Decompressor[] = [
   { program: 'gzip', packageName: 'gzip', magic: ['\x1f\x8b\x08'] },
   // A zstd stream may start with a skippable frame, which has one of 16 magic numbers.
   {
     program: 'zstd',
     packageName: 'zstd',
+    // By default, zstd rejects a window above 128 MiB. 2 GiB is the largest that it can write.
+    options: ['--long=31'],
     magic: ['\x28\xb5\x2f\xfd', ...[...'PQRSTUVWXYZ[\\]^_'].map((first) => `${first}\x2a\x4d\x18`)],
   },
   { program: 'xz', packageName: 'xz-utils', magic: ['\xfd7zXZ\0'] },
   { program: 'bzip2', packageName: 'bzip2', magic: [...'123456789'].map((level) => `BZh${level}1AY&SY`) },
-] as const;
+];
 const magicBytesMax = 10;
 const commandNotFound = 127;
+
+/** Identifies the compression of a file by its first bytes, because media types and file names can be wrong. */
+export function findDecompressor(start: Uint8Array): Decompressor | undefined {
+  const text = toByteString(start.subarray(0, magicBytesMax));
+  return decompressors.find(({ magic }) => magic.some((each) => text.startsWith(each)));
+}
 
 /**
  * Unpacks the archive `blob` into the directory `layer`, which must not exist. The directory appears only
@@ -97,12 +110,13 @@ async function decompress(
   target: string,
 ): Promise<string> {
   const file = await disk.open(blob, 'read');
-  const start = toByteString(await file.read(0, magicBytesMax).finally(() => file.close()));
-  const decompressor = decompressors.find(({ magic }) => magic.some((each) => start.startsWith(each)));
+  const decompressor = findDecompressor(await file.read(0, magicBytesMax).finally(() => file.close()));
   if (decompressor === undefined) return blob;
-  const { program, packageName } = decompressor;
-  const script = 'exec "$1" -dc <"$2" >"$3"';
-  const result = await tools.run(['sh', '-c', script, 'drydock-unpack', program, blob, target], { signal });
+  const { program, options = [], packageName } = decompressor;
+  const script = 'from=$1 to=$2; shift 2; exec "$@" -dc <"$from" >"$to"';
+  const result = await tools.run(['sh', '-c', script, 'drydock-unpack', blob, target, program, ...options], {
+    signal,
+  });
   if (result.exitCode === commandNotFound && result.stderr.includes(program)) {
     throw unpackError(
       `it is compressed with ${program}, which is not on PATH: install the package ${packageName}`,

@@ -1,15 +1,15 @@
-import { isMap, mapOf, textOf, type JsonMap } from '../../../api/formats/json.ts';
+import { isMap, listOf, mapOf, textOf, type JsonMap } from '../../../api/formats/json.ts';
 import { decodeUtf8 } from '../../../base/bytes.ts';
 import { RuntimeError } from '../runtime.ts';
 
 /** A reference to content by its digest (OCI image spec, descriptor.md). */
 export interface Descriptor {
-  readonly mediaType: string;
-  /** The content digest, in the form `sha256:…`. */
+  readonly mediaType?: unknown;
+  /** The content digest, in the form `sha256:…` or `sha512:…`. */
   readonly digest: string;
   readonly size: number;
-  readonly platform?: { readonly os: string; readonly architecture: string; readonly variant?: unknown };
-  readonly annotations?: Readonly<Record<string, string>>;
+  readonly platform?: unknown;
+  readonly annotations?: Readonly<Record<string, string>> | null;
 }
 
 /** An image for one platform. Docker's schema 2 has the same fields. */
@@ -41,7 +41,9 @@ export interface ImageConfig {
 export const defaultPath = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 
 /** The size limit of an image config, which is read into memory for every container. */
-const configBytesMax = 16 * 1024 * 1024;
+export const configBytesMax = 16 * 1024 * 1024;
+
+const layerTypePattern = /^application\/vnd\.(oci\.image\.layer|docker\.image\.rootfs)\./;
 
 export const manifestTypes = [
   'application/vnd.oci.image.index.v1+json',
@@ -53,9 +55,9 @@ export const manifestTypes = [
 /**
  * Parses untrusted JSON from a registry. Throws a RuntimeError with the code 'ImagePull' if it is invalid.
  */
-export function parseDocument(bytes: Uint8Array, what: string): JsonMap {
+export function parseJson(bytes: Uint8Array, what: string): unknown {
   try {
-    return mapOf(JSON.parse(decodeUtf8(bytes)));
+    return JSON.parse(decodeUtf8(bytes));
   } catch (error) {
     if (!(error instanceof SyntaxError)) throw error;
     throw new RuntimeError('ImagePull', `${what} is not JSON: ${error.message}`);
@@ -64,8 +66,17 @@ export function parseDocument(bytes: Uint8Array, what: string): JsonMap {
 
 /** Parses a manifest or index. Throws a RuntimeError with the code 'ImagePull' if it is invalid. */
 export function parseManifest(bytes: Uint8Array): Manifest | Index {
-  const { config, layers, manifests } = parseDocument(bytes, 'the manifest');
-  if (Array.isArray(manifests) && manifests.every(isDescriptor)) return { manifests };
+  const document = mapOf(parseJson(bytes, 'the manifest'));
+  // Go writes an empty list as null.
+  const [manifests, layers] = ['manifests', 'layers'].map((key) => document[key] ?? []);
+  const { config, fsLayers } = document;
+  const isIndex = 'manifests' in document && config === undefined;
+  if (isIndex && Array.isArray(manifests) && manifests.every(isDescriptor)) return { manifests };
+  if (fsLayers !== undefined)
+    throw new RuntimeError(
+      'ImagePull',
+      "the manifest has Docker's obsolete schema 1: convert the image with `skopeo copy --format v2s2`",
+    );
   if (!isDescriptor(config) || !Array.isArray(layers) || !layers.every(isDescriptor)) {
     throw new RuntimeError('ImagePull', 'invalid manifest: expected an image manifest or an image index');
   }
@@ -77,22 +88,29 @@ export function parseManifest(bytes: Uint8Array): Manifest | Index {
 
 /** Validates a descriptor. The digest is checked strictly because it becomes a file name. */
 function isDescriptor(value: unknown): value is Descriptor {
-  const { digest, size, platform = {}, annotations = {} } = mapOf(value);
+  const { digest, size, platform, annotations } = mapOf(value);
   return (
-    /^sha256:[\da-f]{64}$/.test(textOf(digest)) &&
+    /^(sha256:[\da-f]{64}|sha512:[\da-f]{128})$/.test(textOf(digest)) &&
     Number.isSafeInteger(size) &&
     Number(size) >= 0 &&
-    isMap(platform) &&
-    isMap(annotations) &&
-    Object.values(annotations).every((each) => typeof each === 'string')
+    isMap(platform ?? {}) &&
+    isMap(annotations ?? {}) &&
+    Object.values(mapOf(annotations)).every((each) => typeof each === 'string')
   );
 }
 
 /** Parses an image config. Throws a RuntimeError with the code 'ImagePull' if it is not JSON. */
 export function parseConfig(bytes: Uint8Array): NonNullable<ImageConfig['config']> {
-  const { Env, Entrypoint, Cmd, User, WorkingDir, StopSignal, Volumes } = mapOf(
-    parseDocument(bytes, 'the config of the image')['config'],
-  );
+  const config = mapOf(fieldOf(parseJson(bytes, 'the config of the image'), 'config'));
+  const [Env, Entrypoint, Cmd, User, WorkingDir, StopSignal, Volumes] = [
+    'Env',
+    'Entrypoint',
+    'Cmd',
+    'User',
+    'WorkingDir',
+    'StopSignal',
+    'Volumes',
+  ].map((key) => fieldOf(config, key));
   return {
     // An entry without a name or a value is not a variable.
     ...(Array.isArray(Env) && { Env: Env.map(textOf).filter((entry) => entry.indexOf('=') > 0) }),
@@ -106,36 +124,20 @@ export function parseConfig(bytes: Uint8Array): NonNullable<ImageConfig['config'
   };
 }
 
-/** Returns the entry of an index that best matches this machine's platform. */
-export function chooseManifest({ manifests }: Index, architecture: string): Descriptor {
-  const [matching] = manifests
-    .filter(
-      ({ platform }) =>
-        platform === undefined || (platform.os === 'linux' && platform.architecture === architecture),
-    )
-    .toSorted((a, b) => rankOf(a) - rankOf(b));
-  if (matching !== undefined) return matching;
-  const platforms = manifests.map(({ platform }) => `${platform?.os}/${platform?.architecture}`).join(', ');
-  throw new RuntimeError(
-    'ImagePull',
-    `no image for linux/${architecture}: available platforms are ${platforms}`,
+/** Go matches the keys of a JSON object in any case. */
+function fieldOf(object: unknown, key: string): unknown {
+  return Object.entries(mapOf(object)).findLast(([each]) => each.toLowerCase() === key.toLowerCase())?.[1];
+}
+
+/** Returns the digests of an image's uncompressed layers from its config. */
+export function diffIdsOf(config: Uint8Array): readonly string[] {
+  return listOf(fieldOf(fieldOf(parseJson(config, 'the config of the image'), 'rootfs'), 'diff_ids')).map(
+    textOf,
   );
 }
 
-/** The variant that every CPU of an architecture supports if it runs Node.js. An image without a variant has it. */
-const baselineVariants: Readonly<Record<string, number>> = { amd64: 1, arm: 7, arm64: 8 };
-const ranks = { withoutPlatform: 100, newerVariant: 200, unknownVariant: 1000 } as const;
-
-/**
- * Ranks an entry for this architecture, the best one lowest: the baseline variant, older variants, and an entry
- * without a platform. Newer variants are the last resort, because the CPU may lack their instructions.
- */
-function rankOf({ platform }: Descriptor): number {
-  if (platform === undefined) return ranks.withoutPlatform;
-  const variant = textOf(platform.variant);
-  if (variant === '') return 0;
-  const version = /^v?(\d\d?(?:\.\d)?)$/.exec(variant)?.[1];
-  if (version === undefined) return ranks.unknownVariant;
-  const distance = Number(version) - (baselineVariants[platform.architecture] ?? 0);
-  return distance > 0 ? ranks.newerVariant + distance : -distance;
+/** Omits attachments, such as an SBOM, from a manifest's layers, if the config confirms that they are not layers. */
+export function withoutAttachments(layers: readonly Descriptor[], config: Uint8Array): readonly Descriptor[] {
+  const proper = layers.filter(({ mediaType }) => layerTypePattern.test(textOf(mediaType)));
+  return proper.length > 0 && proper.length === diffIdsOf(config).length ? proper : layers;
 }
