@@ -14,8 +14,12 @@ type Commands = Readonly<Record<string, CommandEntry>>;
 /** The top-level commands, by their heading in the help. To add one, write its file and add an entry here. */
 export const commandGroups: Readonly<Record<string, Commands>> = {
   'Run a cluster': {
+    local: {
+      summary: 'run clusters on this machine, without root or Docker',
+      load: async () => (await import('./commands/local.ts')).addLocalCommand,
+    },
     up: {
-      summary: 'run a local cluster of three servers and two agents',
+      summary: "run a local cluster whose pods share this machine's ports",
       load: async () => (await import('./commands/up.ts')).addUpCommand,
     },
     init: {

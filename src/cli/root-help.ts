@@ -28,7 +28,7 @@ ${groups.join('\n\n')}
   help [command]      print the help for a command
 
 Examples:
-  drydock up                          run a cluster on this machine
+  drydock local create                run a cluster on this machine
   drydock sim test ./manifests        find the outages of an application
   drydock sim leader-crash --seed 7   simulate the loss of the Raft leader
   drydock bench plan cluster.json     show the cost and risk of a cluster

@@ -4,6 +4,7 @@ import { UserError } from '../base/user-error.ts';
 
 /** The commands that run a cluster host or use its files. Each entry includes its subcommands. */
 const linuxCommands = [
+  'local',
   'up',
   'init',
   'server',

@@ -16,7 +16,27 @@ export type HostRole = 'server' | 'agent';
 /** Returns the directory under `/var/lib/drydock` for root, and under the XDG data directory for other users. */
 export function standardDataDirectory(role: HostRole): string {
   if (process.getuid?.() === 0) return join('/var/lib/drydock', role);
-  return join(process.env['XDG_DATA_HOME'] ?? join(homedir(), '.local/share'), 'drydock', role);
+  return join(userDataDirectory(), role);
+}
+
+function userDataDirectory(): string {
+  return resolve(process.env['XDG_DATA_HOME'] || join(homedir(), '.local/share'), 'drydock');
+}
+
+/** Returns the parent of the directories of `drydock local create`. */
+export function namedClustersDirectory(): string {
+  return join(userDataDirectory(), 'clusters');
+}
+
+export const defaultClusterName = 'default';
+
+/** @throws UserError if `name` is not a valid name of a local cluster */
+export function namedClusterDirectory(name: string): string {
+  if (/^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$/.test(name)) return join(namedClustersDirectory(), name);
+  throw new UserError(
+    `invalid cluster name "${name}": expected up to 63 lowercase letters, digits and inner hyphens; for a directory, use --data-dir`,
+    { exitCode: 2 },
+  );
 }
 
 /**
@@ -68,7 +88,13 @@ export function holds(role: HostRole, directory: string): boolean {
   return existsSync(join(directory, `${role}.json`));
 }
 
-/** Reports whether `directory` is that of a server or an agent of `drydock up`, which does not belong to the host. */
+/** The subdirectory of a cluster's data directory that has each host's /var/lib and /var/log. */
+export const disksDirectory = 'hosts';
+
+/** Set to the name of a local cluster's host in namespaces, for the server or agent that runs there. */
+export const localHostVariable = 'DRYDOCK_LOCAL_HOST';
+
+/** Reports whether `directory` is that of a server or an agent of a local cluster, which does not belong to the host. */
 export function isOfLocalCluster(directory: string): boolean {
   return existsSync(join(resolve(directory), '../cluster.json'));
 }

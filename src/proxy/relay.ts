@@ -44,7 +44,7 @@ export class Relay {
    * each attempt, with its error if it failed, and before any byte is relayed.
    */
   async connect<Endpoint extends { readonly ip: string; readonly port: number }>(
-    endpoints: readonly Endpoint[],
+    endpoints: Iterable<Endpoint>,
     connectTimeoutMillis: number,
     attempted: (error?: NetworkError) => void = () => {},
   ): Promise<Endpoint | undefined> {

@@ -4,8 +4,6 @@ import type { Datagrams, DatagramSocket } from '../platform/datagrams.ts';
 import { NetworkError } from '../platform/errors.ts';
 import type { Address } from '../platform/network.ts';
 import type { Platform } from '../platform/platform.ts';
-import type { EndpointChooser } from './endpoint-chooser.ts';
-import type { ProxyEndpoint } from './proxy-rule.ts';
 
 /** A flow ends after this long without a datagram, like an assured UDP flow in Linux's connection tracking. */
 const idleMillis = 120_000;
@@ -14,8 +12,20 @@ const flowsMax = 512;
 /** The number of datagrams of a flow that may wait for its socket to open. Further ones are dropped. */
 const waitingMax = 16;
 
+interface Endpoint {
+  readonly ip: string;
+  readonly port: number;
+}
+
+/** The part of an EndpointChooser that the relay uses. */
+interface Chooser {
+  readonly rule: { readonly endpoints: readonly Endpoint[] };
+  choose(client: string, nowMillis: number, attemptsMax: number): readonly Endpoint[];
+  remember(client: string, endpoint: Endpoint, nowMillis: number): void;
+}
+
 interface Flow {
-  readonly endpoint: ProxyEndpoint;
+  readonly endpoint: Endpoint;
   readonly waiting: Uint8Array[];
   socket?: DatagramSocket;
   expiry?: Timer;
@@ -25,20 +35,27 @@ interface Flow {
 export class UdpRelay {
   readonly #platform: Platform;
   readonly #datagrams: Datagrams;
-  readonly #chooser: EndpointChooser;
+  readonly #chooser: Chooser;
   /** Keyed by the client's address and port, least recently used first. */
   readonly #flows = new Map<string, Flow>();
   #socket: DatagramSocket | undefined;
 
-  constructor(platform: Platform, datagrams: Datagrams, chooser: EndpointChooser) {
+  constructor(platform: Platform, datagrams: Datagrams, chooser: Chooser) {
     this.#platform = platform;
     this.#datagrams = datagrams;
     this.#chooser = chooser;
   }
 
-  /** Binds `address`, and relays for the clients that `admits` accepts. Rejects with a NetworkError. */
-  async listen(address: Address, admits: (client: string) => boolean): Promise<this> {
-    this.#socket = await this.#datagrams.open(address, (bytes, client) => {
+  /**
+   * Binds `address`, and relays for the clients that `admits` accepts. They may be in another network than the
+   * endpoints. Rejects with a NetworkError.
+   */
+  async listen(
+    address: Address,
+    admits: (client: string) => boolean,
+    clients = this.#datagrams,
+  ): Promise<this> {
+    this.#socket = await clients.open(address, (bytes, client) => {
       if (admits(client.host)) this.#fromClient(bytes, client);
     });
     return this;
@@ -114,6 +131,6 @@ export class UdpRelay {
   }
 }
 
-function addressOf({ ip, port }: ProxyEndpoint): Address {
+function addressOf({ ip, port }: Endpoint): Address {
   return { host: ip, port };
 }

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
 
-import { openAgentImageStores } from '../../src/host/admin/agent-images.ts';
+import { withAgentImageStores } from '../../src/host/admin/agent-images.ts';
 import { selectConfigurationFile } from '../../src/host/files/configuration-file.ts';
 
 it('finds the agents of `drydock up`, or else the agent of the host', async () => {
@@ -20,7 +20,14 @@ it('finds the agents of `drydock up`, or else the agent of the host', async () =
     mkdirSync(join(root, path), { recursive: true });
     writeFileSync(join(root, path, 'agent.json'), '{}');
   };
-  const found = async (dataDir?: string) => (await openAgentImageStores(dataDir)).map(([name]) => name);
+  const found = async (dataDir?: string) => {
+    const names = [];
+    await withAgentImageStores(
+      { dataDir },
+      async (stores) => void names.push(...stores.map(([name]) => name)),
+    );
+    return names;
+  };
 
   await expect(found()).rejects.toThrow(`no agent found in ${root}/.drydock or ${root}/installed:`);
   addAgent('installed');

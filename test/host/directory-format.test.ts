@@ -6,7 +6,7 @@ import { afterEach, beforeEach, expect, it } from 'vitest';
 import { logFormat } from '../../src/etcd/storage/log-format.ts';
 import { peerFormat } from '../../src/etcd/peer/protocol.ts';
 import { snapshotFormat } from '../../src/etcd/storage/snapshot-parser.ts';
-import { openAgentImageStores } from '../../src/host/admin/agent-images.ts';
+import { withAgentImageStores } from '../../src/host/admin/agent-images.ts';
 import { openAgent } from '../../src/host/agent/open-agent.ts';
 import { checkServerAgent } from '../../src/host/agent/server-agent.ts';
 import { recoverServer } from '../../src/host/backup/recover.ts';
@@ -63,7 +63,7 @@ it.each([
   ['server', 'init', init],
   ['agent', 'a start', (directory) => openAgent(directory, {})],
   ['agent', "its server's start", (directory) => checkServerAgent(directory, undefined, {})],
-  ['agent', 'an import of images', openAgentImageStores],
+  ['agent', 'an import of images', (dataDir) => withAgentImageStores({ dataDir }, async () => {})],
   ['agent', 'init', init],
 ])('rejects a newer %s directory for %s, and leaves it unchanged', async (role, _, open) => {
   const version = read(role).version + 1;

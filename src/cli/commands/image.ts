@@ -1,6 +1,6 @@
 import { resolve } from 'node:path';
 
-import type { Command } from 'commander';
+import { Option, type Command } from 'commander';
 
 import { collect } from '../../host/options.ts';
 import { defaultPath } from '../../kubelet/runtime/images/manifest.ts';
@@ -8,10 +8,12 @@ import { UserError } from '../../base/user-error.ts';
 import { parseCommand, withBuiltLayout } from '../../host/runtime/image-build.ts';
 import { architecture } from '../../host/machine.ts';
 import {
-  openAgentImageStores,
+  withAgentImageStores,
   withUserErrors,
   withLayout,
   exportLayout,
+  type AgentImageStores,
+  type AgentSelection,
 } from '../../host/admin/agent-images.ts';
 
 /** Adds `drydock image`, which manages the images of this host's agents without a registry. */
@@ -31,10 +33,16 @@ Examples:
   drydock image remove app:1`,
     );
   const withDataDirOption = (command: Command): Command =>
-    command.option(
-      '--data-dir <dir>',
-      'data directory of an agent, or a parent directory to select all agents in it (default: .drydock if it has agents, otherwise the directory of the agent of this host)',
-    );
+    command
+      .option(
+        '--data-dir <dir>',
+        'data directory of an agent, or a parent directory to select all agents in it (default: .drydock if it has agents, otherwise the directory of the agent of this host, or the local cluster named default)',
+      )
+      .addOption(
+        new Option('--cluster <name>', 'select the agents of this cluster of `drydock local`').conflicts(
+          'dataDir',
+        ),
+      );
   withDataDirOption(image.command('build <dir>'))
     .description('build an image with a directory as its root file system, without downloading anything')
     .requiredOption('--tag <name>', 'image name that pods refer to')
@@ -64,12 +72,14 @@ Examples:
         ...(workdir !== undefined && { WorkingDir: workdir }),
         ...(stopSignal !== undefined && { StopSignal: stopSignal }),
       };
-      await withBuiltLayout({ directory, name: tag, architecture, config }, async (layout) => {
-        if (output === undefined)
-          return await importInto(await openAgentImageStores(options.dataDir), layout, undefined);
-        exportLayout(layout, resolve(output));
-        process.stdout.write(`${resolve(output)}\n`);
-      });
+      const build = { directory, name: tag, architecture, config };
+      if (output === undefined) {
+        return await withAgentImageStores(options, (stores) =>
+          withBuiltLayout(build, (layout) => importInto(stores, layout, undefined)),
+        );
+      }
+      await withBuiltLayout(build, async (layout) => exportLayout(layout, resolve(output)));
+      process.stdout.write(`${resolve(output)}\n`);
     });
   withDataDirOption(image.command('import <path>'))
     .description(
@@ -79,30 +89,33 @@ Examples:
       '--name <name>',
       'image name that pods refer to; among several images, it selects the one with that name or tag (default: the saved names)',
     )
-    .action(async (path: string, options: { dataDir?: string; name?: string }) => {
-      const stores = await openAgentImageStores(options.dataDir);
-      await withLayout(path, (layout) => importInto(stores, layout, options.name));
-    });
+    .action((path: string, options: AgentSelection & { name?: string }) =>
+      withAgentImageStores(options, (stores) =>
+        withLayout(path, (layout) => importInto(stores, layout, options.name)),
+      ),
+    );
   withDataDirOption(image.command('list'))
     .description('list the images of each agent')
-    .action(async ({ dataDir }: { dataDir?: string }) => {
-      for (const [agent, images] of await openAgentImageStores(dataDir)) {
-        for (const { id, tags, sizeBytes } of images.list()) {
-          const size = `${(sizeBytes / 1e6).toFixed(1)} MB`;
-          process.stdout.write(`${agent}  ${tags.join(', ') || '<none>'}  ${id.slice(7, 19)}  ${size}\n`);
+    .action((options: AgentSelection) =>
+      withAgentImageStores(options, async (stores) => {
+        for (const [agent, images] of stores) {
+          for (const { id, tags, sizeBytes } of images.list()) {
+            const size = `${(sizeBytes / 1e6).toFixed(1)} MB`;
+            process.stdout.write(`${agent}  ${tags.join(', ') || '<none>'}  ${id.slice(7, 19)}  ${size}\n`);
+          }
         }
-      }
-    });
+      }),
+    );
   withDataDirOption(image.command('remove <name>'))
     .description('remove an image by name or ID')
-    .action(async (name: string, { dataDir }: { dataDir?: string }) => {
-      for (const [, images] of await openAgentImageStores(dataDir))
-        await images.remove(name, { keepsLeftovers: true });
-    });
+    .action((name: string, options: AgentSelection) =>
+      withAgentImageStores(options, async (stores) => {
+        for (const [, images] of stores) await images.remove(name, { keepsLeftovers: true });
+      }),
+    );
 }
 
-interface BuildOptions {
-  readonly dataDir?: string;
+interface BuildOptions extends AgentSelection {
   readonly tag: string;
   readonly output?: string;
   readonly entrypoint?: readonly string[];
@@ -113,11 +126,7 @@ interface BuildOptions {
   readonly stopSignal?: string;
 }
 
-async function importInto(
-  stores: Awaited<ReturnType<typeof openAgentImageStores>>,
-  layout: string,
-  name: string | undefined,
-): Promise<void> {
+async function importInto(stores: AgentImageStores, layout: string, name: string | undefined): Promise<void> {
   for (const [agent, images] of stores) {
     const names = await withUserErrors(images.importLayout(layout, name));
     for (const each of names) process.stdout.write(`${agent}: ${each}\n`);

@@ -2,6 +2,7 @@ import { join, relative, resolve } from 'node:path';
 
 import type { Command } from 'commander';
 
+import { UserError } from '../../base/user-error.ts';
 import {
   savePlan,
   loadOrPlan,
@@ -34,6 +35,11 @@ All processes listen on 127.0.0.1. For a multi-host cluster, see \`drydock serve
     .action(async (options: PlanOptions & { readonly dataDir: string }) => {
       const dataDirectory = resolve(options.dataDir);
       const plan = loadOrPlan(dataDirectory, options);
+      if (plan.settings.namespaces !== undefined) {
+        throw new UserError(
+          `the hosts of the cluster in ${dataDirectory} run in namespaces, and cannot be started by hand: run \`drydock local start --data-dir ${options.dataDir}\`, or choose another --data-dir`,
+        );
+      }
       savePlan(dataDirectory, plan);
       const admin = await prepareCertificates(dataDirectory, plan);
       const kubeconfigPath = join(dataDirectory, 'kubeconfig');

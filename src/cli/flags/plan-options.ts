@@ -1,26 +1,47 @@
 import type { Command } from 'commander';
 
+import { collect } from '../../host/options.ts';
+import { planDefaults } from '../../host/supervisor/cluster-plan.ts';
 import { addStoredPolicyOption } from './policy-option.ts';
 
-/** Adds the flags that define a local cluster. `drydock up` and `drydock init` share them. */
+const serversHelp = 'number of control plane processes: 1, 3 or 5';
+const agentsHelp = 'number of worker processes, from 1 to 16';
+const loopbackBlockHelp =
+  'N of the first of 32 consecutive CIDRs 127.N.0.0/16 used for Service and pod addresses';
+
+export function addDataDirOption(command: Command): Command {
+  const help = 'data directory of the cluster; an existing cluster in it is resumed';
+  return command.option('--data-dir <dir>', help, '.drydock');
+}
+
+/** Adds the flags that define a cluster on the loopback. `drydock up` and `drydock init` share them. */
 export function addPlanOptions(command: Command): Command {
-  command
-    .option(
-      '--data-dir <dir>',
-      'data directory of the cluster; an existing cluster in it is resumed',
-      '.drydock',
-    )
-    .option('--servers <n>', 'number of control plane processes: 1, 3 or 5', '3')
-    .option('--agents <n>', 'number of worker processes, from 1 to 16', '2')
+  addDataDirOption(command)
+    .option('--servers <n>', serversHelp, String(planDefaults.servers))
+    .option('--agents <n>', agentsHelp, String(planDefaults.agents))
     .option(
       '--base-port <port>',
       'first port on 127.0.0.1: API servers start at this port, store peers at +10 and kubelets at +20',
-      '16440',
+      String(planDefaults.basePort),
+    )
+    .option('--loopback-block <n>', loopbackBlockHelp, String(planDefaults.loopbackBlock));
+  return addStoredPolicyOption(command);
+}
+
+/** Adds the flags that define a cluster of `drydock local`. They have no defaults, so that saved values apply. */
+export function addLocalPlanOptions(command: Command): Command {
+  command
+    .option('--servers <n>', `${serversHelp} (default: ${planDefaults.servers})`)
+    .option('--agents <n>', `${agentsHelp} (default: ${planDefaults.agents})`)
+    .option(
+      '--base-port <port>',
+      `port of the API on 127.0.0.1; each server's own port follows it (default: ${planDefaults.basePort}, or else a free one)`,
     )
     .option(
-      '--loopback-block <n>',
-      'N of the first of 32 consecutive CIDRs 127.N.0.0/16 used for Service and pod addresses',
-      '96',
-    );
+      '--publish <[address:]local-port:port>',
+      'relay this node port or load balancer port to a fixed port, by default on 127.0.0.1; repeatable, and retained for later starts',
+      collect,
+    )
+    .option('--loopback-block <n>', `only in the loopback mode: ${loopbackBlockHelp}`);
   return addStoredPolicyOption(command);
 }

@@ -1,10 +1,17 @@
 /** The steps that `drydock server` and `drydock agent` share: reading, validating and reporting their settings. */
 
-import { resolve } from 'node:path';
+import { existsSync } from 'node:fs';
+import { basename, dirname, join, resolve } from 'node:path';
 
 import type { Command } from 'commander';
 
-import { expectedDataDirectory, isOfLocalCluster } from '../../host/data-directory.ts';
+import { UserError } from '../../base/user-error.ts';
+import {
+  disksDirectory,
+  expectedDataDirectory,
+  isOfLocalCluster,
+  localHostVariable,
+} from '../../host/data-directory.ts';
 import {
   explicitConfigurationFile,
   readConfigurationFile,
@@ -70,6 +77,7 @@ export function configureHostCommand<Settings extends { readonly logging: Loggin
     const starts = options.now === true;
     if (starts && options.systemd !== true) throw usageError('--now requires --systemd');
     ignoreFileForLocalCluster(flags);
+    rejectHostOfNamespaces(flags);
     const warnings: string[] = [];
     const warn = (warning: string): void => void warnings.push(warning);
     const file = readConfigurationFile(warn);
@@ -115,6 +123,17 @@ export function configureHostCommand<Settings extends { readonly logging: Loggin
     const directory = resolve(flags.get('data-dir')?.at(-1)?.text ?? expectedDataDirectory(role));
     return withProcessRecord(role, directory, (willListen) => start(options, flags, willListen));
   });
+}
+
+/** Such a host's address and files exist only in the namespaces that its supervisor holds. @throws UserError */
+function rejectHostOfNamespaces(flags: GivenSettings): void {
+  const directory = flags.get('data-dir')?.[0]?.text;
+  if (directory === undefined || !isOfLocalCluster(directory) || localHostVariable in process.env) return;
+  const [cluster, name] = [dirname(resolve(directory)), basename(resolve(directory))];
+  if (!existsSync(join(cluster, disksDirectory, name))) return;
+  throw new UserError(
+    `${name} runs in the namespaces of a local cluster: start it with \`drydock local start --data-dir ${cluster} --node ${name}\``,
+  );
 }
 
 /** The servers and agents of `drydock up` do not belong to the host, so its configuration file does not apply. */

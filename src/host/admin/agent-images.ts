@@ -1,4 +1,5 @@
 import { execFileSync, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
 import {
   closeSync,
   cpSync,
@@ -11,8 +12,8 @@ import {
   statSync,
   writeFileSync,
 } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
+import { homedir, tmpdir } from 'node:os';
+import { basename, dirname, join, resolve } from 'node:path';
 
 import type { ImageStore } from '../../kubelet/runtime/images/image-store.ts';
 import { findDecompressor, type Decompressor } from '../../kubelet/runtime/images/layer-unpacker.ts';
@@ -20,7 +21,14 @@ import { RuntimeError } from '../../kubelet/runtime/runtime.ts';
 import { DiskError } from '../../platform/errors.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';
 import { UserError } from '../../base/user-error.ts';
-import { defaultDataDirectory, holds } from '../data-directory.ts';
+import {
+  defaultClusterName,
+  defaultDataDirectory,
+  holds,
+  isOfLocalCluster,
+  namedClusterDirectory,
+} from '../data-directory.ts';
+import { spawnInUserNamespace, type IdMapping } from '../namespaces/user-namespace.ts';
 import { openImages } from '../runtime/node-runtime.ts';
 import { removeTreeSync } from '../../platform/os/disk/remove-tree.ts';
 import { checkDirectoryVersion } from '../files/directory-format.ts';
@@ -33,24 +41,52 @@ export function exportLayout(layout: string, output: string): void {
   else cpSync(layout, output, { recursive: true });
 }
 
-/**
- * Opens the image store of the agent in `dataDir`, or of every agent directly below it. Returns [name, store]
- * pairs.
- */
-export async function openAgentImageStores(
-  dataDir: string | undefined,
-): Promise<readonly (readonly [string, ImageStore])[]> {
-  const agents = findAgents(dataDir);
-  for (const agent of agents) checkDirectoryVersion('agent', agent);
-  const platform = createOsPlatform({ hostname: 'drydock-image' });
-  return await Promise.all(
-    agents.map(
-      async (agent) => [agent.slice(agent.lastIndexOf('/') + 1), await openImages(platform, agent)] as const,
-    ),
-  );
+/** The flags that select agents. */
+export interface AgentSelection {
+  readonly dataDir?: string | undefined;
+  readonly cluster?: string | undefined;
 }
 
-/** Without `dataDir`, the agents of `drydock up` in the working directory take precedence over the host's. */
+/** The name of each agent, with its store. */
+export type AgentImageStores = readonly (readonly [string, ImageStore])[];
+
+/**
+ * Calls `use` with the image stores of the selected agents. If they belong to a cluster in namespaces, this program
+ * instead runs again with that cluster's IDs, because the files of an image keep their owners.
+ */
+export async function withAgentImageStores(
+  { dataDir, cluster }: AgentSelection,
+  use: (stores: AgentImageStores) => Promise<void>,
+): Promise<void> {
+  const agents = findAgents(cluster === undefined ? dataDir : existingClusterDirectory(cluster));
+  for (const agent of agents) checkDirectoryVersion('agent', agent);
+  const ids = await idsOfCluster(agents[0]!);
+  if (ids !== undefined && process.getuid?.() !== 0) {
+    // Without $HOME, the home directory would be root's.
+    const child = await spawnInUserNamespace(ids, process.argv, {
+      stdio: 'inherit',
+      environment: { HOME: homedir() },
+    });
+    process.exitCode = ((await once(child, 'exit'))[0] as number | null) ?? 1;
+    return;
+  }
+  const platform = createOsPlatform({ hostname: 'drydock-image' });
+  const open = async (agent: string) => [basename(agent), await openImages(platform, agent)] as const;
+  await use(await Promise.all(agents.map(open)));
+}
+
+function existingClusterDirectory(name: string): string {
+  if (existsSync(namedClusterDirectory(name))) return namedClusterDirectory(name);
+  throw new UserError(`there is no cluster named ${name}: \`drydock local list\` shows the existing ones`);
+}
+
+async function idsOfCluster(agent: string): Promise<IdMapping | undefined> {
+  if (!isOfLocalCluster(agent)) return undefined;
+  const { readSavedPlan } = await import('../supervisor/cluster-files.ts');
+  return readSavedPlan(dirname(agent))?.namespaces?.ids;
+}
+
+/** Without `dataDir`, the local cluster in the working directory comes first, then the host's agent, and then the default cluster. */
 function findAgents(dataDir: string | undefined): readonly string[] {
   const directory = resolve(dataDir ?? '.drydock');
   if (holds('agent', directory)) return [directory];
@@ -59,9 +95,11 @@ function findAgents(dataDir: string | undefined): readonly string[] {
   if (agents.length > 0) return agents;
   const installed = dataDir === undefined ? [defaultDataDirectory('agent')] : [];
   if (installed.some((path) => holds('agent', path))) return installed;
+  const named = namedClusterDirectory(defaultClusterName);
+  if (dataDir === undefined && isOfLocalCluster(join(named, 'agent-1'))) return findAgents(named);
   const asRoot = process.getuid?.() === 0 ? '' : ', or run this command as root';
   throw new UserError(
-    `no agent found in ${[directory, ...installed].join(' or ')}: specify its data directory with --data-dir${asRoot}`,
+    `no agent found in ${[directory, ...installed].join(' or ')}: specify its data directory with --data-dir, or a local cluster with --cluster${asRoot}`,
   );
 }
 

@@ -28,6 +28,8 @@ import { formatAddress } from '../../cluster/address.ts';
 import { loadCertificate } from '../pki/certificates.ts';
 import { UserError } from '../../base/user-error.ts';
 import { readSavedPlan } from '../supervisor/cluster-files.ts';
+import { apiAddressesOf } from '../supervisor/cluster-plan.ts';
+import { requestControl } from '../supervisor/control.ts';
 import { readTextIfExists } from '../files/config-file.ts';
 import { readConfig } from '../files/read-config.ts';
 import { serverConfigSchema } from '../files/config-schemas.ts';
@@ -193,6 +195,21 @@ async function findLocalServers(dataDirectory: string): Promise<Servers> {
     hostname: 'drydock-status',
     tls: loadCertificate('kubernetes-admin', join(dataDirectory, 'pki', 'admin')),
   });
+  if (plan.namespaces !== undefined) {
+    // The servers' own addresses and PID files are those of their namespaces.
+    const locations = apiAddressesOf(plan).servers.map((server) => ({ ...server, directory: undefined }));
+    const [servers, running] = await Promise.all([
+      queryServers(platform, locations),
+      requestControl(dataDirectory),
+    ]);
+    const pidOf = (server: string): number | undefined =>
+      running?.nodes.find(({ name }) => name === server)?.pid;
+    return {
+      platform,
+      locations,
+      servers: servers.map((server) => ({ ...server, pid: pidOf(server.name) })),
+    };
+  }
   const locations = Array.from({ length: plan.servers }, (_, i) => {
     const directory = join(dataDirectory, `server-${i + 1}`);
     const remedy = 'run `drydock up` or `drydock init` again to regenerate it';

@@ -3,7 +3,7 @@ import type { JSONSchemaType } from 'ajv';
 import type { Reserved } from '../../kubelet/node/allocatable.ts';
 import type { EvictionPolicy, EvictionThresholds } from '../../kubelet/eviction/eviction.ts';
 import type { Address } from '../../platform/network.ts';
-import type { AgentConfig, SavedPlan, ServerConfig } from '../supervisor/cluster-plan.ts';
+import type { AgentConfig, NamespaceSettings, SavedPlan, ServerConfig } from '../supervisor/cluster-plan.ts';
 import {
   deploymentModes,
   podNetworkModes,
@@ -52,17 +52,40 @@ const network: JSONSchemaType<ClusterNetwork> = {
   required: [],
 };
 
+const idRanges = {
+  type: 'array',
+  minItems: 1,
+  items: {
+    type: 'object',
+    properties: { inside: { type: 'integer' }, outside: { type: 'integer' }, count: { type: 'integer' } },
+    required: ['inside', 'outside', 'count'],
+  },
+} as const;
+
+const namespaces: JSONSchemaType<NamespaceSettings> = {
+  type: 'object',
+  properties: {
+    ids: { type: 'object', properties: { uids: idRanges, gids: idRanges }, required: ['uids', 'gids'] },
+    publish: { type: 'array', items: text },
+  },
+  required: ['ids', 'publish'],
+};
+
 export const savedPlanSchema: JSONSchemaType<SavedPlan> = {
   type: 'object',
   properties: {
+    version: { type: 'integer', nullable: true },
     token: text,
     servers: { type: 'integer', enum: [1, 3, 5] },
+    agents: { type: 'integer', minimum: 1, maximum: 16, nullable: true },
     basePort: { type: 'integer', minimum: 1024, maximum: 65_000 },
-    loopbackBlock: { type: 'integer', minimum: 1, maximum: 223 },
+    loopbackBlock: { type: 'integer', minimum: 1, maximum: 223, nullable: true },
+    namespaces: { ...namespaces, nullable: true },
     appliesManifestSubdirectories: toggle,
     policy: { ...text, nullable: true },
   },
-  required: ['token', 'servers', 'basePort', 'loopbackBlock'],
+  required: ['token', 'servers', 'basePort'],
+  oneOf: [{ required: ['loopbackBlock'] }, { required: ['namespaces'] }],
 };
 
 export const serverConfigSchema: JSONSchemaType<Omit<StoredServer<ServerConfig>, 'peerHints'>> = {

@@ -6,24 +6,29 @@ import { ManagedProcess } from '../managed-process.ts';
 import { scriptPath } from '../program.ts';
 
 /** Time that a process has to exit after SIGTERM before it is killed. */
-const stopMillisMax = 8000;
+export const stopMillisMax = 8000;
 
 /** These are killed however this process exits, including after a bug or a second Ctrl-C. */
 const running = new Set<Child>();
 process.once('exit', () => running.forEach((child) => child.kill()));
 
-export interface Child extends ManagedProcess {
+export interface Child extends ManagedProcess, Log {
   readonly name: string;
+}
+
+interface Log {
   readonly logFile: string;
   /** Offset in `logFile` at which this process's output starts. Restarts append to the same file. */
   readonly logStart: number;
 }
 
-/** A program other than drydock. */
-interface ForeignProgram {
-  readonly command: string;
-  /** Added to this process's environment. */
-  readonly environment: Readonly<Record<string, string>>;
+interface StartOptions {
+  /** A program other than drydock. */
+  readonly command?: string;
+  /** Added to this process's environment. An undefined value removes the variable. */
+  readonly environment?: NodeJS.ProcessEnv;
+  /** The words that make the program run on a host in namespaces. */
+  readonly prefix?: readonly string[];
 }
 
 /** The child processes of one command, such as `drydock up`. Each writes to its own log file. */
@@ -36,25 +41,33 @@ export class Children {
     makeDirectory(logDirectory);
   }
 
-  /** Spawns `drydock ...args`, or else `program` with these arguments, as a child process. */
-  start(name: string, args: readonly string[], program?: ForeignProgram): Child {
+  /** Returns the process that was last started with this name. */
+  find(name: string): Child | undefined {
+    return this.all.find((child) => child.name === name);
+  }
+
+  /** Spawns `drydock ...args`, or else `command` with these arguments. It replaces an exited child of that name. */
+  start(name: string, args: readonly string[], { command, environment, prefix }: StartOptions = {}): Child {
     const logFile = join(this.#logDirectory, `${name}.log`);
     const log = openSync(logFile, 'a', 0o600);
     const logStart = fstatSync(log).size;
-    const words = program === undefined ? [process.execPath, scriptPath('drydock')] : [program.command];
+    const words = command === undefined ? [process.execPath, scriptPath('drydock')] : [command];
     // Use a separate process group, so that Ctrl-C reaches only `up`, which then stops the children in order.
-    const childProcess = new ManagedProcess([...words, ...args], {
+    const childProcess = new ManagedProcess([...(prefix ?? []), ...words, ...args], {
       stdio: ['ignore', log, log],
       detached: true,
       // A foreign program may be a wrapper script.
-      ownsGroup: program !== undefined,
-      env: { ...process.env, NO_COLOR: '1', ...program?.environment },
+      ownsGroup: command !== undefined,
+      forks: prefix !== undefined,
+      env: { ...process.env, NO_COLOR: '1', ...environment },
     });
     closeSync(log);
     const child = Object.assign(childProcess, { name, logFile, logStart });
     running.add(child);
     void child.exited.then(() => running.delete(child));
-    this.all.push(child);
+    const previous = this.all.findIndex((each) => each.name === name && each.exitStatus !== undefined);
+    if (previous < 0) this.all.push(child);
+    else this.all[previous] = child;
     return child;
   }
 
@@ -73,7 +86,7 @@ export class Children {
  * Returns the fatal error that a child printed, or undefined if it crashed or was killed. Background tasks
  * may still log after the error, so it need not be the last line.
  */
-export function fatalErrorOf(child: Child): string | undefined {
+export function fatalErrorOf(child: Log): string | undefined {
   const prefix = 'drydock: ';
   return logOf(child)
     .findLast((line) => line.startsWith(prefix))
@@ -81,11 +94,11 @@ export function fatalErrorOf(child: Child): string | undefined {
 }
 
 /** Returns the last lines of a child's log, for an error message. */
-export function tailOf(child: Child, lines = 8): string {
+export function tailOf(child: Log, lines = 8): string {
   return logOf(child).slice(-lines).join('\n');
 }
 
-function logOf({ logFile, logStart }: Child): readonly string[] {
+function logOf({ logFile, logStart }: Log): readonly string[] {
   if (!existsSync(logFile)) return [];
   return readFileSync(logFile).subarray(logStart).toString().trimEnd().split('\n');
 }

@@ -15,7 +15,10 @@ import { diskError } from '../../platform/os/system-errors.ts';
 import { authorityKeyFile, tlsFiles, type TlsMaterial } from '../../platform/os/net/tls.ts';
 import { finishRenewals, loadCertificate } from '../pki/certificates.ts';
 import { UserError } from '../../base/user-error.ts';
-import { agentsMax, planCluster, type ClusterPlan, type SavedPlan, tokenKeyFile } from './cluster-plan.ts';
+import { agentsMax, planCluster, tokenKeyFile } from './cluster-plan.ts';
+import type { ClusterPlan, NamespaceSettings, SavedPlan } from './cluster-plan.ts';
+import { equalJson } from '../../api/formats/json.ts';
+import { Format, unchanged } from '../../base/format.ts';
 import { adminUser, proxyComponent, serverComponents, serverUser } from '../../cluster/settings.ts';
 import { savedPlanSchema } from '../files/config-schemas.ts';
 import { writeConfig } from '../files/config-file.ts';
@@ -32,14 +35,18 @@ import { readApiAccess } from '../server/api-access/api-access.ts';
 import { coversHost, servedNamesOf } from '../server/server-files.ts';
 import { checkDirectoryVersion, writeHostConfig } from '../files/directory-format.ts';
 
-/** The unparsed flags of `drydock up` that define the cluster. */
+const planFormat = new Format<SavedPlan>('local cluster format', 1, [unchanged]);
+
+/** The unparsed flags that define a local cluster. */
 export interface PlanOptions {
   readonly servers: string;
   readonly agents: string;
   readonly basePort: string;
   readonly loopbackBlock: string;
   /** With absolute paths. Defaults to the policy of the last start. */
-  readonly policy?: string;
+  readonly policy?: string | undefined;
+  /** Puts a new cluster in namespaces. An existing cluster stays of its kind. */
+  readonly namespaces?: NamespaceSettings | undefined;
 }
 
 /**
@@ -61,30 +68,34 @@ export function loadOrPlan(dataDirectory: string, options: PlanOptions): Cluster
   const loopbackBlock = integerOption('--loopback-block', options.loopbackBlock, 1, 223);
   const saved = readSavedPlan(dataDirectory);
   if (saved === undefined) rejectOrphanedServers(dataDirectory);
-  const matchesSaved =
-    saved === undefined ||
-    (saved.servers === servers && saved.basePort === basePort && saved.loopbackBlock === loopbackBlock);
-  if (!matchesSaved) {
-    throw new UserError(
-      `${dataDirectory} contains a cluster with different settings: start it with --servers ${saved.servers} --base-port ${saved.basePort} --loopback-block ${saved.loopbackBlock}, or choose another --data-dir`,
-    );
-  }
-  const token = saved?.token ?? randomBytes(16).toString('hex');
-  const policy = options.policy ?? saved?.policy;
-  const plan = planCluster({
-    dataDirectory,
-    token,
-    basePort,
-    loopbackBlock,
+  const namespaces =
+    saved?.loopbackBlock === undefined ? (options.namespaces ?? saved?.namespaces) : undefined;
+  const settings: SavedPlan = {
+    version: planFormat.version,
+    token: saved?.token ?? randomBytes(16).toString('hex'),
     servers,
     agents,
-    policy,
+    basePort,
+    ...(namespaces === undefined ? { loopbackBlock } : { namespaces }),
     appliesManifestSubdirectories: saved === undefined || saved.appliesManifestSubdirectories,
-  });
+    policy: options.policy ?? saved?.policy,
+  };
+  if (saved !== undefined && fixedFlagsOf(saved) !== fixedFlagsOf(settings)) {
+    throw new UserError(
+      `${dataDirectory} contains a cluster with different settings: start it with ${fixedFlagsOf(saved)}, or choose another --data-dir`,
+    );
+  }
+  const plan = planCluster(dataDirectory, settings);
   for (const { name } of plan.servers) checkDirectoryVersion('server', join(dataDirectory, name));
   for (const { nodeName } of plan.agents) checkDirectoryVersion('agent', join(dataDirectory, nodeName));
   if (saved !== undefined) rejectMissingServers(dataDirectory, plan);
   return plan;
+}
+
+/** Returns the flags that cannot change. The store holds the servers' addresses, which on the loopback have ports. */
+function fixedFlagsOf({ servers, basePort, loopbackBlock }: SavedPlan): string {
+  if (loopbackBlock === undefined) return `--servers ${servers}`;
+  return `--servers ${servers} --base-port ${basePort} --loopback-block ${loopbackBlock}`;
 }
 
 /** Rejects a saved cluster that has lost a server's directory, because that server would start with an empty store. */
@@ -102,21 +113,10 @@ function rejectMissingServers(dataDirectory: string, { servers }: ClusterPlan): 
  * @throws UserError, DiskError
  */
 export function savePlan(dataDirectory: string, plan: ClusterPlan): void {
-  const policy = plan.servers[0]?.policy;
-  const stored = readSavedPlan(dataDirectory);
-  if (stored === undefined || stored.policy !== policy) {
-    const { token, servers, basePort, loopbackBlock } = plan;
-    const saved: SavedPlan = {
-      token,
-      servers: servers.length,
-      basePort,
-      loopbackBlock,
-      appliesManifestSubdirectories: servers[0]?.appliesManifestSubdirectories,
-      ...(policy !== undefined && { policy }),
-    };
+  if (!equalJson(readSavedPlan(dataDirectory), JSON.parse(JSON.stringify(plan.settings)))) {
     // Once the plan is saved, a missing directory is an error.
-    for (const { name } of servers) makeDirectory(join(dataDirectory, name));
-    writeConfig(join(dataDirectory, 'cluster.json'), saved);
+    for (const { name } of plan.servers) makeDirectory(join(dataDirectory, name));
+    writeConfig(join(dataDirectory, 'cluster.json'), plan.settings);
   }
   for (const server of plan.servers) writeHostConfig('server', join(dataDirectory, server.name), server);
   for (const agent of plan.agents) writeHostConfig('agent', join(dataDirectory, agent.nodeName), agent);
@@ -124,11 +124,9 @@ export function savePlan(dataDirectory: string, plan: ClusterPlan): void {
 
 /** Reads the saved plan in `dataDirectory`. Returns undefined if there is no cluster. @throws UserError */
 export function readSavedPlan(dataDirectory: string): SavedPlan | undefined {
-  return readConfig(
-    join(dataDirectory, 'cluster.json'),
-    savedPlanSchema,
-    'restore it from a backup, or choose another --data-dir',
-  );
+  const path = join(dataDirectory, 'cluster.json');
+  const saved = readConfig(path, savedPlanSchema, 'restore it from a backup, or choose another --data-dir');
+  return saved && planFormat.migrate(saved.version ?? 1, path, saved);
 }
 
 /** Rejects a directory that has server data but no plan. A new cluster token would not match that data. */
@@ -204,14 +202,15 @@ export async function prepareCertificates(dataDirectory: string, plan: ClusterPl
         holder: serverUser(name),
       });
   };
-  const prepareAgent = async ({ nodeName, pkiDirectory }: ClusterPlan['agents'][number]): Promise<void> => {
+  const prepareAgent = async (agent: ClusterPlan['agents'][number]): Promise<void> => {
+    const { nodeName, pkiDirectory, kubeletListen } = agent;
     const commonName = `system:node:${nodeName}`;
     // The agent replaces the certificates of an earlier release itself, once all servers trust the new CA.
     if (!existsSync(join(pkiDirectory, tlsFiles.cert))) {
       const request = {
         commonName,
         organizations: ['system:nodes'],
-        hosts: ['127.0.0.1', 'localhost', nodeName],
+        hosts: [kubeletListen.host, 'localhost', nodeName],
         isServerOnly: true,
       };
       saveNodeCertificate(pkiDirectory, 'serving', await issueCertificate(kubeletCa, request));

@@ -1,4 +1,4 @@
-/** Starts, verifies and stops the cluster of `drydock up`. */
+/** Starts, verifies and stops a local cluster. The process that does this is the cluster's supervisor. */
 
 import { existsSync } from 'node:fs';
 import { basename, join, resolve } from 'node:path';
@@ -7,33 +7,23 @@ import type { ApiObject, NewObject } from '../../api/types/meta.ts';
 import type { Pod } from '../../api/types/pod.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import { createApiClient } from '../../client/http-api-client.ts';
-import { ConsoleLogger } from '../../platform/os/console-logger.ts';
+import { withDirectoryLocked } from '../../platform/locked-directory.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';
 import type { Platform } from '../../platform/platform.ts';
-import { chooseApiServicePort, waitForApiService } from './api-service.ts';
-import { Children } from './children.ts';
-import {
-  savePlan,
-  loadOrPlan,
-  prepareCertificates,
-  readSavedPlan,
-  type PlanOptions,
-} from './cluster-files.ts';
-import { loopbackBlocksPerCluster, type ClusterPlan } from './cluster-plan.ts';
-import { DirectoryInUseError, withDirectoryLocked } from '../../platform/locked-directory.ts';
-import { writeFileAtomically } from '../files/atomic-file.ts';
-import { Deadline } from './deadline.ts';
+import { makeDirectory, writeFileAtomically } from '../files/atomic-file.ts';
 import { kubeconfig } from '../files/kubeconfig.ts';
-import { openNodeRuntime } from '../runtime/node-runtime.ts';
-import { checkPortsFree, reserveLoopbackBlocks } from '../ports.ts';
-import { removeMemoryDirectories } from '../agent/memory-directory.ts';
-import { stopPods } from '../runtime/node-cleanup.ts';
+import { Children } from './children.ts';
+import { choosePlan, reservePorts, type ClusterFlags } from './choose-plan.ts';
+import { prepareCertificates, savePlan } from './cluster-files.ts';
+import type { ClusterHosts } from './cluster-hosts.ts';
+import { apiAddressesOf, type ClusterPlan } from './cluster-plan.ts';
+import { serveControl } from './control.ts';
+import { Deadline } from './deadline.ts';
 import { applyExample } from './example.ts';
-import { reportPortConflicts } from './port-conflicts.ts';
-import { applyAll, isReady, readManifest, waitForNodes, waitForPods, waitForServices } from './verify.ts';
-
-/** The termination grace period of pods when the cluster stops. */
-const podGraceMillis = 2000;
+import { HostControl, type Remarks } from './host-control.ts';
+import { Leftovers } from './leftovers.ts';
+import { applyAll, isReady, readManifest } from './verify.ts';
+import { waitForApiService, waitForNodes, waitForPods, waitForServices } from './verify.ts';
 
 /** Displays the steps of the startup. */
 interface Progress {
@@ -42,15 +32,17 @@ interface Progress {
   line(text: string): void;
 }
 
-interface LocalClusterOptions extends PlanOptions {
+interface LocalClusterOptions extends ClusterFlags {
   /** An absolute path. */
   readonly dataDirectory: string;
-  /** The path of the manifest that is applied to verify the cluster. */
-  readonly manifest: string;
+  /** The path of the manifest that is applied to verify the cluster, if there is one. */
+  readonly manifest: string | undefined;
   /** Whether `manifest` is the default one, which is applied only once. */
   readonly isExample: boolean;
   readonly timeoutMillis: number;
   readonly steps: Progress;
+  /** Called before the hosts start, with what the machine lacks. */
+  readonly showRemarks: (remarks: Remarks) => void;
 }
 
 /** The state that the startup steps share. */
@@ -58,7 +50,8 @@ interface StartupContext {
   readonly steps: Progress;
   readonly dataDirectory: string;
   readonly plan: ClusterPlan;
-  readonly children: Children;
+  readonly hosts: ClusterHosts;
+  readonly control: HostControl;
   readonly platform: Platform;
   readonly client: ApiClient;
   readonly deadline: Deadline;
@@ -77,81 +70,102 @@ export interface LocalCluster extends Omit<StartupContext, 'steps' | 'deadline'>
   readonly runsExample: boolean;
 }
 
+type Manifest = readonly NewObject<ApiObject>[];
+type Use = (cluster: LocalCluster) => Promise<void>;
+
 /** Starts a cluster, calls `use`, and then stops every process and pod, also after a failure. @throws UserError */
 export async function withLocalCluster(
   options: LocalClusterOptions,
   signal: AbortSignal,
-  use: (cluster: LocalCluster) => Promise<void>,
+  use: Use,
 ): Promise<void> {
-  const { dataDirectory, timeoutMillis, steps } = options;
-  const objects = readManifest(resolve(options.manifest));
-  const plan = loadOrPlan(dataDirectory, options);
-  // An existing cluster's ports and addresses are fixed, so changing them requires another directory.
-  const remedySuffix = readSavedPlan(dataDirectory) === undefined ? '' : ' and another --data-dir';
-  await checkPortsFree(
-    [
-      ...plan.servers.flatMap(({ apiListen, members }, i) => [apiListen, members[i]!.peerAddress]),
-      ...plan.agents.map(({ kubeletListen }) => kubeletListen),
-    ],
-    `choose other ports with --base-port${remedySuffix}`,
-  );
-  const releaseBlocks = await reserveLoopbackBlocks(
-    plan.loopbackBlock,
-    loopbackBlocksPerCluster,
-    `choose others with --loopback-block${remedySuffix}`,
-  );
-  savePlan(dataDirectory, plan);
-  const children = new Children(join(dataDirectory, 'logs'));
-  const stopReports = new AbortController();
+  const { dataDirectory, manifest } = options;
+  const objects = manifest === undefined ? [] : readManifest(resolve(manifest));
+  const { plan, ...remarks } = await choosePlan(dataDirectory, options);
+  const releasePorts = await reservePorts(dataDirectory, plan);
   try {
+    makeDirectory(dataDirectory);
+    await withDirectoryLocked(createOsPlatform({ hostname: 'drydock-up' }), dataDirectory, async () => {
+      const leftovers = new Leftovers(dataDirectory);
+      await leftovers.remove();
+      savePlan(dataDirectory, plan);
+      try {
+        await supervise({ ...options, ...remarks, plan, objects, leftovers }, signal, use);
+      } finally {
+        await leftovers.remove();
+      }
+    });
+  } finally {
+    releasePorts();
+  }
+}
+
+interface Prepared extends LocalClusterOptions, Remarks {
+  readonly plan: ClusterPlan;
+  readonly objects: Manifest;
+  readonly leftovers: Leftovers;
+}
+
+async function supervise(prepared: Prepared, signal: AbortSignal, use: Use): Promise<void> {
+  const { dataDirectory, plan, steps, leftovers } = prepared;
+  const children = new Children(join(dataDirectory, 'logs'));
+  const parts = { dataDirectory, plan, children, leftovers };
+  const hosts: ClusterHosts =
+    plan.settings.namespaces === undefined
+      ? new (await import('./loopback-hosts.ts')).LoopbackHosts(parts)
+      : await (await import('./namespace-hosts.ts')).NamespaceHosts.open(parts);
+  const remarks = { missing: [...prepared.missing, ...hosts.missing], notices: prepared.notices };
+  const control = new HostControl(hosts, children, remarks);
+  const stopTasks = new AbortController();
+  let stopControl: (() => void) | undefined;
+  try {
+    prepared.showRemarks(remarks);
+    stopControl = await serveControl(dataDirectory, (request) => control.handle(request));
     const admin = await steps.run('certificates', () => prepareCertificates(dataDirectory, plan));
     const platform = createOsPlatform({ hostname: 'drydock-up', tls: admin });
+    const { front, servers } = apiAddressesOf(plan.settings);
     const client = createApiClient(platform, {
-      servers: plan.servers.map((server) => server.apiListen),
+      servers: servers.map((server) => server.apiListen),
       tls: 'mutual',
       userAgent: 'drydock-up',
       requestTimeoutMillis: 2000,
     });
-    const deadline = new Deadline(timeoutMillis, children, signal);
-    const context: StartupContext = { steps, dataDirectory, plan, children, platform, client, deadline };
+    const deadline = new Deadline(prepared.timeoutMillis, children, signal);
+    const context: StartupContext = {
+      steps,
+      dataDirectory,
+      plan,
+      hosts,
+      control,
+      platform,
+      client,
+      deadline,
+    };
     await startServers(context);
     await startAgents(context);
     const readyMillis = steps.elapsedMillis;
-    void reportPortConflicts(context, stopReports.signal, (line) => steps.line(line));
-    const applied = await applyManifest(context, options, objects);
-    const hasVerifiedPods = applied.length > 0;
-    const pods = hasVerifiedPods
-      ? await verifyManifest(context, applied)
-      : await waitForPods(client, [], deadline, () => {});
-    await steps.run('the API responds through its Service', (detail) =>
-      waitForApiService(platform, client, plan, deadline, detail),
-    );
-    const runsExample = options.isExample && hasVerifiedPods;
+    void hosts.run({ platform, client, print: (line) => steps.line(line) }, stopTasks.signal);
+    const verified = await verify(context, prepared);
     const kubeconfigPath = join(dataDirectory, 'kubeconfig');
-    writeFileAtomically(kubeconfigPath, kubeconfig(plan.servers, admin));
-    await use({ ...context, kubeconfigPath, readyMillis, pods, hasVerifiedPods, runsExample });
+    writeFileAtomically(kubeconfigPath, kubeconfig(servers, admin, plan.settings.namespaces && front));
+    control.state = 'running';
+    await use({ ...context, ...verified, kubeconfigPath, readyMillis });
   } finally {
-    stopReports.abort();
-    await steps.run('stop every process', async () => {
-      await children.stopAll();
-      const started = plan.agents.filter(({ nodeName }) =>
-        children.all.some(({ name }) => name === nodeName),
-      );
-      await stopAgentPods(started, dataDirectory);
-      releaseBlocks();
-    });
+    stopTasks.abort();
+    await steps
+      .run('stop every process', () => control.stopAll().finally(() => hosts.close()))
+      .finally(stopControl);
   }
 }
 
 async function startServers(context: StartupContext): Promise<void> {
-  const { steps, dataDirectory, plan, children, platform, deadline } = context;
-  await steps.run(`${plan.servers.length} servers elect a leader and serve the API`, async (detail) => {
-    for (const { name } of plan.servers) {
-      children.start(name, ['server', '--data-dir', join(dataDirectory, name)]);
-    }
+  const { steps, dataDirectory, plan, control, platform, deadline } = context;
+  const { servers } = apiAddressesOf(plan.settings);
+  await steps.run(`${servers.length} servers elect a leader and serve the API`, async (detail) => {
+    await control.startHosts(servers.map(({ name }) => name));
     // One server at a time, because each poll competes with the starting servers for CPU.
-    for (const [index, { name, apiListen }] of plan.servers.entries()) {
-      detail(`${index} of ${plan.servers.length} ready`);
+    for (const [index, { name, apiListen }] of servers.entries()) {
+      detail(`${index} of ${servers.length} ready`);
       // A server creates this file when it first listens.
       const pidFile = join(dataDirectory, name, 'pid');
       await deadline.until(
@@ -160,30 +174,43 @@ async function startServers(context: StartupContext): Promise<void> {
         () => existsSync(pidFile) && isReady(platform, apiListen),
       );
     }
-    detail(`${plan.servers.length} of ${plan.servers.length} ready`);
+    detail(`${servers.length} of ${servers.length} ready`);
   });
 }
 
 async function startAgents(context: StartupContext): Promise<void> {
-  const { steps, dataDirectory, plan, children, platform, client, deadline } = context;
+  const { steps, plan, hosts, control, platform, client, deadline } = context;
   await steps.run(`${plan.agents.length} nodes register and become Ready`, async (detail) => {
     await deadline.until('the Service kubernetes', detail, async () => {
-      await chooseApiServicePort(client, plan);
+      await hosts.prepareAgents(client);
       return true;
     });
-    for (const { nodeName } of plan.agents) {
-      children.start(nodeName, ['agent', '--data-dir', join(dataDirectory, nodeName)]);
-    }
-    await waitForNodes(platform, client, plan, deadline, detail);
+    await control.startHosts(plan.agents.map(({ nodeName }) => nodeName));
+    await waitForNodes(platform, client, hosts, deadline, detail);
   });
 }
 
-type Manifest = readonly NewObject<ApiObject>[];
+async function verify(
+  context: StartupContext,
+  { manifest, isExample, objects }: Prepared,
+): Promise<Pick<LocalCluster, 'pods' | 'hasVerifiedPods' | 'runsExample'>> {
+  const { steps, hosts, platform, client, deadline } = context;
+  const applied =
+    manifest === undefined ? [] : await applyManifest(context, { manifest, isExample }, objects);
+  const hasVerifiedPods = applied.length > 0;
+  const pods = hasVerifiedPods
+    ? await verifyManifest(context, applied)
+    : await waitForPods(client, [], deadline, () => {});
+  await steps.run('the API responds through its Service', (detail) =>
+    waitForApiService(platform, client, hosts, deadline, detail),
+  );
+  return { pods, hasVerifiedPods, runsExample: isExample && hasVerifiedPods };
+}
 
 /** Returns the objects to verify. */
 async function applyManifest(
   { steps, client, deadline }: StartupContext,
-  { manifest, isExample }: LocalClusterOptions,
+  { manifest, isExample }: { readonly manifest: string; readonly isExample: boolean },
   objects: Manifest,
 ): Promise<Manifest> {
   let applied = objects;
@@ -199,39 +226,10 @@ async function applyManifest(
 }
 
 async function verifyManifest(context: StartupContext, objects: Manifest): Promise<readonly Pod[]> {
-  const { steps, plan, platform, client, deadline } = context;
+  const { steps, hosts, platform, client, deadline } = context;
   const pods = await steps.run('pods run', (detail) => waitForPods(client, objects, deadline, detail));
   await steps.run('Services respond through every agent', (detail) =>
-    waitForServices(platform, client, objects, plan, deadline, detail),
+    waitForServices(platform, client, objects, hosts, deadline, detail),
   );
   return pods;
-}
-
-/**
- * Stops the pods of the given agents, because pods outlive their agent. If the user has restarted an agent by
- * hand, it holds the directory lock and its pods are left running.
- */
-async function stopAgentPods(agents: ClusterPlan['agents'], dataDirectory: string): Promise<void> {
-  await Promise.all(
-    agents.map(async ({ nodeName, podCidr }) => {
-      const directory = join(dataDirectory, nodeName);
-      const platform = createOsPlatform({ hostname: nodeName, logger: new ConsoleLogger({ level: 'warn' }) });
-      try {
-        await withDirectoryLocked(platform, directory, async () => {
-          const { runtime } = await openNodeRuntime(platform, {
-            directory,
-            podCidr,
-            choice: 'auto',
-            onlyStops: true,
-          });
-          const containers = await runtime.listContainers();
-          await Promise.all(containers.map(({ id }) => runtime.stopContainer(id, podGraceMillis)));
-          await stopPods(runtime);
-          await removeMemoryDirectories(platform, directory);
-        });
-      } catch (error) {
-        if (!(error instanceof DirectoryInUseError)) throw error;
-      }
-    }),
-  );
 }

@@ -17,9 +17,8 @@ import { isNodeReady } from '../../api/nodes/node-state.ts';
 import { isPodReady } from '../../api/pods/state.ts';
 import type { Address } from '../../platform/network.ts';
 import type { Platform } from '../../platform/platform.ts';
-import { mapServiceAddress } from '../../proxy/service-address.ts';
 import { UserError } from '../../base/user-error.ts';
-import type { ClusterPlan } from './cluster-plan.ts';
+import type { ClusterHosts } from './cluster-hosts.ts';
 import type { Deadline } from './deadline.ts';
 import { readInput } from '../files/input-file.ts';
 import { httpGet, tryHttpGet } from '../../client/http-get.ts';
@@ -73,10 +72,11 @@ export function isNodeUsable(node: Node): boolean {
 export async function waitForNodes(
   platform: Platform,
   client: ApiClient,
-  { agents }: ClusterPlan,
+  hosts: ClusterHosts,
   deadline: Deadline,
   detail: (text: string) => void,
 ): Promise<void> {
+  const { agents } = hosts.plan;
   const informer = createInformer(client, platform, resources.nodes, {
     backoff: { ...reflectorBackoff, maxMillis: retryMillisMax },
   });
@@ -84,7 +84,7 @@ export async function waitForNodes(
   const watching = informer.run(stop.signal);
   try {
     await deadline.until('the nodes to be Ready', detail, () => {
-      const usable = informer.lister.list().filter(isNodeUsable);
+      const usable = informer.lister.list().filter((node) => isNodeUsable(node) && hosts.isCurrent(node));
       const ready = agents.filter(({ nodeName }) =>
         usable.some(({ metadata }) => metadata.name === nodeName),
       );
@@ -179,23 +179,44 @@ export async function waitForServices(
   platform: Platform,
   client: ApiClient,
   objects: readonly NewObject<ApiObject>[],
-  plan: ClusterPlan,
+  hosts: ClusterHosts,
   deadline: Deadline,
   detail: (text: string) => void,
 ): Promise<void> {
   for (const { kind, metadata } of objects) {
     if (kind !== 'Service') continue;
-    for (const { nodeName, serviceCidr, serviceBlock } of plan.agents) {
+    for (const agent of hosts.plan.agents) {
+      const { nodeName } = agent;
       await deadline.until(`${metadata.name} to respond through ${nodeName}`, detail, async () => {
         const { spec }: Service = await client
           .resource(resources.services)
           .get(metadata.name!, metadata.namespace ?? 'default');
-        const host = mapServiceAddress(spec.clusterIP!, serviceCidr, serviceBlock);
-        const address = { host, port: spec.ports![0]!.port };
-        const response = await httpGet(platform, address, '/', { tls: 'none', timeoutMillis: 2000 });
+        const response = await hosts.withService(agent, spec, (address) =>
+          httpGet(platform, address, '/', { tls: 'none', timeoutMillis: 2000 }),
+        );
         detail(`${nodeName}: ${response.text.trim().slice(0, 60)}`);
         return response.status === 200;
       });
     }
+  }
+}
+
+/** Waits until the API responds, with a valid certificate, at the address that each agent gives to its pods. */
+export async function waitForApiService(
+  platform: Platform,
+  client: ApiClient,
+  hosts: ClusterHosts,
+  deadline: Deadline,
+  detail: (text: string) => void,
+): Promise<void> {
+  for (const agent of hosts.plan.agents) {
+    await deadline.until(`the Service kubernetes to respond through ${agent.nodeName}`, detail, async () => {
+      const { spec } = await client.resource(resources.services).get('kubernetes', 'default');
+      const { status } = await hosts.withService(agent, spec, (address) =>
+        httpGet(platform, address, '/api', { tls: 'mutual', timeoutMillis: 2000 }),
+      );
+      detail(`${agent.nodeName}: ${spec.clusterIP}:${spec.ports![0]!.port}`);
+      return status === 200;
+    });
   }
 }

@@ -205,7 +205,7 @@ async function probeLevel(
   return { isolation, problems };
 }
 
-async function findUserNamespaceRemedies({ disk }: Platform): Promise<readonly string[]> {
+export async function findUserNamespaceRemedies({ disk }: Platform): Promise<readonly string[]> {
   const remedies: string[] = [];
   for (const { name, forbids, allows } of userNamespaceSwitches) {
     const value = await readKernelFile(disk, `/proc/sys/${name.replaceAll('.', '/')}`);

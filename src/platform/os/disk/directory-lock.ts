@@ -8,6 +8,8 @@ import { diskError, systemCode } from '../system-errors.ts';
 
 /** The contents of a released lock file. */
 const free = 'free\n';
+/** The contents of a held lock file: the holder's PID and start ID. */
+const holderPattern = /^([1-9]\d*) (\d*)\n$/;
 
 /**
  * Locks a directory for this process.
@@ -58,6 +60,18 @@ async function takeLock(directory: string): Promise<DiskLock> {
   };
 }
 
+/** Returns the PID of the running process that has locked `directory`, or undefined if there is none. */
+export async function findLockHolder(directory: string): Promise<number | undefined> {
+  try {
+    const text = await readFile(lockPath(directory, await newestGeneration(directory)), 'utf8');
+    const [, pid, startId = ''] = holderPattern.exec(text) ?? [];
+    return pid !== undefined && isProcessAlive(Number(pid), startId) ? Number(pid) : undefined;
+  } catch (error) {
+    if (['ENOENT', 'ENOTDIR'].includes(systemCode(error))) return undefined;
+    throw diskError(error, 'read the lock of', directory);
+  }
+}
+
 /** Rejects with ELOCKED if the holder of the lock file is alive. */
 async function requireFree(directory: string, path: string): Promise<void> {
   let text: string;
@@ -69,7 +83,7 @@ async function requireFree(directory: string, path: string): Promise<void> {
     throw error;
   }
   if (text === free) return;
-  const found = /^([1-9]\d*) (\d*)\n$/.exec(text);
+  const found = holderPattern.exec(text);
   if (found === null) {
     const message = `${path} is not a valid lock file: if no process uses ${directory}, remove it`;
     throw new DiskError('ELOCKED', directory, message);

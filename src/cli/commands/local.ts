@@ -1,0 +1,192 @@
+import { basename, resolve } from 'node:path';
+
+import { Option, type Command } from 'commander';
+
+import { quote } from '../../base/shell.ts';
+import { UserError } from '../../base/user-error.ts';
+import { defaultClusterName, namedClusterDirectory } from '../../host/data-directory.ts';
+import { usageError } from '../../host/options.ts';
+import * as background from '../../host/supervisor/background-cluster.ts';
+import type { ClusterFlags } from '../../host/supervisor/choose-plan.ts';
+import { requestControl, type HostAction } from '../../host/supervisor/control.ts';
+import { addDataDirOption, addLocalPlanOptions } from '../flags/plan-options.ts';
+import { interruptibly } from '../interruptibly.ts';
+import { clustersTable, clusterText, remarkLines } from '../output/local-cluster-text.ts';
+import { Steps } from '../output/steps.ts';
+import {
+  addRunOptions,
+  addTimeoutOption,
+  parseTimeout,
+  runInForeground,
+  type RunOptions,
+} from './local-run.ts';
+
+interface Selection {
+  readonly dataDir?: string;
+  readonly json?: boolean;
+}
+
+type Name = string | undefined;
+
+/** Adds `drydock local`, which manages clusters on this machine. */
+export function addLocalCommand(program: Command): void {
+  const local = program
+    .command('local')
+    .description('run clusters on this machine, without root or Docker')
+    .addHelpText(
+      'after',
+      `
+Examples:
+  drydock local create dev --publish 8081:80     create and start the cluster dev
+  drydock image import app.tar --cluster dev     give its nodes an image
+  drydock local list dev                         show its nodes and ports
+  drydock local stop dev --node agent-2 --force  cut the power of one node
+  drydock local delete dev                       remove it with all its data`,
+    );
+  const subcommand = (
+    name: string,
+    description: string,
+    nameHelp = `default: ${defaultClusterName}`,
+  ): Command =>
+    local
+      .command(name)
+      .description(description)
+      .argument('[name]', `name of the cluster (${nameHelp})`)
+      .option(
+        '--data-dir <dir>',
+        'select the cluster by its data directory, such as .drydock for `npm start`',
+      )
+      .option('--json', 'print the result as JSON on standard output');
+  const nodeFlag = '--node <name>';
+  addTimeoutOption(
+    addLocalPlanOptions(subcommand('create', 'create a cluster, and start it in the background')),
+  ).action(create);
+  addTimeoutOption(subcommand('start', 'start a stopped cluster in the background, or one of its nodes'))
+    .option(nodeFlag, 'start only this server or agent, and connect it if it is disconnected')
+    .action(async (name: Name, options: Selection & { node?: string; timeout: string }) => {
+      const directory = directoryOf(name, options);
+      await (options.node === undefined
+        ? start(directory, options)
+        : change(directory, 'start', options.node, options));
+    });
+  subcommand('stop', 'stop a cluster or one of its nodes, and keep the data')
+    .option(nodeFlag, 'stop only this server or agent, with its pods')
+    .option('--force', 'kill all processes at once, as a power cut does')
+    .action(stop);
+  for (const [action, description] of [
+    ['disconnect', 'drop all packets from and to a node, which keeps running'],
+    ['connect', 'connect a disconnected node again'],
+  ] as const) {
+    subcommand(action, description)
+      .requiredOption(nodeFlag, 'name of the server or agent')
+      .action((name: Name, options: Selection & { node: string }) =>
+        change(directoryOf(name, options), action, options.node, options),
+      );
+  }
+  subcommand('delete', 'stop a cluster, and remove it with its images and volumes').action(remove);
+  subcommand('list', 'list the named clusters, or the nodes and ports of one cluster', 'default: all').action(
+    list,
+  );
+  const run = local
+    .command('run')
+    .description('run a cluster in the foreground until Ctrl-C, as `npm start` does');
+  addRunOptions(addLocalPlanOptions(addDataDirOption(run)))
+    .addOption(new Option('--background').hideHelp())
+    .action((options: RunOptions) => runInForeground({ ...options, prefersNamespaces: true }));
+}
+
+function directoryOf(name: Name, { dataDir }: Selection): string {
+  if (dataDir === undefined) return namedClusterDirectory(name ?? defaultClusterName);
+  if (name !== undefined)
+    throw usageError('specify either the name of a cluster or --data-dir, but not both');
+  // An unset shell variable must not select the working directory.
+  if (dataDir === '') throw usageError('invalid --data-dir "": expected a directory');
+  return resolve(dataDir);
+}
+
+async function create(name: Name, options: Selection & ClusterFlags & { timeout: string }): Promise<void> {
+  const directory = directoryOf(name, options);
+  parseTimeout(options.timeout);
+  (await background.createCluster(directory, options)).forEach(printNotice);
+  try {
+    await start(directory, options);
+  } catch (error) {
+    printNotice(`The cluster stays in ${directory} with its logs, until you start it again or delete it.`);
+    throw error;
+  }
+}
+
+async function start(directory: string, options: Selection & { timeout: string }): Promise<void> {
+  parseTimeout(options.timeout);
+  background.requirePlan(directory);
+  await interruptibly('the start', (signal) =>
+    new Steps().run(`start the cluster ${basename(directory)}`, () =>
+      background.startCluster(directory, ['--timeout', options.timeout], signal),
+    ),
+  );
+  const cluster = await background.describeCluster(directory);
+  remarkLines(cluster).forEach(printNotice);
+  print(options, cluster, `export KUBECONFIG=${quote(cluster.kubeconfig)}`);
+}
+
+async function stop(name: Name, options: Selection & { node?: string; force?: boolean }): Promise<void> {
+  const directory = directoryOf(name, options);
+  const isForced = options.force === true;
+  if (options.node !== undefined)
+    return await change(directory, isForced ? 'kill' : 'stop', options.node, options);
+  background.requirePlan(directory);
+  await background.stopCluster(directory, isForced);
+  print(options, await background.describeCluster(directory), `stopped the cluster ${basename(directory)}`);
+}
+
+async function change(
+  directory: string,
+  action: HostAction,
+  host: string,
+  options: Selection,
+): Promise<void> {
+  background.requirePlan(directory);
+  if ((await requestControl(directory, { change: { action, host } })) === undefined)
+    throw new UserError(
+      `cannot change ${host}, because the cluster is stopped: run \`drydock local start\` without --node`,
+    );
+  const cluster = await background.describeCluster(directory);
+  print(options, cluster, `${host} is ${cluster.nodes.find((node) => node.name === host)?.state}`);
+}
+
+async function remove(name: Name, options: Selection): Promise<void> {
+  const dataDir = directoryOf(name, options);
+  await background.deleteCluster(dataDir);
+  print(
+    options,
+    { name: basename(dataDir), dataDir, state: 'deleted' },
+    `deleted the cluster ${basename(dataDir)}`,
+  );
+}
+
+/** A cluster that cannot be described is reported, and does not hide the others. */
+async function list(name: Name, options: Selection): Promise<void> {
+  if (name !== undefined || options.dataDir !== undefined) {
+    const cluster = await background.describeCluster(directoryOf(name, options));
+    return print(options, [cluster], clusterText(cluster));
+  }
+  const clusters: background.ClusterDescription[] = [];
+  for (const result of await Promise.allSettled(
+    background.listNamedClusters().map(background.describeCluster),
+  )) {
+    if (result.status === 'fulfilled') clusters.push(result.value);
+    else {
+      printNotice(`drydock: ${(result.reason as Error).message}`);
+      process.exitCode = 1;
+    }
+  }
+  print(options, clusters, clustersTable(clusters));
+}
+
+function print({ json }: Selection, value: unknown, text: string): void {
+  process.stdout.write(`${json === true ? JSON.stringify(value, null, 2) : text}\n`);
+}
+
+function printNotice(line: string): void {
+  process.stderr.write(`${line}\n`);
+}

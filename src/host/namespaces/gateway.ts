@@ -1,0 +1,75 @@
+/**
+ * Connects a switch to the outside through slirp4netns or pasta. Both turn the packets of a tap device into sockets of
+ * the machine, which needs no permission. Neither opens a port, and neither exposes the machine's loopback services.
+ */
+
+import { spawn, type ChildProcess } from 'node:child_process';
+
+import { UserError } from '../../base/user-error.ts';
+import { firstOutputOf, isInstalled, release, toolEnvironment } from './commands.ts';
+import type { HostSwitch } from './host-switch.ts';
+
+/** slirp4netns derives its addresses from this subnet. pasta gets the same ones. */
+const subnet = '10.77.255';
+/** Forwards queries to the machine's resolver. */
+export const gatewayNameserver = `${subnet}.3`;
+const device = 'tap0';
+
+/** pasta replies only to the address that it has assigned. */
+const masquerade = `table ip gateway {
+  chain postrouting { type nat hook postrouting priority 100; oifname "${device}" masquerade; }
+}`;
+
+/** Stops the program when standard input closes, and exits with it. The program gets the output as descriptor 3. */
+const superviseScript = `exec 4<&0
+"$@" 3>&1 >&2 4<&- & program=$!
+{ cat <&4; kill $program; } >/dev/null 2>&1 &
+wait $program`;
+
+type Starter = (hostSwitch: HostSwitch) => Promise<readonly string[]>;
+
+/** Each function prepares the switch, and returns a command that writes to descriptor 3 once it is ready. */
+const programs: Readonly<Record<string, Starter>> = {
+  async slirp4netns(hostSwitch) {
+    // slirp4netns takes every source for a neighbor, so the switch responds to ARP for the hosts and their pods.
+    const proxyArp = 'echo 1 >/proc/sys/net/ipv4/conf/default/proxy_arp';
+    await hostSwitch.run('enable proxy ARP', ['sh', '-c', proxyArp]);
+    const flags = ['--configure', `--cidr=${subnet}.0/24`, '--mtu=65520', '--disable-host-loopback'];
+    return ['slirp4netns', ...flags, '--ready-fd=3', String(hostSwitch.pid), device];
+  },
+  async pasta(hostSwitch) {
+    await hostSwitch.run('set up masquerading, for which pasta needs nft', ['nft', '-f', '-'], masquerade);
+    const addresses = ['--address', `${subnet}.100`, '--netmask', '24', '--gateway', `${subnet}.2`];
+    const noPorts = ['-t', 'none', '-u', 'none', '-T', 'none', '-U', 'none', '--no-map-gw'];
+    const flags = ['--foreground', '--quiet', '--ipv4-only', '--config-net', '--ns-ifname', device];
+    const dns = ['--dns-forward', gatewayNameserver];
+    // Started as root, pasta would otherwise become nobody, and could not enter the namespace.
+    const user = process.getuid!() === 0 ? ['--runas', '0'] : [];
+    const ready = ['--pid', '/proc/self/fd/3'];
+    return ['pasta', ...flags, ...addresses, ...noPorts, ...dns, ...user, ...ready, String(hostSwitch.pid)];
+  },
+};
+
+/**
+ * Starts the first program that works, and returns the function that stops it.
+ *
+ * @throws UserError with the cause, if none is installed or all fail
+ */
+export async function openGateway(hostSwitch: HostSwitch): Promise<() => Promise<void>> {
+  const failures: string[] = [];
+  for (const [name, prepare] of Object.entries(programs)) {
+    if (!isInstalled(name)) continue;
+    let child: ChildProcess | undefined;
+    try {
+      const args = ['-c', superviseScript, 'sh', ...(await prepare(hostSwitch))];
+      const started = (child = spawn('sh', args, { detached: true, env: toolEnvironment() }));
+      await firstOutputOf(`start ${name}`, started);
+      return () => release(started);
+    } catch (error) {
+      if (!(error instanceof UserError)) throw error;
+      child?.stdin?.end();
+      failures.push(error.message);
+    }
+  }
+  throw new UserError(failures.join('; ') || 'neither slirp4netns nor pasta is installed');
+}

@@ -1,0 +1,70 @@
+import type { Node } from '../../api/types/node.ts';
+import type { Service } from '../../api/types/service.ts';
+import type { ApiClient } from '../../client/api-client.ts';
+import type { Address } from '../../platform/network.ts';
+import type { Platform } from '../../platform/platform.ts';
+import type { Missing } from '../namespaces/support.ts';
+import type { Child, Children } from './children.ts';
+import type { AgentConfig, ClusterPlan } from './cluster-plan.ts';
+import type { Leftovers } from './leftovers.ts';
+import type { RelayedPort } from './service-relays.ts';
+
+/** The termination grace period of pods when their host stops. */
+export const podGraceMillis = 2000;
+
+/** `exited` means that the server or agent has exited by itself, or was killed. Its pods may still run. */
+export type HostState = 'running' | 'disconnected' | 'exited' | 'stopped';
+
+/** What the supervisor gives to its hosts. */
+export interface ClusterParts {
+  readonly dataDirectory: string;
+  readonly plan: ClusterPlan;
+  readonly children: Children;
+  readonly leftovers: Leftovers;
+}
+
+/** What the background tasks of a cluster use. */
+export interface ClusterAccess {
+  readonly platform: Platform;
+  readonly client: ApiClient;
+  readonly print: (line: string) => void;
+}
+
+/**
+ * Where the servers and agents of a local cluster run: in namespaces (namespace-hosts.ts), or on this machine's
+ * loopback interface (loopback-hosts.ts). The caller runs at most one operation on a host at a time.
+ */
+export interface ClusterHosts {
+  readonly plan: ClusterPlan;
+  /** What the machine lacks for these hosts. */
+  readonly missing: readonly Missing[];
+  /** The node ports and load balancers that are relayed to this machine. */
+  readonly ports: readonly RelayedPort[];
+  stateOf(name: string): HostState;
+  /** Boots the host unless it is up, and starts its server or agent. */
+  start(name: string): Promise<Child>;
+  /** Stops the host with its pods. With `isForced`, it acts like a power cut. */
+  stop(name: string, isForced: boolean): Promise<void>;
+  /** @throws UserError if these hosts have no network of their own */
+  setConnected(name: string, isConnected: boolean): Promise<void>;
+  /** Reports whether the host accepts connections at `address`. */
+  isListening(address: Address): Promise<boolean>;
+  /** Reports whether the status of `node` can be from the present boot of its host. */
+  isCurrent(node: Node): boolean;
+  /** Called once the API works, before the agents start. Rejects with ApiError or NetworkError. */
+  prepareAgents(client: ApiClient): Promise<void>;
+  /** Calls `use` with an address of this machine that leads to the Service's first port through `agent`. */
+  withService<T>(
+    agent: AgentConfig,
+    service: Service['spec'],
+    use: (address: Address) => Promise<T>,
+  ): Promise<T>;
+  /** Runs the background tasks until `signal` aborts. */
+  run(access: ClusterAccess, signal: AbortSignal): Promise<void>;
+  /** Releases everything else, once all hosts have stopped. */
+  close(): Promise<void>;
+}
+
+export function roleOf(name: string): 'server' | 'agent' {
+  return name.startsWith('agent') ? 'agent' : 'server';
+}

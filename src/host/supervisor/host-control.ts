@@ -1,0 +1,117 @@
+/** Carries out the requests of `drydock local` in the supervisor, one at a time. */
+
+import { setTimeout as sleep } from 'node:timers/promises';
+
+import { UserError } from '../../base/user-error.ts';
+import type { Address } from '../../platform/network.ts';
+import { usageError } from '../options.ts';
+import { fatalErrorOf, tailOf, type Child, type Children } from './children.ts';
+import { roleOf, type ClusterHosts } from './cluster-hosts.ts';
+import { hostsOf } from './cluster-plan.ts';
+import type { ControlRequest, HostAction, RunningCluster } from './control.ts';
+
+const startMillisMax = 30_000;
+const pollMillis = 100;
+
+export type Remarks = Pick<RunningCluster, 'missing' | 'notices'>;
+
+export class HostControl {
+  state: RunningCluster['state'] = 'starting';
+  /** Called when a server or an agent exits although no command has stopped it. */
+  onExit: (child: Child) => void = () => {};
+  readonly #hosts: ClusterHosts;
+  readonly #children: Children;
+  readonly #remarks: Remarks;
+  #queue: Promise<unknown> = Promise.resolve();
+
+  constructor(hosts: ClusterHosts, children: Children, remarks: Remarks) {
+    this.#hosts = hosts;
+    this.#children = children;
+    this.#remarks = remarks;
+  }
+
+  async handle({ change }: ControlRequest): Promise<RunningCluster> {
+    if (change !== undefined) await this.#enqueue(() => this.#change(change.action, change.host));
+    return this.describe();
+  }
+
+  describe(): RunningCluster {
+    const nodes = hostsOf(this.#hosts.plan).map(({ name }) => {
+      const state = this.#hosts.stateOf(name);
+      const pid =
+        state === 'running' || state === 'disconnected' ? this.#children.find(name)?.pid : undefined;
+      return { name, role: roleOf(name), state, pid };
+    });
+    return { state: this.state, pid: process.pid, nodes, ports: this.#hosts.ports, ...this.#remarks };
+  }
+
+  /** Starts the hosts in parallel. If one fails, it rejects after the others have finished. */
+  async startHosts(names: readonly string[]): Promise<void> {
+    await allSettled(names.map((name) => this.#start(name)));
+  }
+
+  /** Stops the agents first, so that the API servers are still up to record that they have stopped. */
+  stopAll(): Promise<void> {
+    this.state = 'stopping';
+    const stop = (role: string): Promise<void> => {
+      const hosts = hostsOf(this.#hosts.plan).filter(({ name }) => roleOf(name) === role);
+      return allSettled(hosts.map(({ name }) => this.#hosts.stop(name, false)));
+    };
+    return this.#enqueue(() => stop('agent').finally(() => stop('server')));
+  }
+
+  #enqueue(work: () => Promise<void>): Promise<void> {
+    const done = this.#queue.then(work);
+    this.#queue = done.catch(() => {});
+    return done;
+  }
+
+  async #change(action: HostAction, name: string): Promise<void> {
+    const all = hostsOf(this.#hosts.plan);
+    const host = all.find((each) => each.name === name);
+    if (host === undefined)
+      throw usageError(
+        `invalid --node "${name}": expected one of ${all.map((each) => each.name).join(', ')}`,
+      );
+    if (this.state !== 'running')
+      throw new UserError(`cannot change ${name}, because the cluster is ${this.state}`);
+    const state = this.#hosts.stateOf(name);
+    if (action === 'stop' || action === 'kill') return await this.#hosts.stop(name, action === 'kill');
+    if (action !== 'start') {
+      if (state === 'stopped')
+        throw new UserError(`cannot ${action} ${name}, because it is stopped: start it first`);
+      return await this.#hosts.setConnected(name, action === 'connect');
+    }
+    if (state === 'disconnected') await this.#hosts.setConnected(name, true);
+    if (state === 'stopped' || state === 'exited')
+      await this.#waitForPort(await this.#start(name), host.listen);
+  }
+
+  async #start(name: string): Promise<Child> {
+    const child = await this.#hosts.start(name);
+    void child.exited.then(() => {
+      if (this.#hosts.stateOf(name) === 'exited') this.onExit(child);
+    });
+    return child;
+  }
+
+  /** It does not wait for readiness, which a host cannot have while the other servers are stopped. */
+  async #waitForPort(child: Child, address: Address): Promise<void> {
+    const until = performance.now() + startMillisMax;
+    while (!(await this.#hosts.isListening(address)) && this.state === 'running') {
+      if (child.exitStatus !== undefined)
+        throw new UserError(
+          `${child.name} failed: ${fatalErrorOf(child) ?? `${child.exitStatus}\n${tailOf(child)}`}`,
+        );
+      if (performance.now() > until)
+        throw new UserError(
+          `${child.name} did not start within ${startMillisMax / 1000} s: see ${child.logFile}`,
+        );
+      await sleep(pollMillis);
+    }
+  }
+}
+
+async function allSettled(work: readonly Promise<unknown>[]): Promise<void> {
+  for (const result of await Promise.allSettled(work)) if (result.status === 'rejected') throw result.reason;
+}
