@@ -39,7 +39,12 @@ import { configureContainerdHosts, openContainerd, type RuntimeChoice } from '..
 import { updateCniPodCidr } from '../runtime/cni-pod-cidr.ts';
 import { findLogRoot } from '../runtime/log-root.ts';
 import { cleanUpNode, stopPods } from '../runtime/node-cleanup.ts';
-import { containerdNode, openNodeRuntime, reportIsolation } from '../runtime/node-runtime.ts';
+import {
+  chooseNodeIsolation,
+  containerdNode,
+  openNodeRuntime,
+  reportIsolation,
+} from '../runtime/node-runtime.ts';
 import type { AgentConfig } from '../supervisor/cluster-plan.ts';
 import { ensureAgentId, readAgentConfig, updateAgentConfig } from './open-agent.ts';
 import { followClusterRanges } from './cluster-ranges.ts';
@@ -112,8 +117,9 @@ export async function runAgent(
     // Check the port first, so that an agent that cannot listen leaves its data unchanged.
     await checkPortsFree([config.kubeletListen], 'change --advertise-address or --kubelet-port');
     const logRoot = findLogRoot(config, platform.logger);
+    const { probed, ...runtime } = runtimeAdapters(platform, directory, config, options, logRoot);
     const adapters: AgentAdapters = {
-      ...runtimeAdapters(platform, directory, config, options, logRoot),
+      ...runtime,
       dataDirectory: directory,
       nodeMetadata: options.nodeMetadata,
       proxyIdentity,
@@ -169,7 +175,7 @@ export async function runAgent(
       checkStaticPod: async (manifest) =>
         (await import('../../kubelet/pod/static-pod-validation.ts')).checkStaticPod(manifest),
     };
-    await startAgent(platform, withResources(config, options), adapters, stopping);
+    await startAgent(platform, withResources(config, options), adapters, stopping).finally(() => probed);
   };
   const servers = (): readonly Address[] => new KnownServers(readAgentConfig(directory) ?? first).all;
   const addresses: AddressAdapters = {
@@ -219,9 +225,19 @@ function runtimeAdapters(
   config: AgentConfig,
   options: RuntimeChoice,
   logRoot: string | undefined,
-): Pick<AgentAdapters, 'openContainerd' | 'openEmbeddedRuntime' | 'stopPods' | 'changePodCidr'> {
+): Pick<AgentAdapters, 'openContainerd' | 'openEmbeddedRuntime' | 'stopPods' | 'changePodCidr'> & {
+  /** Resolves when the probe container is gone. */
+  readonly probed: Promise<unknown>;
+} {
   const runtime = options.runtime ?? config.runtime ?? 'embedded';
+  // The probe is the longest step of a start, so it runs while the node registers and sets up its network.
+  const isolation =
+    runtime === 'containerd' || runtime === 'auto'
+      ? undefined
+      : chooseNodeIsolation(platform, { directory, choice: runtime });
+  const probed = Promise.allSettled([isolation]);
   return {
+    probed,
     async openContainerd() {
       const node = {
         nodeName: config.nodeName,
@@ -244,6 +260,7 @@ function runtimeAdapters(
         directory,
         podCidr,
         choice: runtime,
+        isolation,
         registries: options.registries,
         logBounds: options.logBounds,
         network,
@@ -252,8 +269,10 @@ function runtimeAdapters(
       reportIsolation(platform, directory, opened);
       return opened;
     },
-    stopPods: (podCidr) =>
-      cleanUpNode(directory, { ...config, podCidr }, options.containerRuntimeEndpoint, stopPods),
+    async stopPods(podCidr) {
+      await probed;
+      await cleanUpNode(directory, { ...config, podCidr }, options.containerRuntimeEndpoint, stopPods);
+    },
     changePodCidr(previous, podCidr) {
       if ((runtime === 'containerd' || runtime === 'auto') && !hasExternalCni(config.network))
         updateCniPodCidr(platform.logger, previous, podCidr);

@@ -6,7 +6,11 @@ import { EmbeddedRuntime } from '../../kubelet/runtime/embedded-runtime.ts';
 import { ImageStore } from '../../kubelet/runtime/images/image-store.ts';
 import type { Registries } from '../../kubelet/runtime/images/registries.ts';
 import type { CgroupDriver } from '../../kubelet/runtime/isolation/cgroups.ts';
-import { chooseIsolation, isolationForStopping } from '../../kubelet/runtime/isolation/choose-isolation.ts';
+import {
+  chooseIsolation,
+  isolationForStopping,
+  type IsolationChoice,
+} from '../../kubelet/runtime/isolation/choose-isolation.ts';
 import { isolationLevels } from '../../kubelet/runtime/isolation/isolation.ts';
 import { LoopbackNetwork } from '../../kubelet/runtime/loopback-network.ts';
 import type { Runtime } from '../../kubelet/runtime/runtime.ts';
@@ -55,6 +59,24 @@ export function hostToolPath(): string {
 /** Where the release archive has its OCI runtime, relative to its Node.js. */
 export const bundledRuntime = join(dirname(process.execPath), '../libexec/runc');
 
+/** Probes the host for the isolation of the embedded runtime. Rejects with a ProcessError. */
+export function chooseNodeIsolation(
+  platform: Platform,
+  {
+    directory,
+    choice,
+    onlyStops,
+  }: { readonly directory: string; readonly choice: RuntimeName; readonly onlyStops?: boolean },
+): Promise<IsolationChoice> {
+  const level = isolationLevels.find((each) => each === choice);
+  return (onlyStops === true ? isolationForStopping : chooseIsolation)(platform, {
+    directory: join(directory, 'isolation'),
+    toolPath: hostToolPath(),
+    bundledRuntime,
+    ...(level !== undefined && { level }),
+  });
+}
+
 /** Opens the embedded runtime in an agent's data directory. */
 export async function openNodeRuntime(
   platform: Platform,
@@ -64,6 +86,8 @@ export async function openNodeRuntime(
     readonly choice: RuntimeName;
     /** Skips the probes of the host, for a caller that starts no containers. */
     readonly onlyStops?: boolean;
+    /** The result of `chooseNodeIsolation`, if the caller has started that already. */
+    readonly isolation?: Promise<IsolationChoice> | undefined;
     readonly registries?: Registries | undefined;
     readonly logBounds?: LogBounds | undefined;
     /** The pod network. Defaults to a loopback network. */
@@ -72,20 +96,14 @@ export async function openNodeRuntime(
     readonly logRoot?: string | undefined;
   },
 ): Promise<NodeRuntime> {
-  const { directory, podCidr, choice, logRoot } = options;
-  const level = isolationLevels.find((each) => each === choice);
+  const { directory, podCidr, logRoot } = options;
   // Make the Node.js binary that runs drydock available to pods, wherever it is installed.
   const programPath = [dirname(process.execPath), hostToolPath()].join(delimiter);
   const network =
     options.network ?? (await LoopbackNetwork.open(platform.disk, join(directory, 'addresses'), podCidr));
   try {
-    const choose = options.onlyStops === true ? isolationForStopping : chooseIsolation;
-    const { isolation, rejections, problems } = await choose(platform, {
-      directory: join(directory, 'isolation'),
-      toolPath: hostToolPath(),
-      bundledRuntime,
-      ...(level !== undefined && { level }),
-    });
+    const { isolation, rejections, problems } = await (options.isolation ??
+      chooseNodeIsolation(platform, options));
     if (rejections.length > 0)
       platform.logger.info('stronger isolation is unavailable on this host', {
         reasons: rejections.join('; '),

@@ -5,6 +5,7 @@ import { containFailure, problemOf } from '../failures.ts';
 import type { KubeletOptions } from '../kubelet-options.ts';
 import { Cgroups } from '../runtime/isolation/cgroups.ts';
 import type { GroupResources } from '../runtime/isolation/cgroups.ts';
+import { readIdMaps } from '../runtime/isolation/id-maps.ts';
 import { RuntimeError } from '../runtime/runtime.ts';
 import { allocatableOf } from './allocatable.ts';
 import { readContainerCounters, type ContainerCounters } from './container-counters.ts';
@@ -44,7 +45,9 @@ export class NodeCgroups {
       platform.logger.warn(
         'ignoring --pod-max-pids, because this node cannot use the pids cgroup controller',
       );
-    if (options.cgroupDriver !== undefined) reportMissingControllers(platform, cgroups, options);
+    // A user namespace has only the controllers that were delegated to it, which is not a fault of the kernel.
+    if (options.cgroupDriver !== undefined && (await readIdMaps(platform.disk)).isInitial)
+      reportMissingControllers(platform, cgroups, options);
     if (cgroups === undefined) return undefined;
     const node = new NodeCgroups(platform, cgroups, options);
     try {

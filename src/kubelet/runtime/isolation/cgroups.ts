@@ -88,7 +88,8 @@ export class Cgroups {
     if (!this.#controllers.includes('cpu') && !this.#controllers.includes('memory')) return false;
     const path = '/drydock-probe';
     try {
-      for (const directory of this.directories(path)) await this.#platform.disk.makeDirectory(directory);
+      // With version 2, a writable cgroup that has processes cannot give its controllers to children.
+      await this.ensureGroup(path, { cpuShares: 1024 });
       return true;
     } catch (error) {
       if (error instanceof DiskError) return false;

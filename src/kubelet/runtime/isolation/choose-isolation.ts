@@ -178,7 +178,8 @@ async function probeLevel(
     else if (ids.isInitial) problems.limits = '/sys/fs/cgroup is not mounted';
     else problems.limits = "no cgroups are delegated to the agent's user namespace";
   } else if (missing.length > 0) {
-    const remedy = missing.includes('memory') ? '; boot the kernel with cgroup_enable=memory' : '';
+    const bootRemedy = missing.includes('memory') ? '; boot the kernel with cgroup_enable=memory' : '';
+    const remedy = ids.isInitial ? bootRemedy : "; delegate them to the agent's user";
     problems.limits = `missing cgroup controllers: ${missing.join(', ')}${remedy}`;
   }
   if (level === 'oci' && cgroups === undefined && ids.isInitial)
