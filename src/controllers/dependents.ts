@@ -156,7 +156,8 @@ export class Dependents<O extends ApiObject, D extends ApiObject> {
   #onUpdate(before: D, after: D): void {
     const owner = this.#ownerOf(after);
     // The previous owner may expect a deletion, which no later event would attribute to it.
-    if (this.#ownerOf(before) !== owner) this.#onDelete(before);
+    const previous = this.#ownerOf(before);
+    if (previous !== undefined && previous !== owner) this.#onDelete(before);
     const isTerminating = after.metadata.deletionTimestamp !== undefined;
     if (isTerminating && before.metadata.deletionTimestamp === undefined) return this.#onDelete(after);
     if (owner !== undefined) this.#queue.add(owner);
@@ -165,9 +166,15 @@ export class Dependents<O extends ApiObject, D extends ApiObject> {
 
   #onDelete(object: D): void {
     const owner = this.#ownerOf(object);
-    if (owner === undefined) return;
-    this.expectations.deletionObserved(controllerOf(object)!.uid, object.metadata.uid);
-    this.#queue.add(owner);
+    if (owner !== undefined) {
+      this.expectations.deletionObserved(controllerOf(object)!.uid, object.metadata.uid);
+      this.#queue.add(owner);
+    } else if (controllerOf(object) === undefined) {
+      // An owner can adopt and delete an orphan during a watch gap, so that the cache never shows the adoption.
+      for (const { metadata } of this.owners.inNamespace(object.metadata.namespace ?? ''))
+        if (this.expectations.deletionObserved(metadata.uid, object.metadata.uid))
+          this.#queue.add(keyOf({ metadata }));
+    }
   }
 
   /** Returns the key of the object's controller, if that is a known owner with the same uid. */

@@ -41,8 +41,9 @@ export class Expectations {
     if (expected !== undefined && expected.creations > 0) expected.creations--;
   }
 
-  deletionObserved(key: string, uid: string): void {
-    this.#expected.get(key)?.deletions.delete(uid);
+  /** Reports whether the deletion was expected. */
+  deletionObserved(key: string, uid: string): boolean {
+    return this.#expected.get(key)?.deletions.delete(uid) ?? false;
   }
 
   /** Reports whether all expectations have been met or have expired. */

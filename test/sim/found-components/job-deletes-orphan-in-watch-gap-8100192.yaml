@@ -1,0 +1,6 @@
+# The cache never shows that the Job had adopted the pod whose deletion it expects.
+name: job-8100192
+component: job
+settings: {variant: 9}
+timeline: [{at: 0ms, create: {resource: jobs, object: {spec: {template: {spec: {containers: [{name: main, image: app}], restartPolicy: Never}, metadata: {labels: {app: web}}}, parallelism: 3, completions: 3, podFailurePolicy: {rules: [{action: Count, onPodConditions: [{type: DisruptionTarget, status: "False"}]}]}, completionMode: Indexed, backoffLimitPerIndex: 1, manualSelector: true, selector: {matchLabels: {app: web}}, backoffLimit: 1, activeDeadlineSeconds: 30}, metadata: {name: work, namespace: default}}}}, {at: 5706ms, stale: {resource: pods, for: 8953ms, end: compact}}, {at: 5706ms, create: {resource: pods, object: {spec: {containers: [{name: main, image: app}], nodeName: node-2, affinity: {podAntiAffinity: {requiredDuringSchedulingIgnoredDuringExecution: [{topologyKey: topology.kubernetes.io/zone, labelSelector: {matchLabels: {app: db}}, namespaceSelector: {matchLabels: {app: db}}}]}}, enableServiceLinks: false}, metadata: {labels: {app: web}, name: web-01, namespace: default}}}}, {at: 5734ms, restart: {how: kill, after: 3566ms}}]
+duration: 10000ms
