@@ -1,3 +1,4 @@
+import { parseTime } from '../../api/formats/time.ts';
 import { allContainerStatuses, isSidecar } from '../../api/pods/all-containers.ts';
 import { canRestartAll, restartsAllAfter } from '../../api/pods/restarts.ts';
 import type { ContainerState, ContainerStatus, Pod, PodStatus } from '../../api/types/pod.ts';
@@ -33,12 +34,18 @@ export function lostContainers(
   );
 }
 
-/** Restores an exit code that the runtime has reported and then lost, as after a full disk and a power cut. */
+/**
+ * Restores an exit or a failed start that the runtime has reported and then lost, as after a full disk and a power
+ * cut.
+ */
 export function withReportedExit(attempt: Attempt, reported: PodStatus | undefined): Attempt {
   const end = allContainerStatuses(reported).find(({ name }) => name === attempt.name)?.state?.terminated;
-  if (attempt.state !== 'Exited' || !end?.containerID?.endsWith(`//${attempt.id}`)) return attempt;
+  if (attempt.state === 'Running' || !end?.containerID?.endsWith(`//${attempt.id}`)) return attempt;
   const { exitCode, reason = '', message = '' } = end;
-  return exitCode === attempt.exitCode ? attempt : { ...attempt, exitCode, reason, message };
+  if (attempt.state === 'Exited')
+    return exitCode === attempt.exitCode ? attempt : { ...attempt, exitCode, reason, message };
+  const finishedAtMillis = parseTime(end.finishedAt ?? '') ?? attempt.createdAtMillis;
+  return { ...attempt, state: 'Exited', exitCode, reason, message, finishedAtMillis };
 }
 
 function endOf({ state, containerID }: ContainerStatus): Terminated | undefined {
