@@ -12,7 +12,11 @@ const unstoredVersions = { server: 6, agent: 9 };
 
 const formats = {
   server: new Format<object>('server directory format', unstoredVersions.server, [unchanged]),
-  agent: new Format<object>('agent directory format', unstoredVersions.agent, [unchanged, unchanged]),
+  agent: new Format<object>('agent directory format', unstoredVersions.agent, [
+    unchanged,
+    unchanged,
+    unchanged,
+  ]),
 };
 
 /** Call this before reading or changing anything in `directory`. @throws UserError if a newer release has used it */

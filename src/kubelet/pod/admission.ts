@@ -1,5 +1,5 @@
 import { equalJson } from '../../api/formats/json.ts';
-import { allContainerStatuses } from '../../api/pods/all-containers.ts';
+import { allContainers, allContainerStatuses } from '../../api/pods/all-containers.ts';
 import type { Node, ResourceList } from '../../api/types/node.ts';
 import type { Container, Pod, PodSpec } from '../../api/types/pod.ts';
 import { isExtendedResource } from '../../api/validation/resource-names.ts';
@@ -7,7 +7,7 @@ import type { ResourceClient } from '../../client/api-client.ts';
 import type { Lister } from '../../client/informer.ts';
 import type { DeviceInventory } from '../devices/inventory.ts';
 import { isEvictable } from '../eviction/eviction.ts';
-import type { PodSandbox } from '../runtime/runtime.ts';
+import type { PodSandbox, ResourceGrant } from '../runtime/runtime.ts';
 import { checkPodFit, checkResourceFit, osMismatch, requestsMore } from './fit.ts';
 import { checkPodNames } from './paths.ts';
 import { qosClassOf, type PodFailure } from './status.ts';
@@ -52,15 +52,19 @@ export class PodAdmission {
 
   /** Readmits the pods that have a sandbox, so that a new pod cannot take their resources after a kubelet restart. */
   readmitStarted(sandboxes: readonly PodSandbox[]): void {
-    const uids = new Set(sandboxes.map(({ config }) => config.uid));
-    for (const candidate of this.#undecided)
-      if (!candidate.isTerminating && uids.has(candidate.pod.metadata.uid)) this.readmit(candidate);
+    if (this.#undecided.size === 0) return;
+    const byUid = new Map(sandboxes.map((sandbox) => [sandbox.config.uid, sandbox]));
+    for (const candidate of this.#undecided) {
+      const sandbox = byUid.get(candidate.pod.metadata.uid);
+      if (!candidate.isTerminating && sandbox !== undefined) this.readmit(candidate, sandbox);
+    }
   }
 
   /** Admits a pod without checks, because it was already admitted, for example before a kubelet restart. */
-  readmit(candidate: AdmissionCandidate): void {
+  readmit(candidate: AdmissionCandidate, sandbox?: PodSandbox): void {
     this.#undecided.delete(candidate);
-    if (!this.#allocations.has(candidate)) this.#allocations.set(candidate, allocatedTo(candidate.pod));
+    if (!this.#allocations.has(candidate))
+      this.#allocations.set(candidate, allocatedTo(candidate.pod, sandbox?.config.grant));
   }
 
   /** Returns the pod's spec with the resources that it was granted, or undefined if it was not admitted. */
@@ -175,13 +179,33 @@ function rejected(failure: PodFailure): PodFailure {
   return { ...failure, message: `Pod was rejected: ${failure.message}` };
 }
 
+/** Returns the record of an allocation that a new sandbox keeps. */
+export function grantOf(spec: PodSpec): ResourceGrant {
+  const containers = allContainers(spec).map(({ name, resources = {} }) => [name, resources] as const);
+  return { containers: Object.fromEntries(containers), ...(spec.resources && { pod: spec.resources }) };
+}
+
+function withGrant(spec: PodSpec, grant: ResourceGrant): PodSpec {
+  const granted = (container: Container): Container => ({
+    ...container,
+    resources: grant.containers[container.name] ?? {},
+  });
+  const { resources: _, ...rest } = spec;
+  return {
+    ...rest,
+    ...(grant.pod && { resources: grant.pod }),
+    containers: spec.containers.map(granted),
+    initContainers: (spec.initContainers ?? []).map(granted),
+  };
+}
+
 /**
- * Returns the pod's spec with the resources in its status, which is the only record of allocations after a
- * kubelet restart.
+ * Returns the pod's spec with the resources that it had before a kubelet restart. Its status records them, and
+ * until the first status its sandbox does.
  */
-function allocatedTo({ metadata, spec, status }: Pod): PodSpec {
+function allocatedTo({ metadata, spec, status }: Pod, grant: ResourceGrant | undefined): PodSpec {
   const statuses = allContainerStatuses(status);
-  if (statuses.length === 0) return spec;
+  if (statuses.length === 0) return grant === undefined ? spec : withGrant(spec, grant);
   const allocated = (container: Container): Container => {
     const reported = statuses.find(({ name }) => name === container.name);
     if (reported?.resources !== undefined) return { ...container, resources: reported.resources };

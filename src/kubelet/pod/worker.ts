@@ -19,7 +19,7 @@ import { KubeletMetrics } from '../kubelet-metrics.ts';
 import { readHostResolver } from '../node/host-resolver.ts';
 import { planPod, replacesImage } from './actions.ts';
 import type { Attempt, PodAction, PodPlan } from './actions.ts';
-import { checkPodSafety } from './admission.ts';
+import { checkPodSafety, grantOf } from './admission.ts';
 import { PodCgroup, removePodCgroups } from './cgroups.ts';
 import type { PodEvents } from './events.ts';
 import { PodFiles } from './files.ts';
@@ -482,7 +482,7 @@ export class PodWorker {
     if (target !== undefined) await this.#context.usedDirectories.forget(target);
     const released = this.#isEmbedded ? undefined : directoryCleanedBy(this.#pod);
     if (released !== undefined) return await this.#runCleaner(released);
-    if (sandbox !== undefined) return admission.readmit(this);
+    if (sandbox !== undefined) return admission.readmit(this, sandbox);
     const rejection = await admission.admit(this);
     if (rejection !== undefined) return this.fail(rejection, 0);
     if (this.#status?.startTime !== undefined) return;
@@ -515,7 +515,7 @@ export class PodWorker {
     const { uid } = this.#pod.metadata;
     const sandboxes = await runtime.listPodSandbox();
     const sandbox = sandboxes.find((candidate) => candidate.config.uid === uid);
-    if (sandbox === undefined) admission.readmitStarted(sandboxes);
+    admission.readmitStarted(sandboxes);
     const own = sandbox === undefined ? [] : await runtime.listContainers(sandbox.id);
     const restored = own.map((each) => withReportedExit(each, this.#status));
     const described = await this.#messages.addTo(restored, this.#pod, this.#status);
@@ -637,6 +637,7 @@ export class PodWorker {
         hostNetwork === true ? await readProcFile(platform.disk, '/proc/sys/kernel/hostname') : '';
       await (hasOwnUsers ? this.#context.userNamespaces : runtime).runPodSandbox({
         ...podSandboxConfigOf(this.#pod, { clusterDns, ...resolver }, nodeHostname.trim()),
+        grant: grantOf(this.#granted),
         ...(runtimeClassName !== undefined && {
           runtimeHandler: await this.#objects.runtimeHandler(runtimeClassName),
         }),

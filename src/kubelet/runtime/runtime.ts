@@ -1,3 +1,4 @@
+import type { Container, PodSpec } from '../../api/types/pod.ts';
 import type { ContainerUser, SeLinuxOptions } from '../../api/types/pod.ts';
 import { compareStrings } from '../../base/order.ts';
 import type { ChildProcess, ProcessSpec } from '../../platform/processes.ts';
@@ -184,6 +185,14 @@ export interface PodSandboxConfig {
    * runtime that cannot set one rejects the sandbox or its containers with 'Unsupported'.
    */
   readonly sysctls?: Readonly<Record<string, string>>;
+  /** What the pod was granted when the sandbox was created. The runtime only stores it. */
+  readonly grant?: ResourceGrant;
+}
+
+/** The resources of a pod's containers, by name, and those of the pod as a whole. */
+export interface ResourceGrant {
+  readonly containers: Readonly<Record<string, NonNullable<Container['resources']>>>;
+  readonly pod?: NonNullable<PodSpec['resources']>;
 }
 
 /** A port on the node that is forwarded to the pod. */

@@ -5,7 +5,8 @@ import type { Container, PodSpec } from '../../../src/api/types/pod.ts';
 import type { ResourceClient } from '../../../src/client/api-client.ts';
 import type { Lister } from '../../../src/client/informer.ts';
 import { allocatableOf } from '../../../src/kubelet/node/allocatable.ts';
-import { checkPodSafety, PodAdmission } from '../../../src/kubelet/pod/admission.ts';
+import { checkPodSafety, grantOf, PodAdmission } from '../../../src/kubelet/pod/admission.ts';
+import type { PodSandbox } from '../../../src/kubelet/runtime/runtime.ts';
 import { withSimulatedKubelet } from '../kubelet-fixture.ts';
 import { podOf } from '../objects.ts';
 
@@ -54,6 +55,17 @@ it.each<[string, string, Partial<PodSpec>[]]>([
   ],
 ])('%s: %s', async (_what, reason, specs) => {
   expect(await reasons(specs)).toEqual([...specs.slice(1).map(() => 'admitted'), reason]);
+});
+
+it('defers a resize that arrives during a restart, before the first status', () => {
+  const admission = new PodAdmission('node-1', { get: () => nodeWith('a') } as never, {} as never);
+  const pod = podOf({ spec: requesting('memory', '2Gi') });
+  const candidate = { pod, isTerminating: false };
+  const config = { uid: pod.metadata.uid, grant: grantOf(requesting('memory', '1Gi')) };
+  admission.register(candidate);
+  admission.readmitStarted([{ config } as PodSandbox]);
+  expect(admission.reallocate(candidate)).toContain('memory');
+  expect(admission.allocationOf(candidate)?.containers[0].resources).toEqual({ requests: { memory: '1Gi' } });
 });
 
 it('rejects a Windows pod even if it has a system priority', () => {
