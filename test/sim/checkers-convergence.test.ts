@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 
 import { ClusterConverges } from '../../sim/checks/checkers/cluster/cluster-converges.ts';
 import { discrepanciesOf } from '../../sim/checks/rules/registry.ts';
+import { rolloutReportDiscrepancies } from '../../sim/checks/checkers/cluster/convergence/deployments.ts';
 import { afterExpectations } from '../../sim/checks/checkers/cluster/convergence/expectations.ts';
 import { restlessNamespaces } from '../../sim/checks/checkers/cluster/convergence/restless.ts';
 import { Snapshot } from '../../sim/checks/checkers/cluster/convergence/snapshot.ts';
@@ -509,4 +510,35 @@ describe('the time that cluster-converges grants', () => {
       'cluster-converges has no result after 218 s, because faults continued',
     );
   });
+});
+
+it('lets a Recreate rollback keep its old revision until the other ReplicaSet has no pods', () => {
+  const templateOf = (image: string) => ({ spec: { containers: [{ name: 'main', image }] } });
+  const spec = { template: templateOf('1'), strategy: { type: 'Recreate' }, selector: {} };
+  const web = objectOf('apps/v1', 'Deployment', 'web', { spec });
+  const ownerReferences = [
+    { apiVersion: 'apps/v1', kind: 'Deployment', name: 'web', uid: web.metadata.uid, controller: true },
+  ];
+  const setOf = (revision: string, replicas: number) =>
+    objectOf(
+      'apps/v1',
+      'ReplicaSet',
+      `web-${revision}`,
+      { spec: { replicas: 0, template: templateOf(revision) }, status: { replicas } },
+      { ownerReferences, annotations: { 'deployment.kubernetes.io/revision': revision } },
+    );
+  const problemsWith = (oldPods: number) => {
+    const state = new ClusterState();
+    for (const [i, one] of [web, setOf('1', 0), setOf('2', oldPods)].entries())
+      state.applyObject(one, false, i + 1);
+    const snapshot = new Snapshot({
+      state,
+      health: { upAgents: new Set(), clockErrorMillis: 0 },
+      model: { timing: timingOf.fast },
+      nowMillis: 0,
+    } as never);
+    return Array.from(rolloutReportDiscrepancies(snapshot), ({ problem }) => problem);
+  };
+  expect(problemsWith(1)).not.toContain('is not the newest revision');
+  expect(problemsWith(0)).toContain('is not the newest revision');
 });

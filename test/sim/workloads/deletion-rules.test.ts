@@ -108,7 +108,10 @@ describe('justified-deletions', () => {
 
   it('lets the provisioner delete its cleanup pod only after it has finished', () => {
     const metadata = {
-      ownerReferences: [{ apiVersion: 'v1', kind: 'PersistentVolume', name: 'v', uid: 'v' }],
+      ownerReferences: [
+        { apiVersion: 'example.com/v1', kind: 'Operator', name: 'o', uid: 'o' },
+        { apiVersion: 'v1', kind: 'PersistentVolume', name: 'v', uid: 'v' },
+      ],
     };
     const deleteIn = (phase: string) => {
       const cleaner = object('Pod', 'remove-v', { metadata, spec: {}, status: { phase } });

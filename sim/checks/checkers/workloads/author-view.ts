@@ -120,6 +120,13 @@ export class AuthorView {
     }
   }
 
+  /** Returns the version from which the author decided, if it wrote `object` together with this request. */
+  beforeBatch<T extends ApiObject>(object: T): T {
+    const track = this.#history.track<T>(object.metadata.uid) ?? [];
+    const index = track.findIndex((one) => one.object === object);
+    return index > 0 && this.#isSameBatch(track[index]!) ? track[index - 1]!.object : object;
+  }
+
   #versionsSinceAdoption<T extends ApiObject>(orphan: T, ownerUid: string, afterRevision: number): T[] {
     return (this.#history.track<T>(orphan.metadata.uid) ?? [])
       .filter(({ revision, atMillis }) => revision > afterRevision && atMillis <= this.#request.sentAtMillis)

@@ -61,7 +61,7 @@ function checkPod(write: Write<Pod>, mayPreemptAnyPod: boolean): Problem {
     return `it may still run on ${nodeName}, and was not given its grace period of ${graceSeconds} s`;
   if (isFrom(request, ...podOwnerAccounts)) return undefined;
   // The provisioner replaces a pod that has failed to remove a volume's directory.
-  const isCleaner = pod.metadata.ownerReferences?.[0]?.kind === 'PersistentVolume';
+  const isCleaner = pod.metadata.ownerReferences?.some(({ kind }) => kind === 'PersistentVolume');
   if (isFrom(request, 'persistent-volume-binder') && isCleaner && isPodTerminal(pod)) return undefined;
   if (isFrom(request, 'node-controller')) return checkTaintEviction(write);
   if (request.user !== 'system:kube-scheduler') return checkCleanup(write);

@@ -73,7 +73,9 @@ function checkResize(write: Write<ReplicaSet>, deployment: Deployment): Problem 
       const active = [...others, ...(previous === undefined ? [] : [previous])].filter(
         (one) => replicasOf(one) > 0,
       );
-      const isScaling = deployment.spec.paused === true || active.some((one) => wasResized(deployment, one));
+      const isScaling =
+        deployment.spec.paused === true ||
+        active.some((one) => wasResized(deployment, view.beforeBatch(one)));
       // Proportional scaling resizes several ReplicaSets at once, whatever their availability.
       if (isScaling && (active.length > 1 || (before === 0 && active.length > 0)))
         return (

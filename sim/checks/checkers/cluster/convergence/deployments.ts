@@ -2,14 +2,7 @@ import { isPodTerminal } from '../../../../../src/api/pods/state.ts';
 import type { Deployment, ReplicaSet } from '../../../../../src/api/types/apps.ts';
 import { deployments, replicaSets } from '../../../../../src/client/resources.ts';
 import { conditionOf } from '../../workloads/job-pods.ts';
-import {
-  currentReplicaSet,
-  isStopping,
-  isTerminating,
-  replicasOf,
-  revisionOf,
-  sumOf,
-} from '../../workloads/objects.ts';
+import { currentReplicaSet, isTerminating, replicasOf, revisionOf, sumOf } from '../../workloads/objects.ts';
 import { boundsOf, isRolledOut, progressOf, wasResized } from '../../workloads/rollout-bounds.ts';
 import { mayBeRejected } from './admission.ts';
 import { discrepancy, mismatch, statusDiscrepancies, type Discrepancy, type Snapshot } from './snapshot.ts';
@@ -55,8 +48,7 @@ function rolloutProblem(
   }
   if (strategy?.type === 'Recreate') {
     if (oldSize > 0) return stalled;
-    if (old.some((set) => set.status?.replicas || !snapshot.controlledBy(set).every(isPodTerminal)))
-      return undefined;
+    if (old.some((set) => hasPods(set, snapshot))) return undefined;
   }
   if (current === undefined) return 'has no ReplicaSet for its template';
   if (oldSize === 0 || size > replicas) return size === replicas ? undefined : stalled;
@@ -67,6 +59,11 @@ function rolloutProblem(
   const canShrink =
     oldSize + availableOf(current) > availableMin && old.every((set) => availableOf(set) <= replicasOf(set));
   return canGrow || canShrink ? stalled : undefined;
+}
+
+/** The Recreate strategy waits for such a ReplicaSet. Its own goal limits how long it may keep its pods. */
+function hasPods(set: ReplicaSet, snapshot: Snapshot): boolean {
+  return !!set.status?.replicas || !snapshot.controlledBy(set).every(isPodTerminal);
 }
 
 function availableOf({ status }: ReplicaSet): number {
@@ -117,10 +114,7 @@ export function* rolloutReportDiscrepancies(snapshot: Snapshot): Iterable<Discre
       yield* mismatch(deployment, 'its progress', reason, 'NewReplicaSetAvailable');
     else if (mayTimeOut)
       yield discrepancy(deployment, 'has not reported that its rollout has timed out', { isProgress });
-    // A ReplicaSet that is being deleted does not stop its pods.
-    const holdsUp = (set: ReplicaSet): boolean =>
-      (isTerminating(set) && !!set.status?.replicas) || snapshot.controlledBy(set).some(isStopping);
-    if (spec.strategy?.type === 'Recreate' && old.some(holdsUp)) continue;
+    if (spec.strategy?.type === 'Recreate' && old.some((set) => hasPods(set, snapshot))) continue;
     if (old.some((set) => revisionOf(set) >= revisionOf(current)))
       yield discrepancy(current, 'is not the newest revision');
     yield* mismatch(deployment, 'its revision', revisionOf(deployment), revisionOf(current));

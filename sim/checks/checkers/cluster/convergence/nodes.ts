@@ -53,7 +53,7 @@ export function* evictionDiscrepancies(snapshot: Snapshot): Iterable<Discrepancy
   }
 }
 
-export function* abandonedPodDiscrepancies({ nodes, pods, model }: Snapshot): Iterable<Discrepancy> {
+export function* abandonedPodDiscrepancies({ nodes, pods, model, state }: Snapshot): Iterable<Discrepancy> {
   const timing = model.timing.controllers;
   for (const pod of pods) {
     if (pod.metadata.deletionGracePeriodSeconds === 0 && isPodTerminal(pod)) continue;
@@ -62,10 +62,20 @@ export function* abandonedPodDiscrepancies({ nodes, pods, model }: Snapshot): It
     if (nodeName && !nodes.has(nodeName))
       yield discrepancy(pod, `is bound to ${nodeName}, which does not exist`, {
         extraMillis: timing.missingNodeQuarantineMillis,
+        excusedUntilMillis: lastRemovalMillis(nodeName, state),
       });
     else if (isTerminating(pod) && extraMillis < Infinity)
       yield discrepancy(pod, `was not failed and deleted by force after ${extraMillis}ms`, { extraMillis });
   }
+}
+
+/** A node that existed only between two samples also restarts the collector's quarantine. */
+function lastRemovalMillis(name: string, { history }: Snapshot['state']): number {
+  const ends = Array.from(history.ofKind('Node'), (track) => track.at(-1)!);
+  return Math.max(
+    0,
+    ...ends.filter(({ object }) => object.metadata.name === name).map((end) => end.atMillis),
+  );
 }
 
 function evictionDelayMillis(pod: Pod, snapshot: Snapshot): number {
