@@ -171,9 +171,9 @@ export class Dependents<O extends ApiObject, D extends ApiObject> {
       this.#queue.add(owner);
     } else if (controllerOf(object) === undefined) {
       // An owner can adopt and delete an orphan during a watch gap, so that the cache never shows the adoption.
-      for (const { metadata } of this.owners.inNamespace(object.metadata.namespace ?? ''))
-        if (this.expectations.deletionObserved(metadata.uid, object.metadata.uid))
-          this.#queue.add(keyOf({ metadata }));
+      for (const one of this.owners.inNamespace(object.metadata.namespace ?? ''))
+        if (this.expectations.deletionObserved(one.metadata.uid, object.metadata.uid))
+          this.#queue.add(keyOf(one));
     }
   }
 
