@@ -102,7 +102,7 @@ export class TestHostCluster extends RealTimeTarget<HostPath> implements LiveClu
       changeAddress: async () => {
         const previous = machine.address;
         await machine.changeAddress();
-        await must(machines.all.at(-1)).redirectForwards(previous, machine.address);
+        must(machines.all.at(-1)).redirectForwards(previous, machine.address);
       },
       renew: async () => {
         const { code, stderr } = await cluster.run(machine, 'certs', 'rotate');

@@ -2,7 +2,7 @@
 import { existsSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { findUnifiedTree, removeCgroups } from '../../sim/live/test-hosts/cgroups.ts';
+import { removeCgroups, rootCgroups } from '../../src/host/namespaces/cgroups.ts';
 import { readCosts, updateCosts, writeCosts } from './costs.ts';
 import { findHead, readHistory, sampleOf, writeHistory } from './history.ts';
 import { planRun, usage, type Plan } from './plan.ts';
@@ -34,7 +34,7 @@ async function runTiers({ scope, files }: Plan, steps: Steps): Promise<boolean> 
 }
 
 function startMeasuring(): void {
-  const tree = findUnifiedTree();
+  const tree = rootCgroups().find(({ controllers }) => controllers === undefined)?.directory;
   if (tree === undefined || process.getuid?.() !== 0)
     throw new Error('cannot measure CPU time: run --measure as root, on a machine with a cgroup2 mount');
   mkdirSync(join(tree, cgroup));
@@ -79,7 +79,7 @@ async function run(plan: Plan): Promise<boolean> {
   );
   if (plan.measure) {
     saveCosts(steps.results);
-    await removeCgroups(cgroup);
+    await removeCgroups([process.env['DRYDOCK_TEST_CGROUP']!]);
   }
   return hasPassed;
 }

@@ -66,11 +66,26 @@ describe('test hosts', requires('test-hosts'), () => {
 
   it('have their own hostname, processes, cgroups and disk', async () => {
     const script =
-      'hostname; ps -e -o pid= | head -1; cat /proc/self/cgroup | grep -vc ":/$"; echo kept > /var/lib/note';
+      'hostname; ps -e -o pid= | head -1; cat /proc/self/cgroup | grep -Evc "^[1-9].*:/$|^0::/init.scope$"; echo kept > /var/lib/note';
     const { stdout } = await h2.run('bash', ['-c', script]);
     expect(stdout.split('\n').map((line) => line.trim())).toEqual(['h2', '1', '0', '']);
     expect(readFileSync(h2.pathOf('/var/lib/note'), 'utf8')).toBe('kept\n');
     expect(existsSync(h1.pathOf('/var/lib/note'))).toBe(false);
+  });
+
+  it('can pass on every controller that the machine has', async () => {
+    const script = 'cd /sys/fs/cgroup; cat cgroup.controllers 2>/dev/null || cut -d: -f2 /proc/self/cgroup';
+    const controllersIn = (text: string) => text.match(/\b(cpu|memory|pids)\b/g)?.toSorted();
+    expect(controllersIn((await h1.run('sh', ['-c', script])).stdout)).toEqual(
+      controllersIn(execFileSync('sh', ['-c', script]).toString()),
+    );
+  });
+
+  it('can be paused, and then continue', async () => {
+    h2.signalAll('SIGSTOP');
+    expect(await countDelivered(h2, h1)).toBe(0);
+    h2.signalAll('SIGCONT');
+    await must(receivers.get(h2)).waitForOutput(`word-${messageCount}.`);
   });
 
   it('have their own /dev/shm', async () => {

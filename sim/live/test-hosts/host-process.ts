@@ -1,8 +1,8 @@
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { readFileSync } from 'node:fs';
 
-import { assert, must } from '../../../src/base/assert.ts';
+import { must } from '../../../src/base/assert.ts';
+import { lastChildOf } from '../../../src/host/managed-process.ts';
 
 /** The number of characters kept from the end of a program's output. */
 const outputCharsMax = 100_000;
@@ -37,7 +37,7 @@ export class HostProcess {
 
   /** Its PID as seen from outside the host. */
   get pid(): number {
-    return lastChildOf(must(this.#child.pid));
+    return must(lastChildOf(must(this.#child.pid)), `process ${this.#child.pid} has no child`);
   }
 
   /** Sends a signal, and resolves with the exit code once the process has exited. */
@@ -58,11 +58,4 @@ export class HostProcess {
       await new Promise((resume) => setTimeout(resume, 10));
     }
   }
-}
-
-/** Returns the newest child of a process, which is the one that it runs in a PID namespace. */
-export function lastChildOf(pid: number): number {
-  const child = Number(readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8').trim().split(' ').at(-1));
-  assert(child > 0, `process ${pid} has no child`);
-  return child;
 }

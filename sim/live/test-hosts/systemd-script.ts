@@ -1,5 +1,5 @@
 /**
- * The part of the host script that makes systemd the init process of a test host. Software can be installed on such a
+ * The scripts that make systemd the init process of a test host. Software can be installed on such a
  * host, because it has its own copy of /etc and /usr/local.
  *
  * systemd must not affect this machine. It therefore sees none of the distribution's units and generators, which set
@@ -9,7 +9,7 @@
 /** Gives the host its own layer over /etc and /usr/local. It must run before anything is mounted below them. */
 export const privateDirectoriesScript = `
 for place in /etc /usr/local; do
-  mkdir -p "$disk/layers$place"/{upper,work}
+  mkdir -p "$disk/layers$place/upper" "$disk/layers$place/work"
   mount -t overlay -o "lowerdir=$place,upperdir=$disk/layers$place/upper,workdir=$disk/layers$place/work" overlay "$place"
 done
 rm -f /etc/hostname
@@ -19,8 +19,8 @@ echo "$name" >/etc/hostname
 export const systemdScript = `
 mkdir /run/dev /run/units
 mount -t tmpfs -o mode=755 tmpfs /run/dev
-cp -a /dev/{null,zero,full,random,urandom,tty} /run/dev
-mkdir /run/dev/{pts,shm}
+cp -a /dev/null /dev/zero /dev/full /dev/random /dev/urandom /dev/tty /run/dev
+mkdir /run/dev/pts /run/dev/shm
 mount -t devpts -o newinstance,ptmxmode=0666 devpts /run/dev/pts
 mount -t tmpfs -o mode=1777 tmpfs /run/dev/shm
 ln -s pts/ptmx /run/dev/ptmx
@@ -31,7 +31,7 @@ mount --rbind /proc/sys /proc/sys
 mount --bind /proc/sys/net /proc/sys/net
 for place in /proc/sys /sys; do mount -o remount,bind,ro "$place"; done
 # Otherwise systemd would create the cgroup v1 hierarchies that this machine lacks.
-[[ $trees != */sys/fs/cgroup/* ]] || mount -o remount,bind,ro /sys/fs/cgroup
+[ -e /sys/fs/cgroup/cgroup.controllers ] || mount -o remount,bind,ro /sys/fs/cgroup
 
 unit() { printf '[Unit]\\nDefaultDependencies=no\\n%b\\n' "$2" >"/run/units/$1"; }
 for target in sysinit shutdown network-online; do unit "$target.target" ''; done

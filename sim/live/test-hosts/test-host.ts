@@ -1,84 +1,69 @@
-import { spawn, type ChildProcess, type SpawnOptions } from 'node:child_process';
-import { once } from 'node:events';
-import { appendFileSync, existsSync, readlinkSync, rmSync, writeFileSync } from 'node:fs';
-import { connect, createServer, type Server } from 'node:net';
+import { spawn, type ChildProcess, type StdioOptions } from 'node:child_process';
+import { appendFileSync, existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { assert, must } from '../../../src/base/assert.ts';
-import { cgroupTrees, processesIn, removeCgroups } from './cgroups.ts';
+import { signalIfRunning } from '../../../src/host/managed-process.ts';
+import { outputOf, toolEnvironment, type Output } from '../../../src/host/namespaces/commands.ts';
+import type { HostSwitch } from '../../../src/host/namespaces/host-switch.ts';
+import { NamespaceHost, type NamespaceHostOptions } from '../../../src/host/namespaces/namespace-host.ts';
+import { PortRelay } from '../../../src/host/supervisor/port-relay.ts';
+import { SocketBroker } from '../../../src/platform/os/net/socket-broker.ts';
+import { createOsPlatform } from '../../../src/platform/os/os-platform.ts';
 import type { HostDisk } from './host-disk.ts';
-import { lastChildOf, HostProcess } from './host-process.ts';
-import { hostScript } from './host-script.ts';
+import { HostProcess } from './host-process.ts';
+import { privateDirectoriesScript, systemdScript } from './systemd-script.ts';
 
-const relaySource = `
-const { connect, createServer } = require('node:net');
-const [, path, port, host] = process.argv;
-createServer((outside) => {
-  const inside = connect(Number(port), host);
-  outside.pipe(inside).pipe(outside);
-  outside.on('error', () => inside.destroy()).on('close', () => inside.destroy());
-  inside.on('error', () => outside.destroy()).on('close', () => outside.destroy());
-}).listen(path, () => console.log('open'));
-`;
+export type { Output };
+
 /** Hosts start at .11 to .16 and move in steps, so that no two ever have the same address. */
 const [addressStep, addressesMax] = [20, 240];
 const waitForSystemd = 'until systemctl -q is-active basic.target; do sleep 0.02; done';
 const systemdSecondsMax = 60;
 
-export interface Output {
-  readonly code: number | null;
-  readonly stdout: string;
-  readonly stderr: string;
-}
+const earlyScript = `
+# The disk of another host can recover from a power cut only if no mount of it is left.
+for image in "\${disk%/*}"/*.img; do [ "$image" = "$disk.img" ] || umount -n -l "\${image%.img}" 2>&- || :; done
+# Pods that run on the machine itself would otherwise show in this host's mount table.
+for pod in $(grep -oE '/run/drydock(/memory|(/pods|-user-namespaces)/[^/ ]+) ' /proc/mounts); do umount -n -l "$pod" 2>&- || :; done
+mkdir -p "$disk/units"
+[ ! -e /etc/systemd/system ] || mount -n --bind "$disk/units" /etc/systemd/system`;
 
-export interface TestHostOptions {
-  readonly name: string;
-  readonly address: string;
-  /** The default gateway, if the network has a router. */
-  readonly gateway?: string;
-  /** Holds what survives a crash: /var/lib, /var/log and the host's identity. */
-  readonly disk: HostDisk;
+export interface TestHostOptions extends Omit<NamespaceHostOptions, 'earlyScript' | 'initScript'> {
+  /** The file system that is mounted at `disk`. Without one, the disk is a directory of this machine. */
+  readonly device: HostDisk | undefined;
   readonly init: 'bash' | 'systemd';
   /** Receives the output of started programs, and systemd's journal. */
   readonly logFile: string | undefined;
-  /** The unique name of the host's cgroup. */
-  readonly group: string;
-  /**
-   * The PID of the process whose mount namespace contains the host's disk. The host starts from that
-   * namespace.
-   */
-  readonly rack: number;
-  /** Creates the host's eth0 in the network namespace of `pid` and connects it to the switch. */
-  readonly plugIn: (pid: number) => Promise<void>;
-  /** Removes that link, if it still exists. */
-  readonly unplug: () => Promise<void>;
 }
 
-interface PortForward {
-  readonly server: Server;
-  readonly host: string;
-  readonly port: number;
-}
-
-/**
- * A machine as far as its programs can tell, with its own network, PIDs, mounts, cgroups, host name and disk.
- * It shares the kernel and the clock.
- */
+/** A host in namespaces that tests can run programs on, connect to, pause and crash. */
 export class TestHost {
   readonly name: string;
   address: string;
+  /** Opens connections from the host's network while it is up. */
+  readonly sockets: SocketBroker;
   readonly #options: TestHostOptions;
-  /** Keyed by the Unix socket that joins the two sides. */
-  readonly #forwards = new Map<string, PortForward>();
-  #power: ChildProcess | undefined;
-  /** The PID of the host's init process, as seen from outside. */
-  #init = 0;
+  readonly #host: NamespaceHost;
+  /** The forwarded ports, each with the address that it leads to. */
+  readonly #forwards = new Map<PortRelay, { host: string }>();
+  /** The running nsenter processes. They are outside the host's PID namespace, and their children are inside. */
+  readonly #children = new Set<ChildProcess>();
+  /** `guard` kills `init` if this process dies, because neither systemd nor a paused host would notice that. */
+  #power: { readonly init: number; readonly guard: ChildProcess } | undefined;
   #booting: Promise<void> | undefined;
 
-  constructor(options: TestHostOptions) {
+  constructor(hostSwitch: HostSwitch, options: TestHostOptions) {
+    const hasSystemd = options.init === 'systemd';
     this.name = options.name;
     this.address = options.address;
     this.#options = options;
+    this.#host = new NamespaceHost(hostSwitch, {
+      ...options,
+      earlyScript: (hasSystemd ? privateDirectoriesScript : '') + earlyScript,
+      initScript: hasSystemd ? systemdScript : undefined,
+    });
+    this.sockets = new SocketBroker(() => this.#host.networkPrefix);
   }
 
   get isUp(): boolean {
@@ -94,12 +79,12 @@ export class TestHost {
       /^\/var\/(lib|log)(\/.*)?$/.exec(path),
       `${path} is not on the host's disk`,
     );
-    return join(this.#options.disk.path, must(directory), rest ?? '');
+    return join(this.#options.device?.path ?? this.#options.disk, must(directory), rest ?? '');
   }
 
   /** Returns the host's cgroup directories as seen from this machine. */
   cgroupDirectories(): readonly string[] {
-    return cgroupTrees().map((tree) => join(tree, this.#options.group));
+    return this.#options.cgroups.map(({ directory }) => directory);
   }
 
   /** Limits the memory of the whole host until its next power cut. */
@@ -116,99 +101,55 @@ export class TestHost {
   }
 
   async #boot(): Promise<void> {
-    assert(!this.isUp, `${this.name} is already up`);
-    const { group, disk, init, plugIn, rack } = this.#options;
-    const power = spawn(
-      'nsenter',
-      [
-        '-t',
-        String(rack),
-        '-m',
-        'bash',
-        '-c',
-        hostScript,
-        'host',
-        'boot',
-        group,
-        this.name,
-        disk.mountPoint,
-        init,
-      ],
-      { stdio: 'pipe' },
-    );
-    this.#power = power;
-    let errorOutput = '';
-    must(power.stderr).on('data', (chunk: Buffer) => (errorOutput += chunk.toString()));
-    await Promise.race([
-      once(must(power.stdout), 'data'),
-      once(power, 'exit').then(() =>
-        Promise.reject(new Error(`${this.name} failed to boot: ${errorOutput}`)),
-      ),
-    ]);
-    this.#init = lastChildOf(must(power.pid));
-    await plugIn(must(power.pid));
-    const { gateway } = this.#options;
-    const route = gateway === undefined ? '' : `route add default via ${gateway}\n`;
-    const { code, stderr } = await this.run('ip', ['-batch', '-'], {
-      input: `link set lo up\naddress add ${this.address}/24 dev eth0\nlink set eth0 up\n${route}`,
+    const init = await this.#host.boot();
+    const guard = spawn('sh', ['-c', `read -r _ || kill -9 ${init}`], {
+      detached: true,
+      stdio: ['pipe', 'ignore', 'ignore'],
     });
-    assert(code === 0, () => `${this.name} has no network: ${stderr}`);
-    if (init === 'systemd') {
-      const booted = await this.run('timeout', [String(systemdSecondsMax), 'sh', '-c', waitForSystemd]);
-      assert(
-        booted.code === 0,
-        () => `systemd failed to start on ${this.name}: ${booted.stderr}${errorOutput}`,
-      );
-      if (this.#options.logFile !== undefined) this.start('journalctl', ['--follow', '--no-tail']);
-    }
-    for (const [socket, forward] of this.#forwards) await this.#openForward(socket, forward);
+    this.#power = { init, guard };
+    if (this.#options.init !== 'systemd') return;
+    const booted = await this.run('timeout', [String(systemdSecondsMax), 'sh', '-c', waitForSystemd]);
+    assert(booted.code === 0, () => `systemd failed to start on ${this.name}: ${booted.stderr}`);
+    if (this.#options.logFile !== undefined) this.start('journalctl', ['--follow', '--no-tail']);
   }
 
   /**
-   * Cuts the power. All processes die at once, and the network, /run, kernel state and unsynced writes are lost. The
-   * kernel closes the processes' connections, which the peers notice unless `silently` is set.
+   * Cuts the power. All processes die at once, and the network, /run, kernel state and, with a `device`, unsynced
+   * writes are lost. The kernel closes the processes' connections, which the peers notice unless `silently` is set.
    * `onCut` is called just before the cut, long before the disk has recovered.
    */
   async crash({ silently = false, onCut = (): void => {} } = {}): Promise<void> {
-    const { disk, unplug } = this.#options;
-    await this.#powerOff(async () => {
+    const { device } = this.#options;
+    await this.#powerOff(async (init) => {
       onCut();
-      if (silently) await unplug();
+      if (silently) await this.#host.setConnected(false);
       // The disk fails before the processes die, because unmounting their overlays would sync it. They are paused so
       // that they cannot react to that.
-      this.signalAll('SIGSTOP');
-      disk.cutPower();
+      this.#signalTree(init, 'SIGSTOP');
+      device?.cutPower();
     });
-    await disk.recover();
+    await device?.recover();
   }
 
   /** Pauses or resumes every process on the host. */
   signalAll(signal: 'SIGSTOP' | 'SIGCONT'): void {
-    this.#signalEach(() => signal);
+    if (this.#power !== undefined) this.#signalTree(this.#power.init, signal);
   }
 
   /** Makes the disk completely full, or frees that space again. */
   setDiskFull(full: boolean): Promise<void> {
-    return this.#options.disk.setFull(full);
+    return must(this.#options.device, `the disk of ${this.name} is a directory`).setFull(full);
   }
 
   /** Runs a command on the host to completion. */
   async run(command: string, args: readonly string[] = [], { input = '' } = {}): Promise<Output> {
-    const child = this.#spawn(command, args, { stdio: 'pipe' });
-    let [stdout, stderr] = ['', ''];
-    must(child.stdout).on('data', (chunk: Buffer) => (stdout += chunk.toString()));
-    must(child.stderr).on('data', (chunk: Buffer) => (stderr += chunk.toString()));
-    // A command may exit without reading its input.
-    must(child.stdin).on('error', () => {});
-    must(child.stdin).end(input);
-    const [code] = (await once(child, 'close')) as [number | null];
-    return { code, stdout, stderr };
+    return await outputOf(this.#spawn(command, args, 'pipe'), input);
   }
 
   /** Starts a program that runs until it is stopped or the host crashes. `onOutput` receives its output. */
   start(command: string, args: readonly string[] = [], onOutput?: (text: string) => void): HostProcess {
     const { logFile } = this.#options;
-    return new HostProcess(this.#spawn(command, args, { stdio: ['ignore', 'pipe', 'pipe'] }), (text) => {
+    return new HostProcess(this.#spawn(command, args, ['ignore', 'pipe', 'pipe']), (text) => {
       if (logFile !== undefined && this.isUp) appendFileSync(logFile, text);
       onOutput?.(text);
     });
@@ -220,107 +161,95 @@ export class TestHost {
    * up.
    */
   async forwardPort(port: number, host = this.address): Promise<number> {
-    const socket = `/var/lib/door-${host}-${port}`;
-    const server = createServer((outside) => {
-      // A Unix socket lives on the disk and not in a network namespace, so it can join the two.
-      const inside = connect(this.pathOf(socket));
-      outside.pipe(inside).pipe(outside);
-      outside.on('error', () => inside.destroy()).on('close', () => inside.destroy());
-      inside.on('error', () => outside.destroy()).on('close', () => outside.destroy());
-    });
-    server.listen(0, '127.0.0.1');
-    await once(server, 'listening');
-    const forward = { server, host, port };
-    this.#forwards.set(socket, forward);
-    await this.#openForward(socket, forward);
-    return (server.address() as { port: number }).port;
+    const target = { host, port };
+    const platform = createOsPlatform({ hostname: this.name });
+    const relay = new PortRelay(platform, this.sockets, () => (this.isUp ? [target] : []));
+    this.#forwards.set(relay, target);
+    return (await relay.listen({ host: '127.0.0.1', port: 0 })).port;
   }
 
   /** Makes the forwards to `previous` connect to `next`. */
-  async redirectForwards(previous: string, next: string): Promise<void> {
-    for (const [socket, forward] of this.#forwards) {
-      if (forward.host !== previous) continue;
-      const redirected = { ...forward, host: next };
-      this.#forwards.set(socket, redirected);
-      if (this.isUp) await this.#openForward(socket, redirected);
-    }
+  redirectForwards(previous: string, next: string): void {
+    for (const target of this.#forwards.values()) if (target.host === previous) target.host = next;
   }
 
   /** Replaces the host's address with another one of its subnet, as DHCP does. A host that is down boots with it. */
   async changeAddress(): Promise<void> {
     const previous = this.address;
     this.address = previous.replace(/\d+$/, (last) => String((Number(last) + addressStep) % addressesMax));
-    if (this.isUp) {
-      const { gateway } = this.#options;
-      const route = gateway === undefined ? '' : `route add default via ${gateway}\n`;
-      const { code, stderr } = await this.run('ip', ['-batch', '-'], {
-        input: `address delete ${previous}/24 dev eth0\naddress add ${this.address}/24 dev eth0\n${route}`,
-      });
-      assert(code === 0, () => `failed to change the address of ${this.name}: ${stderr}`);
-    }
-    await this.redirectForwards(previous, this.address);
+    await this.#host.setAddress(this.address);
+    this.redirectForwards(previous, this.address);
   }
 
   /** Shuts the host down permanently. */
   async close(): Promise<void> {
-    for (const { server } of this.#forwards.values()) server.close();
-    // Until the boot ends, `#init` may be the PID of the previous boot. Its caller handles a failure.
+    // The caller of `boot` handles its failure.
     await Promise.allSettled([this.#booting]);
-    if (this.isUp) await this.#powerOff();
+    await (this.isUp ? this.#powerOff() : this.#host.powerOff());
+    for (const relay of this.#forwards.keys()) await relay.close();
   }
 
-  async #powerOff(prepare?: () => Promise<void>): Promise<void> {
-    const ended = once(must(this.#power, `${this.name} is down`), 'exit');
+  async #powerOff(prepare?: (init: number) => Promise<void>): Promise<void> {
+    const { init, guard } = must(this.#power, `${this.name} is down`);
     this.#power = undefined;
     try {
-      await prepare?.();
+      await prepare?.(init);
     } finally {
-      process.kill(this.#init, 'SIGKILL');
-      // unshare and nsenter run outside the host's PID namespace, and must reap their children. nsenter pauses itself
-      // when it finds its child paused, so one signal may not be enough.
-      const outside = readlinkSync('/proc/self/ns/pid');
-      const signalOf = (pid: number): NodeJS.Signals =>
-        readlinkSync(`/proc/${pid}/ns/pid`) === outside ? 'SIGCONT' : 'SIGKILL';
-      const timer = setInterval(() => this.#signalEach(signalOf), 10);
-      await ended.finally(() => clearInterval(timer));
-      // The kernel removes a dead network namespace only after a delay.
-      await this.#options.unplug();
-      await removeCgroups(this.#options.group);
+      // nsenter must reap its child. It pauses itself when it finds the child paused, so one signal may not be enough.
+      const timer = setInterval(() => this.#children.forEach((child) => child.kill('SIGCONT')), 10);
+      guard.kill('SIGKILL');
+      await this.#host.powerOff().finally(() => clearInterval(timer));
+      this.sockets.close();
+      for (const [relay, { host }] of this.#forwards) relay.resetConnectionsTo(host);
     }
   }
 
-  #signalEach(signalOf: (pid: number) => NodeJS.Signals): void {
-    for (const pid of processesIn(must(this.cgroupDirectories()[0]))) {
-      try {
-        process.kill(pid, signalOf(pid));
-      } catch (error) {
-        // The process has already exited.
-        if (!['ESRCH', 'ENOENT', 'EACCES'].includes((error as NodeJS.ErrnoException).code ?? '')) throw error;
-      }
+  #signalTree(init: number, signal: NodeJS.Signals): void {
+    const pids = [init, ...[...this.#children].flatMap(({ pid }) => pid ?? [])];
+    // A parent is signalled before its children are listed, so that a paused one cannot add another.
+    for (const pid of pids) {
+      signalIfRunning(pid, signal);
+      pids.push(...childrenOf(pid));
     }
   }
 
-  async #openForward(socket: string, { host, port }: PortForward): Promise<void> {
-    rmSync(this.pathOf(socket), { force: true });
-    const relay = this.start(process.execPath, ['-e', relaySource, socket, String(port), host]);
-    await relay.waitForOutput('open');
-  }
-
-  #spawn(command: string, args: readonly string[], options: SpawnOptions): ChildProcess {
+  #spawn(command: string, args: readonly string[], stdio: StdioOptions): ChildProcess {
     assert(this.isUp, `${this.name} is down`);
-    const { group, init } = this.#options;
-    return spawn('bash', ['-c', hostScript, 'host', 'run', group, String(this.#init), command, ...args], {
-      ...options,
+    const [program, ...words] = [...this.#host.prefix, command, ...args];
+    const child = spawn(program!, words, {
+      stdio,
       cwd: '/',
       env: {
-        PATH: process.env['PATH'],
+        PATH: toolEnvironment()['PATH'],
         HOME: '/var/lib/home',
-        // A host with systemd runs its own installation, so it also has its own cache.
-        XDG_CACHE_HOME: init === 'bash' ? process.env['DRYDOCK_TEST_HOST_CACHE'] : undefined,
+        // A host with systemd has its own installation and /etc, and so its own cache and records of data directories.
+        ...(this.#options.init === 'bash' && {
+          XDG_CACHE_HOME: process.env['DRYDOCK_TEST_HOST_CACHE'],
+          DRYDOCK_RECORD_DIR: '/var/lib/host-records',
+        }),
         GOGC: process.env['GOGC'],
         NO_COLOR: '1',
         DRYDOCK_FAIL_ON_EXCEPTION: process.env['DRYDOCK_FAIL_ON_EXCEPTION'],
       },
     });
+    this.#children.add(child);
+    return child.once('exit', () => this.#children.delete(child));
   }
+}
+
+/** Returns the children of all threads of a process. Threads and processes can exit at any time. */
+function childrenOf(pid: number): readonly number[] {
+  const unlessGone = <T>(read: () => readonly T[]): readonly T[] => {
+    try {
+      return read();
+    } catch (error) {
+      if (!['ESRCH', 'ENOENT'].includes((error as NodeJS.ErrnoException).code ?? '')) throw error;
+      return [];
+    }
+  };
+  return unlessGone(() => readdirSync(`/proc/${pid}/task`))
+    .flatMap((task) =>
+      unlessGone(() => readFileSync(`/proc/${pid}/task/${task}/children`, 'utf8').match(/\d+/g) ?? []),
+    )
+    .map(Number);
 }

@@ -1,17 +1,13 @@
 /**
- * Test hosts: three to six hosts in namespaces of this machine, on a private network, for scenarios and tests
- * that need several machines. They run the same programs as real hosts, and share only the kernel and the
- * clock.
+ * Test hosts: hosts of src/host/namespaces with faults, for scenarios and tests that need several machines. They run the
+ * same programs as real hosts, and share only the kernel and the clock.
  *
- * - Nothing is created in this machine's own network or mount namespace. Everything belongs to processes that
- *   exit with their parent.
  * - Network faults are applied in the switch, not in the hosts, so they affect established connections and
  *   pod traffic too.
- * - A power cut drops the writes that were not synced.
+ * - A power cut drops the writes that were not synced, unless the hosts are in a user namespace.
  * - With $DRYDOCK_TEST_HOST_LOGS, each set of hosts leaves its logs and its CPU counters below that directory.
  */
-import { execFileSync, spawn, type ChildProcess } from 'node:child_process';
-import { once } from 'node:events';
+import { execFileSync } from 'node:child_process';
 import {
   existsSync,
   mkdirSync,
@@ -20,17 +16,30 @@ import {
   readFileSync,
   realpathSync,
   rmSync,
+  statSync,
   writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 
-import { assert, must } from '../../../src/base/assert.ts';
-import { findUnifiedTree, removeCgroups } from './cgroups.ts';
+import { assert } from '../../../src/base/assert.ts';
+import { UserError } from '../../../src/base/user-error.ts';
+import {
+  childCgroups,
+  claimCgroups,
+  createCgroups,
+  removeCgroups,
+  rootCgroups,
+  type Cgroup,
+} from '../../../src/host/namespaces/cgroups.ts';
+import { isInstalled, outputOf, requireSuccess } from '../../../src/host/namespaces/commands.ts';
+import { HostSwitch } from '../../../src/host/namespaces/host-switch.ts';
+import { spawnInUserNamespace, type IdMapping } from '../../../src/host/namespaces/user-namespace.ts';
+import { packageDirectory } from '../../../src/host/program.ts';
 import { HostDisk } from './host-disk.ts';
 import { TestHost } from './test-host.ts';
 
-/** Returns why test hosts cannot run on this machine, with a remedy, or undefined if they can. */
+/** Returns why test hosts with their own disks cannot run on this machine, with a remedy, or undefined if they can. */
 export function missingForHosts(): string | undefined {
   if (process.platform !== 'linux') return 'test hosts need Linux';
   if (process.getuid?.() !== 0) return 'test hosts need root: run this as root';
@@ -42,11 +51,7 @@ export function missingForHosts(): string | undefined {
     ['mkfs.ext4', 'e2fsprogs'],
     ['perl', 'perl'],
   ] as const) {
-    try {
-      execFileSync('sh', ['-c', `command -v ${program}`], { stdio: 'ignore' });
-    } catch {
-      return `test hosts need ${program}: install the package ${source}`;
-    }
+    if (!isInstalled(program)) return `test hosts need ${program}: install the package ${source}`;
   }
   try {
     execFileSync('unshare', ['--net', '--mount', '--pid', '--cgroup', '--fork', 'nft', 'list', 'ruleset'], {
@@ -61,19 +66,56 @@ export function missingForHosts(): string | undefined {
 const directoryPrefix = 'drydock-hosts-';
 const diskMegabytesDefault = 32 * 1024;
 
-/** Removes the disks and empty cgroups that killed runs left behind. */
-async function removeLeftovers(): Promise<void> {
+/** Removes the disks and empty cgroups that killed runs of this user left behind. */
+async function removeLeftovers(ids: IdMapping | undefined): Promise<void> {
   for (const name of readdirSync(tmpdir())) {
     const pid = name.startsWith(directoryPrefix)
       ? Number.parseInt(name.slice(directoryPrefix.length), 10)
       : 0;
     if (!(pid > 0) || existsSync(`/proc/${pid}`)) continue;
-    await removeCgroups(name);
-    rmSync(join(tmpdir(), name), { recursive: true, force: true });
+    const directory = join(tmpdir(), name);
+    if (statSync(directory, { throwIfNoEntry: false })?.uid !== process.getuid!()) continue;
+    await removeHosts(directory, childCgroups(rootCgroups(), name), ids);
   }
 }
 
+async function removeHosts(
+  directory: string,
+  cgroups: readonly Cgroup[],
+  ids: IdMapping | undefined,
+): Promise<void> {
+  await removeCgroups(cgroups.map((cgroup) => cgroup.directory));
+  if (ids === undefined) return rmSync(directory, { recursive: true, force: true });
+  // Only the root of a user namespace can remove the files of its other users.
+  const remover = await spawnInUserNamespace(ids, ['rm', '-rf', directory]);
+  requireSuccess(`remove ${directory}`, await outputOf(remover));
+}
+
+/** Creates the parents of the hosts' cgroups. An ordinary user has none unless the machine delegates them. */
+async function createParentCgroups(name: string, ids: IdMapping | undefined): Promise<readonly Cgroup[]> {
+  if (ids !== undefined)
+    return claimCgroups(name).catch((error: unknown) => {
+      if (!(error instanceof UserError)) throw error;
+      return [];
+    });
+  const cgroups = childCgroups(rootCgroups(), name);
+  try {
+    createCgroups(cgroups);
+  } catch (error) {
+    // The root cgroup of a container may have processes, and then cannot pass on controllers.
+    if ((error as NodeJS.ErrnoException).code !== 'EBUSY') throw error;
+  }
+  // All hosts together get three times the default CPU weight. Much more would starve the tests beside them, because
+  // the kernel's autogroups give a whole session the default weight.
+  for (const { directory } of cgroups)
+    for (const [file, weight] of Object.entries({ 'cpu.shares': '3072', 'cpu.weight': '300' }))
+      if (existsSync(join(directory, file))) writeFileSync(join(directory, file), weight);
+  return cgroups;
+}
+
 export interface TestHostsOptions {
+  /** Runs the hosts in a user namespace with these IDs, which needs no root. Their disks are then directories. */
+  readonly ids?: IdMapping | undefined;
   /** The size of each host's disk, which takes space only as it is written. Defaults to 32 GiB. */
   readonly diskMegabytes?: number;
   /** With `systemd`, each host runs it as PID 1, and has its own /etc and /usr/local. Defaults to `bash`. */
@@ -103,11 +145,12 @@ echo 1 >/proc/sys/net/ipv4/conf/all/rp_filter
 /** Hosts at 10.77.0.11, 10.77.0.12, …, all on one switch unless some are behind a router. */
 export class TestHosts implements AsyncDisposable {
   readonly all: readonly TestHost[];
-  /** The process that holds the switch's network namespace and the disk mounts. */
-  readonly #rack: ChildProcess;
+  /** Its mount namespace also has the disks. */
+  readonly #switch: HostSwitch;
   readonly #directory: string;
   readonly #disks: HostDisk[] = [];
-  readonly #group: string;
+  readonly #cgroups: readonly Cgroup[];
+  readonly #ids: IdMapping | undefined;
   readonly #logs: string | undefined;
   /** The packet loss in percent, keyed by `FROM TO`. */
   readonly #lost = new Map<string, number>();
@@ -117,55 +160,49 @@ export class TestHosts implements AsyncDisposable {
   private constructor(
     names: readonly string[],
     directory: string,
-    rack: ChildProcess,
-    { init = 'bash', behindRouter }: TestHostsOptions,
+    hostSwitch: HostSwitch,
+    cgroups: readonly Cgroup[],
+    { init = 'bash', behindRouter, ids }: TestHostsOptions,
   ) {
-    this.#rack = rack;
+    this.#switch = hostSwitch;
     this.#directory = directory;
-    this.#group = basename(directory);
+    this.#cgroups = cgroups;
+    this.#ids = ids;
     const logs = process.env['DRYDOCK_TEST_HOST_LOGS'];
-    this.#logs = logs ? join(logs, this.#group) : undefined;
+    this.#logs = logs ? join(logs, basename(directory)) : undefined;
     if (this.#logs !== undefined) mkdirSync(this.#logs, { recursive: true });
     this.all = names.map((name, i) => {
-      const disk = new HostDisk(join(directory, name), must(rack.pid));
-      this.#disks.push(disk);
+      const disk = join(directory, name);
+      const device = ids === undefined ? new HostDisk(disk, hostSwitch.pid) : undefined;
+      if (device !== undefined) this.#disks.push(device);
       const { prefix, bridge } = subnets[behindRouter?.includes(name) === true ? 1 : 0];
-      return new TestHost({
+      return new TestHost(hostSwitch, {
         name,
         address: `${prefix}.${11 + i}`,
-        ...(behindRouter !== undefined && { gateway: `${prefix}.1` }),
+        gateway: behindRouter && `${prefix}.1`,
+        bridge,
         disk,
+        device,
         init,
         logFile: this.#logs && join(this.#logs, `${name}.log`),
-        group: `${this.#group}/${name}`,
-        rack: must(rack.pid),
-        plugIn: (pid) =>
-          this.#atRack(
-            'ip',
-            ['-batch', '-'],
-            `link add ${name} type veth peer name eth0 address 02:00:0a:4d:00:${11 + i} netns ${pid}\nlink set ${name} master ${bridge} up\n`,
-          ),
-        unplug: () => this.#atRack('sh', ['-c', `ip link delete ${name} 2>&- || :`], ''),
+        cgroups: childCgroups(cgroups, name),
+        sharedPaths: [packageDirectory, process.execPath],
       });
     });
   }
 
   /** Creates and boots the hosts, with the given names or as h1, h2 and so on. */
   static async create(hosts: number | readonly string[], options: TestHostsOptions = {}): Promise<TestHosts> {
-    await removeLeftovers();
+    const { ids, behindRouter, diskMegabytes = diskMegabytesDefault } = options;
+    await removeLeftovers(ids);
     const names = typeof hosts === 'number' ? Array.from({ length: hosts }, (_, i) => `h${i + 1}`) : hosts;
     const directory = mkdtempSync(join(realpathSync(tmpdir()), `${directoryPrefix}${process.pid}-`));
-    const rack = spawn(
-      'unshare',
-      ['--net', '--mount', '--propagation', 'private', 'bash', '-c', 'echo ready; read -r _'],
-      { stdio: ['pipe', 'pipe', 'inherit'] },
-    );
-    await once(must(rack.stdout), 'data');
-    const created = new TestHosts(names, directory, rack, options);
+    const cgroups = await createParentCgroups(basename(directory), ids);
+    const created = new TestHosts(names, directory, await HostSwitch.open(ids), cgroups, options);
     try {
-      await created.#atRack('ip', ['-batch', '-'], 'link add br0 type bridge\nlink set br0 up\n');
-      if (options.behindRouter !== undefined) await created.#atRack('sh', ['-e'], routerScript);
-      for (const disk of created.#disks) await disk.create(options.diskMegabytes ?? diskMegabytesDefault);
+      if (behindRouter !== undefined)
+        await created.#switch.run('create the router', ['sh', '-e'], routerScript);
+      for (const disk of created.#disks) await disk.create(diskMegabytes);
       await Promise.all(created.all.map((host) => host.boot()));
     } catch (error) {
       await created.close();
@@ -209,12 +246,9 @@ export class TestHosts implements AsyncDisposable {
 
   async close(): Promise<void> {
     await Promise.all(this.all.map((host) => host.close()));
-    const ended = once(this.#rack, 'exit');
-    must(this.#rack.stdin).end();
-    await ended;
+    await this.#switch.close();
     this.#saveCpuCounters();
-    await removeCgroups(this.#group);
-    rmSync(this.#directory, { recursive: true, force: true });
+    await removeHosts(this.#directory, this.#cgroups, this.#ids);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -222,9 +256,10 @@ export class TestHosts implements AsyncDisposable {
   }
 
   #saveCpuCounters(): void {
-    const tree = findUnifiedTree();
-    if (this.#logs === undefined || tree === undefined) return;
-    const counters = join(tree, this.#group, 'cpu.stat');
+    // cgroup v2 counts CPU time even without controllers.
+    const unified = this.#cgroups.find(({ controllers }) => controllers === undefined);
+    if (this.#logs === undefined || unified === undefined) return;
+    const counters = join(unified.directory, 'cpu.stat');
     if (existsSync(counters)) writeFileSync(join(this.#logs, 'cpu.stat'), readFileSync(counters));
   }
 
@@ -244,20 +279,8 @@ table bridge faults {
   }
 }
 `;
-      await this.#atRack('nft', ['-f', '-'], table);
+      await this.#switch.run('set the packet filter', ['nft', '-f', '-'], table);
     });
     return this.#applied;
-  }
-
-  async #atRack(command: string, args: readonly string[], input: string): Promise<void> {
-    const child = spawn('nsenter', ['-t', String(this.#rack.pid), '-n', '-m', command, ...args], {
-      stdio: ['pipe', 'ignore', 'pipe'],
-    });
-    let errorOutput = '';
-    must(child.stderr).on('data', (chunk: Buffer) => (errorOutput += chunk.toString()));
-    must(child.stdin).on('error', () => {});
-    must(child.stdin).end(input);
-    const [code] = (await once(child, 'close')) as [number | null];
-    if (code !== 0) throw new Error(`${command} failed on the switch: ${errorOutput}`);
   }
 }

@@ -15,6 +15,8 @@ export interface HostLayout {
   readonly nameserver?: string | undefined;
   /** Absolute paths of the machine that the host needs, even if they are below a directory of its own. */
   readonly sharedPaths?: readonly string[];
+  /** Shell commands that run before the host's directories are mounted. They can use `$name` and `$disk`. */
+  readonly earlyScript?: string;
 }
 
 /** The leaf of cgroup v2 that has the host's processes, other than those of pods. systemd uses the same name. */
@@ -53,12 +55,13 @@ export function bootCommand({ cgroups }: HostLayout, script: string): readonly s
 
 /** Returns the script that gives a host its own name, identity and directories. It defines `$name` and `$disk`. */
 export function setupScript(layout: HostLayout): string {
-  const { name, disk, cgroups, nameserver, sharedPaths = [] } = layout;
+  const { name, disk, cgroups, nameserver, sharedPaths = [], earlyScript = '' } = layout;
   const replace = (directory: string, source: string): string =>
     replaceDirectory(directory, source, sharedPaths);
   return `name=${quote(name)} disk=${quote(disk)}
 ! command -v hostname >/dev/null || hostname "$name"
 mkdir -p "$disk/lib" "$disk/log"
+${earlyScript}
 mount -n -t sysfs sysfs /sys
 ${mountCgroups(cgroups)}
 read -r uuid </proc/sys/kernel/random/uuid

@@ -31,22 +31,30 @@ export interface NamespaceHostOptions extends HostLayout {
   readonly address: string;
   /** The default gateway, if the network has a router. */
   readonly gateway?: string | undefined;
+  /** The bridge of the switch that the host is connected to. Defaults to its first one. */
+  readonly bridge?: string;
+  /** Replaces the idle init process. It must print a line once the network may be connected. */
+  readonly initScript?: string | undefined;
 }
 
 export class NamespaceHost {
   readonly name: string;
-  readonly address: string;
   readonly #switch: HostSwitch;
   readonly #options: NamespaceHostOptions;
   /** `exited` resolves when all processes of this boot are gone. `init` is its PID 1, as seen from outside. */
   #power: { readonly init: number; readonly exited: Promise<unknown> } | undefined;
   #isConnected = true;
+  #address: string;
 
   constructor(hostSwitch: HostSwitch, options: NamespaceHostOptions) {
     this.name = options.name;
-    this.address = options.address;
+    this.#address = options.address;
     this.#switch = hostSwitch;
     this.#options = options;
+  }
+
+  get address(): string {
+    return this.#address;
   }
 
   get isUp(): boolean {
@@ -84,7 +92,7 @@ export class NamespaceHost {
   async boot(): Promise<number> {
     assert(!this.isUp, `${this.name} is already up`);
     createCgroups(this.#options.cgroups);
-    const script = `${setupScript(this.#options)}\n${idleInitScript}`;
+    const script = `${setupScript(this.#options)}\n${this.#options.initScript ?? idleInitScript}`;
     const [program, ...args] = [...this.#switch.prefix, ...bootCommand(this.#options, script)];
     const holder: ChildProcess = spawn(program!, args, { detached: true, env: toolEnvironment() });
     const exited = new Promise((resolve) => holder.once('exit', resolve));
@@ -96,16 +104,27 @@ export class NamespaceHost {
   }
 
   async #plugIn(init: number): Promise<void> {
-    const { name, address } = this;
-    const { gateway } = this.#options;
+    const { name, address, bridge = bridgeName } = this.#options;
     // The hardware address survives a reboot, so that the neighbors' caches stay right.
     const octets = address.split('.').map((octet) => Number(octet).toString(16).padStart(2, '0'));
     await this.#switch.configure(`connect ${name}`, [
       `link add ${name} type veth peer name eth0 address 02:00:${octets.join(':')} netns ${init}`,
-      `link set ${name} master ${bridgeName} up`,
+      `link set ${name} master ${bridge} up`,
     ]);
     this.#isConnected = true;
-    const lines = ['link set lo up', `address add ${address}/24 dev eth0`, 'link set eth0 up'];
+    await this.#addAddress('link set lo up');
+  }
+
+  /** Gives the host another address of its subnet. A host that is down boots with it. @throws UserError */
+  async setAddress(address: string): Promise<void> {
+    const previous = this.#address;
+    this.#address = address;
+    if (this.isUp) await this.#addAddress(`address delete ${previous}/24 dev eth0`);
+  }
+
+  async #addAddress(firstLine: string): Promise<void> {
+    const { name, gateway } = this.#options;
+    const lines = [firstLine, `address add ${this.#address}/24 dev eth0`, 'link set eth0 up'];
     if (gateway !== undefined) lines.push(`route add default via ${gateway}`);
     const configured = await runCommand(
       [...this.networkPrefix, 'ip', '-batch', '-'],
@@ -121,7 +140,7 @@ export class NamespaceHost {
 
   /** Makes the switch forward or drop all packets of the host. Its link stays up. @throws UserError */
   async setConnected(isConnected: boolean): Promise<void> {
-    const change = isConnected ? `master ${bridgeName}` : 'nomaster';
+    const change = isConnected ? `master ${this.#options.bridge ?? bridgeName}` : 'nomaster';
     await this.#switch.configure(`change the link of ${this.name}`, [`link set ${this.name} ${change}`]);
     this.#isConnected = isConnected;
   }
