@@ -37,6 +37,8 @@ export class ClusterHost implements TargetHost {
   readonly #expectedExits = new WeakSet<HostProcess>();
   #process: HostProcess | undefined;
   #isUp = false;
+  #isCrashing = false;
+  #isPaused = false;
   #isFull = false;
   #isClosed = false;
   #work: Promise<void> = Promise.resolve();
@@ -70,6 +72,15 @@ export class ClusterHost implements TargetHost {
     return this.#isUp;
   }
 
+  /** False from the time of a crash, although the machine loses power a little later. */
+  get hasPower(): boolean {
+    return !this.#isCrashing && this.machine.isUp;
+  }
+
+  get pausedUntilMillis(): number {
+    return this.#isPaused ? Infinity : 0;
+  }
+
   /** Resolves when all operations queued so far are done. */
   get settled(): Promise<void> {
     return this.#work;
@@ -77,10 +88,12 @@ export class ClusterHost implements TargetHost {
 
   crash({ silently = false } = {}): void {
     this.#isUp = false;
+    this.#isCrashing = true;
     this.#options.hits.hit(silently ? 'crash-silent' : 'crash');
     this.#enqueue('power off', async () => {
       this.#expectExit();
       if (this.machine.isUp) await this.machine.crash({ silently });
+      this.#isCrashing = false;
     });
   }
 
@@ -118,9 +131,11 @@ export class ClusterHost implements TargetHost {
     this.#options.hits.hit('pause');
     this.#enqueue('pause', async () => {
       if (!this.machine.isUp) return;
+      this.#isPaused = true;
       this.machine.signalAll('SIGSTOP');
       await new Promise((resume) => setTimeout(resume, forMillis));
       if (this.machine.isUp) this.machine.signalAll('SIGCONT');
+      this.#isPaused = false;
     });
   }
 

@@ -1,11 +1,14 @@
 import type { TargetPath } from '../engine/fault-target.ts';
 import type { PathFaults, RecurringFault } from '../engine/network/path.ts';
+import type { TestHost } from './test-hosts/test-host.ts';
 
 /**
  * The network path from one test host to another. The switch between them can only drop packets. For TCP, a
  * temporary clog is the same as a cut, because lost packets are retransmitted.
  */
 export class HostPath implements TargetPath {
+  readonly from: TestHost;
+  readonly to: TestHost;
   readonly faults: PathFaults;
   readonly #lose: (percent: number) => void;
   readonly #spells = new Set<RecurringFault>();
@@ -14,7 +17,9 @@ export class HostPath implements TargetPath {
   #clogged = false;
 
   /** `lose` sets the percentage of packets that the path drops. */
-  constructor(lose: (percent: number) => void) {
+  constructor([from, to]: readonly [TestHost, TestHost], lose: (percent: number) => void) {
+    this.from = from;
+    this.to = to;
     this.#lose = lose;
     const changed = (loss: number | undefined): void => this.#change(() => (this.#loss = loss));
     const lossNow = (): number | undefined => this.#loss;

@@ -2,6 +2,7 @@ import type { FaultTarget, TargetHost } from '../engine/fault-target.ts';
 import type { FaultHits } from '../engine/core/fault-hits.ts';
 import type { Roles } from '../scenario/timeline.ts';
 import type { ApiClient } from '../../src/client/api-client.ts';
+import type { IdMapping } from '../../src/host/namespaces/user-namespace.ts';
 import type { Address } from '../../src/platform/network.ts';
 import type { RealMember } from './real-member.ts';
 import type { StoreView } from './store-view.ts';
@@ -42,6 +43,8 @@ export interface LiveClusterOptions {
   readonly drydock: readonly string[];
   /** The command that accepts etcd's flags, for scenarios with only a store. */
   readonly etcd: readonly string[];
+  /** The IDs of the test hosts' user namespace, if they need one. */
+  readonly ids?: IdMapping | undefined;
   /** The directory for logs and data. */
   readonly folder: string;
   readonly onLog: (line: string) => void;

@@ -8,15 +8,17 @@ import { Keyspace } from '../checks/checkers/offline/keyspace.ts';
 
 const statusOnly = { seesProcesses: false };
 
-/** Tracks, during the run, the pod conditions that steps and final expectations wait for. */
+/** Tracks, during the run, the objects, and the pod conditions that steps and final expectations wait for. */
 export class LiveObjects {
   /** Keyed by the step's condition. */
   readonly conditions: ReadonlyMap<Condition, PodsRunning>;
   readonly finals: readonly PodsRunning[];
-  readonly #bus: ObservationBus;
+  readonly bus: ObservationBus;
+  readonly #hasObjects: boolean;
   readonly #keyspace = new Keyspace();
 
-  constructor({ timeline, expect }: Scenario) {
+  constructor({ timeline, expect, cluster }: Scenario, now: () => number) {
+    this.#hasObjects = cluster.agents !== undefined;
     this.conditions = new Map(
       timeline.flatMap(({ trigger }) =>
         trigger.type === 'when' && trigger.condition.type === 'pods-running'
@@ -27,15 +29,15 @@ export class LiveObjects {
     this.finals = expect.finally.flatMap((one) =>
       one.type === 'pods-running' ? [new PodsRunning(one.options, statusOnly)] : [],
     );
-    this.#bus = new ObservationBus(() => 0, [...this.conditions.values(), ...this.finals].map(observerOf));
+    this.bus = new ObservationBus(now, [...this.conditions.values(), ...this.finals].map(observerOf));
   }
 
   /** Processes the changes of the store's next revision. */
   read(revision: number, changes: readonly Event[]): void {
-    if (!this.#bus.wants('object-changed')) return;
+    if (!this.#hasObjects) return;
     for (const event of this.#keyspace.apply(changes)) {
       const fact = objectChange(event, revision);
-      if (fact !== undefined) this.#bus.emit(fact);
+      if (fact !== undefined) this.bus.emit(fact);
     }
   }
 }

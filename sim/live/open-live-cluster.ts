@@ -11,10 +11,11 @@ import type { LiveCluster, LiveClusterOptions } from './live-cluster.ts';
  */
 export async function openLiveCluster(
   platform: Platform,
-  { cluster }: Scenario,
+  scenario: Scenario,
   options: LiveClusterOptions,
 ): Promise<{ readonly site: LiveCluster; readonly notes: readonly string[] }> {
-  if (cluster.agents !== undefined) return TestHostCluster.open(platform, cluster, options);
+  const { cluster } = scenario;
+  if (cluster.agents !== undefined) return TestHostCluster.open(platform, scenario, options);
   const { flags, notes } = memberFlags(cluster.settings);
   const { etcd: command, ...others } = options;
   return {

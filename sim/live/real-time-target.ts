@@ -10,6 +10,7 @@ export abstract class RealTimeTarget<P extends TargetPath> implements FaultTarge
   readonly hits = new FaultHits();
   abstract readonly hosts: readonly TargetHost[];
   readonly #paths = new Map<string, P>();
+  readonly fabric = { paths: (): Iterable<P> => this.#paths.values() };
   readonly #timers = new Set<NodeJS.Timeout>();
   #startedAtMillis = performance.now();
 

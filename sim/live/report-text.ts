@@ -1,3 +1,4 @@
+import { serviceLines } from '../checks/availability/service-text.ts';
 import { effectLines, verdictText, violationLines } from '../runner/report-text.ts';
 import type { Scenario } from '../scenario/scenario.ts';
 import type { RealReport } from './real-report.ts';
@@ -11,7 +12,7 @@ export function renderReal(scenario: Scenario, report: RealReport): string {
     ['ran', `${(simulatedMillis / 1000).toFixed(1)} s of ${(realMillis / 1000).toFixed(1)} s total`],
     ['observed', `${events} requests, responses and changes`],
     ['faults', counted.join(', ') || 'none'],
-    ['held', checked.filter((name) => report.checkers[name] === 'held').join(', ')],
+    ['held', checked.filter((name) => report.checkers[name] === 'held').join(', ') || 'none'],
     [
       'unchecked',
       skippedCheckers.length === 0
@@ -25,6 +26,7 @@ export function renderReal(scenario: Scenario, report: RealReport): string {
     `${verdictText(report)}  ${scenario.name} on ${scenario.cluster.agents === undefined ? 'real processes' : 'test hosts'}, seed ${report.seed}`,
     ...effectLines(report),
     ...rows.map(([name, text]) => `  ${name.padEnd(10)} ${text}`),
+    ...serviceLines(report.services),
     ...violationLines(report),
   ].join('\n');
 }

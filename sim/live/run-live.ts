@@ -20,9 +20,11 @@ import { GrpcEtcdClient } from '../../src/etcd/client/grpc-client.ts';
 import { ConsoleLogger } from '../../src/platform/os/console-logger.ts';
 import { createOsPlatform } from '../../src/platform/os/os-platform.ts';
 import type { Platform } from '../../src/platform/platform.ts';
-import { UserError } from '../../src/base/user-error.ts';
 import { scriptPath } from '../../src/host/program.ts';
-import { missingForHosts } from './test-hosts/test-hosts.ts';
+import type { ServiceReport } from '../cluster/service-report.ts';
+import { choosePrivileges } from './host-privileges.ts';
+import { LiveServices } from './services/live-services.ts';
+import { TestHostCluster } from './test-host-cluster.ts';
 import { openLiveCluster } from './open-live-cluster.ts';
 import { performLive } from './perform-live.ts';
 import { RealActors } from './real-actors.ts';
@@ -67,14 +69,11 @@ const pollMillis = 50;
  * Runs a scenario on this machine in real time and checks the result. Store members run as plain processes,
  * and servers and agents run on test hosts.
  *
- * @throws UserError with exit code 2 and a remedy if test hosts are needed but unavailable
+ * @throws UserError with exit code 2 and a remedy if this machine lacks something that the scenario needs
  */
 export async function runLive(scenario: Scenario, options: RealOptions): Promise<RealReport> {
-  const missing = scenario.cluster.agents === undefined ? undefined : missingForHosts();
-  if (missing !== undefined)
-    throw new UserError(`cannot run ${scenario.file} on this machine: ${missing}`, { exitCode: 2 });
-  const run = new LiveRun(scenario, options);
-  return run.run();
+  const privileges = scenario.cluster.agents === undefined ? { notes: [] } : await choosePrivileges(scenario);
+  return new LiveRun(scenario, options).run(privileges);
 }
 
 function isReady({ view, members }: LiveCluster): boolean {
@@ -111,6 +110,8 @@ class LiveRun {
   #timeline: Timeline<TargetHost> | undefined;
   readonly #responses = new StoreResponseCount();
   readonly #gaps: string[] = [];
+  #services: LiveServices | undefined;
+  #measured: { readonly services?: readonly ServiceReport[] } = {};
   #over = false;
 
   constructor(scenario: Scenario, options: RealOptions) {
@@ -124,7 +125,7 @@ class LiveRun {
     this.#ended = new Promise((resolve) => {
       this.#endEarly = resolve;
     });
-    this.#live = new LiveObjects(scenario);
+    this.#live = new LiveObjects(scenario, () => this.#cluster?.now ?? 0);
     this.#truth = new HistoryCollector(
       this.#platform.clock,
       (message) => this.#addViolation('no-lost-ack', message),
@@ -135,7 +136,7 @@ class LiveRun {
     );
   }
 
-  async run(): Promise<RealReport> {
+  async run(privileges: Awaited<ReturnType<typeof choosePrivileges>>): Promise<RealReport> {
     const { seed, drydock = [process.execPath, scriptPath('drydock')], command, onLog } = this.#options;
     const { expect } = this.#scenario;
     const startedAt = performance.now();
@@ -143,6 +144,7 @@ class LiveRun {
       seed,
       drydock,
       etcd: command ?? [...drydock, 'etcd'],
+      ids: privileges.ids,
       folder: this.#directory,
       onLog: onLog ?? (() => {}),
       onEnded: (host, how) => {
@@ -163,6 +165,7 @@ class LiveRun {
       this.#violations.push(violationOf(error, cluster.now));
     } finally {
       this.#over = true;
+      await this.#stopServices();
       this.#offlineChecker.close();
       this.#truth.close();
       for (const reader of this.#readers) reader.close();
@@ -200,7 +203,8 @@ class LiveRun {
       notices: [...this.#scenario.notices, ...this.#notices],
       skippedCheckers,
       notJudged: skippedCheckers,
-      notes,
+      notes: [...privileges.notes, ...notes],
+      ...this.#measured,
       ...(passed ? {} : { folder: this.#directory }),
     });
   }
@@ -221,6 +225,10 @@ class LiveRun {
       storeClient: this.#options.storeClient ?? ((etcd) => etcd),
     });
     const failed = actors.boot(scenario.workload);
+    const { service } = scenario.workload;
+    if (service !== undefined && cluster instanceof TestHostCluster)
+      this.#services = new LiveServices(service, cluster, this.#live.bus);
+    const measuring = this.#services?.run().then(() => failed) ?? failed;
     const api = cluster.apiClient(0);
     const watching = this.#pollContinuously(cluster);
     const timeline = new Timeline<TargetHost>(this.#platform, {
@@ -228,6 +236,8 @@ class LiveRun {
       world: cluster,
       cluster: isPaced ? pacedRoles(cluster) : cluster,
       api,
+      state: this.#live.bus.state,
+      isReal: true,
       notice: (text) => this.#notices.push(text),
       perform: (step, stage) => performLive(step, stage, api),
       refreshRoles: () => this.#findLeader(cluster),
@@ -239,9 +249,11 @@ class LiveRun {
     });
     this.#timeline = timeline;
     try {
-      await Promise.race([timeline.run(), failed, watching]);
+      await Promise.race([timeline.run(), failed, measuring, watching]);
       hasEnded = true;
-      await this.#settle(cluster, timeline);
+      await Promise.race([this.#settle(cluster, timeline), measuring]);
+      await this.#stopServices();
+      if (service !== undefined) this.#offlineChecker.emit({ type: 'services-measured', ...this.#measured });
     } finally {
       // Do this even after a failed step, or a revision that was not read yet would look lost.
       actors.close();
@@ -260,11 +272,18 @@ class LiveRun {
       healAllHosts(cluster);
     }
     await timeline.finish();
+    this.#services?.extend();
     if (expect.checksEffects) await this.#awaitReaction(cluster, timeline);
     this.#violations.push(...(await awaitFinals(cluster, expect, this.#live.finals)));
   }
 
-  /** Waits for a fixed time after the last step, because real processes have no ground truth. */
+  async #stopServices(): Promise<void> {
+    const services = this.#services;
+    this.#services = undefined;
+    if (services !== undefined) this.#measured = { services: await services.stop() };
+  }
+
+  /** Waits for a fixed time after the last step, because real processes have no ground truth, and then for the Services. */
   async #awaitReaction(cluster: LiveCluster, timeline: Timeline<TargetHost>): Promise<void> {
     const { file, lineAt, cluster: settings } = this.#scenario;
     const timing = timingOf[settings.timing];
@@ -276,6 +295,13 @@ class LiveRun {
         `${file}:${lineAt(['duration'])}: the run ended before the eviction of pods from a lost node; increase \`duration\``,
       );
     else if (millis > 0) await this.#platform.clock.sleep(millis);
+    const until = cluster.now + reactionMillisMax;
+    while (this.#services?.hasOutage === true && cluster.now < until)
+      await this.#platform.clock.sleep(pollMillis);
+    if (this.#services?.hasOutage === true)
+      this.#gaps.push(
+        `${file}:${lineAt(['duration'])}: the run ended during an outage; increase \`duration\``,
+      );
   }
 
   #effects(checkers: readonly Checker[], skipped: readonly string[]): readonly ItemEffect[] {
@@ -286,6 +312,7 @@ class LiveRun {
       checkers,
       disruptions,
       responses: this.#responses,
+      ...this.#measured,
       assertionEffect: ({ condition }) =>
         this.#live.finals[finals.indexOf(condition)]?.emptySelection === undefined ||
         'its selector never matched a pod',

@@ -1,8 +1,10 @@
-import { appendFileSync } from 'node:fs';
+import { appendFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 import type { TargetHost } from '../engine/fault-target.ts';
-import type { ScenarioCluster } from '../scenario/scenario.ts';
+import type { NodeTemplate } from '../cluster/node-groups.ts';
+import type { Scenario, ScenarioCluster } from '../scenario/scenario.ts';
+import { worstPlacementSource } from '../scenario/scheduling/worst-placement.ts';
 import { assert, must } from '../../src/base/assert.ts';
 import type { ApiClient } from '../../src/client/api-client.ts';
 import type { Address } from '../../src/platform/network.ts';
@@ -20,6 +22,7 @@ import { HostPath } from './host-path.ts';
 import { MemberClient } from './member-client.ts';
 import type { LiveCluster, LiveClusterOptions } from './live-cluster.ts';
 import type { RealMember } from './real-member.ts';
+import { installStandIns } from './services/stand-ins.ts';
 import { StoreView } from './store-view.ts';
 import { RealTimeTarget } from './real-time-target.ts';
 
@@ -66,6 +69,7 @@ export class TestHostCluster extends RealTimeTarget<HostPath> implements LiveClu
   readonly agents: readonly ClusterHost[];
   readonly view: StoreView;
   readonly store: LiveCluster['store'];
+  readonly #manifests: Scenario['manifests'];
   readonly #machines: TestHosts;
   readonly #cluster: HostedCluster;
   readonly #clientHost = new ClientHost('clients');
@@ -76,10 +80,12 @@ export class TestHostCluster extends RealTimeTarget<HostPath> implements LiveClu
   private constructor(
     platform: Platform,
     machines: TestHosts,
-    { servers, timing, policy }: ScenarioCluster,
+    { cluster: settings, manifests }: Scenario,
     { seed, drydock, folder, onLog, onEnded }: LiveClusterOptions,
   ) {
     super(seed);
+    const { servers, timing, nodes } = settings;
+    this.#manifests = manifests;
     this.#machines = machines;
     this.#fail = onEnded;
     const { hits } = this;
@@ -87,7 +93,7 @@ export class TestHostCluster extends RealTimeTarget<HostPath> implements LiveClu
       drydock,
       first: must(machines.all[0]),
       failover: timing,
-      serverFlags: ['--etcd-socket', storeSocket, ...(policy === undefined ? [] : ['--policy', policy.text])],
+      serverFlags: ['--etcd-socket', storeSocket, ...policyFlags(settings, folder)],
       onOutput: ({ name }, text) => {
         appendFileSync(join(folder, `${name}.log`), text);
         for (const line of text.trimEnd().split('\n'))
@@ -123,9 +129,11 @@ export class TestHostCluster extends RealTimeTarget<HostPath> implements LiveClu
         ),
     );
     this.agents = machines.all.slice(servers, -1).map(
-      (host) =>
+      (host, i) =>
         new ClusterHost({
-          ...optionsOf(host, (token) => cluster.launchAgent(host, undefined, tokenFlags(token))),
+          ...optionsOf(host, (token) =>
+            cluster.launchAgent(host, undefined, [...nodeFlags(nodes[i]!), ...tokenFlags(token)]),
+          ),
           expireCertificates: () => expireAgentCertificates(host, must(machines.all[0])),
         }),
     );
@@ -140,18 +148,21 @@ export class TestHostCluster extends RealTimeTarget<HostPath> implements LiveClu
   /** Boots the hosts. `notes` lists the scenario settings that have no effect on them. */
   static async open(
     platform: Platform,
-    cluster: ScenarioCluster,
+    scenario: Scenario,
     options: LiveClusterOptions,
   ): Promise<{ readonly site: TestHostCluster; readonly notes: readonly string[] }> {
+    const { cluster } = scenario;
     const names = [
       ...Array.from({ length: cluster.servers }, (_, i) => `server-${i + 1}`),
       ...Array.from({ length: cluster.agents ?? 0 }, (_, i) => `agent-${i + 1}`),
       'clients',
     ];
-    const machines = await TestHosts.create(names, { diskMegabytes });
+    // A node's own processes reach a cluster IP only if it has a default route.
+    const router = scenario.workload.service && { behindRouter: [] };
+    const machines = await TestHosts.create(names, { diskMegabytes, ids: options.ids, ...router });
     const settings = Object.keys(cluster.settings);
     return {
-      site: new TestHostCluster(platform, machines, cluster, options),
+      site: new TestHostCluster(platform, machines, scenario, options),
       notes:
         settings.length === 0
           ? []
@@ -182,6 +193,8 @@ export class TestHostCluster extends RealTimeTarget<HostPath> implements LiveClu
         host: '127.0.0.1',
         port: await clientMachine.forwardPort(apiPort, machine.address),
       });
+    const clients = this.members.map((_, i) => this.apiClient(i));
+    if (this.agents.length > 0) await installStandIns(clients, this.#manifests);
   }
 
   directAddress(member: RealMember): Address {
@@ -210,7 +223,7 @@ export class TestHostCluster extends RealTimeTarget<HostPath> implements LiveClu
 
   protected override makePath(from: TargetHost, to: TargetHost): HostPath {
     const link = [this.#machineOf(from), this.#machineOf(to)] as const;
-    return new HostPath((percent) => {
+    return new HostPath(link, (percent) => {
       if (percent > 0) this.hits.hit(percent === 100 ? 'packet-cut' : 'packet-lost');
       this.#machines.lose([link], percent).catch((error: unknown) => {
         // Ignore failures of timeline steps that run after the end.
@@ -222,6 +235,21 @@ export class TestHostCluster extends RealTimeTarget<HostPath> implements LiveClu
   #machineOf({ name }: TargetHost): TestHost {
     return must(this.#machines.all.find((machine) => machine.name === name));
   }
+}
+
+function policyFlags({ policy, placement }: ScenarioCluster, folder: string): readonly string[] {
+  if (placement === undefined) return policy === undefined ? [] : ['--policy', policy.text];
+  const file = join(folder, 'worst-placement.js');
+  writeFileSync(file, worstPlacementSource());
+  // With the highest weight, one point of the file outweighs the scores of all others.
+  return ['--policy', `${policy?.text ?? 'kube-default'}+${file}(weight=1000000)`];
+}
+
+function nodeFlags({ labels, taints }: NodeTemplate): readonly string[] {
+  return [
+    ...Object.entries(labels).map(([key, value]) => `--node-label=${key}=${value}`),
+    ...taints.map(({ key, value = '', effect }) => `--node-taint=${key}=${value}:${effect}`),
+  ];
 }
 
 function storeOf(machine: TestHost): Address {

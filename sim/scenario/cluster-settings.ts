@@ -68,6 +68,7 @@ const table = {
       const: 'worst',
       description: '`worst`, which keeps replicas together where their constraints allow it',
     }),
+    real: true,
     lean: true,
   },
   timing: {

@@ -1,5 +1,4 @@
 import { deferred } from '../../src/base/deferred.ts';
-import { must } from '../../src/base/assert.ts';
 import type { ApiClient } from '../../src/client/api-client.ts';
 import type { Platform } from '../../src/platform/platform.ts';
 import type { Performed, TargetContext } from './actions/action.ts';
@@ -45,8 +44,9 @@ export interface TimelineOptions<H extends TargetHost> {
   readonly cluster: Roles<H>;
   /** The operator's client. Undefined if the cluster has no API servers. */
   readonly api: ApiClient | undefined;
-  /** The ground truth that selectors are resolved from. Real processes have none. */
-  readonly state?: ClusterState;
+  /** The objects that selectors are resolved from. */
+  readonly state: ClusterState;
+  readonly isReal?: boolean;
   /** Set if the cluster starts from a dump. */
   readonly placement?: DumpPlacement | undefined;
   /** Called with each step that is skipped or continues in the background. */
@@ -99,20 +99,20 @@ export class Timeline<H extends TargetHost> {
 
   /** The effect of each step so far. */
   get effects(): readonly ItemEffect[] {
-    const { scenario, state } = this.#options;
+    const { scenario, state, isReal = false } = this.#options;
     return scenario.timeline.flatMap((step) => {
       const { action, line, trigger } = step;
       const effect = this.#effects.get(step) ?? 'the run ended before the step was complete';
       if (
         typeof effect === 'string' &&
         effect.endsWith(onlyOnRealHosts) &&
-        state !== undefined &&
+        !isReal &&
         scenario.modes.includes('real')
       )
         return [];
       const misspelling =
         trigger.type === 'when' && trigger.condition.type === 'cel'
-          ? findMisspelling(trigger.condition.expression, must(state))
+          ? findMisspelling(trigger.condition.expression, state)
           : undefined;
       return itemEffect(
         { kind: 'step', name: currentName('steps', action.name), line },
@@ -182,8 +182,6 @@ export class Timeline<H extends TargetHost> {
   /** Waits until every agent can take pods. Otherwise all replicas would land on the first node to register. */
   async #awaitNodes(): Promise<void> {
     const { world, scenario, state } = this.#options;
-    // Real processes have no ground truth, and their run starts after all agents have started.
-    if (state === undefined) return;
     const deadline = world.now + nodesMillisMax;
     while (!areNodesReady(scenario.cluster, state) && world.now < deadline) await this.#sleep(pollMillis);
   }
@@ -329,7 +327,7 @@ export class Timeline<H extends TargetHost> {
 
   #select(selector: HostSelector): readonly H[] {
     const { scenario, state } = this.#options;
-    const hosts = this.#withNames(selectHosts(selector, scenario.cluster, must(state)));
+    const hosts = this.#withNames(selectHosts(selector, scenario.cluster, state));
     return sampleOf(hosts, selector.count, stepRandom('hosts', selector, this.#options));
   }
 
@@ -341,7 +339,7 @@ export class Timeline<H extends TargetHost> {
   #hostsOfRole(role: string): readonly H[] | undefined {
     const { store, agents } = this.#options.cluster;
     const lease = leaseRoles.get(role);
-    if (lease !== undefined) return this.#withNames([leaseHolder(lease, must(this.#options.state))]);
+    if (lease !== undefined) return this.#withNames([leaseHolder(lease, this.#options.state)]);
     switch (role) {
       case 'servers':
         return store.hosts;

@@ -15,10 +15,14 @@ export function validateRealMode(
   errorAt: (line: number, message: string) => void,
 ): void {
   const deployment: RealDeployment = cluster.store === undefined ? 'hosts' : 'relays';
-  for (const key of ['servers', 'agents'] as const) {
-    if (!Array.isArray(cluster[key])) continue;
-    report(['cluster', key], ` has groups, which are only available in simulation; use a number, ${remedy}`);
-  }
+  for (const [i, group] of (typeof cluster.agents === 'object' ? cluster.agents : []).entries())
+    for (const key of ['capacity', 'joined'] as const)
+      if (group[key] !== undefined)
+        report(['cluster', 'agents', i, key], ` is only available in simulation; remove it, ${remedy}`);
+  for (const [i, target] of (workload.service ?? []).entries())
+    for (const key of ['via', 'delay', 'registration', 'quorum'] as const)
+      if (target[key] !== undefined && target[key] !== 'proxy')
+        report(['workload', 'service', i, key], ` is only available in simulation; remove it, ${remedy}`);
   for (const [key, value] of Object.entries({ extensions, behaviours, controllers }))
     if (value !== undefined) report([key], ` is only available in simulation; remove it, ${remedy}`);
   if (cluster.infer === true)
@@ -30,7 +34,7 @@ export function validateRealMode(
     if (clusterSettings[key]?.real !== true)
       report(['cluster', key], ` is only available in simulation; remove it, ${remedy}`);
   }
-  for (const name of ['membership', 'requests', 'secrets', 'service', 'health'] as const) {
+  for (const name of ['membership', 'requests', 'secrets', 'health'] as const) {
     if (workload[name] === undefined) continue;
     report(['workload', name], ` is not supported on real processes; remove it, ${remedy}`);
   }
@@ -58,7 +62,7 @@ export function validateRealMode(
   for (const { line, trigger, action, value } of timeline) {
     if (trigger.type === 'when' && ['cel', 'settled'].includes(trigger.condition.type))
       errorAt(line, `${trigger.condition.type} is only available in simulation; remove it, ${remedy}`);
-    const role = action.roles(value).find((one) => typeof one !== 'string' || leaseRoles.has(one));
+    const role = action.roles(value).find((one) => typeof one === 'string' && leaseRoles.has(one));
     if (role !== undefined) {
       errorAt(line, `the target ${roleText(role)} is only available in simulation; name a host, ${remedy}`);
     }

@@ -71,6 +71,33 @@ describe('validation of real mode', () => {
     expect(errorsOf(forSim.replace('kill: leader', 'disk: {host: leader, full: true}'))).toEqual([]);
   });
 
+  it('accepts zones and Services, but not what only a model has', () => {
+    const service = {
+      apiVersion: 'v1',
+      kind: 'Service',
+      metadata: { name: 'web' },
+      spec: { ports: [{ port: 80 }] },
+    };
+    const errorsWith = (group: object, target: object) =>
+      errorsOf(
+        JSON.stringify({
+          name: 's',
+          modes: ['real'],
+          cluster: { servers: 1, agents: [{ zone: 'a', ...group }], placement: 'worst' },
+          objects: [service],
+          workload: { service: [{ name: 'web', ...target }] },
+          timeline: [{ at: '1s', crash: { zone: 'a' } }],
+          expect: { bounds: { availability: '99%' } },
+          duration: '2s',
+        }),
+      );
+    expect(errorsWith({}, { via: 'proxy' })).toEqual([]);
+    expect(errorsWith({ capacity: { cpu: 1 } }, { via: 'ingress' })).toEqual([
+      expect.stringContaining('cluster.agents[0].capacity is only available in simulation'),
+      expect.stringContaining('workload.service[0].via is only available in simulation'),
+    ]);
+  });
+
   for (const [from, to, message] of rows) {
     it(`${from} → ${to}`, () => expect(errorsOf(base.replace(from, to))).toEqual([message]));
   }

@@ -4,11 +4,20 @@ import type { ServiceNetwork } from '../../cluster/traffic/service-network.ts';
 import type { NodeFaults } from './node-faults.ts';
 import type { PodHistory } from './pod-history.ts';
 
-/** The sources from which an application is measured, and its outages are explained. */
-export interface Evidence {
+/** The sources from which an outage is explained. A real run has them too, but no models of containers. */
+export interface PodEvidence {
   readonly state: ClusterState;
-  readonly faults: NodeFaults;
+  readonly faults: Pick<NodeFaults, 'since'>;
   readonly history: PodHistory;
+  readonly network: Pick<ServiceNetwork, 'containers' | 'containersAt'> & {
+    readonly world: { readonly now: number };
+  };
+  readonly calls: Pick<DependencyCalls, 'check'>;
+}
+
+/** The sources from which a simulated application is measured. */
+export interface Evidence extends PodEvidence {
+  readonly faults: NodeFaults;
   readonly network: ServiceNetwork;
   readonly calls: DependencyCalls;
 }

@@ -1,6 +1,4 @@
 import type { Host } from '../../engine/host.ts';
-import type { World } from '../../engine/world.ts';
-import type { NetworkHost } from '../../engine/network/network-host.ts';
 import type { Path } from '../../engine/network/path.ts';
 
 export interface NodeFault {
@@ -14,19 +12,29 @@ export interface NodeFault {
 /** How long after a fault a node's proxy may still have old rules, because its watches back off. */
 const catchUpMillis = 60_000;
 
-/** Tracks which nodes are faulty, by inspecting the simulated hosts and network. */
-export class NodeFaults {
-  readonly #world: World;
-  readonly #nodes: readonly Host[];
+type NodeView = Pick<Host, 'name' | 'isUp' | 'hasPower' | 'pausedUntilMillis'> & { readonly machine: object };
+
+/** `from` and `to` are the `machine` of a host. */
+export type PathView = Pick<Path, 'isBlocked' | 'faults'> & { readonly from: object; readonly to: object };
+
+interface WorldView {
+  readonly now: number;
+  readonly fabric: { paths(): Iterable<PathView> };
+}
+
+/** Tracks which nodes are faulty, by inspecting the hosts and the network. */
+export class NodeFaults<N extends NodeView = Host> {
+  readonly #world: WorldView;
+  readonly #nodes: readonly N[];
   /** The latest fault of each node. */
   readonly #faults = new Map<string, NodeFault>();
   #refreshedMillis = -1;
-  #clientNodes: readonly Host[] = [];
+  #clientNodes: readonly N[] = [];
   #changes = 0;
   /** The faults at the last refresh, to detect a change. */
   #signature = '';
 
-  constructor(world: World, nodes: readonly Host[]) {
+  constructor(world: WorldView, nodes: readonly N[]) {
     this.#world = world;
     this.#nodes = nodes;
   }
@@ -48,7 +56,7 @@ export class NodeFaults {
    * Returns the nodes on which a client can run without failures that are due to its own node. If every node
    * has had a fault recently, they are the running nodes that recovered first.
    */
-  clientNodes(): readonly Host[] {
+  clientNodes(): readonly N[] {
     this.#refresh();
     return this.#clientNodes;
   }
@@ -78,14 +86,14 @@ export class NodeFaults {
     if (signature !== this.#signature) this.#changes++;
     this.#signature = signature;
     this.#refreshedMillis = now;
-    const recoveredAt = ({ name }: Host): number =>
+    const recoveredAt = ({ name }: N): number =>
       Math.max(now - catchUpMillis, this.#faults.get(name)?.lastMillis ?? -Infinity);
     const earliest = Math.min(...running.map(recoveredAt));
     this.#clientNodes = running.filter((node) => recoveredAt(node) === earliest);
   }
 
-  #impairedPathCounts(): ReadonlyMap<NetworkHost, number> {
-    const counts = new Map<NetworkHost, number>();
+  #impairedPathCounts(): ReadonlyMap<object, number> {
+    const counts = new Map<object, number>();
     for (const path of this.#world.fabric.paths()) {
       if (!isImpaired(path)) continue;
       if (!path.isBlocked) this.#changes++;
@@ -95,13 +103,13 @@ export class NodeFaults {
   }
 }
 
-function hostFaultOf(node: Host, nowMillis: number): NodeFault['kind'] | undefined {
+function hostFaultOf(node: NodeView, nowMillis: number): NodeFault['kind'] | undefined {
   if (!node.hasPower) return 'power';
   if (node.pausedUntilMillis > nowMillis) return 'pause';
   return node.isUp ? undefined : 'agent';
 }
 
-function isImpaired({ isBlocked, faults }: Path): boolean {
+function isImpaired({ isBlocked, faults }: PathView): boolean {
   return (
     isBlocked ||
     faults.slowness > 1 ||

@@ -20,7 +20,7 @@ import { secondsText } from '../../engine/core/seconds-text.ts';
 import { preStopMillisOf } from './container-incidents.ts';
 import type { NodeFault } from './node-faults.ts';
 import type { PodFailure } from './pod-failure.ts';
-import type { Evidence } from './evidence.ts';
+import type { PodEvidence } from './evidence.ts';
 
 /** Pods that fail in the same way. */
 export interface Group {
@@ -54,11 +54,11 @@ const moreReplicas = 'run at least 2 replicas in different zones, where the appl
 const ownDisks =
   'run replicas that each have their own disk, because this disk attaches to one node at a time';
 
-export function explainGroup(group: Group, evidence: Evidence): Explanation {
+export function explainGroup(group: Group, evidence: PodEvidence): Explanation {
   return { culprit: culpritOf(workloadOf(group.pods[0]!, evidence.state)), ...explain(group, evidence) };
 }
 
-function explain({ failure, pods, subject }: Group, evidence: Evidence): Explanation {
+function explain({ failure, pods, subject }: Group, evidence: PodEvidence): Explanation {
   const { type: reason } = failure;
   const workload = workloadOf(pods[0]!, evidence.state);
   const hasSharedDisk = sharesDisk(pods[0]!, evidence);
@@ -142,7 +142,7 @@ function explain({ failure, pods, subject }: Group, evidence: Evidence): Explana
   }
 }
 
-function explainNodeFailure({ pods, subject }: Group, faultText: string, evidence: Evidence): Explanation {
+function explainNodeFailure({ pods, subject }: Group, faultText: string, evidence: PodEvidence): Explanation {
   const { state } = evidence;
   const names = [...new Set(pods.map(({ spec }) => spec.nodeName ?? ''))];
   const zoneOf = (name: string): string | undefined =>
@@ -173,7 +173,7 @@ function explainNodeFailure({ pods, subject }: Group, faultText: string, evidenc
   };
 }
 
-function explainEviction({ pods, subject }: Group, evidence: Evidence): Explanation {
+function explainEviction({ pods, subject }: Group, evidence: PodEvidence): Explanation {
   const { state } = evidence;
   const { metadata } = pods[0]!;
   const isDrain = pods.some(
@@ -215,7 +215,7 @@ function explainEviction({ pods, subject }: Group, evidence: Evidence): Explanat
 
 function replicaDetails(
   pods: readonly Pod[],
-  evidence: Evidence,
+  evidence: PodEvidence,
 ): { readonly replicas: number; readonly hasSharedDisk: boolean } {
   const workload = workloadOf(pods[0]!, evidence.state);
   const desired = isKind(workload, daemonSets)
@@ -225,7 +225,7 @@ function replicaDetails(
 }
 
 /** Reports whether a second pod of the workload would need a disk that only one node can use. */
-function sharesDisk(pod: Pod, { state }: Evidence): boolean {
+function sharesDisk(pod: Pod, { state }: PodEvidence): boolean {
   if (isKind(workloadOf(pod, state), statefulSets)) return false;
   return (pod.spec.volumes ?? []).some((volume) => {
     const name = textOf(mapOf(volume['persistentVolumeClaim'])['claimName']);

@@ -10,7 +10,7 @@ import type { NodeFault } from './node-faults.ts';
 import type { PodRecord } from './pod-history.ts';
 import { replicasOf, workloadOf } from '../../cluster/pod-owner.ts';
 import type { Diagnosis } from '../../cluster/service-report.ts';
-import type { Evidence } from './evidence.ts';
+import type { PodEvidence } from './evidence.ts';
 import { killDiagnosis } from './container-incidents.ts';
 import { isReallyReady } from '../../cluster/pod-problems.ts';
 import { pauseImage } from '../../cluster/chaos/experiment.ts';
@@ -58,7 +58,7 @@ const disruptions: Readonly<Record<string, PodFailure['type'] & (DeletionType | 
 export function podFailureOf(
   record: PodRecord,
   sinceMillis: number,
-  evidence: Evidence,
+  evidence: PodEvidence,
 ): PodFailure | undefined {
   const { state, faults } = evidence;
   const { pod, deletedMillis = Infinity } = record;
@@ -129,7 +129,7 @@ function containerFailureOf(
 export function sidecarFailureOf(
   { pod, ip = '' }: PodRecord,
   { port, targetPort = port }: ServicePort,
-  { network }: Evidence,
+  { network }: PodEvidence,
 ): PodFailure | undefined {
   const running = network.containersAt(ip).filter(({ facts }) => facts.podUid === pod.metadata.uid);
   const server = running.find(({ container, model }) =>

@@ -17,20 +17,20 @@ import { fieldAt } from '../../manifests/fields.ts';
 import { referencesIn } from '../../manifests/placeholders.ts';
 import { workloadOf } from '../../cluster/pod-owner.ts';
 import { blame, type Diagnosis, type Explanation } from '../../cluster/service-report.ts';
-import type { Evidence } from './evidence.ts';
+import type { PodEvidence } from './evidence.ts';
 import { constraintRemedies, schedulingConstraint } from './scheduling-constraint.ts';
 
 /** How long Kubernetes lets a pod tolerate a lost node by default. */
 export const tolerationMillisDefault = 300_000;
 
 /** Returns what keeps a pod from starting its containers, or from being replaced. */
-export function podObstacle(pod: Pod, evidence: Evidence): Diagnosis | undefined {
+export function podObstacle(pod: Pod, evidence: PodEvidence): Diagnosis | undefined {
   const explanation =
     placementObstacle(pod, evidence) ?? evictionObstacle(pod, evidence) ?? startObstacle(pod, evidence);
   return explanation && blame(workloadOf(pod, evidence.state), explanation);
 }
 
-function placementObstacle(pod: Pod, evidence: Evidence): Explanation | undefined {
+function placementObstacle(pod: Pod, evidence: PodEvidence): Explanation | undefined {
   const { state } = evidence;
   const isLost = (node: string): boolean =>
     state
@@ -63,7 +63,7 @@ function placementObstacle(pod: Pod, evidence: Evidence): Explanation | undefine
 }
 
 /** Only a Deployment's pod counts, because an eviction from a lost node does not replace the others. */
-function evictionObstacle(pod: Pod, { state }: Evidence): Explanation | undefined {
+function evictionObstacle(pod: Pod, { state }: PodEvidence): Explanation | undefined {
   const { metadata, spec } = pod;
   const taint = state
     .get(nodes, undefined, spec.nodeName ?? '')
@@ -87,7 +87,7 @@ function evictionObstacle(pod: Pod, { state }: Evidence): Explanation | undefine
   };
 }
 
-function schedulingObstacle(pod: Pod, message: string, { state, history }: Evidence): Explanation {
+function schedulingObstacle(pod: Pod, message: string, { state, history }: PodEvidence): Explanation {
   const cause = `${history.hasHadReadyPod(pod) ? 'the replacement' : `pod ${pod.metadata.name}`} could not be scheduled: ${message}`;
   const constraint = schedulingConstraint(pod, state);
   const remedy = constraintRemedies.get(constraint);
@@ -117,7 +117,7 @@ function schedulingObstacle(pod: Pod, message: string, { state, history }: Evide
   };
 }
 
-function startObstacle(pod: Pod, { state }: Evidence): Explanation | undefined {
+function startObstacle(pod: Pod, { state }: PodEvidence): Explanation | undefined {
   const { metadata, spec, status } = pod;
   if (metadata.deletionTimestamp !== undefined) return undefined;
   const subject = `pod ${metadata.name}`;
@@ -195,7 +195,7 @@ function configurationObstacle(pod: Pod, name: string, cause: string): Explanati
 }
 
 /** Returns the values in the node affinity of a pod's volumes, which for a local volume are its node's name. */
-function volumeNodesOf(pod: Pod, { state }: Evidence): readonly string[] {
+function volumeNodesOf(pod: Pod, { state }: PodEvidence): readonly string[] {
   return claimsOf(pod).flatMap((name) => {
     const claim = state.get(persistentVolumeClaims, pod.metadata.namespace, name);
     const volume = state.get(persistentVolumes, undefined, claim?.spec.volumeName ?? '');

@@ -2,7 +2,7 @@ import type { Service, ServicePort } from '../../../src/api/types/service.ts';
 import { services } from '../../../src/client/resources.ts';
 import type { ProxyEndpoint } from '../../../src/proxy/proxy-rule.ts';
 import { durationMillis } from '../../cluster/input/schema.ts';
-import { blame, type ServiceReport } from '../../cluster/service-report.ts';
+import { blame, type Diagnosis, type ServiceReport } from '../../cluster/service-report.ts';
 import type { RequestFailure } from '../../cluster/traffic/request-failures.ts';
 import type { RandomStream } from '../../engine/core/random-streams.ts';
 import type { Host } from '../../engine/host.ts';
@@ -90,18 +90,9 @@ export class ServiceClient {
   }
 
   finish(): ServiceReport {
-    const { role } = this.#target;
-    return { ...this.#result(), ...(role !== undefined && { role }) };
-  }
-
-  #result(): ServiceReport {
-    const service = targetLabel(this.#target);
-    const measurement = this.tracker.finish();
-    if (measurement !== undefined) return { service, status: 'measured', ...measurement };
-    if (this.#port === undefined) return { service, status: 'never-answered', reason: 'it was not created' };
-    if (!this.#port.ok) return { service, status: 'not-tested', reason: this.#port.error };
-    const diagnosis = this.#diagnosis.neverAnswered(this.#lastFailure);
-    return { service, status: 'never-answered', reason: diagnosis.cause, diagnosis };
+    return serviceReportOf(this.#target, this.tracker, this.#port, () =>
+      this.#diagnosis.neverAnswered(this.#lastFailure),
+    );
   }
 
   #readService(): void {
@@ -207,7 +198,23 @@ export class ServiceClient {
   }
 }
 
-function unsent(sentMillis: number): FailedRequest {
+/** Ends a client's measurement. `port` is undefined if the Service never existed. */
+export function serviceReportOf(
+  target: ServiceTarget,
+  tracker: OutageTracker,
+  port: ReturnType<typeof testedPort> | undefined,
+  explainSilence: () => Diagnosis,
+): ServiceReport {
+  const [service, role] = [targetLabel(target), target.role !== undefined && { role: target.role }];
+  const measurement = tracker.finish();
+  if (measurement !== undefined) return { service, status: 'measured', ...measurement, ...role };
+  if (port === undefined) return { service, status: 'never-answered', reason: 'it was not created', ...role };
+  if (!port.ok) return { service, status: 'not-tested', reason: port.error, ...role };
+  const diagnosis = explainSilence();
+  return { service, status: 'never-answered', reason: diagnosis.cause, diagnosis, ...role };
+}
+
+export function unsent(sentMillis: number): FailedRequest {
   return { sentMillis, tried: [], inRotation: [], error: 'the Service has no endpoints' };
 }
 

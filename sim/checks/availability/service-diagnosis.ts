@@ -24,7 +24,7 @@ import type { PodRecord } from './pod-history.ts';
 import { podObstacle } from './pod-obstacle.ts';
 import { testedPort } from './service-workload.ts';
 import { creationObstacle, podStall } from './stall-causes.ts';
-import type { Evidence } from './evidence.ts';
+import type { PodEvidence } from './evidence.ts';
 
 /** A pod that was removed longer than this before an outage did not cause it. */
 const removedMillisMax = 2000;
@@ -53,11 +53,11 @@ const precedence: readonly PodFailure['type'][] = [
 /** Explains the failures of one Service in terms of the user's objects. */
 export class ServiceDiagnosis implements OutageExplainer {
   readonly #service: () => Service;
-  readonly #evidence: Evidence;
+  readonly #evidence: PodEvidence;
   readonly #entrance: Entrance;
 
   /** `service` returns the Service's last version. */
-  constructor(service: () => Service, evidence: Evidence, entrance: Entrance) {
+  constructor(service: () => Service, evidence: PodEvidence, entrance: Entrance) {
     this.#entrance = entrance;
     this.#service = service;
     this.#evidence = evidence;

@@ -12,10 +12,10 @@ import { creationFailure, isReallyReady, whyNotRunning } from '../../cluster/pod
 import { blame, type Diagnosis } from '../../cluster/service-report.ts';
 import { dependencyFailed } from '../../cluster/traffic/request-failures.ts';
 import { killDiagnosis } from './container-incidents.ts';
-import type { Evidence } from './evidence.ts';
+import type { PodEvidence } from './evidence.ts';
 import { podObstacle } from './pod-obstacle.ts';
 
-export function stallCauses(evidence: Evidence): readonly Diagnosis[] {
+export function stallCauses(evidence: PodEvidence): readonly Diagnosis[] {
   const { state } = evidence;
   const all = state.list(pods);
   const causes = [
@@ -30,7 +30,7 @@ export function stallCauses(evidence: Evidence): readonly Diagnosis[] {
 
 /** Returns the calls of running containers that fail on their route, such as at a NetworkPolicy. */
 export function blockedCalls(
-  { network, calls }: Evidence,
+  { network, calls }: PodEvidence,
   containers = network.containers(),
 ): readonly Diagnosis[] {
   return containers.flatMap((running) =>
@@ -41,7 +41,7 @@ export function blockedCalls(
 }
 
 /** Returns why a pod is not running and ready. */
-export function podStall(pod: Pod, evidence: Evidence): Diagnosis | undefined {
+export function podStall(pod: Pod, evidence: PodEvidence): Diagnosis | undefined {
   const { state, history, network } = evidence;
   const { uid, name, deletionTimestamp } = pod.metadata;
   const obstacle = podObstacle(pod, evidence);

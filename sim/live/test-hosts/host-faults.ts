@@ -13,7 +13,8 @@ const pollMillis = 100;
 const flushScripts: Readonly<Record<NetworkPart, string>> = {
   nftables: 'nft flush ruleset',
   routes: 'ip route flush proto 220 && ip route flush dev drydock0',
-  link: 'ip link set eth0 down && ip link set eth0 up',
+  // The host's network manager would restore the default route.
+  link: 'route=$(ip route show default) && ip link set eth0 down && ip link set eth0 up && ${route:+ip route replace $route}',
   forwarding: 'echo 0 >/proc/sys/net/ipv4/ip_forward',
 };
 

@@ -114,6 +114,8 @@ interface RealSupport {
    * Returns why the deployment does not support the value, in the format of `check`, or undefined if it does.
    */
   problem(value: unknown, deployment: RealDeployment): string | undefined;
+  /** What it needs on test hosts that an ordinary user may lack. */
+  readonly needs?: 'nftables' | 'disk';
 }
 
 /** An action that works both in simulation and on real processes. */
@@ -141,6 +143,9 @@ export function isPartlyPortable(
 
 /** The `real` field of an action that every real deployment supports in full. */
 export const supportedEverywhere: RealSupport = { problem: () => undefined };
+
+/** The `real` field of an action that drops all packets of a path. */
+export const blocksPaths: RealSupport = { ...supportedEverywhere, needs: 'nftables' };
 
 /** The `real` field of an action that needs servers and agents, and so is unavailable behind relays. */
 export const supportedOnHosts: RealSupport = {

@@ -1,4 +1,4 @@
-import { supportedEverywhere, type PortableAction } from './action.ts';
+import { blocksPaths, type PortableAction } from './action.ts';
 import {
   sampleMillis,
   stepRandom,
@@ -33,7 +33,7 @@ export const clog: PortableAction = {
   roles: (value) => selectorRoles(value as PathSelector),
   check: (value) =>
     validateSelector(value as PathSelector) ?? validateRange((value as Clog).for, millisBounds),
-  real: supportedEverywhere,
+  real: blocksPaths,
   perform(value, context) {
     const fault = value as Clog;
     const random = stepRandom('clog', value, context);

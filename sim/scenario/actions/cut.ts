@@ -1,5 +1,5 @@
 import { either } from '../../cluster/input/schema.ts';
-import { supportedEverywhere, roleSchema, rolesOf, selectorTest, type PortableAction } from './action.ts';
+import { blocksPaths, roleSchema, rolesOf, selectorTest, type PortableAction } from './action.ts';
 import { roleText, type Role } from '../../cluster/roles.ts';
 import { cutEffect } from './link-effects.ts';
 
@@ -45,7 +45,7 @@ export const cut: PortableAction = {
       ? `cuts ${roleText(a)} from itself; specify two different hosts`
       : undefined;
   },
-  real: supportedEverywhere,
+  real: blocksPaths,
   perform(value, context) {
     const { world } = context;
     if (roles(value).length === 1) {

@@ -88,6 +88,7 @@ export const disk: PartlyPortableAction = {
     return full !== undefined && room !== undefined ? 'sets both full and room; remove one' : undefined;
   },
   real: {
+    needs: 'disk',
     problem(value, deployment) {
       const { host: _, full: _full, ...others } = value as DiskFault;
       const [other] = Object.keys(others);

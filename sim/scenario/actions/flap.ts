@@ -1,4 +1,4 @@
-import { supportedEverywhere, type PortableAction } from './action.ts';
+import { blocksPaths, type PortableAction } from './action.ts';
 import {
   sampleMillis,
   stepRandom,
@@ -46,7 +46,7 @@ export const flap: PortableAction = {
       ? `has a zero interval (every: ${every}); use a positive duration such as 500ms`
       : undefined;
   },
-  real: supportedEverywhere,
+  real: blocksPaths,
   perform(value, context) {
     const { every, for: duration } = value as Flap;
     const { world } = context;

@@ -20,7 +20,7 @@ export const flushNetwork: PortableAction = {
     description: '{host: agent-1, what: nftables}',
   },
   roles: (value) => rolesOf((value as Flush).host),
-  real: supportedOnHosts,
+  real: { ...supportedOnHosts, needs: 'nftables' },
   perform(value, context) {
     const { host, what } = value as Flush;
     const hosts = hostsOf(host, context);

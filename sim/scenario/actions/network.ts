@@ -57,6 +57,7 @@ export const network: PortableAction = {
       : undefined;
   },
   real: {
+    needs: 'nftables',
     problem(value, deployment) {
       const { latency, bandwidth, slow } = value as NetworkFault;
       if (deployment === 'relays' || [latency, bandwidth, slow].every((one) => one === undefined))

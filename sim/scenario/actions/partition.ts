@@ -1,5 +1,5 @@
 import type { RandomStream } from '../../engine/core/random-streams.ts';
-import { supportedEverywhere, hostsOf, rolesOf, rolesSchema, type PortableAction } from './action.ts';
+import { blocksPaths, hostsOf, rolesOf, rolesSchema, type PortableAction } from './action.ts';
 import { stepRandom } from '../../cluster/input/ranges.ts';
 import { cutEffect } from './link-effects.ts';
 
@@ -34,7 +34,7 @@ export const partition: PortableAction = {
     additionalProperties: false,
   },
   roles: (value) => rolesOf((value as Partition).host ?? 'servers'),
-  real: supportedEverywhere,
+  real: blocksPaths,
   perform(value, context) {
     const { kind, host = 'servers', 'one-way': oneWay = false } = value as Partition;
     const { world } = context;

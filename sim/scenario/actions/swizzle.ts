@@ -1,4 +1,4 @@
-import { supportedEverywhere, hostsOf, rolesOf, rolesSchema, type PortableAction } from './action.ts';
+import { blocksPaths, hostsOf, rolesOf, rolesSchema, type PortableAction } from './action.ts';
 import {
   sampleMillis,
   stepRandom,
@@ -31,7 +31,7 @@ export const swizzle: PortableAction = {
   },
   roles: (value) => rolesOf((value as Swizzle).host),
   check: (value) => validateRange((value as Swizzle).for, millisBounds),
-  real: supportedEverywhere,
+  real: blocksPaths,
   perform(value, context) {
     const { host, for: duration } = value as Swizzle;
     const random = stepRandom('swizzle', value, context);

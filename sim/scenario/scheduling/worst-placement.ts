@@ -6,9 +6,9 @@ import { zoneLabel } from '../../cluster/node-groups.ts';
 
 /**
  * Prefers, in this order: a node that does not have the pod's disk, spot capacity, the zone and the node of the
- * pod's replicas, and a node with other pods.
+ * pod's replicas, and a node with other pods. It uses only its arguments, so that its source is a policy file too.
  */
-const worstPlacement: Plugin = {
+const worstPlacement = (zoneKey: string, isSpotNode: typeof isSpot): Plugin => ({
   name: 'WorstPlacement',
   preScore({ shape, claims }, _feasible, { nodes }) {
     const podsOn = ({ pods }: NodeView) =>
@@ -22,14 +22,19 @@ const worstPlacement: Plugin = {
       score: (node) =>
         [
           !podsOn(node).some((pod) => pod.claims.some((claim) => claims.includes(claim))),
-          isSpot(node.labels),
-          withReplicas.some(({ labels }) => labels[zoneLabel] === node.labels[zoneLabel]),
+          isSpotNode(node.labels),
+          withReplicas.some(({ labels }) => labels[zoneKey] === node.labels[zoneKey]),
           withReplicas.some(({ name }) => name === node.name),
           podsOn(node).length > 0,
         ].reduce((score, holds) => 2 * score + Number(holds), 0),
     };
   },
-};
+});
+
+/** Returns a policy file with the plugin, for real servers. */
+export function worstPlacementSource(): string {
+  return `export const policy = (${String(worstPlacement)})(${JSON.stringify(zoneLabel)}, ${String(isSpot)});\n`;
+}
 
 /** Returns a policy that keeps every hard constraint, but overrides all preferences. */
 export function withWorstPlacement(source: PolicySource | undefined): PolicySource {
@@ -44,7 +49,10 @@ export function withWorstPlacement(source: PolicySource | undefined): PolicySour
           1000,
           profile.plugins.reduce((sum, each) => sum + each.weight, 1),
         );
-      return { ...profile, plugins: [...profile.plugins, { plugin: worstPlacement, weight }] };
+      return {
+        ...profile,
+        plugins: [...profile.plugins, { plugin: worstPlacement(zoneLabel, isSpot), weight }],
+      };
     },
   };
 }

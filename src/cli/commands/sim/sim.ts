@@ -120,7 +120,7 @@ export function addSimCommand(program: Command): void {
     .option('--print', 'print the scenario instead of running it')
     .option(
       '--real',
-      'run on real processes in real time, with the same checkers; scenarios with servers and agents use test hosts, which require root and nft',
+      'run on real processes in real time, with the same checkers; scenarios with servers and agents run each host in namespaces, and only disk faults require root',
     )
     .option('--json', 'print the report as JSON')
     .addHelpText(
@@ -132,7 +132,7 @@ Examples:
   drydock sim leader-crash --seed 7
   drydock sim ./my-scenario.yaml --seeds 1..100 --fail-on-gaps all
   drydock sim byzantine-switch --real
-  sudo drydock sim host-reboot --real
+  drydock sim host-reboot --real
   drydock sim --swarm --minutes 10
   drydock sim --swarm --scope cluster --seeds 1..100
   drydock sim --swarm --component replicaset --seeds 1..1000

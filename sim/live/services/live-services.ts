@@ -1,0 +1,128 @@
+/**
+ * Runs the `service` workload on test hosts. It gives the simulator's diagnosis the evidence that a real run has: the
+ * store's history, and the faults that the run has injected. The state of a container is what its pod's status reports.
+ */
+
+import { setTimeout as sleep } from 'node:timers/promises';
+
+import type { Pod } from '../../../src/api/types/pod.ts';
+import { endpointSlices, pods } from '../../../src/client/resources.ts';
+import { NodeFaults } from '../../checks/availability/node-faults.ts';
+import { PodHistory } from '../../checks/availability/pod-history.ts';
+import { everyMillisOf, type ServiceTarget } from '../../checks/availability/service-workload.ts';
+import { isKind, type ContainerProcess } from '../../cluster/cluster-state.ts';
+import type { Checker, FactType, Observation, ObservationBus } from '../../cluster/observations.ts';
+import type { ServiceReport } from '../../cluster/service-report.ts';
+import { EndpointIndex } from '../../cluster/traffic/endpoint-index.ts';
+import type { TestHostCluster } from '../test-host-cluster.ts';
+import { LiveServiceClient } from './live-service-client.ts';
+
+export class LiveServices implements Checker {
+  readonly name = 'application';
+  readonly factTypes: readonly FactType[] = ['object-changed', 'container-changed'];
+  readonly #targets: readonly ServiceTarget[];
+  readonly #cluster: TestHostCluster;
+  readonly #bus: ObservationBus;
+  readonly #history = new PodHistory();
+  readonly #endpoints: EndpointIndex;
+  readonly #clients: readonly LiveServiceClient[];
+  #running: Promise<unknown> | undefined;
+  #isStopped = false;
+
+  /** `bus` delivers the changes of the store while the run goes on. */
+  constructor(targets: readonly ServiceTarget[], cluster: TestHostCluster, bus: ObservationBus) {
+    this.#targets = targets;
+    this.#cluster = cluster;
+    this.#bus = bus;
+    this.#endpoints = new EndpointIndex(bus.state);
+    const faults = new NodeFaults(cluster, cluster.agents);
+    const network = { world: cluster, containers: () => [], containersAt: () => [] };
+    const evidence = {
+      state: bus.state,
+      history: this.#history,
+      faults,
+      network,
+      calls: { check: () => undefined },
+    };
+    const surroundings = { evidence, endpoints: this.#endpoints, clientNodes: () => faults.clientNodes() };
+    this.#clients = targets.map((target) => new LiveServiceClient(target, surroundings));
+    bus.add([this]);
+  }
+
+  observe(observation: Observation): undefined {
+    this.#history.observe(observation);
+    if (observation.type !== 'object-changed') return;
+    const { object, change } = observation;
+    if (isKind(object, endpointSlices)) this.#endpoints.update(object, change === 'DELETED');
+    if (isKind(object, pods))
+      this.#updateContainers(object.metadata.uid, change === 'DELETED' ? [] : processesOf(object));
+  }
+
+  /** Sends requests until `stop` is called. Rejects only because of a bug. */
+  async run(): Promise<void> {
+    const targets = this.#targets;
+    this.#running = Promise.all(
+      this.#clients.map((client, i) => this.#runClient(client, everyMillisOf(targets[i]!))),
+    );
+    await this.#running;
+  }
+
+  /** Called when the run continues only to wait for the cluster's reaction. */
+  extend(): void {
+    for (const { tracker } of this.#clients) tracker.extend();
+  }
+
+  get hasOutage(): boolean {
+    return this.#clients.some(({ tracker }) => tracker.outageSinceMillis !== undefined);
+  }
+
+  /** Waits for the pending requests, and ends the measurements. */
+  async stop(): Promise<readonly ServiceReport[]> {
+    this.#isStopped = true;
+    await Promise.allSettled([this.#running]);
+    return this.#clients.map((client) => client.finish());
+  }
+
+  async #runClient(client: LiveServiceClient, everyMillis: number): Promise<void> {
+    let recorded: Promise<void> | undefined;
+    while (!this.#isStopped) {
+      recorded = client.sample(this.#cluster.now);
+      const due = sleep(everyMillis - (this.#cluster.now % everyMillis) + 1);
+      await Promise.race([due, recorded.then(() => due)]);
+    }
+    await recorded;
+  }
+
+  #updateContainers(podUid: string, current: readonly ContainerProcess[]): void {
+    const previous = this.#bus.state.containers(podUid);
+    const isIn = (list: readonly ContainerProcess[], { pid }: ContainerProcess): boolean =>
+      list.some((one) => one.pid === pid);
+    for (const process of previous.filter((one) => !isIn(current, one)))
+      this.#bus.emit({ type: 'container-changed', change: 'ended', process });
+    for (const process of current)
+      this.#bus.emit({
+        type: 'container-changed',
+        change: isIn(previous, process) ? 'readiness' : 'started',
+        process,
+      });
+  }
+}
+
+/** A status has no PIDs, so each run of a container gets a number that is unique within its pod. */
+function processesOf({ metadata, spec, status }: Pod): readonly ContainerProcess[] {
+  const { uid: podUid, namespace = 'default', name: pod } = metadata;
+  return (status?.containerStatuses ?? []).flatMap(
+    ({ name: container, state, ready, restartCount }, i, all) =>
+      state?.running === undefined
+        ? []
+        : {
+            node: spec.nodeName ?? '',
+            pid: restartCount * all.length + i,
+            podUid,
+            namespace,
+            pod,
+            container,
+            ready,
+          },
+  );
+}
