@@ -63,6 +63,8 @@ export function volumeBinding({ bindTimeoutSeconds = 600 }: VolumeBindingArgs = 
   const reservationsByShape = new WeakMap<PodShape, Reservations>();
   /** Plans the volumes of the pod that is currently being scheduled. */
   let planOn: (node: NodeView) => Plan | Rejection = () => noVolume;
+  /** The reservations of its scheduler. PreFilter may see another shape than Reserve, as for a required topology. */
+  let current: Reservations = new Map();
   return {
     name: 'VolumeBinding',
     uses: ['claims', 'volumes', 'storageClasses', 'reportsCapacity', 'storageCapacities'],
@@ -72,7 +74,7 @@ export function volumeBinding({ bindTimeoutSeconds = 600 }: VolumeBindingArgs = 
       if ('reasons' in claims) return { everywhere: claims };
       const reservations = reservationsByObjects.get(objects) ?? new Map<string, Plan>();
       reservationsByObjects.set(objects, reservations);
-      reservationsByShape.set(pod.shape, reservations);
+      current = reservations;
       const reserved = new Set(
         [...reservations.values()].flatMap(({ toBind }) => toBind.map(({ volume }) => volume.metadata.name)),
       );
@@ -90,7 +92,7 @@ export function volumeBinding({ bindTimeoutSeconds = 600 }: VolumeBindingArgs = 
       if (pod.claims.length === 0) return undefined;
       const plan = planOn(node);
       if ('reasons' in plan) return plan;
-      reservationsByShape.get(pod.shape)?.set(pod.uid, plan);
+      reservationsByShape.set(pod.shape, current.set(pod.uid, plan));
       return undefined;
     },
     unreserve({ shape, uid }) {
