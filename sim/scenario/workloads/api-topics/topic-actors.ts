@@ -18,6 +18,7 @@ import { tenantNamespace, tenantTopic, topics, type TopicName } from './topics.t
 /** By this time the scenario's objects usually exist, so the clients cannot take the addresses that they need. */
 const startMillis = 3500;
 const requestsPerRound = 3;
+const establishMillis = 200;
 const retryMillis = 1000;
 const cleanupAttemptsMax = 30;
 
@@ -60,7 +61,11 @@ async function administer(
   await clock.sleep(startMillis);
   await client.create(tenantNamespace, namespace);
   const subjects = chosen.flatMap((topic) => topic.subjects);
-  for (const subject of new Set(subjects)) await client.create(subject, namesOf(subject)[0]!);
+  for (const subject of new Set(subjects)) {
+    await client.create(subject, namesOf(subject)[0]!);
+    // The objects of a new definition are rejected until it is established.
+    if (subject.type.endsWith(' CustomResourceDefinition')) await clock.sleep(establishMillis);
+  }
   await Promise.all(chosen.map((topic) => race(platform, context, client, topic, pauseMillis)));
   for (const subject of subjects.filter(({ isTemporary }) => isTemporary)) {
     for (let i = 0; i < cleanupAttemptsMax; i++) {

@@ -17,7 +17,7 @@ const representations = [
 /** Sends random requests to random API servers. It uses plain HTTP, because ApiClient has only the options of components. */
 export class TopicClient {
   readonly choose: Choose;
-  readonly learned: Learned = { token: 'none', pod: 'none' };
+  readonly learned: Learned = { token: 'none', pod: 'none', continueToken: '' };
   readonly #platform: Platform;
   readonly #servers: () => readonly Address[];
   /** The last version that was seen of each object that seemed to exist, by its path. */
@@ -44,8 +44,19 @@ export class TopicClient {
     const since = `resourceVersion=${resourceVersion ?? 1}`;
     const streamed = 'sendInitialEvents=true&resourceVersionMatch=NotOlderThan';
     const accepted = choose({}, {}, { accept: choose(...representations) });
+    const deletion = choose(
+      'gracePeriodSeconds=0',
+      'propagationPolicy=Foreground',
+      'orphanDependents=false',
+      'uid=stale',
+      since,
+    );
     const request: Request = choose(
-      ['PUT', `${path}?${dryRun}`, this.#generate(subject, name, { resourceVersion })],
+      [
+        'PUT',
+        `${path}?fieldValidation=${choose('Strict', 'Warn', 'Ignore')}&${dryRun}`,
+        this.#generate(subject, name, { resourceVersion }),
+      ],
       [
         'PATCH',
         `${path}?${dryRun}`,
@@ -75,10 +86,11 @@ export class TopicClient {
           dryRun: dryRun === '' ? [] : ['All'],
         },
       ],
+      ['DELETE', `${path}?${deletion}&${dryRun}`],
       [
         'GET',
         choose(
-          path,
+          `${path}?${choose('', 'pretty=true', 'includeObject=Object', 'timeout=1s', since)}`,
           `${selection}&${since}&resourceVersionMatch=${choose('Exact', 'NotOlderThan')}`,
           `${selection}&watch=true&allowWatchBookmarks=true&timeoutSeconds=1&${choose(since, streamed)}`,
         ),
@@ -112,7 +124,7 @@ export class TopicClient {
       const { status } = response;
       const bytes = await readAllBytes(response.body, responseBytesMax);
       const isJson = response.headers['content-type'] === 'application/json' && !path.includes('watch=true');
-      const body = isJson ? mapOf(JSON.parse(decodeUtf8(bytes))) : {};
+      const body = isJson && status !== 301 ? mapOf(JSON.parse(decodeUtf8(bytes))) : {};
       logger.info('received a response', { method, path, status, problem: textOf(body['message']) });
       this.#learn(body);
       return { status, body };
@@ -143,7 +155,9 @@ export class TopicClient {
     else if (version !== '' && !('items' in body)) this.#versions.set(path, version);
   }
 
-  #learn({ kind, status, items }: JsonMap): void {
+  #learn({ kind, metadata, status, items }: JsonMap): void {
+    if (kind === 'PodList' && textOf(mapOf(metadata)['continue']) !== '')
+      this.learned.continueToken = encodeURIComponent(textOf(mapOf(metadata)['continue']));
     if (kind === 'TokenRequest') this.learned.token = textOf(mapOf(status)['token']);
     if (kind === 'PodList' && listOf(items).length > 0)
       this.learned.pod = textOf(mapOf(mapOf(this.choose(...listOf(items)))['metadata'])['name']);

@@ -36,6 +36,8 @@ export interface Learned {
   token: string;
   /** The name of a pod of the applications. */
   pod: string;
+  /** Continues a list of those pods. */
+  continueToken: string;
 }
 
 /** Objects that affect each other, and further requests that depend on them. */

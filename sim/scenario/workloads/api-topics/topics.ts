@@ -22,6 +22,9 @@ const maps: Subject = {
 };
 const accounts: Subject = { type: 'v1 ServiceAccount', names: ['a', 'default'], generate: () => ({}) };
 
+/** A LimitRange for whole pods rejects every pod without a limit. */
+const resourcesOf = (cpu: string) => ({ requests: { cpu }, limits: { cpu } });
+
 /** No scheduler places these pods, so they cost little CPU time. */
 const pods: Subject = {
   type: 'v1 Pod',
@@ -33,7 +36,7 @@ const pods: Subject = {
         {
           name: 'main',
           image: choose('app:1', 'app:2'),
-          resources: { requests: { cpu: choose('1', '1', '2') } },
+          resources: resourcesOf(choose('1', '1', '2')),
         },
       ],
       ...choose(
@@ -228,11 +231,22 @@ const podAdmission: Topic = {
     pods,
     pods,
   ],
-  request: (choose) => [
-    'PATCH',
-    `${core}/pods/a/ephemeralcontainers`,
-    { spec: { ephemeralContainers: [{ name: 'debug', image: choose('app:1', 'app:2') }] } },
-  ],
+  request: (choose) => {
+    const [pod, metadata] = [`${core}/pods/a`, { name: 'a' }];
+    const image = choose('app:1', 'app:2');
+    const resources = resourcesOf(choose('1', '2'));
+    const strategic = { 'content-type': 'application/strategic-merge-patch+json' };
+    return choose(
+      ['PATCH', `${pod}/ephemeralcontainers`, { spec: { ephemeralContainers: [{ name: 'debug', image }] } }],
+      ['PATCH', `${pod}/resize`, { spec: { containers: [{ name: 'main', resources }] } }, strategic],
+      [
+        'POST',
+        `${pod}/eviction?${choose('', 'dryRun=All')}`,
+        { apiVersion: 'policy/v1', kind: 'Eviction', metadata },
+      ],
+      ['POST', `${pod}/binding?dryRun=All`, { metadata, target: { kind: 'Node', name: 'agent-1' } }],
+    );
+  },
 };
 
 /** Its deletion races with the creations of all other topics. */
@@ -302,6 +316,8 @@ const customResources: Topic = {
     },
     ...['v1', 'v2', 'v1', 'v2'].map((version): Subject => ({
       type: `example.org/${version} Gadget`,
+      // Each version creates another object first.
+      names: version === 'v1' ? ['a', 'b'] : ['b', 'a'],
       generate: (choose) => ({ spec: { replicas: choose(1, 2, 3), tags: [choose('x', 'y')] } }),
     })),
   ],
@@ -482,17 +498,29 @@ const classes: Topic = {
 /** Reads what an operator reads, from pods and kubelets that may be starting or stopping. */
 const monitoring: Topic = {
   subjects: [],
-  request: (choose, { pod }) => [
+  request: (choose, { pod, continueToken }) => [
     'GET',
     choose(
-      '/api/v1/namespaces/default/pods?fieldSelector=status.phase=Running&limit=4',
-      `/api/v1/namespaces/default/pods/${pod}/log?container=main&${choose('follow=true', 'previous=true', 'tailLines=1', 'sinceSeconds=2&timestamps=true', 'limitBytes=10')}`,
+      `/api/v1/namespaces/default/pods?fieldSelector=status.phase=Running&limit=4&continue=${choose('', continueToken)}`,
+      `/api/v1/namespaces/default/pods/${pod}/log?container=main&${choose('follow=true', 'previous=true', 'tailLines=1', 'sinceSeconds=2&timestamps=true', 'limitBytes=10', 'sinceTime=2026-01-01T00:00:05Z', 'stream=Stdout')}`,
       `/api/v1/namespaces/default/pods/${pod}:8080/proxy/`,
       `/api/v1/nodes/agent-1/proxy/${choose('pods', 'runningpods', 'configz', 'stats/summary', 'healthz', 'logs/')}`,
       `/api/v1/namespaces/default/services/${pod.split('-')[0]}:${choose('80', 'http')}/proxy/`,
       `/api/v1/nodes/agent-1/proxy/metrics${choose('', '/resource', '/cadvisor', '/probes')}`,
-      choose('/apis/metrics.k8s.io/v1beta1/nodes', '/api/v1/componentstatuses', '/readyz?verbose', '/livez'),
-      choose('/apis', '/version', '/openapi/v3', '/.well-known/openid-configuration', '/openid/v1/jwks'),
+      choose(
+        '/apis/metrics.k8s.io/v1beta1/nodes',
+        '/api/v1/componentstatuses',
+        '/readyz?verbose',
+        '/livez?exclude=etcd',
+      ),
+      choose(
+        '/apis',
+        '/version',
+        '/openapi/v3',
+        '/openapi/v3/api/v1?hash=stale',
+        '/.well-known/openid-configuration',
+        '/openid/v1/jwks',
+      ),
       `/metrics?component=${choose('kube-apiserver', 'kube-scheduler', 'kube-controller-manager')}`,
     ),
   ],
