@@ -88,6 +88,17 @@ export function listSteps(version: string, archiveFlags: readonly string[]): Ste
       commands: seeds.map((range) => words(`node dist/program/cli/drydock.js sim --swarm --seeds ${range}`)),
     },
     {
+      name: 'coverage',
+      about: 'list the functions that have changed since the last release, and that the search never ran',
+      inputs: ['bench/coverage/', '.ci/unsearched-functions.tsv', '.ci/released-commits'],
+      findMissing: () => findMissing('release-history'),
+      commands: [
+        words(
+          `npm run swarm:coverage -- --minutes 20 --first-seed ${seeds[1]!.split('..')[0]} --since ${releaseCommits.at(-1)}`,
+        ),
+      ],
+    },
+    {
       name: 'upstream',
       about: "compare with Kubernetes' own controllers",
       inputs: ['bench/performance/upstream/'],
