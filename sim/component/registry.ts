@@ -10,6 +10,7 @@ import { cronJobComponent } from './components/cronjob.ts';
 import { daemonSetComponent } from './components/daemonset.ts';
 import { deploymentComponent } from './components/deployment.ts';
 import { disruptionComponent } from './components/disruption.ts';
+import { dnsSettingsComponent } from './components/dns-settings.ts';
 import { endpointsComponent } from './components/endpoints.ts';
 import { expiryComponent } from './components/expiry.ts';
 import { garbageCollectorComponent } from './components/garbage-collector.ts';
@@ -23,6 +24,7 @@ import { namespaceComponent } from './components/namespace.ts';
 import { nodeIpamComponent } from './components/node-ipam.ts';
 import { nodeLifecycleComponent } from './components/node-lifecycle.ts';
 import { podEvictionComponent } from './components/pod-eviction.ts';
+import { proberComponent } from './components/prober.ts';
 import { proxyComponent } from './components/proxy.ts';
 import { replicaSetComponent } from './components/replicaset.ts';
 import { resourceClaimComponent } from './components/resource-claim.ts';
@@ -77,5 +79,8 @@ export const components: readonly Component[] = [
   apiWebhooks,
   revocation,
   keyRotation,
+  // The network between hosts.
   virtualIpComponent,
+  proberComponent,
+  dnsSettingsComponent,
 ];

@@ -25,8 +25,11 @@ interface Share {
   learn(seed: number, result: Result): number;
 }
 
-/** Stores and clusters get this many times as much as components. */
-const othersPerComponents = 2;
+/**
+ * Stores and clusters get this many times as much as components. Components cover most of the code outside the store,
+ * and their runs are far cheaper than a cluster's.
+ */
+const othersPerComponents = 1;
 /** The relative CPU time of a simulated event. Measured time would make the order depend on the machine. */
 const eventCosts = { store: 1, cluster: 4, component: 1 };
 /** Generating a scenario and starting its run cost about as much as this many events. */

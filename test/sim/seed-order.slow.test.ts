@@ -50,10 +50,8 @@ it('runs every scope and component, with distinct seeds in each shard', async ()
     seeds.push(...(await search({}, 200, () => ({ events: 250 }), { shard })));
   const chosen = seeds.flatMap((seed) => componentOf({}, seed) ?? []);
   expect([new Set(seeds).size, new Set(chosen).size]).toEqual([400, components.length]);
-  // A store or cluster is assumed to cost as much as 100 of these seeds, so two thirds are one seed in 50.
-  expect(seeds.filter((seed) => seed < 5000).toSorted()).toEqual([
-    4711, 4712, 4713, 4714, 4715, 4716, 4717, 4718,
-  ]);
+  // A store or cluster is assumed to cost as much as 100 of these seeds, so half of the time is one seed in 100.
+  expect(seeds.filter((seed) => seed < 5000).toSorted()).toEqual([4711, 4712, 4713, 4714]);
   const named = selectSource(undefined, { swarm: true, component: chosen[0].name });
   expect(loadAnyScenario(named, seeds[0])).toEqual(loadAnyScenario({ type: 'swarm' }, seeds[0]));
 });

@@ -1,6 +1,7 @@
 import { isNodeReady, isNodeSuspect } from '../../../src/api/nodes/node-state.ts';
 import { isPodTerminal } from '../../../src/api/pods/state.ts';
 import { isSuspectEndpoint } from '../../../src/api/services/suspect-addresses.ts';
+import { acceptsHolder, grantedIpOf } from '../../../src/api/services/virtual-ips.ts';
 import type { Node } from '../../../src/api/types/node.ts';
 import type { LoadBalancerIngress, Service } from '../../../src/api/types/service.ts';
 import { parseIp } from '../../../src/base/ip.ts';
@@ -24,6 +25,7 @@ export const loadBalancerRules = [
         const { ingress = [] } = service.status?.loadBalancer ?? {};
         // Another controller has written these addresses.
         if (ingress.length > 0 && reasonOf(service) === undefined) continue;
+        if (reasonOf(service) === 'AddressUnavailable' && ingress.length === 0) continue;
         // Only the API model, which has no allocator, lets two Services share a node port.
         const own = service.spec.ports?.filter(({ port }) => nodePortsOf(service).includes(port));
         if (own?.some(({ port }) => all.some((one) => one !== service && nodePortsOf(one).includes(port))))
@@ -33,6 +35,11 @@ export const loadBalancerRules = [
         const serving = [...snapshot.nodes.values()].filter(
           (node) => isDue && addressesOf(node, service, snapshot).length > 0,
         );
+        const virtualIp = grantedIpOf(service);
+        if (virtualIp !== undefined) {
+          yield* holderDiscrepancies(service, virtualIp, serving, all);
+          continue;
+        }
         const trusted = serving.filter((node) => !isNodeSuspect(node) || serving.every(isNodeSuspect));
         const ips = new Set(trusted.flatMap((node) => addressesOf(node, service, snapshot)));
         const actual = ingress.map((one) => `${one.ip} ${portsOf(one)}`);
@@ -52,24 +59,48 @@ export const loadBalancerRules = [
     ref: services,
     check({ object, previous, view, state }) {
       if (!isServed(previous!) || reasonOf(object) !== 'PortUnavailable') return undefined;
+      // A Service that moves to another address asks for its ports again.
+      if (grantedIpOf(previous!) !== grantedIpOf(object)) return undefined;
       const isJustified = view.lists(services).some((all) => isTaken(object, all, isServed, state));
       return isJustified ? undefined : `withdrew the ports of ${objectLabel(object)}`;
     },
   }),
 ];
 
+/** Every node of a run with virtual IPs is a server. Services that share an address also restrict its holders. */
+function* holderDiscrepancies(
+  service: Service,
+  ip: string,
+  serving: readonly Node[],
+  all: readonly Service[],
+) {
+  const actual = (service.status?.loadBalancer?.ingress ?? []).map((one) => `${one.ip} ${portsOf(one)}`);
+  const isShared = all.some((one) => one !== service && grantedIpOf(one) === ip);
+  if (actual.length > 0 || !isShared)
+    yield* mismatch(
+      service,
+      'its ingress',
+      actual,
+      serving.length > 0 ? [`${ip} ${portsOf(service.spec)}`] : [],
+    );
+  const candidates = ['node-1', 'node-2'].filter((name) => acceptsHolder(service, name));
+  const unfit = candidates.filter((name) => !serving.some(({ metadata }) => metadata.name === name));
+  if (actual.length > 0) yield* mismatch(service, 'the candidates that cannot serve it', unfit, []);
+}
+
 function portsOf({ ports = [] }: Service['spec'] | LoadBalancerIngress): string[] {
   return ports.map(({ port, protocol }) => `${port}/${protocol}`);
 }
 
-const reasonOf = ({ status }: Service) =>
+export const reasonOf = ({ status }: Service) =>
   status?.conditions?.find(({ type }) => type === 'drydock.dev/LoadBalancerReady')?.reason;
 const nodePortsOf = ({ spec }: Service) => [
   spec.healthCheckNodePort,
   ...(spec.ports ?? []).map((one) => one.nodePort),
 ];
 const isManaged = ({ spec }: Service) => spec.type === 'LoadBalancer' && spec.loadBalancerClass === undefined;
-const isGranted = (service: Service) => (reasonOf(service) ?? 'PortUnavailable') !== 'PortUnavailable';
+const isGranted = (service: Service) =>
+  !['PortUnavailable', 'AddressUnavailable'].includes(reasonOf(service) ?? 'PortUnavailable');
 const isServed = ({ spec, status }: Service) =>
   portsOf(spec).every((port) => portsOf(status?.loadBalancer?.ingress?.[0] ?? {}).includes(port));
 
@@ -80,7 +111,9 @@ function isTaken(service: Service, all: readonly Service[], holds: typeof isServ
     ...state.list(nodes).map(({ status }) => `${status?.daemonEndpoints?.kubeletEndpoint?.Port}/TCP`),
     ...all.map(({ spec }) => `${spec.healthCheckNodePort}/TCP`),
     ...others.flatMap(({ spec }) => spec.ports ?? []).map((one) => `${one.nodePort}/${one.protocol}`),
-    ...others.filter(holds).flatMap(({ spec }) => portsOf(spec)),
+    ...others
+      .filter((one) => holds(one) && grantedIpOf(one) === grantedIpOf(service))
+      .flatMap(({ spec }) => portsOf(spec)),
   ]);
   return portsOf(service.spec).some((port) => used.has(port));
 }

@@ -76,7 +76,7 @@ export const kubeletComponent: Component<void> = {
     'mark-unready': choiceSchema,
     manifest: textSchema,
     pressure: keysSchema({ bytes: countSchema, for: durationSchema }),
-    shutdown: { const: true },
+    shutdown: { enum: [true, 'withdrawing'] },
     'lose-sandboxes': { const: true },
   },
   generate(plan) {
@@ -125,7 +125,7 @@ export const kubeletComponent: Component<void> = {
       (at) => plan.patch(at, nodes, 0, unready, 'status'),
       (at) => plan.add(at, 'pressure', { bytes: random.pick([50e6, 200e6]), for: generateLength(plan) }),
       (at) => {
-        plan.add(at, 'shutdown', true);
+        plan.add(at, 'shutdown', plan.random.pick([true, 'withdrawing']));
         plan.add(at, 'restart', { how: 'stop', after: '1s' });
       },
     ]);
@@ -177,6 +177,10 @@ export const kubeletComponent: Component<void> = {
           cpuUsageNanos: 0,
           memoryTotalBytes: 8e9,
           memoryAvailableBytes: isShort() ? pressure.bytes : 4e9,
+        }),
+        ...(run.scenario.timeline.some((step) => step['shutdown'] === 'withdrawing') && {
+          isWithdrawn: (own) =>
+            !api.list(pods).some((pod) => isPodReady(pod) && own.map(keyOf).includes(keyOf(pod))),
         }),
         isMachineStopping: () => Promise.resolve(instance === stopping && run.phase !== 'fresh'),
       }),

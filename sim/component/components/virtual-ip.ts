@@ -188,7 +188,7 @@ export const virtualIpComponent: Component = {
   calls: ['leases', 'leases:write'],
   watches: [],
   limits: [],
-  weight: 0.5,
+  weight: 1.5,
   twoInstancesShare: 1,
   durationsMillis: [20_000, 60_000],
   actions: {

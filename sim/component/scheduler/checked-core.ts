@@ -141,6 +141,7 @@ export class CheckedCore implements ClusterCore {
     );
     const problem =
       placementProblem(term.seen.objects, pod, node, placed, this.#traits.hasQueue) ??
+      term.domainProblem(pod, node, placed) ??
       resourceProblem(pod, node, neighbours);
     this.#report('valid-placement', problem && `${keyOf(pod)} was placed on ${name}, but ${problem}`);
     term.assumed.set(uid, { pod, node: name });

@@ -33,7 +33,7 @@ const values = { priority: [-1, 2, 2e9], ContainerPort: [{ hostPort: 80 }] };
 export function generateSteps(plan: Plan, jobShare: number, hooks: readonly string[]): void {
   const { random } = plan;
   const index = (): number => random.integer(12);
-  const hasVolumes = random.chance(0.4);
+  const hasVolumes = random.chance(0.5);
   // Most pods would fit nowhere if a seed had many kinds of constraints.
   const focus = ['metadata.labels', `spec.${random.pick(relations)}`, `spec.${random.pick(constraints)}`];
   const isSparse = random.chance(0.4);
@@ -95,6 +95,7 @@ export function generateSteps(plan: Plan, jobShare: number, hooks: readonly stri
 }
 
 function volumePopulations({ random }: Plan): Population[] {
+  const reportsCapacity = random.chance(0.5);
   const claim = () => ({
     spec: {
       storageClassName: driver,
@@ -105,7 +106,24 @@ function volumePopulations({ random }: Plan): Population[] {
   const limit = (nodeID: string) => ({
     spec: { drivers: [{ name: driver, nodeID, allocatable: { count: 1 } }] },
   });
+  const csiDriver = () => ({ spec: { storageCapacity: random.chance(0.8) } });
+  const capacity = () => ({
+    storageClassName: driver,
+    nodeTopology: { matchLabels: random.chance(0.7) ? { [zoneLabel]: random.pick(letters) } : {} },
+    capacity: random.pick(['0', '1Mi', '1Gi', '1Ti']),
+    maximumVolumeSize: random.pick([null, null, '1Mi', '1Gi']),
+  });
+  const capacities = [
+    { ref: resources.csiDrivers, names: [driver], base: csiDriver, edits: ['spec'], isStable: true },
+    {
+      ref: resources.csiStorageCapacities,
+      names: letters,
+      base: capacity,
+      edits: ['capacity', 'capacity', 'maximumVolumeSize'],
+    },
+  ];
   return [
+    ...(reportsCapacity ? capacities : []),
     { ref: resources.storageClasses, names: [driver], base: storageClass, isStable: true },
     { ref: resources.persistentVolumeClaims, names: [...letters, 'p-data'], base: claim, owners: [pods] },
     { ref: resources.csiNodes, names: [random.pick(nodeNames)], base: limit },
@@ -146,6 +164,8 @@ function addSubmission(
   const isGang = isJob && random.chance(0.6);
   const isElastic = isGang && random.chance(0.3);
   const annotations = {
+    ...(isGang &&
+      random.chance(0.4) && { [jobAnnotations.topology]: random.pick([zoneLabel, zoneLabel, hostLabel]) }),
     ...(isElastic && { [elasticAnnotations.min]: '1', [elasticAnnotations.max]: '4' }),
     ...(isElastic && random.chance(0.4) && { [elasticAnnotations.requested]: `${parallelism}` }),
     ...(isElastic &&

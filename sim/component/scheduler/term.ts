@@ -3,6 +3,7 @@ import type { Node } from '../../../src/api/types/node.ts';
 import type { Pod } from '../../../src/api/types/pod.ts';
 import { nodes, pods } from '../../../src/client/resources.ts';
 import { gangOf } from '../../../src/scheduler/cycle/gang.ts';
+import { jobAnnotations } from '../../../src/scheduler/jobs/annotations.ts';
 import {
   canProvision,
   claimObjectsOf,
@@ -18,6 +19,8 @@ export const gangOfPod = ({ metadata: { namespace = '', labels = {} } }: Pod) =>
   gangOf({ namespace, labels });
 /** Identifies the pods that are scheduled together. */
 export const unitOf = (pod: Pod): string => gangOfPod(pod)?.key ?? pod.metadata.uid;
+
+const topologyOf = ({ metadata }: Pod) => metadata.annotations?.[jobAnnotations.topology];
 
 /** What a scheduler must know during one leadership term: its informers and its own decisions, by pod UID. */
 export class Term {
@@ -67,8 +70,23 @@ export class Term {
       .flatMap(({ metadata }) => this.nominated.get(metadata.uid) ?? []);
   }
 
+  /** Returns why the node is outside the domain that the pod's gang must share. */
+  domainProblem(pod: Pod, node: Node, others: readonly Placed[]): string | undefined {
+    const label = topologyOf(pod);
+    if (label === undefined) return undefined;
+    const domains = others
+      .filter((one) => unitOf(one.pod) === unitOf(pod) && topologyOf(one.pod) !== undefined)
+      .flatMap((one) => this.seen.objects.get(nodes, undefined, one.node) ?? [])
+      .map(({ metadata }) => metadata.labels?.[label]);
+    const domain = node.metadata.labels?.[label];
+    return domain && (domains.length === 0 || domains.includes(domain))
+      ? undefined
+      : `its gang requires one ${label}, and is in [${domains.join()}]`;
+  }
+
   /** Reports whether the pod fits on a node that is not reserved for a rival. */
   readonly fits = (pod: Pod, node: Node, others: readonly Placed[]): boolean =>
+    this.domainProblem(pod, node, others) === undefined &&
     placementProblem(this.seen.objects, pod, node, others) === undefined &&
     placementProblem(this.seen.objects, pod, node, [...others, ...this.rivalsOf(pod)]) === undefined &&
     claimObjectsOf(this.seen.objects, pod).every(

@@ -105,6 +105,10 @@ function aimFaults(
     shifted(atMillis, generate({ ...target, random, shape, name: `fault-${++faults}` }));
   // A later operation would replace the pods that a fault has left in a wrong state.
   const last = [...new Map(operations.filter(({ pods }) => pods).map((each) => [each.pods, each])).values()];
+  // Faults of agents, backends and servers then hit the same operations, instead of being spread over the run.
+  const shared = features.has('overlapping faults', 0.25)
+    ? [random.pick(last), random.pick(operations)]
+    : undefined;
   const hostFaults = (
     kinds: Readonly<Record<string, ClusterFault>>,
     most: number,
@@ -112,7 +116,7 @@ function aimFaults(
   ): readonly TimedStep[] => {
     const pick = variedPicker(random, Object.values(kinds));
     return Array.from({ length: count(random, 1, most) }, () =>
-      aim(random.pick(random.chance(lastShare) ? last : operations), pick().generate),
+      aim(random.pick(shared ?? (random.chance(lastShare) ? last : operations)), pick().generate),
     ).flat();
   };
   const writers = operations.flatMap((each) => each.writers);

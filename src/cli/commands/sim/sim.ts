@@ -77,7 +77,7 @@ export function addSimCommand(program: Command): void {
     .option('--seeds <from..to>', 'sweep: run every seed in this range')
     .option(
       '--minutes <m>',
-      'sweep: start new seeds until this many minutes have passed; with --swarm and without --seeds, components get about a third of the time, and coverage steers the other seeds',
+      'sweep: start new seeds until this many minutes have passed; with --swarm and without --seeds, components get about half of the time, and coverage steers the other seeds',
     )
     .option(
       '--first-seed <n>',
