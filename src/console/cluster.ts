@@ -14,6 +14,7 @@ import { createInformer } from '../client/shared-informer.ts';
 import { NetworkError } from '../platform/errors.ts';
 import type { LogFields, Logger } from '../platform/logger.ts';
 import type { Platform } from '../platform/platform.ts';
+import { podStateOf, startProblemOf, type ShownPod } from './pod-states.ts';
 import { PolledValues } from './polled-values.ts';
 import { daemonSetRollout, deploymentRollout, statefulSetRollout, type Rollout } from './rollout.ts';
 import type { NodeMetrics } from './usage.ts';
@@ -97,8 +98,17 @@ export class Cluster {
     return this.#nodes.lister.list();
   }
 
-  get pods(): readonly Pod[] {
-    return this.#pods.lister.list();
+  get pods(): readonly ShownPod[] {
+    const pods = this.#pods.lister.list();
+    if (!pods.some((pod) => podStateOf(pod) === 'starting')) return pods;
+    const warnings = this.#events.lister.list().filter(({ type }) => type === 'Warning');
+    const oldestFirst = warnings.toSorted(newestFirst).toReversed();
+    const latest = new Map(oldestFirst.map((event) => [event.involvedObject.uid, event]));
+    const nowMillis = this.#platform.clock.wallMillis();
+    return pods.map((pod) => {
+      const startProblem = startProblemOf(pod, latest.get(pod.metadata.uid), nowMillis);
+      return startProblem === undefined ? pod : { ...pod, startProblem };
+    });
   }
 
   /** Whether the nodes and pods have been loaded. */

@@ -1,6 +1,9 @@
+import { humanDuration } from '../api/formats/duration.ts';
 import { isPodReady, isPodTerminating } from '../api/pods/state.ts';
+import type { CoreEvent } from '../api/types/core.ts';
 import type { Pod } from '../api/types/pod.ts';
 import { claimsOf } from '../api/storage/binding.ts';
+import { transientMillisMax } from '../platform/lasting-errors.ts';
 
 /** The pod states that the console distinguishes by colour. */
 export const podStates = ['ready', 'starting', 'waiting', 'failing', 'leaving', 'ended'] as const;
@@ -8,6 +11,15 @@ export type PodState = (typeof podStates)[number];
 
 /** Waiting reasons that are a normal part of container startup. */
 const startupReasons: ReadonlySet<string> = new Set(['ContainerCreating', 'PodInitializing', '']);
+
+/** A deletion can wait this long for pods with the default grace period, and a pod for its probes. */
+export const slowMillisMax = 60_000;
+
+/** A pod, with what its status does not show. */
+export interface ShownPod extends Pod {
+  /** The result of `startProblemOf`. */
+  readonly startProblem?: string;
+}
 
 /** Caches each pod's state, because every redraw checks thousands of pods. Pod objects are immutable. */
 const stateCache = new WeakMap<Pod, PodState>();
@@ -22,8 +34,9 @@ export function podStateOf(pod: Pod): PodState {
   return state;
 }
 
-function classify(pod: Pod): PodState {
+function classify(pod: ShownPod): PodState {
   const { status, spec } = pod;
+  if (pod.startProblem !== undefined) return 'failing';
   if (status?.phase === 'Failed') return isShutdownLeftover(pod) ? 'ended' : 'failing';
   if (status?.phase === 'Succeeded') return 'ended';
   if (isPodTerminating(pod)) return 'leaving';
@@ -35,6 +48,21 @@ function classify(pod: Pod): PodState {
       !startupReasons.has(state?.waiting?.reason ?? '') || (state?.terminated?.exitCode ?? 0) !== 0,
   );
   return isStuck ? 'failing' : 'starting';
+}
+
+/**
+ * Returns why a starting pod is overdue, if it is. Only events show why a pod stays in ContainerCreating or fails its
+ * probes, so `last` is the pod's latest Warning event.
+ */
+export function startProblemOf(pod: Pod, last: CoreEvent | undefined, nowMillis: number): string | undefined {
+  if (podStateOf(pod) !== 'starting') return undefined;
+  const ready = pod.status?.conditions?.find(({ type }) => type === 'Ready');
+  const unreadyMillis = nowMillis - Date.parse(ready?.lastTransitionTime ?? pod.metadata.creationTimestamp);
+  const warning = last?.reason === 'FailedScheduling' ? undefined : last?.message;
+  const isBlocked = warning !== undefined && pod.status?.phase === 'Pending';
+  if (unreadyMillis < (isBlocked ? transientMillisMax : slowMillisMax)) return undefined;
+  const cause = warning ?? ready?.message ?? `its node ${pod.spec.nodeName} reports no cause`;
+  return `it has not been ready for ${humanDuration(unreadyMillis)}: ${cause}`;
 }
 
 /** A ReplicaSet replaces the pods that a host's shutdown has stopped or rejected, but does not delete them. */
@@ -68,7 +96,8 @@ export function needsAttention(pod: Pod): boolean {
 }
 
 /** Returns why a pod is not running, as reported by the scheduler or the kubelet. */
-export function notRunningReason({ metadata, spec, status = {} }: Pod): string {
+export function notRunningReason({ metadata, spec, status = {}, startProblem }: ShownPod): string {
+  if (startProblem !== undefined) return startProblem;
   const scheduled = status.conditions?.find(({ type }) => type === 'PodScheduled');
   if (scheduled?.status === 'False') return scheduled.message ?? scheduled.reason ?? '';
   const containers = [...(status.initContainerStatuses ?? []), ...(status.containerStatuses ?? [])];

@@ -12,14 +12,11 @@ import type { Service } from '../../api/types/service.ts';
 import type { PersistentVolume, PersistentVolumeClaim, StorageClass } from '../../api/types/storage.ts';
 import { compareStrings } from '../../base/order.ts';
 import { keyOf } from '../../client/informer.ts';
-import { notRunningReason, podStateOf } from '../../console/pod-states.ts';
+import { notRunningReason, podStateOf, slowMillisMax, startProblemOf } from '../../console/pod-states.ts';
 import { conditionOf } from '../../controllers/network/service-lb-decision.ts';
 import { validateLocalClaim } from '../../controllers/storage/local-path-decision.ts';
 import { transientMillisMax } from '../../platform/lasting-errors.ts';
 import { printable, type Finding } from './finding.ts';
-
-/** A deletion can wait this long for pods with the default grace period, and a pod for its probes. */
-const slowMillisMax = 60_000;
 
 export interface ClusterObjects {
   readonly pods: readonly Pod[];
@@ -60,7 +57,9 @@ export class ObjectProblems {
       ...latestJobs(jobs).map((job) => findingFor('Job', job, jobProblem(job))),
       ...autoscalers.map((each) => findingFor('HorizontalPodAutoscaler', each, autoscalerProblem(each))),
       ...terminating.map((object) => findingFor(object.kind, object, this.#deletionProblem(object))),
-      ...pods.map((pod) => findingFor('Pod', pod, this.#startProblem(pod))),
+      ...pods.map((pod) =>
+        findingFor('Pod', pod, startProblemOf(pod, this.#warningOf(pod), this.#nowMillis)),
+      ),
     ].filter((finding) => finding !== undefined);
   }
 
@@ -130,20 +129,6 @@ export class ObjectProblems {
     const other = kind === 'Namespace' ? 'its objects' : kind === 'Pod' ? 'its node' : 'its controller';
     const awaited = finalizers.length > 0 ? `the finalizers ${finalizers.join(', ')}` : other;
     return `its deletion has waited ${humanDuration(overdueMillis)} for ${awaited}`;
-  }
-
-  /** Only events show why a pod stays in ContainerCreating, or fails its probes. */
-  #startProblem(pod: Pod): string | undefined {
-    if (podStateOf(pod) !== 'starting') return undefined;
-    const ready = pod.status?.conditions?.find(({ type }) => type === 'Ready');
-    const unreadyMillis =
-      this.#nowMillis - Date.parse(ready?.lastTransitionTime ?? pod.metadata.creationTimestamp);
-    const last = this.#warningOf(pod);
-    const warning = last?.reason === 'FailedScheduling' ? undefined : last?.message;
-    const isBlocked = warning !== undefined && pod.status?.phase === 'Pending';
-    if (unreadyMillis < (isBlocked ? transientMillisMax : slowMillisMax)) return undefined;
-    const cause = warning ?? ready?.message ?? `its node ${pod.spec.nodeName} reports no cause`;
-    return `it has not been ready for ${humanDuration(unreadyMillis)}: ${cause}`;
   }
 
   #warningOf({ metadata }: ApiObject): CoreEvent | undefined {
