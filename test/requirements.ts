@@ -148,6 +148,12 @@ export const requirements = {
     description: 'ip, nft, conntrack and nsenter',
     remedy: installHostTools,
   },
+  'rootless-tools': {
+    after: ['oci', 'user-namespaces', 'network-tools'],
+    probe: () => areOnPath('newuidmap', 'slirp4netns', 'pasta', 'setpriv', 'curl'),
+    description: 'newuidmap, slirp4netns, pasta, setpriv and curl',
+    remedy: installHostTools,
+  },
   busybox: {
     probe: () => existsSync('/bin/busybox'),
     description: 'a static /bin/busybox',

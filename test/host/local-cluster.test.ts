@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 
 import { isServedName } from '../../src/host/server/server-files.ts';
-import { chooseApiServicePort } from '../../src/host/supervisor/api-service.ts';
 import { loadOrPlan, prepareCertificates } from '../../src/host/supervisor/cluster-files.ts';
+import { LoopbackHosts } from '../../src/host/supervisor/loopback-hosts.ts';
 import { describePortConflict } from '../../src/host/supervisor/port-conflicts.ts';
 import { issueCertificate, loadAuthority, saveTlsMaterial } from '../../src/platform/os/crypto/pki.ts';
 
@@ -40,7 +40,7 @@ it('moves the Service kubernetes to the base port if 443 cannot be bound', async
   onTestFinished(() => void other.close());
   let service = { spec: { clusterIP, ports: [{ name: 'https', port: 443 }] } };
   const client = { resource: () => ({ get: async () => service, update: async (next) => (service = next) }) };
-  await chooseApiServicePort(client, { basePort: 16_440 });
+  await new LoopbackHosts({ plan: { settings: { basePort: 16_440 } } }).prepareAgents(client);
   expect(service.spec.ports).toEqual([{ name: 'https', port: 16_440 }]);
 });
 

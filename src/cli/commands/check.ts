@@ -40,7 +40,7 @@ export function addCheckCommand(program: Command): void {
     )
     .option('--json', 'print JSON');
   addAdministratorOption(command, `with --cluster: administrator kubeconfig ${localKubeconfigHelp}`)
-    .option('--data-dir <dir>', 'with --cluster: data directory of `drydock up` (default: .drydock)')
+    .option('--data-dir <dir>', 'with --cluster: data directory of a local cluster (default: .drydock)')
     .option(
       '--selector <labels>',
       'with --cluster: start pods only on the nodes that match this label selector',

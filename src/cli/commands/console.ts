@@ -18,7 +18,7 @@ export function addConsoleCommand(program: Command): void {
     `administrator kubeconfig of the cluster ${localKubeconfigHelp}`,
   )
     .description('print the URL of the web console and a read-only token for it')
-    .option('--data-dir <dir>', 'data directory of `drydock up` (default: .drydock)')
+    .option('--data-dir <dir>', 'data directory of a local cluster (default: .drydock)')
     .option('--hours <n>', 'token lifetime in hours', '12')
     .addHelpText(
       'after',

@@ -48,7 +48,7 @@ export function addExplainCommand(program: Command): void {
     )
     .option(
       '--data-dir <dir>',
-      "data directory of `drydock up`, which contains its schedulers' decision logs (default: .drydock)",
+      "data directory of a local cluster, which contains its schedulers' decision logs (default: .drydock)",
     )
     .option('--log <file>', 'decision log to read instead, from `drydock scheduler` or a replay')
     .option(

@@ -28,7 +28,7 @@ export function addStatusCommand(program: Command): void {
     .description(
       'show the status of a cluster: servers, nodes, rollouts, blocked pods and problems; exit with status 1 if a problem is more than a warning',
     )
-    .option('--data-dir <dir>', 'data directory of `drydock up` (default: .drydock)')
+    .option('--data-dir <dir>', 'data directory of a local cluster (default: .drydock)')
     .option('--leader-pid', 'print only the PID of the server that is the store leader')
     .option('--json', 'print JSON')
     .action(async (options: StatusOptions) => {

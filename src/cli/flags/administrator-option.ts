@@ -12,4 +12,4 @@ export function addAdministratorOption(
 
 /** The default of `--kubeconfig` for the commands that also work with the cluster of `drydock up`. */
 export const localKubeconfigHelp =
-  "(default: that of `drydock up` in .drydock, otherwise $KUBECONFIG, that of this host's server, or ~/.kube/config)";
+  "(default: that of the local cluster in .drydock, otherwise $KUBECONFIG, that of this host's server, or ~/.kube/config)";

@@ -188,7 +188,7 @@ async function findLocalServers(dataDirectory: string): Promise<Servers> {
   const plan = readSavedPlan(dataDirectory);
   if (plan === undefined) {
     throw new UserError(
-      `no cluster found in ${relative(process.cwd(), dataDirectory)}: start one with \`drydock up\`, or specify --data-dir`,
+      `no cluster found in ${relative(process.cwd(), dataDirectory)}: start one with \`drydock local run\`, or specify --data-dir`,
     );
   }
   const platform = createOsPlatform({

@@ -24,6 +24,7 @@ import type { Address } from '../../platform/network.ts';
 import { limitYoungGeneration, tuneForService } from '../../platform/os/engine-limits.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { createComponentPlatform } from '../component.ts';
+import { localHostVariable } from '../data-directory.ts';
 import { DiskProbe } from '../disk-probe.ts';
 import { examineFirewalls } from '../firewall/find-firewalls.ts';
 import { detectAddress, isOwnAddress } from '../machine-address.ts';
@@ -155,7 +156,8 @@ export async function runAgent(
       kubeletTiming: options.kubeletTiming,
       proxyMode: options.proxy,
       podNetworkBackend: options.podNetworkBackend,
-      externalAddress: options.nodeExternalIp,
+      // A local cluster relays the ports of its nodes to the machine's loopback address.
+      externalAddress: options.nodeExternalIp ?? (localHostVariable in process.env ? '127.0.0.1' : undefined),
       datagrams: new OsDatagrams(),
       socketsIn: (namespacePath) => osNamespaceSockets(namespacePath, searchPath),
       upstreamDnsServers: (own) => upstreamServers(own, options.resolvConf),

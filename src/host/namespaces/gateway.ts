@@ -20,22 +20,27 @@ const masquerade = `table ip gateway {
   chain postrouting { type nat hook postrouting priority 100; oifname "${device}" masquerade; }
 }`;
 
-/** Stops the program when standard input closes, and exits with it. The program gets the output as descriptor 3. */
-const superviseScript = `exec 4<&0
-"$@" 3>&1 >&2 4<&- & program=$!
+/**
+ * Takes the PID of the switch and a command. Prints a line when the program has added the default route, stops it when
+ * standard input closes, and exits with it.
+ */
+const superviseScript = `exec 4<&0; routes=/proc/$1/net/route; shift
+"$@" >&2 4<&- & program=$!
 { cat <&4; kill $program; } >/dev/null 2>&1 &
+until grep -q '^${device}.00000000' $routes; do kill -0 $program 2>/dev/null || exit 1; sleep 0.01; done
+echo ready
 wait $program`;
 
 type Starter = (hostSwitch: HostSwitch) => Promise<readonly string[]>;
 
-/** Each function prepares the switch, and returns a command that writes to descriptor 3 once it is ready. */
+/** Each function prepares the switch, and returns the program's command. */
 const programs: Readonly<Record<string, Starter>> = {
   async slirp4netns(hostSwitch) {
     // slirp4netns takes every source for a neighbor, so the switch responds to ARP for the hosts and their pods.
     const proxyArp = 'echo 1 >/proc/sys/net/ipv4/conf/default/proxy_arp';
     await hostSwitch.run('enable proxy ARP', ['sh', '-c', proxyArp]);
     const flags = ['--configure', `--cidr=${subnet}.0/24`, '--mtu=65520', '--disable-host-loopback'];
-    return ['slirp4netns', ...flags, '--ready-fd=3', String(hostSwitch.pid), device];
+    return ['slirp4netns', ...flags, String(hostSwitch.pid), device];
   },
   async pasta(hostSwitch) {
     await hostSwitch.run('set up masquerading, for which pasta needs nft', ['nft', '-f', '-'], masquerade);
@@ -45,8 +50,7 @@ const programs: Readonly<Record<string, Starter>> = {
     const dns = ['--dns-forward', gatewayNameserver];
     // Started as root, pasta would otherwise become nobody, and could not enter the namespace.
     const user = process.getuid!() === 0 ? ['--runas', '0'] : [];
-    const ready = ['--pid', '/proc/self/fd/3'];
-    return ['pasta', ...flags, ...addresses, ...noPorts, ...dns, ...user, ...ready, String(hostSwitch.pid)];
+    return ['pasta', ...flags, ...addresses, ...noPorts, ...dns, ...user, String(hostSwitch.pid)];
   },
 };
 
@@ -61,7 +65,7 @@ export async function openGateway(hostSwitch: HostSwitch): Promise<() => Promise
     if (!isInstalled(name)) continue;
     let child: ChildProcess | undefined;
     try {
-      const args = ['-c', superviseScript, 'sh', ...(await prepare(hostSwitch))];
+      const args = ['-c', superviseScript, 'sh', String(hostSwitch.pid), ...(await prepare(hostSwitch))];
       const started = (child = spawn('sh', args, { detached: true, env: toolEnvironment() }));
       await firstOutputOf(`start ${name}`, started);
       return () => release(started);

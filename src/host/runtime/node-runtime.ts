@@ -24,6 +24,7 @@ import { nodejsAnnotation, packageVersion } from '../program.ts';
 import { checkOciRuntime } from './oci-check.ts';
 import type { RuntimeName } from './runtime-name.ts';
 import { UserError } from '../../base/user-error.ts';
+import { localHostVariable } from '../data-directory.ts';
 import { architecture } from '../machine.ts';
 
 export interface NodeRuntime {
@@ -173,6 +174,7 @@ export async function openImages(
     architecture,
     toolPath,
     registries,
+    prefersImported: localHostVariable in process.env,
     isRoot: process.getuid?.() === 0,
   });
 }

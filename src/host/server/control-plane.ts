@@ -14,6 +14,7 @@ import { gzipIfLarge } from '../../platform/os/http/gzip.ts';
 import { physicalMemoryBytes } from '../../platform/os/memory-limits.ts';
 import { authorityKeyFile, tlsFiles } from '../../platform/os/net/tls.ts';
 import type { Platform } from '../../platform/platform.ts';
+import { deferred } from '../../base/deferred.ts';
 import { consoleFiles } from '../console-files.ts';
 import { writeFileAtomically } from '../files/atomic-file.ts';
 import { decisionLogName, openDecisionLog } from '../files/decision-log.ts';
@@ -26,6 +27,8 @@ import { caBundleOf, trustedSetsOf } from '../../cluster/ca-rotation/root-keys.t
 
 /** Maximum size of the decision log and of its one backup, which `drydock explain` reads. */
 const decisionLogMegabytesMax = 16;
+/** The components start after this time even if a step of the bootstrap keeps failing. */
+const bootstrapMillisMax = 3000;
 
 interface ControlPlaneHost extends Pick<
   ControlPlaneAdapters,
@@ -62,6 +65,7 @@ export function prepareControlPlane(host: ControlPlaneHost): {
   const fixedKeys =
     rootKeys !== undefined || clusterCa === undefined ? [] : [deriveKeyEncryptionKey(clusterCa.key)];
   const readPkiFile = (name: string): string => readFileSync(join(config.pkiDirectory, name), 'utf8');
+  const bootstrapped = deferred<void>();
   const adapters: ControlPlaneAdapters = {
     identities: host.identities,
     rootKeys,
@@ -80,7 +84,12 @@ export function prepareControlPlane(host: ControlPlaneHost): {
       compress: gzipIfLarge,
       memoryBytes: physicalMemoryBytes(),
       ...host.apiServer,
+      onBootstrapped: () => bootstrapped.resolve(),
     },
+    // On a new cluster, the components would otherwise be denied their Leases, and back off for seconds.
+    componentsGate: Promise.race([bootstrapped.promise, platform.clock.sleep(bootstrapMillisMax)]).then(
+      () => {},
+    ),
     secretsEncryption: {
       ciphers: osCiphers,
       keyEncryptionKeys: () => rootKeys?.keyEncryptionKeys ?? fixedKeys,

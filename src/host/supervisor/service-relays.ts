@@ -59,15 +59,11 @@ export function parsePublications(texts: readonly string[]): readonly Publicatio
   return parsed;
 }
 
-/** Returns the ports of a Service on the nodes' addresses. A load balancer has none while it is pending. */
-export function nodeAddressPortsOf(
-  service: Service,
-  nodeAddresses: readonly string[],
-): readonly NodeAddressPort[] {
+/** Returns the ports of a Service on the nodes' addresses. A load balancer has none until it has their ExternalIP. */
+export function nodeAddressPortsOf(service: Service): readonly NodeAddressPort[] {
   const { spec, status } = service;
   const isBalanced =
-    spec.type === 'LoadBalancer' &&
-    status?.loadBalancer?.ingress?.some(({ ip = '' }) => nodeAddresses.includes(ip));
+    spec.type === 'LoadBalancer' && status?.loadBalancer?.ingress?.some(({ ip }) => ip === loopback);
   return (spec.ports ?? []).flatMap(({ port, nodePort = 0, protocol = 'TCP' }) => {
     if (protocol !== 'TCP' && protocol !== 'UDP') return [];
     const common = { service: keyOf(service), protocol } as const;
@@ -150,7 +146,7 @@ export class ServiceRelays {
     const { addresses } = this.#nodes;
     const desired = new Map<string, { service: Service; port: NodeAddressPort }>(
       services.flatMap((service) =>
-        nodeAddressPortsOf(service, [...addresses.values()]).map(
+        nodeAddressPortsOf(service).map(
           (port) => [`${port.service} ${port.protocol} ${port.port}`, { service, port }] as const,
         ),
       ),

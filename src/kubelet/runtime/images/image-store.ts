@@ -30,6 +30,8 @@ export interface ImageStoreOptions extends LayerToolsOptions {
   readonly architecture: string;
   /** The node's mirrors, CAs and credentials. */
   readonly registries?: Registries | undefined;
+  /** Uses an imported image even under the pull policy Always, which is the default for the tag `latest`. */
+  readonly prefersImported?: boolean;
 }
 
 /** An image that is ready to be used by a container. */
@@ -160,7 +162,9 @@ export class ImageStore {
     // Reload, because `drydock image import` may have added the image.
     await this.#read();
     const known = this.#find(image);
-    if (known !== undefined && always !== true) {
+    const isPreferred =
+      this.#options.prefersImported === true && known?.importedNames?.includes(reference.name);
+    if (known !== undefined && (always !== true || isPreferred === true)) {
       if (never !== true && known.layerFormat === undefined)
         await this.#upgradeOnce(known, reference, options);
       return known.id;
