@@ -8,7 +8,7 @@ import { LocalEtcdClient } from '../../src/etcd/client/local-client.ts';
 import type { Store } from '../../src/mvcc/store.ts';
 import { memberIdOf } from '../../src/etcd/membership/cluster.ts';
 import { serveEtcdLink } from '../../src/etcd/server/link-server.ts';
-import type { MemberOptions } from '../../src/etcd/member/options.ts';
+import { logLengthDefaults, type MemberOptions } from '../../src/etcd/member/options.ts';
 import { Member } from '../../src/etcd/member/member.ts';
 import type { MemberObserver } from '../../src/etcd/member/observer.ts';
 import { DiskError } from '../../src/platform/errors.ts';
@@ -148,6 +148,12 @@ export class StoreHosts implements MembershipControl {
 
   get encryptsSecrets(): boolean {
     return this.#options.encryptsSecrets === true;
+  }
+
+  /** The length that a member's log reaches between two truncations, if no other member is recovering. */
+  get logEntriesMax(): number {
+    const { snapshotEntries, catchUpEntries } = { ...logLengthDefaults, ...this.#options.settings };
+    return snapshotEntries + catchUpEntries;
   }
 
   hasHadMember(host: Host): boolean {

@@ -36,6 +36,7 @@ export interface RawExpectations {
   readonly bounds?: Bounds;
   readonly liveness?: string;
   readonly 'hung-disk'?: string;
+  readonly 'faulty-minority'?: string;
   readonly finally?: readonly RawFinal[];
   readonly within?: string;
   readonly effects?: boolean;
@@ -74,6 +75,7 @@ export function expectationsSchemaWith(added: readonly string[]): Schema {
     ),
     liveness: durationSchema,
     'hung-disk': durationSchema,
+    'faulty-minority': durationSchema,
     finally: {
       type: 'array',
       items: {
@@ -134,7 +136,7 @@ export function readExpectations(
   for (const [i, { condition }] of awaited.entries()) record('eventually', i, condition);
   for (const name of Object.keys(raw.bounds ?? {}))
     written.push({ name, path: ['bounds', name], isChecker: true });
-  for (const name of ['liveness', 'hung-disk'] as const)
+  for (const name of ['liveness', 'faulty-minority', 'hung-disk'] as const)
     if (raw[name] !== undefined) written.push({ name, path: [name], isChecker: false });
   const finalExpectations = finals.flatMap((one, i) => readFinal(one, at('finally', i)) ?? []);
   for (const [i, one] of finalExpectations.entries()) record('finally', i, one);
@@ -170,6 +172,7 @@ export function readExpectations(
     complete: raw.complete ?? false,
     livenessMillis: raw.liveness === undefined ? undefined : durationMillis(raw.liveness),
     hungDiskMillis: raw['hung-disk'] === undefined ? undefined : durationMillis(raw['hung-disk']),
+    faultyMinorityMillis: raw['faulty-minority'] === undefined ? undefined : durationMillis(raw['faulty-minority']),
     finally: finalExpectations,
     withinMillis: within === undefined ? withinMillisDefault : durationMillis(within),
   };

@@ -27,6 +27,7 @@ export function coverageOf(
     expect.finally.length > 0 ||
     expect.livenessMillis !== undefined ||
     expect.hungDiskMillis !== undefined ||
+    expect.faultyMinorityMillis !== undefined ||
     workload.service !== undefined ||
     timeline.some(({ trigger }) => trigger.type === 'when');
   if (!hasExpectation && !Object.values(outcomes).includes('held'))

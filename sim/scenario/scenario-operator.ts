@@ -2,6 +2,7 @@ import type { Platform } from '../../src/platform/platform.ts';
 import { aliasesOf, currentName } from './aliases.ts';
 import type { RunExpectations } from './run-expectations.ts';
 import { awaitProgress, healCore, healAllMembers, restartDownHosts } from '../checks/checkers/liveness.ts';
+import { checkFaultyMinority } from '../checks/checkers/store/faulty-minority.ts';
 import { checkHungDisk } from '../checks/checkers/store/hung-disk.ts';
 import type { Snapshot } from '../checks/checkers/cluster/convergence/snapshot.ts';
 import type { ClusterState } from '../cluster/cluster-state.ts';
@@ -100,18 +101,22 @@ export class ScenarioOperator {
     this.#options.chain?.stepCompleted(action, hosts);
   }
 
-  async #checkHungDisk(platform: Platform): Promise<void> {
-    const { scenario, world, cluster } = this.#options;
-    const { hungDiskMillis } = scenario.expect;
-    if (hungDiskMillis === undefined) return;
+  /** Clears all faults, and runs a rule that injects its own into the store. */
+  async #checkStore(
+    platform: Platform,
+    checker: string,
+    check: typeof checkHungDisk,
+    millis: number | undefined,
+  ): Promise<void> {
+    const { world, cluster } = this.#options;
+    if (millis === undefined) return;
     if (world.atlas.damaged.size > 0 || cluster.store.hosts.length < 3)
       return void this.#options.state.gaps.add(
-        'expect.hung-disk needs at least three store members, all undamaged',
+        `expect.${checker} needs at least three store members, all undamaged`,
       );
     healAllMembers(world, cluster.store);
-    const message = await checkHungDisk(platform, world, cluster.store, hungDiskMillis);
-    if (message !== undefined)
-      this.livenessViolation ??= { checker: 'hung-disk', atMillis: world.now, message };
+    const message = await check(platform, world, cluster.store, millis);
+    if (message !== undefined) this.livenessViolation ??= { checker, atMillis: world.now, message };
   }
 
   /** Runs the timeline, checks that a healthy majority makes progress, and then clears all faults. */
@@ -175,7 +180,8 @@ export class ScenarioOperator {
       healAllMembers(world, store);
       healthy = store.hosts;
     }
-    await this.#checkHungDisk(platform);
+    await this.#checkStore(platform, 'faulty-minority', checkFaultyMinority, scenario.expect.faultyMinorityMillis);
+    await this.#checkStore(platform, 'hung-disk', checkHungDisk, scenario.expect.hungDiskMillis);
     await timeline.finish();
     this.finishedAtMillis = world.now;
   }

@@ -146,6 +146,8 @@ export interface Expectations {
   readonly livenessMillis: number | undefined;
   /** If set, a disk then hangs, and the other members must serve all kinds of request within this time. */
   readonly hungDiskMillis?: number | undefined;
+  /** If set, a minority of the store stays faulty for this long before that, while writes continue. */
+  readonly faultyMinorityMillis?: number | undefined;
   /** Whether an incomplete run or sweep fails. */
   readonly complete: boolean;
   readonly finally: readonly FinalExpectation[];

@@ -72,6 +72,8 @@ export const checkerTable = {
   ...defineRules('Other checks', {
     liveness: 'A healthy majority of the store commits a write within `expect.liveness`.',
     'hung-disk': 'With any one disk hung, reads, writes, watches and leases work through the other members.',
+    'faulty-minority':
+      'While a minority stays faulty under load, writes succeed, reachable members catch up, and no view or log is held for long.',
     converged: 'All members of the store reach the same state in the end.',
     'leases-expired': 'Every lease that is no longer renewed expires in the end.',
     policy: 'A scheduling policy throws no exception, and does not misuse its interface.',

@@ -23,6 +23,8 @@ const swarmMillis = 10_000;
 const shippedTimingShare = 0.25;
 /** The share of suitable scenarios that end with a hung disk. */
 const hungDiskShare = 0.15;
+/** The share of suitable scenarios with a phase in which a minority stays faulty. */
+const faultyMinorityShare = 0.2;
 /** The shortest mean time between two faults of one kind. */
 const kindPauseMillisMin = 1200;
 
@@ -47,11 +49,10 @@ export function generateSwarmScenario(seed: number): RawScenario {
       : { tickMillis: shape.pick([20, 50, 100]), electionTicks: shape.pick([5, 10]) };
   const target = { servers, electionMillis: timing.tickMillis * timing.electionTicks };
   const timeline = generateTimeline(streams, target, workload.membership !== undefined, focus);
-  // The rule's client has no credentials, needs space, and knows only the first members.
-  const hangsDisk =
-    members >= 3 &&
-    (workload.auth ?? workload.requests ?? workload.membership) === undefined &&
-    streams.stream('swarm/hung disk').chance(hungDiskShare);
+  // The clients of these rules have no credentials, need space, and know only the first members.
+  const isSuitable = members >= 3 && (workload.auth ?? workload.requests ?? workload.membership) === undefined;
+  const hangsDisk = isSuitable && streams.stream('swarm/hung disk').chance(hungDiskShare);
+  const staysFaulty = isSuitable && streams.stream('swarm/faulty minority').chance(faultyMinorityShare);
   return {
     name: `swarm-${seed}`,
     cluster: {
@@ -81,6 +82,7 @@ export function generateSwarmScenario(seed: number): RawScenario {
     expect: {
       always: [...storeCheckers, 'store-deadlines'],
       liveness: '20s',
+      ...(staysFaulty && { 'faulty-minority': '25s' }),
       ...(hangsDisk && { 'hung-disk': '10s' }),
       finally: [{ converged: true }, { 'leases-expired': true }],
       within: '20s',

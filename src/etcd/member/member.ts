@@ -298,6 +298,15 @@ export class Member implements EtcdServer {
     return this.#state.machine.backend.liveBytes;
   }
 
+  /** The number of entries of the log that are in memory. */
+  get logEntries(): number {
+    return this.#raft.node.lastIndex - this.#state.log.storage.firstIndex() + 1;
+  }
+
+  get openViews(): number {
+    return this.metrics.openViews;
+  }
+
   get installing(): boolean {
     return this.#raft.disk.installing;
   }

@@ -85,6 +85,7 @@ export interface MemberOptions {
   readonly observer?: MemberObserver;
 }
 
+export const logLengthDefaults = { snapshotEntries: 10_000, catchUpEntries: 5000 };
 export const segmentBytesDefault = 16 * 1024 * 1024;
 
 const soleLogBytesMax = defineLimit('etcd.sole-log-bytes', 8 * 1024 * 1024, [16_384, 262_144]);
@@ -100,8 +101,7 @@ export function withDefaults(options: MemberOptions): ResolvedOptions {
     peerHints: [],
     tickMillis: 100,
     electionTicks: 10,
-    snapshotEntries: 10_000,
-    catchUpEntries: 5000,
+    ...logLengthDefaults,
     segmentBytes: segmentBytesDefault,
     appendBytesMax: 1024 * 1024,
     inflightAppendsMax: 512,
