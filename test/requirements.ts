@@ -128,6 +128,11 @@ export const requirements = {
     description: 'python3',
     remedy: 'install Python 3.8 or later',
   },
+  'c-compiler': {
+    probe: () => areOnPath('cc'),
+    description: 'a C compiler',
+    remedy: 'install gcc',
+  },
   go: {
     // This fails if Go is too old for the example, and it downloads nothing.
     probe: () =>

@@ -172,7 +172,8 @@ export function readExpectations(
     complete: raw.complete ?? false,
     livenessMillis: raw.liveness === undefined ? undefined : durationMillis(raw.liveness),
     hungDiskMillis: raw['hung-disk'] === undefined ? undefined : durationMillis(raw['hung-disk']),
-    faultyMinorityMillis: raw['faulty-minority'] === undefined ? undefined : durationMillis(raw['faulty-minority']),
+    faultyMinorityMillis:
+      raw['faulty-minority'] === undefined ? undefined : durationMillis(raw['faulty-minority']),
     finally: finalExpectations,
     withinMillis: within === undefined ? withinMillisDefault : durationMillis(within),
   };

@@ -180,7 +180,12 @@ export class ScenarioOperator {
       healAllMembers(world, store);
       healthy = store.hosts;
     }
-    await this.#checkStore(platform, 'faulty-minority', checkFaultyMinority, scenario.expect.faultyMinorityMillis);
+    await this.#checkStore(
+      platform,
+      'faulty-minority',
+      checkFaultyMinority,
+      scenario.expect.faultyMinorityMillis,
+    );
     await this.#checkStore(platform, 'hung-disk', checkHungDisk, scenario.expect.hungDiskMillis);
     await timeline.finish();
     this.finishedAtMillis = world.now;

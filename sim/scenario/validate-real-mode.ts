@@ -55,7 +55,8 @@ export function validateRealMode(
     }
   }
   for (const name of ['faulty-minority', 'hung-disk'] as const)
-    if (expect[name] !== undefined) report(['expect', name], ` is only available in simulation; remove it, ${remedy}`);
+    if (expect[name] !== undefined)
+      report(['expect', name], ` is only available in simulation; remove it, ${remedy}`);
   if (expect.eventually !== undefined || expect.always?.some((one) => typeof one !== 'string') === true) {
     report(['expect'], ` has assertions, which are only available in simulation; remove them, ${remedy}`);
   }

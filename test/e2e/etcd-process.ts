@@ -34,6 +34,8 @@ export interface EtcdOptions {
   readonly peerScheme?: 'http' | 'https';
   /** Additional command-line flags. */
   readonly flags?: readonly string[];
+  /** Additional environment variables. */
+  readonly env?: Readonly<Record<string, string>>;
 }
 
 export interface Ports {
@@ -129,7 +131,7 @@ export class EtcdProcess {
         ? [must(findTool('etcd'), 'etcd is not installed'), own]
         : [process.execPath, [program, 'etcd', ...own]];
     // Tests bound the memory of a member, so etcd runs with Go's default.
-    const env = { ...process.env, GOGC: undefined };
+    const env = { ...process.env, GOGC: undefined, ...this.#options.env };
     const child = spawn(command, args, { env, stdio: ['ignore', 'pipe', 'pipe'] });
     this.#child = child;
     this.#output = '';

@@ -183,7 +183,7 @@ it('reports a lost quorum unless more voters are reachable than not', () => {
       const member = {
         id: 0,
         members: () => members,
-        isConnected: (id) => id > 0 && states[id - 1] !== 'down',
+        isWorking: (id) => id === 0 || states[id - 1] !== 'down',
       };
       const count = (state) => states.filter((each) => each === state).length;
       expect(quorumOf(member).isLost).toBe(count('down') > count('up'));

@@ -145,4 +145,46 @@ export const storageMutants: readonly Mutant[] = [
     ],
     witnesses: ['scenarios/lost-disk.yaml'],
   },
+  {
+    name: 'log-truncated-during-snapshot',
+    about: 'The leader drops the entries that follow a snapshot while it sends that snapshot.',
+    edits: [
+      { file: 'src/etcd/peer/snapshots.ts', find: 'started(to, snapshot.metadata.index);', replace: '' },
+    ],
+    witnesses: ['bench/mutants/witnesses/store/faulty-minority.yaml'],
+    witnessSeeds: 20,
+  },
+  {
+    name: 'endless-snapshot-transfer',
+    about: 'A transfer to a member whose disk hangs has no deadline.',
+    edits: [{ file: 'src/etcd/peer/snapshot-transfer.ts', find: '      awaitProgress();\n', replace: '' }],
+    witnesses: ['bench/mutants/witnesses/store/faulty-minority.yaml'],
+    witnessSeeds: 20,
+  },
+  {
+    name: 'stalled-member-counts-as-working',
+    about: 'The quorum check of a removal counts a stalled member as healthy.',
+    edits: [
+      {
+        file: 'src/etcd/member/transport.ts',
+        find: 'progress.isPeerStalled(member) ? undefined : ',
+        replace: '',
+      },
+    ],
+    witnesses: ['bench/mutants/witnesses/store/faulty-minority.yaml'],
+    witnessSeeds: 20,
+  },
+  {
+    name: 'handover-without-successor',
+    about: 'A stalled leader hands over to a follower that needs its vote.',
+    edits: [
+      {
+        file: 'src/etcd/member/disk-progress.ts',
+        find: 'if (!this.isStalled) return true;',
+        replace: 'return true;',
+      },
+    ],
+    witnesses: ['bench/mutants/witnesses/store/faulty-minority.yaml'],
+    witnessSeeds: 20,
+  },
 ];

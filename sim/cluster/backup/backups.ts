@@ -18,6 +18,7 @@ import {
 } from '../../../src/etcd/storage/snapshot-parser.ts';
 import { MemoryBackend } from '../../../src/mvcc/memory-backend.ts';
 import { Store } from '../../../src/mvcc/store.ts';
+import { EtcdError } from '../../../src/etcd/errors.ts';
 import { DiskError } from '../../../src/platform/errors.ts';
 import type { Host } from '../../engine/host.ts';
 import type { FactSink } from '../observations.ts';
@@ -63,7 +64,8 @@ export class Backups {
         return host.disk.fileSystem.sizeOf(part);
       });
     } catch (error) {
-      if (!(error instanceof UserError || error instanceof DiskError)) throw error;
+      if (!(error instanceof UserError || error instanceof DiskError || error instanceof EtcdError))
+        throw error;
       return platform.logger.warn('failed to save a snapshot', { problem: error.message });
     } finally {
       this.#busy.delete(member);

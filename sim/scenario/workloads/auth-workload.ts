@@ -17,6 +17,8 @@ export interface AuthWorkload {
   readonly users: number;
   /** Also deletes and recreates users and roles, resets passwords, and sends transactions. */
   readonly churn?: boolean;
+  /** Also reads users and roles, and uses write-only permissions and a user without a password. */
+  readonly queries?: boolean;
 }
 
 /** Role `role-N` may write under `/auth/N/`. Every user tries every prefix. */
@@ -38,13 +40,21 @@ const tokenErrors: ReadonlySet<string> = new Set([
 
 export const authWorkload: Workload = {
   name: 'auth',
-  schema: objectSchema({ users: { type: 'integer', minimum: 1, maximum: 20 }, churn: { type: 'boolean' } }, [
-    'users',
-  ]),
+  schema: objectSchema(
+    {
+      users: { type: 'integer', minimum: 1, maximum: 20 },
+      churn: { type: 'boolean' },
+      queries: { type: 'boolean' },
+    },
+    ['users'],
+  ),
   actors: (value) => {
     const { users, churn = false } = value as AuthWorkload;
     return [
-      { name: 'administrator', run: (platform, context) => administer(platform, context, users, churn) },
+      {
+        name: 'administrator',
+        run: (platform, context) => administer(platform, context, value as AuthWorkload),
+      },
       ...actorsNamed('user', users, (platform, context) => runUser(platform, context, churn)),
     ];
   },
@@ -73,8 +83,7 @@ async function runUser(platform: Platform, context: WorkloadContext, churn: bool
 async function administer(
   platform: Platform,
   context: WorkloadContext,
-  users: number,
-  churn: boolean,
+  { users, churn = false, queries = false }: AuthWorkload,
 ): Promise<void> {
   const { clock, random } = platform;
   const admin = new Administrator(platform, context);
@@ -83,6 +92,7 @@ async function administer(
     await clock.sleep(random.float() * 2 * adminPauseMillis);
     const user = `user-${1 + random.integer(users)}`;
     const role = `role-${random.integer(rolesMax)}`;
+    if (queries) await admin.query(user, role);
     switch (random.integer(churn ? 9 : 6)) {
       case 0:
         await admin.call('UserRevokeRole', pb.AuthUserRevokeRoleRequest.encode({ name: user, role }));
@@ -157,6 +167,21 @@ class Administrator {
   async grant(role: string, permType: number): Promise<void> {
     const perm = { permType, ...keysOf(role) };
     await this.call('RoleGrantPermission', pb.AuthRoleGrantPermissionRequest.encode({ name: role, perm }));
+  }
+
+  async query(name: string, role: string): Promise<void> {
+    const { random } = this.#platform;
+    const options = { noPassword: true };
+    const calls = [
+      ['AuthStatus', pb.AuthStatusRequest.encode({})],
+      ['UserGet', pb.AuthUserGetRequest.encode({ name })],
+      ['UserList', pb.AuthUserListRequest.encode({})],
+      ['RoleGet', pb.AuthRoleGetRequest.encode({ role })],
+      ['RoleList', pb.AuthRoleListRequest.encode({})],
+      ['UserAdd', pb.AuthUserAddRequest.encode({ name: 'certified', options })],
+    ] as const;
+    for (const [method, message] of calls) if (random.integer(3) === 0) await this.call(method, message);
+    if (random.integer(4) === 0) await this.grant(role, permissionTypes.write);
   }
 
   async revoke(role: string): Promise<void> {

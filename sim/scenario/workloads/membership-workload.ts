@@ -6,6 +6,7 @@ import {
   MemberListResponse,
   MemberPromoteRequest,
   MemberRemoveRequest,
+  MemberUpdateRequest,
 } from '../../../src/etcd/proto/rpc.ts';
 import type { Platform } from '../../../src/platform/platform.ts';
 import { durationMillis, durationSchema, objectSchema } from '../../cluster/input/schema.ts';
@@ -22,18 +23,27 @@ export interface MembershipWorkload {
   readonly every: string;
   /** The number of replacements in progress, whose changes are requested at the same time. Defaults to 1. */
   readonly concurrent?: number;
+  /** Adds each learner with a wrong peer URL and corrects it, and also updates running members. */
+  readonly updates?: boolean;
 }
 
 /** The longest pause between two steps of a replacement. */
 const stepMillisMax = 300;
 /** A member that takes longer to list the members is skipped. */
 const listMillisMax = 700;
+/** No host listens on this port. */
+const wrongPort = ':2381';
 
 export const membershipWorkload: Workload = {
   name: 'membership',
-  schema: objectSchema({ every: durationSchema, concurrent: { type: 'integer', minimum: 1, maximum: 9 } }, [
-    'every',
-  ]),
+  schema: objectSchema(
+    {
+      every: durationSchema,
+      concurrent: { type: 'integer', minimum: 1, maximum: 9 },
+      updates: { type: 'boolean' },
+    },
+    ['every'],
+  ),
   actors: (value) => [
     {
       name: 'personnel',
@@ -52,6 +62,7 @@ class Operator {
   readonly #control: MembershipControl;
   readonly #everyMillis: number;
   readonly #concurrent: number;
+  readonly #hasUpdates: boolean;
   /** The number of voters to maintain. */
   readonly #size: number;
   /** The IDs of the learners that have been booted. */
@@ -59,12 +70,17 @@ class Operator {
   /** The voters to remove, with their hosts. The choice is final, because a failed removal may still take effect. */
   readonly #leaving = new Map<bigint, string>();
 
-  constructor(platform: Platform, context: WorkloadContext, { every, concurrent = 1 }: MembershipWorkload) {
+  constructor(
+    platform: Platform,
+    context: WorkloadContext,
+    { every, concurrent = 1, updates = false }: MembershipWorkload,
+  ) {
     this.#platform = platform;
     this.#context = context;
     this.#control = must(context.membership, 'this cluster has no spare hosts for new members');
     this.#everyMillis = durationMillis(every);
     this.#concurrent = concurrent;
+    this.#hasUpdates = updates;
     this.#size = context.grpcAddresses.length;
   }
 
@@ -81,7 +97,12 @@ class Operator {
       if (listed === undefined || this.#context.stopped()) continue;
       const { members } = MemberListResponse.decode(listed);
       this.#updateHosts(members);
-      const calls = [...this.#removals(members), ...promotions(members), ...this.#additions(members)];
+      const calls = [
+        ...this.#removals(members),
+        ...promotions(members),
+        ...this.#additions(members),
+        ...this.#updates(members),
+      ];
       // A list succeeds only under an established leader. After a delay, the calls can also reach a new one.
       await clock.sleep((Math.min(stepMillisMax, pauseMillis) * random.float()) / 2);
       if (this.#context.stopped()) return;
@@ -99,7 +120,7 @@ class Operator {
       this.#control.retire(host);
     }
     for (const member of members) {
-      if (!member.isLearner || this.#booted.has(member.ID)) continue;
+      if (!member.isLearner || this.#booted.has(member.ID) || hasWrongUrl(member)) continue;
       this.#booted.add(member.ID);
       this.#control.join(hostOf(member));
     }
@@ -131,9 +152,27 @@ class Operator {
       .filter((host) => !used.has(host))
       .slice(0, Math.max(0, this.#size + this.#concurrent - members.length))
       .map((host) => {
-        const peerURLs = [...this.#control.peerUrls(host)];
+        const peerURLs = this.#hasUpdates
+          ? [`http://${host}${wrongPort}`]
+          : [...this.#control.peerUrls(host)];
         return ['MemberAdd', MemberAddRequest.encode({ peerURLs, isLearner: true })];
       });
+  }
+
+  #updates(members: readonly ListedMember[]): readonly Call[] {
+    if (!this.#hasUpdates) return [];
+    const chosen = members.filter((member) => hasWrongUrl(member) || this.#platform.random.integer(10) === 0);
+    return chosen.map((member) => {
+      const { ID } = member;
+      const host = hostOf(member);
+      // A delayed addition can succeed after the URL of the host's first member was corrected.
+      if (hasWrongUrl(member) && members.some((other) => other !== member && hostOf(other) === host))
+        return ['MemberRemove', MemberRemoveRequest.encode({ ID })];
+      return [
+        'MemberUpdate',
+        MemberUpdateRequest.encode({ ID, peerURLs: [...this.#control.peerUrls(host)] }),
+      ];
+    });
   }
 
   /** Calls a random member. Returns undefined if the call fails. */
@@ -149,6 +188,10 @@ class Operator {
 function promotions(members: readonly ListedMember[]): readonly Call[] {
   const learners = members.filter(({ isLearner }) => isLearner);
   return learners.map(({ ID }) => ['MemberPromote', MemberPromoteRequest.encode({ ID })]);
+}
+
+function hasWrongUrl({ peerURLs }: ListedMember): boolean {
+  return peerURLs.some((url) => url.endsWith(wrongPort));
 }
 
 /** Returns the host in the member's peer URL, because a member has no name until it has started. */

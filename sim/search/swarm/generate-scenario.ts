@@ -50,7 +50,8 @@ export function generateSwarmScenario(seed: number): RawScenario {
   const target = { servers, electionMillis: timing.tickMillis * timing.electionTicks };
   const timeline = generateTimeline(streams, target, workload.membership !== undefined, focus);
   // The clients of these rules have no credentials, need space, and know only the first members.
-  const isSuitable = members >= 3 && (workload.auth ?? workload.requests ?? workload.membership) === undefined;
+  const isSuitable =
+    members >= 3 && (workload.auth ?? workload.requests ?? workload.membership) === undefined;
   const hangsDisk = isSuitable && streams.stream('swarm/hung disk').chance(hungDiskShare);
   const staysFaulty = isSuitable && streams.stream('swarm/faulty minority').chance(faultyMinorityShare);
   return {

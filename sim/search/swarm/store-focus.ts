@@ -78,7 +78,11 @@ export const storeFocuses: Readonly<Record<string, StoreFocus>> = {
     faults: consensusFaults,
     standingFaults: [standing.slowSyncs, standing.leaderTransfers, standing.frequentStalls],
     workloads: (random) => ({
-      membership: { every: formatMillis(random.pick([30, 100, 200])), concurrent: random.pick([1, 2, 2, 3]) },
+      membership: {
+        every: formatMillis(random.pick([30, 100, 200])),
+        concurrent: random.pick([1, 2, 2, 3]),
+        updates: random.chance(0.4),
+      },
     }),
   },
   recovery: {
@@ -174,7 +178,9 @@ export const storeFocuses: Readonly<Record<string, StoreFocus>> = {
     pausesMillis: [200, 500],
     faults: [laggingMember, ...recoveryFaults],
     standingFaults: [],
-    workloads: (random) => ({ auth: { users: 2 + random.integer(3), churn: random.chance(0.6) } }),
+    workloads: (random) => ({
+      auth: { users: 2 + random.integer(3), churn: random.chance(0.6), queries: random.chance(0.5) },
+    }),
   },
   services: {
     electsQuickly: true,

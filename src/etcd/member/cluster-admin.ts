@@ -1,5 +1,11 @@
 import { noMember, type MemberId } from '../../raft/types.ts';
-import { badTransfereeError, leaderTransferTimeoutError, notLeaderError, stoppedError } from '../errors.ts';
+import {
+  badTransfereeError,
+  leaderTransferTimeoutError,
+  notLeaderError,
+  stoppedError,
+  unhealthyError,
+} from '../errors.ts';
 import { ConfChanges } from '../membership/conf-changes.ts';
 import { Reconfigurer } from '../membership/reconfigurer.ts';
 import type { MemberContext } from './context.ts';
@@ -47,7 +53,7 @@ export class ClusterAdmin {
       learnersMax: options.learnersMax,
       strict: options.strictReconfigCheck,
       healthyLinkMillis: options.healthyLinkMillis,
-      connectedSinceMillis: (member) => transport.peers.connectedSinceMillis(member),
+      workingSinceMillis: (member) => transport.workingSinceMillis(member),
       matchOf: (member) => raft.node.status().progress.find((one) => one.id === member)?.match ?? 0,
       propose: (change) =>
         lifecycle.stopped ? Promise.reject(stoppedError()) : this.confChanges.propose(change),
@@ -75,19 +81,24 @@ export class ClusterAdmin {
     const member = this.#state.machine.membership.get(target);
     if (member === undefined || member.learner) throw badTransfereeError();
     if (target === id) return;
+    // A leader drops proposals during a transfer, so one that cannot succeed must not start.
+    if (!this.#maySucceed(target)) throw unhealthyError();
     if (await this.#transferTo(target, options.requestTimeoutMillis)) return;
     throw lifecycle.stopped ? stoppedError() : leaderTransferTimeoutError();
   }
 
-  /** Transfers leadership, if this member has it, to the voter that has been connected longest. */
+  /** Transfers leadership, if this member has it, to the voter that has been working longest. */
   async resign(): Promise<void> {
-    const sinceOf = (voter: MemberId): number | undefined =>
-      this.#transport.peers.connectedSinceMillis(voter);
+    const sinceOf = (voter: MemberId): number | undefined => this.#transport.workingSinceMillis(voter);
     const [transferee] = this.#state.confState.voters
-      .filter((voter) => sinceOf(voter) !== undefined && !this.#raft.progress.isPeerStalled(voter))
+      .filter((voter) => voter !== this.#context.id && this.#maySucceed(voter))
       .toSorted((a, b) => sinceOf(a)! - sinceOf(b)!);
     if (this.#raft.leading && transferee !== undefined)
       await this.#transferTo(transferee, this.#server.electionTimeoutMillis);
+  }
+
+  #maySucceed(voter: MemberId): boolean {
+    return this.#transport.isWorking(voter) && this.#raft.progress.maySucceed(voter);
   }
 
   /** Starts a transfer, and reports whether `target` became the leader within the timeout. */

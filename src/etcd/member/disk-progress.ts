@@ -3,8 +3,9 @@
  * (docs/design/stalls.md). Time is counted in Raft ticks, so that a pause of the process is not a wait.
  */
 
+import type { Message } from '../../raft/messages.ts';
 import type { RawNode } from '../../raft/raw-node.ts';
-import type { MemberId } from '../../raft/types.ts';
+import { noMember, type Index, type MemberId, type Term } from '../../raft/types.ts';
 import type { DiskReport } from '../peer/protocol.ts';
 import type { MemberContext } from './context.ts';
 
@@ -30,15 +31,25 @@ class Backlog {
   }
 }
 
+interface PeerState {
+  readonly report: DiskReport | undefined;
+  readonly atMillis: number;
+  /** When the peer last responded to a probe. */
+  readonly respondedAtMillis: number;
+  /** Whether its last message was that of a follower to its leader. */
+  readonly isFollowing: boolean;
+}
+
 export class DiskProgress {
   readonly logWrites = new Backlog();
   readonly backendWrites = new Backlog();
+  readonly snapshotWrites = new Backlog();
   /** What this member adds to its Raft messages. */
   report: DiskReport | undefined;
   readonly #context: MemberContext;
   readonly #node: RawNode;
   readonly #stallMillis: number;
-  readonly #peers = new Map<MemberId, { report: DiskReport | undefined; atMillis: number }>();
+  readonly #peers = new Map<MemberId, PeerState>();
   readonly #listeners = new Set<(isStalled: boolean) => void>();
   #nowMillis = 0;
   /** The longest recent wait. A slow disk must not look fast just after it has finished a write. */
@@ -46,6 +57,9 @@ export class DiskProgress {
   /** The end of the log when the current wait began. */
   #awaitedIndex = 0;
   #stalledUntilMillis = 0;
+  #stalledSinceMillis = 0;
+  /** The length of the wait that has stalled this member. Infinity once that wait has ended. */
+  #stallingWaitMillis = Infinity;
 
   constructor(context: MemberContext, node: RawNode) {
     const { tickMillis, electionTicks } = context.options;
@@ -65,8 +79,12 @@ export class DiskProgress {
   }
 
   /** Records the report in a peer's Raft message. */
-  received(from: MemberId, report: DiskReport | undefined): void {
-    this.#peers.set(from, { report, atMillis: this.#nowMillis });
+  received({ from, type }: Message, report: DiskReport | undefined): void {
+    const atMillis = this.#nowMillis;
+    const respondedAtMillis =
+      type === 'MsgPreVoteResp' ? atMillis : (this.#peers.get(from)?.respondedAtMillis ?? -Infinity);
+    const isFollowing = type === 'MsgHeartbeatResp' || type === 'MsgAppResp';
+    this.#peers.set(from, { report, atMillis, respondedAtMillis, isFollowing });
   }
 
   isPeerStalled(member: MemberId): boolean {
@@ -79,27 +97,71 @@ export class DiskProgress {
     const nowMillis = (this.#nowMillis += tickMillis);
     for (const [member, { atMillis }] of this.#peers)
       if (nowMillis - atMillis > this.#stallMillis) this.#peers.delete(member);
-    const ownMillis = tickMillis * Math.max(this.logWrites.tick(), this.backendWrites.tick());
+    const ownMillis =
+      tickMillis * Math.max(this.logWrites.tick(), this.backendWrites.tick(), this.snapshotWrites.tick());
     if (ownMillis === 0) this.#awaitedIndex = this.#node.lastIndex;
     if (ownMillis >= this.#peak.millis || nowMillis >= this.#peak.untilMillis)
       this.#peak = { millis: ownMillis, untilMillis: nowMillis + 2 * this.#stallMillis };
     const quorumMillis = this.#quorumWaitMillis(ownMillis);
     // The lower limit keeps a disk that is about as slow as the limit from flapping.
     const limitMillis = wasStalled ? this.#stallMillis / 2 : this.#stallMillis;
-    if (ownMillis >= limitMillis + slownessFactor * quorumMillis)
-      this.#stalledUntilMillis = nowMillis + this.#stallMillis;
+    // A stall lasts at least as long as its wait, even if no leader is left to compare with.
+    const isLate =
+      ownMillis >= Math.min(this.#stallingWaitMillis, limitMillis + slownessFactor * quorumMillis);
+    this.#stallingWaitMillis = isLate ? ownMillis : Infinity;
+    if (isLate) this.#stalledUntilMillis = nowMillis + this.#stallMillis;
     const { isStalled } = this;
+    if (!wasStalled) this.#stalledSinceMillis = nowMillis;
     const waitMillis = this.#node.role === 'leader' ? quorumMillis : this.#peak.millis;
-    this.report = isStalled || waitMillis >= reportedMillisMin ? { waitMillis, isStalled } : undefined;
+    if (this.isPeerStalled(this.#node.leader))
+      this.report = { waitMillis, isStalled, canWin: this.#canWin() };
+    else this.report = isStalled || waitMillis >= reportedMillisMin ? { waitMillis, isStalled } : undefined;
     if (isStalled !== wasStalled) this.#announce(isStalled);
   }
 
-  /** Returns the voter to which a stalled leader hands over: the healthy one with the longest log. */
+  /**
+   * Returns the messages that a follower sends while it or its leader is stalled. They carry its report without
+   * waiting for its disk, and the responses show whose votes it could get. A pre-vote for term 0 changes no state, and
+   * members of all releases respond to it.
+   */
+  probes(): Message[] {
+    const { id: from } = this.#context;
+    const { role, leader } = this.#node;
+    if (role !== 'follower' || leader === noMember || !(this.isStalled || this.isPeerStalled(leader)))
+      return [];
+    const { voters, learners } = this.#node.status().confState;
+    const term = 0 as Term;
+    return [...voters, ...learners]
+      .filter((to) => to !== from && (this.isStalled || to !== leader))
+      .map((to) => ({ type: 'MsgPreVote', from, to, term, index: 0 as Index, logTerm: term }));
+  }
+
+  /** Returns the voter to which a stalled leader hands over: of those that may succeed it, the one with the longest log. */
   successor(): MemberId | undefined {
     return this.#node
       .status()
-      .progress.filter(({ id, learner }) => !learner && this.#peers.has(id) && !this.isPeerStalled(id))
+      .progress.filter(({ id, learner }) => !learner && this.maySucceed(id))
       .toSorted((a, b) => b.match - a.match)[0]?.id;
+  }
+
+  /** A transfer cannot be undone, and a stalled leader cannot vote. So its successor must win without it. */
+  maySucceed(member: MemberId): boolean {
+    if (this.isPeerStalled(member)) return false;
+    if (!this.isStalled) return true;
+    const peer = this.#peers.get(member);
+    // Releases up to 0.5.0 do not report it. A later one would have done so by now.
+    const isOverdue = this.#nowMillis - this.#stalledSinceMillis >= this.#stallMillis / 2;
+    return peer?.report?.canWin ?? (peer?.isFollowing === true && isOverdue);
+  }
+
+  #canWin(): boolean {
+    const { voters } = this.#node.status().confState;
+    const wouldVote = (voter: MemberId): boolean => {
+      if (voter === this.#context.id) return !this.isStalled;
+      const respondedAtMillis = this.#peers.get(voter)?.respondedAtMillis ?? -Infinity;
+      return !this.isPeerStalled(voter) && this.#nowMillis - respondedAtMillis <= this.#stallMillis / 2;
+    };
+    return voters.filter(wouldVote).length > voters.length / 2;
   }
 
   /** Returns the wait of the fastest quorum. Without evidence, another member counts as no faster than this one. */

@@ -1,10 +1,11 @@
-import type { Backend, BackendView } from '../../mvcc/backend.ts';
+import type { Backend } from '../../mvcc/backend.ts';
 import type { ConfState, Index, SnapshotMetadata } from '../../raft/types.ts';
 import type { DurableLog } from '../storage/durable-log.ts';
 import type { StateMachine } from '../storage/state-machine.ts';
 import { AlarmLog } from './alarm-log.ts';
 import type { MemberContext } from './context.ts';
 import { HistoryTasks } from './history-tasks.ts';
+import { OpenViews, type RevocableView } from './open-views.ts';
 import { SlicedReads } from './sliced-reads.ts';
 import { MemberWatches } from './watches.ts';
 
@@ -17,6 +18,7 @@ export class LocalState {
   readonly watches: MemberWatches;
   readonly history: HistoryTasks;
   readonly reads: SlicedReads;
+  readonly views: OpenViews;
   /** The Raft configuration as of the last applied entry. */
   confState: ConfState;
   /** The index at which the log was last truncated. */
@@ -28,6 +30,7 @@ export class LocalState {
   constructor(context: MemberContext, log: DurableLog, machine: StateMachine) {
     this.#context = context;
     this.log = log;
+    this.views = new OpenViews(context);
     this.#machine = machine;
     this.#monitor(machine.backend);
     this.#alarmLog = new AlarmLog(context.platform.logger);
@@ -47,9 +50,9 @@ export class LocalState {
     return this.#machine.applied.index;
   }
 
-  /** Returns a consistent view of the applied state. The caller closes it. */
-  view(): BackendView {
-    return this.#context.metrics.countView(this.#machine.backend.view());
+  /** Returns a consistent view of the applied state. The caller closes it. It is revoked if it is held too long. */
+  view(): RevocableView {
+    return this.views.open(this.#machine.backend);
   }
 
   /** Opens an empty backend to receive the leader's snapshot at `index`. */

@@ -158,7 +158,7 @@ export class LogApplier {
     const sinceSnapshot = state.appliedIndex - state.snapshotIndex;
     const isLarge = this.#appliedBytes >= truncationBytesOf(options, state.confState);
     if (sinceSnapshot >= options.snapshotEntries || isLarge || faults.rare('log.truncate-early'))
-      this.#startTruncation(options.catchUpEntries);
+      this.#startTruncation((index) => this.#parts.transport.retention.entriesKept(index));
   }
 
   /** Replaces the log and the state with a leader's snapshot. */
@@ -191,9 +191,14 @@ export class LogApplier {
     raft.reads.applied(metadata.index);
   }
 
-  /** Drops all but `entriesKept` applied entries, unless a truncation or a snapshot is in progress. */
+  /**
+   * Drops all but `entriesKept` applied entries, even those that a recovering member needs. Does nothing while a
+   * truncation or the installation of a snapshot is in progress.
+   */
   async truncateLog(entriesKept: number): Promise<void> {
-    this.#startTruncation(entriesKept);
+    const { log, confState } = this.#parts.state;
+    const bytesMax = logBytesMaxOf(this.#context.options, confState);
+    this.#startTruncation((index) => log.countFitting(index, entriesKept, bytesMax));
     await this.#parts.raft.disk.idle();
   }
 
@@ -291,8 +296,8 @@ export class LogApplier {
   }
 
   /** Flushes the backend, then drops the applied entries, apart from those retained for slow followers. */
-  #startTruncation(entriesKept: number): void {
-    const { lifecycle, options } = this.#context;
+  #startTruncation(entriesKept: (appliedIndex: number) => number): void {
+    const { lifecycle } = this.#context;
     const { state, raft } = this.#parts;
     const { disk } = raft;
     if (disk.truncating) return;
@@ -304,12 +309,7 @@ export class LogApplier {
       await machine.backend.flush();
       // A leader's snapshot may have replaced the state during the flush, or be about to.
       if (lifecycle.stopped || state.machine !== machine || disk.installing) return;
-      const fitting = state.log.countFitting(
-        applied.index,
-        entriesKept,
-        logBytesMaxOf(options, state.confState),
-      );
-      await state.log.compact(applied, fitting);
+      await state.log.compact(applied, entriesKept(applied.index));
     });
   }
 }

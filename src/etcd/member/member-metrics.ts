@@ -85,10 +85,6 @@ export class MemberMetrics {
     return result;
   }
 
-  get openViews(): number {
-    return this.#openViews;
-  }
-
   /**
    * Wraps `view` so that it counts as an open read transaction, and records its lifetime as a snapshot
    * duration.

@@ -304,7 +304,7 @@ export class Member implements EtcdServer {
   }
 
   get openViews(): number {
-    return this.metrics.openViews;
+    return this.#state.views.size;
   }
 
   get installing(): boolean {
@@ -343,9 +343,9 @@ export class Member implements EtcdServer {
     return this.#state.machine.membership.members();
   }
 
-  /** Reports whether this member has a link to another one. */
-  isConnected(member: MemberId): boolean {
-    return this.#transport.peers.isConnected(member);
+  /** Reports whether this member has a link to `member`, or is that member, and `member` is not stalled. */
+  isWorking(member: MemberId): boolean {
+    return this.#transport.isWorking(member);
   }
 
   /** Returns for how long this member has waited for a Raft message from another one. */
@@ -493,6 +493,11 @@ export class Member implements EtcdServer {
   checkInvariants(): void {
     this.#raft.node.checkInvariants();
     this.store.checkInvariants();
+    const { learners } = this.#state.confState;
+    assert(
+      this.members().every(({ id, learner }) => learner === learners.includes(id)),
+      'the membership and Raft must agree on the learners',
+    );
     assert(this.applied >= this.#state.snapshotIndex, 'log must not be truncated past the applied index');
   }
 

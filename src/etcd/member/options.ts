@@ -147,6 +147,11 @@ export function logBytesMaxOf(
   );
 }
 
+/** Returns the most memory that the log may take for a member that recovers from a snapshot. */
+export function recoveryBytesMaxOf({ memoryQuotaBytes }: ResolvedOptions): number {
+  return Math.min(memoryQuotaBytes / 2, 1024 * 1024 * 1024);
+}
+
 /** Returns the size of applied entries after which the log is truncated. */
 export function truncationBytesOf(options: ResolvedOptions, confState: ConfState): number {
   return Math.min(options.memoryQuotaBytes / 64, logBytesMaxOf(options, confState));

@@ -211,6 +211,8 @@ export class RaftDriver {
       if (this.leading && lateMillis > options.tickMillis) metrics.heartbeatSendFailures.add();
       this.node.tick();
       this.progress.tick();
+      this.#state.views.tick();
+      for (const probe of this.progress.probes()) this.#handler.send(probe);
       if (this.progress.isStalled) this.#giveWay();
       if (this.leading && platform.faults.rare('leader.transfer')) this.#transferToRandomVoter();
       this.#scheduleTick();

@@ -10,7 +10,7 @@ const recoveryIntervalMillis = 1_000;
 /** The bounds on the writes between two compactions, as parts of the quota. */
 const [stepShareMin, stepShareMax] = [1 / 256, 1 / 8];
 
-type ReclaimingMember = EtcdServer & { isConnected(member: MemberId): boolean };
+type ReclaimingMember = EtcdServer & { isWorking(member: MemberId): boolean };
 
 /**
  * Keeps superseded revisions from filling the quota, and disarms NOSPACE once there is room. etcd leaves both
@@ -76,7 +76,7 @@ export class SpaceReclaimer {
   async #disarm(): Promise<void> {
     const member = this.#member;
     for (const { alarm, memberId } of member.alarms()) {
-      const isResponsible = memberId === member.id || (member.leading && !member.isConnected(memberId));
+      const isResponsible = memberId === member.id || (member.leading && !member.isWorking(memberId));
       if (alarm === 'nospace' && isResponsible)
         await this.#propose({ type: 'alarm', action: 'deactivate', alarm, memberId });
     }

@@ -17,6 +17,7 @@ import { LostDataError, MemberRemovedError } from '../storage/data-directory.ts'
 import type { StartupState } from './bootstrap.ts';
 import type { MemberContext } from './context.ts';
 import type { LocalState } from './local-state.ts';
+import { LogRetention } from './log-retention.ts';
 import type { RaftDriver } from './raft-driver.ts';
 
 export interface TransportHandler {
@@ -36,6 +37,7 @@ export class Transport {
   readonly peers: Peers;
   readonly requests: PeerRequests;
   readonly snapshots: Snapshots;
+  readonly retention: LogRetention;
   readonly #context: MemberContext;
   readonly #state: LocalState;
   readonly #raft: RaftDriver;
@@ -72,6 +74,7 @@ export class Transport {
       send: (to, message) => this.peers.send(to, message),
       handlers: handler.requests,
     });
+    this.retention = new LogRetention(context, state, raft);
     this.snapshots = this.#createSnapshots();
   }
 
@@ -116,6 +119,20 @@ export class Transport {
     if (point !== undefined) faults.reach(point);
   }
 
+  /**
+   * Returns since when a member has been working, or undefined if it is not. A member works if it is linked to this
+   * one and is not stalled. Membership changes, leadership transfers, snapshots and status all use this definition.
+   */
+  workingSinceMillis(member: MemberId): number | undefined {
+    const { progress } = this.#raft;
+    if (member === this.#context.id) return progress.isStalled ? undefined : -Infinity;
+    return progress.isPeerStalled(member) ? undefined : this.peers.connectedSinceMillis(member);
+  }
+
+  isWorking(member: MemberId): boolean {
+    return this.workingSinceMillis(member) !== undefined;
+  }
+
   /** The time as a follower does not count, because followers send each other nothing. */
   silentMillis(member: MemberId): number {
     const sinceMillis = Math.max(this.#receivedAtMillis.get(member) ?? -Infinity, this.#followedAtMillis);
@@ -143,7 +160,7 @@ export class Transport {
     node.step(message);
     const nowMillis = this.#context.platform.clock.monotonicMillis();
     this.#receivedAtMillis.set(from, nowMillis);
-    this.#raft.progress.received(from, envelope.disk);
+    this.#raft.progress.received(message, envelope.disk);
     if (from === node.leader) this.#followedAtMillis = nowMillis;
     this.#raft.queueDrive();
   }
@@ -267,7 +284,10 @@ export class Transport {
       release: options.release,
       peer: (member) => this.#peer(member),
       currentState: () => ({ applied: state.machine.applied, view: state.view() }),
+      isWorking: (member) => this.isWorking(member),
+      started: (to, index) => this.retention.transferStarted(to, index),
       sent: (to, received) => {
+        this.retention.transferEnded(to, received);
         const peerMetrics = this.peers.metrics.of(to);
         (received ? peerMetrics.snapshotsSent : peerMetrics.snapshotsNotSent).add();
         if (lifecycle.stopped) return;
@@ -282,6 +302,7 @@ export class Transport {
         raft.node.step(message);
         raft.drive();
       },
+      writes: raft.progress.snapshotWrites,
       installing: () => raft.disk.installing,
       failed: (error) => lifecycle.fail(error),
     });

@@ -5,10 +5,9 @@ import type { ClusterMember } from './membership.ts';
 /** This member's view of the cluster's health. */
 export interface ClusterHealth {
   readonly voters: readonly ClusterMember[];
-  readonly self: MemberId;
   readonly nowMillis: number;
-  /** Returns when the current link to the member was established, or undefined if there is none. */
-  readonly connectedSinceMillis: (member: MemberId) => number | undefined;
+  /** Returns since when the member has been linked to this one, or undefined if it is not, or is stalled. */
+  readonly workingSinceMillis: (member: MemberId) => number | undefined;
   /** How long a member must have been connected to count as healthy. */
   readonly healthyLinkMillis: number;
 }
@@ -27,7 +26,7 @@ export function checkAddition(health: ClusterHealth, addsVoter: boolean): EtcdEr
     if (!second && started < majorityOf(voters.length + 1)) return notEnoughStartedMembersError();
   }
   // As in etcd, the new member counts as a voter that is down, even if it is a learner.
-  return voters.length > 1 && connectedCount(health) < majorityOf(voters.length + 1)
+  return voters.length > 1 && workingCount(health) < majorityOf(voters.length + 1)
     ? unhealthyError()
     : undefined;
 }
@@ -49,9 +48,9 @@ export function checkRemoval(health: ClusterHealth, removed: MemberId): EtcdErro
   const { voters } = health;
   const left = voters.filter(({ id }) => id !== removed);
   if (left.filter(isStarted).length < majorityOf(left.length)) return notEnoughStartedMembersError();
-  // Removing a member that is down cannot lose the quorum.
-  if (removed !== health.self && health.connectedSinceMillis(removed) === undefined) return undefined;
-  const active = connectedCount(health);
+  // Removing a member that is down or stalled cannot lose the quorum.
+  if (health.workingSinceMillis(removed) === undefined) return undefined;
+  const active = workingCount(health);
   return active - 1 < majorityOf(left.length) ? unhealthyError() : undefined;
 }
 
@@ -63,11 +62,10 @@ function majorityOf(count: number): number {
   return Math.floor(count / 2) + 1;
 }
 
-function connectedCount(health: ClusterHealth): number {
-  const { voters, self, nowMillis, connectedSinceMillis, healthyLinkMillis } = health;
+function workingCount(health: ClusterHealth): number {
+  const { voters, nowMillis, workingSinceMillis, healthyLinkMillis } = health;
   return voters.filter(({ id }) => {
-    if (id === self) return true;
-    const since = connectedSinceMillis(id);
+    const since = workingSinceMillis(id);
     return since !== undefined && nowMillis - since >= healthyLinkMillis;
   }).length;
 }

@@ -16,7 +16,7 @@ export interface ReconfigurerOptions {
   readonly learnersMax: number;
   readonly strict: boolean;
   readonly healthyLinkMillis: number;
-  readonly connectedSinceMillis: (member: MemberId) => number | undefined;
+  readonly workingSinceMillis: (member: MemberId) => number | undefined;
   /** Returns a member's match index. Only the leader knows it. */
   readonly matchOf: (member: MemberId) => number;
   /** Proposes a change and resolves once it has been applied locally. @throws EtcdError */
@@ -58,11 +58,12 @@ export class Reconfigurer {
 
   /** Promotes a learner. Must run on the leader, which knows the learner's progress. */
   async promote(id: MemberId): Promise<void> {
-    const { member, matchOf, membership } = this.#options;
+    const { member, matchOf, membership, workingSinceMillis } = this.#options;
     const change = promoteMember(id);
     const checked = membership().check(change);
     if (!checked.ok) throw fromMembershipError(checked.error);
-    if (matchOf(id) < matchOf(member.id) * readyFraction) throw learnerNotReadyError();
+    if (matchOf(id) < matchOf(member.id) * readyFraction || workingSinceMillis(id) === undefined)
+      throw learnerNotReadyError();
     this.#check(checkPromotion);
     await this.#propose(change);
   }
@@ -74,13 +75,12 @@ export class Reconfigurer {
   }
 
   #check(check: (health: ClusterHealth) => EtcdError | undefined): void {
-    const { member, strict, connectedSinceMillis, healthyLinkMillis } = this.#options;
+    const { member, strict, workingSinceMillis, healthyLinkMillis } = this.#options;
     if (!strict) return;
     const rejection = check({
       voters: member.members().filter(({ learner }) => !learner),
-      self: member.id,
       nowMillis: member.platform.clock.monotonicMillis(),
-      connectedSinceMillis,
+      workingSinceMillis,
       healthyLinkMillis,
     });
     if (rejection !== undefined) throw rejection;

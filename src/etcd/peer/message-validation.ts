@@ -120,7 +120,7 @@ const membersResponse = shapeOf({ clusterId: text, members: list((value) => matc
 
 const transferShapes = shapesOf(transfer);
 const requestShapes = shapesOf(requestFields);
-const diskReport = shapeOf({ waitMillis: Number.isFinite, isStalled: flag });
+const diskReport = shapeOf({ waitMillis: Number.isFinite, isStalled: flag, canWin: optional(flag) });
 
 function shapesOf(table: Readonly<Record<string, Checks>>): ReadonlyMap<unknown, Shape> {
   return new Map(Object.entries(table).map(([type, fields]) => [type, shapeOf(fields)]));

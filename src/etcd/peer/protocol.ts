@@ -43,6 +43,8 @@ export interface DiskReport {
   /** The longest recent wait for the disk: a follower's own, or from a leader, that of the fastest quorum. */
   readonly waitMillis: number;
   readonly isStalled: boolean;
+  /** From the follower of a stalled leader: whether it reaches a quorum of healthy voters without that leader. */
+  readonly canWin?: boolean;
 }
 
 /** The first message on a link. `purpose` determines what follows. */
@@ -80,6 +82,8 @@ export interface MembersRequest {
 /** The versions of the messages on a link. A receiver migrates them from the version in the handshake. */
 export const peerFormat = new Format<unknown>('peer protocol', 2, [
   // Version 3 adds the optional `peerUrl` to the handshake.
+  unchanged,
+  // Version 4 adds the optional `canWin` to disk reports.
   unchanged,
 ]);
 

@@ -2,12 +2,14 @@ import { must } from '../../base/assert.ts';
 import { crc32c } from '../../base/crc32c.ts';
 import { defineLimit } from '../../base/limits.ts';
 import type { Backend, BackendView, NamedValue, VisitRecord } from '../../mvcc/backend.ts';
+import type { Timer } from '../../platform/clock.ts';
 import { DiskError } from '../../platform/errors.ts';
 import type { Link, LinkEvents } from '../../platform/links.ts';
 import type { Platform } from '../../platform/platform.ts';
 import type { MsgSnap } from '../../raft/messages.ts';
 import type { MemberId } from '../../raft/types.ts';
 import { WalError } from '../../wal/errors.ts';
+import type { RevocableView } from '../member/open-views.ts';
 import { isTransferMessage } from './message-validation.ts';
 import { peerProtocol, type Hello, type Peer, type Rejection, type TransferMessage } from './protocol.ts';
 
@@ -21,6 +23,10 @@ const valueItems = 4;
 /** The sender waits while more than this many bytes are buffered. */
 const bufferedBytesMax = defineLimit('etcd.snapshot-window-bytes', 8 * 1024 * 1024, [4096, 65_536]);
 const drainPollMillis = 5;
+/** A transfer ends after this long without progress. At its end, a slow link must still empty the sockets' buffers. */
+const idleMillisMax = 120_000;
+/** The same for a member that is stalled or disconnected. A disk that is only slow stores a part in this time. */
+const faultyIdleMillisMax = 10_000;
 /** The receiver stops reading while this many parts wait to be stored. */
 const waitingPartsMax = defineLimit('etcd.snapshot-waiting-parts', 2, [1, 2]);
 
@@ -31,13 +37,17 @@ export interface SendSnapshotOptions {
   readonly peer: Peer;
   readonly message: MsgSnap;
   /** The state as of the index in `message`. `sendSnapshot` closes it. */
-  readonly view: BackendView;
+  readonly view: RevocableView;
+  readonly isPeerWorking: () => boolean;
 }
 
-/** Sends a snapshot. Resolves with true once the receiver has stored it durably. Never rejects. */
+/**
+ * Sends a snapshot. Resolves with true once the receiver has stored it durably, and with false if the transfer
+ * fails or makes no progress. Never rejects.
+ */
 export async function sendSnapshot(
   platform: Platform,
-  { clusterId, self, release, peer, message, view }: SendSnapshotOptions,
+  { clusterId, self, release, peer, message, view, isPeerWorking }: SendSnapshotOptions,
 ): Promise<boolean> {
   let settle: (received: boolean) => void = () => {};
   const connection = { open: true };
@@ -45,6 +55,20 @@ export async function sendSnapshot(
     settle = resolve;
   });
   let link: Link | undefined;
+  let deadline: Timer | undefined;
+  const awaitProgress = (idleMillis = 0): void => {
+    deadline?.cancel();
+    deadline = platform.clock.setTimer(faultyIdleMillisMax, () => {
+      const waitedMillis = idleMillis + faultyIdleMillisMax;
+      if (waitedMillis < idleMillisMax && isPeerWorking()) return awaitProgress(waitedMillis);
+      platform.logger.warn('snapshot transfer makes no progress, ending it', {
+        to: message.to,
+        waitedMillis,
+      });
+      view.revoke('its receiver made no progress');
+      link?.close();
+    });
+  };
   try {
     link = await platform.network.links.connect(peer.address, {
       message: (response) => settle((response as TransferResponse).type === 'received'),
@@ -64,6 +88,7 @@ export async function sendSnapshot(
     link.send(hello);
     const send = async (part: TransferMessage): Promise<void> => {
       link!.send(part);
+      awaitProgress();
       while (connection.open && link!.bufferedBytes() > bufferedBytesMax.value)
         await platform.clock.sleep(drainPollMillis);
     };
@@ -96,12 +121,14 @@ export async function sendSnapshot(
       [values, bytes] = [[], 0];
     }
     if (values.length > 0) await send({ type: 'values', values });
+    view.close();
     await send({ type: 'end', count, crc });
     return await received;
   } catch (error) {
     platform.logger.info('failed to send snapshot', { to: message.to, error: String(error) });
     return false;
   } finally {
+    deadline?.cancel();
     view.close();
     link?.close();
   }
@@ -146,6 +173,8 @@ export interface ReceiveSnapshotOptions {
   readonly received: (message: MsgSnap, backend: Backend) => void;
   /** Called when the transfer is abandoned after a backend was opened. */
   readonly abandoned: () => void;
+  /** Counts the parts that are stored, so that the member notices when its disk hangs. */
+  readonly writes: { started: number; finished: number };
   /** Called when the disk has failed. */
   readonly failed: (error: Error) => void;
 }
@@ -249,8 +278,12 @@ export function receiveSnapshot(platform: Platform, link: Link, options: Receive
     message: (part) => {
       if (++waitingParts === waitingPartsMax.value) link.pause?.();
       work = work
-        .then(() => handlePart(part))
+        .then(() => {
+          options.writes.started++;
+          return handlePart(part);
+        })
         .finally(() => {
+          options.writes.finished++;
           if (waitingParts-- === waitingPartsMax.value) link.resume?.();
         })
         .catch((error: unknown) => {

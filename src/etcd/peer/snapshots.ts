@@ -1,11 +1,12 @@
 import { assert, must } from '../../base/assert.ts';
-import type { Backend, BackendView } from '../../mvcc/backend.ts';
+import type { Backend } from '../../mvcc/backend.ts';
 import type { Link, LinkEvents } from '../../platform/links.ts';
 import type { Platform } from '../../platform/platform.ts';
 import type { MsgSnap } from '../../raft/messages.ts';
 import type { MemberId, SnapshotMetadata } from '../../raft/types.ts';
+import type { RevocableView } from '../member/open-views.ts';
 import type { Peer } from './protocol.ts';
-import { receiveSnapshot, sendSnapshot } from './snapshot-transfer.ts';
+import { receiveSnapshot, sendSnapshot, type ReceiveSnapshotOptions } from './snapshot-transfer.ts';
 
 export interface SnapshotsOptions {
   readonly platform: Platform;
@@ -14,7 +15,10 @@ export interface SnapshotsOptions {
   readonly release: string;
   readonly peer: (member: MemberId) => Peer | undefined;
   /** Returns the applied state's metadata and a view of it. */
-  readonly currentState: () => { readonly applied: SnapshotMetadata; readonly view: BackendView };
+  readonly currentState: () => { readonly applied: SnapshotMetadata; readonly view: RevocableView };
+  readonly isWorking: (member: MemberId) => boolean;
+  /** Called when a transfer starts. The member will need the entries after `index`. */
+  readonly started: (to: MemberId, index: number) => void;
   /** Called when a transfer has ended, with whether the member received the snapshot. */
   readonly sent: (to: MemberId, received: boolean) => void;
   readonly appliedIndex: () => number;
@@ -25,6 +29,7 @@ export interface SnapshotsOptions {
    * backend. Also called for a snapshot that is not ahead of the applied index, which Raft only acknowledges.
    */
   readonly received: (message: MsgSnap) => void;
+  readonly writes: ReceiveSnapshotOptions['writes'];
   /** Reports whether a received snapshot is queued for installation or being installed. */
   readonly installing: () => boolean;
   readonly failed: (error: Error) => void;
@@ -48,10 +53,13 @@ export class Snapshots {
 
   /** Sends the current state, which is at least as new as the snapshot that Raft requested. */
   async send(message: MsgSnap): Promise<void> {
-    const { platform, clusterId, self, release, peer, currentState, sent } = this.#options;
+    const { platform, clusterId, self, release, peer, currentState, isWorking, started, sent } =
+      this.#options;
     const { to, snapshot } = message;
     const target = peer(to);
-    if (target === undefined || this.#sendingTo.has(to)) {
+    // Raft repeats its request during a long transfer. The outcome of that transfer answers both.
+    if (this.#sendingTo.has(to)) return;
+    if (target === undefined || !isWorking(to)) {
       sent(to, false);
       return;
     }
@@ -61,6 +69,8 @@ export class Snapshots {
       applied.index >= snapshot.metadata.index,
       'snapshot requested by Raft must not be ahead of the applied index',
     );
+    // Raft continues from the index that it requested, which may be older than the state that is sent.
+    started(to, snapshot.metadata.index);
     const received = await sendSnapshot(platform, {
       clusterId,
       self,
@@ -68,6 +78,7 @@ export class Snapshots {
       peer: target,
       message: { ...message, snapshot: { ...snapshot, metadata: applied } },
       view,
+      isPeerWorking: () => isWorking(to),
     });
     this.#sendingTo.delete(to);
     sent(to, received);
@@ -98,6 +109,7 @@ export class Snapshots {
       abandoned: () => {
         this.#receiving = undefined;
       },
+      writes: this.#options.writes,
       failed: this.#options.failed,
     });
   }

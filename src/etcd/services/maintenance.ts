@@ -89,6 +89,7 @@ export function maintenanceService(context: ServiceContext): GrpcMethods {
     throwIfDenied(member.auth.checkNamed(context.authenticate(call)));
     const errors: string[] = [];
     if (member.leader === noMember) errors.push('etcdserver: no leader');
+    if (member.isStalled) errors.push('the member is stalled: its disk does not keep up with the others');
     for (const { memberId, alarm: type } of member.alarms()) {
       // etcd prints the protobuf message as text, which omits a member ID of 0.
       const memberField = memberId === noMember ? '' : `memberID:${bigOfId(memberId)} `;

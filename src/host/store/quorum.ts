@@ -5,14 +5,14 @@ import type { Member } from '../../etcd/member/member.ts';
 export interface Quorum {
   readonly members: readonly ListedMember[];
   readonly voters: number;
-  /** The number of voters that the server has a link to, including itself. */
+  /** The number of voters that the server has a link to, including itself, without the stalled ones. */
   readonly reachable: number;
   readonly isLost: boolean;
 }
 
 export function quorumOf(member: Member): Quorum {
   const voters = member.members().filter(({ learner }) => !learner);
-  const reachable = voters.filter(({ id }) => id === member.id || member.isConnected(id)).length;
+  const reachable = voters.filter(({ id }) => member.isWorking(id)).length;
   return {
     members: member.members().map(toListedMember),
     voters: voters.length,

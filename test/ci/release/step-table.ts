@@ -99,6 +99,13 @@ export function listSteps(version: string, archiveFlags: readonly string[]): Ste
       ],
     },
     {
+      name: 'porcupine',
+      about: "check histories of the store with Porcupine's search for a linearization",
+      inputs: ['test/porcupine/'],
+      setup: [['.ci/fetch-go']],
+      commands: [['node', 'test/porcupine/check.ts', seeds[1]!.split('..')[0]!]],
+    },
+    {
       name: 'upstream',
       about: "compare with Kubernetes' own controllers",
       inputs: ['bench/performance/upstream/'],

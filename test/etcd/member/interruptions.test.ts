@@ -44,7 +44,7 @@ async function withLaggingFollower() {
   await cluster.until('the puts', () => follower.store.revision === 3);
   cluster.world.partition([host]);
   // A link that is still open would deliver the entries after the partition.
-  await cluster.until('the links', () => !cluster.member(leader)!.isConnected(follower.id));
+  await cluster.until('the links', () => !cluster.member(leader)!.isWorking(follower.id));
   for (let i = 0; i < 12; i++) await cluster.put(leader, 'k', 'new');
   return { cluster, leader, follower, heal: () => cluster.world.healAll() };
 }

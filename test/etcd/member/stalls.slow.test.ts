@@ -51,8 +51,11 @@ describe.each(Object.keys(paths))('a hung %s', (part) => {
     expect(cluster.leader().name).not.toBe(leader.name);
     const moveBack = () =>
       cluster.settle('move', () => cluster.member(cluster.leader()).moveLeader(cluster.member(leader).id));
-    await expect(moveBack()).rejects.toThrow('leader transfer');
+    await expect(moveBack()).rejects.toThrow('unhealthy cluster');
     expect(cluster.member(cluster.leader()).term).toBe(term + 1);
+    await run(7);
+    // Its responses wait for the disk by now, because the term has changed.
+    await expect(moveBack()).rejects.toThrow('unhealthy cluster');
     await run(14);
     await moveBack();
     expect([...stalled].map(({ name }) => name)).toEqual([leader.name]);
@@ -113,4 +116,39 @@ it.each([0, 1, 2])("continues a gRPC client's watch while the disk of member %d 
     await new GrpcEtcdClient(platform, { endpoints }).put({ key: 'key', value: Uint8Array.of(1) });
   });
   expect((await world.run({ until: () => hasEvent, forMillis: 6000 })).reason).toBe('until');
+});
+
+it('keeps a stalled leader while no follower can win without it, and hands over once one can', async () => {
+  const { cluster, leader, follower, other, run, hang, term } = await start();
+  cluster.world.cut(follower, other);
+  hang([leader], 'log');
+  await run(8);
+  await cluster.put(other, 'key', 'second');
+  const move = () => cluster.member(leader).moveLeader(cluster.member(other).id);
+  await expect(cluster.settle('move', move)).rejects.toThrow('unhealthy cluster');
+  expect(cluster.member(other).term).toBe(term);
+  cluster.world.healAll();
+  await run(7);
+  expect(cluster.leader().name).not.toBe(leader.name);
+});
+
+it('stays stalled without a leader, for as long as its disk hangs', async () => {
+  const { cluster, leader, follower, other, run, hang } = await start();
+  hang([follower], 'log');
+  await run(4);
+  for (const host of [leader, other]) cluster.world.cut(follower, host);
+  await run(12);
+  expect(cluster.member(follower).isStalled).toBe(true);
+});
+
+it('counts a stalled member as down for a removal, on the leader and on a follower', async () => {
+  const { cluster, leader, follower, other, run, hang } = await start();
+  hang([follower], 'log');
+  await run(7);
+  const remove = (via: Host, host: Host) =>
+    cluster.settle('remove', () => cluster.member(via).memberRemove(cluster.member(host).id));
+  await expect(remove(leader, other)).rejects.toThrow('unhealthy cluster');
+  await expect(remove(other, leader)).rejects.toThrow('unhealthy cluster');
+  await remove(other, follower);
+  await cluster.put(other, 'key', 'second');
 });

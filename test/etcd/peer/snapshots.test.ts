@@ -6,6 +6,8 @@ import { MemoryBackend } from '../../../src/mvcc/memory-backend.ts';
 import { noFaultPoints } from '../../../src/platform/fault-points.ts';
 import { emptySnapshot } from '../../../src/raft/storage.ts';
 
+const writes = { started: 0, finished: 0 };
+
 it.each([
   [5, 0],
   [6, 0],
@@ -14,7 +16,7 @@ it.each([
   const open = vi.fn(async () => new MemoryBackend());
   const [received, send] = [vi.fn(), vi.fn()];
   const platform = { faults: noFaultPoints };
-  const options = { platform, appliedIndex: () => 6, installing: () => false, open, received };
+  const options = { platform, appliedIndex: () => 6, installing: () => false, open, received, writes };
   const events = new Snapshots(options as never).receive({ send } as never);
   const snapshot = { metadata: { ...emptySnapshot.metadata, index, term: 1 }, data: emptyBytes };
   const message = { type: 'MsgSnap', from: 'a', to: 'b', term: 1, snapshot };
@@ -37,6 +39,7 @@ it.each([
     appliedIndex: () => 0,
     installing: () => false,
     open,
+    writes,
   } as never);
   const snapshot = { metadata: { ...emptySnapshot.metadata, index: 7, term: 1 }, data: emptyBytes };
   for (const each of [2, term, term]) {
@@ -51,7 +54,13 @@ it('opens no backend for a snapshot while an earlier one waits to be installed',
   const open = vi.fn(async () => new MemoryBackend());
   const send = vi.fn();
   const platform = { faults: noFaultPoints, logger: { warn() {} } };
-  const snapshots = new Snapshots({ platform, appliedIndex: () => 0, installing: () => true, open } as never);
+  const snapshots = new Snapshots({
+    platform,
+    appliedIndex: () => 0,
+    installing: () => true,
+    open,
+    writes,
+  } as never);
   const snapshot = { metadata: { ...emptySnapshot.metadata, index: 7, term: 1 }, data: emptyBytes };
   const events = snapshots.receive({ send } as never);
   events.message({ type: 'begin', message: { type: 'MsgSnap', from: 'a', to: 'b', term: 1, snapshot } });

@@ -147,7 +147,8 @@ class Phase {
           .memberRemove(this.#member(removed).id)
           .then(
             () => resolve(true),
-            (error: unknown) => resolve(!(error instanceof EtcdError) || !error.message.includes('unhealthy')),
+            (error: unknown) =>
+              resolve(!(error instanceof EtcdError) || !error.message.includes('unhealthy')),
           ),
       );
     });
@@ -173,7 +174,8 @@ class Phase {
     while (!this.#isOver) {
       try {
         etcd ??= await connectEtcd(network.links, this.#store.etcdAddress(host));
-        const value = this.#writes < ballast.count && this.hungUntilMillis === 0 ? ballast.value : Uint8Array.of(1);
+        const value =
+          this.#writes < ballast.count && this.hungUntilMillis === 0 ? ballast.value : Uint8Array.of(1);
         await etcd.put({ key: `/faulty-minority/${this.#writes++}`, value });
         this.#gapMillis = Math.max(this.#gapMillis, this.#world.now - this.#writtenAtMillis);
         this.#writtenAtMillis = this.#world.now;

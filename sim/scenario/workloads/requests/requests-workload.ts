@@ -33,6 +33,7 @@ export const requestGroups = [
   'maintenance',
   'health',
   'malformed',
+  'administration',
 ] as const;
 
 export const requestsWorkload: Workload = {
@@ -209,7 +210,10 @@ class Requester {
       if (key instanceof Uint8Array && this.#random.oneIn(2))
         await rpc.call('Unlock', concurrency.UnlockRequest.encode({ key }));
     } else {
-      const won = await rpc.call('Campaign', concurrency.CampaignRequest.encode({ name, lease }));
+      const won = await rpc.call(
+        'Campaign',
+        concurrency.CampaignRequest.encode({ name, lease, value: name }),
+      );
       const leader = won && concurrency.CampaignResponse.decode(won).leader;
       if (leader !== undefined) {
         await rpc.check(
@@ -245,6 +249,21 @@ class Requester {
 
   malformed(): Promise<void> {
     return this.#rpc.checkMalformed();
+  }
+
+  /** Sends the calls that have no model of their own. The other checks then show that they did no harm. */
+  async administration(): Promise<void> {
+    const random = this.#random;
+    // As in etcd, only the previous minor version is valid.
+    const downgrade = { action: random.pick([0, 1, 2]), version: random.pick(['3.5', '3.5', '3.6']) };
+    // Clients share these IDs, so that grants collide.
+    const lease = { ID: random.pick([1n, 2n]), TTL: leaseSeconds };
+    const [method, request] = random.pick([
+      ['Hash', emptyBytes],
+      ['Downgrade', pb.DowngradeRequest.encode(downgrade)],
+      ['LeaseGrant', pb.LeaseGrantRequest.encode(lease)],
+    ]);
+    await this.#rpc.call(method, request);
   }
 
   async compaction(): Promise<void> {

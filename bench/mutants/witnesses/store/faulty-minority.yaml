@@ -1,0 +1,8 @@
+# The log is short, so that a member that misses a few seconds of writes needs a snapshot.
+name: faulty-minority
+cluster: {store: 3, tick: 100ms, snapshot-entries: 5, catch-up-entries: 2}
+workload: {kv: {clients: 1, keys: 2, watchers: 0, pause: 200ms}}
+expect:
+  always: [linearizable]
+  faulty-minority: 25s
+duration: 2s
