@@ -17,6 +17,7 @@ const rules = defineRules('virtual-ip', {
   'address-held':
     'While a server can use the store, an address is without a reachable holder for at most 5 s.',
   'address-stays': 'A stalled or full store alone takes no address from its holder.',
+  'address-is-free': 'A server does not take an address at which it has just found another cluster.',
   'one-holder': 'Two hosts have one address for at most 6 s, or 35 s if the store has been full.',
   'holder-gives-way':
     'A holder gives way within 6 s if its member stalls or only another server can serve its Services, and within 20 s if it alone cannot use the store.',
@@ -36,9 +37,13 @@ type Trouble = (typeof troubles)[number];
 const storeTroubles = troubles.filter((kind) => kind !== 'no-endpoint');
 const lifetimeSeconds = 5;
 const sampleMillis = 250;
+/** How long a server may still avoid an address after another cluster has left it. */
+const foreignQuietMillis = 25_000;
 const leaseKey = 'kube-system/address';
 
 class Subnet {
+  /** Until then, another cluster responds at the address while no server of this one does. */
+  foreignUntilMillis = -Infinity;
   readonly #run: Run;
   readonly #troubles: { kind: Trouble; instance: number; untilMillis: number }[] = [];
   readonly #assignedUntilMillis = new Map<Host, number>();
@@ -97,14 +102,15 @@ class Subnet {
     const { holders } = this;
     const { now } = run.world;
     const running = run.hosts.filter((host) => host.isUp && host.pausedUntilMillis <= now);
-    const hasCallFault = run.calls.faultyUntilMillis > now;
+    const isHindered =
+      Math.max(run.calls.faultyUntilMillis, this.foreignUntilMillis + foreignQuietMillis) > now;
     const hasOwnTrouble = run.hosts.some((host) => this.#has(host, ...troubles.slice(2)));
-    if (hasCallFault || hasOwnTrouble || running.length < run.hosts.length) this.#disturb();
+    if (isHindered || hasOwnTrouble || running.length < run.hosts.length) this.#disturb();
     const steady = this.#steadyHolder;
     if (steady !== undefined)
       run.check(rules['address-stays'], holders.includes(steady), () => `${steady.name} lost the address`);
 
-    const healthy = hasCallFault ? [] : running.filter((host) => !this.#has(host, ...storeTroubles));
+    const healthy = isHindered ? [] : running.filter((host) => !this.#has(host, ...storeTroubles));
     const wasFull = this.#troubles.some(({ kind }) => kind === 'store-full');
     this.#limit('one-holder', 'both hosts had the address', holders.length > 1, wasFull ? 35_000 : 6000);
     for (const host of run.hosts) {
@@ -153,11 +159,14 @@ class Subnet {
 
   #adaptersOf({ host, platform: { clock } }: Instance): AddressAdapters {
     const { api, world, hosts } = this.#run;
+    let foreignAtMillis = -Infinity;
     return {
       address: '192.0.2.100',
       leaseName: 'address',
       lifetimeSeconds,
       assign: () => {
+        const isFree = this.holders.includes(host) || world.now > foreignAtMillis + 15_000;
+        this.#run.check(rules['address-is-free'], isFree, () => `${host.name} took the address`);
         this.#assignedUntilMillis.set(host, world.now + lifetimeSeconds * 1000);
         return clock.sleep(20);
       },
@@ -166,7 +175,12 @@ class Subnet {
       probe: async () => {
         const holder = this.holders.find((each) => this.#reaches(host, each));
         await clock.sleep(holder === undefined ? 200 : 10);
+        if (holder === undefined && world.now < this.foreignUntilMillis) {
+          foreignAtMillis = world.now;
+          return 'other-cluster';
+        }
         if (holder === undefined) return 'none';
+        if (holder.isUp) foreignAtMillis = -Infinity;
         return holder.isUp ? 'this-cluster' : 'unknown';
       },
       surveyPeers: async () => {
@@ -193,6 +207,7 @@ export const virtualIpComponent: Component = {
   durationsMillis: [20_000, 60_000],
   actions: {
     trouble: keysSchema({ kind: { enum: troubles }, instance: instanceSchema, for: durationSchema }),
+    'foreign-host': durationSchema,
   },
   generate(plan) {
     const { random } = plan;
@@ -203,16 +218,21 @@ export const virtualIpComponent: Component = {
         for: `${plan.magnitude(1000, 60_000)}ms`,
       });
     plan.mix(5, troubles.map(add));
+    if (random.chance(0.15))
+      plan.add(plan.timeOfAnyStep(), 'foreign-host', `${plan.magnitude(1000, 20_000)}ms`);
   },
   setUp(run) {
     const subnet = new Subnet(run);
     run.after(sampleMillis, () => subnet.sample());
     return {
       start: (instance, signal) => subnet.start(instance, signal),
-      actions: { trouble: subnet.addTrouble.bind(subnet) },
+      actions: {
+        trouble: subnet.addTrouble.bind(subnet),
+        'foreign-host': (length: string) => (subnet.foreignUntilMillis = run.faults.endOf(length)),
+      },
       unsettled: () =>
         subnet.holders.length === 1 ? [] : [`${subnet.holders.length} hosts have the address`],
-      settleMillis: () => 15_000,
+      settleMillis: () => 15_000 + (subnet.foreignUntilMillis > 0 ? foreignQuietMillis : 0),
       backoffMillisMax: 1000,
       quietMillis: 5000,
     };

@@ -230,6 +230,12 @@ export const serverFaults: Readonly<Record<string, ClusterFault>> = {
       [atMillis + random.between(500, 2000), { heal: name }],
     ];
   }),
+  // The stall is long enough for the server to send its clients to the others.
+  'hung disk': fault(2, (context) =>
+    context.shape.servers.length > 1
+      ? [[0, { disk: { host: pickServer(context), stall: duration(context.random, 4000, 9000) } }]]
+      : [],
+  ),
   // The server keeps its clients, but its caches go stale.
   'server without quorum': fault(1.5, ({ random, shape, name }) => [
     [-random.between(0, 1000), { partition: { kind: 'isolate' }, as: name }],
