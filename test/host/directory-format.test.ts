@@ -11,7 +11,7 @@ import { openAgent } from '../../src/host/agent/open-agent.ts';
 import { checkServerAgent } from '../../src/host/agent/server-agent.ts';
 import { recoverServer } from '../../src/host/backup/recover.ts';
 import { openServer, readServerConfig } from '../../src/host/server/open-server.ts';
-import { loadOrPlan, savePlan } from '../../src/host/supervisor/cluster-files.ts';
+import { loadOrPlan, savePlan, planFormat } from '../../src/host/supervisor/cluster-files.ts';
 import { recordingVersion } from '../../src/scheduler/driver/recording.ts';
 import { storeDirectoryFormat } from '../../src/platform/os/disk/lmdb-backend.ts';
 
@@ -41,6 +41,7 @@ it('has the versions that the manual lists', () => {
     'Store log': logFormat.version,
     'Server directory': read('server').version,
     'Agent directory': read('agent').version,
+    'Local cluster (`cluster.json`)': planFormat.version,
     'Snapshot file': snapshotFormat.version,
     'Peer protocol': peerFormat.version,
     'Scheduler recording': recordingVersion,

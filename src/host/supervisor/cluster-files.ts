@@ -35,7 +35,7 @@ import { readApiAccess } from '../server/api-access/api-access.ts';
 import { coversHost, servedNamesOf } from '../server/server-files.ts';
 import { checkDirectoryVersion, writeHostConfig } from '../files/directory-format.ts';
 
-const planFormat = new Format<SavedPlan>('local cluster format', 1, [unchanged]);
+export const planFormat = new Format<SavedPlan>('local cluster format', 1, [unchanged]);
 
 /** The unparsed flags that define a local cluster. */
 export interface PlanOptions {

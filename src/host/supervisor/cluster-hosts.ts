@@ -2,12 +2,11 @@ import type { Node } from '../../api/types/node.ts';
 import type { Service } from '../../api/types/service.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import type { Address } from '../../platform/network.ts';
-import type { Platform } from '../../platform/platform.ts';
 import type { Missing } from '../namespaces/support.ts';
 import type { Child, Children } from './children.ts';
 import type { AgentConfig, ClusterPlan } from './cluster-plan.ts';
 import type { Leftovers } from './leftovers.ts';
-import type { RelayedPort } from './service-relays.ts';
+import type { ClusterAccess, RelayedPort } from './service-relays.ts';
 
 /** The termination grace period of pods when their host stops. */
 export const podGraceMillis = 2000;
@@ -21,13 +20,6 @@ export interface ClusterParts {
   readonly plan: ClusterPlan;
   readonly children: Children;
   readonly leftovers: Leftovers;
-}
-
-/** What the background tasks of a cluster use. */
-export interface ClusterAccess {
-  readonly platform: Platform;
-  readonly client: ApiClient;
-  readonly print: (line: string) => void;
 }
 
 /**

@@ -8,6 +8,7 @@ import type { Pod } from '../../api/types/pod.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import { createApiClient } from '../../client/http-api-client.ts';
 import { withDirectoryLocked } from '../../platform/locked-directory.ts';
+import { ConsoleLogger } from '../../platform/os/console-logger.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { makeDirectory, writeFileAtomically } from '../files/atomic-file.ts';
@@ -122,7 +123,9 @@ async function supervise(prepared: Prepared, signal: AbortSignal, use: Use): Pro
     prepared.showRemarks(remarks);
     stopControl = await serveControl(dataDirectory, (request) => control.handle(request));
     const admin = await steps.run('certificates', () => prepareCertificates(dataDirectory, plan));
-    const platform = createOsPlatform({ hostname: 'drydock-up', tls: admin });
+    // The retries of its watches are expected, because users stop servers on purpose.
+    const logger = new ConsoleLogger({ level: 'error' });
+    const platform = createOsPlatform({ hostname: 'drydock-up', tls: admin, logger });
     const { front, servers } = apiAddressesOf(plan.settings);
     const client = createApiClient(platform, {
       servers: servers.map((server) => server.apiListen),

@@ -22,7 +22,6 @@ import { stopMillisMax, type Child, type Children } from './children.ts';
 import {
   podGraceMillis,
   roleOf,
-  type ClusterAccess,
   type ClusterHosts,
   type ClusterParts,
   type HostState,
@@ -31,6 +30,7 @@ import type { AgentConfig, ClusterPlan } from './cluster-plan.ts';
 import type { Leftovers } from './leftovers.ts';
 import { reportPortConflicts } from './port-conflicts.ts';
 import { acceptsConnections } from './port-relay.ts';
+import type { ClusterAccess } from './service-relays.ts';
 
 const httpsPort = 443;
 

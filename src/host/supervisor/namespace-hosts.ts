@@ -30,14 +30,13 @@ import { stopMillisMax, type Child } from './children.ts';
 import {
   podGraceMillis,
   roleOf,
-  type ClusterAccess,
   type ClusterHosts,
   type ClusterParts,
   type HostState,
 } from './cluster-hosts.ts';
 import { hostsOf, switchAddress, type AgentConfig, type ClusterPlan } from './cluster-plan.ts';
 import { acceptsConnections, PortRelay } from './port-relay.ts';
-import { parsePublications, ServiceRelays, type RelayedPort } from './service-relays.ts';
+import { parsePublications, ServiceRelays, type ClusterAccess, type RelayedPort } from './service-relays.ts';
 
 /** The variables that name the user's session, which a host's own /run has hidden. */
 const sessionVariables = { XDG_RUNTIME_DIR: undefined, DBUS_SESSION_BUS_ADDRESS: undefined };

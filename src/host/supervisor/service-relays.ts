@@ -7,6 +7,7 @@
 import { isIPv4 } from 'node:net';
 
 import type { Service } from '../../api/types/service.ts';
+import type { ApiClient } from '../../client/api-client.ts';
 import { EventRecorder } from '../../client/event-recorder.ts';
 import { keyOf } from '../../client/informer.ts';
 import * as resources from '../../client/resources.ts';
@@ -14,8 +15,8 @@ import { createInformer } from '../../client/shared-informer.ts';
 import { formatAddress } from '../../cluster/address.ts';
 import { NetworkError } from '../../platform/errors.ts';
 import type { Address } from '../../platform/network.ts';
+import type { Platform } from '../../platform/platform.ts';
 import { usageError } from '../options.ts';
-import type { ClusterAccess } from './cluster-hosts.ts';
 import type { PortRelay } from './port-relay.ts';
 
 const loopback = '127.0.0.1';
@@ -24,6 +25,13 @@ const privilegedPortOffset = 18_000;
 const privilegedPortMax = 1023;
 /** How often a port that could not be bound is tried again. */
 const retryMillis = 5000;
+
+/** What the background tasks of a cluster use. */
+export interface ClusterAccess {
+  readonly platform: Platform;
+  readonly client: ApiClient;
+  readonly print: (line: string) => void;
+}
 
 /** A port that the nodes serve. The field names appear in the JSON output of `drydock local`. */
 interface NodeAddressPort {
