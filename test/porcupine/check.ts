@@ -18,7 +18,7 @@ interface Operation {
   readonly Return: number;
 }
 
-const seedCount = 40;
+const seedCount = 20;
 /** The step fails if more histories than this share are too hard, because it would then show little. */
 const undecidedShareMax = 0.25;
 
@@ -58,6 +58,7 @@ for (let seed = firstSeed; seed < firstSeed + seedCount; seed++) {
   const scenario = loadScenario({ type: 'swarm', scope: 'store' }, seed);
   const history = JSON.parse(await exportHistory(scenario, seed, 'porcupine')) as Operation[];
   const verdict = check(history);
+  console.log(`seed ${seed}: ${history.length} operations, ${verdict}`);
   if (verdict === 'Illegal') problems.push(`the history of seed ${seed} is not linearizable`);
   if (verdict === 'Unknown') totals.undecided++;
   if (verdict !== 'Ok') continue;

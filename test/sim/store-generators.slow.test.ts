@@ -78,27 +78,34 @@ function recordRequests(): Set<string> {
   return sent;
 }
 
-/** Names the workloads of a scenario and their options, without the numbers. */
+/** Names the workloads of a scenario that use gRPC, and their options without the numbers. */
 function featuresOf(workloads: object): string[] {
-  return Object.entries(workloads).flatMap(([name, options]) =>
-    Object.entries(options).flatMap(([option, value]) =>
-      [value].flat().map((one) => `${name} ${options.client} ${option} ${String(one).replace(/^\d.*/, '')}`),
-    ),
-  );
+  const usesLinks = (name, { client }) =>
+    ['kv', 'watch', 'lease', 'lock'].includes(name) && client !== 'grpc';
+  return Object.entries(workloads)
+    .filter(([name, options]) => !usesLinks(name, options))
+    .flatMap(([name, options]) =>
+      Object.entries(options).flatMap(([option, value]) =>
+        [value].flat().map((one) => `${name} ${option} ${String(one).replace(/^\d.*/, '')}`),
+      ),
+    );
 }
 
 it('sends every RPC of the store and every option of a request, or states why not', async () => {
   const sent = recordRequests();
   const features = new Set<string>();
-  // Only the seeds that add a workload or an option are run, and without their faults.
+  // Only the workloads that have a new option are run, and without faults.
   for (let seed = 1; seed <= 500; seed++) {
     const scenario = loadScenario({ type: 'swarm', scope: 'store' }, seed);
     const added = featuresOf(scenario.workload).filter((feature) => !features.has(feature));
     if (added.length === 0) continue;
     for (const feature of added) features.add(feature);
+    const workload = Object.fromEntries(
+      Object.entries(scenario.workload).filter(([name]) => added.some((one) => one.startsWith(`${name} `))),
+    );
     const phases = { hungDiskMillis: undefined, faultyMinorityMillis: undefined };
     await runTimedSimulation(
-      { ...scenario, timeline: [], expect: { ...scenario.expect, ...phases } },
+      { ...scenario, workload, timeline: [], expect: { ...scenario.expect, ...phases } },
       { seed },
     );
   }

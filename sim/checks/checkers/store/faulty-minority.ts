@@ -23,8 +23,8 @@ const recoveryMillis = 20_000;
 /** Covers the detection of a stall, a handover and a few elections. */
 const writeGapMillisMax = 10_000;
 const pauseMillis = 100;
-/** A member that is cut off for this long misses enough writes to need a snapshot, if the log is short. */
-const outageMillis = 3000;
+/** Long enough to break the links, so that the entries in them are lost and a short log no longer has them. */
+const outageMillis = 7000;
 /** A slow link carries the whole store in about this time, and always has room for heartbeats and the writes. */
 const transferSeconds = 3;
 const bytesPerSecondMin = 50_000;
