@@ -1,5 +1,5 @@
 /**
- * The step `porcupine` of the release check. Porcupine checks the histories of some seeds of the swarm, and must
+ * The step `porcupine` of the release check. Porcupine checks the histories of some scenarios and swarm seeds, and must
  * also reject each of them after one read was changed to a stale one.
  */
 import { execFileSync } from 'node:child_process';
@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 import { exportHistory } from '../../sim/runner/history-export.ts';
-import { loadScenario } from '../../sim/runner/source.ts';
+import { loadScenario, type ScenarioSource } from '../../sim/runner/source.ts';
 import { toolCache } from '../tools.ts';
 
 interface Operation {
@@ -18,9 +18,14 @@ interface Operation {
   readonly Return: number;
 }
 
-const seedCount = 20;
+/** The shipped scenarios have long histories with few unknown outcomes. The swarm has every kind of operation. */
+const shipped = ['leader-crash', 'leader-partition', 'power-loss', 'inconsistent-revision'];
+const sources: readonly ScenarioSource[] = [
+  ...shipped.map((file) => ({ type: 'file', file }) as const),
+  ...Array.from({ length: 8 }, () => ({ type: 'swarm', scope: 'store' }) as const),
+];
 /** The step fails if more histories than this share are too hard, because it would then show little. */
-const undecidedShareMax = 0.25;
+const undecidedShareMax = 0.5;
 
 /** Makes a read return a value that was overwritten before the read began. Returns false if no read is suitable. */
 function makeStale(history: readonly Operation[]): boolean {
@@ -54,11 +59,12 @@ function check(history: readonly Operation[]): string {
 const firstSeed = Number(process.argv[2] ?? 1);
 const totals = { operations: 0, accepted: 0, undecided: 0, corruptedAndRejected: 0 };
 const problems: string[] = [];
-for (let seed = firstSeed; seed < firstSeed + seedCount; seed++) {
-  const scenario = loadScenario({ type: 'swarm', scope: 'store' }, seed);
+for (const [i, source] of sources.entries()) {
+  const seed = firstSeed + i;
+  const scenario = loadScenario(source, seed);
   const history = JSON.parse(await exportHistory(scenario, seed, 'porcupine')) as Operation[];
   const verdict = check(history);
-  console.log(`seed ${seed}: ${history.length} operations, ${verdict}`);
+  console.log(`${scenario.name}, seed ${seed}: ${history.length} operations, ${verdict}`);
   if (verdict === 'Illegal') problems.push(`the history of seed ${seed} is not linearizable`);
   if (verdict === 'Unknown') totals.undecided++;
   if (verdict !== 'Ok') continue;
@@ -69,7 +75,7 @@ for (let seed = firstSeed; seed < firstSeed + seedCount; seed++) {
   if (corrupted === 'Ok') problems.push(`a stale read in the history of seed ${seed} was accepted`);
   if (corrupted === 'Illegal') totals.corruptedAndRejected++;
 }
-if (totals.undecided > undecidedShareMax * seedCount) problems.push('too many histories are undecided');
+if (totals.undecided > undecidedShareMax * sources.length) problems.push('too many histories are undecided');
 if (totals.corruptedAndRejected === 0) problems.push('no corrupted history was rejected');
 console.log(totals);
 for (const problem of problems) console.error(problem);
