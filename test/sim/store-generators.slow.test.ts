@@ -93,9 +93,17 @@ function featuresOf(workloads: object): string[] {
 
 it('sends every RPC of the store and every option of a request, or states why not', async () => {
   const sent = recordRequests();
+  const missing = () =>
+    [...methods].flatMap(([path, { request }]) =>
+      sent.has(shortName(path))
+        ? [...optionsOf(request)].filter((name) => !sent.has(name))
+        : [shortName(path)],
+    );
   const features = new Set<string>();
   // Only the workloads that have a new option are run, and without faults.
-  for (let seed = 1; seed <= 500; seed++) {
+  for (let seed = 1; seed <= 2000 && missing().some((name) => !(name in notSent)); seed++) {
+    // One run may not choose a rare call, so each option gets further runs until nothing is missing.
+    if (seed % 500 === 0) features.clear();
     const scenario = loadScenario({ type: 'swarm', scope: 'store' }, seed);
     const added = featuresOf(scenario.workload).filter((feature) => !features.has(feature));
     if (added.length === 0) continue;
@@ -109,8 +117,5 @@ it('sends every RPC of the store and every option of a request, or states why no
       { seed },
     );
   }
-  const missing = [...methods].flatMap(([path, { request }]) =>
-    sent.has(shortName(path)) ? [...optionsOf(request)].filter((name) => !sent.has(name)) : [shortName(path)],
-  );
-  expect([...new Set(missing)].toSorted()).toEqual(Object.keys(notSent).toSorted());
+  expect([...new Set(missing())].toSorted()).toEqual(Object.keys(notSent).toSorted());
 }, 300_000);
