@@ -1,3 +1,4 @@
+import { must } from '../base/assert.ts';
 import { cmd, joinLines, type CommandText } from './command-text.ts';
 import { isIpv6, parseIpAddress, parsePort, type IpAddress } from './command-values.ts';
 import { deleteFlows } from './conntrack.ts';
@@ -10,9 +11,16 @@ const socketsPerFilterMax = 200;
  * Ends the TCP connections that lead through this host to `server`, directly or through a Service. The sockets of the
  * host and its pods are aborted, if the kernel has CONFIG_INET_DIAG_DESTROY. Any other client of a Service loses its
  * translation, so its next packet reaches another endpoint, which responds with a reset.
+ *
+ * For the address of a host, set `ofHost`. It spares direct connections, and those to other ports than its own.
  */
-export async function resetConnections(commands: NetworkCommands, server: IpAddress): Promise<void> {
-  const search = [cmd`--reply-src`, server];
+export async function resetConnections(
+  commands: NetworkCommands,
+  server: IpAddress,
+  ofHost?: { readonly port?: number },
+): Promise<void> {
+  const port = ofHost?.port === undefined ? [] : [cmd`--reply-port-src`, must(parsePort(ofHost.port))];
+  const search = [cmd`--reply-src`, server, ...port, ...(ofHost === undefined ? [] : [cmd`--dst-nat`])];
   const flows = await commands.run(['conntrack', cmd`--dump`, cmd`--proto`, cmd`tcp`, ...search]);
   const filters = flows.split('\n').flatMap((flow) => socketFilterOf(flow) ?? []);
   if (filters.length === 0) return;

@@ -19,7 +19,7 @@ export const errorsPerComponentMax = 20;
 const textLengthMax = 1000;
 
 /** The remedy of a loop whose errors can have any cause. */
-const retriedRemedy = 'remove that cause; drydock retries by itself';
+export const retriedRemedy = 'remove that cause; drydock retries by itself';
 
 /** A failed attempt. No field may quote a credential or the contents of a file or an object. */
 export interface Failure {

@@ -74,14 +74,18 @@ describe('/metrics', () => {
     expect(statuses).toEqual([200, 200, 503, 400]);
   });
 
-  it('lets only system:monitoring read it before the RBAC rules are loaded', async () => {
+  it('lets only system:monitoring read it before the RBAC rules are loaded, and denies nothing', async () => {
     // The server is not started, so its caches stay empty, as without a quorum.
     const h = new Harness();
     const statusOf = async (group, path) =>
       (await h.call('GET', path, undefined, { identity: { user: 'u', groups: [group] } })).status;
     expect(await statusOf('system:monitoring', '/metrics')).toBe(200);
-    expect(await statusOf('system:monitoring', '/api/v1/nodes')).toBe(403);
-    expect(await statusOf('others', '/metrics')).toBe(403);
+    expect(await statusOf('system:monitoring', '/api/v1/nodes')).toBe(503);
+    expect(await statusOf('others', '/metrics')).toBe(503);
+    const { headers } = await h.call('GET', '/api/v1/services', undefined, {
+      identity: { user: 'u', groups: [] },
+    });
+    expect(headers['retry-after']).toBe('1');
   });
 
   it('counts an unauthenticated request with an unknown method, which HTTP/2 allows', async () => {

@@ -280,3 +280,17 @@ it('reports an invalid setting, and stays on', () => {
   const problems = ['ignoring suspicion: expected on or off'];
   expect(parseFailoverSettings({ suspicion: 'no' })).toEqual({ isSuspicionOff: false, problems });
 });
+
+it('suspects a node that was lost before this server started, unless another kubelet has taken it over', async () => {
+  const world = await start();
+  for (const [name, bootID] of Object.entries({ dead: '1', foreign: '2' })) {
+    const metadata = { name, annotations: { 'drydock.dev/heartbeats-boot-id': '1' } };
+    world.nodes.set(name, { metadata, status: { conditions: [ready], nodeInfo: { bootID } } });
+  }
+  world.raftSilence = { s2: 9000, s3: 9000 };
+  expect(await world.suspectsAfter(20_000)).toEqual([]);
+  world.raftSilence = { s2: 0, s3: 0 };
+  // Its agent may be waiting to reconnect.
+  expect(await world.suspectsAfter(3000)).toEqual([]);
+  expect(await world.suspectsAfter(2000)).toEqual(['dead']);
+});

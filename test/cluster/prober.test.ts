@@ -184,6 +184,24 @@ describe('the prober', () => {
       expect(lab.resets).toEqual(resets);
     }),
   );
+
+  it("resets the connections to a lost node's pod in the host's network", () =>
+    withProber(async (lab) => {
+      const addresses = [{ type: 'InternalIP', address: '192.0.2.1' }];
+      const put = (status, ready) => {
+        const node = nodeOf(1, status);
+        lab.api.put('nodes', { ...node, status: { ...node.status, addresses } });
+        lab.api.put(
+          'endpointslices',
+          sliceWith(endpointOf(2), { ...endpointOf(1, ready), addresses: ['192.0.2.1'] }),
+        );
+      };
+      put('True', true);
+      await failFor(lab, 15_000);
+      put('Unknown', false);
+      await lab.sleep(5000);
+      expect(lab.resets).toContain('192.0.2.1');
+    }));
 });
 
 it('avoids a node for longer after each relapse', () => {

@@ -80,7 +80,6 @@ it.each([
   [/^lacking server s2: not asked.*earlier release/, { s2: { isEarlier: true } }],
   [/^lacking node n1: not asked.*earlier release/, { n1: { isEarlier: true } }],
   [/^lacking node n1: not asked.*invalid/, { n1: { lasting: [null] } }],
-  [/^lacking server s3: it has no Node.*still a store member/, { s3: { role: 'silent' } }],
   [/^lacking clock n1.*30s behind/, { n1: { aheadSeconds: -30 } }],
   [/^failed clock s1.*120m ahead/, { s1: { aheadSeconds: 7200 } }],
   [/^failed clock s1.*120m ahead/, { all: { aheadSeconds: -7200 }, s1: { aheadSeconds: 0 } }],
@@ -99,4 +98,11 @@ it.each([
   [/^failed node n1: ClusterDNSUnavailable/, dns('ClusterDNSFailed')],
 ])('reports only %s', async (expected, hosts) => {
   expect(await problemsOf(hosts)).toEqual([expect.stringMatching(expected)]);
+});
+
+it('reports a silent member without a Node, and that no spare one is left', async () => {
+  expect(await problemsOf({ s3: { role: 'silent' } })).toEqual([
+    expect.stringMatching(/^lacking server s3: it has no Node.*still a store member/),
+    expect.stringMatching(/^lacking quorum -: only 2 of 3 servers work/),
+  ]);
 });

@@ -24,6 +24,8 @@ function report({ ready = 'Unknown', effect, volume, ...objects }) {
     pods: [pod('StatefulSet')],
     volumes: [{ metadata: { name: 'v' }, spec, status: { phase: 'Bound' } }],
     attachments: [],
+    leases: [],
+    webhookServices: [],
     ...objects,
   })
     .map(({ found, remedy }) => `${found}: ${remedy}`)
@@ -60,3 +62,33 @@ it.each([
   ['a shared volume', { pods: [pod('ReplicaSet')], volume: shared, attachments }],
   ['pods that do not move', { pods: [pod('DaemonSet'), pod('Job', {}, 'Succeeded')] }],
 ])('does not report %s', (_, given) => expect(report(given)).toBe(''));
+
+const replica = (name, nodeName, claimName) => ({
+  metadata: {
+    name,
+    namespace: 'n',
+    labels: { app: 'db' },
+    ownerReferences: [{ kind: claimName ? 'Cluster' : 'ReplicaSet', uid: 'u', controller: true }],
+  },
+  spec: { nodeName, volumes: claimName && [{ persistentVolumeClaim: { claimName } }] },
+  status: { phase: 'Running', conditions: [{ type: 'Ready', status: 'True' }] },
+});
+
+it('does not advise a restore while another replica is ready', () => {
+  const volume = { nodeAffinity: { required: { nodeSelectorTerms: [onlyA] } } };
+  const lost = replica('db-1', 'a', 'data');
+  expect(report({ volume, pods: [lost] })).toContain('restore the data');
+  const text = report({ volume, pods: [lost, replica('db-2', 'b', 'data-2')] });
+  expect(text).toContain('copies it from n/db-2');
+  expect(text).not.toContain('restore');
+});
+
+it('names a lost pod that holds a Lease or alone serves a webhook, with the command that replaces it', () => {
+  const leases = [{ metadata: { namespace: 'n', name: 'lock' }, spec: { holderIdentity: 'op_1234' } }];
+  const webhookServices = [{ metadata: { namespace: 'n', name: 'hook' }, spec: { selector: { app: 'db' } } }];
+  const pods = [replica('op', 'a')];
+  expect(report({ pods, leases, webhookServices })).toMatch(
+    /n\/op holds the Lease n\/lock and serves the webhook n\/hook: .*`kubectl delete pod -n n op /,
+  );
+  expect(report({ pods: [...pods, replica('other', 'b')], webhookServices })).toBe('');
+});

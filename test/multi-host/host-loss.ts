@@ -9,8 +9,15 @@ import {
 } from '../../sim/live/test-hosts/service-calls.ts';
 import { isNodeReady, isNodeSuspect } from '../../src/api/nodes/node-state.ts';
 import { isPodReady } from '../../src/api/pods/state.ts';
-import { configMaps, nodes, pods } from '../../src/client/resources.ts';
+import { configMaps, nodes, pods, services } from '../../src/client/resources.ts';
 import { eventually } from './remote-operator.ts';
+
+/** Holds connections through the Service kubernetes, and prints why each one ends. */
+const watcherProgram = `for (let i = 0; i < 30; i++) {
+  const socket = tls.connect(443, process.argv[1], { rejectUnauthorized: false }, () => console.log('open'));
+  socket.on('error', ({ code }) => console.log(code)).resume();
+  setInterval(() => socket.write('GET /livez HTTP/1.1\\r\\nHost: kubernetes\\r\\n\\r\\n'), 2000);
+}`;
 
 /** Restarts one of three servers with agents and default settings, and then cuts its power, while clients call a Service. */
 export async function expectCallsSurvive({ cluster, servers: [h1, h2], outside, processes, start }) {
@@ -46,12 +53,20 @@ export async function expectCallsSurvive({ cluster, servers: [h1, h2], outside, 
   await settle(callers);
   expect(callers.flatMap((each) => each.failuresSince(stoppedAt))).toEqual([]);
 
+  const { spec: api } = await client.resource(services).get('kubernetes', 'default');
+  const operator = h1.start(process.execPath, ['-e', watcherProgram, api.clusterIP]);
+  await eventually(() => expect(operator.output.match(/open/g)).toHaveLength(30));
+
   await h2.crash({ silently: true });
+  await eventually(() => expect(operator.output).toMatch(/ECONN(ABORTED|RESET)/));
+  expect(operator.output.match(/ECONN/g).length).toBeLessThan(30);
+  await operator.stop();
   await settle(callers.slice(0, 2));
   expect(await client.resource(nodes).get('h2')).toSatisfy(
     (node) => isNodeSuspect(node) && isNodeReady(node),
   );
   expect(await client.resource(pods).get(web.get('h2').metadata.name, 'default')).toSatisfy(isPodReady);
+  expect((await cluster.run(h1, 'status')).stdout).toContain('the loss of one more would stop the API');
   await Promise.all(callers.map(({ process }) => process.stop()));
 
   await h2.boot();

@@ -267,8 +267,13 @@ export function internal(cause: string): ApiError {
 }
 
 /** 503: the server is temporarily unavailable. */
-export function serviceUnavailable(message: string): ApiError {
-  return failure(503, 'ServiceUnavailable', message);
+export function serviceUnavailable(message: string, retryAfterSeconds?: number): ApiError {
+  return failure(
+    503,
+    'ServiceUnavailable',
+    message,
+    retryAfterSeconds === undefined ? undefined : { retryAfterSeconds },
+  );
 }
 
 /**

@@ -19,6 +19,18 @@ export function isNodeSuspect({ status }: Pick<Node, 'status'>): boolean {
   return status?.conditions?.find(({ type }) => type === suspectConditionType)?.status === 'True';
 }
 
+/** An agent that sends heartbeats sets this annotation to its boot ID, which another kubelet would leave behind. */
+export const heartbeatsAnnotation = 'drydock.dev/heartbeats-boot-id';
+
+export function sendsHeartbeats({ metadata, status }: Node): boolean {
+  return metadata.annotations?.[heartbeatsAnnotation] === (status?.nodeInfo?.['bootID'] ?? '');
+}
+
+/** Reports whether Services avoid the pods on a node, which is undefined after its deletion. */
+export function isSuspectOrMissing(node: Pick<Node, 'status'> | undefined): boolean {
+  return node === undefined || isNodeSuspect(node);
+}
+
 export function withoutSuspicion(node: Node): Node {
   if (!isNodeSuspect(node)) return node;
   const conditions = (node.status?.conditions ?? []).filter(({ type }) => type !== suspectConditionType);

@@ -1,4 +1,4 @@
-import { forbidden, forbiddenPath } from '../../api/meta/errors.ts';
+import { forbidden, forbiddenPath, serviceUnavailable } from '../../api/meta/errors.ts';
 import { fieldRequirementsOf } from '../../api/meta/selector.ts';
 import type { ApiError } from '../../api/meta/status.ts';
 import type { User } from '../authentication/user.ts';
@@ -35,14 +35,18 @@ export class Authorization implements Authorizer {
     this.#authorizers = createAuthorizers(modes, this.rules, registries, webhook);
   }
 
+  /** Rejects with ApiError ServiceUnavailable instead of denying from an empty cache, because clients take a denial as final. */
   async authorize(attributes: Attributes): Promise<Verdict> {
     const reasons: string[] = [];
+    const wasLoaded = this.#authorizers.every(({ isLoaded = true }) => isLoaded);
     for (const authorizer of this.#authorizers) {
       const result = authorizer.authorize(attributes);
       const verdict = result instanceof Promise ? await result : result;
       if (verdict.decision !== 'no-opinion') return verdict;
       if (verdict.reason !== '') reasons.push(verdict.reason);
     }
+    if (!wasLoaded)
+      throw serviceUnavailable('this server has not loaded its permissions from the store yet', 1);
     return { decision: 'no-opinion', reason: reasons.join('\n') };
   }
 

@@ -4,6 +4,8 @@ import type { User } from '../authentication/user.ts';
 
 /** One authorization mode. */
 export interface Authorizer {
+  /** False while a cache that it decides from is not filled. Defaults to true. */
+  readonly isLoaded?: boolean;
   authorize(attributes: Attributes): Verdict | Promise<Verdict>;
   /** Lists what the user may do in a namespace, if the authorizer can enumerate that. */
   rulesFor?(user: User, namespace: string): RulesOfUser;

@@ -29,18 +29,14 @@ const privilegedGroup: Authorizer = {
  * Lets `system:monitoring` read /metrics while the RBAC rules are unknown, as after a restart without a quorum. Its
  * bootstrap binding grants the same once the rules are loaded.
  */
-function monitoringWithoutStore(registries: RegistryLookup): Authorizer {
-  const isLoaded = (resource: string): boolean => {
-    const found = registries.find('rbac.authorization.k8s.io', 'v1', resource);
-    return found === undefined || registries.of(found).cache.ready;
-  };
+function monitoringWithoutStore(rules: RuleResolver): Authorizer {
   return {
     authorize(attributes) {
       const isAllowed =
         attributes.type === 'path' &&
         attributes.path === '/metrics' &&
         attributes.user.groups.includes('system:monitoring') &&
-        !(isLoaded('clusterroles') && isLoaded('clusterrolebindings'));
+        !rules.isLoaded;
       return { decision: isAllowed ? 'allow' : 'no-opinion', reason: '' };
     },
   };
@@ -69,6 +65,6 @@ export function createAuthorizers(
     RBAC: () => new RbacAuthorizer(rules),
     Webhook: () => must(webhook, 'the Webhook authorization mode requires a webhook'),
   };
-  const fallback = enabled.includes('RBAC') ? [monitoringWithoutStore(registries)] : [];
+  const fallback = enabled.includes('RBAC') ? [monitoringWithoutStore(rules)] : [];
   return [privilegedGroup, ...enabled.map((mode) => create[mode]()), ...fallback];
 }

@@ -5,6 +5,7 @@ import type { NodeNetworkOptions } from '../../host/agent/node-network-check.ts'
 import { runUntilSignal } from '../../host/component.ts';
 import { agentDirectoryOf, holds } from '../../host/data-directory.ts';
 import { recordRunsAgent, runsAgent, runWithAgent } from '../../host/server/agent-process.ts';
+import { readProcessRecord } from '../../host/process-record.ts';
 import { Handover } from '../../host/server/handover.ts';
 import { lacksInitialTokens } from '../../host/server/join-instructions.ts';
 import {
@@ -81,6 +82,11 @@ Examples:
       const run = (signal: AbortSignal): Promise<void> =>
         runServer(directory, config, { ...settings, printInstructions, handover }, signal);
       const ofAgent = JSON.stringify([...given].filter(([name]) => nodeTable.settings.has(name)));
+      // Only a service manager starts the server again, and only a joined agent knows the other servers.
+      const outlivesFailure = (): boolean =>
+        'NOTIFY_SOCKET' in process.env &&
+        readProcessRecord('server')?.failure !== undefined &&
+        holds('agent', agentDirectoryOf(directory));
       willListen(listenAddressesOf(config).api);
       await runUntilSignal(async (signal, extendShutdown) => {
         const graceMillis = hasAgent ? shutdownMillisOf(settings.shutdownGrace) : 0;
@@ -88,7 +94,8 @@ Examples:
         extendStopTimeout(graceMillis, signal);
         await notifyWhenListening(listenAddressesOf(config).api, signal);
         const stop = handover.delay(signal);
-        await (hasAgent ? runWithAgent({ directory, settings: ofAgent, graceMillis }, run, stop) : run(stop));
+        const agent = { directory, settings: ofAgent, graceMillis, outlivesFailure };
+        await (hasAgent ? runWithAgent(agent, run, stop) : run(stop));
       });
     },
     checkHost,

@@ -1,5 +1,6 @@
 /** A worker host: kubelet, service proxy, cluster DNS and pod network. */
 
+import { heartbeatsAnnotation } from '../../api/nodes/node-state.ts';
 import type { Result } from '../../base/result.ts';
 import type { Pod } from '../../api/types/pod.ts';
 import { Metrics } from '../../base/metrics.ts';
@@ -36,6 +37,7 @@ import { runRegisteredNode, type NodeLifecycle, type NodeWatcher } from './node-
 import { withEventsOf } from './own-node.ts';
 import { Prober } from './probes/prober.ts';
 import { probeAnnotations } from './probes/targets.ts';
+import { resetWithdrawnServers } from './server-resets.ts';
 import { ServerTracker } from './server-tracker.ts';
 import { maintainTunnels } from './tunnels.ts';
 import { isWithdrawn } from './withdrawal.ts';
@@ -284,6 +286,9 @@ async function runNode(
   const { probes: link } = network;
   const annotations = {
     ...network.annotations,
+    ...(adapters.sendsHeartbeats === true && {
+      [heartbeatsAnnotation]: adapters.machine.nodeInfo['bootID'] ?? '',
+    }),
     ...(link && probeAnnotations(link.address, adapters.machine.nodeInfo['bootID'])),
   };
   const isWatched = link !== undefined || informers.find(nodes) !== undefined;
@@ -361,6 +366,9 @@ async function runNode(
       : runWithStatusPages(proxyPlatform, proxy, kubeletListen.host, each);
   const repair = async (each: AbortSignal): Promise<void> =>
     runtime?.runtime && network.repair?.(runtime.runtime, each);
+  const { resetServiceConnections: reset } = network;
+  const resetServers = async (each: AbortSignal): Promise<void> =>
+    proxy && reset && resetWithdrawnServers(platform, { slices, proxy, reset }, each);
   // Pods need DNS, the proxy and their network while the kubelet stops them for a shutdown of the machine.
   await runWithSupport(
     (each) => kubelet.run(each),
@@ -370,6 +378,7 @@ async function runNode(
       async (each) => watcher?.(node, each),
       runProxy,
       repair,
+      resetServers,
       ...network.tasks,
       ...(prober === undefined ? [] : [(each: AbortSignal) => prober.run(each)]),
     ],

@@ -14,6 +14,7 @@ import type { PodNetwork } from '../../kubelet/runtime/pod-network.ts';
 import type { Runtime } from '../../kubelet/runtime/runtime.ts';
 import { cmd, joinScripts } from '../../linux/command-text.ts';
 import { parseIpAddress, parseIpPrefix } from '../../linux/command-values.ts';
+import { resetConnections } from '../../linux/connection-reset.ts';
 import { NetworkCommands } from '../../linux/network-commands.ts';
 import { deleteTableScript } from '../../linux/nft-family.ts';
 import { NftMonitor } from '../../linux/nft-monitor.ts';
@@ -21,6 +22,7 @@ import { SavedState } from '../../linux/saved-state.ts';
 import { tableName as policyTable } from '../../network-policy/policy-rules.ts';
 import { PolicyEnforcer } from '../../network-policy/policy-enforcer.ts';
 import { reportUnenforcedPolicies } from '../../network-policy/unenforced-policies.ts';
+import type { Address } from '../../platform/network.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { LoopbackPorts, loopbackTable } from '../../proxy/loopback-ports.ts';
 import { NftablesBackend } from '../../proxy/nftables-backend.ts';
@@ -89,6 +91,8 @@ export interface AgentNetwork extends NodeDns {
   readonly annotations?: Readonly<Record<string, string>>;
   /** Undefined if the node neither sends nor returns probes. */
   readonly probes: ProbeLink | undefined;
+  /** Resets the connections that nftables has led through a Service to a port of a host. */
+  readonly resetServiceConnections?: (endpoint: Address) => Promise<void>;
   /** Restores the pod network whenever another program changes it, until `signal` aborts. */
   readonly repair?: (runtime: Runtime, signal: AbortSignal) => Promise<void>;
 }
@@ -140,6 +144,10 @@ export async function openAgentNetwork(
     ...bridge,
     ...dns,
     isRelayed: false,
+    async resetServiceConnections({ host: text, port }) {
+      const ip = parseIpAddress(text);
+      if (ip !== undefined) await resetConnections(commands, ip, { port });
+    },
     probes:
       bridge === undefined || network.disableKubeProxy === true || !canRewrite
         ? undefined

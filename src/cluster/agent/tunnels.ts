@@ -20,7 +20,8 @@ import { hasAddress } from './known-servers.ts';
 /** How often the list of API servers is checked for changes. */
 const pollMillis = 1_000;
 /** The limit is short, because a suspect node stays suspect until it has a tunnel again. */
-const backoffLimits = { baseMillis: 1_000, maxMillis: 5_000 };
+/** A server waits for `reconnectMillis` (suspicion/node-records.ts) before it takes a missing tunnel for silence. */
+const backoffLimits = { baseMillis: 1_000, maxMillis: 2_000 };
 /** The reason with which the tunnels are aborted when the agent stops. */
 const plannedStop = 'the agent is stopping';
 /** The timeout for connecting to the kubelet or to a pod, which both run on this host. */

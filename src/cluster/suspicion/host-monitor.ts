@@ -153,6 +153,7 @@ export class HostMonitor {
     const evidence = this.records.observe(
       nodes,
       (node) => objects.peek<Lease>(resources.leases, 'kube-node-lease', node)?.spec?.renewTime,
+      hasQuorum(peers),
     );
     const nowMillis = this.#platform.clock.monotonicMillis();
     if (areMostSilent(evidence)) this.#recoveredAtMillis = nowMillis + recoveryMillis;

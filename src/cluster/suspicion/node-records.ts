@@ -1,4 +1,4 @@
-import { isNodeReady, isNodeSuspect } from '../../api/nodes/node-state.ts';
+import { isNodeReady, isNodeSuspect, sendsHeartbeats } from '../../api/nodes/node-state.ts';
 import type { Node } from '../../api/types/node.ts';
 import type { HeartbeatReceiver } from '../../apiserver/kubelets/tunnels.ts';
 import { encodeUtf8 } from '../../base/bytes.ts';
@@ -13,11 +13,15 @@ const frequentNodesMax = 32;
 const plannedStopMillisMax = 30_000;
 /** A suspicion that begins this soon after the previous one has ended counts as flapping. */
 const flapMillis = 300_000;
+/** The longest delay of an agent between two attempts to open a tunnel. */
+const reconnectMillis = 2000;
 
 /** All times are on the monotonic clock. */
 class NodeRecord {
   stream: ByteStream | undefined;
   receivedAtMillis: number | undefined;
+  /** Since when an agent that has sent nothing to this process could have done so. */
+  awaitedSinceMillis: number | undefined;
   /** How much longer than `heartbeatMillis` the agent's interval is. It does not count as silence. */
   slackMillis = 0;
   /** For how long after the last contact the silence means nothing. */
@@ -34,6 +38,13 @@ class NodeRecord {
     if (this.receivedAtMillis === undefined) return undefined;
     const ageMillis = Math.max(0, nowMillis - this.receivedAtMillis - this.slackMillis);
     return { ageMillis, isExempt: ageMillis < this.exemptMillis };
+  }
+
+  /** Counts the silence of a node that was lost before this process started, from when it became `isAwaited`. */
+  awaitContact(isAwaited: boolean, nowMillis: number): Contact | undefined {
+    this.awaitedSinceMillis = isAwaited ? (this.awaitedSinceMillis ?? nowMillis) : undefined;
+    const ageMillis = nowMillis - (this.awaitedSinceMillis ?? nowMillis) - reconnectMillis;
+    return ageMillis > 0 ? { ageMillis, isExempt: false } : undefined;
   }
 
   observeSuspicion(isSuspect: boolean, nowMillis: number): void {
@@ -105,17 +116,22 @@ export class NodeRecords implements HeartbeatReceiver {
     });
   }
 
-  /** Brings the records up to date with all `nodes`, and returns the evidence about each. */
+  /**
+   * Brings the records up to date with all `nodes`, and returns the evidence about each. Without a quorum, a server may
+   * be unable to authorize a tunnel.
+   */
   observe(
     nodes: readonly Node[],
     renewTimeOf: (node: string) => string | undefined,
+    hasQuorum: boolean,
   ): readonly NodeEvidence[] {
     const nowMillis = this.#clock.monotonicMillis();
     if (this.#records.size > nodes.length) this.#dropDeleted(nodes);
     return nodes.map((node) => {
       const { name } = node.metadata;
       const record = this.#recordOf(name);
-      const contact = record.contactAt(nowMillis);
+      const contact =
+        record.contactAt(nowMillis) ?? record.awaitContact(hasQuorum && sendsHeartbeats(node), nowMillis);
       const isLate = contact === undefined || contact.ageMillis >= lateMillis;
       record.observeSuspicion(isNodeSuspect(node), nowMillis);
       record.observeLease(isLate ? renewTimeOf(name) : undefined, nowMillis);

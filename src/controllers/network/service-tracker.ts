@@ -1,4 +1,4 @@
-import { isNodeSuspect } from '../../api/nodes/node-state.ts';
+import { isSuspectOrMissing } from '../../api/nodes/node-state.ts';
 import type { Node } from '../../api/types/node.ts';
 import type { Pod } from '../../api/types/pod.ts';
 import type { Service } from '../../api/types/service.ts';
@@ -16,7 +16,7 @@ const byPodSelector = bySelector<Service>(({ spec }) => spec.selector);
 
 /**
  * Tracks the Services that select pods. A Service is enqueued when it changes, and when a pod changes that it
- * selects or used to select, or the zone or suspicion of that pod's node.
+ * selects or used to select, or the zone, suspicion or existence of that pod's node.
  */
 export class ServiceTracker {
   readonly #services: Indexer<Service>;
@@ -50,7 +50,7 @@ export class ServiceTracker {
     this.#nodes = nodeInformer.lister;
     const nodeChanged = (node: Node, other?: Node): void => {
       const isSameZone = node.metadata.labels?.[zoneLabel] === other?.metadata.labels?.[zoneLabel];
-      if (isSameZone && isNodeSuspect(node) === isNodeSuspect(other ?? {})) return;
+      if (isSameZone && isSuspectOrMissing(node) === isSuspectOrMissing(other)) return;
       for (const pod of this.#pods.byIndex(byNode, node.metadata.name)) addServicesOf(pod);
     };
     nodeInformer.addHandler({
@@ -61,7 +61,7 @@ export class ServiceTracker {
   }
 
   readonly isOnSuspectNode = ({ spec }: Pod): boolean =>
-    isNodeSuspect(this.#nodes.get(spec.nodeName ?? '') ?? {});
+    !!spec.nodeName && isSuspectOrMissing(this.#nodes.get(spec.nodeName));
 
   /** Returns the Service, or undefined if it does not exist or its endpoints are not derived from pods. */
   get(key: ObjectKey): Service | undefined {

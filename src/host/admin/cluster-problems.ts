@@ -17,6 +17,7 @@ import { findClockProblems } from './clock-problems.ts';
 import type { Servers } from './cluster-status.ts';
 import { findingOf, printable, type Finding } from './finding.ts';
 import { certificateProblem } from './host-certificates.ts';
+import { lastSpareProblems, withoutConsequences } from './quorum-problems.ts';
 import { queryNodeReport, queryServerReport, type HostReport } from './host-reports.ts';
 import { findMetricProblems } from './metric-problems.ts';
 
@@ -70,7 +71,7 @@ export async function findClusterProblems(
   const notReady = new Set(nodes.filter((node) => !isNodeReady(node)).map(({ metadata }) => metadata.name));
   const unreached = new Set(kubelets.filter(({ failure }) => failure !== undefined).map(({ host }) => host));
   const lasting = lastingProblems(reports);
-  return [
+  const problems = [
     ...local.filter(({ found }) => !lasting.some((other) => other.found === found)),
     ...findClockProblems(reports),
     ...kubeconfigProblems(cluster),
@@ -81,7 +82,10 @@ export async function findClusterProblems(
     ...nodes.flatMap((node) => nodeProblems(node, unreached.has(node.metadata.name))),
     ...lasting,
     ...notAskedProblems(reports),
-  ]
+  ];
+  return (
+    'nodes' in listed ? [...problems, ...lastSpareProblems(cluster.servers)] : withoutConsequences(problems)
+  )
     .map((problem) => ({ ...problem, found: printable(problem.found) }))
     .toSorted((a, b) => Number(b.verdict === 'failed') - Number(a.verdict === 'failed'));
 }

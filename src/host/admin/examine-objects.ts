@@ -6,6 +6,7 @@ import { ApiError, isApiError } from '../../api/meta/status.ts';
 import { isNodeReady, isNodeSuspect } from '../../api/nodes/node-state.ts';
 import { nodePathOf } from '../../api/storage/binding.ts';
 import { unusedK3sObject } from '../../api/support/k3s-objects.ts';
+import type { Lease } from '../../api/types/coordination.ts';
 import type { ApiObject } from '../../api/types/meta.ts';
 import type { Node } from '../../api/types/node.ts';
 import type { Pod } from '../../api/types/pod.ts';
@@ -14,11 +15,12 @@ import { inParallel } from '../../base/parallel.ts';
 import { listOf } from '../../base/text.ts';
 import type { ApiClient, ListOptions, ResourceRef } from '../../client/api-client.ts';
 import { discoverResources } from '../../client/discovery.ts';
+import { keyOf } from '../../client/informer.ts';
 import * as resources from '../../client/resources.ts';
 import { notRunningReason } from '../../console/pod-states.ts';
 import { NetworkError } from '../../platform/errors.ts';
 import { printable, type Finding } from './finding.ts';
-import { findLostHostProblems } from './lost-hosts.ts';
+import { findLostHostProblems, isNodeLost } from './lost-hosts.ts';
 import { ObjectProblems, type ClusterObjects } from './object-problems.ts';
 
 const concurrentRequestsMax = 16;
@@ -47,15 +49,27 @@ export async function examineObjects(
     }
     return undefined;
   };
-  const [objects, attached, { terminating, unused }, orphans = []] = await Promise.all([
+  const [objects, attached, operators, { terminating, unused }, orphans = []] = await Promise.all([
     attempt('Services, storage and workloads', () => listObjects(client)),
     attempt('VolumeAttachments', () => client.resource(resources.volumeAttachments).list()),
+    nodes.some(isSilent) ? attempt('Leases and webhooks', () => listOperatorObjects(client)) : undefined,
     scanMetadata(client, pods, attempt),
     attempt('local volumes', () => findOrphanedVolumes(client, nodes, attempt)),
   ]);
-  const examined = objects && new ObjectProblems({ ...objects, pods, terminating }, Date.now());
+  const silentNodes = new Set(nodes.filter(isSilent).map(({ metadata }) => metadata.name));
+  const { leases = [], webhookKeys = [] } = operators ?? {};
+  const webhookServices = objects?.services.filter((service) => webhookKeys.includes(keyOf(service))) ?? [];
+  const examined = objects && new ObjectProblems({ ...objects, pods, terminating, silentNodes }, Date.now());
   const lost =
-    objects && findLostHostProblems({ ...objects, nodes, pods, attachments: attached?.items ?? [] });
+    objects &&
+    findLostHostProblems({
+      ...objects,
+      nodes,
+      pods,
+      leases,
+      webhookServices,
+      attachments: attached?.items ?? [],
+    });
   const problems = [...(lost ?? []), ...orphans, ...unused, ...(examined?.list() ?? [])];
   if (gaps.size > 0) {
     problems.unshift({
@@ -68,7 +82,41 @@ export async function examineObjects(
   return { problems, reasonOf: (pod) => examined?.reasonOf(pod) ?? notRunningReason(pod) };
 }
 
-async function listObjects(client: ApiClient): Promise<Omit<ClusterObjects, 'pods' | 'terminating'>> {
+function isSilent(node: Node): boolean {
+  return isNodeLost(node) || isNodeSuspect(node);
+}
+
+interface WebhookConfiguration extends ApiObject {
+  readonly webhooks?: readonly {
+    readonly clientConfig: { readonly service?: { readonly namespace: string; readonly name: string } };
+  }[];
+}
+
+/** Returns the Leases, and the keys of the Services that serve admission webhooks. */
+async function listOperatorObjects(
+  client: ApiClient,
+): Promise<{ readonly leases: readonly Lease[]; readonly webhookKeys: readonly string[] }> {
+  const webhookKeys: string[] = [];
+  for (const kind of ['MutatingWebhookConfiguration', 'ValidatingWebhookConfiguration']) {
+    const ref = {
+      group: 'admissionregistration.k8s.io',
+      version: 'v1',
+      resource: `${kind.toLowerCase()}s`,
+      kind,
+      namespaced: false,
+    };
+    const { items } = await client.resource<WebhookConfiguration>(ref).list();
+    for (const {
+      clientConfig: { service },
+    } of items.flatMap(({ webhooks = [] }) => webhooks))
+      if (service !== undefined) webhookKeys.push(`${service.namespace}/${service.name}`);
+  }
+  return { leases: (await client.resource(resources.leases).list()).items, webhookKeys };
+}
+
+async function listObjects(
+  client: ApiClient,
+): Promise<Omit<ClusterObjects, 'pods' | 'terminating' | 'silentNodes'>> {
   const list = async <T extends ApiObject>(
     ref: ResourceRef<T>,
     options?: ListOptions,

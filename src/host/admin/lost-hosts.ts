@@ -3,9 +3,9 @@
  * so drydock never releases anything itself.
  */
 
-import { isNodeReady, isOutOfService, outOfServiceKey } from '../../api/nodes/node-state.ts';
+import { isNodeReady, isNodeSuspect, isOutOfService, outOfServiceKey } from '../../api/nodes/node-state.ts';
 import { isTolerated } from '../../api/nodes/toleration.ts';
-import { isPodTerminal, isPodTerminating } from '../../api/pods/state.ts';
+import { isPodReady, isPodTerminal, isPodTerminating } from '../../api/pods/state.ts';
 import { allowsManyNodes, claimsOf, isAccessibleFrom } from '../../api/storage/binding.ts';
 import type { Node } from '../../api/types/node.ts';
 import type { Pod } from '../../api/types/pod.ts';
@@ -14,13 +14,13 @@ import { listOf } from '../../base/text.ts';
 import { keyOf } from '../../client/informer.ts';
 import { controllerOf } from '../../controllers/ownership.ts';
 import type { Finding } from './finding.ts';
+import { describeLostOperators, type OperatorObjects } from './lost-operators.ts';
 
 export const lostHost = 'lost host';
 const taint = { key: outOfServiceKey, value: 'nodeshutdown', effect: 'NoExecute' } as const;
 
-interface Cluster {
+interface Cluster extends OperatorObjects {
   readonly nodes: readonly Node[];
-  readonly pods: readonly Pod[];
   readonly volumes: readonly PersistentVolume[];
   readonly attachments: readonly VolumeAttachment[];
 }
@@ -29,12 +29,45 @@ type Problem = Required<Pick<Finding, 'found' | 'remedy'>>;
 
 export function findLostHostProblems(cluster: Cluster): readonly Finding[] {
   return cluster.nodes.flatMap((node) => {
-    // A kubelet that reports False still stops its pods and unmounts their volumes.
-    const isLost = node.status?.conditions?.find(({ type }) => type === 'Ready')?.status === 'Unknown';
-    const problems = [...(isLost ? holdProblems(node, cluster) : []), ...taintProblems(node)];
+    const problems = [
+      ...(isNodeLost(node) ? holdProblems(node, cluster) : []),
+      ...(isNodeLost(node) || isNodeSuspect(node) ? operatorProblems(node, cluster) : []),
+      ...taintProblems(node),
+    ];
     const subject = { what: lostHost, host: node.metadata.name, verdict: 'lacking' } as const;
     return problems.map((problem) => ({ ...subject, ...problem }));
   });
+}
+
+/** A kubelet that reports False still stops its pods and unmounts their volumes. */
+export function isNodeLost({ status }: Node): boolean {
+  return status?.conditions?.find(({ type }) => type === 'Ready')?.status === 'Unknown';
+}
+
+function operatorProblems({ metadata }: Node, cluster: Cluster): readonly Problem[] {
+  const movable = cluster.pods.filter(
+    (pod) => pod.spec.nodeName === metadata.name && wouldMove(pod) && !isHeld(pod, cluster.volumes),
+  );
+  const problem = describeLostOperators(movable, cluster);
+  return problem === undefined ? [] : [problem];
+}
+
+/** A driver with `attachRequired: false` has no attachments, so only the pods show that its volumes are in use. */
+function isHeld(pod: Pod, volumes: readonly PersistentVolume[]): boolean {
+  return controllerOf(pod)?.kind === 'StatefulSet' || volumesOf(pod, volumes).some(isExclusive);
+}
+
+/** Returns the ready pods of the same controller that have volumes of their own, and so may have a copy of the data. */
+function replicasOf(pod: Pod, pods: readonly Pod[]): readonly Pod[] {
+  const owner = controllerOf(pod)?.uid;
+  return pods.filter(
+    (other) =>
+      owner !== undefined &&
+      controllerOf(other)?.uid === owner &&
+      other.spec.nodeName !== pod.spec.nodeName &&
+      isPodReady(other) &&
+      claimsOf(other).some((claim) => !claimsOf(pod).includes(claim)),
+  );
 }
 
 function* holdProblems(node: Node, { nodes, pods, volumes, attachments }: Cluster): Generator<Problem> {
@@ -46,12 +79,7 @@ function* holdProblems(node: Node, { nodes, pods, volumes, attachments }: Cluste
     others.some((other) => isAccessibleFrom(other, volume));
   const own = pods.filter((pod) => pod.spec.nodeName === name && wouldMove(pod));
   const pinned = own.filter((pod) => !volumesOf(pod, volumes).every(canMove));
-  // A driver with `attachRequired: false` has no attachments, so only the pods show that its volumes are in use.
-  const held = own.filter(
-    (pod) =>
-      !pinned.includes(pod) &&
-      (controllerOf(pod)?.kind === 'StatefulSet' || volumesOf(pod, volumes).some(isExclusive)),
-  );
+  const held = own.filter((pod) => !pinned.includes(pod) && isHeld(pod, volumes));
   const used = new Set(held.flatMap((pod) => volumesOf(pod, volumes)));
   const attached = new Set(
     attachments
@@ -65,12 +93,21 @@ function* holdProblems(node: Node, { nodes, pods, volumes, attachments }: Cluste
   const names = [...held.map((pod) => `the pod ${keyOf(pod)}`), ...heldVolumes.map(volumeText)];
   if (names.length > 0)
     yield { found: `it keeps ${listOf(names)} from moving`, remedy: releaseText(node, held) };
-  if (pinned.length > 0)
-    yield {
-      found: `no other node can use the volumes of ${listOf(pinned.map(keyOf))}`,
-      remedy:
-        'bring the host back; if it is permanently gone, restore the data from a backup into new claims',
-    };
+  const replicated = pinned.filter((pod) => replicasOf(pod, pods).length > 0);
+  const replicas = [...new Set(replicated.flatMap((pod) => replicasOf(pod, pods)))].map(keyOf);
+  for (const [affected, lastResort] of [
+    [
+      replicated,
+      `delete those pods and their claims, so that an application that replicates its data copies it from ${listOf(replicas)}`,
+    ],
+    [pinned.filter((pod) => !replicated.includes(pod)), 'restore the data from a backup into new claims'],
+  ] as const) {
+    if (affected.length > 0)
+      yield {
+        found: `no other node can use the volumes of ${listOf(affected.map(keyOf))}`,
+        remedy: `bring the host back; if it is permanently gone, ${lastResort}`,
+      };
+  }
 }
 
 function releaseText({ metadata: { name }, spec }: Node, held: readonly Pod[]): string {

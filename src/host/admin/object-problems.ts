@@ -28,6 +28,8 @@ export interface ClusterObjects {
   readonly autoscalers: readonly HorizontalPodAutoscaler[];
   /** The events of the type Warning. */
   readonly warnings: readonly CoreEvent[];
+  /** The nodes that are lost or suspect. The states and the events of their pods are outdated. */
+  readonly silentNodes?: ReadonlySet<string>;
   /** The terminating objects of all kinds. */
   readonly terminating: readonly Pick<ApiObject, 'kind' | 'metadata'>[];
 }
@@ -50,27 +52,38 @@ export class ObjectProblems {
 
   list(): readonly Finding[] {
     const { services, claims, volumes, jobs, autoscalers, pods, terminating } = this.#objects;
+    // The problem of the node is their cause.
+    const unknown = new Set(
+      pods.filter((pod) => this.#isOnSilentNode(pod)).map(({ metadata }) => metadata.uid),
+    );
     return [
       ...services.map((service) => findingFor('Service', service, this.#loadBalancerProblem(service))),
       ...claims.map((claim) => findingFor('PersistentVolumeClaim', claim, this.#claimProblem(claim))),
       ...volumes.map((volume) => findingFor('PersistentVolume', volume, this.#volumeProblem(volume))),
       ...latestJobs(jobs).map((job) => findingFor('Job', job, jobProblem(job))),
       ...autoscalers.map((each) => findingFor('HorizontalPodAutoscaler', each, autoscalerProblem(each))),
-      ...terminating.map((object) => findingFor(object.kind, object, this.#deletionProblem(object))),
-      ...pods.map((pod) =>
-        findingFor('Pod', pod, startProblemOf(pod, this.#warningOf(pod), this.#nowMillis)),
-      ),
+      ...terminating
+        .filter(({ metadata }) => !unknown.has(metadata.uid))
+        .map((object) => findingFor(object.kind, object, this.#deletionProblem(object))),
+      ...pods
+        .filter(({ metadata }) => !unknown.has(metadata.uid))
+        .map((pod) => findingFor('Pod', pod, startProblemOf(pod, this.#warningOf(pod), this.#nowMillis))),
     ].filter((finding) => finding !== undefined);
   }
 
   /** Returns why a pod is unscheduled or failing. The scheduler reports nothing while it waits for a volume. */
   reasonOf(pod: Pod): string {
+    if (this.#isOnSilentNode(pod)) return `its node ${pod.spec.nodeName} does not respond`;
     for (const name of podStateOf(pod) === 'waiting' ? claimsOf(pod) : []) {
       const claim = this.#claims.get(`${pod.metadata.namespace}/${name}`);
       const cause = claim?.status?.phase === 'Pending' ? this.#pendingCause(claim) : undefined;
       if (cause !== undefined) return printable(`its claim ${name} is pending: ${cause}`);
     }
     return notRunningReason(pod);
+  }
+
+  #isOnSilentNode({ spec }: Pod): boolean {
+    return this.#objects.silentNodes?.has(spec.nodeName ?? '') === true;
   }
 
   #loadBalancerProblem(service: Service): string | undefined {

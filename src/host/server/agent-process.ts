@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 import { exponentialDelayMillis } from '../../base/exponential-delay.ts';
-import { transientMillisMax } from '../../platform/lasting-errors.ts';
+import { causeOf, transientMillisMax } from '../../platform/lasting-errors.ts';
 import { ConsoleLogger } from '../../platform/os/console-logger.ts';
 import { lastingErrors } from '../../platform/os/os-platform.ts';
 import { removeDurably, writeFileAtomically } from '../files/atomic-file.ts';
@@ -23,6 +23,8 @@ const restartMillisMin = 1000;
 const restartMillisMax = 30_000;
 /** How long an agent may take to stop, in addition to the grace period of its pods. */
 const stopMillisMax = 20_000;
+/** How long the agent runs between two starts of a server that keeps failing. It renews its Lease in that time. */
+const lingerMillis = 30_000;
 
 interface ServerAgent {
   /** The server's data directory. */
@@ -31,6 +33,8 @@ interface ServerAgent {
   readonly settings: string;
   /** The time that its pods get when the host shuts down. */
   readonly graceMillis: number;
+  /** Reports whether a failure of the server is a repeated one, which the agent should outlast. */
+  outlivesFailure(): boolean;
 }
 
 /** Returns whether the server in `directory` runs an agent. Without the setting, it does as at its last start. */
@@ -46,7 +50,8 @@ export function recordRunsAgent(directory: string, isOn: boolean): void {
 
 /**
  * Runs `runServer` and its agent until `signal` aborts or the server fails. The agent stops first, because it reports
- * the end of its pods through the API when the host shuts down.
+ * the end of its pods through the API when the host shuts down. A server that cannot start must not take its node down,
+ * so the agent runs for a while before the process exits to be restarted.
  */
 export async function runWithAgent(
   options: ServerAgent,
@@ -59,6 +64,13 @@ export async function runWithAgent(
   const agent = superviseAgent(options, stopAgent.signal).finally(() => stopServer.abort());
   try {
     await runServer(stopServer.signal);
+  } catch (error) {
+    if (options.outlivesFailure() && !signal.aborted) {
+      const fields = { problem: causeOf(error), retryMillis: lingerMillis };
+      new ConsoleLogger().error('the server failed again, running only its agent', fields);
+      await sleep(lingerMillis, undefined, { signal }).catch(() => {});
+    }
+    throw error;
   } finally {
     stopAgent.abort();
     await agent;

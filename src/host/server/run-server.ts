@@ -47,6 +47,7 @@ import { addonManifestPath, type AddonName } from './addons.ts';
 import type { Handover } from './handover.ts';
 import { printJoinInstructions } from './join-instructions.ts';
 import { removeLocalPathClass } from './local-storage.ts';
+import { reportLostAddress } from './lost-address.ts';
 import { runManifestLoop, manifestsDirectory } from './manifests.ts';
 import { issueServerCertificates } from './server-files.ts';
 import { ServerKeys } from '../../cluster/ca-rotation/server-keys.ts';
@@ -135,6 +136,9 @@ export async function runServer(
   if (config.mode === 'multi-host')
     tasks.push(
       contained('address-ranges', (each) => reportOverlaps(platform, config, config.apiListen.host, each)),
+      contained('lost-address', (each) =>
+        reportLostAddress(platform, config.apiListen.host, () => options.handover.store, each),
+      ),
     );
   if (options.disablesLocalStorage)
     tasks.push(contained('local-storage', (each) => removeLocalPathClass(platform, client, each)));

@@ -87,6 +87,13 @@ it('moves the unanswered handshakes with a suspect endpoint, once', async () => 
   expect(staleHandshakes([{ before: after, after }])).toEqual([]);
 });
 
+it('keeps the endpoint of a suspect node withdrawn after the Node is deleted', async () => {
+  await start();
+  lab.server.remove('/api/v1/nodes/n1');
+  await lab.advanceSeconds(2);
+  expect(published()).toEqual([second]);
+});
+
 it('restores a suspect endpoint when its substitute is deleted', async () => {
   await start();
   lab.server.remove('/api/v1/namespaces/default/pods/web-2');

@@ -1,4 +1,4 @@
-import { isNodeSuspect } from '../../../../src/api/nodes/node-state.ts';
+import { isSuspectOrMissing } from '../../../../src/api/nodes/node-state.ts';
 import { nodes, pods, services } from '../../../../src/client/resources.ts';
 import { objectLabel } from '../../../cluster/cluster-state.ts';
 import { isFrom, WorkloadChecker, type Problem, type Write } from '../workloads/workload-checker.ts';
@@ -17,8 +17,7 @@ export class EndpointsMatch extends WorkloadChecker {
       this.exercised = true;
       const allowed = view.versions(pods, podUid).flatMap((pod) => {
         const isSuspect =
-          !request.guest &&
-          view.named(nodes, undefined, pod.spec.nodeName).some((one) => one && isNodeSuspect(one));
+          !request.guest && view.named(nodes, undefined, pod.spec.nodeName).some(isSuspectOrMissing);
         return specs.flatMap((one) => allowedEntries(object.kind, one, pod, isSuspect));
       });
       if (allowed.includes(entry)) continue;

@@ -39,6 +39,10 @@ export class NodeAuthorizer implements Authorizer {
     this.#resourceRules = resourceRules(related);
   }
 
+  get isLoaded(): boolean {
+    return this.#graph.isLoaded;
+  }
+
   authorize(attributes: Attributes): Verdict {
     const { user } = attributes;
     if (!isNode(user)) return noOpinion();

@@ -4,6 +4,7 @@ import type { ApiObject } from '../../../api/types/meta.ts';
 import type { Pod } from '../../../api/types/pod.ts';
 import { mirrorCache } from '../../watch/cache-mirror.ts';
 import type { RegistryLookup } from '../../registry/registry-lookup.ts';
+import type { Registry } from '../../registry/registry.ts';
 import { referencesOf, volumeSecrets } from './pod-references.ts';
 
 /**
@@ -18,6 +19,11 @@ export class NodeGraph {
   /** Edges from objects that name their node directly. */
   readonly #attachments = new Edges();
   readonly #slices = new Edges();
+  readonly #sources: Registry[] = [];
+
+  get isLoaded(): boolean {
+    return this.#sources.every(({ cache }) => cache.ready);
+  }
 
   start(registries: RegistryLookup): void {
     const follow = (
@@ -27,6 +33,7 @@ export class NodeGraph {
     ): void => {
       const resource = registries.find(group, version, name);
       if (resource === undefined) return;
+      this.#sources.push(registries.of(resource));
       mirrorCache(registries.of(resource), {
         reset: () => edges.clear(),
         changed(current, previous) {

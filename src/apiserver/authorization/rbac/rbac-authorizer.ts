@@ -12,6 +12,10 @@ export class RbacAuthorizer implements Authorizer {
     this.#resolver = resolver;
   }
 
+  get isLoaded(): boolean {
+    return this.#resolver.isLoaded;
+  }
+
   authorize(attributes: Attributes): Verdict {
     const namespace = attributes.type === 'resource' ? attributes.namespace : '';
     const { granted, errors } = this.#resolver.grantsOf(attributes.user, namespace);

@@ -8,6 +8,7 @@ import { compareStrings } from '../../../base/order.ts';
 import type { User } from '../../authentication/user.ts';
 import { mirrorCache } from '../../watch/cache-mirror.ts';
 import type { RegistryLookup } from '../../registry/registry-lookup.ts';
+import type { Registry } from '../../registry/registry.ts';
 import { keyCharsMax } from '../../timed-cache.ts';
 
 export const rbacGroup = 'rbac.authorization.k8s.io';
@@ -53,11 +54,17 @@ export class RuleResolver {
   /** Keyed by namespace ('' for cluster-wide), then subject, then binding name. */
   readonly #bindings = new Map<string, Map<string, Map<string, Binding>>>();
   readonly #cache = new Map<string, Grants>();
+  readonly #sources: Registry[] = [];
+
+  get isLoaded(): boolean {
+    return this.#sources.every(({ cache }) => cache.ready);
+  }
 
   /** Starts watching roles and bindings. */
   start(registries: RegistryLookup): void {
     const registryOf = (resource: string) =>
       registries.of(must(registries.find(rbacGroup, 'v1', resource), () => `${resource} is not served`));
+    this.#sources.push(...['roles', 'clusterroles', 'rolebindings', 'clusterrolebindings'].map(registryOf));
     for (const resource of ['roles', 'clusterroles']) {
       mirrorCache(registryOf(resource), {
         reset: () => this.#clear(this.#roles, resource === 'roles'),

@@ -26,7 +26,8 @@ export interface ProbeLink {
   readonly address: string;
   /** Opens the socket, and restores what returns the probes of others. */
   open(receive: Parameters<Datagrams['open']>[1]): Promise<Omit<DatagramSocket, 'address'>>;
-  resetConnections(pod: IpAddress): Promise<void>;
+  /** If the pod has the address of its host, only the connections through a Service are reset. */
+  resetConnections(pod: IpAddress, isHost: boolean): Promise<void>;
 }
 
 /** Reports whether a method of a ProbeLink failed because of the host, and not because of a bug. */
@@ -54,7 +55,7 @@ export async function openProbeLink(
       address,
       open: async (receive) =>
         (await setUp()).datagrams.open({ host: address, port: probePorts.source }, receive),
-      resetConnections: (pod) => resetConnections(host, pod),
+      resetConnections: (pod, isHost) => resetConnections(host, pod, isHost ? {} : undefined),
     };
   } catch (error) {
     if (!isLinkError(error)) throw error;

@@ -287,7 +287,7 @@ export class Prober {
       // Rules that still have the pod could send a connection's next packet there again.
       if (proxy.behindMillis > 0 || this.#arePeersStale || !this.#peers.includes(peer)) return;
       if (target.pods.get(pod) === true) continue;
-      await link.resetConnections(pod);
+      await link.resetConnections(pod, pod === target.hostAddress);
       peer.usedPods.delete(pod);
       this.#platform.logger.info('reset connections to unreachable pod', { node: target.name, pod });
     }

@@ -24,6 +24,8 @@ export function probeAnnotations(address: string, bootId = ''): Readonly<Record<
 export interface ProbeTarget {
   readonly name: string;
   readonly address: IpAddress;
+  /** The address of the node's pods in the host's network. */
+  readonly hostAddress: IpAddress | undefined;
   /** Changes if earlier responses no longer show that the node responds. */
   readonly identity: string;
   /** False if the node has booted since it published its address. */
@@ -67,14 +69,18 @@ export function targetOf(
   };
   const address = parsePodAddress(annotations?.[probeAddressAnnotation]);
   if (address === undefined) return undefined;
+  const hostAddress = parseIpAddress(
+    node.status?.addresses?.find(({ type }) => type === 'InternalIP')?.address,
+  );
   const pods = new Map<IpAddress, boolean>();
   for (const [text, isInUse] of endpoints) {
-    const ip = parsePodAddress(text);
+    const ip = text === hostAddress ? hostAddress : parsePodAddress(text);
     if (ip !== undefined) pods.set(ip, isInUse);
   }
   return {
     name,
     address,
+    hostAddress,
     identity: `${uid} ${address}`,
     returnsProbes: (annotations?.[probeBootAnnotation] ?? '') === (node.status?.nodeInfo?.['bootID'] ?? ''),
     isReady: isNodeReady(node),

@@ -1,4 +1,4 @@
-import { isNodeSuspect } from '../../../../../src/api/nodes/node-state.ts';
+import { isSuspectOrMissing } from '../../../../../src/api/nodes/node-state.ts';
 import { isSuspectEndpoint } from '../../../../../src/api/services/suspect-addresses.ts';
 import type { Pod } from '../../../../../src/api/types/pod.ts';
 import type { Endpoint, Endpoints, EndpointSlice, Service } from '../../../../../src/api/types/service.ts';
@@ -162,7 +162,8 @@ function* sliceDiscrepancies(service: Service, snapshot: Snapshot): Iterable<Dis
   yield* mismatch(service, 'the number of slices', slices.length, filled.length || 1);
   const isAuto = Object.keys(metadata.annotations ?? {}).some((key) => key.includes('.io/topology-'));
   const listed = slices.flatMap((slice) => (slice.endpoints ?? []).map((one) => ({ slice, ...one })));
-  const isOnSuspect = ({ nodeName = '' }: Endpoint) => isNodeSuspect(snapshot.nodes.get(nodeName) ?? {});
+  const isOnSuspect = ({ nodeName = '' }: Endpoint) =>
+    nodeName !== '' && isSuspectOrMissing(snapshot.nodes.get(nodeName));
   const mayAvoid = !spec.publishNotReadyAddresses && spec.internalTrafficPolicy !== 'Local';
   for (const one of listed) {
     const trusted = listed.filter((other) => other.conditions?.ready && !isOnSuspect(other));

@@ -1,6 +1,6 @@
 import { sortedJson } from '../../../../../src/api/formats/json.ts';
 import { parseTime } from '../../../../../src/api/formats/time.ts';
-import { isNodeSuspect } from '../../../../../src/api/nodes/node-state.ts';
+import { isSuspectOrMissing } from '../../../../../src/api/nodes/node-state.ts';
 import { isPodReady, readyCondition } from '../../../../../src/api/pods/state.ts';
 import type { ApiObject } from '../../../../../src/api/types/meta.ts';
 import type { Node } from '../../../../../src/api/types/node.ts';
@@ -138,8 +138,7 @@ export class Snapshot {
   }
 
   isOnSuspectNode({ spec }: Pod): boolean {
-    const node = this.nodes.get(spec.nodeName ?? '');
-    return node !== undefined && isNodeSuspect(node);
+    return !!spec.nodeName && isSuspectOrMissing(this.nodes.get(spec.nodeName));
   }
 
   ageOf({ node, pid }: ContainerProcess): number {
