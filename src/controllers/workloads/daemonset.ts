@@ -144,6 +144,8 @@ class DaemonSetReconciler {
       if (waitMillis === 0) due.push(pod);
       else this.#queue.addAfter(key, waitMillis);
     }
+    // Creations wait until the cache shows the deletions, because a pod that looks unscheduled may be on a node by now.
+    if (due.some((pod) => nodeOf(pod) === undefined)) return await this.#podControl.delete(set, due);
     if (due.length > 0) await this.#podControl.delete(set, due);
     const { template } = set.spec;
     const generation = set.metadata.annotations?.['deprecated.daemonset.template.generation'];
