@@ -54,7 +54,8 @@ export async function expectCallsSurvive({ cluster, servers: [h1, h2], outside, 
   expect(callers.flatMap((each) => each.failuresSince(stoppedAt))).toEqual([]);
 
   const { spec: api } = await client.resource(services).get('kubernetes', 'default');
-  const operator = h1.start(process.execPath, ['-e', watcherProgram, api.clusterIP]);
+  const inPod = `--net=/run/netns/drydock0-${web.get('h1').metadata.uid}`;
+  const operator = h1.start('nsenter', [inPod, process.execPath, '-e', watcherProgram, api.clusterIP]);
   await eventually(() => expect(operator.output.match(/open/g)).toHaveLength(30));
 
   await h2.crash({ silently: true });
