@@ -11,6 +11,7 @@ import { openAgent } from '../../src/host/agent/open-agent.ts';
 import { checkServerAgent } from '../../src/host/agent/server-agent.ts';
 import { recoverServer } from '../../src/host/backup/recover.ts';
 import { openServer, readServerConfig } from '../../src/host/server/open-server.ts';
+import { directoryFormats } from '../../src/host/files/directory-format.ts';
 import { loadOrPlan, savePlan, planFormat } from '../../src/host/supervisor/cluster-files.ts';
 import { recordingVersion } from '../../src/scheduler/driver/recording.ts';
 import { storeDirectoryFormat } from '../../src/platform/os/disk/lmdb-backend.ts';
@@ -40,7 +41,7 @@ it('has the versions that the manual lists', () => {
     'Store directory': storeDirectoryFormat.version,
     'Store log': logFormat.version,
     'Server directory': read('server').version,
-    'Agent directory': read('agent').version,
+    'Agent directory': directoryFormats.agent.version,
     'Local cluster (`cluster.json`)': planFormat.version,
     'Snapshot file': snapshotFormat.version,
     'Peer protocol': peerFormat.version,
@@ -67,7 +68,7 @@ it.each([
   ['agent', 'an import of images', (dataDir) => withAgentImageStores({ dataDir }, async () => {})],
   ['agent', 'init', init],
 ])('rejects a newer %s directory for %s, and leaves it unchanged', async (role, _, open) => {
-  const version = read(role).version + 1;
+  const version = directoryFormats[role].version + 1;
   write(role, { version });
   // A server that starts removes this remainder of a restore.
   mkdirSync(join(directoryOf(role), 'restoring'));

@@ -10,7 +10,10 @@ import { readTextIfExists, writeConfig } from './config-file.ts';
 /** The last versions that were not stored. They also read all earlier directories, which only lack optional parts. */
 const unstoredVersions = { server: 6, agent: 9 };
 
-const formats = {
+/** What a directory declares. Version 12 adds only a field that 0.5.0 ignores, so a downgrade stays possible. */
+const declaredVersions = { server: 7, agent: 11 };
+
+export const directoryFormats = {
   server: new Format<object>('server directory format', unstoredVersions.server, [unchanged]),
   agent: new Format<object>('agent directory format', unstoredVersions.agent, [
     unchanged,
@@ -22,18 +25,18 @@ const formats = {
 /** Call this before reading or changing anything in `directory`. @throws UserError if a newer release has used it */
 export function checkDirectoryVersion(role: HostRole, directory: string): void {
   const stored = readVersioned(role, directory);
-  if (stored !== undefined) formats[role].check(stored.version, directory);
+  if (stored !== undefined) directoryFormats[role].check(stored.version, directory);
 }
 
 /** Brings the directory of a starting server or agent to the current version. @throws UserError, DiskError */
 export function migrateDirectory(role: HostRole, directory: string): void {
   const stored = readVersioned(role, directory);
-  if (stored === undefined || stored.version === formats[role].version) return;
-  writeHostConfig(role, directory, formats[role].migrate(Number(stored.version), directory, stored));
+  if (stored === undefined || stored.version === declaredVersions[role]) return;
+  writeHostConfig(role, directory, directoryFormats[role].migrate(Number(stored.version), directory, stored));
 }
 
 export function withVersion<T extends object>(role: HostRole, config: T): T {
-  return { ...config, version: formats[role].version };
+  return { ...config, version: declaredVersions[role] };
 }
 
 /** Writes server.json or agent.json. */
