@@ -102,7 +102,7 @@ it.each([
 
 it('reports a silent member without a Node, and that no spare one is left', async () => {
   expect(await problemsOf({ s3: { role: 'silent' } })).toEqual([
-    expect.stringMatching(/^lacking server s3: it has no Node.*still a store member/),
     expect.stringMatching(/^lacking quorum -: only 2 of 3 servers work/),
+    expect.stringMatching(/^lacking server s3: it has no Node.*still a store member/),
   ]);
 });

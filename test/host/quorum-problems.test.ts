@@ -1,6 +1,10 @@
 import { expect, it } from 'vitest';
 
-import { lastSpareProblems, withoutConsequences } from '../../src/host/admin/quorum-problems.ts';
+import {
+  lastSpareProblems,
+  withoutConsequences,
+  withoutLostServers,
+} from '../../src/host/admin/quorum-problems.ts';
 import { reportLostAddress } from '../../src/host/server/lost-address.ts';
 import { LastingErrors, retriedRemedy } from '../../src/platform/lasting-errors.ts';
 import { createFakePlatform } from '../client/fake-platform.ts';
@@ -53,4 +57,23 @@ it.each([
   );
   await clock.advance(30_000);
   expect(lastingErrors.list()).toHaveLength(count);
+});
+
+it.each([
+  ['Unknown', ['node', 'store']],
+  ['True', ['node', 'server', 'store', 'store']],
+])('reports the connections to a silent server whose node is Ready=%s', (status, expected) => {
+  const problems = [
+    { what: 'node', host: 'a', found: 'not Ready' },
+    { what: 'server', host: 'a', found: 'not examined' },
+    { what: 'store', host: 'b', found: 'connection to 10.0.0.1:2380 failed' },
+    { what: 'store', host: 'b', found: 'connection to 10.0.0.12:2380 failed' },
+  ];
+  const node = { metadata: { name: 'a' }, status: { conditions: [{ type: 'Ready', status }] } };
+  const kept = withoutLostServers(
+    problems,
+    [{ name: 'a', role: 'silent', address: '10.0.0.1:6443' }],
+    [node],
+  );
+  expect(kept.map(({ what }) => what)).toEqual(expected);
 });

@@ -17,7 +17,7 @@ import { findClockProblems } from './clock-problems.ts';
 import type { Servers } from './cluster-status.ts';
 import { findingOf, printable, type Finding } from './finding.ts';
 import { certificateProblem } from './host-certificates.ts';
-import { lastSpareProblems, withoutConsequences } from './quorum-problems.ts';
+import { lastSpareProblems, withoutConsequences, withoutLostServers } from './quorum-problems.ts';
 import { queryNodeReport, queryServerReport, type HostReport } from './host-reports.ts';
 import { findMetricProblems } from './metric-problems.ts';
 
@@ -84,7 +84,9 @@ export async function findClusterProblems(
     ...notAskedProblems(reports),
   ];
   return (
-    'nodes' in listed ? [...problems, ...lastSpareProblems(cluster.servers)] : withoutConsequences(problems)
+    'nodes' in listed
+      ? [...lastSpareProblems(cluster.servers), ...withoutLostServers(problems, cluster.servers, nodes)]
+      : withoutConsequences(problems)
   )
     .map((problem) => ({ ...problem, found: printable(problem.found) }))
     .toSorted((a, b) => Number(b.verdict === 'failed') - Number(a.verdict === 'failed'));

@@ -1,9 +1,11 @@
-/** What `drydock status` reports about the store's quorum, and what it omits while the API is unavailable. */
+/** What `drydock status` reports about the store's quorum, and which consequences of a loss it omits. */
 
 import type { StoreMember } from '../../api/meta/store-members.ts';
+import type { Node } from '../../api/types/node.ts';
 import { listOf } from '../../base/text.ts';
 import { retriedRemedy } from '../../platform/lasting-errors.ts';
 import type { Finding } from './finding.ts';
+import { isNodeLost } from './lost-hosts.ts';
 
 /** Reports that a cluster which was built to tolerate a loss no longer does. */
 export function lastSpareProblems(servers: readonly StoreMember[]): readonly Finding[] {
@@ -40,4 +42,21 @@ export function withoutConsequences(problems: readonly Finding[]): readonly Find
         }
       : problem,
   );
+}
+
+/** Omits that other hosts cannot connect to a server whose whole host is lost, which its node's problem reports. */
+export function withoutLostServers(
+  problems: readonly Finding[],
+  servers: readonly StoreMember[],
+  nodes: readonly Node[],
+): readonly Finding[] {
+  const lost = servers.filter(
+    ({ name, role }) =>
+      role === 'silent' && nodes.some((node) => node.metadata.name === name && isNodeLost(node)),
+  );
+  const isAbout = ({ what, host, found }: Finding, { name, address }: StoreMember): boolean =>
+    what === 'server'
+      ? host === name
+      : ['store', 'tunnel'].includes(what) && found.includes(address.replace(/\d+$/, ''));
+  return problems.filter((problem) => !lost.some((server) => isAbout(problem, server)));
 }
