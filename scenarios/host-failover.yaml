@@ -1,7 +1,7 @@
 # Three hosts each run a server and an agent, with the timing that ships. The host that leads the controllers loses power
 # without a trace. After its return, the host of the store's leader is cut off for 15 s.
 name: host-failover
-about: Calls and new pods avoid a silent host within seconds, and a partition of 15 s restarts nothing.
+about: Calls and new pods avoid a silent host within seconds, its pods get extra pods, and a partition of 15 s restarts nothing.
 cluster:
   servers: 3
   agents: 3
@@ -19,14 +19,15 @@ objects:
         metadata: {labels: {app: web}}
         spec: {containers: [{name: web, image: 'nginx:1.27', ports: [{containerPort: 80}]}]}
   - {apiVersion: v1, kind: Service, metadata: {name: web}, spec: {selector: {app: web}, ports: [{port: 80}]}}
+  - {apiVersion: v1, kind: ConfigMap, metadata: {name: drydock-failover, namespace: kube-system}, data: {extra-pods: 'on'}}
 workload:
   service: [{name: web}]
 timeline:
   - {at: 10s, crash: {host: controller-leader, silently: true}, as: lost}
   - {at: 13s, apply: {file: manifests/hello.yaml}}
   - {at: 22s, restart: lost}
-  - {at: 40s, cut: leader}
-  - {at: 55s, heal: all}
+  - {at: 50s, cut: leader}
+  - {at: 65s, heal: all}
 expect:
   always:
     - leader-leases
@@ -34,8 +35,10 @@ expect:
       cel: "nodes.all(n, n.hasCondition('Ready'))"
       from: 10s
     - name: partition-stops-nothing
-      cel: size(containers) == 6
-      from: 40s
+      cel: >-
+        size(containers.filter(c, pods.exists(p, p.metadata.uid == c.podUid &&
+        !('drydock.dev/extra-pod-for' in p.metadata.?annotations.orValue({}))))) == 6
+      from: 50s
   eventually:
     - name: power-cut-avoided
       cel: size(object('Endpoints', 'web').subsets[0].addresses) == 2
@@ -44,11 +47,15 @@ expect:
     - pods-running: {count: 3, labels: {app: hello}}
       from: 10s
       within: 8s
+    - name: lost-pod-replaced
+      cel: size(object('Endpoints', 'web').subsets[0].addresses) == 3
+      from: 15s
+      within: 7s
     - name: partition-avoided
       cel: size(object('Endpoints', 'web').subsets[0].addresses) == 2
-      from: 40s
+      from: 50s
       within: 4s
   finally:
     - name: all-undone
       cel: "['web', 'kubernetes'].all(s, size(object('Endpoints', s).subsets[0].addresses) == 3)"
-duration: 55s
+duration: 65s

@@ -29,7 +29,7 @@ export interface ClusterSettings {
   readonly verifyRejoinProof?: VerifyRejoinProof | undefined;
   /** Gives Services of type LoadBalancer the nodes' addresses. */
   readonly serviceLb?: ServiceLbSettings | undefined;
-  /** Without it, the profile's eviction delay applies to all pods, and the cluster's own delay is not read. */
+  /** Without it, the controllers react to a lost node as in Kubernetes, and do not read the failover settings. */
   readonly findMovablePods?: FindMovablePods | undefined;
 }
 

@@ -1,3 +1,4 @@
+import type { FailoverSettings } from '../api/nodes/failover-settings.ts';
 import { reflectorBackoff } from '../client/backoff.ts';
 import type { BackoffOptions } from '../client/backoff.ts';
 import type { EvictionRates } from './nodes/eviction-limiter.ts';
@@ -8,6 +9,8 @@ export interface ControllerTiming {
   readonly nodeMonitorPeriodMillis: number;
   /** Time without a heartbeat after which a node becomes Unknown. It must cover at least three heartbeats. */
   readonly nodeMonitorGraceMillis: number;
+  /** The shortest grace period that the cluster's settings can select. It covers two heartbeats. */
+  readonly nodeMonitorGraceMillisMin: number;
   /** The grace period for a node that has never reported its status. */
   readonly nodeStartupGraceMillis: number;
   /**
@@ -32,10 +35,18 @@ export interface ControllerTiming {
   readonly discoveryMillis?: number;
 }
 
+/** Returns the grace period that is in effect. */
+export function graceMillisOf(timing: ControllerTiming, { gracePeriodMillis }: FailoverSettings): number {
+  return gracePeriodMillis === undefined
+    ? timing.nodeMonitorGraceMillis
+    : Math.max(gracePeriodMillis, timing.nodeMonitorGraceMillisMin);
+}
+
 /** The Kubernetes defaults. A dead node's pods are replaced after almost six minutes. */
 export const defaultControllerTiming: ControllerTiming = {
   nodeMonitorPeriodMillis: 5_000,
   nodeMonitorGraceMillis: 50_000,
+  nodeMonitorGraceMillisMin: 20_000,
   nodeStartupGraceMillis: 60_000,
   evictionAfterMillis: 300_000,
   evictions: { usual: 0.1, secondary: 0.01 },
@@ -51,6 +62,7 @@ export const defaultControllerTiming: ControllerTiming = {
 export const fastControllerTiming: ControllerTiming = {
   nodeMonitorPeriodMillis: 1_000,
   nodeMonitorGraceMillis: 4_000,
+  nodeMonitorGraceMillisMin: 2_000,
   nodeStartupGraceMillis: 10_000,
   evictionAfterMillis: 2_000,
   evictions: { usual: 1, secondary: 0.1 },

@@ -69,12 +69,24 @@ export async function expectCallsSurvive({ cluster, servers: [h1, h2], outside, 
   expect(await client.resource(pods).get(web.get('h2').metadata.name, 'default')).toSatisfy(isPodReady);
   expect((await cluster.run(h1, 'status')).stdout).toContain('the loss of one more would stop the API');
   await Promise.all(callers.map(({ process }) => process.stop()));
+  const listWeb = async () => (await client.resource(pods).list({ labelSelector: 'app=web' })).items;
+  await eventually(async () =>
+    expect((await listWeb()).filter((pod) => isPodReady(pod) && pod.spec.nodeName !== 'h2')).toHaveLength(3),
+  );
+  expect((await listWeb()).filter(({ metadata }) => !metadata.deletionTimestamp)).toHaveLength(4);
 
   await h2.boot();
   await start(h2);
   await allServe();
+  const uidsOf = (some) => some.map(({ metadata }) => metadata.uid).toSorted();
+  await eventually(async () => expect(uidsOf(await listWeb())).toEqual(uidsOf([...web.values()])));
 
-  const settings = { metadata: { name: 'drydock-failover' }, data: { 'eviction-delay': '30' } };
+  const settings = {
+    metadata: { name: 'drydock-failover' },
+    data: { 'eviction-delay': '30', 'grace-period': '5s' },
+  };
   await client.resource(configMaps).create(settings, 'kube-system');
-  expect((await cluster.run(h1, 'status')).stdout).toMatch(/Eviction delay: 300 s.*ignoring eviction-delay/s);
+  expect((await cluster.run(h1, 'status')).stdout).toMatch(
+    /Eviction delay: 300 s; grace period: 20 s; extra pods: on.*ignoring eviction-delay.*raising grace-period/s,
+  );
 }

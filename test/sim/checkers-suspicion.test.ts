@@ -296,6 +296,40 @@ describe('the other checkers', () => {
   });
 });
 
+describe('extra-pods-justified', () => {
+  const ownedBy = (kind, uid) => ({ ownerReferences: [{ kind, name: uid, uid, controller: true }] });
+  const inSet = ownedBy('ReplicaSet', 'web-1');
+  const create = (millis, suspects, maxSurge = 1) => {
+    const spec = { replicas: 1, strategy: { rollingUpdate: { maxSurge } } };
+    const annotations = { 'drydock.dev/extra-pod-for': 'lost' };
+    const times = { sentAtMillis: millis, decidedAfterMillis: millis, clockDriftMillis: 0 };
+    const request = {
+      user: controllerUser('replicaset-controller'),
+      host: 's',
+      verb: 'create',
+      namespace: 'default',
+      ...times,
+    };
+    return checking('extra-pods-justified')(
+      from(0),
+      ['a', 'b', 'c'].map((name) => stored(suspects.includes(name) ? suspect(nodeOf(name)) : nodeOf(name))),
+      stored(objectOf('apps/v1', 'Deployment', 'web', { spec })),
+      stored(objectOf('apps/v1', 'ReplicaSet', 'web-1', { spec }, ownedBy('Deployment', 'web'))),
+      stored(podOf('lost', { nodeName: 'a' }, inSet)),
+      ['nodes', 'pods'].map((resource) => caughtUp(`s kube-controller-manager ${resource}`)),
+      [millis, stored(podOf('extra', {}, { ...inSet, annotations }), 'ADDED', request)],
+    );
+  };
+
+  it('accepts an extra pod only after 5 s of suspicion of a minority, and within the surge', () => {
+    expect(create(5100, 'a')).toBeUndefined();
+    expect(create(4000, 'a')).toContain('has not lasted for 5 s');
+    expect(create(5100, 'b')).toContain('is not suspect');
+    expect(create(5100, 'ab')).toContain('most nodes');
+    expect(create(5100, 'a', 0)).toContain('a maxSurge of 0');
+  });
+});
+
 it('a server and an agent on one machine lose their power and links together', () => {
   const world = new World({ seed: 1, engine });
   const servers = ['s', 't', 'u'].map((name) => world.addHost(name));

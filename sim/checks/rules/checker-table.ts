@@ -67,6 +67,8 @@ export const checkerTable = {
     'avoidance-rules':
       'A proxy avoids only nodes that it cannot reach, within 5 s, and resets connections only to lost pods.',
     'suspicion-keeps-endpoints': 'No Service loses its last ready endpoint or address to a suspicion.',
+    'extra-pods-justified':
+      'An extra pod starts only after 5 s of suspicion and within `maxSurge`, and stays until 15 s after the return.',
     'suspicion-timely': 'A silent host is avoided within 4 s, and used again within 20 s of its return.',
   }),
   ...defineRules('Other checks', {

@@ -94,6 +94,11 @@ export function generateHostLoss(seed: number): RawScenario {
       : random.pick([0, 2000, 4500, 4500]) + random.between(0, 2000);
   }
   if (!isPlanned) steps.push(...generatePodPathFault(seed, agents, endMillis));
+  const extra = generateLongLoss(seed, [...agents, ...servers], endMillis);
+  if (!isPlanned && extra !== undefined) {
+    steps.push(...extra.steps);
+    ({ endMillis } = extra);
+  }
   const kept = 'pods.all(p, p.status.?containerStatuses.orValue([]).all(c, c.restartCount == 0))';
   const scenario = {
     name: `swarm-${seed}`,
@@ -107,6 +112,7 @@ export function generateHostLoss(seed: number): RawScenario {
     },
     objects: [
       ...generateApplication(random, 'web', agents.length),
+      ...(isPlanned ? [] : (extra?.objects ?? [])),
       ...generateApplication(random, 'pinned', 1, {
         nodeSelector: { 'kubernetes.io/hostname': random.pick(agents) },
       }),
@@ -133,6 +139,43 @@ export function generateHostLoss(seed: number): RawScenario {
   return scenario as unknown as RawScenario;
 }
 
+/** Sometimes loses a host for long enough that its pods get extra pods, under a budget, a quota or a rollout. */
+function generateLongLoss(seed: number, hosts: readonly string[], afterMillis: number) {
+  const random = new RandomStreams(seed).stream('swarm/extra pods');
+  if (!random.chance(0.5)) return undefined;
+  const host = random.pick(hosts.slice(0, 3));
+  const steps = [];
+  let atMillis = afterMillis + random.between(0, 6000);
+  for (let i = count(random, 1, 2); i > 0; i--) {
+    const millis = random.between(8000, 14_000);
+    const actions = random.pick(losses)({ random, host, as: `loss-${i}`, server: host, agent: host, millis });
+    const data = {
+      'extra-pods': random.pick(['on', 'on', 'on', 'off']),
+      ...sometimes(random, 0.4, {
+        'grace-period': random.pick(['0s', '20s', '30s']),
+        'eviction-delay': '1s',
+      }),
+    };
+    const operation = random.pick([
+      generateOperation(random),
+      { apply: manifest('v1 ConfigMap', failoverConfigMap, { data }) },
+      { apply: generateApplication(random, 'web', count(random, 1, 5), { hostname: `v${i}` })[0] },
+    ]);
+    steps.push(
+      ...actions.map(([laterMillis, action]) => step(atMillis + laterMillis, action)),
+      step(atMillis + random.between(0, millis), { ...operation, wait: false }),
+    );
+    atMillis += millis + random.between(1000, 8000);
+  }
+  const selector = { matchLabels: { app: 'web' } };
+  const objects = [
+    manifest('policy/v1 PodDisruptionBudget', { name: 'web' }, { spec: { selector, maxUnavailable: 1 } }),
+    manifest('v1 ResourceQuota', { name: 'pods' }, { spec: { hard: { pods: `${count(random, 6, 9)}` } } }),
+  ].filter(() => random.chance(0.5));
+  objects.push(manifest('v1 ConfigMap', failoverConfigMap, { data: { 'extra-pods': 'on' } }));
+  return { steps, objects, endMillis: atMillis };
+}
+
 /** Sometimes cuts two agents from each other until `endMillis`, which no heartbeat shows. */
 function generatePodPathFault(seed: number, agents: readonly string[], endMillis: number) {
   const random = new RandomStreams(seed).stream('swarm/pod paths');
@@ -144,6 +187,7 @@ function generatePodPathFault(seed: number, agents: readonly string[], endMillis
 
 function generateOperation(random: RandomStream): Fields {
   const data = {
+    'extra-pods': 'on',
     'eviction-delay': random.pick(['0s', '1s', '4s', '30s']),
     ...sometimes(random, 0.15, { suspicion: 'off' }),
   };

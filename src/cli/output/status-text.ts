@@ -52,7 +52,12 @@ function summaryText({ servers, work, lostQuorum, snapshots = [], problems }: Cl
     ([level, count]) => `${level} on ${count} ${count === 1 ? 'node' : 'nodes'}`,
   );
   if (levels.length > 0) parts.push(`Container isolation: ${levels.join(', ')}`);
-  if (work.eviction !== undefined) parts.push(`Eviction delay: ${work.eviction.delaySeconds} s`);
+  if (work.eviction !== undefined) {
+    const { delaySeconds, gracePeriodSeconds, extraPods } = work.eviction;
+    parts.push(
+      `Eviction delay: ${delaySeconds} s; grace period: ${gracePeriodSeconds} s; extra pods: ${extraPods ? 'on' : 'off'}`,
+    );
+  }
   if (snapshots.length > 0) parts.push(snapshotsText(snapshots));
   if (tunnelled.length > 0) {
     const names = listOf(tunnelled, rowsMax);

@@ -1,5 +1,5 @@
 import { formatYaml } from '../../api/yaml/format.ts';
-import { failoverConfigMap } from '../../api/nodes/failover-settings.ts';
+import { extraPodsDefault, failoverConfigMap } from '../../api/nodes/failover-settings.ts';
 import { dnsConfigMap } from '../../api/services/dns-settings.ts';
 import { localPathProvisioner } from '../../api/storage/binding.ts';
 import type { BootstrapObject } from '../../apiserver/bootstrap/bootstrap-objects.ts';
@@ -138,6 +138,7 @@ const nodeJoining: readonly BootstrapObject[] = [
 function clusterInfo(
   { apiListen, serviceCidr, clusterCidr, failover, network }: BootstrapSettings,
   ca: string,
+  hasExtraPods: boolean,
 ): readonly BootstrapObject[] {
   const metadata = { name: 'cluster-info', namespace: 'kube-public' };
   const of = (resource: string): BootstrapObject['place'] => ({ ...rbac, resource });
@@ -149,7 +150,10 @@ function clusterInfo(
   return [
     {
       place: { group: '', version: 'v1', resource: 'configmaps' },
-      metadata,
+      metadata: {
+        ...metadata,
+        ...(hasExtraPods && { annotations: { [extraPodsDefault.annotation]: 'on' } }),
+      },
       // drydock's agents read the `drydock` key.
       fields: {
         data: { kubeconfig, drydock: JSON.stringify({ serviceCidr, clusterCidr, failover, network }) },
@@ -299,7 +303,7 @@ export function localPathClass(path: string | undefined): BootstrapObject {
 export function clusterBootstrapObjects(
   server: BootstrapSettings,
   ca: string,
-  { disablesLocalStorage = false, suspectsHosts = false } = {},
+  { disablesLocalStorage = false, suspectsHosts = false, defaultsToExtraPods = false } = {},
 ): readonly BootstrapObject[] {
   return [
     ...nodeJoining,
@@ -310,7 +314,7 @@ export function clusterBootstrapObjects(
     ...nodeNameCheck,
     ...(suspectsHosts ? settingsReaders('drydock:failover-reader', failoverConfigMap) : []),
     ...settingsReaders('drydock:dns-reader', dnsConfigMap),
-    ...clusterInfo(server, ca),
+    ...clusterInfo(server, ca, defaultsToExtraPods),
     ...(disablesLocalStorage ? [] : [localPathClass(server.volumesDirectory)]),
   ];
 }

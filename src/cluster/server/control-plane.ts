@@ -121,6 +121,8 @@ export interface ControlPlaneAdapters
   readonly hasKubernetesEviction?: boolean;
   /** Whether the server reacts to silent hosts within seconds. Defaults to false, as in Kubernetes. */
   readonly suspectsHosts?: boolean;
+  /** Whether a cluster that this server creates starts extra pods without the setting. Defaults to false. */
+  readonly defaultsToExtraPods?: boolean;
   /** Omits the default StorageClass. Defaults to false. */
   readonly disablesLocalStorage?: boolean;
   /** Wraps a component's API client, so that the caller can observe it. */

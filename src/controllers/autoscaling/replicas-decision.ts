@@ -1,4 +1,5 @@
 import { parseTime } from '../../api/formats/time.ts';
+import { findSparePods } from '../../api/pods/extra-pods.ts';
 import type { Pod } from '../../api/types/pod.ts';
 import { isPodReady, readyCondition } from '../../api/pods/state.ts';
 
@@ -101,7 +102,8 @@ export function replicasForValue(
   if (currentReplicas === 0) return Math.ceil(ratio);
   if (isWithinTolerance(ratio, tolerances)) return currentReplicas;
   if (pods.length === 0) return noPodsMessage;
-  const ready = pods.filter((pod) => pod.status?.phase === 'Running' && isPodReady(pod));
+  const spare = findSparePods(pods);
+  const ready = pods.filter((pod) => pod.status?.phase === 'Running' && isPodReady(pod) && !spare.has(pod));
   return Math.ceil(ratio * ready.length);
 }
 
@@ -154,17 +156,19 @@ interface PodGroups {
   readonly readyCount: number;
   readonly unready: ReadonlySet<string>;
   readonly missing: ReadonlySet<string>;
-  /** Terminating or failed pods. */
+  /** Terminating or failed pods, and those for whose replica another pod counts. */
   readonly ignored: ReadonlySet<string>;
 }
 
 function groupPods({ samples, isCpu }: PodsMetric, { pods, nowMillis }: ScaleState): PodGroups {
   const [unready, missing, ignored] = [new Set<string>(), new Set<string>(), new Set<string>()];
+  const spare = findSparePods(pods);
   let readyCount = 0;
   for (const pod of pods) {
     const { name, deletionTimestamp } = pod.metadata;
     const sample = samples.get(name);
-    if (deletionTimestamp !== undefined || pod.status?.phase === 'Failed') ignored.add(name);
+    if (deletionTimestamp !== undefined || pod.status?.phase === 'Failed' || spare.has(pod))
+      ignored.add(name);
     else if ((pod.status?.phase ?? 'Pending') === 'Pending') unready.add(name);
     else if (sample === undefined) missing.add(name);
     else if (isCpu && isStarting(pod, sample, nowMillis)) unready.add(name);

@@ -4,6 +4,7 @@ import type { Lease } from '../../api/types/coordination.ts';
 import type { Condition } from '../../api/types/meta.ts';
 import type { Node, Taint } from '../../api/types/node.ts';
 
+export const heartbeatNamespace = 'kube-node-lease';
 export const notReadyTaint = 'node.kubernetes.io/not-ready';
 export const unreachableTaint = 'node.kubernetes.io/unreachable';
 

@@ -1,3 +1,4 @@
+import type { FailoverSettings } from '../../api/nodes/failover-settings.ts';
 import { isNodeReady } from '../../api/nodes/node-state.ts';
 import { isApiError } from '../../api/meta/status.ts';
 import { formatTime } from '../../api/formats/time.ts';
@@ -9,9 +10,12 @@ import type { Indexer } from '../../client/informer.ts';
 import { leases, nodes as nodeResource, pods as podResource } from '../../client/resources.ts';
 import type { Controller, ControllerContext } from '../controller.ts';
 import { byNode } from '../indexes.ts';
+import { graceMillisOf } from '../timing.ts';
 import { EvictionLimiter } from './eviction-limiter.ts';
+import { watchFailoverSettings } from './failover-watch.ts';
 import {
   backdateHeartbeat,
+  heartbeatNamespace,
   isUnresponsive,
   missingPressureTaints,
   nextTaints,
@@ -22,8 +26,6 @@ import type { Heartbeat } from './node-health.ts';
 import { isPodReady } from '../../api/pods/state.ts';
 import { createWorkQueue, forEachParallel, reportFailure, runWorkers } from '../reconcile-loop.ts';
 import { ZoneMetrics } from './zone-metrics.ts';
-
-const heartbeatNamespace = 'kube-node-lease';
 
 /**
  * Monitors node heartbeats. For an unresponsive node it sets Ready=Unknown, adds taints and marks its pods
@@ -65,12 +67,14 @@ class NodeMonitor {
   readonly #leaseLister: Indexer<Lease>;
   #heartbeats = new Map<string, Heartbeat>();
   readonly #limiter: EvictionLimiter;
+  readonly #readSettings: () => FailoverSettings;
   #allUnresponsive = false;
 
   constructor(context: ControllerContext, metrics: ZoneMetrics | undefined) {
     const { client, informers } = context;
     this.#context = context;
     this.#limiter = new EvictionLimiter(context.timing.evictions, metrics);
+    this.#readSettings = watchFailoverSettings(context);
     this.#nodes = client.resource(nodeResource);
     this.#pods = client.resource(podResource);
     this.#nodeLister = informers.get(nodeResource).lister;
@@ -82,7 +86,7 @@ class NodeMonitor {
     const { platform, timing, standby } = this.#context;
     const nowMillis = platform.clock.monotonicMillis();
     const limits = {
-      graceMillis: timing.nodeMonitorGraceMillis,
+      graceMillis: graceMillisOf(timing, this.#readSettings()),
       startupGraceMillis: timing.nodeStartupGraceMillis,
     };
     const nodes: Node[] = [];

@@ -1,8 +1,9 @@
-import { failoverConfigMap, parseFailoverSettings } from '../../api/nodes/failover-settings.ts';
+import { isPlannedStop } from '../../api/nodes/planned-stop.ts';
+import type { Lease } from '../../api/types/coordination.ts';
 import type { Node, Taint } from '../../api/types/node.ts';
 import type { Pod } from '../../api/types/pod.ts';
 import type { Indexer } from '../../client/informer.ts';
-import { configMaps, nodes as nodeResource, pods as podResource } from '../../client/resources.ts';
+import { leases, nodes as nodeResource, pods as podResource } from '../../client/resources.ts';
 import type { WorkQueue } from '../../client/work-queue.ts';
 import type { Controller, ControllerContext } from '../controller.ts';
 import { byNode } from '../indexes.ts';
@@ -10,7 +11,8 @@ import { isPodTerminating } from '../../api/pods/state.ts';
 import { disruptPod } from '../pod-disruption.ts';
 import { reconcilingController } from '../reconcile-loop.ts';
 import { enqueueFrom } from '../triggers.ts';
-import { hasEvictionTaint } from './node-health.ts';
+import { watchFailoverSettings } from './failover-watch.ts';
+import { hasEvictionTaint, heartbeatNamespace } from './node-health.ts';
 import { pinnedRecheckMillis, PinnedPods } from './pinned-pods.ts';
 import { defaultTolerationSeconds, minTolerationMillis } from './tolerations.ts';
 
@@ -19,7 +21,8 @@ const cause = { reason: 'DeletionByTaintManager', message: 'Taint manager: delet
 
 /**
  * Deletes pods that do not tolerate their node's NoExecute taints, or whose toleration has expired. The eviction delay
- * replaces the default toleration, but does not shorten it for a pod that could run on no other node.
+ * replaces the default toleration, but does not shorten it for a pod that could run on no other node, or whose
+ * kubelet was stopped on purpose while its pods keep running.
  */
 export const taintEviction: Controller = reconcilingController(
   'taint-eviction-controller',
@@ -38,6 +41,9 @@ class TaintEvictor {
   readonly #podLister: Indexer<Pod>;
   /** When each pod was first observed on a tainted node, by pod key and the local monotonic clock. */
   readonly #since = new Map<string, { readonly uid: string; readonly millis: number }>();
+  /** The entries of `#since` during which a planned stop was seen. A kubelet ends it before its node loses the taint. */
+  readonly #stopped = new WeakSet<object>();
+  readonly #leaseLister: Indexer<Lease> | undefined;
   readonly #pinned: PinnedPods | undefined;
   #delayMillis: number;
   /** Grows with each change of a node's taints or of their delay. */
@@ -60,6 +66,7 @@ class TaintEvictor {
     this.#delayMillis = timing.evictionAfterMillis;
     if (findMovablePods === undefined) return;
     this.#pinned = new PinnedPods(context, findMovablePods);
+    this.#leaseLister = informers.get(leases, { namespace: heartbeatNamespace }).lister;
     this.#followDelay();
   }
 
@@ -76,13 +83,15 @@ class TaintEvictor {
     const known = this.#since.get(key);
     const since = known?.uid === uid ? known : { uid, millis: nowMillis };
     this.#since.set(key, since);
+    if (isPlannedStop(this.#leaseLister?.get(`${heartbeatNamespace}/${pod.spec.nodeName}`)))
+      this.#stopped.add(since);
     const remainingMillis = since.millis + millis - nowMillis;
     if (remainingMillis > 0) return this.#queue.addAfter(key, remainingMillis);
     const earlyMillis = since.millis + kubernetesTolerationMillis(pod, this.#taintsOf(pod)) - nowMillis;
     if (this.#pinned !== undefined && earlyMillis > 0) {
       this.#queue.addAfter(key, Math.min(earlyMillis, pinnedRecheckMillis));
       const changesBefore = this.#changeCount;
-      if (await this.#pinned.has(pod)) return;
+      if (this.#stopped.has(since) || (await this.#pinned.has(pod))) return;
       // The node may have returned during the search.
       if (this.#changeCount !== changesBefore || this.#podLister.get(key) !== pod)
         return this.#queue.add(key);
@@ -102,16 +111,13 @@ class TaintEvictor {
   }
 
   #followDelay(): void {
-    const { informers, timing, logger } = this.#context;
-    const { namespace, name } = failoverConfigMap;
-    const informer = informers.get(configMaps, { namespace, fieldSelector: `metadata.name=${name}` });
-    const update = (): void => {
-      const settings = parseFailoverSettings(informer.lister.get(`${namespace}/${name}`)?.data);
+    const { timing, logger } = this.#context;
+    const readSettings = watchFailoverSettings(this.#context, () => {
+      const settings = readSettings();
       for (const problem of settings.problems) logger.warn('invalid failover setting', { problem });
       this.#delayMillis = settings.evictionDelayMillis ?? timing.evictionAfterMillis;
       for (const node of this.#nodeLister.list().filter(hasEvictionTaint)) this.#addPodsOf(node);
-    };
-    informer.addHandler({ added: update, updated: update, deleted: update });
+    });
   }
 
   #addPodsOf(node: Node): void {

@@ -1,5 +1,6 @@
 import { formatTime, parseTime } from '../../api/formats/time.ts';
 import { desiredHealthyOf } from '../../api/pods/disruption-budget.ts';
+import { findSparePods } from '../../api/pods/extra-pods.ts';
 import type { Condition } from '../../api/types/meta.ts';
 import type { Pod } from '../../api/types/pod.ts';
 import type { DisruptionStatus, PodDisruptionBudget } from '../../api/types/policy.ts';
@@ -21,9 +22,10 @@ export function disruptionStatus(
 ): DisruptionStatus {
   const disrupted = stillDisrupted(budget, pods, nowMillis);
   const names = Object.keys(disrupted);
-  const currentHealthy = pods.filter(
-    (pod) => isPodReady(pod) && !isPodTerminating(pod) && !names.includes(pod.metadata.name),
-  ).length;
+  const spare = findSparePods(pods);
+  const currentHealthy = pods
+    .filter((pod) => !spare.has(pod))
+    .filter((pod) => isPodReady(pod) && !isPodTerminating(pod) && !names.includes(pod.metadata.name)).length;
   // As in Kubernetes, a budget without a limit expects no pods, and so allows no disruption.
   const hasLimit = (budget.spec.minAvailable ?? budget.spec.maxUnavailable) !== undefined;
   const expectedPods = hasLimit ? expectedCount : 0;

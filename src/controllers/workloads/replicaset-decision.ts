@@ -5,6 +5,7 @@ import type { Condition } from '../../api/types/meta.ts';
 import type { Pod } from '../../api/types/pod.ts';
 import type { ReplicaSet, ReplicaSetStatus } from '../../api/types/apps.ts';
 import { selectsLabels } from '../ownership.ts';
+import { originalUidOf } from '../../api/pods/extra-pods.ts';
 import { isPodReady, millisUntilAvailable } from '../../api/pods/state.ts';
 import { byDeletionOrder } from './deletion-order.ts';
 
@@ -23,12 +24,17 @@ export interface Scaling {
  * Returns the creations or deletions that bring the active pods to the desired count. `nowMillis` is wall
  * time.
  */
-export function scale(owner: ReplicaOwner, pods: readonly Pod[], nowMillis: number): Scaling {
+export function scale(
+  owner: ReplicaOwner,
+  pods: readonly Pod[],
+  nowMillis: number,
+  isLost: (pod: Pod) => boolean = () => false,
+): Scaling {
   if (owner.metadata.deletionTimestamp !== undefined) return { createCount: 0, deletions: [] };
   const desiredReplicas = owner.spec.replicas ?? 1;
   if (pods.length <= desiredReplicas)
     return { createCount: Math.min(desiredReplicas - pods.length, burstReplicas.value), deletions: [] };
-  const ranked = pods.toSorted(byDeletionRank(pods, nowMillis));
+  const ranked = pods.toSorted(byDeletionRank(pods, nowMillis, isLost));
   return {
     createCount: 0,
     deletions: ranked.slice(0, Math.min(pods.length - desiredReplicas, burstReplicas.value)),
@@ -36,7 +42,11 @@ export function scale(owner: ReplicaOwner, pods: readonly Pod[], nowMillis: numb
 }
 
 /** Returns a comparator that sorts pods by deletion preference, with the criteria of ActivePodsWithRanks. */
-function byDeletionRank(pods: readonly Pod[], nowMillis: number): (a: Pod, b: Pod) => number {
+function byDeletionRank(
+  pods: readonly Pod[],
+  nowMillis: number,
+  isLost: (pod: Pod) => boolean,
+): (a: Pod, b: Pod) => number {
   const podsPerNode = new Map<string, number>();
   for (const { spec } of pods) {
     if (spec.nodeName !== undefined)
@@ -44,6 +54,8 @@ function byDeletionRank(pods: readonly Pod[], nowMillis: number): (a: Pod, b: Po
   }
   return byDeletionOrder(nowMillis, [
     deletionCost,
+    (pod) => (isLost(pod) ? 0 : 1),
+    (pod) => (originalUidOf(pod) === undefined ? 1 : 0),
     (pod) => -(podsPerNode.get(pod.spec.nodeName ?? '') ?? 0),
   ]);
 }
@@ -61,7 +73,7 @@ export interface ScalingFailure {
 
 /** The inputs to the status. */
 export interface Observed {
-  /** The active pods. */
+  /** The active pods, one for each replica. */
   readonly pods: readonly Pod[];
   /** Absent for ReplicationControllers, whose status has no such field. */
   readonly terminatingCount?: number;

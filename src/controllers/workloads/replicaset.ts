@@ -1,3 +1,12 @@
+import { isApiError } from '../../api/meta/status.ts';
+import {
+  extraPodAnnotation,
+  groupReplicas,
+  originalUidOf,
+  singleReplica,
+  type Replica,
+} from '../../api/pods/extra-pods.ts';
+import type { ReplicaSet } from '../../api/types/apps.ts';
 import type { LabelSelector } from '../../api/types/meta.ts';
 import type { Pod } from '../../api/types/pod.ts';
 import type { ResourceClient, ResourceRef } from '../../client/api-client.ts';
@@ -10,15 +19,16 @@ import { Dependents } from '../dependents.ts';
 import { claimsOf } from '../ownership.ts';
 import { PodControl, podFromTemplate } from '../pod-control.ts';
 import { isPodActive, isPodTerminal, isPodTerminating } from '../../api/pods/state.ts';
-import { reconcilingController, type Reconcile } from '../reconcile-loop.ts';
+import { forEachParallel, reconcilingController, type Reconcile } from '../reconcile-loop.ts';
 import { writeStatus } from '../status.ts';
+import { ExtraPods } from './extra-pods.ts';
 import {
+  burstReplicas,
   nextAvailabilityMillis,
   nextStatus,
   scale,
   type Observed,
   type ReplicaOwner,
-  type Scaling,
   type ScalingFailure,
 } from './replicaset-decision.ts';
 import { isRequestError } from '../request-error.ts';
@@ -29,6 +39,7 @@ const workers = 5;
 export const replicaSet: Controller = replicasController('replicaset-controller', replicaSets, {
   selectorOf: ({ spec }) => spec.selector,
   countsTerminating: true,
+  hasExtraPods: true,
 });
 
 /** Maintains the desired number of pods for each ReplicationController. */
@@ -46,6 +57,7 @@ export const replicationController: Controller = replicasController(
 interface OwnerVariant<O extends ReplicaOwner> {
   readonly selectorOf: (owner: O) => LabelSelector | undefined;
   readonly countsTerminating: boolean;
+  readonly hasExtraPods?: boolean;
   readonly account?: string;
 }
 
@@ -68,6 +80,9 @@ class ReplicasReconciler<O extends ReplicaOwner> {
   readonly #owners: ResourceClient<O>;
   readonly #pods: Dependents<O, Pod>;
   readonly #podControl: PodControl;
+  readonly #podClient: ResourceClient<Pod>;
+  /** Undefined for ReplicationControllers, and where the controllers act as in Kubernetes. */
+  readonly #extraPods: ExtraPods | undefined;
 
   constructor(
     context: ControllerContext,
@@ -85,6 +100,13 @@ class ReplicasReconciler<O extends ReplicaOwner> {
       selectorOf: variant.selectorOf,
     });
     this.#podControl = new PodControl(context, queue, this.#pods.expectations);
+    this.#podClient = context.client.resource(podResource);
+    if (variant.hasExtraPods === true && context.findMovablePods !== undefined)
+      this.#extraPods = new ExtraPods(
+        context,
+        queue,
+        (set) => !this.#pods.expectations.satisfied(set.metadata.uid),
+      );
   }
 
   async reconcile(key: ObjectKey): Promise<void> {
@@ -92,16 +114,52 @@ class ReplicasReconciler<O extends ReplicaOwner> {
     if (owner === undefined) return;
     // Check expectations before reading the cache, so that an event in between is not missed.
     const mayScale = this.#pods.expectationsSatisfied(key);
-    const pods = await this.#pods.claim(owner, isPodActive);
-    const nowMillis = this.#clock.wallMillis();
-    const failed = mayScale ? await this.#scale(owner, scale(owner, pods, nowMillis)) : undefined;
+    const active = await this.#pods.claim(owner, isPodActive);
+    const replicas = this.#extraPods === undefined ? active.map(singleReplica) : groupReplicas(active);
+    const pods = replicas.map(({ counted }) => counted);
+    const failed = mayScale ? await this.#scale(owner, replicas) : undefined;
     const terminating = this.#variant.countsTerminating
       ? { terminatingCount: this.#countTerminating(owner) }
       : {};
     await this.#writeStatus(owner, { pods, ...terminating, failure: failed?.failure });
     const waitMillis = nextAvailabilityMillis(owner, pods, this.#clock.wallMillis());
     if (waitMillis !== undefined) this.#queue.addAfter(key, waitMillis);
+    await this.#promoteExtraPods(active);
     if (failed !== undefined) throw failed.cause;
+  }
+
+  /** Makes an extra pod whose original has ended an ordinary one, which may preempt. */
+  async #promoteExtraPods(active: readonly Pod[]): Promise<void> {
+    const extras = active.filter(originalUidOf);
+    if (this.#extraPods === undefined || extras.length === 0) return;
+    const uids = new Set<string | undefined>(active.map(({ metadata }) => metadata.uid));
+    const promoted = extras.filter((pod) => !uids.has(originalUidOf(pod)));
+    await forEachParallel(promoted, async ({ metadata: { name, namespace = '', uid } }) => {
+      const patch = { metadata: { uid, annotations: { [extraPodAnnotation]: null } } };
+      try {
+        await this.#podClient.patch(name, patch, { type: 'merge', namespace });
+      } catch (error) {
+        if (!isApiError(error, 'NotFound')) throw error;
+      }
+    });
+  }
+
+  /** A rejection, as by a quota, is no ReplicaFailure, because no replica is missing. It has an event and is retried. */
+  async #createExtraPods(owner: O, replicas: readonly Replica[]): Promise<void> {
+    const { template } = owner.spec;
+    const originals = this.#extraPods?.selectOriginals(owner as ReplicaSet, replicas) ?? [];
+    if (originals.length === 0 || template === undefined || owner.metadata.deletionTimestamp !== undefined)
+      return;
+    const pod = podFromTemplate(owner, template);
+    const extras = originals.slice(0, burstReplicas.value).map(({ metadata: { uid } }) => ({
+      ...pod,
+      metadata: { ...pod.metadata, annotations: { ...pod.metadata.annotations, [extraPodAnnotation]: uid } },
+    }));
+    try {
+      await this.#podControl.create(owner, extras);
+    } catch (error) {
+      if (!isRequestError(error)) throw error;
+    }
   }
 
   #countTerminating(owner: O): number {
@@ -111,10 +169,24 @@ class ReplicasReconciler<O extends ReplicaOwner> {
 
   async #scale(
     owner: O,
-    { createCount, deletions }: Scaling,
+    replicas: readonly Replica[],
   ): Promise<{ failure: ScalingFailure; cause: unknown } | undefined> {
     const { template } = owner.spec;
+    const podsOf = new Map(replicas.map(({ counted, pods }) => [counted, pods]));
+    const isLost = (pod: Pod): boolean => this.#extraPods?.isLost(pod) === true;
+    const scaling = scale(owner, [...podsOf.keys()], this.#clock.wallMillis(), isLost);
+    const { createCount } = scaling;
+    const deletions =
+      scaling.deletions.length > 0 || owner.metadata.deletionTimestamp !== undefined
+        ? scaling.deletions.flatMap((pod) => podsOf.get(pod)!)
+        : replicas.flatMap((replica) => this.#extraPods?.selectSurplus(owner, replica) ?? []);
+    if (this.#extraPods !== undefined && createCount === 0 && deletions.length === 0) {
+      await this.#createExtraPods(owner, replicas);
+      return undefined;
+    }
     try {
+      // A creation keeps the expectation of earlier deletions, but not the other way round.
+      if (deletions.length > 0) await this.#podControl.delete(owner, deletions);
       if (createCount > 0 && template !== undefined) {
         const pod = podFromTemplate(owner, template);
         await this.#podControl.create(
@@ -122,7 +194,6 @@ class ReplicasReconciler<O extends ReplicaOwner> {
           Array.from({ length: createCount }, () => pod),
         );
       }
-      if (deletions.length > 0) await this.#podControl.delete(owner, deletions);
       return undefined;
     } catch (cause) {
       if (!isRequestError(cause)) throw cause;

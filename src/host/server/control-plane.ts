@@ -76,6 +76,7 @@ export function prepareControlPlane(host: ControlPlaneHost): {
     virtualIpHosts: config.bindHost === undefined ? undefined : () => readVirtualIpHosts(directory, config),
     disablesLocalStorage: host.disablesLocalStorage ?? false,
     suspectsHosts: true,
+    defaultsToExtraPods: true,
     rootCa: readPkiFile(tlsFiles.ca),
     openTrust: (client, listServers) =>
       openServerTrust(platform, { config, clusterCa: currentCa, client, listServers }),

@@ -1,3 +1,4 @@
+import { originalUidOf } from '../../api/pods/extra-pods.ts';
 import type { JsonMap } from '../../api/formats/json.ts';
 import { hostPortsOf, type HostPort } from '../../api/pods/host-ports.ts';
 import { withKeysInSelectors } from '../../api/pods/label-keys.ts';
@@ -167,7 +168,8 @@ function shapeOf({ metadata, spec }: Pod): PodShape {
     namespace: metadata.namespace ?? '',
     labels: metadata.labels ?? {},
     priority: spec.priority ?? 0,
-    preempts: spec.preemptionPolicy !== 'Never',
+    // An extra pod exists only because of a suspicion, which must delete nothing.
+    preempts: spec.preemptionPolicy !== 'Never' && originalUidOf({ metadata }) === undefined,
     schedulerName: spec.schedulerName ?? 'default-scheduler',
     nodeSelector: spec.nodeSelector ?? {},
     affinity: affinityOf({ metadata, spec }),

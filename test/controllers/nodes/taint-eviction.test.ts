@@ -90,6 +90,21 @@ describe('the eviction delay', () => {
     await expectEvictionAfter(10);
   });
 
+  it('does not shorten the toleration after a planned stop, even once the kubelet renews again', async () => {
+    const { server, setDelay, isEvictedAfter, expectEvictionAfter } = setup();
+    const metadata = meta('n1', {
+      namespace: 'kube-node-lease',
+      annotations: { 'drydock.dev/planned-stop': 'stop' },
+    });
+    const renew = (renewTime) =>
+      server.put('/apis/coordination.k8s.io/v1/leases', { kind: 'Lease', metadata, spec: { renewTime } });
+    setDelay('30s');
+    renew('stop');
+    expect(await isEvictedAfter(100)).toBe(false);
+    renew('later');
+    await expectEvictionAfter(200);
+  });
+
   it.each([
     ...['', '30', '-1s', '25h'].map((text) => ({ 'eviction-delay': text })),
     { evictionDelay: '30s' },

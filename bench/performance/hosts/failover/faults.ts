@@ -9,6 +9,7 @@ import {
   type Caller,
 } from '../../../../sim/live/test-hosts/service-calls.ts';
 import type { TestHost } from '../../../../sim/live/test-hosts/test-host.ts';
+import { isPodReady } from '../../../../src/api/pods/state.ts';
 import { must } from '../../../../src/base/assert.ts';
 import { deferred } from '../../../../src/base/deferred.ts';
 import { sum } from '../../../../src/base/lists.ts';
@@ -48,9 +49,17 @@ export async function cutPower(
     });
     return secondsUntil();
   };
-  const [writes, deploys] = await Promise.all([
+  const replace = async (): Promise<number> => {
+    await waitUntil('three pods are ready on the other hosts', async () => {
+      const { items } = await api.resource(pods).list({ namespace, labelSelector: 'app=web' });
+      return items.filter((pod) => pod.spec.nodeName !== host.name && isPodReady(pod)).length === 3;
+    });
+    return secondsUntil();
+  };
+  const [writes, deploys, replaces] = await Promise.all([
     create(api, configMaps, { metadata }).then(() => secondsUntil()),
     deploy(),
+    replace(),
     crashed,
   ]);
   await clients.settle();
@@ -65,6 +74,7 @@ export async function cutPower(
     'power cut until the last failed call from a pod, s': secondsUntil(lastFailure(...inPods)),
     'power cut until the last failed call to a load balancer, s': secondsUntil(lastFailure(ofLoadBalancer)),
     'power cut until a Deployment created 3 s later is ready, s': deploys,
+    "power cut until the host's pod is ready elsewhere, s": replaces,
     'power cut until the virtual IP works, s': secondsUntil(
       ofVirtualIp.calls.find(({ startedAt }) => startedAt > downUntil)?.endedAt,
     ),
@@ -74,6 +84,7 @@ export async function cutPower(
   await host.boot();
   await hosted.launchServer(host).ready;
   await waitUntil("the host's pod serves again", async () => ((await readRestarts()) ?? 0) > restartsBefore);
+  await waitUntil('the extra pod is gone', async () => (await listContainers(api)).length === 3);
   await clients.settle();
   return { ...sample, "calls failed by the host's return": countFailures(clients, bootedAt) };
 }
@@ -102,6 +113,7 @@ export async function partition(
   await sleep(partitionMillis);
   await hosts.heal();
   await waitUntil('the node serves again', async () => (await servingWebPods(api)).size === 3);
+  await waitUntil('the extra pod is gone', async () => (await listContainers(api)).length === 3);
   await settle();
   return { 'containers restarted by a partition of 15 s': await countEnded(api, before) };
 }
@@ -116,7 +128,11 @@ export async function saturate(
   const { api, ofVirtualIp } = clients;
   const ofPool = await callPoolService(cluster, api);
   const moves = await countMoves(api);
-  const [before, suspicions, startedAt] = [await listContainers(api), await countSuspicions(api), Date.now()];
+  const [suspicions, creations] = [
+    await countEvents(api, 'NodeSuspect'),
+    await countEvents(api, 'SuccessfulCreate'),
+  ];
+  const [before, startedAt] = [await listContainers(api), Date.now()];
   const idleMillis = (): number => sum(cpus().map(({ times }) => times.idle)) / cpus().length;
   const idleBefore = idleMillis();
   const busy = Array.from({ length: loops }, (_, i) =>
@@ -139,7 +155,8 @@ export async function saturate(
     'saturated: idle CPU time, %': idlePercent,
     'saturated: Services without endpoints': emptyCount,
     'saturated: containers evicted or restarted': await countEnded(api, before),
-    'saturated: suspicions': (await countSuspicions(api)) - suspicions,
+    'saturated: suspicions': (await countEvents(api, 'NodeSuspect')) - suspicions,
+    'saturated: extra pods': (await countEvents(api, 'SuccessfulCreate')) - creations,
     'saturated: failed calls to the Service': countFailures(clients, startedAt),
     'saturated: failed calls to the virtual IP': ofVirtualIp.failuresSince(startedAt).length,
     "saturated: failed calls to a pool's address": ofPool.failuresSince(startedAt).length,
@@ -151,8 +168,8 @@ function countFailures({ inPods, ofLoadBalancer }: Clients, since: number): numb
   return [...inPods, ofLoadBalancer].flatMap((each) => each.failuresSince(since)).length;
 }
 
-async function countSuspicions(api: ApiClient): Promise<number> {
-  const { items } = await api.resource(events).list({ fieldSelector: 'reason=NodeSuspect' });
+async function countEvents(api: ApiClient, reason: string): Promise<number> {
+  const { items } = await api.resource(events).list({ fieldSelector: `reason=${reason}` });
   return sum(items.map(({ count = 1 }) => count));
 }
 

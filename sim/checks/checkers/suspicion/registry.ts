@@ -1,4 +1,5 @@
 import { AvoidanceRules } from './avoidance-rules.ts';
+import { ExtraPodsJustified } from './extra-pods-justified.ts';
 import { SuspicionHarmless } from './suspicion-harmless.ts';
 import { SuspicionJustified } from './suspicion-justified.ts';
 import { SuspicionKeepsEndpoints } from './suspicion-keeps-endpoints.ts';
@@ -10,5 +11,6 @@ export const suspicionCheckers = {
   'suspicion-harmless': () => new SuspicionHarmless(),
   'suspicion-keeps-endpoints': () => new SuspicionKeepsEndpoints(),
   'suspicion-timely': () => new SuspicionTimely(),
+  'extra-pods-justified': () => new ExtraPodsJustified(),
   'avoidance-rules': () => new AvoidanceRules(),
 };

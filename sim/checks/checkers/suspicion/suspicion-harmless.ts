@@ -2,7 +2,7 @@ import { equalJson } from '../../../../src/api/formats/json.ts';
 import { isNodeReady, isNodeSuspect, suspectConditionType } from '../../../../src/api/nodes/node-state.ts';
 import type { Node } from '../../../../src/api/types/node.ts';
 import type { Pod } from '../../../../src/api/types/pod.ts';
-import { nodes, pods } from '../../../../src/client/resources.ts';
+import { configMaps, nodes, pods } from '../../../../src/client/resources.ts';
 import { isKind } from '../../../cluster/cluster-state.ts';
 import { isFromControlPlane } from '../control-plane-users.ts';
 import { checkUnreadyPod } from '../cluster/node-rules.ts';
@@ -46,10 +46,15 @@ function checkMark(node: Node, previous: Node): Problem {
 }
 
 /** A node that was sound half a grace period ago has renewed its Lease within the whole one. */
-function checkGrace({ object: node, previous, request, state: { contacts } }: Write<Node>): Problem {
+function checkGrace({ object: node, previous, request, view, state: { contacts } }: Write<Node>): Problem {
   if (isNodeReady(node) || !isNodeReady(previous!)) return undefined;
   const { name } = node.metadata;
-  const graceMillis = contacts.at(request.sentAtMillis)!.timing.controllers.nodeMonitorGraceMillis;
+  const timing = contacts.at(request.sentAtMillis)!.timing.controllers;
+  const isSet = view
+    .tracks(configMaps)
+    .flat()
+    .some(({ object }) => object.data?.['grace-period'] !== undefined);
+  const graceMillis = isSet ? timing.nodeMonitorGraceMillisMin : timing.nodeMonitorGraceMillis;
   const calmMillis = contacts.heldMillis(
     request.sentAtMillis + request.clockDriftMillis - graceMillis / 2,
     ({ agents, servers }) => [agents.get(name), ...servers.values()].every((one) => one === 'sound'),

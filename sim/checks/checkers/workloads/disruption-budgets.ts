@@ -16,6 +16,7 @@ import {
 import { isKind, objectLabel } from '../../../cluster/cluster-state.ts';
 import type { Track } from '../../../cluster/object-history.ts';
 import type { AuthorView } from './author-view.ts';
+import { withoutSpares } from './extra-pods.ts';
 import {
   controllerRefOf,
   controllerUidOf,
@@ -103,7 +104,14 @@ function checkDecrement({ object: budget, previous, request }: Write<PodDisrupti
   return after < before ? undefined : `${action} still allows ${after} disruptions`;
 }
 
-function checkAllowance({ object: budget, previous, view }: Write<PodDisruptionBudget>): Problem {
+function checkAllowance({
+  object: budget,
+  previous,
+  request,
+  view,
+  state,
+}: Write<PodDisruptionBudget>): Problem {
+  const isOlder = state.contacts.at(request.sentAtMillis)?.older.has(request.host) === true;
   const allowed = budget.status?.disruptionsAllowed ?? 0;
   const isDisrupted = ({ metadata }: Pod): boolean => {
     const evictedMillis = parseTime(previous?.status?.disruptedPods?.[metadata.name] ?? '');
@@ -120,7 +128,9 @@ function checkAllowance({ object: budget, previous, view }: Write<PodDisruptionB
     );
     if (dropped !== undefined && allowed <= 0)
       return `forgot the pending eviction of ${objectLabel(dropped)}`;
-    const healthy = remaining.filter((pod) => isPodReady(pod) && !isDisrupted(pod)).length;
+    const healthy = (isOlder ? remaining : withoutSpares(remaining)).filter(
+      (pod) => isPodReady(pod) && !isDisrupted(pod),
+    ).length;
     const needed = neededOf(budget, smallestScale(view, selected));
     if (allowed <= Math.max(0, healthy - needed)) return undefined;
     return `allowed ${allowed} disruptions for ${objectLabel(budget)}, which has ${healthy} healthy pods and needs ${needed}`;

@@ -4,12 +4,14 @@ import type { ReplicationController } from '../../../../src/api/types/core.ts';
 import type { Pod } from '../../../../src/api/types/pod.ts';
 import { pods, replicaSets, replicationControllers } from '../../../../src/client/resources.ts';
 import { isKind } from '../../../cluster/cluster-state.ts';
+import { countedPods, isExtra, originalOf } from './extra-pods.ts';
 import { replicasOf } from './objects.ts';
 import { checkDeletionOrder, checkPodWrite, type PodDecision } from './pod-decision.ts';
 import { isFrom, WorkloadChecker, type Problem, type Write } from './workload-checker.ts';
 
 type Owner = ReplicaSet | ReplicationController;
 
+/** A pod and its extra pods are one replica, within which `extra-pods-justified` checks creations and deletions. */
 export class ReplicaCounts extends WorkloadChecker {
   readonly name = 'replica-counts';
 
@@ -25,7 +27,8 @@ export class ReplicaCounts extends WorkloadChecker {
 
 function checkCreation(decision: PodDecision<Owner>): Problem {
   const replicas = replicasOf(decision.owner);
-  const { length } = decision.siblings.filter(isPodActive);
+  const { length } = countedPods(decision.siblings);
+  if (isExtra(decision.pod)) return undefined;
   return length < replicas ? undefined : `already has ${length} active pods for ${replicas} replicas`;
 }
 
@@ -33,6 +36,13 @@ function checkDeletion(decision: PodDecision<Owner>): Problem {
   const replicas = replicasOf(decision.owner);
   const active = decision.siblings.filter(isPodActive);
   if (!active.includes(decision.pod)) return 'does not have it among its active pods';
-  if (active.length <= replicas) return `has only ${active.length} active pods for ${replicas} replicas`;
-  return checkDeletionOrder(decision.pod, active, replicas);
+  if (originalOf(decision.pod, active) ?? active.find((one) => originalOf(one, [decision.pod])))
+    return undefined;
+  // The older release counts every pod.
+  const [counted, all] = [countedPods(active), active].map((pods) =>
+    pods.length <= replicas
+      ? `has only ${pods.length} active pods for ${replicas} replicas`
+      : checkDeletionOrder(decision.pod, pods, replicas),
+  );
+  return counted && (decision.state.contacts.at(Infinity)?.older.size ? all : counted);
 }

@@ -70,7 +70,7 @@ export const serverIdentitySettings = {
   ),
   failover: optional(
     choice('profile', ['default', 'fast']),
-    'failure detection timing: with default, pods leave a dead host after about six minutes, as in Kubernetes; with fast, after about 7 s; the first server sets it permanently',
+    "failure detection timing: with default, a dead host's pods are evicted after about six minutes, as in Kubernetes; with fast, after about 7 s; stateless Deployments get extra pods within seconds with either; the first server sets it permanently",
     { isFirstStartOnly },
   ),
 };

@@ -9,6 +9,7 @@ import { podDisruptionBudgets, resourceQuotas } from '../../../../../src/client/
 import { isKind, type ClusterState } from '../../../../cluster/cluster-state.ts';
 import { defineGoal } from '../../../rules/goal.ts';
 import { disruptedMillis, neededOf, podOwners } from '../../workloads/disruption-budgets.ts';
+import { withoutSpares } from '../../workloads/extra-pods.ts';
 import { controllerRefOf, isTerminating, ownerOf, replicasOf, sumOf } from '../../workloads/objects.ts';
 import { quotaUsage } from '../quota-usage.ts';
 import { selects } from '../scheduling-rules.ts';
@@ -54,7 +55,7 @@ function* disruptionDiscrepancies(budget: PodDisruptionBudget, snapshot: Snapsho
   for (const [name, time] of Object.entries(disruptedPods))
     if (snapshot.millisSince(time)! > disruptedMillis || !remaining.some((pod) => pod.metadata.name === name))
       yield discrepancy(budget, `still lists ${name} in status.disruptedPods`);
-  const currentHealthy = remaining.filter(
+  const currentHealthy = withoutSpares(remaining).filter(
     (pod) => isPodReady(pod) && !disruptedPods[pod.metadata.name],
   ).length;
   const desiredHealthy = neededOf(budget, expectedPods);

@@ -1,8 +1,9 @@
 import { failoverConfigMap, parseFailoverSettings } from '../../../../../src/api/nodes/failover-settings.ts';
 import { isNodeReady, isNodeSuspect } from '../../../../../src/api/nodes/node-state.ts';
+import { isPlannedStop } from '../../../../../src/api/nodes/planned-stop.ts';
 import { isPodActive, isPodReady, isPodTerminal } from '../../../../../src/api/pods/state.ts';
 import type { Pod } from '../../../../../src/api/types/pod.ts';
-import { configMaps } from '../../../../../src/client/resources.ts';
+import { configMaps, leases } from '../../../../../src/client/resources.ts';
 import { defaultTolerationSeconds, toleratedMillis } from '../../workloads/eviction-delay.ts';
 import { isTerminating } from '../../workloads/objects.ts';
 import { strandedMillis } from '../../workloads/pod-deletion-reasons.ts';
@@ -84,9 +85,10 @@ function evictionDelayMillis(pod: Pod, snapshot: Snapshot): number {
   const contacts = state.contacts.at(nowMillis);
   if (contacts === undefined) return evictionAfterMillis;
   const { data } = state.get(configMaps, failoverConfigMap.namespace, failoverConfigMap.name) ?? {};
+  const wasStopped = isPlannedStop(state.get(leases, 'kube-node-lease', pod.spec.nodeName ?? ''));
   return Math.max(
     parseFailoverSettings(data).evictionDelayMillis ?? evictionAfterMillis,
     contacts.older.size > 0 ? evictionAfterMillis : 0,
-    fitsElsewhere(pod, snapshot) ? 0 : 1000 * defaultTolerationSeconds,
+    fitsElsewhere(pod, snapshot) && !wasStopped ? 0 : 1000 * defaultTolerationSeconds,
   );
 }
