@@ -52,6 +52,10 @@ export interface VirtualIpHosts {
   readonly servers: readonly { readonly name: string; readonly host: string }[];
   /** Returns the reason that the servers cannot hold an IPv4 address. */
   readonly problemOf: (ip: string) => string | undefined;
+  /** The granted addresses that their holders cannot assign, because a machine outside the cluster has them. */
+  readonly occupiedIps: readonly string[];
+  /** Probes addresses, and returns those that such a machine has. */
+  readonly findOccupied: (ips: readonly string[]) => Promise<readonly string[]>;
 }
 
 /** The dependencies of a controller. */

@@ -47,11 +47,12 @@ async function withProber(test, length = 3) {
     api.put('endpointslices', sliceWith(...indexes.map((i) => endpointOf(i))));
     const link = {
       address: '10.244.0.2',
+      fullSizeBytes: 1402,
       async open(receive) {
         if (lab.isBroken) throw new NetworkError('EOTHER', 'no namespace');
         const send = (bytes, to) => {
           lab.sent.push(to);
-          if (!lab.drops(to)) clock.setTimer(1, () => receive(bytes, to));
+          if (!lab.drops(to, bytes)) clock.setTimer(1, () => receive(bytes, to));
         };
         return { send, close: async () => {} };
       },
@@ -60,7 +61,14 @@ async function withProber(test, length = 3) {
     lab.proxy = { behindMillis: 0, avoidNodes: (names) => (lab.avoided = names) };
     const informers = new Informers(api, platform);
     const watched = { nodes: informers.get(nodes), slices: informers.get(endpointSlices) };
-    const prober = new Prober(platform, { nodeName: 'n0', link, client: api, proxy: lab.proxy, ...watched });
+    const prober = new Prober(platform, {
+      nodeName: 'n0',
+      link,
+      client: api,
+      proxy: lab.proxy,
+      reportFault: (cause) => (lab.fault = cause),
+      ...watched,
+    });
     const stop = new AbortController();
     const tested = test(lab).finally(() => stop.abort());
     await Promise.all([tested, informers.run(stop.signal), prober.run(stop.signal)]);
@@ -122,6 +130,31 @@ describe('the prober', () => {
       expect(lab.avoided).toEqual([]);
     }),
   );
+
+  it.each([
+    ['one node', toFirst, undefined],
+    ['all nodes', () => true, 'probes to the pods of all other nodes are lost'],
+    [
+      'large packets',
+      (_, bytes) => bytes.length > 1300,
+      'full-size probes to the pods of all other nodes are lost',
+    ],
+  ])('finds out whose fault the loss of %s is, even if one node has no endpoint', (_, drops, fault) =>
+    withProber(async (lab) => {
+      lab.api.put('endpointslices', sliceWith(endpointOf(1)));
+      await failFor(lab, 5000, drops);
+      expect([lab.avoided.includes('n1'), lab.fault]).toEqual([true, fault]);
+      await failFor(lab, 5000, () => false);
+      expect(lab.fault).toBeUndefined();
+    }),
+  );
+
+  it('does not avoid a node that has never returned a full-size probe', () =>
+    withProber(async (lab) => {
+      lab.drops = (_, bytes) => bytes.length > 1300;
+      await lab.sleep(20_000);
+      expect([lab.avoided, lab.fault]).toEqual([[], undefined]);
+    }));
 
   it('sends no probe to an address outside the pods of its node', () =>
     withProber(async (lab) => {

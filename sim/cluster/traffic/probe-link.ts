@@ -16,6 +16,7 @@ export function simulatedProbeLink(
   const random = world.random.stream(`probes/${host.name}`);
   return {
     address,
+    fullSizeBytes: 1402,
     open: (receive) =>
       Promise.resolve({
         send(bytes, to) {

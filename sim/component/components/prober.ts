@@ -81,6 +81,7 @@ class ProbedNetwork {
 
   readonly link: ProbeLink = {
     address: addressOf('node-0'),
+    fullSizeBytes: 1402,
     open: async (receive) => {
       await this.#useLink();
       this.#interrupt();

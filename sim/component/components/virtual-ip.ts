@@ -1,8 +1,12 @@
-/** Two servers compete for an address on a modelled subnet. A third server only completes the quorum. */
+/** Two servers compete for an address on a modelled subnet. A third server only completes the quorum, and shows its clock. */
 
 import { serviceUnavailable } from '../../../src/api/meta/errors.ts';
+import { formatMicroTime } from '../../../src/api/formats/time.ts';
 import { leases } from '../../../src/client/resources.ts';
-import { AddressHolder, type AddressAdapters } from '../../../src/cluster/virtual-ip/address-holder.ts';
+import { peerResponseMillisMax, type AddressHost } from '../../../src/cluster/virtual-ip/address-host.ts';
+import { apiLeaseName, leaseNamespace } from '../../../src/cluster/virtual-ip/address-leases.ts';
+import { AddressManager } from '../../../src/cluster/virtual-ip/address-manager.ts';
+import { ranks } from '../../../src/cluster/virtual-ip/fitness.ts';
 import { noSpaceError } from '../../../src/etcd/errors.ts';
 import { defineRules } from '../../checks/rules/rule.ts';
 import { durationMillis } from '../../cluster/input/schema.ts';
@@ -16,36 +20,57 @@ import { durationSchema, instanceSchema, keysSchema } from '../value-schemas.ts'
 const rules = defineRules('virtual-ip', {
   'address-held':
     'While a server can use the store, an address is without a reachable holder for at most 5 s.',
-  'address-stays': 'A stalled or full store alone takes no address from its holder.',
-  'address-is-free': 'A server does not take an address at which it has just found another cluster.',
+  'address-stays':
+    'A stalled or full store, or a gateway that fails for all servers, takes no address from its holder.',
+  'address-is-free':
+    'A server does not take an address at which it has just found another cluster or machine.',
   'one-holder': 'Two hosts have one address for at most 6 s, or 35 s if the store has been full.',
   'holder-gives-way':
     'A holder gives way within 6 s if its member stalls or only another server can serve its Services, and within 20 s if it alone cannot use the store.',
+  'unfit-holder-yields':
+    'A holder without a carrier, forwarding, large packets, its gateway or a right clock yields to a fit server within 10 s.',
 });
 
-/** The first two affect all servers. `half-cut` separates a server from the store's leader and from its rival. */
+const unfitTroubles = ['no-carrier', 'small-packets', 'no-forwarding', 'no-gateway', 'wrong-clock'] as const;
+/** The first three affect all servers. `half-cut` separates a server from the store's leader and from its rival. */
 const troubles = [
   'store-stalled',
   'store-full',
+  'gateway-down',
   'member-stalled',
   'no-store',
   'cut-off',
   'half-cut',
   'no-endpoint',
+  ...unfitTroubles,
 ] as const;
 type Trouble = (typeof troubles)[number];
-const storeTroubles = troubles.filter((kind) => kind !== 'no-endpoint');
+const [commonTroubles, ownTroubles] = [troubles.slice(0, 3), troubles.slice(3)];
+const lostStoreTroubles = [
+  'store-stalled',
+  'member-stalled',
+  'no-store',
+  'cut-off',
+  'half-cut',
+  'no-carrier',
+  'small-packets',
+] as const;
+const storeTroubles = [...lostStoreTroubles, 'store-full'] as const;
 const lifetimeSeconds = 5;
 const sampleMillis = 250;
 /** How long a server may still avoid an address after another cluster has left it. */
 const foreignQuietMillis = 25_000;
-const leaseKey = 'kube-system/address';
+const virtualAddress = { address: '192.0.2.100', leaseName: apiLeaseName, lifetimeSeconds };
+const thirdServer = 'third';
+/** The second server notices a change of the common gateway this much later than the first. */
+const gatewayLagMillis = 1500;
+const clockErrorMillis = 3_600_000;
 
 class Subnet {
-  /** Until then, another cluster responds at the address while no server of this one does. */
+  /** Until then, a stranger responds at the address while no server of this one does. */
   foreignUntilMillis = -Infinity;
   readonly #run: Run;
-  readonly #troubles: { kind: Trouble; instance: number; untilMillis: number }[] = [];
+  readonly #troubles: { kind: Trouble; instance: number; fromMillis: number; untilMillis: number }[] = [];
   readonly #assignedUntilMillis = new Map<Host, number>();
   /** When each condition of `#limit` was last false. */
   readonly #falseAtMillis = new Map<string, number>();
@@ -69,7 +94,7 @@ class Subnet {
   addTrouble(step: { kind: Trouble; instance: number; for: string }): void {
     const { world, scenario } = this.#run;
     const untilMillis = Math.min(world.now + durationMillis(step.for), durationMillis(scenario.duration));
-    this.#troubles.push({ ...step, untilMillis });
+    this.#troubles.push({ ...step, fromMillis: world.now, untilMillis });
   }
 
   start(instance: Instance, signal: AbortSignal): Promise<void> {
@@ -84,17 +109,43 @@ class Subnet {
     signal.addEventListener('abort', () => this.#disturb());
     const client = createModelClient(api, {
       send: async (request, perform) => {
-        if (this.#has(host, ...storeTroubles.filter((kind) => kind !== 'store-full'))) {
-          await platform.clock.sleep(request.timeoutMillis!);
+        if (this.#has(host, ...lostStoreTroubles)) {
+          await platform.clock.sleep(request.timeoutMillis ?? 1000);
           throw serviceUnavailable('the request timed out');
         }
         if (request.isWrite && this.#has(host, 'store-full'))
           throw serviceUnavailable(noSpaceError().message);
         return calls.send(instance, request, perform);
       },
-      awaitDelivery() {},
+      awaitDelivery: (resource, deliver) => {
+        const attempt = (): void => {
+          if (this.#has(host, ...lostStoreTroubles)) platform.clock.setTimer(sampleMillis, attempt);
+          else calls.awaitDelivery(instance, resource, deliver);
+        };
+        attempt();
+      },
     });
-    return new AddressHolder(platform, client, this.#adaptersOf(instance)).run(signal);
+    const clock = {
+      wallMillis: () => platform.clock.wallMillis() - (this.#has(host, 'wrong-clock') ? clockErrorMillis : 0),
+      monotonicMillis: platform.clock.monotonicMillis.bind(platform.clock),
+      setTimer: platform.clock.setTimer.bind(platform.clock),
+      sleep: platform.clock.sleep.bind(platform.clock),
+    };
+    const manager = new AddressManager({ ...platform, clock }, client, this.#hostOf(instance));
+    manager.setAddresses([virtualAddress]);
+    return manager.run(signal);
+  }
+
+  renewThirdServer(): void {
+    const { api } = this.#run;
+    const annotations = { 'drydock.dev/hardware-addresses': '' };
+    const metadata = { namespace: leaseNamespace, name: `drydock-addresses-${thirdServer}`, annotations };
+    const spec = { holderIdentity: thirdServer, renewTime: formatMicroTime(api.wallMillis()) };
+    const stored = api.find(leases, `${leaseNamespace}/${metadata.name}`);
+    if (stored === undefined)
+      api.create(leases, { apiVersion: 'coordination.k8s.io/v1', kind: 'Lease', metadata, spec });
+    else api.update(leases, { ...stored, spec });
+    this.#run.after(2000, () => this.renewThirdServer());
   }
 
   sample(): void {
@@ -104,7 +155,7 @@ class Subnet {
     const running = run.hosts.filter((host) => host.isUp && host.pausedUntilMillis <= now);
     const isHindered =
       Math.max(run.calls.faultyUntilMillis, this.foreignUntilMillis + foreignQuietMillis) > now;
-    const hasOwnTrouble = run.hosts.some((host) => this.#has(host, ...troubles.slice(2)));
+    const hasOwnTrouble = run.hosts.some((host) => this.#has(host, ...ownTroubles));
     if (isHindered || hasOwnTrouble || running.length < run.hosts.length) this.#disturb();
     const steady = this.#steadyHolder;
     if (steady !== undefined)
@@ -128,6 +179,15 @@ class Subnet {
       limitHolding('member-stalled', rivals.length > 0, 6000);
       limitHolding('no-endpoint', isWorse, 6000);
       limitHolding('no-store', rivals.length > 0, 20_000);
+      const hasFitRival = rivals.some(
+        (each) => !this.#has(each, ...ownTroubles) && !this.#isGatewayDown(each),
+      );
+      for (const kind of unfitTroubles) {
+        // A holder declares the faults that leave it in the cluster through the store.
+        const canYield = healthy.includes(host) || kind === 'no-carrier' || kind === 'small-packets';
+        const isHolding = hasFitRival && canYield && this.#has(host, kind);
+        this.#limit('unfit-holder-yields', `${host.name} held despite ${kind}`, isHolding, 10_000);
+      }
     }
     run.after(sampleMillis, () => this.sample());
   }
@@ -149,49 +209,70 @@ class Subnet {
       ({ kind, instance, untilMillis }) =>
         kinds.includes(kind) &&
         untilMillis > this.#run.world.now &&
-        (instance === host.index || kind.startsWith('store-')),
+        (instance === host.index || commonTroubles.includes(kind)),
     );
   }
 
   #reaches(from: Host, to: Host): boolean {
-    return from === to || ![from, to].some((host) => this.#has(host, 'cut-off', 'half-cut'));
+    return from === to || ![from, to].some((host) => this.#has(host, 'cut-off', 'half-cut', 'no-carrier'));
   }
 
-  #adaptersOf({ host, platform: { clock } }: Instance): AddressAdapters {
+  #isGatewayDown(host: Host): boolean {
+    const atMillis = this.#run.world.now - host.index * gatewayLagMillis;
+    return this.#troubles.some(
+      ({ kind, fromMillis, untilMillis }) =>
+        kind === 'gateway-down' && fromMillis <= atMillis && atMillis < untilMillis,
+    );
+  }
+
+  #hostOf({ host, platform: { clock } }: Instance): AddressHost {
     const { api, world, hosts } = this.#run;
+    const named = (name: string): Host | undefined => hosts.find((each) => each.name === name);
     let foreignAtMillis = -Infinity;
     return {
-      address: '192.0.2.100',
-      leaseName: 'address',
-      lifetimeSeconds,
-      assign: () => {
-        const isFree = this.holders.includes(host) || world.now > foreignAtMillis + 15_000;
-        this.#run.check(rules['address-is-free'], isFree, () => `${host.name} took the address`);
-        this.#assignedUntilMillis.set(host, world.now + lifetimeSeconds * 1000);
+      listPeers: () => [thirdServer, ...hosts.filter((each) => each !== host).map(({ name }) => name)],
+      inspect: () => ({
+        macs: [host.name],
+        assigned: new Set(this.holders.includes(host) ? [virtualAddress.address] : []),
+        faultsOf: () => [
+          ...(this.#has(host, 'no-carrier') ? [{ rank: ranks.unable }] : []),
+          ...(this.#has(host, 'no-endpoint') ? [{ rank: ranks.noCandidate }] : []),
+          ...(this.#has(host, 'no-forwarding', 'no-gateway') || this.#isGatewayDown(host)
+            ? [{ rank: ranks.impaired }]
+            : []),
+        ],
+      }),
+      configure: ({ held }) => {
+        if (held.length === 0) this.#assignedUntilMillis.delete(host);
+        else {
+          const isFree = this.holders.includes(host) || world.now > foreignAtMillis + 15_000;
+          this.#run.check(rules['address-is-free'], isFree, () => `${host.name} took the address`);
+          this.#assignedUntilMillis.set(host, world.now + lifetimeSeconds * 1000);
+        }
         return clock.sleep(20);
       },
-      remove: () => Promise.resolve(this.#assignedUntilMillis.delete(host)),
-      isAssigned: () => this.holders.includes(host),
       probe: async () => {
         const holder = this.holders.find((each) => this.#reaches(host, each));
         await clock.sleep(holder === undefined ? 200 : 10);
-        if (holder === undefined && world.now < this.foreignUntilMillis) {
-          foreignAtMillis = world.now;
-          return 'other-cluster';
-        }
-        if (holder === undefined) return 'none';
-        if (holder.isUp) foreignAtMillis = -Infinity;
-        return holder.isUp ? 'this-cluster' : 'unknown';
+        if (holder === undefined && world.now >= this.foreignUntilMillis) return ['none'];
+        foreignAtMillis = holder === undefined ? world.now : -Infinity;
+        if (holder !== undefined) return ['this-cluster'];
+        // The stranger's firewall lets only the first server see its certificate.
+        return [host.index === 0 ? 'other-cluster' : 'unknown'];
       },
-      surveyPeers: async () => {
-        const third = this.#has(host, 'cut-off') ? 'silent' : (api.find(leases, leaseKey) ?? 'no-lease');
-        const reachesRival = hosts.every((each) => each.isUp && this.#reaches(host, each));
-        await clock.sleep(reachesRival ? 10 : 1200);
-        return [third, reachesRival ? 'no-lease' : 'silent'];
+      survey: async (name) => {
+        const peer = named(name);
+        const isReached =
+          peer === undefined
+            ? !this.#has(host, 'cut-off', 'no-carrier')
+            : peer.isUp && this.#reaches(host, peer);
+        const isMute = isReached && [host, peer ?? host].some((each) => this.#has(each, 'small-packets'));
+        await clock.sleep(isMute ? peerResponseMillisMax : 200);
+        if (isMute || !isReached) return 'silent';
+        return peer === undefined ? api.list(leases) : [];
       },
-      isPreferred: () => !this.#has(host, 'no-endpoint'),
       isStalled: (name) =>
-        Promise.resolve(hosts.some((each) => each.name === name && this.#has(each, 'member-stalled'))),
+        Promise.resolve(hosts.some((each) => each === named(name) && this.#has(each, 'member-stalled'))),
       isStoreLeader: () => Promise.resolve(host === hosts.find(({ isUp }) => isUp)),
     };
   }
@@ -200,7 +281,7 @@ class Subnet {
 export const virtualIpComponent: Component = {
   name: 'virtual-ip',
   calls: ['leases', 'leases:write'],
-  watches: [],
+  watches: ['leases'],
   limits: [],
   weight: 1.5,
   twoInstancesShare: 1,
@@ -224,6 +305,7 @@ export const virtualIpComponent: Component = {
   setUp(run) {
     const subnet = new Subnet(run);
     run.after(sampleMillis, () => subnet.sample());
+    subnet.renewThirdServer();
     return {
       start: (instance, signal) => subnet.start(instance, signal),
       actions: {

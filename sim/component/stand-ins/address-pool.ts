@@ -18,16 +18,19 @@ const rules = defineRules('service-lb', {
   'virtual-ips-granted':
     'A load balancer gets the free virtual IP that it requests, waits only if none is free, and shares one only on request and within its namespace.',
   'keeps-virtual-ips':
-    'A load balancer gets only an address of the API or the pool, and loses it only to its own request or to a conflict.',
+    'A load balancer gets only an address of the API or the pool that no other machine has, and loses it only to its own request or to a conflict.',
 });
 
 const ip = (host: number): string => `192.0.2.${host}`;
 const apiIp = ip(100);
+/** A machine outside the cluster has this address, so it is not usable in any pool. */
+const strangerIp = ip(199);
 /** The addresses that Services request, and that other load balancers use. */
-export const virtualIps = [apiIp, ip(200), ip(200), ip(201), ip(202), ip(1)];
+export const virtualIps = [apiIp, ip(200), ip(200), ip(201), ip(202), ip(1), strangerIp];
 /** The texts of pools, each with its usable addresses. The first server has the address 192.0.2.1. */
 const pools: Readonly<Record<string, readonly number[]>> = {
   '192.0.2.200': [200],
+  '192.0.2.199-192.0.2.200': [200],
   '192.0.2.200/31': [200, 201],
   '192.0.2.201 - 192.0.2.202, 192.0.2.100': [201, 202, 100],
   '192.0.2.1\n198.51.100.1 none 192.0.2.202': [1, 202],
@@ -38,6 +41,8 @@ const poolOf = (map: ConfigMap | undefined) => (pools[map?.data?.['addresses'] ?
 const hosts: VirtualIpHosts = {
   apiIp,
   servers: [1, 2].map((host) => ({ name: `node-${host}`, host: ip(host) })),
+  occupiedIps: [],
+  findOccupied: (ips) => Promise.resolve(ips.filter((each) => each === strangerIp)),
   problemOf: (address) => (address.startsWith('192.0.2.') ? undefined : 'it is in no subnet of the servers'),
 };
 

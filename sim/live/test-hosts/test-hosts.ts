@@ -154,6 +154,8 @@ export class TestHosts implements AsyncDisposable {
   readonly #logs: string | undefined;
   /** The packet loss in percent, keyed by `FROM TO`. */
   readonly #lost = new Map<string, number>();
+  /** The switch's rules for faults of single hosts. */
+  #hostRules: readonly string[] = [];
   /** Serializes changes of faults. */
   #applied: Promise<void> = Promise.resolve();
 
@@ -232,9 +234,22 @@ export class TestHosts implements AsyncDisposable {
     await this.#applyFaults();
   }
 
-  /** Clears all network faults. */
+  /** Drops the packets from and to `host` that are longer than `bytes`, as a switch port with a small MTU does. */
+  async dropLargePackets(host: TestHost, bytes: number): Promise<void> {
+    const rules = ['iifname', 'oifname'].map((side) => `${side} "${host.name}" meta length > ${bytes} drop`);
+    this.#hostRules = [...this.#hostRules, ...rules];
+    await this.#applyFaults();
+  }
+
+  /** Plugs the cable of `host` in, or pulls it, so that its link has no carrier. */
+  setCable(host: TestHost, state: 'up' | 'down'): Promise<void> {
+    return this.#switch.configure('change a cable', [`link set ${host.name} ${state}`]);
+  }
+
+  /** Clears all network faults, but plugs in no cable. */
   async heal(): Promise<void> {
     this.#lost.clear();
+    this.#hostRules = [];
     await this.#applyFaults();
   }
 
@@ -275,7 +290,7 @@ delete table bridge faults
 table bridge faults {
   chain forward {
     type filter hook forward priority 0
-    ${rules.join('\n    ')}
+    ${[...rules, ...this.#hostRules].join('\n    ')}
   }
 }
 `;

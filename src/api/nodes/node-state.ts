@@ -31,6 +31,13 @@ export function isSuspectOrMissing(node: Pick<Node, 'status'> | undefined): bool
   return node === undefined || isNodeSuspect(node);
 }
 
+/** The annotation with which an agent reports why its node reaches the pods of no other node. */
+export const podPathFaultAnnotation = 'drydock.dev/pod-path-fault';
+
+export function podPathFaultOf({ metadata }: Node): string | undefined {
+  return metadata.annotations?.[podPathFaultAnnotation];
+}
+
 export function withoutSuspicion(node: Node): Node {
   if (!isNodeSuspect(node)) return node;
   const conditions = (node.status?.conditions ?? []).filter(({ type }) => type !== suspectConditionType);

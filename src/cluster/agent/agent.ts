@@ -35,6 +35,7 @@ import { openAgentNetwork, type NetworkAdapters } from './network.ts';
 import { applyNodeMetadata, type NodeMetadata } from './node-metadata.ts';
 import { runRegisteredNode, type NodeLifecycle, type NodeWatcher } from './node-registration.ts';
 import { withEventsOf } from './own-node.ts';
+import { FaultReport } from './probes/fault-report.ts';
 import { Prober } from './probes/prober.ts';
 import { probeAnnotations } from './probes/targets.ts';
 import { resetWithdrawnServers } from './server-resets.ts';
@@ -348,6 +349,7 @@ async function runNode(
       isReserved: reservedAddressCheck(() => servers.all, kubeletListen),
     });
   onCreated({ kubelet, proxy });
+  const faultReport = new FaultReport(platform);
   const prober =
     link &&
     proxy &&
@@ -358,6 +360,7 @@ async function runNode(
       nodes: informers.get(nodes),
       slices,
       proxy,
+      reportFault: (cause) => faultReport.set(cause),
     });
   // Nodes with the userspace proxy may share a machine, and so cannot each have kube-proxy's ports.
   const runProxy = async (each: AbortSignal): Promise<void> =>
@@ -381,6 +384,10 @@ async function runNode(
       resetServers,
       ...network.tasks,
       ...(prober === undefined ? [] : [(each: AbortSignal) => prober.run(each)]),
+      // Only hosts with a pod network have virtual IPs.
+      ...(network.isRelayed
+        ? []
+        : [(each: AbortSignal) => faultReport.run(clients.kubelet, node, nodeName, each)]),
     ],
     signal,
   );

@@ -151,7 +151,7 @@ export async function openAgentNetwork(
     probes:
       bridge === undefined || network.disableKubeProxy === true || !canRewrite
         ? undefined
-        : await openProbeLink(platform, commands, bridge.pods, must(adapters.socketsIn)),
+        : await openProbeLink(platform, commands, bridge.pods, must(adapters.socketsIn), bridge.tunnelMtu),
     backend:
       network.disableKubeProxy === true
         ? undefined
@@ -242,7 +242,12 @@ async function openBridge(
   },
   { podCidr, nodeName, nodeAddress }: AgentNetworkOptions,
   podNetworkBackend: PodNetworkBackend,
-): Promise<Pick<AgentNetwork, 'annotations' | 'repair' | 'tasks'> & { readonly pods: BridgeNetwork }> {
+): Promise<
+  Pick<AgentNetwork, 'annotations' | 'repair' | 'tasks'> & {
+    readonly pods: BridgeNetwork;
+    readonly tunnelMtu: number | undefined;
+  }
+> {
   const address = parseIpAddress(nodeAddress);
   const underlay = address === undefined ? undefined : await findUnderlay(commands, address);
   // With `auto`, a node in another subnet may join while a pod runs.
@@ -260,6 +265,7 @@ async function openBridge(
   const routes = new NodeRoutes(platform, nodeName, pods, nodeInformer, savedRoutes, own);
   return {
     pods,
+    tunnelMtu: underlay?.tunnelMtu,
     annotations,
     repair: (runtime, signal) =>
       repairPodNetwork(platform, { commands, monitor, network: pods, routes, runtime }, signal),

@@ -1,11 +1,9 @@
 import type { Platform } from '../../platform/platform.ts';
 
 const component = 'virtual-ip';
-/** A server of this cluster that was killed or hangs has lost the address by this time. */
+/** A server of this cluster that was killed or hangs has lost the address by this time, even if it is not recognized. */
 const lingerMillisMax = 15_000;
-/** Probes that are further apart do not show that a host has responded throughout. */
-const probeGapMillisMax = 3000;
-/** Another cluster's address is unassigned for a few seconds whenever it moves, and must not be taken then. */
+/** A machine may miss a probe, and another cluster's address is unassigned for a few seconds whenever it moves. */
 const quietMillis = 20_000;
 
 /** What responds at an address. `unknown` is a host that presents no certificate. */
@@ -15,31 +13,31 @@ export type Holder = 'none' | 'this-cluster' | 'other-cluster' | 'unknown';
 export class AddressGuard {
   readonly #platform: Platform;
   readonly #address: string;
-  readonly #probe: () => Promise<Holder>;
-  #blockedUntilMillis = -Infinity;
-  #probedAtMillis = -Infinity;
-  #unknownSinceMillis = 0;
+  /** The first and the last response of a stranger. */
+  #firstMillis = -Infinity;
+  #lastMillis = -Infinity;
 
-  constructor(platform: Platform, address: string, probe: () => Promise<Holder>) {
+  constructor(platform: Platform, address: string) {
     this.#platform = platform;
     this.#address = address;
-    this.#probe = probe;
   }
 
   /** Whether a host outside the cluster has used the address recently. */
   get isBlocked(): boolean {
-    return this.#platform.clock.monotonicMillis() < this.#blockedUntilMillis;
+    return this.#platform.clock.monotonicMillis() < this.#lastMillis + quietMillis;
   }
 
-  async isFree(): Promise<boolean> {
-    const holder = await this.#probe();
-    const nowMillis = this.#platform.clock.monotonicMillis();
-    if (holder !== 'unknown' || nowMillis - this.#probedAtMillis > probeGapMillisMax)
-      this.#unknownSinceMillis = nowMillis;
-    this.#probedAtMillis = nowMillis;
-    if (holder === 'this-cluster') this.#blockedUntilMillis = -Infinity;
-    if (holder === 'other-cluster' || nowMillis - this.#unknownSinceMillis > lingerMillisMax)
-      this.#block(holder);
+  /** Whether that has lasted for so long that a Service should get another address. */
+  get isOccupied(): boolean {
+    return this.isBlocked && this.#lastMillis - this.#firstMillis > lingerMillisMax;
+  }
+
+  /** Records the result of a probe, and returns whether the address is free. */
+  admits(holder: Holder): boolean {
+    if (holder === 'this-cluster') {
+      this.#lastMillis = -Infinity;
+      this.#platform.lastingErrors?.clear(component, this.#address);
+    } else if (holder !== 'none') this.#block(holder);
     return holder === 'none' && !this.isBlocked;
   }
 
@@ -49,7 +47,10 @@ export class AddressGuard {
     const host = holder === 'unknown' ? 'a host that does not serve this API' : 'a server of another cluster';
     const cause = `the virtual IP ${object} is in use by ${host}`;
     const remedy = `find that host with \`ip neighbor show ${object}\` and stop it, or choose another --virtual-ip or loadBalancerIP`;
-    if (!this.isBlocked) logger.warn('not taking the virtual IP', { problem: cause, remedy });
+    if (!this.isBlocked) {
+      logger.warn('not taking the virtual IP', { problem: cause, remedy });
+      this.#firstMillis = clock.monotonicMillis();
+    }
     lastingErrors?.publish({
       component,
       object,
@@ -58,6 +59,6 @@ export class AddressGuard {
       isImmediate: true,
       lifetimeMillis: quietMillis,
     });
-    this.#blockedUntilMillis = clock.monotonicMillis() + quietMillis;
+    this.#lastMillis = clock.monotonicMillis();
   }
 }

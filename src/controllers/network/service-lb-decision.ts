@@ -16,6 +16,7 @@ import { formatIp, parseIp } from '../../base/ip.ts';
 import { compareStrings } from '../../base/order.ts';
 import { keyOf } from '../../client/informer.ts';
 import type { VirtualIpHosts } from '../controller.ts';
+import { addressRequestOf } from './address-request.ts';
 import { grantVirtualIps, type Grant, type GrantInputs } from './virtual-ip-grants.ts';
 
 /** The Service condition that reports the outcome. It also marks the addresses as this controller's. */
@@ -107,7 +108,8 @@ export function assignAddresses(inputs: ServiceLbInputs): readonly Assignment[] 
   // A Service that changes its address takes no port from those that are already there.
   const isMoving = (service: Service): boolean => grants.get(service)?.ip !== grantedIpOf(service);
   return [...managed.filter((service) => !isMoving(service)), ...managed.filter(isMoving)].map((service) => {
-    const { ip, problem = '', isPending = false } = grants.get(service) ?? {};
+    const { ip, problem: rejection = [], isPending = false } = grants.get(service) ?? {};
+    const problem = [rejection, addressRequestOf(service).warnings].flat().join('; ');
     if (isPending) return { service, ingress: [], reason: 'AddressUnavailable', message: problem };
     const assignment = { ...assign(service, ip), virtualIp: ip };
     if (problem === '' || assignment.reason !== 'Assigned') return assignment;
@@ -120,9 +122,13 @@ function findGrants(
   { nodes, virtualIps }: ServiceLbInputs,
 ): ReadonlyMap<Service, Grant> {
   if (virtualIps === undefined) {
-    const problem = 'ignoring loadBalancerIP, because this cluster has no virtual IPs';
     return new Map(
-      managed.filter(({ spec }) => spec.loadBalancerIP).map((service) => [service, { problem }]),
+      managed.flatMap((service) => {
+        const { ip, source } = addressRequestOf(service);
+        return ip === ''
+          ? []
+          : [[service, { problem: `ignoring ${source}, because this cluster has no virtual IPs` }]];
+      }),
     );
   }
   const hostIps = new Set([

@@ -11,10 +11,11 @@ import { keyOf, type Informer } from '../../client/informer.ts';
 import { configMaps, endpointSlices, nodes, pods, services } from '../../client/resources.ts';
 import type { Controller, ControllerContext } from '../controller.ts';
 import { forEachParallel, reconcilingController } from '../reconcile-loop.ts';
+import { AddressChecks } from './address-checks.ts';
 import { parseAddressPool, poolConfigMap, poolLabel } from './address-pool.ts';
+import { addressRequestOf } from './address-request.ts';
 import {
   addressesOf,
-  assignAddresses,
   byHostPort,
   byNodePort,
   conditionOf,
@@ -85,6 +86,7 @@ export const serviceLb: Controller = reconcilingController(
       changed,
     );
     const readVirtualIps = followVirtualIps(context, () => queue.addAfter(key, batchMillis));
+    const checks = new AddressChecks(platform.clock);
     /** The last Event of each Service, by uid. */
     let reported = new Map<string, { readonly message: string; readonly atMillis: number }>();
     const report = (assignments: readonly Assignment[]): void => {
@@ -114,7 +116,7 @@ export const serviceLb: Controller = reconcilingController(
       const assignments =
         reservedPorts === undefined
           ? []
-          : assignAddresses({
+          : await checks.assign({
               services: [...new Set([...relevant, ...competing])],
               nodes: nodeLister.list(),
               slices: ['default/kubernetes', ...relevant.map(keyOf)].flatMap((service) =>
@@ -127,7 +129,7 @@ export const serviceLb: Controller = reconcilingController(
       report(assignments);
       if (
         virtualIps !== undefined &&
-        assignments.some((each) => each.virtualIp ?? each.service.spec.loadBalancerIP)
+        assignments.some((each) => each.virtualIp ?? addressRequestOf(each.service).ip)
       )
         queue.addAfter(key, virtualIpResyncMillis);
       else if (isActive || virtualIps?.pool.problems[0] !== undefined) queue.addAfter(key, resyncMillis);

@@ -4,6 +4,7 @@ import { grantedIpOf, poolAddressesMax } from '../../api/services/virtual-ips.ts
 import type { Service } from '../../api/types/service.ts';
 import { keyOf } from '../../client/informer.ts';
 import { poolLabel, type AddressPool } from './address-pool.ts';
+import { addressRequestOf } from './address-request.ts';
 
 export interface GrantInputs {
   readonly pool: AddressPool;
@@ -13,6 +14,8 @@ export interface GrantInputs {
   readonly hostIps: ReadonlySet<string>;
   /** The addresses that other load balancers and `externalIPs` use. */
   readonly foreignIps: ReadonlySet<string>;
+  /** The addresses that machines outside the cluster have. */
+  readonly occupiedIps: readonly string[];
   /** Whether a Service already has its ports on the nodes' addresses. */
   readonly isOnNodes: (service: Service) => boolean;
 }
@@ -25,12 +28,12 @@ export interface Grant {
   readonly isPending?: boolean;
 }
 
-/** `services` are in order of precedence. A Service loses its address only to a request of its own that is granted. */
+/** `services` are in order of precedence. A Service loses its address only to a granted request, or to another machine. */
 export function grantVirtualIps(
   services: readonly Service[],
   inputs: GrantInputs,
 ): ReadonlyMap<Service, Grant> {
-  const { pool, apiIp, hostIps, foreignIps, isOnNodes } = inputs;
+  const { pool, apiIp, hostIps, foreignIps, occupiedIps, isOnNodes } = inputs;
   const grants = new Map<Service, Grant>();
   const users = new Map<string, readonly Service[]>();
   const grant = (service: Service, ip: string): void => {
@@ -45,6 +48,8 @@ export function grantVirtualIps(
     ip === apiIp ? undefined : users.get(ip)?.find((user) => !mayShare(user, service));
   const problemOf = (service: Service, ip: string): string | undefined => {
     if (!hasIpv4(service)) return 'virtual IPs need a Service with the family IPv4';
+    if (occupiedIps.includes(ip))
+      return `another machine has it, which \`ip neighbor show ${ip}\` identifies`;
     if (ip === apiIp) return undefined;
     const rival = rivalOf(service, ip);
     if (rival !== undefined) return `Service ${keyOf(rival)} of another namespace has it`;
@@ -58,7 +63,8 @@ export function grantVirtualIps(
   for (const service of services) {
     const ip = grantedIpOf(service);
     // A stale cache can have granted one address twice.
-    if (ip !== undefined && !hostIps.has(ip) && rivalOf(service, ip) === undefined) grant(service, ip);
+    if (ip === undefined || hostIps.has(ip) || occupiedIps.includes(ip)) continue;
+    if (rivalOf(service, ip) === undefined) grant(service, ip);
   }
   for (const service of services) {
     const ip = requestOf(service);
@@ -66,10 +72,12 @@ export function grantVirtualIps(
     const problem = problemOf(service, ip);
     if (hostIps.has(ip)) grants.set(service, {});
     else if (problem === undefined) grant(service, ip);
-    else reject(service, `cannot use loadBalancerIP "${ip}": ${problem}`);
+    else reject(service, `cannot use ${addressRequestOf(service).source} "${ip}": ${problem}`);
   }
   if (pool.addresses.length + pool.problems.length === 0) return grants;
-  const available = pool.addresses.filter((ip) => ip !== apiIp && !hostIps.has(ip) && !foreignIps.has(ip));
+  const available = pool.addresses.filter(
+    (ip) => ip !== apiIp && !hostIps.has(ip) && !foreignIps.has(ip) && !occupiedIps.includes(ip),
+  );
   for (const service of services) {
     if (grants.has(service) || isOnNodes(service) || !hasIpv4(service)) continue;
     const ip = available.find((each) => !users.has(each));
@@ -81,8 +89,8 @@ export function grantVirtualIps(
   return grants;
 }
 
-function requestOf({ spec }: Service): string {
-  return spec.loadBalancerIP ?? '';
+function requestOf(service: Service): string {
+  return addressRequestOf(service).ip;
 }
 
 function hasIpv4({ spec }: Service): boolean {

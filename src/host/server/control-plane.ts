@@ -22,7 +22,6 @@ import type { ClusterCa } from '../pki/derived-cas.ts';
 import { deriveKeyEncryptionKey, recordKeyOfStore } from '../pki/key-encryption-key.ts';
 import { openServerTrust } from '../pki/server-trust.ts';
 import { tokenKeyFile, type ServerConfig } from '../supervisor/cluster-plan.ts';
-import { readVirtualIpHosts } from './api-access/virtual-ip-set.ts';
 import { caBundleOf, trustedSetsOf } from '../../cluster/ca-rotation/root-keys.ts';
 
 /** Maximum size of the decision log and of its one backup, which `drydock explain` reads. */
@@ -40,6 +39,7 @@ interface ControlPlaneHost extends Pick<
   | 'disablesServiceLb'
   | 'disablesLocalStorage'
   | 'revocations'
+  | 'virtualIpHosts'
 > {
   readonly platform: Platform;
   readonly directory: string;
@@ -73,7 +73,7 @@ export function prepareControlPlane(host: ControlPlaneHost): {
     scheduler: host.scheduler,
     revocations: host.revocations,
     disablesServiceLb: host.disablesServiceLb ?? false,
-    virtualIpHosts: config.bindHost === undefined ? undefined : () => readVirtualIpHosts(directory, config),
+    virtualIpHosts: host.virtualIpHosts,
     disablesLocalStorage: host.disablesLocalStorage ?? false,
     suspectsHosts: true,
     defaultsToExtraPods: true,

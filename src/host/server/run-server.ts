@@ -105,7 +105,14 @@ export async function runServer(
     userAgent: 'drydock-manifests',
   });
   const backups = new BackupService(platform, { directory, config, settings: options.snapshots, client });
-  const adapters = await prepareServer(platform, directory, config, options, backups, listening.resolve);
+  const adapters = await prepareServer(
+    platform,
+    directory,
+    config,
+    options,
+    { backups, access },
+    listening.resolve,
+  );
   const contained = (task: string, run: (each: AbortSignal) => Promise<void>) => (each: AbortSignal) =>
     runContained(platform, task, run, each);
   const serve = (each: AbortSignal): Promise<void> => startServer(platform, config, adapters, each);
@@ -173,7 +180,7 @@ async function prepareServer(
   directory: string,
   config: ServerConfig,
   options: ServerStartOptions,
-  backups: BackupService,
+  { backups, access }: { readonly backups: BackupService; readonly access: AccessSync | undefined },
   onListening: () => void,
 ): Promise<ServerAdapters> {
   const { etcdSocket } = options;
@@ -246,6 +253,7 @@ async function prepareServer(
         },
         scheduler: scheduling,
         apiServer,
+        virtualIpHosts: access && (() => access.virtualIps(platform).describeHosts()),
         disablesServiceLb: options.disablesServiceLb,
         disablesLocalStorage: options.disablesLocalStorage,
         rootKeys,

@@ -157,8 +157,38 @@ const messageOf = (name, type = 'LoadBalancerReady') =>
 function startWithVirtualIps() {
   const servers = both.map((host, i) => ({ name: `s${i + 1}`, host }));
   const problemOf = (ip) => (ip.startsWith('10.0.0.') ? undefined : 'not in the subnet');
-  start(undefined, () => ({ apiIp: '10.0.0.100', servers, problemOf }));
+  const subnet = { strangers: [], occupiedIps: [] };
+  const findOccupied = async (probed) => probed.filter((ip) => subnet.strangers.includes(ip));
+  start(undefined, () => ({ apiIp: '10.0.0.100', servers, problemOf, findOccupied, ...subnet }));
+  return subnet;
 }
+
+it('skips the addresses of other machines, and takes back one that its holder finds occupied', async () => {
+  const subnet = startWithVirtualIps();
+  subnet.strangers = ['10.0.0.7', '10.0.0.8'];
+  await putPool('10.0.0.7-10.0.0.60');
+  await putService('web', [80]);
+  await putService('pinned', [80], { loadBalancerIP: '10.0.0.8' });
+  expect(['web', 'pinned'].map(ips)).toEqual([['10.0.0.9'], []]);
+  expect(events('web')).toHaveLength(1);
+  expect(events('pinned')).toEqual([expect.stringMatching(/^Warning: .*another machine has it/)]);
+  Object.assign(subnet, { strangers: ['10.0.0.7', '10.0.0.9'], occupiedIps: ['10.0.0.9'] });
+  await lab.advanceSeconds(40);
+  expect(['web', 'pinned'].map(ips)).toEqual([['10.0.0.10'], ['10.0.0.8']]);
+});
+
+it.each([
+  [{ 'metallb.io/loadBalancerIPs': '10.0.0.53' }, '10.0.0.53', /^Normal/],
+  [{ 'kube-vip.io/loadbalancerIPs': 'fd00::1, 10.0.0.53' }, '10.0.0.53', /^Warning: ignoring "fd00::1"/],
+  [{ 'lbipam.cilium.io/ips': '10.0.0.99' }, undefined, /^Warning: cannot use the annotation lbipam/],
+  [{ 'metallb.universe.tf/address-pool': 'a' }, '10.0.0.7', /^Warning: ignoring the annotation .*one pool/],
+  [{ 'metallb.io/allow-shared-ip': 'a' }, '10.0.0.7', /^Warning: ignoring the annotation .*share/],
+])('follows or reports %j', async (annotations, ip, event) => {
+  startWithVirtualIps();
+  await putPool('10.0.0.7-10.0.0.60');
+  await putService('web', [80], {}, { metadata: { name: 'web', namespace: 'default', annotations } });
+  expect([ips('web')[0], events('web')]).toEqual([ip, [expect.stringMatching(event)]]);
+});
 
 async function putPool(addresses, key = 'addresses') {
   const metadata = { namespace: 'kube-system', name: 'drydock-load-balancer' };

@@ -9,8 +9,7 @@ import { probeHolder } from '../../../src/host/server/api-access/probe-holder.ts
 import { LastingErrors } from '../../../src/platform/lasting-errors.ts';
 import { createAuthority, issueCertificate } from '../../../src/platform/os/crypto/pki.ts';
 
-/** `holderAt` returns the holder of the address at a time in seconds. */
-function guardOf(holderAt) {
+function guardOf() {
   const seen = { seconds: 0, wasReported: false };
   const clock = {
     monotonicMillis: () => seen.seconds * 1000,
@@ -26,14 +25,14 @@ function guardOf(holderAt) {
     seen,
     clock,
     lastingErrors,
-    guard: new AddressGuard(platform, '10.0.0.9', async () => holderAt(seen.seconds)),
+    guard: new AddressGuard(platform, '10.0.0.9'),
   };
 }
 
 it.each([
   ['a host without power', () => 'none', 0, false],
   ['its own cluster', (at) => (at < 30 ? 'this-cluster' : 'none'), 30, false],
-  ['a server that was killed', (at) => (at < 8 ? 'unknown' : 'none'), 8, false],
+  ['a machine that misses probes', (at) => (at === 0 || at === 8 ? 'unknown' : 'none'), 28, true],
   ['an unrelated host', (at) => (at <= 60 ? 'unknown' : 'none'), 80, true],
   [
     'another cluster that fails over',
@@ -42,8 +41,8 @@ it.each([
     true,
   ],
 ])('waits as long as needed for the address of %s', async (_name, holderAt, seconds, wasReported) => {
-  const { guard, seen, clock, lastingErrors } = guardOf(holderAt);
-  while (!(await guard.isFree())) await clock.sleep(1000);
+  const { guard, seen, clock, lastingErrors } = guardOf();
+  while (!guard.admits(holderAt(seen.seconds))) await clock.sleep(1000);
   expect(seen).toEqual({ seconds, wasReported });
   expect(lastingErrors.list()).toEqual([]);
 });

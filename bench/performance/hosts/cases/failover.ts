@@ -7,7 +7,8 @@ import { assert, must } from '../../../../src/base/assert.ts';
 import { cpuMillis } from '../../etcd/processes.ts';
 import { baselineCommand, compared } from '../baseline.ts';
 import type { BenchCase, BenchOptions, Figure } from '../bench-case.ts';
-import { measureAddresses } from '../failover/addresses.ts';
+import { measureAddressCost } from '../failover/address-cost.ts';
+import { measureAddresses, measureUnfitHolders } from '../failover/addresses.ts';
 import { cutPower, partition, restart, saturate, type Sample } from '../failover/faults.ts';
 import { measureHungDisk } from '../failover/hung-disk.ts';
 import { measurePodPaths } from '../failover/pod-paths.ts';
@@ -22,6 +23,8 @@ export const failoverParts = [
   ...faultParts,
   'reboots',
   'addresses',
+  'unfit-holders',
+  'address-cost',
   'hung-disk',
   'paths',
   'probes',
@@ -42,6 +45,8 @@ export const failover: BenchCase = {
       ...(options.parts.includes('reboots') ? figuresOf(await measureReboots(options)) : []),
       ...(options.parts.includes('hung-disk') ? figuresOf([await measureHungDisk()]) : []),
       ...(options.parts.includes('addresses') ? figuresOf(await measureAddresses(options)) : []),
+      ...(options.parts.includes('unfit-holders') ? figuresOf(await measureUnfitHolders(options)) : []),
+      ...(options.parts.includes('address-cost') ? figuresOf(await measureAddressCost(options)) : []),
       ...(options.parts.includes('paths') ? figuresOf(await measurePodPaths(options)) : []),
       ...(options.parts.includes('probes') ? await compareProbeCost(options) : []),
       ...(options.parts.includes('heartbeats') ? await compareHeartbeats(options) : []),

@@ -1,5 +1,8 @@
-/** The part `addresses` of the case `failover`: the holder of a load balancer's address loses power, or reboots. */
+/** The parts `addresses` and `unfit-holders` of the case `failover`: faults of the holder of a load balancer's address. */
 
+import { setTimeout as sleep } from 'node:timers/promises';
+
+import { findHolders, holderFaults } from '../../../../sim/live/test-hosts/holder-faults.ts';
 import { servingWebPods } from '../../../../sim/live/test-hosts/service-calls.ts';
 import type { TestHost } from '../../../../sim/live/test-hosts/test-host.ts';
 import { TestHosts } from '../../../../sim/live/test-hosts/test-hosts.ts';
@@ -9,6 +12,9 @@ import { waitUntil } from '../large-cluster/wait-until.ts';
 import type { Sample } from './faults.ts';
 import { callPoolService, poolAddress } from './pool-service.ts';
 import { ServingCluster } from './serving-cluster.ts';
+
+/** The agents avoid a node for up to 12 s after a fault. */
+const recoveryMillis = 15_000;
 
 export async function measureAddresses(options: BenchOptions): Promise<readonly Sample[]> {
   const hosts = await TestHosts.create(4, { init: 'systemd' });
@@ -43,6 +49,42 @@ export async function measureAddresses(options: BenchOptions): Promise<readonly 
       await measure("an address's holder loses power", (host) => host.crash({ silently: true })),
       await measure("an address's holder reboots", shutDown),
     ];
+  } finally {
+    await hosts.close();
+  }
+}
+
+export async function measureUnfitHolders(options: BenchOptions): Promise<readonly Sample[]> {
+  const hosts = await TestHosts.create(4);
+  const cluster = new ServingCluster(hosts, options);
+  const samples: Sample[] = [];
+  try {
+    const api = await cluster.start();
+    const waitForPods = () =>
+      waitUntil('each node has a serving pod', async () => (await servingWebPods(api)).size === 3);
+    await waitForPods();
+    const caller = await callPoolService(cluster, api);
+    for (const [name, inject] of Object.entries(holderFaults)) {
+      if (samples.length > 0) await sleep(recoveryMillis).then(waitForPods);
+      const host = await cluster.findHolder(`drydock-virtual-ip-${poolAddress}`);
+      const startedAt = Date.now();
+      const clear = await inject(hosts, host);
+      // A connection succeeds without large packets, so calls also count as failed until the address has moved.
+      const others = cluster.servers.filter((each) => each !== host);
+      await waitUntil(
+        'the address has moved',
+        async () => (await findHolders(others, poolAddress)).length > 0,
+      );
+      const movedAt = Date.now();
+      await waitUntil('calls succeed', () => caller.isSteadySince(movedAt));
+      const recoveredAt = Math.max(movedAt, ...caller.failuresSince(startedAt).map((call) => call.startedAt));
+      samples.push({
+        [`an address's holder loses its ${name}: until calls recover, s`]: (recoveredAt - startedAt) / 1000,
+      });
+      console.error(host.name, samples.at(-1));
+      await clear();
+    }
+    return samples;
   } finally {
     await hosts.close();
   }

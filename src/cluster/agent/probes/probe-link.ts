@@ -18,12 +18,18 @@ import type { Platform } from '../../../platform/platform.ts';
 
 /** Each probe goes to the next port, so that a stateful firewall treats it like a new connection. */
 export const probePorts = { source: 10_054, first: 20_000, last: 27_999 } as const;
+/** Every link that carries IPv6 has this MTU. */
+const mtuMin = 1280;
+/** The headers of IPv6 and UDP. */
+const headerBytesMax = 48;
 const probeTable = cmd`drydock-probes`;
 
 /** A node's access to the pod network. */
 export interface ProbeLink {
   /** The address from which this node sends probes, and at which it returns those of others. */
   readonly address: string;
+  /** The payload of a probe that fills a packet of the pod network. */
+  readonly fullSizeBytes: number;
   /** Opens the socket, and restores what returns the probes of others. */
   open(receive: Parameters<Datagrams['open']>[1]): Promise<Omit<DatagramSocket, 'address'>>;
   /** If the pod has the address of its host, only the connections through a Service are reset. */
@@ -43,6 +49,7 @@ export async function openProbeLink(
   host: NetworkCommands,
   pods: BridgeNetwork,
   socketsIn: (namespacePath: string) => NamespaceSockets,
+  mtu: number | undefined,
 ): Promise<ProbeLink | undefined> {
   const setUp = async () => {
     const { address, namespacePath } = await pods.attachDns();
@@ -53,6 +60,7 @@ export async function openProbeLink(
     const { address } = await setUp();
     return {
       address,
+      fullSizeBytes: (mtu ?? mtuMin) - headerBytesMax,
       open: async (receive) =>
         (await setUp()).datagrams.open({ host: address, port: probePorts.source }, receive),
       resetConnections: (pod, isHost) => resetConnections(host, pod, isHost ? {} : undefined),

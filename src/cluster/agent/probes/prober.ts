@@ -41,7 +41,11 @@ const responseRoundsMax = 2;
 const reopenMillisMin = 10_000;
 const reopenMillisMax = 120_000;
 const resetRetryMillis = 10_000;
-const payload = new Uint8Array(1);
+const smallPayload = new Uint8Array(1);
+/** A node that has responded gets this many further probes for a full-size one to pass, even if it has no endpoints. */
+const sizeTrialsMax = 4;
+/** A path that has returned nothing for this many rounds, or nothing of full size, does not carry it. */
+const unansweredRoundsMin = 4;
 
 export interface ProberOptions {
   readonly nodeName: string;
@@ -51,6 +55,8 @@ export interface ProberOptions {
   readonly nodes: Informer<Node>;
   readonly slices: Informer<EndpointSlice>;
   readonly proxy: Pick<ServiceProxy, 'avoidNodes' | 'behindMillis'>;
+  /** Receives the reason why this node reaches the pods of no other node, or undefined while it does. */
+  readonly reportFault?: ((cause: string | undefined) => void) | undefined;
 }
 
 interface Peer {
@@ -59,10 +65,23 @@ interface Peer {
   probedInRound: number;
   sentCount: number;
   usedPods: Set<IpAddress>;
+  /** The last round in which a probe of any size, and one of full size, has returned. It is 0 before the first. */
+  respondedInRound: number;
+  fullSizeInRound: number;
+  sizeTrials: number;
+}
+
+/** The probes to one node. The loss of a trial does not count, because the nodes may have different MTUs. */
+interface Probes {
+  readonly peer: Peer;
+  readonly sent: number;
+  readonly isTrial: boolean;
+  /** Whether each open probe is of full size, by its port. */
+  readonly awaitedPorts: Map<number, boolean>;
 }
 
 /** The probes of one round, by the address of their node. */
-type Round = Map<string, { readonly peer: Peer; readonly sent: number; readonly awaitedPorts: Set<number> }>;
+type Round = Map<string, Probes>;
 type Socket = Awaited<ReturnType<ProbeLink['open']>>;
 
 export class Prober {
@@ -71,6 +90,7 @@ export class Prober {
   readonly #settings: Informer<ConfigMap>;
   readonly #changes: Wakeup;
   readonly #resets: Wakeup;
+  readonly #fullSizePayload: Uint8Array;
   #peers: readonly Peer[] = [];
   #arePeersStale = true;
   #openRounds: Round[] = [];
@@ -83,6 +103,7 @@ export class Prober {
     const { namespace, name } = failoverConfigMap;
     this.#platform = platform;
     this.#options = options;
+    this.#fullSizePayload = new Uint8Array(options.link.fullSizeBytes);
     this.#settings = createInformer(options.client, platform, configMaps, {
       namespace,
       fieldSelector: `metadata.name=${name}`,
@@ -172,7 +193,11 @@ export class Prober {
   async #waitForPeers(signal: AbortSignal): Promise<readonly Peer[]> {
     while (!signal.aborted) {
       if (this.#arePeersStale) this.#updatePeers();
-      const peers = this.#peers.filter(needsProbes);
+      // Only the other nodes can show whether the fault is this node's own.
+      const needsWitnesses = this.#peers.some(({ target, path }) => isHealthy(target) && isDoubtful(path));
+      const peers = this.#peers.filter(
+        (peer) => needsProbes(peer) || (needsWitnesses && isHealthy(peer.target)),
+      );
       if (peers.length > 0) return peers;
       this.#openRounds = [];
       await this.#changes.wait(Infinity, signal);
@@ -194,6 +219,9 @@ export class Prober {
         probedInRound: 0,
         sentCount: 0,
         usedPods: new Set(),
+        respondedInRound: 0,
+        fullSizeInRound: 0,
+        sizeTrials: 0,
       };
       peer.target = target;
       if (!target.returnsProbes) peer.path = forgetLosses(peer.path);
@@ -210,26 +238,34 @@ export class Prober {
     this.#openRounds.push(round);
     this.#roundCount++;
     for (const [peer, sent] of planRound(peers)) {
-      const awaitedPorts = new Set<number>();
-      round.set(peer.target.address, { peer, sent, awaitedPorts });
+      const awaitedPorts = new Map<number, boolean>();
+      const isTrial = sent === 1 && needsSizeTrial(peer);
+      if (isTrial) peer.sizeTrials++;
+      round.set(peer.target.address, { peer, sent, isTrial, awaitedPorts });
       peer.probedInRound = this.#roundCount;
       for (let i = 0; i < sent; i++) {
         const port = first + (peer.sentCount++ % (last - first + 1));
-        awaitedPorts.add(port);
-        socket.send(payload, { host: peer.target.address, port });
+        const isFullSize = isTrial || (peer.fullSizeInRound > 0 && i % 2 === 0);
+        awaitedPorts.set(port, isFullSize);
+        socket.send(isFullSize ? this.#fullSizePayload : smallPayload, { host: peer.target.address, port });
       }
     }
   }
 
   #receive({ host, port }: Address): void {
-    if (!this.#openRounds.some((round) => round.get(host)?.awaitedPorts.delete(port))) return;
+    const probes = this.#openRounds.find((round) => round.get(host)?.awaitedPorts.has(port))?.get(host);
+    if (probes === undefined) return;
+    probes.peer.respondedInRound = this.#roundCount;
+    if (probes.awaitedPorts.get(port) === true) probes.peer.fullSizeInRound = this.#roundCount;
+    probes.awaitedPorts.delete(port);
     this.#roundsSinceResponse = 0;
     this.#reopenCount = 0;
   }
 
   #conclude(round: Round): void {
     const { logger } = this.#platform;
-    for (const { peer, sent, awaitedPorts } of round.values()) {
+    for (const { peer, sent, isTrial, awaitedPorts } of round.values()) {
+      if (isTrial && awaitedPorts.size > 0) continue;
       const wasAvoided = isAvoided(peer.path);
       peer.path = applyRound(peer.path, { sent, lost: awaitedPorts.size });
       if (isAvoided(peer.path) === wasAvoided) continue;
@@ -257,6 +293,17 @@ export class Prober {
       unexplained.map((peer) => describeFailure(this.#options, peer)),
     );
     if (failing.some(({ target }) => !target.isReady)) this.#resets.notify();
+    this.#options.reportFault?.(this.#findOwnFault());
+  }
+
+  #findOwnFault(): string | undefined {
+    const peers = this.#peers.filter(({ target }) => isHealthy(target));
+    const avoided = peers.filter(({ path }) => isAvoided(path));
+    const isWitness = ({ path, fullSizeInRound, respondedInRound }: Peer): boolean =>
+      !isAvoided(path) && this.#roundCount - (fullSizeInRound || respondedInRound) < unansweredRoundsMin;
+    if (avoided.length === 0 || peers.some(isWitness)) return undefined;
+    const subject = avoided.some(losesFullSize) ? 'full-size probes' : 'probes';
+    return `${subject} to the pods of all other nodes are lost`;
   }
 
   async #keepResetting(signal: AbortSignal): Promise<void> {
@@ -294,20 +341,32 @@ export class Prober {
   }
 }
 
-function needsProbes({ target, path, usedPods }: Peer): boolean {
+function isHealthy({ returnsProbes, isReady, isSuspect }: ProbeTarget): boolean {
+  return returnsProbes && isReady && !isSuspect;
+}
+
+function needsSizeTrial({ path, fullSizeInRound, sizeTrials }: Peer): boolean {
+  return path.verdict === 'reachable' && fullSizeInRound === 0 && sizeTrials < sizeTrialsMax;
+}
+
+function losesFullSize({ fullSizeInRound, respondedInRound }: Peer): boolean {
+  return fullSizeInRound > 0 && respondedInRound - fullSizeInRound >= unansweredRoundsMin;
+}
+
+function needsProbes(peer: Peer): boolean {
+  const { target, path, usedPods } = peer;
   if (!target.returnsProbes) return false;
   // A node without endpoints must respond once, so that it can be avoided if it gets some during a fault.
   if (path.verdict === 'unproven' && target.isReady) return true;
-  return target.hasEndpoints || usedPods.size > 0 || isDoubtful(path);
+  return target.hasEndpoints || usedPods.size > 0 || isDoubtful(path) || needsSizeTrial(peer);
 }
 
-function describeFailure(
-  { nodeName, link }: ProberOptions,
-  { target, path }: Peer,
-): Omit<Failure, 'component'> {
+function describeFailure({ nodeName, link }: ProberOptions, peer: Peer): Omit<Failure, 'component'> {
+  const { target, path } = peer;
+  const loss = losesFullSize(peer) ? 'are lost if they fill a packet, as with a wrong MTU' : 'are often lost';
   const { source, first, last } = probePorts;
   const outcome = isAvoided(path)
-    ? `${path.verdict === 'silent' ? 'get no response' : 'are often lost'}, so Services on ${nodeName} avoid ${target.name}`
+    ? `${path.verdict === 'silent' ? 'get no response' : loss}, so Services on ${nodeName} avoid ${target.name}`
     : `have never had a response, so Services on ${nodeName} cannot avoid ${target.name} if it is unreachable`;
   return {
     object: `path from ${nodeName} to ${target.name}`,

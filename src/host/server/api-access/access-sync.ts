@@ -37,7 +37,7 @@ import {
   type ApiAccess,
 } from './api-access.ts';
 import { chooseFront, probeName } from './front.ts';
-import { runVirtualIps } from './virtual-ip-set.ts';
+import { VirtualIpSet } from './virtual-ip-set.ts';
 import { locateForServer, locateVirtualIp } from './virtual-ip.ts';
 
 const configMap = { namespace: 'kube-system', name: 'drydock-api-access' };
@@ -76,6 +76,7 @@ export class AccessSync {
   #isSaved = true;
   #isFrontShared = false;
   #lastWarning = '';
+  #virtualIps: VirtualIpSet | undefined;
 
   constructor(directory: string, config: ServerConfig, { tlsSan, virtualIp }: ApiAccessOptions) {
     this.#directory = directory;
@@ -83,6 +84,11 @@ export class AccessSync {
     this.#own = { port: config.apiListen.port, tlsSan, ...(virtualIp !== undefined && { virtualIp }) };
     this.#access = readApiAccess(directory, config);
     this.#previous = this.#access.entries[config.name] ?? this.#own;
+  }
+
+  virtualIps(platform: Platform): VirtualIpSet {
+    const server = { config: this.#config, access: () => this.#access, readCa: () => this.#readCa() };
+    return (this.#virtualIps ??= new VirtualIpSet(platform, server));
   }
 
   /**
@@ -116,16 +122,9 @@ export class AccessSync {
       each.addEventListener('abort', stopLater, { once: true });
       try {
         const holding = eitherSignal(each, adapters.handover);
-        const { client } = adapters;
-        const server = {
-          client,
-          config: this.#config,
-          access: () => this.#access,
-          readCa: () => this.#readCa(),
-        };
         // The copy on disk may be outdated.
         await applied.wait(Infinity, holding);
-        await runVirtualIps(platform, server, applied, holding);
+        await this.virtualIps(platform).run(adapters.client, applied, holding);
         await aborted(each);
       } finally {
         stop();

@@ -1,11 +1,68 @@
+import { connect as connectTcp } from 'node:net';
 import { connect } from 'node:tls';
 
 import type { Holder } from '../../../cluster/virtual-ip/address-guard.ts';
+import { cmd } from '../../../linux/command-text.ts';
 import type { Address } from '../../../platform/network.ts';
+import type { RunIp } from './host-addresses.ts';
+import { readNeighbors } from './kernel-tables.ts';
+import type { VirtualIp } from './virtual-ip.ts';
 
 /** A host on the subnet connects much sooner. Every move of the address takes this much longer. */
 const connectMillisMax = 200;
 const handshakeMillisMax = 1000;
+
+/** How the servers of this cluster are recognized. */
+export interface KnownServers {
+  readonly port: number;
+  readonly ca: string;
+  readonly macs: readonly string[];
+  /** Servers of 0.5.0 publish no hardware addresses, but the neighbor table has those of their own addresses. */
+  readonly hosts: readonly string[];
+}
+
+/**
+ * Finds out what responds at each address. Node has no raw sockets, but an attempt to connect makes the kernel send an
+ * ARP request, which no IP firewall filters. The response is then in the neighbor table.
+ */
+export async function probeAddresses(
+  runIp: RunIp,
+  targets: readonly VirtualIp[],
+  { port, ca, macs, hosts }: KnownServers,
+): Promise<readonly Holder[]> {
+  await runIp(targets.map(({ address, device }) => cmd`neighbor flush to ${address} dev ${device}`));
+  const holders = await Promise.all(targets.map(({ address }) => probeHolder({ host: address, port }, ca)));
+  const neighbors = readNeighbors();
+  const known = new Set([
+    ...macs,
+    ...neighbors.filter(({ address }) => hosts.includes(address)).map(({ mac }) => mac),
+  ]);
+  return targets.map(({ address, device }, i) => {
+    const holder = holders[i]!;
+    const mac = neighbors.find((each) => each.address === address && each.device === device)?.mac;
+    if (mac === undefined || holder === 'this-cluster' || holder === 'other-cluster') return holder;
+    return known.has(mac) ? 'this-cluster' : 'unknown';
+  });
+}
+
+/** Tests a port without its program, which may be busy. */
+export function probePort(address: Address): Promise<'open' | 'closed' | 'silent'> {
+  return new Promise((resolve) => {
+    const socket = connectTcp(address);
+    const timer = setTimeout(() => setImmediate(() => socket.destroy()), connectMillisMax);
+    socket.once('connect', () => {
+      resolve('open');
+      socket.destroy();
+    });
+    socket.on('error', ({ code }: NodeJS.ErrnoException) =>
+      resolve(code === 'ECONNREFUSED' ? 'closed' : 'silent'),
+    );
+    socket.once('close', () => {
+      clearTimeout(timer);
+      resolve('silent');
+    });
+  });
+}
 
 /** Finds out what responds at `address`, with a TLS handshake that the cluster CA `ca` verifies. Sends no request. */
 export function probeHolder(address: Address, ca: string): Promise<Holder> {

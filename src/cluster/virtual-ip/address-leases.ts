@@ -1,0 +1,188 @@
+/**
+ * The Leases through which the servers share their addresses. Each server renews one Lease of its own, however many
+ * addresses it has. An address's Lease only records its holder, and changes by compare-and-swap.
+ *
+ * Invariants:
+ * - An address's Lease has the name and the fields that 0.5.0 elects with, so both releases agree on its holder.
+ * - The cache never goes back to an older version, whether a write, the watch or another server supplies it.
+ * - Ages come from this server's monotonic clock.
+ */
+
+import { formatMicroTime } from '../../api/formats/time.ts';
+import { isApiError } from '../../api/meta/status.ts';
+import type { Lease } from '../../api/types/coordination.ts';
+import type { ApiClient, ResourceClient } from '../../client/api-client.ts';
+import type { Informer } from '../../client/informer.ts';
+import { leases } from '../../client/resources.ts';
+import type { Platform } from '../../platform/platform.ts';
+import { PeerClocks, ranks, type Rank } from './fitness.ts';
+
+export const leaseNamespace = 'kube-system';
+export const apiLeaseName = 'drydock-virtual-ip';
+const serverLeasePrefix = 'drydock-addresses-';
+/** Shorter than other Leases, because clients fail until the address has moved. */
+const leaseDurationSeconds = 2;
+const requestMillisMax = 1000;
+/** These two name the holder, because a successor of an earlier release leaves annotations in place. */
+const fallbackAnnotation = 'drydock.dev/fallback-holder';
+const rankAnnotation = 'drydock.dev/holder-rank';
+const occupiedAnnotation = 'drydock.dev/occupied';
+const macsAnnotation = 'drydock.dev/hardware-addresses';
+
+/** What a holder declares in an address's Lease. */
+export interface Claim {
+  readonly rank: Rank;
+  /** Whether a machine outside the cluster keeps responding at the address. */
+  readonly isOccupied: boolean;
+}
+
+export interface AddressRecord extends Claim {
+  /** Empty if the address has no holder. */
+  readonly holder: string;
+  /** The time since the Lease was last written. It is infinite if there is none. */
+  readonly ageMillis: number;
+  /** The time since the holder's renewal was due, or since the release. It is negative before that. */
+  readonly overdueMillis: number;
+}
+
+/** The identity is the server's name, so that a server that was killed resumes at once. Writes reject like any request. */
+export class AddressLeases {
+  readonly clocks: PeerClocks;
+  readonly #platform: Platform;
+  readonly #leases: ResourceClient<Lease>;
+  readonly #seen = new Map<string, { readonly lease: Lease; readonly atMillis: number }>();
+
+  constructor(platform: Platform, client: ApiClient) {
+    this.#platform = platform;
+    this.#leases = (client.withTimeout?.(requestMillisMax) ?? client).resource(leases);
+    this.clocks = new PeerClocks(platform.clock);
+  }
+
+  /** Returns whether the Lease concerns an address, and is more than a renewal. */
+  observe(lease: Lease): boolean {
+    const { name, resourceVersion } = lease.metadata;
+    const isOfServer = name.startsWith(serverLeasePrefix);
+    if (!isOfServer && !name.startsWith(apiLeaseName)) return false;
+    const before = this.#seen.get(name)?.lease;
+    if (Number(resourceVersion) <= Number(before?.metadata.resourceVersion ?? 0)) return false;
+    this.#seen.set(name, { lease, atMillis: this.#platform.clock.monotonicMillis() });
+    // The first version that a server sees can be of any age.
+    if (isOfServer && before !== undefined && holderOf(lease) !== this.#platform.hostname)
+      this.clocks.record(holderOf(lease), Date.parse(lease.spec.renewTime ?? ''));
+    return !isOfServer && (holderOf(lease) !== holderOf(before) || rankOf(lease) !== rankOf(before));
+  }
+
+  forget({ metadata: { name, uid } }: Lease): void {
+    if (this.#seen.get(name)?.lease.metadata.uid === uid) this.#seen.delete(name);
+  }
+
+  /** Reads all Leases from a quorum, because a watch that lags makes a holder look overdue. */
+  async refresh(): Promise<void> {
+    for (const lease of (await this.#leases.list({ namespace: leaseNamespace })).items) this.observe(lease);
+  }
+
+  /** Whether a watch still lacks this server's renewal after `millis`, and so could miss a successor too. */
+  isBehind(watched: Informer<Lease>['lister'], millis: number): boolean {
+    const name = serverLeasePrefix + this.#platform.hostname;
+    const [written, received] = [this.#seen.get(name)?.lease, watched.get(`${leaseNamespace}/${name}`)];
+    return (
+      this.#ageOf(name) >= millis && written?.metadata.resourceVersion !== received?.metadata.resourceVersion
+    );
+  }
+
+  recordOf(name: string): AddressRecord {
+    const lease = this.#seen.get(name)?.lease;
+    const [holder, ageMillis] = [holderOf(lease), this.#ageOf(name)];
+    const silenceMillis = Math.min(ageMillis, this.#ageOf(serverLeasePrefix + holder));
+    return {
+      holder,
+      ageMillis,
+      overdueMillis: holder === '' ? ageMillis : silenceMillis - leaseDurationSeconds * 1000,
+      rank: rankOf(lease),
+      isOccupied: holder !== '' && lease?.metadata.annotations?.[occupiedAnnotation] === holder,
+    };
+  }
+
+  /** Returns the names of the address Leases that this server holds. */
+  listOwn(): readonly string[] {
+    return [...this.#seen]
+      .filter(
+        ([name, { lease }]) => name.startsWith(apiLeaseName) && holderOf(lease) === this.#platform.hostname,
+      )
+      .map(([name]) => name);
+  }
+
+  /** Returns undefined for a server that has published none, like one of 0.5.0. */
+  macsOf(server: string): readonly string[] | undefined {
+    return this.#seen
+      .get(serverLeasePrefix + server)
+      ?.lease.metadata.annotations?.[macsAnnotation]?.split(',');
+  }
+
+  /** Renews this server's Lease, unless it is younger than `ageMillisMax`. */
+  async renew(macs: readonly string[], ageMillisMax: number): Promise<void> {
+    const { hostname } = this.#platform;
+    const name = serverLeasePrefix + hostname;
+    if (this.#ageOf(name) >= ageMillisMax)
+      await this.#write(name, hostname, { [macsAnnotation]: macs.join(',') });
+  }
+
+  /** Acquires or updates an address's Lease, unless it has changed since it was last seen. */
+  claim(name: string, { rank, isOccupied }: Claim): Promise<void> {
+    const { hostname } = this.#platform;
+    return this.#write(name, hostname, {
+      [fallbackAnnotation]: rank === ranks.fit ? '' : hostname,
+      [rankAnnotation]: `${hostname} ${rank}`,
+      [occupiedAnnotation]: isOccupied ? hostname : '',
+    });
+  }
+
+  async release(name: string): Promise<void> {
+    // The first write conflicts if the response to an earlier one was lost.
+    for (let attempt = 0; attempt < 2 && this.recordOf(name).holder === this.#platform.hostname; attempt++)
+      await this.#write(name, '', {});
+  }
+
+  #ageOf(name: string): number {
+    return this.#platform.clock.monotonicMillis() - (this.#seen.get(name)?.atMillis ?? -Infinity);
+  }
+
+  async #write(name: string, holderIdentity: string, changed: Record<string, string>): Promise<void> {
+    const renewTime = formatMicroTime(this.#platform.clock.wallMillis());
+    const stored = this.#seen.get(name)?.lease;
+    const { acquireTime = renewTime, leaseTransitions = 0 } = stored?.spec ?? {};
+    const isTakeover = stored !== undefined && holderOf(stored) !== this.#platform.hostname;
+    const spec = {
+      holderIdentity,
+      leaseDurationSeconds,
+      renewTime,
+      acquireTime: isTakeover ? renewTime : acquireTime,
+      leaseTransitions: leaseTransitions + (isTakeover ? 1 : 0),
+    };
+    const annotations = { ...stored?.metadata.annotations, ...changed };
+    const metadata = { namespace: leaseNamespace, name, annotations };
+    try {
+      this.observe(
+        stored === undefined
+          ? await this.#leases.create({ apiVersion: 'coordination.k8s.io/v1', kind: 'Lease', metadata, spec })
+          : await this.#leases.update({ ...stored, metadata: { ...stored.metadata, ...metadata }, spec }),
+      );
+    } catch (error) {
+      if (stored !== undefined && isApiError(error, 'NotFound')) return this.forget(stored);
+      if (!isApiError(error, 'Conflict') && !isApiError(error, 'AlreadyExists')) throw error;
+      this.observe(await this.#leases.get(name, leaseNamespace));
+    }
+  }
+}
+
+function holderOf(lease: Lease | undefined): string {
+  return lease?.spec.holderIdentity ?? '';
+}
+
+/** A holder of 0.5.0 declares only that it is no candidate. */
+function rankOf(lease: Lease | undefined): Rank {
+  const { [fallbackAnnotation]: fallback, [rankAnnotation]: declared } = lease?.metadata.annotations ?? {};
+  if (fallback !== holderOf(lease)) return ranks.fit;
+  const ofFallbacks = [ranks.impaired, ranks.unable];
+  return ofFallbacks.find((rank) => declared === `${fallback} ${rank}`) ?? ranks.noCandidate;
+}

@@ -1,0 +1,86 @@
+/**
+ * Assigns, announces and removes this host's virtual IPs.
+ *
+ * Node has no raw sockets, so the kernel sends the announcement: an ARP request for the address itself. It names the
+ * address as the sender only if that has link scope. Such an address also becomes the source of multicast and of routes
+ * without a gateway, so it has that scope only during the announcement.
+ */
+
+import type { AddressChanges, VirtualAddress } from '../../../cluster/virtual-ip/address-host.ts';
+import { cmd, type CommandText } from '../../../linux/command-text.ts';
+import { hostPrefixOf } from '../../../linux/command-values.ts';
+import type { Clock } from '../../../platform/clock.ts';
+import type { HostLinks } from './host-links.ts';
+import type { VirtualIp } from './virtual-ip.ts';
+
+/** The kernel sends the request at its next timer tick. */
+const announceMillis = 20;
+
+/** Runs one batch of `ip` commands. Resolves with false if it has failed. */
+export type RunIp = (lines: readonly CommandText[]) => Promise<boolean>;
+
+type Placed = VirtualIp & Pick<VirtualAddress, 'lifetimeSeconds'>;
+
+export class HostAddresses {
+  readonly #clock: Clock;
+  readonly #links: HostLinks;
+  readonly #runIp: RunIp;
+  #placed: readonly Placed[] = [];
+
+  constructor(clock: Clock, links: HostLinks, runIp: RunIp) {
+    this.#clock = clock;
+    this.#links = links;
+    this.#runIp = runIp;
+  }
+
+  async configure({ held, announced }: AddressChanges): Promise<boolean> {
+    const placed = held.flatMap(({ address, lifetimeSeconds }) => {
+      const located = this.#links.locate(address);
+      return typeof located === 'string' ? [] : [{ ...located, lifetimeSeconds }];
+    });
+    const removed = this.#placed.filter(
+      ({ address, device }) => !placed.some((each) => each.address === address && each.device === device),
+    );
+    this.#placed = placed;
+    // A separate batch, because it fails if the link has been deleted.
+    if (removed.length > 0) await this.#runIp(removed.flatMap(removalLines));
+    const announcing = placed.filter(({ address }) => announced.some((each) => each.address === address));
+    const lines = [
+      ...announcing.flatMap((each) => [...scopeLines(each, cmd`link`), announcementLine(each)]),
+      ...placed.filter((each) => !announcing.includes(each)).map((each) => assignmentLine(each, cmd`global`)),
+      ...this.#links.listGatewayProbes(),
+    ];
+    if (lines.length > 0 && !(await this.#runIp(lines))) return false;
+    if (announcing.length === 0) return true;
+    await this.#clock.sleep(announceMillis);
+    return this.#runIp(announcing.flatMap((each) => [forgetLine(each), ...scopeLines(each, cmd`global`)]));
+  }
+}
+
+function assignmentLine({ address, device, lifetimeSeconds }: Placed, scope: CommandText): CommandText {
+  return cmd`address replace ${hostPrefixOf(address)} dev ${device} scope ${scope} valid_lft ${lifetimeSeconds} preferred_lft ${lifetimeSeconds}`;
+}
+
+/** Only a new assignment changes the scope. The loopback has the address in between, so that no packet is lost. */
+function scopeLines(placed: Placed, scope: CommandText): readonly CommandText[] {
+  const prefix = hostPrefixOf(placed.address);
+  return [
+    cmd`address replace ${prefix} dev lo scope host valid_lft 1 preferred_lft 1`,
+    cmd`address flush dev ${placed.device} to ${prefix}`,
+    assignmentLine(placed, scope),
+    cmd`address flush dev lo to ${prefix}`,
+  ];
+}
+
+function announcementLine({ address, device }: VirtualIp): CommandText {
+  return cmd`neighbor replace ${address} dev ${device} lladdr ff:ff:ff:ff:ff:ff nud probe`;
+}
+
+function forgetLine({ address, device }: VirtualIp): CommandText {
+  return cmd`neighbor flush to ${address} dev ${device} nud all`;
+}
+
+/** Unlike `delete`, `flush` succeeds if there is nothing to remove. */
+function removalLines(placed: VirtualIp): readonly CommandText[] {
+  return [cmd`address flush dev ${placed.device} to ${hostPrefixOf(placed.address)}`, forgetLine(placed)];
+}

@@ -1,0 +1,36 @@
+/** The requests with which a server that cannot use the store finds out about the others. */
+
+import { stalledHeader } from '../../../api/meta/store-members.ts';
+import type { Lease } from '../../../api/types/coordination.ts';
+import { tryHttpGet } from '../../../client/http-get.ts';
+import { peerResponseMillisMax, type PeerReport } from '../../../cluster/virtual-ip/address-host.ts';
+import { leaseNamespace } from '../../../cluster/virtual-ip/address-leases.ts';
+import type { Address } from '../../../platform/network.ts';
+import type { Platform } from '../../../platform/platform.ts';
+import { probePort } from './probe-holder.ts';
+
+const retryMillis = 250;
+const stalledMillisMax = 1000;
+/** The request fills a packet, as the response does, so that a link that carries only small ones fails it. */
+const leasesPath = `/apis/coordination.k8s.io/v1/namespaces/${leaseNamespace}/leases?resourceVersion=0&padding=${'~'.repeat(1500)}`;
+
+/** An accepted connection is no response. A refused one is, because a server that is stopped is in no quorum. */
+export async function surveyPeer(platform: Platform, peer: Address): Promise<PeerReport> {
+  const { clock } = platform;
+  const endMillis = clock.monotonicMillis() + peerResponseMillisMax;
+  do {
+    const port = await probePort(peer);
+    if (port !== 'open') return port === 'closed' ? [] : 'silent';
+    const timeoutMillis = Math.max(retryMillis, endMillis - clock.monotonicMillis());
+    const response = await tryHttpGet(platform, peer, leasesPath, { tls: 'mutual', timeoutMillis });
+    if (response?.status === 200) return (JSON.parse(response.text) as { items: readonly Lease[] }).items;
+    // A peer that rejects this server's certificate would not report a successor.
+    if (response !== undefined && response.status !== 401) return [];
+  } while (clock.monotonicMillis() + retryMillis < endMillis && (await clock.sleep(retryMillis)));
+  return 'silent';
+}
+
+export async function isPeerStalled(platform: Platform, peer: Address): Promise<boolean> {
+  const options = { tls: 'mutual', timeoutMillis: stalledMillisMax, isShared: true } as const;
+  return (await tryHttpGet(platform, peer, '/version', options))?.headers[stalledHeader] !== undefined;
+}

@@ -1,0 +1,158 @@
+/** A pool's addresses beside a machine with a firewall, during an upgrade, and on holders that cannot serve them. */
+import { expect, it, onTestFinished, vi } from 'vitest';
+
+import { findHolders, holderFaults, runNft } from '../../sim/live/test-hosts/holder-faults.ts';
+import { createWebService, servingWebPods, webPort } from '../../sim/live/test-hosts/service-calls.ts';
+import { TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
+import { isNodeUsable } from '../../src/host/supervisor/verify.ts';
+import { configMaps, leases, nodes, services } from '../../src/client/resources.ts';
+import { poolConfigMap } from '../../src/controllers/network/address-pool.ts';
+import { drydock } from '../e2e/live-cluster.ts';
+import { requires } from '../requirements.ts';
+import { releases } from '../upgrade/builds.ts';
+import { succeed } from './host-commands.ts';
+import { TestCluster } from './test-cluster.ts';
+
+const [apiIp, strangerIp, poolIp] = ['10.77.0.100', '10.77.0.200', '10.77.0.201'];
+const eventually = (check) => vi.waitFor(check, { timeout: 90_000, interval: 250 });
+const dropAll = 'table inet wall { chain input { type filter hook input priority 0; policy drop; }; }';
+
+async function startCluster(program) {
+  const hosts = await TestHosts.create(5);
+  onTestFinished(() => hosts.close(), 60_000);
+  const [servers, [outside, stranger]] = [hosts.all.slice(0, 3), hosts.all.slice(3)];
+  const cluster = new TestCluster(servers[0], program);
+  for (const host of servers) await cluster.startServer(host, ['--agent', '--virtual-ip', apiIp]);
+  const api = cluster.client(...servers).withTimeout(10_000);
+  await eventually(async () =>
+    expect((await api.resource(nodes).list()).items.filter(isNodeUsable)).toHaveLength(3),
+  );
+  await createWebService(api);
+  await succeed(stranger.run('ip', ['address', 'add', `${strangerIp}/24`, 'dev', 'eth0']));
+  await runNft(stranger, dropAll);
+  const connect = async (port, address = poolIp) =>
+    (await outside.run('timeout', ['2', 'bash', '-c', `: </dev/tcp/${address}/${port}`])).code;
+  const createPool = (addresses) =>
+    api
+      .resource(configMaps)
+      .create({ apiVersion: 'v1', kind: 'ConfigMap', metadata: poolConfigMap, data: { addresses } });
+  const expose = (name, annotations = {}) =>
+    api.resource(services).create({
+      apiVersion: 'v1',
+      kind: 'Service',
+      metadata: { name, namespace: 'default', annotations },
+      spec: { type: 'LoadBalancer', selector: { app: 'web' }, ports: [{ port: 80, targetPort: webPort }] },
+    });
+  await eventually(async () => expect((await servingWebPods(api)).size).toBe(3));
+  return { hosts, servers, cluster, api, connect, createPool, expose };
+}
+
+it(
+  'skips an occupied address, and moves the others off an unfit holder',
+  { ...requires('test-hosts'), timeout: 600_000 },
+  async () => {
+    const { hosts, servers, cluster, api, connect, createPool, expose } = await startCluster(undefined);
+    await createPool(`${strangerIp}-${poolIp}`);
+    const { spec } = await expose('pooled');
+    await expose('pinned', { 'metallb.io/loadBalancerIPs': strangerIp });
+    const statusOf = async (name) => (await api.resource(services).get(name, 'default')).status;
+    await eventually(async () => expect(await connect(80)).toBe(0));
+    expect((await statusOf('pooled')).loadBalancer.ingress).toMatchObject([{ ip: poolIp }]);
+    await eventually(async () =>
+      expect(JSON.stringify(await statusOf('pinned'))).toContain('another machine has it'),
+    );
+    expect((await statusOf('pinned')).loadBalancer).toEqual({});
+    expect(await findHolders(servers, strangerIp)).toEqual([]);
+
+    const closed = [6443, 2380, spec.ports[0].nodePort];
+    expect(await Promise.all(closed.map((port) => connect(port)))).toEqual([1, 1, 1]);
+    expect(await connect(spec.ports[0].nodePort, servers[0].address)).toBe(0);
+    const [first] = await findHolders(servers, poolIp);
+    await succeed(first.run('ip', ['route', 'add', '10.88.0.0/24', 'dev', 'eth0']));
+    await eventually(async () =>
+      expect(await succeed(first.run('ip', ['route', 'get', '10.88.0.1']))).toContain(`src ${first.address}`),
+    );
+    await runNft(first, 'delete table ip drydock-addresses');
+    await eventually(async () => expect(await connect(6443)).toBe(1));
+
+    // Without an announcement, the client would keep sending to the previous holder for as long as this.
+    await succeed(hosts.all[3].run('sysctl', ['net.ipv4.neigh.eth0.base_reachable_time_ms=3600000']));
+    const causes = {
+      forwarding: 'probes to the pods of all other nodes are lost',
+      cable: 'eth0 is down or has no carrier',
+    };
+    for (const [name, inject] of Object.entries(holderFaults)) {
+      await eventually(async () => expect(await connect(80)).toBe(0));
+      const [holder] = await findHolders(servers, poolIp);
+      const clear = await inject(hosts, holder);
+      await eventually(async () => {
+        for (const address of [apiIp, poolIp]) {
+          const holders = await findHolders(servers, address);
+          expect(
+            holders.map((each) => each === holder),
+            `${name}: ${address}`,
+          ).toEqual([false]);
+        }
+        expect(await connect(80)).toBe(0);
+      });
+      if (name in causes)
+        await eventually(async () =>
+          expect((await cluster.run(holder, 'status')).stdout.replaceAll(/\s+/g, ' ')).toContain(
+            causes[name],
+          ),
+        );
+      await clear();
+      await eventually(async () => {
+        expect(JSON.stringify(await api.resource(nodes).list())).not.toContain('pod-path-fault');
+        expect((await servingWebPods(api)).size).toBe(3);
+      });
+    }
+  },
+);
+
+it(
+  'never shares an address with a server of 0.5.0',
+  { ...requires('release', 'test-hosts'), timeout: 600_000 },
+  async () => {
+    const installed = [
+      process.execPath,
+      releases.find(({ commit }) => commit.startsWith('1e4fbdef')).program,
+    ];
+    const { servers, cluster, api, connect, createPool, expose } = await startCluster(installed);
+    await createPool(poolIp);
+    await expose('pooled');
+    await eventually(async () => expect(await connect(80)).toBe(0));
+    // The kernels report every change, so that even a short overlap shows.
+    const held = new Set();
+    const overlaps = [];
+    for (const host of servers) {
+      for (const address of [apiIp, poolIp])
+        if ((await findHolders([host], address)).length > 0) held.add(`${address} ${host.name}`);
+      host.start('ip', ['-o', 'monitor', 'address', 'dev', 'eth0'], (text) => {
+        for (const [, deleted, address] of text.matchAll(/^(Deleted )?.* inet (\S+)\/32/gm)) {
+          if (deleted) held.delete(`${address} ${host.name}`);
+          else held.add(`${address} ${host.name}`);
+          if ([...held].filter((each) => each.startsWith(address)).length > 1) overlaps.push([...held]);
+        }
+      });
+    }
+    const restart = async (host) => {
+      await cluster.processOf(host).stop();
+      await cluster.startServer(host, ['--virtual-ip', apiIp]);
+      await cluster.processOf(host).waitForOutput('kubelet started', 60_000);
+      await eventually(async () => expect([await connect(80), await connect(6443, apiIp)]).toEqual([0, 0]));
+    };
+    installed[1] = drydock;
+    for (const host of servers.slice(0, 2)) await restart(host);
+    // Only the last server of 0.5.0 is left to compete with, so its restart leaves the addresses to this release.
+    installed[1] = releases.find(({ commit }) => commit.startsWith('1e4fbdef')).program;
+    await restart(servers[2]);
+    const readLease = async () =>
+      (await api.resource(leases).get(`drydock-virtual-ip-${poolIp}`, 'kube-system')).spec;
+    const before = await readLease();
+    await eventually(async () => expect((await readLease()).renewTime).not.toBe(before.renewTime));
+    installed[1] = drydock;
+    await restart(servers[2]);
+    expect(overlaps).toEqual([]);
+  },
+);
