@@ -179,7 +179,7 @@ function holderOf(lease: Lease | undefined): string {
   return lease?.spec.holderIdentity ?? '';
 }
 
-/** A holder of 0.5.0 declares only that it is no candidate. */
+/** A holder of 0.5.0 can declare only the rank `noCandidate`. */
 function rankOf(lease: Lease | undefined): Rank {
   const { [fallbackAnnotation]: fallback, [rankAnnotation]: declared } = lease?.metadata.annotations ?? {};
   if (fallback !== holderOf(lease)) return ranks.fit;

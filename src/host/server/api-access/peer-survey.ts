@@ -14,7 +14,7 @@ const stalledMillisMax = 1000;
 /** The request fills a packet, as the response does, so that a link that carries only small ones fails it. */
 const leasesPath = `/apis/coordination.k8s.io/v1/namespaces/${leaseNamespace}/leases?resourceVersion=0&padding=${'~'.repeat(1500)}`;
 
-/** An accepted connection is no response. A refused one is, because a server that is stopped is in no quorum. */
+/** Only a response counts, or a refused connection, because a stopped server cannot be part of a quorum. */
 export async function surveyPeer(platform: Platform, peer: Address): Promise<PeerReport> {
   const { clock } = platform;
   const endMillis = clock.monotonicMillis() + peerResponseMillisMax;
