@@ -82,6 +82,9 @@ class Subnet {
   constructor(run: Run) {
     this.#run = run;
     run.onChange(leases, (_change, call) => {
+      // A server that stands in renews its own Lease too, but does not have that of the address.
+      const lease = run.api.find(leases, `${leaseNamespace}/${apiLeaseName}`);
+      if (lease?.spec.holderIdentity !== call?.instance.host.name) return;
       if (run.world.now > this.#disturbedAtMillis + 2000 && this.holders[0] === call?.instance.host)
         this.#steadyHolder ??= this.holders[0];
     });
