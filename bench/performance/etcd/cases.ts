@@ -40,8 +40,8 @@ export interface CaseContext {
   readonly quick: boolean;
   /** The number of keys in a large store. It replaces KEYS in the titles of rows. */
   readonly keys: number;
-  /** etcd's results in this round. Undefined while etcd itself is measured. */
-  readonly etcdFigures: Figures | undefined;
+  /** The results of etcd or the baseline in this round. Undefined while that store itself is measured. */
+  readonly referenceFigures: Figures | undefined;
 }
 
 /** The store that a case uses: one or three preloaded members that persist across rounds, or none. */
@@ -369,11 +369,11 @@ function clusterCase({ name, title, fixture, portOf }: ClusterOptions): BenchCas
     rows: [
       { id: name, title, unit: 'req/s' },
       { id: `${name}-cpu`, title: '  CPU of all members per put', unit: 'µs' },
-      { id: `${name}-p50`, title: "  at half of etcd's rate: p50 latency", unit: 'ms' },
+      { id: `${name}-p50`, title: "  at half of the other store's rate: p50 latency", unit: 'ms' },
       { id: `${name}-p99`, title: '    p99 latency', unit: 'ms' },
       { id: `${name}-paced-cpu`, title: '    CPU of all members per put', unit: 'µs' },
     ],
-    async measure({ seconds, etcdFigures }, members) {
+    async measure({ seconds, referenceFigures }, members) {
       const store = must(members);
       const port = await portOf(store);
       const load = { port, secure: store.secure, requests: putRequests('put/'), connections, seconds };
@@ -386,7 +386,7 @@ function clusterCase({ name, title, fixture, portOf }: ClusterOptions): BenchCas
       const paced = await withCpu(
         store,
         ({ length }) => length,
-        () => pacedPutLoad({ ...load, perSecond: (etcdFigures?.[name] ?? rate) / 2 }),
+        () => pacedPutLoad({ ...load, perSecond: (referenceFigures?.[name] ?? rate) / 2 }),
       );
       return {
         [name]: rate,

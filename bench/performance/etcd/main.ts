@@ -1,17 +1,17 @@
 import { existsSync } from 'node:fs';
 import { delimiter, join, resolve } from 'node:path';
 
-import { Command, InvalidArgumentError } from 'commander';
+import { Command, InvalidArgumentError, Option } from 'commander';
 
 import { progress, renderTable, results, runAndExit, saveResults } from '../report.ts';
 import { cases as smallCases, preloadedStore, type Figures, type Fixture } from './cases.ts';
 import { Workspace } from './processes.ts';
-import { cellsOf, measuredRows, type MeasuredRow } from './report.ts';
+import { cellsOf, measuredRows, savedRowOf, type MeasuredRow } from './report.ts';
 import { scaleCases } from './scale-cases.ts';
 import { Store, type Contestant } from './store.ts';
 
 /**
- * Compares drydock's store with etcd, using the same requests and the same disk, with fsync enabled in both.
+ * Compares drydock's store with etcd or with another build, using the same requests and the same disk, with fsync enabled in both.
  *
  * This file selects cases, runs their rounds and saves the results. cases.ts and scale-cases.ts define the
  * measurements, store.ts runs the servers, and connection.ts and h2load.ts are the clients.
@@ -25,6 +25,7 @@ import { Store, type Contestant } from './store.ts';
 
 interface Options {
   readonly etcd: string;
+  readonly baseline?: string;
   readonly drydock: string;
   readonly h2load: string;
   readonly only: readonly string[];
@@ -44,6 +45,9 @@ const program = new Command('npm run bench -- etcd')
     'compare drydock with a real etcd: throughput, latency, CPU and memory, in one run on one disk',
   )
   .option('--etcd <path>', 'etcd binary to compare with', 'etcd')
+  .addOption(
+    new Option('--baseline <path>', 'another drydock.js to compare with, instead of etcd').conflicts('etcd'),
+  )
   .option('--h2load <path>', 'h2load binary, the load generator (Debian package nghttp2-client)', 'h2load')
   .option(
     '--drydock <path>',
@@ -95,6 +99,11 @@ function requireProgram(name: string, remedy: string): string {
   return path;
 }
 
+function contestantOf(name: Contestant['name'], program: string, remedy: string): Contestant {
+  const path = requireProgram(program, remedy);
+  return { name, command: path.endsWith('.js') ? [process.execPath, path, 'etcd'] : [path] };
+}
+
 /** Preloaded stores that consecutive cases share. */
 class Fixtures {
   #kind: Fixture = 'none';
@@ -125,15 +134,11 @@ async function main(): Promise<void> {
     options.h2load,
     "install Debian's nghttp2-client, or specify --h2load PATH",
   );
-  const etcd: Contestant = {
-    name: 'etcd',
-    command: [requireProgram(options.etcd, "install Debian's etcd-server, or specify --etcd PATH")],
-  };
-  const entry = requireProgram(options.drydock, 'npm run build');
-  const drydock: Contestant = {
-    name: 'drydock',
-    command: entry.endsWith('.js') ? [process.execPath, entry, 'etcd'] : [entry],
-  };
+  const reference =
+    options.baseline === undefined
+      ? contestantOf('etcd', options.etcd, "install Debian's etcd-server, or specify --etcd PATH")
+      : contestantOf('baseline', options.baseline, 'specify dist/program/cli/drydock.js of another build');
+  const drydock = contestantOf('drydock', options.drydock, 'npm run build');
   for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => process.exit(130));
   const workspace = new Workspace(resolve(options.dataDir));
   const fixtures = new Fixtures(workspace);
@@ -145,29 +150,33 @@ async function main(): Promise<void> {
   );
   const rows: MeasuredRow[] = [];
   for (const benchCase of chosen) {
-    const stores = await fixtures.use(benchCase.fixture, [etcd, drydock]);
-    const rounds: { etcd: Figures[]; drydock: Figures[] } = { etcd: [], drydock: [] };
+    const stores = await fixtures.use(benchCase.fixture, [reference, drydock]);
+    const rounds: { reference: Figures[]; drydock: Figures[] } = { reference: [], drydock: [] };
+    const isAlone = benchCase.withoutEtcd === true && reference.name === 'etcd';
     const count = quick || benchCase.once === true ? 1 : options.rounds;
     // Round 0 is the warm-up. Cases that start a new store in every round skip it, because they are always
     // cold.
     for (let round = stores.size > 0 ? 0 : 1; round <= count; round++) {
-      let etcdFigures: Figures | undefined;
-      for (const contestant of benchCase.withoutEtcd === true ? [drydock] : [etcd, drydock]) {
+      let referenceFigures: Figures | undefined;
+      for (const contestant of isAlone ? [drydock] : [reference, drydock]) {
         progress(
           `${benchCase.name}: ${contestant.name}, ${round === 0 ? 'warm-up' : `round ${round} of ${count}`}`,
         );
-        const context = { contestant, workspace, h2loadProgram, seconds, quick, keys, etcdFigures };
+        const context = { contestant, workspace, h2loadProgram, seconds, quick, keys, referenceFigures };
         const figures = await benchCase.measure(context, stores.get(contestant));
-        if (contestant === etcd) etcdFigures = figures;
-        if (round > 0) rounds[contestant.name].push(figures);
+        if (contestant === reference) referenceFigures = figures;
+        if (round > 0) rounds[contestant === reference ? 'reference' : 'drydock'].push(figures);
       }
     }
     rows.push(...measuredRows(benchCase, rounds, keys));
   }
   progress('');
   await fixtures.use('none', []);
-  const [version] = (await workspace.run(etcd.command[0], ['--version'])).split('\n');
-  saveResults('etcd', { etcd: version, seconds, rows }, renderTable(rows.map(cellsOf)), options.json);
+  const { name } = reference;
+  const version =
+    options.baseline ?? (await workspace.run(reference.command[0], ['--version'])).split('\n')[0];
+  const saved = { [name]: version, seconds, rows: rows.map((row) => savedRowOf(row, name)) };
+  saveResults('etcd', saved, renderTable(rows.map((row) => cellsOf(row, name))), options.json);
 }
 
 runAndExit('etcd', main);

@@ -6,7 +6,7 @@ import { emptyRequest, isLeader, range, rangeRequest, status } from './requests.
 
 /** One of the two stores being compared. `command` must accept the flags of etcd. */
 export interface Contestant {
-  readonly name: 'etcd' | 'drydock';
+  readonly name: 'etcd' | 'baseline' | 'drydock';
   readonly command: readonly [program: string, ...args: string[]];
 }
 
