@@ -68,6 +68,21 @@ describe('versions of Node.js', { ...requires('node-versions'), timeout: 480_000
     expect(await mebibytesWhen('limited')).toBeLessThanOrEqual(32);
   });
 
+  it("mark a store's small heap less often than that of another service", async () => {
+    const script = `
+      const limits = await import('./src/platform/os/engine-limits.ts');
+      globalThis.setInterval = (check) => ((globalThis.check = check), { unref() {} });
+      limits[process.argv[1]]();
+      const log = [];
+      for (let i = 0; i < 600; i++, globalThis.check?.()) log[i % 25] = Array.from({ length: 10_000 }, () => ({ i }));`;
+    const collectionsWith = async (tuning) => {
+      const args = ['--trace-gc', '--max-semi-space-size=2', '--input-type=module', '--eval', script, tuning];
+      const { stdout } = await promisify(execFile)(join(toolCache, 'node/24/bin/node'), args);
+      return stdout.split('Mark-Compact').length - 1;
+    };
+    expect(await collectionsWith('tuneForStore')).toBeLessThan(await collectionsWith('tuneForService'));
+  });
+
   it('know the flag with which a large server collects its buffers', async () => {
     // The tag is a hash of V8's flags.
     const script = `

@@ -29,6 +29,26 @@ export function tuneForService(): void {
   limitHeapGrowth(isSmallHost() ? smallHost.heapGrowthPercent : serviceHeapGrowthPercent);
 }
 
+/**
+ * V8 starts to mark while a whole semi-space still fits below the limit. A store's heap of 20 MB that may only double
+ * is therefore marked after every 4 MB of growth, or every 13,000 puts, which takes a tenth of their CPU time.
+ */
+const smallStoreHeap = { bytesMax: 96 * 1024 ** 2, growthPercent: 200 };
+const storeHeapCheckMillis = 1000;
+
+/** Like `tuneForService`, but lets a small heap triple. The store must be the only large thread. */
+export function tuneForStore(): void {
+  tuneForService();
+  if (isSmallHost()) return;
+  let percent = serviceHeapGrowthPercent;
+  setInterval(() => {
+    const isSmall = getHeapStatistics().used_heap_size < smallStoreHeap.bytesMax;
+    const wanted = isSmall ? smallStoreHeap.growthPercent : serviceHeapGrowthPercent;
+    if (wanted !== percent) limitHeapGrowth(wanted);
+    percent = wanted;
+  }, storeHeapCheckMillis).unref();
+}
+
 /** The size of both semi-spaces under Node.js 20. Later versions let them grow to 128 MiB. */
 const youngGenerationBytesMax = 32 * 1024 ** 2;
 const youngGenerationCheckMillis = 100;
