@@ -246,11 +246,20 @@ describe('suspicion-timely', () => {
 });
 
 describe('the other checkers', () => {
-  it('let only the endpoints on a suspect node be withdrawn', () => {
-    const check = (...facts) => checking('endpoints-match')(allNodes(), from(0), stored(suspect()), ...facts);
-    expect(check(web(), published(false, true))).toBeUndefined();
-    expect(check(web(), published(true, false))).toContain('listed web-b');
-    expect(check(web({ publishNotReadyAddresses: true }), published(false, true))).toContain('listed web-a');
+  it('let only the endpoints on a suspect or deleted node be withdrawn', () => {
+    const check = (spec, readiness, change = () => stored(suspect())) =>
+      checking('endpoints-match')(
+        allNodes(),
+        from(0),
+        change(),
+        web(spec),
+        caughtUp('s kube-controller-manager nodes'),
+        published(...readiness),
+      );
+    expect(check({}, [false, true])).toBeUndefined();
+    expect(check({}, [true, false])).toContain('listed web-b');
+    expect(check({ publishNotReadyAddresses: true }, [false, true])).toContain('listed web-a');
+    expect(check({}, [true, false], () => stored(nodeOf('b'), 'DELETED'))).toBeUndefined();
   });
 
   it('let a Lease be taken early only from a fenced holder that was lost', () => {
