@@ -1,6 +1,7 @@
 /** A node follows the ConfigMap of DNS settings. Each generated line comes with its meaning, so no rule parses one. */
 
 import { dnsConfigMap } from '../../../src/api/services/dns-settings.ts';
+import { reflectorBackoff } from '../../../src/client/backoff.ts';
 import { configMaps } from '../../../src/client/resources.ts';
 import { runTogether } from '../../../src/client/run-together.ts';
 import { Informers } from '../../../src/client/shared-informer.ts';
@@ -74,7 +75,7 @@ export const dnsSettingsComponent: Component<void> = {
         records?.isReady() === true
           ? findProblems(records, api.find(configMaps, key)?.data)
           : ['it is not ready'],
-      settleMillis: () => 5000,
+      settleMillis: () => reflectorBackoff.maxMillis + 5000,
       backoffMillisMax: 60_000,
       quietMillis: 1000,
     };

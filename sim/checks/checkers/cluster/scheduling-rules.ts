@@ -265,11 +265,17 @@ function spreadProblem(pod: Pod, node: Node, neighbours: Neighbours): string | u
   if (neighbours.ignoresSkew === true) return undefined;
   const possible = neighbours.possible();
   const labelled = [...neighbours.nodes.values()].filter((one) => missingOn(one) === undefined);
+  // A gang's required topology acts as a node selector for its domain.
+  const required = pod.metadata.annotations?.['drydock.dev/required-topology'];
+  const inRequiredDomain = labelled.filter(
+    (one) => !required || domainOf(one, required) === domainOf(node, required),
+  );
   for (const constraint of constraints) {
     const { topologyKey, maxSkew, minDomains = 1, labelSelector } = constraint;
     const own = domainOf(node, topologyKey)!;
-    const count = countsByDomain(pod, constraint, labelled, neighbours.earlier).get(own) ?? 0;
-    const counts = countsByDomain(pod, constraint, labelled, possible).set(own, count);
+    const nodes = constraint.nodeAffinityPolicy === 'Ignore' ? labelled : inRequiredDomain;
+    const count = countsByDomain(pod, constraint, nodes, neighbours.earlier).get(own) ?? 0;
+    const counts = countsByDomain(pod, constraint, nodes, possible).set(own, count);
     const least = counts.size < minDomains ? 0 : Math.min(...counts.values());
     const after = count + (selects(labelSelector, pod.metadata.labels) ? 1 : 0);
     if (after - least <= maxSkew) continue;
