@@ -8,15 +8,6 @@ import type { Scenario } from '../scenario/scenario.ts';
 import { progressIntervalMillis } from './sweep-progress.ts';
 
 const costlyFrom = { millis: 600_000, agents: 20 };
-/** Steps that name no host, but act on the servers. */
-const serverActions = new Set([
-  'api-load',
-  'rotate-ca',
-  'secrets-encrypt',
-  'join',
-  'test-restore',
-  'test-recovery',
-]);
 
 /** Returns the simulated time that a run takes even if none of its steps has to wait. */
 function leastMillisOf({ durationMillis, timeline }: Scenario): number {
@@ -53,7 +44,7 @@ function touchesServers({ cluster, timeline }: Scenario): boolean {
   const harmless = new Set([...cluster.nodes.map(({ name }) => name), ...timeline.map((step) => step.as)]);
   return timeline.some(
     ({ action, written }) =>
-      serverActions.has(action.name) ||
+      action.touches(written).servers === true ||
       action
         .roles(written)
         .some((role) =>

@@ -1,15 +1,7 @@
 import { mapOf } from '../../src/api/formats/json.ts';
 import type { DirectAccess } from '../cluster/lean/lean-clients.ts';
-import type { Scenario, Step } from './scenario.ts';
+import type { Scenario } from './scenario.ts';
 
-/** The steps that act on open connections. */
-const networkSteps = 'cut partition clog swizzle flap network reset half-open'.split(' ');
-/** The steps that act on nothing between a component and the registry. */
-const otherSteps = new Set([
-  ...'apply patch delete scale rollout evict drain cordon uncordon recreate deploy'.split(' '),
-  ...'crash kill kill-containers restart terminate pause heal clear-faults'.split(' '),
-  ...'fail-in-turn upgrade-nodes reclaim registry take-down chaos'.split(' '),
-]);
 const accessControl =
   /"(?:cluster)?role(?:binding)?s?[".]|"(?:system|drydock):|flowschema|prioritylevel|apiservice|authorizer/i;
 
@@ -19,19 +11,16 @@ const accessControl =
  */
 export function directAccessOf(scenario: Scenario): DirectAccess | undefined {
   const { cluster, timeline, workload, expect } = scenario;
+  const touched = timeline.map(({ action, written }) => action.touches(written).requests);
   const isDirect =
     cluster.controlPlane === 'lean' &&
     (cluster.provider === 'managed' || scenario.trustsCluster === true) &&
     (cluster.policy ?? cluster.apiCapacity ?? cluster.given.audit) === undefined &&
     scenario.guests.length + expect.always.length + expect.extensionCheckers.length === 0 &&
     Object.keys(workload).every((name) => name === 'service' || name === 'health') &&
-    timeline.every(({ action }) => networkSteps.includes(action.name) || otherSteps.has(action.name)) &&
+    !touched.includes('internals') &&
     !scenario.usesAccessControl;
-  return isDirect ? { hasNetworkFaults: timeline.some(isNetworkFault) } : undefined;
-}
-
-function isNetworkFault({ action, written }: Step): boolean {
-  return networkSteps.includes(action.name) || mapOf(written)['by'] === 'cut';
+  return isDirect ? { hasNetworkFaults: touched.includes('connections') } : undefined;
 }
 
 /** Reports whether objects, steps or expectations may read or change the built-in roles, flow control or APIServices. */

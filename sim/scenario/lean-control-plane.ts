@@ -1,6 +1,5 @@
 /** Decides which parts of a scenario need the full control plane, because they concern Raft or its disk. */
 
-import { mapOf } from '../../src/api/formats/json.ts';
 import type { YamlPath } from '../../src/api/yaml/node.ts';
 import { storeCheckers } from '../checks/checkers/registry.ts';
 import type { Report } from '../cluster/input/schema.ts';
@@ -23,16 +22,6 @@ const storeWorkloads = [
   'membership',
   'requests',
 ] as const;
-const diskActions = new Set([
-  'disk',
-  'wipe',
-  'swap-disks',
-  'copy-disk',
-  'old-disk',
-  'backup',
-  'test-restore',
-  'test-recovery',
-]);
 /** The crash points and rare branches that a lean control plane still reaches. */
 const leanPoints = /^(client|leader-elector|watch)\./;
 
@@ -92,9 +81,8 @@ function* needsOfTimeline({ cluster: { servers }, timeline = [] }: RawScenario):
     const path = ['timeline', i, action.name];
     const hitsServer = action.roles(value).some(isServer);
     if (hitsServer && step.as !== undefined) serverRoles.add(step.as);
-    const { branch, point = branch, fault } = mapOf(value);
-    if (typeof point === 'string' && !leanPoints.test(point)) yield [path, `${point} is in the store`];
-    else if (hitsServer && (diskActions.has(action.name) || fault === 'stall'))
-      yield [path, "it affects the store's disk"];
+    const { point, disks = false } = action.touches(value);
+    if (point !== undefined && !leanPoints.test(point)) yield [path, `${point} is in the store`];
+    else if (hitsServer && disks) yield [path, "it affects the store's disk"];
   }
 }

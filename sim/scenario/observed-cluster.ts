@@ -16,7 +16,6 @@ import type { SimulationOptions } from './simulation-options.ts';
 import { hasAdmissionRule } from '../cluster/lean/request-observers.ts';
 import type { Cloud } from '../cluster/cloud/cloud.ts';
 import { withWorstPlacement } from './scheduling/worst-placement.ts';
-import { rotateCa } from './actions/server-commands.ts';
 import type { DumpPlacement } from './dump/dump-placement.ts';
 import { RecentWrites } from '../../src/apiserver/storage/recent-writes.ts';
 import { directAccessOf } from './direct-access.ts';
@@ -45,7 +44,9 @@ export function createObservedCluster(
     ...(scenario.cluster.placement === 'worst' && { policy: withWorstPlacement(policy) }),
     cloud,
     ...(isControllerTest(scenario.timeline) && { kubeletTiming: controllerTestTiming }),
-    rotatesCa: scenario.timeline.some(({ action }) => action === rotateCa),
+    rotatesCa: scenario.timeline.some(
+      ({ action, written }) => action.touches(written).checker === 'ca-rotation',
+    ),
     audits: scenario.cluster.given.audit === true,
     suspicion: scenario.cluster.given.suspicion,
     sharesHosts: scenario.cluster.given['shared-hosts'] === true,

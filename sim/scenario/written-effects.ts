@@ -69,7 +69,7 @@ function workloadEffect(name: string, { durationMillis }: Scenario, run: Finishe
 
 function serviceEffect(report: ServiceReport | undefined, { disruptions }: FinishedRun): EffectResult {
   if (report?.status !== 'measured') return `no request was answered: ${report?.reason ?? 'none was sent'}`;
-  const last = disruptions.findLast(({ step }) => !['apply', 'deploy'].includes(step.action.name));
+  const last = disruptions.findLast(({ step }) => step.action.targets(step.value).writes !== 'manifests');
   if (last === undefined || last.atMillis >= report.firstAnswerMillis) return true;
   return `the measurement starts with the first response, which came after ${stepText(last)}; move the step later`;
 }

@@ -17,6 +17,7 @@ import type { Cloud } from '../../cluster/cloud/cloud.ts';
 import type { Damage } from '../../checks/operations/damage.ts';
 import type { StoreHosts } from '../../cluster/store-hosts.ts';
 import type { Effect } from '../effects.ts';
+import { hostFault, type Declarations } from './footprint.ts';
 
 /**
  * Gives an action access to the hosts of a run by role. Available both in simulation and on real processes.
@@ -71,36 +72,45 @@ export interface Performed<H = Host> {
   readonly isHarmless?: boolean;
 }
 
-/** An action that a timeline step can perform. To add one, create a file here and list it in registry.ts. */
-export type Action = SimulatedAction | PortableAction | PartlyPortableAction;
+/**
+ * An action that a timeline step can perform. To add one, create a file here and list it in action-registry.ts.
+ * `Written` is the type of a value that matches its schema, and `Value` is what `prepare` makes of that.
+ */
+export type Action<Written = unknown, Value = Written> =
+  | SimulatedAction<Written, Value>
+  | PortableAction<Written, Value>
+  | PartlyPortableAction<Written>;
 
-interface ActionBase {
+/** One role, or a list of them. */
+export type Roles = Role | readonly Role[];
+
+interface ActionBase<Written, Value> extends Declarations<Written, Value> {
   readonly name: string;
   /** Schema of the action's value. */
   readonly schema: Schema;
   /** Returns the roles named in a schema-valid value. Empty if the action does not target hosts. */
-  roles(value: unknown): readonly Role[];
+  roles(value: Written): readonly Role[];
   /** Keywords, such as `all`, that are accepted in place of a role. */
   readonly keywords?: readonly string[];
   /**
    * Validates the value beyond its schema, before the run starts. Returns an error message that continues a
    * sentence whose subject is the location in the scenario file.
    */
-  check?(value: unknown, known: ScenarioScope): string | undefined;
+  check?(value: Written, known: ScenarioScope): string | undefined;
   /**
    * Like `check`, for an action whose `perform` needs more than the value as written. Returns the value that
    * `perform` receives. `locate` returns the file and line of a path within the value.
    */
-  prepare?(value: unknown, known: ScenarioScope, locate: (path: YamlPath) => string): Result<unknown, string>;
+  prepare?(value: Written, known: ScenarioScope, locate: (path: YamlPath) => string): Result<Value, string>;
   /** Whether the action uses the API, and so runs in the operation queue (sim/cluster/admin/operation-queue.ts). */
   readonly isOperation?: true;
 }
 
 /** An action that is only available in simulation. */
-export interface SimulatedAction extends ActionBase {
+export interface SimulatedAction<Written, Value = Written> extends ActionBase<Written, Value> {
   readonly real?: undefined;
   /** Performs the action and resolves when it is complete. */
-  perform(value: unknown, context: SimulationContext): Performed | Promise<Performed>;
+  perform(value: Value, context: SimulationContext): Performed | Promise<Performed>;
 }
 
 /**
@@ -109,35 +119,35 @@ export interface SimulatedAction extends ActionBase {
  */
 export type RealDeployment = 'relays' | 'hosts';
 
-interface RealSupport {
+interface RealSupport<Value = unknown> {
   /**
    * Returns why the deployment does not support the value, in the format of `check`, or undefined if it does.
    */
-  problem(value: unknown, deployment: RealDeployment): string | undefined;
+  problem(value: Value, deployment: RealDeployment): string | undefined;
   /** What it needs on test hosts that an ordinary user may lack. */
   readonly needs?: 'nftables' | 'disk';
 }
 
 /** An action that works both in simulation and on real processes. */
-export interface PortableAction extends ActionBase {
-  readonly real: RealSupport;
+export interface PortableAction<Written, Value = Written> extends ActionBase<Written, Value> {
+  readonly real: RealSupport<Value>;
   perform<H extends TargetHost>(
-    value: unknown,
+    value: Value,
     context: OperatorContext<H>,
   ): Performed<H> | Promise<Performed<H>>;
 }
 
 /** An action of which real processes support only a subset, with a separate implementation. */
-export interface PartlyPortableAction extends ActionBase {
-  readonly real: RealSupport & {
-    perform<H extends TargetHost>(value: unknown, context: OperatorContext<H>): Performed<H>;
+export interface PartlyPortableAction<Value> extends ActionBase<Value, Value> {
+  readonly real: RealSupport<Value> & {
+    perform<H extends TargetHost>(value: Value, context: OperatorContext<H>): Performed<H>;
   };
-  perform(value: unknown, context: SimulationContext): Performed;
+  perform(value: Value, context: SimulationContext): Performed;
 }
 
 export function isPartlyPortable(
-  action: PortableAction | PartlyPortableAction,
-): action is PartlyPortableAction {
+  action: PortableAction<unknown> | PartlyPortableAction<unknown>,
+): action is PartlyPortableAction<unknown> {
   return 'perform' in action.real;
 }
 
@@ -159,6 +169,7 @@ export const supportedOnHosts: RealSupport = {
 export const operation = {
   isOperation: true,
   real: supportedOnHosts,
+  touches: hostFault.touches,
   roles: (): readonly Role[] => [],
 } as const;
 
@@ -218,13 +229,13 @@ export const manifestSchema: Schema = either(
 );
 
 /** Normalizes a role or a list of roles to a list. */
-export function rolesOf(value: unknown): readonly Role[] {
-  return (Array.isArray(value) ? value : [value]) as readonly Role[];
+export function rolesOf(value: Roles): readonly Role[] {
+  return [value].flat();
 }
 
 /** Returns the hosts of a role or a list of roles, each of them once. */
 export function hostsOf<H extends TargetHost>(
-  value: unknown,
+  value: Roles,
   context: Pick<TargetContext<H>, 'hosts'>,
 ): readonly H[] {
   return [...new Set(rolesOf(value).flatMap((role) => context.hosts(role)))];

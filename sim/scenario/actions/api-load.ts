@@ -18,7 +18,8 @@ import { labelsSchema, objectSchema } from '../../cluster/input/schema.ts';
 import { LoadClients, type LoadOptions } from '../../cluster/load/load-clients.ts';
 import { LoadTally } from '../../cluster/load/load-tally.ts';
 import type { EffectResult } from '../effects.ts';
-import type { Action } from './action.ts';
+import type { SimulatedAction } from './action.ts';
+import { serverCommand } from './footprint.ts';
 
 type Template = Omit<NewObject<ApiObject>, 'metadata'> & Partial<Pick<NewObject<ApiObject>, 'metadata'>>;
 
@@ -59,8 +60,9 @@ const durationMillisMax = 24 * 3_600_000;
 const nodeVariable = '$(NODE_NAME)';
 
 /** `api-load: {name: agent, list: pods, every: 100ms, for: 1m}` starts API clients, which run in the background. */
-export const apiLoad: Action = {
+export const apiLoad: SimulatedAction<RawApiLoad, Prepared> = {
   name: 'api-load',
+  ...serverCommand,
   schema: {
     ...objectSchema(
       {
@@ -85,8 +87,7 @@ export const apiLoad: Action = {
     description: '{name: agent, list: pods, every: 100ms, for: 1m}',
   },
   roles: () => [],
-  prepare(value, scope) {
-    const load = value as RawApiLoad;
+  prepare(load, scope) {
     if (scope.isStoreOnly) return err('requires API servers; set `servers: 1` and `agents: 0` in cluster');
     const [problem] = problemsOf(load);
     if (problem !== undefined) return err(problem);
@@ -96,8 +97,7 @@ export const apiLoad: Action = {
       return err(`has a namespace, but ${resource.value.resource} have none; remove it`);
     return ok({ load, resource: resource.value });
   },
-  perform(value, context) {
-    const { load, resource } = value as Prepared;
+  perform({ load, resource }, context) {
     const random = stepRandom('api-load', load, context);
     const template = load.create ?? load.update;
     const paddingBytes = sampleBytes(load.size ?? '0B', random);

@@ -9,17 +9,18 @@ import { pendingEffect } from '../effects.ts';
  * `apply: {file: web.yaml}` applies a file, a directory or an inline object on the server side. Fields that an
  * earlier manifest set and this one omits are removed.
  */
-export const apply: PortableAction = {
+export const apply: PortableAction<RawObject, readonly Manifest[]> = {
   ...operation,
   name: 'apply',
+  targets: () => ({ writes: 'manifests' }),
   schema: manifestSchema,
   prepare(value, { catalog }, locate) {
-    const added = catalog.add([{ item: value as RawObject, locate }]);
+    const added = catalog.add([{ item: value, locate }]);
     return added.ok ? ok(added.value) : err(`has an invalid manifest: ${added.error[0]!.text}`);
   },
   async perform(value, context) {
     const { effect, occur } = pendingEffect('its objects were skipped, or already had these values');
-    await applyManifests(value as readonly Manifest[], { ...context, onChange: occur }, { isInstall: false });
+    await applyManifests(value, { ...context, onChange: occur }, { isInstall: false });
     return { hosts: [], effect };
   },
 };

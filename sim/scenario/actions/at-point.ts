@@ -1,7 +1,7 @@
 import { crashPoints, type CrashPoint } from '../../../src/platform/fault-points.ts';
 import type { Host } from '../../engine/host.ts';
 import type { World } from '../../engine/world.ts';
-import { hostsOf, rolesOf, rolesSchema, type Action } from './action.ts';
+import { hostsOf, rolesOf, rolesSchema, type SimulatedAction, type Roles } from './action.ts';
 import {
   countRangeSchema,
   durationRangeSchema,
@@ -10,6 +10,7 @@ import {
   stepRandom,
 } from '../../cluster/input/ranges.ts';
 import { pendingEffect } from '../effects.ts';
+import { internalFault } from './footprint.ts';
 
 /** Each injects a fault into a host for `millis`. */
 const faults = {
@@ -34,7 +35,7 @@ const faults = {
 export const pointFaults = Object.keys(faults);
 
 interface AtPoint {
-  readonly host: unknown;
+  readonly host: Roles;
   readonly point: CrashPoint;
   readonly fault: keyof typeof faults;
   readonly for: string;
@@ -47,8 +48,10 @@ interface AtPoint {
  * fault into whichever of the hosts reaches the point next, the first `times` times. It aims a fault at a
  * window that is too short to hit by its time.
  */
-export const atPoint: Action = {
+export const atPoint: SimulatedAction<AtPoint> = {
   name: 'at-point',
+  ...internalFault,
+  touches: ({ point, fault }) => ({ requests: 'internals', point, disks: fault === 'stall' }),
   schema: {
     type: 'object',
     description: '{host: servers, point: raft.elected, fault: cut, after: 0ms..5ms, for: 1s, times: 3}',
@@ -63,9 +66,9 @@ export const atPoint: Action = {
     required: ['host', 'point', 'fault', 'for'],
     additionalProperties: false,
   },
-  roles: (value) => rolesOf((value as AtPoint).host),
+  roles: (value) => rolesOf(value.host),
   perform(value, context) {
-    const { host, point, fault, for: lasts, after = '0ms', times = 1 } = value as AtPoint;
+    const { host, point, fault, for: lasts, after = '0ms', times = 1 } = value;
     const { world } = context;
     const random = stepRandom('at-point', value, context);
     const hosts = hostsOf(host, context);

@@ -14,12 +14,16 @@ import {
   rolesSchema,
   type SimulatedAction,
   type SimulationContext,
+  type Roles,
 } from './action.ts';
+import { touching } from './footprint.ts';
 
 interface Replacement {
-  readonly host?: unknown;
+  readonly host?: Roles;
   readonly interruptions?: number;
 }
+
+const backupFootprint = { requests: 'internals', disks: true, checker: 'backup-rules' } as const;
 
 const replacementProperties = {
   host: rolesSchema,
@@ -27,8 +31,9 @@ const replacementProperties = {
 };
 
 /** `backup: leader` starts to save a snapshot. The step does not wait, so that later steps can disturb it. */
-const backup: SimulatedAction = {
+const backup: SimulatedAction<Roles> = {
   name: 'backup',
+  ...touching(backupFootprint),
   schema: rolesSchema,
   roles: rolesOf,
   perform(value, context) {
@@ -53,27 +58,29 @@ const backup: SimulatedAction = {
 };
 
 /** `test-restore: {host: server-1}` restores the latest backup on a copy of the server, or else on an empty host. */
-const testRestore: SimulatedAction = {
+const testRestore: SimulatedAction<Replacement> = {
   name: 'test-restore',
+  ...touching({ ...backupFootprint, servers: true }),
   schema: objectSchema(replacementProperties),
-  roles: (value) => rolesOf((value as Replacement).host ?? []),
+  roles: (value) => rolesOf(value.host ?? []),
   perform(value, context) {
     const { latest } = context.store.backups;
     if (latest === undefined)
       throw new ScenarioError('no backup has been saved; add an earlier `backup` step');
-    return replaceCopies(value as Replacement, latest, context);
+    return replaceCopies(value, latest, context);
   },
 };
 
 /** `test-recovery: {host: server-1}` recovers from lost quorum on a copy of the server. */
-const testRecovery: SimulatedAction = {
+const testRecovery: SimulatedAction<Replacement> = {
   name: 'test-recovery',
+  ...touching({ ...backupFootprint, servers: true }),
   schema: objectSchema(replacementProperties, ['host']),
   roles: testRestore.roles,
-  perform: (value, context) => replaceCopies(value as Replacement, undefined, context),
+  perform: (value, context) => replaceCopies(value, undefined, context),
 };
 
-export const backupActions: readonly SimulatedAction[] = [backup, testRestore, testRecovery];
+export const backupActions = [backup, testRestore, testRecovery];
 
 async function replaceCopies(
   value: Replacement,

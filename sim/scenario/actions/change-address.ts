@@ -1,12 +1,21 @@
 import { ScenarioError } from '../../cluster/input/scenario-error.ts';
-import { hostsOf, rolesOf, rolesSchema, supportedOnHosts, type PortableAction } from './action.ts';
+import {
+  hostsOf,
+  rolesOf,
+  rolesSchema,
+  supportedOnHosts,
+  type PortableAction,
+  type Roles,
+} from './action.ts';
+import { internalFault } from './footprint.ts';
 
 /**
  * `change-address: agent-1` replaces the address of a host, as DHCP does. An agent has to notice it. A server is
  * restarted with `--advertise-address`. A host that is down boots with the new address.
  */
-export const changeAddress: PortableAction = {
+export const changeAddress: PortableAction<Roles> = {
   name: 'change-address',
+  ...internalFault,
   schema: rolesSchema,
   roles: rolesOf,
   real: supportedOnHosts,

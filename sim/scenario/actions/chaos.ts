@@ -1,23 +1,30 @@
 import { err, ok } from '../../../src/base/result.ts';
-import { readChaosPlan, type LocatedPlan } from '../../cluster/chaos/chaos-plan.ts';
+import { experimentsOf, readChaosPlan, type LocatedPlan } from '../../cluster/chaos/chaos-plan.ts';
 import { isChaosObject } from '../../cluster/chaos/experiment.ts';
 import type { RawObject } from '../../manifests/object-catalog.ts';
 import { resultOf, type EffectResult } from '../effects.ts';
-import { manifestSchema, type Action, type SimulationContext } from './action.ts';
+import { manifestSchema, type SimulationContext, type SimulatedAction } from './action.ts';
 import { apply } from './apply.ts';
 import { ChaosRun } from './chaos-run.ts';
+import type { Manifest } from '../../manifests/manifest.ts';
+import { hostFault } from './footprint.ts';
 
 /** Chaos Mesh keeps a Schedule, or an experiment without a duration, until it is deleted. */
 const openEndedMillisDefault = 60_000;
 
 /** `chaos: {file: kill.yaml}` runs Chaos Mesh experiments one after the other, and waits until they are over. */
-export const chaos: Action = {
+export const chaos: SimulatedAction<RawObject, readonly LocatedPlan[]> = {
   name: 'chaos',
+  ...hostFault,
+  targets(plans) {
+    const experiments = plans.flatMap(({ plan }) => experimentsOf(plan));
+    return { pods: (pod) => experiments.some(({ pods }) => pods.matches(pod, undefined)) };
+  },
   schema: manifestSchema,
   roles: () => [],
   prepare(value, { catalog, agents }, locate) {
     if (agents === 0) return err('requires nodes; set `servers: 1` and `agents: 3` in cluster');
-    const item = value as RawObject;
+    const item = value;
     const parsed = catalog.parse({ item, locate });
     if (!parsed.ok) return err(`has an invalid experiment: ${parsed.error}`);
     if (!parsed.value.some(({ object }) => isChaosObject(object)))
@@ -34,15 +41,19 @@ export const chaos: Action = {
   },
   async perform(value, context) {
     const runs: LocatedRun[] = [];
-    for (const plan of value as readonly LocatedPlan[])
-      runs.push(await run(plan, openEndedMillisDefault, context));
+    for (const plan of value) runs.push(await run(plan, openEndedMillisDefault, context));
     return { hosts: [], effect: conclude(runs, false, context) };
   },
 };
 
 /** Returns the action of an `apply` step whose objects include experiments. They start together, after the others. */
-export function applyWithChaos(plans: readonly LocatedPlan[], scenarioMillis: number): Action {
+export function applyWithChaos(
+  plans: readonly LocatedPlan[],
+  scenarioMillis: number,
+): SimulatedAction<RawObject, readonly Manifest[]> {
   return {
+    touches: apply.touches,
+    targets: apply.targets,
     name: apply.name,
     schema: apply.schema,
     isOperation: true,

@@ -1,12 +1,14 @@
-import { hostsOf, rolesOf, rolesSchema, type Action } from './action.ts';
+import { hostsOf, rolesOf, rolesSchema, type SimulatedAction, type Roles } from './action.ts';
 import type { Host } from '../../engine/host.ts';
+import { hostFault } from './footprint.ts';
 
 /**
  * `clear-faults: all` (or a list of roles) clears disk faults, restores clock rates, disarms crash points, ends
  * perturbations and disables rare branches. Lost or corrupted data is not restored. Use `heal` for network faults.
  */
-export const clearFaults: Action = {
+export const clearFaults: SimulatedAction<Roles> = {
   name: 'clear-faults',
+  ...hostFault,
   schema: rolesSchema,
   keywords: ['all'],
   roles: (value) => (value === 'all' ? [] : rolesOf(value)),

@@ -1,5 +1,5 @@
 import { either } from '../../cluster/input/schema.ts';
-import { hostsOf, rolesOf, rolesSchema, type Action } from './action.ts';
+import { hostsOf, rolesOf, rolesSchema, type SimulatedAction, type Roles } from './action.ts';
 import {
   sampleMillis,
   sampleNumber,
@@ -7,9 +7,10 @@ import {
   durationRangeSchema,
   signedDurationRangeSchema,
 } from '../../cluster/input/ranges.ts';
+import { internalFault } from './footprint.ts';
 
 interface ClockFault {
-  readonly host: unknown;
+  readonly host: Roles;
   readonly jump?: string;
   readonly offset?: string;
   readonly rate?: number | string;
@@ -28,8 +29,9 @@ const rateText = `a number from ${rateMin} to ${rateMax}, or a range such as 0.9
  * - `rate: 1.1` makes the oscillator, and so all timers, run 10% fast from now on.
  * - `strobe: {by: 200ms, every: 10ms, for: 5s}` makes the wall clock jump back and forth.
  */
-export const clock: Action = {
+export const clock: SimulatedAction<ClockFault> = {
   name: 'clock',
+  ...internalFault,
   schema: {
     type: 'object',
     description: '{host: leader, jump: -10s}, {host: leader, rate: 1.1} or both',
@@ -54,9 +56,8 @@ export const clock: Action = {
     minProperties: 2,
     additionalProperties: false,
   },
-  roles: (value) => rolesOf((value as { host: unknown }).host),
-  check(value) {
-    const { rate, jump, offset } = value as ClockFault;
+  roles: (value) => rolesOf(value.host),
+  check({ rate, jump, offset }) {
     if (jump !== undefined && offset !== undefined) return 'sets both jump and offset; remove one';
     if (typeof rate !== 'string') return undefined;
     const [low, high] = rate.split('..').map(Number) as [number, number];
@@ -65,7 +66,7 @@ export const clock: Action = {
       : `has an invalid rate ${rate}; expected a range between ${rateMin} and ${rateMax}, with the lower bound first`;
   },
   perform(value, context) {
-    const { host, jump, offset, rate, strobe } = value as ClockFault;
+    const { host, jump, offset, rate, strobe } = value;
     const random = stepRandom('clock', value, context);
     const hosts = hostsOf(host, context);
     const changes: (() => boolean)[] = [];

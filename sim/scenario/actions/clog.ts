@@ -14,6 +14,7 @@ import {
   type PathSelector,
 } from './path-selector.ts';
 import { trafficEffect } from './link-effects.ts';
+import { linkFault } from './footprint.ts';
 
 interface Clog extends PathSelector {
   readonly for?: string;
@@ -22,20 +23,20 @@ interface Clog extends PathSelector {
 /**
  * `clog: {host: leader, for: 2s}` holds all packets without dropping any, for the given time or until healed.
  */
-export const clog: PortableAction = {
+export const clog: PortableAction<Clog> = {
   name: 'clog',
+  ...linkFault,
   schema: {
     type: 'object',
     description: '{host: leader, for: 2s}, or {from: leader, to: follower[0]}',
     properties: { ...selectorProperties, for: durationRangeSchema },
     additionalProperties: false,
   },
-  roles: (value) => selectorRoles(value as PathSelector),
-  check: (value) =>
-    validateSelector(value as PathSelector) ?? validateRange((value as Clog).for, millisBounds),
+  roles: (value) => selectorRoles(value),
+  check: (value) => validateSelector(value) ?? validateRange(value.for, millisBounds),
   real: blocksPaths,
   perform(value, context) {
-    const fault = value as Clog;
+    const fault = value;
     const random = stepRandom('clog', value, context);
     const { hosts, paths } = selectPaths(fault, context);
     const millis = fault.for === undefined ? undefined : sampleMillis(fault.for, random);

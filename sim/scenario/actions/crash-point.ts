@@ -1,5 +1,5 @@
 import { crashPoints, type CrashPoint } from '../../../src/platform/fault-points.ts';
-import { hostsOf, rolesOf, rolesSchema, type Action } from './action.ts';
+import { hostsOf, rolesOf, rolesSchema, type SimulatedAction, type Roles } from './action.ts';
 import {
   countRangeSchema,
   sampleCount,
@@ -8,9 +8,10 @@ import {
   durationRangeSchema,
 } from '../../cluster/input/ranges.ts';
 import { pendingEffect } from '../effects.ts';
+import { internalFault } from './footprint.ts';
 
 interface CrashAt {
-  readonly host: unknown;
+  readonly host: Roles;
   readonly point: CrashPoint;
   readonly nth?: number | string;
   readonly 'restart-after'?: string;
@@ -20,8 +21,10 @@ interface CrashAt {
  * `crash-point: {host: server-2, point: wal.append.before-sync, nth: 3}` cuts the host's power the third time
  * it reaches that crash point. With `restart-after: 2s` the host reboots; otherwise it stays down.
  */
-export const crashPoint: Action = {
+export const crashPoint: SimulatedAction<CrashAt> = {
   name: 'crash-point',
+  ...internalFault,
+  touches: ({ point }) => ({ requests: 'internals', point }),
   schema: {
     type: 'object',
     description: '{host: server-2, point: wal.append.before-sync, nth: 3, restart-after: 2s}',
@@ -34,9 +37,9 @@ export const crashPoint: Action = {
     required: ['host', 'point'],
     additionalProperties: false,
   },
-  roles: (value) => rolesOf((value as CrashAt).host),
+  roles: (value) => rolesOf(value.host),
   perform(value, context) {
-    const { host, point, nth = 1, 'restart-after': restartAfter } = value as CrashAt;
+    const { host, point, nth = 1, 'restart-after': restartAfter } = value;
     const { world } = context;
     const random = stepRandom('crash-point', value, context);
     const hosts = hostsOf(host, context);

@@ -1,9 +1,18 @@
 import { either } from '../../cluster/input/schema.ts';
-import { hostsOf, powerEffect, rolesOf, rolesSchema, selectorTest, type PortableAction } from './action.ts';
+import {
+  hostsOf,
+  powerEffect,
+  rolesOf,
+  rolesSchema,
+  selectorTest,
+  type PortableAction,
+  type Roles,
+} from './action.ts';
 import { countRangeSchema, sampleCount, stepRandom } from '../../cluster/input/ranges.ts';
+import { hostFault } from './footprint.ts';
 
 interface Crash {
-  readonly host: unknown;
+  readonly host: Roles;
   readonly silently?: boolean;
   readonly 'after-events'?: number | string;
 }
@@ -13,8 +22,9 @@ interface Crash {
  * connections are not reset. With `after-events: 1..200`, the crash happens after that many more events on
  * the host, in the middle of its work.
  */
-export const crash: PortableAction = {
+export const crash: PortableAction<Crash | Roles> = {
   name: 'crash',
+  ...hostFault,
   schema: either(
     { type: 'object', not: selectorTest },
     {
@@ -60,6 +70,6 @@ export const crash: PortableAction = {
   },
 };
 
-function crashOf(value: unknown): Crash {
-  return typeof value === 'object' && value !== null && 'host' in value ? (value as Crash) : { host: value };
+function crashOf(value: Crash | Roles): Crash {
+  return typeof value === 'object' && 'host' in value ? value : { host: value };
 }

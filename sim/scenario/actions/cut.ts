@@ -1,7 +1,8 @@
 import { either } from '../../cluster/input/schema.ts';
-import { blocksPaths, roleSchema, rolesOf, selectorTest, type PortableAction } from './action.ts';
+import { blocksPaths, roleSchema, rolesOf, selectorTest, type PortableAction, type Roles } from './action.ts';
 import { roleText, type Role } from '../../cluster/roles.ts';
 import { cutEffect } from './link-effects.ts';
+import { linkFault } from './footprint.ts';
 
 interface OneWay {
   readonly from: Role;
@@ -16,8 +17,9 @@ interface OneWay {
  * - `cut: [leader, follower[0]]` cuts both directions between the two.
  * - `cut: {from: leader, to: follower[0]}` cuts one direction.
  */
-export const cut: PortableAction = {
+export const cut: PortableAction<OneWay | Roles> = {
   name: 'cut',
+  ...linkFault,
   schema: either(
     { type: 'object', not: selectorTest },
     {
@@ -49,7 +51,7 @@ export const cut: PortableAction = {
   perform(value, context) {
     const { world } = context;
     if (roles(value).length === 1) {
-      const group = context.hosts(value as Role);
+      const group = context.hosts(roles(value)[0]!);
       return { hosts: group, effect: cutEffect(world, () => world.partition(group)) };
     }
     const oneWay = !Array.isArray(value);
@@ -66,8 +68,8 @@ export const cut: PortableAction = {
   },
 };
 
-function roles(value: unknown): readonly Role[] {
-  if (typeof value !== 'object' || value === null || !('from' in value)) return rolesOf(value);
-  const { from, to } = value as OneWay;
+function roles(value: OneWay | Roles): readonly Role[] {
+  if (typeof value !== 'object' || !('from' in value)) return rolesOf(value);
+  const { from, to } = value;
   return [from, to];
 }

@@ -1,4 +1,4 @@
-import { isMap, mapOf } from '../../../src/api/formats/json.ts';
+import { isMap, type JsonMap } from '../../../src/api/formats/json.ts';
 import { err, ok } from '../../../src/base/result.ts';
 import type { PropagationPolicy } from '../../../src/client/api-client.ts';
 import { pods } from '../../../src/client/resources.ts';
@@ -36,16 +36,17 @@ const { pod: _, ...byLabels } = podSelectorProperties;
  * `delete: {deployment: web}` deletes an object, like `kubectl delete --wait=false`. `delete: {pods: {app:
  * web}, count: 1}` deletes pods by their labels.
  */
-export const deleteAction: PortableAction = {
+export const deleteAction: PortableAction<JsonMap, Deletion> = {
   ...operation,
   name: 'delete',
+  targets: ({ target }) => ('resource' in target ? { deleted: [target] } : { pods: target }),
   schema: either(
     { type: 'object', required: ['pods'] },
     objectSchema({ ...byLabels, ...optionProperties }),
     namedSchema,
   ),
   prepare(value, scope) {
-    const { cascade = 'background', 'grace-period': grace, ...selector } = mapOf(value);
+    const { cascade = 'background', 'grace-period': grace, ...selector } = value;
     const seconds = typeof grace === 'string' ? Math.ceil(durationMillis(grace) / 1000) : grace;
     const options = {
       propagationPolicy: policies[cascade as string]!,
@@ -55,11 +56,10 @@ export const deleteAction: PortableAction = {
       const problem = validateSelector(selector, scope);
       return problem === undefined ? ok({ target: selector, options }) : err(`selects nothing: ${problem}`);
     }
-    const ref = readReference(value as object, namedSchema, scope);
+    const ref = readReference(value, namedSchema, scope);
     return ref.ok ? ok({ target: ref.value, options } satisfies Deletion) : ref;
   },
-  async perform(value, context) {
-    const { target, options } = value as Deletion;
+  async perform({ target, options }, context) {
     const resource = 'resource' in target ? target.resource : pods;
     const objects = 'resource' in target ? [await get(target, context)] : await readPods(target, context);
     for (const { metadata } of objects) {

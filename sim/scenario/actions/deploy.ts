@@ -8,7 +8,8 @@ import { ConditionTimeout, ScenarioError } from '../../cluster/input/scenario-er
 import { objectSchema } from '../../cluster/input/schema.ts';
 import { namespaceOf, type Manifest } from '../../manifests/manifest.ts';
 import type { RawObject } from '../../manifests/object-catalog.ts';
-import { manifestSchema, type Action, type SimulationContext } from './action.ts';
+import { manifestSchema, type SimulationContext, type SimulatedAction } from './action.ts';
+import { hostFault } from './footprint.ts';
 import { procedure, withNewTask } from './procedure.ts';
 import { scaleWorkload } from './scale.ts';
 import { failedHook } from '../../checks/operations/failed-hook.ts';
@@ -29,9 +30,11 @@ interface Deploy<T, Reference> {
  * `deploy: {objects: [{file: app}]}` applies manifests, and reports the replicas that this removes by accident. With
  * `scaled-up`, an autoscaled workload first gets one more replica than its manifest has, as it would under load.
  */
-export const deploy: Action = {
+export const deploy: SimulatedAction<Deploy<RawObject, object>, Deploy<Manifest, NamedObject>> = {
   ...procedure,
   name: 'deploy',
+  ...hostFault,
+  targets: ({ remove = [] }) => ({ writes: 'manifests', deleted: remove }),
   schema: objectSchema(
     {
       objects: { type: 'array', items: manifestSchema, minItems: 1 },
@@ -40,8 +43,7 @@ export const deploy: Action = {
     },
     ['objects'],
   ),
-  prepare(value, scope, locate) {
-    const raw = value as Deploy<RawObject, object>;
+  prepare(raw, scope, locate) {
     const remove: NamedObject[] = [];
     for (const written of raw.remove ?? []) {
       const ref = readReference(written, removedSchema, scope);
@@ -55,8 +57,7 @@ export const deploy: Action = {
       ? ok({ ...raw, remove, objects: added.value })
       : err(`has an invalid manifest: ${added.error[0]!.text}`);
   },
-  async perform(value, context) {
-    const { objects, remove = [], 'scaled-up': isScaledUp = false } = value as Deploy<Manifest, NamedObject>;
+  async perform({ objects, remove = [], 'scaled-up': isScaledUp = false }, context) {
     const { effect, occur } = pendingEffect('its objects were skipped, or already had these values');
     let current = objects[0];
     const lastHooks = objects.findLastIndex(({ hook }) => hook === undefined || hook.phase === 'pre') + 1;

@@ -10,6 +10,7 @@ import {
   rolesSchema,
   type PartlyPortableAction,
   type SimulationContext,
+  type Roles,
 } from './action.ts';
 import {
   bytesRangeSchema,
@@ -23,9 +24,10 @@ import {
 import { allEffects, pendingEffect, type Effect } from '../effects.ts';
 import type { FaultKind } from '../../engine/core/fault-hits.ts';
 import { skippedByLimits } from './fault-limits.ts';
+import { diskFault } from './footprint.ts';
 
 interface DiskFault {
-  readonly host: unknown;
+  readonly host: Roles;
   readonly 'slow-read'?: string;
   readonly 'slow-write'?: string;
   readonly 'slow-sync'?: string;
@@ -58,8 +60,9 @@ const errorSchema: Schema = either(
  * - `misdirect: 1%` sets the probability that a sync writes a sector to the wrong place.
  * - `rot: any` flips one bit now, in any file or in one whose path contains the given text.
  */
-export const disk: PartlyPortableAction = {
+export const disk: PartlyPortableAction<DiskFault> = {
   name: 'disk',
+  ...diskFault,
   schema: {
     type: 'object',
     description: '{host: leader, slow-sync: 2s}, {host: leader, full: true} or both',
@@ -82,29 +85,28 @@ export const disk: PartlyPortableAction = {
     minProperties: 2,
     additionalProperties: false,
   },
-  roles: (value) => rolesOf((value as DiskFault).host),
-  check(value) {
-    const { full, room } = value as DiskFault;
+  roles: (value) => rolesOf(value.host),
+  check({ full, room }) {
     return full !== undefined && room !== undefined ? 'sets both full and room; remove one' : undefined;
   },
   real: {
     needs: 'disk',
     problem(value, deployment) {
-      const { host: _, full: _full, ...others } = value as DiskFault;
+      const { host: _, full: _full, ...others } = value;
       const [other] = Object.keys(others);
       return other === undefined
         ? supportedOnHosts.problem(value, deployment)
         : `sets ${other}, but real hosts support only full; remove it`;
     },
     perform(value, context) {
-      const { host, full = false } = value as DiskFault;
+      const { host, full = false } = value;
       const hosts = hostsOf(host, context);
       for (const each of hosts) each.setDiskFull(full);
       return { hosts, effect: true, isHarmless: !full };
     },
   },
   perform(value, context) {
-    const fault = value as DiskFault;
+    const fault = value;
     const random = stepRandom('disk', value, context);
     const hosts = hostsOf(fault.host, context);
     const { effect, isHarmless } = watchEffect(fault, hosts);

@@ -1,12 +1,14 @@
 import { ScenarioError } from '../../cluster/input/scenario-error.ts';
 import type { Host } from '../../engine/host.ts';
-import { hostsOf, roleSchema, rolesOf, rolesSchema, type Action } from './action.ts';
+import { hostsOf, roleSchema, rolesOf, rolesSchema, type SimulatedAction, type Roles } from './action.ts';
 import { roleText } from '../../cluster/roles.ts';
 import { skippedByLimits } from './fault-limits.ts';
+import { diskFault } from './footprint.ts';
 
 /** `wipe: server-2` cuts the host's power and empties its disk. It restarts with the same flags. */
-export const wipe: Action = {
+export const wipe: SimulatedAction<Roles> = {
   name: 'wipe',
+  ...diskFault,
   schema: rolesSchema,
   roles: rolesOf,
   perform(value, context) {
@@ -25,8 +27,9 @@ export const wipe: Action = {
 /**
  * `swap-disks: [server-1, server-2]` cuts the power of both hosts. Each has the other's disk when restarted.
  */
-export const swapDisks: Action = {
+export const swapDisks: SimulatedAction<Roles> = {
   name: 'swap-disks',
+  ...diskFault,
   schema: {
     type: 'array',
     items: roleSchema,
@@ -58,8 +61,9 @@ export const swapDisks: Action = {
 };
 
 /** `copy-disk: server-2` snapshots the durable contents of the disk, for a later `old-disk`. */
-export const copyDisk: Action = {
+export const copyDisk: SimulatedAction<Roles> = {
   name: 'copy-disk',
+  ...diskFault,
   schema: rolesSchema,
   roles: rolesOf,
   perform(value, context) {
@@ -76,8 +80,9 @@ export const copyDisk: Action = {
 };
 
 /** `old-disk: server-2` cuts the host's power and rolls its disk back to the last `copy-disk` snapshot. */
-export const oldDisk: Action = {
+export const oldDisk: SimulatedAction<Roles> = {
   name: 'old-disk',
+  ...diskFault,
   schema: rolesSchema,
   roles: rolesOf,
   perform(value, context) {

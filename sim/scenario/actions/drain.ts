@@ -13,6 +13,7 @@ import {
   rolesSchema,
   type OperatorContext,
   type PortableAction,
+  type Roles,
 } from './action.ts';
 import { roleText } from '../../cluster/roles.ts';
 import type { TargetHost } from '../../engine/fault-target.ts';
@@ -25,7 +26,7 @@ const nodeOperation = {
   ...operation,
   schema: rolesSchema,
   roles: rolesOf,
-  check(value: unknown): string | undefined {
+  check(value: Roles): string | undefined {
     const server = rolesOf(value).find(
       (role) =>
         typeof role === 'string' &&
@@ -39,9 +40,10 @@ const nodeOperation = {
  * `drain: agent-1` acts like `kubectl drain --ignore-daemonsets --delete-emptydir-data --force`. It cordons all
  * targeted nodes, and then drains one at a time: it evicts the node's pods and waits until they are gone.
  */
-export const drain: PortableAction = {
+export const drain: PortableAction<Roles> = {
   ...nodeOperation,
   name: 'drain',
+  targets: () => ({}),
   async perform(value, context) {
     let evicted = 0;
     const { hosts } = await setUnschedulable(value, true, context);
@@ -56,22 +58,24 @@ export const drain: PortableAction = {
 };
 
 /** `cordon: agent-1` marks the node unschedulable. */
-export const cordon: PortableAction = {
+export const cordon: PortableAction<Roles> = {
   ...nodeOperation,
   name: 'cordon',
+  targets: () => ({ cordons: true }),
   perform: (value, context) => setUnschedulable(value, true, context),
 };
 
 /** `uncordon: agent-1` marks the node schedulable again. */
-export const uncordon: PortableAction = {
+export const uncordon: PortableAction<Roles> = {
   ...nodeOperation,
   name: 'uncordon',
+  targets: () => ({}),
   perform: (value, context) => setUnschedulable(value, false, context),
 };
 
 /** Patches the nodes among the targets and returns them. A zone may also contain servers, which are not nodes. */
 async function setUnschedulable<H extends TargetHost>(
-  targets: unknown,
+  targets: Roles,
   unschedulable: boolean,
   context: OperatorContext<H>,
 ): Promise<Performed<H>> {

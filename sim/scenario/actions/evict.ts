@@ -6,19 +6,20 @@ import { operation, podSelectorProperties, type PortableAction } from './action.
 import type { PodSelector } from '../../cluster/roles.ts';
 
 /** `evict: {pod: db-0}` evicts pods through the Eviction API, and retries while a disruption budget rejects it. */
-export const evict: PortableAction = {
+export const evict: PortableAction<PodSelector> = {
   ...operation,
   name: 'evict',
+  targets: (pods) => ({ pods }),
   schema: {
     ...objectSchema(podSelectorProperties),
     description: '{pod: db-0} or {pods: {app: web}, count: 1}',
   },
   check(value, scope) {
-    const problem = validateSelector(value as PodSelector, scope);
+    const problem = validateSelector(value, scope);
     return problem && `selects nothing: ${problem}`;
   },
   async perform(value, context) {
-    const victims = await readPods(value as PodSelector, context);
+    const victims = await readPods(value, context);
     await evictPods(victims, context);
     return {
       hosts: [],

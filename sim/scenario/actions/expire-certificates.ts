@@ -9,11 +9,13 @@ import {
   selectorTest,
   type OperatorContext,
   type PortableAction,
+  type Roles,
 } from './action.ts';
 import { createJoinToken } from './join.ts';
+import { internalFault } from './footprint.ts';
 
 interface Expiry {
-  readonly host: unknown;
+  readonly host: Roles;
   readonly repair?: boolean;
 }
 
@@ -23,9 +25,10 @@ const notJoined = 'no selected host had joined the cluster';
  * `expire-certificates: {host: agents, repair: false}` makes the certificates of hosts expire, until `rejoin` replaces
  * those of an agent, or `renew` those of a server. Without `repair: false`, an agent rejoins at once.
  */
-export const expireCertificates: PortableAction = {
+export const expireCertificates: PortableAction<Expiry | Roles> = {
   ...operation,
   name: 'expire-certificates',
+  ...internalFault,
   schema: either(
     { type: 'object', not: selectorTest },
     {
@@ -60,9 +63,10 @@ export const expireCertificates: PortableAction = {
  * `rejoin: agent-1` restarts an agent with a new join token, with which it replaces its certificates. The step does
  * not wait for the agent to rejoin, so that later steps can disturb it.
  */
-export const rejoin: PortableAction = {
+export const rejoin: PortableAction<Roles> = {
   ...operation,
   name: 'rejoin',
+  ...internalFault,
   schema: rolesSchema,
   roles: rolesOf,
   async perform(value, context) {
@@ -84,6 +88,6 @@ async function startRejoin(hosts: readonly TargetHost[], context: OperatorContex
   return hasStarted;
 }
 
-function expiryOf(value: unknown): Expiry {
-  return typeof value === 'object' && value !== null && 'host' in value ? (value as Expiry) : { host: value };
+function expiryOf(value: Expiry | Roles): Expiry {
+  return typeof value === 'object' && 'host' in value ? value : { host: value };
 }

@@ -9,8 +9,9 @@ import { ConditionTimeout } from '../../cluster/input/scenario-error.ts';
 import { durationMillis, durationSchema, objectSchema } from '../../cluster/input/schema.ts';
 import { zoneLabel } from '../../cluster/node-groups.ts';
 import type { Host } from '../../engine/host.ts';
-import type { Action, SimulationContext } from './action.ts';
+import type { SimulationContext, SimulatedAction } from './action.ts';
 import { holdsWithin, placedPods, procedure, targetsMax, withinDefault } from './procedure.ts';
+import { hostFault } from './footprint.ts';
 
 interface FailInTurn {
   readonly each: 'node' | 'zone';
@@ -27,9 +28,11 @@ const lingerMillis = 3000;
  * `fail-in-turn: {each: zone, for: 7m}` fails one node or zone after another, until every workload has lost the one
  * that has most of its pods. The application must settle after each.
  */
-export const failInTurn: Action = {
+export const failInTurn: SimulatedAction<FailInTurn> = {
   ...procedure,
   name: 'fail-in-turn',
+  ...hostFault,
+  touches: ({ by }) => ({ requests: by === 'cut' ? 'connections' : 'none' }),
   schema: objectSchema(
     {
       each: { enum: ['node', 'zone'] },
@@ -41,7 +44,7 @@ export const failInTurn: Action = {
     ['each', 'for'],
   ),
   async perform(value, context) {
-    const { each, within = withinDefault } = value as FailInTurn;
+    const { each, within = withinDefault } = value;
     const { state } = context;
     const random = stepRandom('fail-in-turn', value, context);
     const domainOf = ({ spec: { nodeName = '' } }: Pod): string | undefined =>
@@ -61,7 +64,7 @@ export const failInTurn: Action = {
       }
       const target = choices[random.integer(choices.length)]!;
       for (const { owner, domains } of worst) if (domains.includes(target)) untested.delete(owner);
-      await fail(context.hosts(each === 'node' ? target : { zone: target }), value as FailInTurn, context);
+      await fail(context.hosts(each === 'node' ? target : { zone: target }), value, context);
       if (!(await holdsWithin(durationMillis(within), () => whyUnsettled(state) === undefined, context)))
         throw new ConditionTimeout(
           `the condition was not met within ${within} after ${each} ${target} returned (${whyUnsettled(state)?.message})`,

@@ -15,6 +15,7 @@ import {
 } from './path-selector.ts';
 import type { Timer } from '../../../src/platform/clock.ts';
 import { trafficEffect } from './link-effects.ts';
+import { linkFault } from './footprint.ts';
 
 interface Flap extends PathSelector {
   readonly every: string;
@@ -25,8 +26,9 @@ interface Flap extends PathSelector {
  * `flap: {between: [leader, follower[0]], every: 500ms, for: 10s}` alternately cuts and heals paths, and
  * leaves them healed.
  */
-export const flap: PortableAction = {
+export const flap: PortableAction<Flap> = {
   name: 'flap',
+  ...linkFault,
   schema: {
     type: 'object',
     description: '{between: [leader, follower[0]], every: 500ms, for: 10s}',
@@ -34,13 +36,11 @@ export const flap: PortableAction = {
     required: ['every', 'for'],
     additionalProperties: false,
   },
-  roles: (value) => selectorRoles(value as PathSelector),
+  roles: (value) => selectorRoles(value),
   check(value) {
-    const { every, for: duration } = value as Flap;
+    const { every, for: duration } = value;
     const problem =
-      validateSelector(value as PathSelector) ??
-      validateRange(every, millisBounds) ??
-      validateRange(duration, millisBounds);
+      validateSelector(value) ?? validateRange(every, millisBounds) ?? validateRange(duration, millisBounds);
     if (problem !== undefined) return problem;
     return millisBounds(every)[0] === 0
       ? `has a zero interval (every: ${every}); use a positive duration such as 500ms`
@@ -48,10 +48,10 @@ export const flap: PortableAction = {
   },
   real: blocksPaths,
   perform(value, context) {
-    const { every, for: duration } = value as Flap;
+    const { every, for: duration } = value;
     const { world } = context;
     const random = stepRandom('flap', value, context);
-    const { hosts, paths } = selectPaths(value as PathSelector, context);
+    const { hosts, paths } = selectPaths(value, context);
     const endMillis = world.now + sampleMillis(duration, random);
     // Hosts on one machine have the same paths.
     for (const path of new Set(paths)) {

@@ -1,10 +1,18 @@
 import { objectSchema } from '../../cluster/input/schema.ts';
-import { hostsOf, rolesOf, rolesSchema, supportedOnHosts, type PortableAction } from './action.ts';
+import {
+  hostsOf,
+  rolesOf,
+  rolesSchema,
+  supportedOnHosts,
+  type PortableAction,
+  type Roles,
+} from './action.ts';
 import { networkParts, type NetworkPart } from '../../engine/fault-target.ts';
 import { onlyOnRealHosts } from '../effects.ts';
+import { internalFault } from './footprint.ts';
 
 interface Flush {
-  readonly host: unknown;
+  readonly host: Roles;
   readonly what: NetworkPart;
 }
 
@@ -13,16 +21,16 @@ interface Flush {
  * might. The run fails unless the agent restores it within 10 s. Simulated hosts have no kernel, so there the step only
  * adds a notice.
  */
-export const flushNetwork: PortableAction = {
+export const flushNetwork: PortableAction<Flush> = {
   name: 'flush-network',
+  ...internalFault,
   schema: {
     ...objectSchema({ host: rolesSchema, what: { enum: networkParts } }, ['host', 'what']),
     description: '{host: agent-1, what: nftables}',
   },
-  roles: (value) => rolesOf((value as Flush).host),
+  roles: (value) => rolesOf(value.host),
   real: { ...supportedOnHosts, needs: 'nftables' },
-  perform(value, context) {
-    const { host, what } = value as Flush;
+  perform({ host, what }, context) {
     const hosts = hostsOf(host, context);
     for (const { name, commands } of hosts) {
       if (commands?.flushNetwork !== undefined) commands.flushNetwork(what);

@@ -1,12 +1,21 @@
-import { supportedEverywhere, hostsOf, rolesOf, rolesSchema, type PortableAction } from './action.ts';
+import {
+  supportedEverywhere,
+  hostsOf,
+  rolesOf,
+  rolesSchema,
+  type PortableAction,
+  type Roles,
+} from './action.ts';
 import { countFaultyPaths } from './link-effects.ts';
+import { hostFault } from './footprint.ts';
 
 /**
  * `heal: all` clears all network faults and perturbations. With roles, it clears the faults on every path of
  * those hosts.
  */
-export const heal: PortableAction = {
+export const heal: PortableAction<Roles> = {
   name: 'heal',
+  ...hostFault,
   schema: rolesSchema,
   keywords: ['all'],
   roles: (value) => (value === 'all' ? [] : rolesOf(value)),

@@ -6,13 +6,15 @@ import { joinTokenFor } from '../../cluster/credentials/join-command.ts';
 import { must } from '../../../src/base/assert.ts';
 import type { OperatorContext, SimulatedAction } from './action.ts';
 import { retry } from '../../cluster/admin/retry.ts';
+import { serverCommand } from './footprint.ts';
 
 /**
  * `join: agent-4` creates a token and starts `drydock agent` or `drydock server --join` with it on the host. The
  * step does not wait for the join, so that later steps can disturb it. validate-joins.ts checks the host.
  */
-export const join: SimulatedAction = {
+export const join: SimulatedAction<string> = {
   name: 'join',
+  ...serverCommand,
   schema: {
     type: 'string',
     pattern: '^(agent|server)-[1-9][0-9]*$',
@@ -21,7 +23,7 @@ export const join: SimulatedAction = {
   isOperation: true,
   roles: () => [],
   async perform(value, context) {
-    const host = context.world.host(value as string);
+    const host = context.world.host(value);
     const ca = context.store.hosts.find(({ isUp }) => isUp)?.commands.readCa?.();
     must(host.commands.join)(await createJoinToken(host.name, context, ca));
     return { hosts: [host], effect: true };

@@ -5,11 +5,14 @@ import {
   rolesOf,
   rolesSchema,
   type PortableAction,
+  type Roles,
 } from './action.ts';
+import { hostFault } from './footprint.ts';
 
 /** `kill: leader` sends SIGKILL to the host's main process. The page cache and child processes survive. */
-export const kill: PortableAction = {
+export const kill: PortableAction<Roles> = {
   name: 'kill',
+  ...hostFault,
   schema: rolesSchema,
   roles: rolesOf,
   real: supportedEverywhere,

@@ -18,6 +18,7 @@ import {
   type PathSelector,
 } from './path-selector.ts';
 import { isDegraded, trafficEffect } from './link-effects.ts';
+import { linkFault } from './footprint.ts';
 
 interface NetworkFault extends PathSelector {
   readonly loss?: string;
@@ -32,8 +33,9 @@ interface NetworkFault extends PathSelector {
  * queue behind the bandwidth limit, and `slow` multiplies all delays. Packets are never duplicated or
  * reordered, because all of drydock's traffic uses streams.
  */
-export const network: PortableAction = {
+export const network: PortableAction<NetworkFault> = {
   name: 'network',
+  ...linkFault,
   schema: {
     type: 'object',
     description: '{host: leader, loss: 10%}, or latency: 5ms..2s, bandwidth: 1Mbit, slow: 10',
@@ -46,9 +48,8 @@ export const network: PortableAction = {
     },
     additionalProperties: false,
   },
-  roles: (value) => selectorRoles(value as PathSelector),
-  check(value) {
-    const fault = value as NetworkFault;
+  roles: (value) => selectorRoles(value),
+  check(fault) {
     const problem = validateSelector(fault) ?? validateRange(fault.latency, millisBounds);
     if (problem !== undefined) return problem;
     const { loss, latency, bandwidth, slow } = fault;
@@ -59,14 +60,14 @@ export const network: PortableAction = {
   real: {
     needs: 'nftables',
     problem(value, deployment) {
-      const { latency, bandwidth, slow } = value as NetworkFault;
+      const { latency, bandwidth, slow } = value;
       if (deployment === 'relays' || [latency, bandwidth, slow].every((one) => one === undefined))
         return undefined;
       return 'delays packets, but the switch between test hosts can only drop them; set only loss';
     },
   },
   perform(value, context) {
-    const fault = value as NetworkFault;
+    const fault = value;
     const random = stepRandom('network', value, context);
     const { hosts, paths } = selectPaths(fault, context);
     const wasDegraded = paths.some(isDegraded);

@@ -1,7 +1,8 @@
 import type { RandomStream } from '../../engine/core/random-streams.ts';
-import { blocksPaths, hostsOf, rolesOf, rolesSchema, type PortableAction } from './action.ts';
+import { blocksPaths, hostsOf, rolesOf, rolesSchema, type PortableAction, type Roles } from './action.ts';
 import { stepRandom } from '../../cluster/input/ranges.ts';
 import { cutEffect } from './link-effects.ts';
+import { linkFault } from './footprint.ts';
 
 const kinds = ['halves', 'uniform', 'isolate', 'bridge', 'ring', 'random'] as const;
 
@@ -9,7 +10,7 @@ type Kind = (typeof kinds)[number];
 
 interface Partition {
   readonly kind: Kind;
-  readonly host?: unknown;
+  readonly host?: Roles;
   readonly 'one-way'?: boolean;
 }
 
@@ -24,8 +25,9 @@ interface Partition {
  * - `ring`: each host reaches only its neighbours.
  * - `random`: each pair is cut with probability 0.5, which usually gives a non-transitive partition.
  */
-export const partition: PortableAction = {
+export const partition: PortableAction<Partition> = {
   name: 'partition',
+  ...linkFault,
   schema: {
     type: 'object',
     description: '{kind: halves}, or a kind of uniform, isolate, bridge, ring, random',
@@ -33,10 +35,10 @@ export const partition: PortableAction = {
     required: ['kind'],
     additionalProperties: false,
   },
-  roles: (value) => rolesOf((value as Partition).host ?? 'servers'),
+  roles: (value) => rolesOf(value.host ?? 'servers'),
   real: blocksPaths,
   perform(value, context) {
-    const { kind, host = 'servers', 'one-way': oneWay = false } = value as Partition;
+    const { kind, host = 'servers', 'one-way': oneWay = false } = value;
     const { world } = context;
     const random = stepRandom('partition', value, context);
     const { first, pairs } = divide(kind, shuffled(hostsOf(host, context), random), random);

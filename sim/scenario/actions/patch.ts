@@ -50,12 +50,12 @@ const schema = referenceSchema('{deployment: web, merge: {spec: {paused: true}}}
 });
 
 /** `patch: {deployment: web, merge: {...}}` patches any object, like `kubectl patch --type`. */
-export const patch: PortableAction = {
+export const patch: PortableAction<JsonMap, Patch> = {
   ...operation,
   name: 'patch',
+  targets: ({ body }) => ({ writes: 'patch', patch: body }),
   schema,
-  prepare(value, scope, locate) {
-    const fields = mapOf(value);
+  prepare(fields, scope, locate) {
     const ref = readReference(fields, schema, scope);
     if (!ref.ok) return ref;
     const [type, another] = types.filter((one) => one in fields);
@@ -69,8 +69,7 @@ export const patch: PortableAction = {
     const problem = recordResult(prepared, scope, locate([]));
     return problem === undefined ? ok(prepared) : err(problem);
   },
-  async perform(value, context) {
-    const prepared = value as Patch;
+  async perform(prepared, context) {
     const { ref, type, body, subresource } = prepared;
     const options = subresource === undefined ? {} : { subresource };
     const { effect, occur } = pendingEffect(`${refText(ref)} already had these values, or ignores them`);
@@ -146,7 +145,7 @@ function recordResult(prepared: Patch, scope: ScenarioScope, location: string): 
   const result = patched(prepared, mapOf(before));
   // The patch may refer to fields that only the live object has.
   if (!result.ok) return undefined;
-  const object = result.value as unknown as NewObject<ApiObject>;
+  const object = result.value as NewObject<ApiObject>;
   const after = { ...object, metadata: { ...object.metadata, name } };
   const isWhole = defined !== undefined && validateObject(defined, resource) === undefined;
   const error = isWhole ? validateObject(after, resource) : undefined;

@@ -1,5 +1,5 @@
 import type { Schema } from '../../cluster/input/schema.ts';
-import { hostsOf, roleSchema, rolesOf, rolesSchema, type TargetContext } from './action.ts';
+import { hostsOf, roleSchema, rolesOf, rolesSchema, type TargetContext, type Roles } from './action.ts';
 import { roleText, type Role } from '../../cluster/roles.ts';
 import type { FaultTarget, TargetHost } from '../../engine/fault-target.ts';
 
@@ -11,7 +11,7 @@ import type { FaultTarget, TargetHost } from '../../engine/fault-target.ts';
  * - `from` and `to`: one direction. If either is omitted, it stands for all other hosts.
  */
 export interface PathSelector {
-  readonly host?: unknown;
+  readonly host?: Roles;
   readonly between?: readonly Role[];
   readonly from?: Role;
   readonly to?: Role;

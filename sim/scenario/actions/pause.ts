@@ -5,6 +5,7 @@ import {
   rolesOf,
   rolesSchema,
   type PortableAction,
+  type Roles,
 } from './action.ts';
 import {
   sampleMillis,
@@ -13,12 +14,19 @@ import {
   millisBounds,
   validateRange,
 } from '../../cluster/input/ranges.ts';
+import { hostFault } from './footprint.ts';
+
+interface Pause {
+  readonly host: Roles;
+  readonly for: string;
+}
 
 /**
  * `pause: {host: leader, for: 3s}` freezes the host while time advances, so that it resumes with stale state.
  */
-export const pause: PortableAction = {
+export const pause: PortableAction<Pause> = {
   name: 'pause',
+  ...hostFault,
   schema: {
     type: 'object',
     description: '{host: leader, for: 3s}',
@@ -26,16 +34,15 @@ export const pause: PortableAction = {
     required: ['host', 'for'],
     additionalProperties: false,
   },
-  roles: (value) => rolesOf((value as { host: unknown }).host),
-  check(value) {
-    const { for: duration } = value as { for: string };
+  roles: (value) => rolesOf(value.host),
+  check({ for: duration }) {
     return millisBounds(duration)[1] === 0
       ? `has a zero duration (for: ${duration}); use a positive duration such as 250ms, 10s or 1.5m`
       : validateRange(duration, millisBounds);
   },
   real: supportedEverywhere,
   perform(value, context) {
-    const { host, for: duration } = value as { host: unknown; for: string };
+    const { host, for: duration } = value;
     const random = stepRandom('pause', value, context);
     const hosts = hostsOf(host, context);
     for (const each of hosts) each.pause(sampleMillis(duration, random));

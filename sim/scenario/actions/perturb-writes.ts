@@ -35,7 +35,7 @@ function writeAction<V extends WriteStep>(definition: {
   readonly required?: readonly string[];
   check?(value: V): string | undefined;
   fault(value: V, context: SimulationContext, random: RandomStream): faults.WriteFault;
-}): SimulatedAction {
+}): SimulatedAction<V> {
   return perturbationAction<V>({
     required: [],
     ...definition,

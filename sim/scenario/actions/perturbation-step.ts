@@ -11,14 +11,22 @@ import {
   builtInComponents,
 } from '../../cluster/perturbations/selection.ts';
 import type { ScenarioScope } from '../../cluster/input/scenario-scope.ts';
-import { hostsOf, rolesOf, rolesSchema, type SimulatedAction, type SimulationContext } from './action.ts';
+import {
+  hostsOf,
+  rolesOf,
+  rolesSchema,
+  type SimulatedAction,
+  type SimulationContext,
+  type Roles,
+} from './action.ts';
 import { millisBounds, stepRandom, validateRange } from '../../cluster/input/ranges.ts';
 import { isAgent } from '../../cluster/roles.ts';
 import { pendingEffect } from '../effects.ts';
+import { internalFault } from './footprint.ts';
 
 export interface PerturbationStep {
   readonly component: string;
-  readonly host?: unknown;
+  readonly host?: Roles;
   readonly resource?: string;
 }
 
@@ -36,30 +44,32 @@ interface Definition<V> {
   start(value: V, selection: Selection, context: SimulationContext, random: RandomStream): void;
 }
 
-export function perturbationAction<V extends PerturbationStep>(definition: Definition<V>): SimulatedAction {
+export function perturbationAction<V extends PerturbationStep>(
+  definition: Definition<V>,
+): SimulatedAction<V> {
   const { name, example, affectsInformers, properties, required } = definition;
   const shared = { component: { type: 'string' }, host: rolesSchema, resource: { type: 'string' } };
   return {
     name,
+    ...internalFault,
     schema: {
       ...objectSchema({ ...shared, ...properties }, ['component', ...required]),
       description: example,
     },
     // `check` reports an unknown component, so it must not also be reported as an unknown role.
-    roles: (value) =>
-      rolesOf((value as V).host ?? (runsOnAgents((value as V).component) ? 'agents' : 'servers')),
+    roles: (value) => rolesOf(value.host ?? (runsOnAgents(value.component) ? 'agents' : 'servers')),
     check: (value, scope) =>
-      validateComponent(value as V, affectsInformers, scope) ??
-      validateResource(value as V, affectsInformers, scope) ??
-      definition.check?.(value as V),
+      validateComponent(value, affectsInformers, scope) ??
+      validateResource(value, affectsInformers, scope) ??
+      definition.check?.(value),
     perform(value, context) {
-      const { component, host, resource } = value as V;
+      const { component, host, resource } = value;
       // A controller's pods may move to any node.
       const isInPods =
         host === undefined &&
         !builtInComponents.includes(component) &&
         context.guests.get(component)?.spec.image !== undefined;
-      const hosts = isInPods ? context.world.hosts.filter(isAgent) : hostsOf(targetOf(value as V), context);
+      const hosts = isInPods ? context.world.hosts.filter(isAgent) : hostsOf(targetOf(value), context);
       const account = controllerAccounts.get(component);
       const { effect, occur } = pendingEffect(
         `no ${affectsInformers ? 'list or watch event' : 'write'} of ${component} matched it`,
@@ -71,7 +81,7 @@ export function perturbationAction<V extends PerturbationStep>(definition: Defin
         account,
         resource,
       };
-      definition.start(value as V, selection, context, stepRandom(name, value, context));
+      definition.start(value, selection, context, stepRandom(name, value, context));
       return { hosts, effect };
     },
   };
@@ -95,7 +105,7 @@ function runsOnAgents(component: string): boolean {
   return component === 'kubelet' || component === 'proxy';
 }
 
-function targetOf({ component, host }: PerturbationStep): unknown {
+function targetOf({ component, host }: PerturbationStep): Roles {
   if (host !== undefined) return host;
   // The name of one of the scenario's controllers is also a role.
   if (!builtInComponents.includes(component)) return component;

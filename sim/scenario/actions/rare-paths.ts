@@ -1,10 +1,11 @@
 import { rareBranches, type RareBranch } from '../../../src/platform/fault-points.ts';
-import { hostsOf, rolesOf, rolesSchema, type Action } from './action.ts';
+import { hostsOf, rolesOf, rolesSchema, type SimulatedAction, type Roles } from './action.ts';
 import { stepRandom, sampleFraction, percentRangeSchema } from '../../cluster/input/ranges.ts';
 import { pendingEffect } from '../effects.ts';
+import { internalFault } from './footprint.ts';
 
 interface Rare {
-  readonly host: unknown;
+  readonly host: Roles;
   readonly branch?: RareBranch;
   readonly active?: string;
   readonly fires?: string;
@@ -19,8 +20,10 @@ const activeDefault = '25%';
  * branch is taken with probability `fires`, which defaults to the branch's registered probability. With
  * `branch`, only that one is activated, by default on every host. Steps add to the earlier ones.
  */
-export const rarePaths: Action = {
+export const rarePaths: SimulatedAction<Rare> = {
   name: 'rare-paths',
+  ...internalFault,
+  touches: ({ branch }) => ({ requests: 'internals', point: branch }),
   schema: {
     type: 'object',
     description: '{host: servers} or {host: servers, active: 25%, fires: 25%}',
@@ -33,9 +36,9 @@ export const rarePaths: Action = {
     required: ['host'],
     additionalProperties: false,
   },
-  roles: (value) => rolesOf((value as Rare).host),
+  roles: (value) => rolesOf(value.host),
   perform(value, context) {
-    const { host, branch, active = branch === undefined ? activeDefault : '100%', fires } = value as Rare;
+    const { host, branch, active = branch === undefined ? activeDefault : '100%', fires } = value;
     // Renaming the stream would change what saved seeds do.
     const random = stepRandom('rare', value, context);
     const hosts = hostsOf(host, context);

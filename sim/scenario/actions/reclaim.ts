@@ -3,13 +3,14 @@ import type { Pod } from '../../../src/api/types/pod.ts';
 import { nodes, pods } from '../../../src/client/resources.ts';
 import { deleteObject, patchObject } from '../../cluster/admin/requests.ts';
 import { durationMillis, durationSchema, objectSchema } from '../../cluster/input/schema.ts';
-import { rolesOf, rolesSchema, type Action, type SimulationContext } from './action.ts';
+import { rolesOf, rolesSchema, type SimulationContext, type SimulatedAction, type Roles } from './action.ts';
 import { cordon, isEvictable, uncordon } from './drain.ts';
 import { holdsWithin, placedPods, procedure, withNewTask } from './procedure.ts';
 import { ScenarioError } from '../../cluster/input/scenario-error.ts';
+import { hostFault } from './footprint.ts';
 
 interface Reclaim {
-  readonly host: unknown;
+  readonly host: Roles;
   readonly notice?: string;
   readonly for?: string;
 }
@@ -21,13 +22,14 @@ const bootMillisMax = 60_000;
  * `reclaim: {host: {zone: a}}` takes machines away, as a provider does with spot capacity. Their pods have `notice` to
  * terminate, whatever their disruption budgets. After `for`, the nodes return without pods or images.
  */
-export const reclaim: Action = {
+export const reclaim: SimulatedAction<Reclaim> = {
   name: 'reclaim',
+  ...hostFault,
   schema: objectSchema({ host: rolesSchema, notice: durationSchema, for: durationSchema }, ['host']),
-  roles: (value) => rolesOf((value as Reclaim).host),
-  check: (value, scope) => procedure.check(value, scope) ?? cordon.check?.((value as Reclaim).host, scope),
+  roles: (value) => rolesOf(value.host),
+  check: (value, scope) => procedure.check(value, scope) ?? cordon.check?.(value.host, scope),
   async perform(value, context) {
-    const { host: targets, notice, for: downtime } = { ...reclaimDefaults, ...(value as Reclaim) };
+    const { host: targets, notice, for: downtime } = { ...reclaimDefaults, ...value };
     const { state, cloud } = context;
     const { hosts } = await cordon.perform(targets, context);
     const names = hosts.map(({ name }) => name);

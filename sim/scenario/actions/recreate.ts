@@ -4,9 +4,10 @@ import { isApiError } from '../../../src/api/meta/status.ts';
 import { must } from '../../../src/base/assert.ts';
 import { err, ok } from '../../../src/base/result.ts';
 import { pods } from '../../../src/client/resources.ts';
-import type { Action, SimulationContext } from './action.ts';
+import type { SimulationContext, SimulatedAction } from './action.ts';
 import { retry } from '../../cluster/admin/retry.ts';
 import { pendingEffect } from '../effects.ts';
+import { hostFault } from './footprint.ts';
 
 const pollMillis = 200;
 
@@ -15,8 +16,10 @@ const pollMillis = 200;
  * waits until it is gone, and creates it again from `objects`. It runs in the background, so the next step
  * does not wait for it.
  */
-export const recreate: Action = {
+export const recreate: SimulatedAction<{ readonly pod: string }, NewObject<Pod> | undefined> = {
   name: 'recreate',
+  ...hostFault,
+  targets: (object) => (object === undefined ? {} : { pods: { pod: must(object.metadata.name) } }),
   schema: {
     type: 'object',
     description: '{pod: db-0}',
@@ -25,17 +28,16 @@ export const recreate: Action = {
     additionalProperties: false,
   },
   roles: () => [],
-  prepare(value, { catalog }) {
-    const { pod } = value as { readonly pod: string };
+  prepare({ pod }, { catalog }) {
     const found = catalog.versions.findLast(
       ({ object }) => object.kind === 'Pod' && object.metadata.name === pod,
     );
     return found !== undefined || !catalog.isReadable
-      ? ok(found?.object)
+      ? ok(found?.object as NewObject<Pod> | undefined)
       : err(`names ${pod}, but \`objects\` has no such Pod; add it there`);
   },
   perform(value, context) {
-    const object = value as NewObject<Pod>;
+    const object = must(value);
     const name = must(object.metadata.name);
     // Without the step's task, there is no time limit: the pod's node may be unreachable for any time.
     const { api, sleep } = context;

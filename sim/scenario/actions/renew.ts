@@ -5,15 +5,18 @@ import {
   rolesOf,
   rolesSchema,
   type PortableAction,
+  type Roles,
 } from './action.ts';
 import { onlyOnRealHosts } from '../effects.ts';
+import { internalFault } from './footprint.ts';
 
 /**
  * `renew: agent-1` renews the certificates of a host, like `drydock certs rotate`. A simulated agent requests
  * them from the cluster. A server issues its own without any request, so in simulation nothing happens.
  */
-export const renew: PortableAction = {
+export const renew: PortableAction<Roles> = {
   name: 'renew',
+  ...internalFault,
   schema: rolesSchema,
   roles: rolesOf,
   real: supportedOnHosts,

@@ -7,21 +7,23 @@ import {
   type PathSelector,
 } from './path-selector.ts';
 import { connectionEffect } from './link-effects.ts';
+import { linkFault } from './footprint.ts';
 
 /**
  * `reset: {host: leader}` resets both ends of every connection on the selected paths. New connections still
  * succeed.
  */
-export const reset: PortableAction = {
+export const reset: PortableAction<PathSelector> = {
   name: 'reset',
+  ...linkFault,
   schema: {
     type: 'object',
     description: '{host: leader} or {between: [leader, follower[0]]}',
     properties: selectorProperties,
     additionalProperties: false,
   },
-  roles: (value) => selectorRoles(value as PathSelector),
-  check: (value) => validateSelector(value as PathSelector),
+  roles: (value) => selectorRoles(value),
+  check: (value) => validateSelector(value),
   real: {
     problem: (_value, deployment) =>
       deployment === 'relays'
@@ -29,7 +31,7 @@ export const reset: PortableAction = {
         : 'resets connections, which the switch between test hosts does not support; use `cut`',
   },
   perform(value, context) {
-    const { hosts, paths } = selectPaths(value as PathSelector, context);
+    const { hosts, paths } = selectPaths(value, context);
     const effect = connectionEffect(paths);
     for (const path of paths) path.resetConnections();
     return { hosts, effect };

@@ -1,8 +1,17 @@
-import { supportedEverywhere, hostsOf, rolesOf, rolesSchema, type PortableAction } from './action.ts';
+import {
+  supportedEverywhere,
+  hostsOf,
+  rolesOf,
+  rolesSchema,
+  type PortableAction,
+  type Roles,
+} from './action.ts';
+import { hostFault } from './footprint.ts';
 
 /** `restart: server-1` boots the host, crashing it first if it is up. */
-export const restart: PortableAction = {
+export const restart: PortableAction<Roles> = {
   name: 'restart',
+  ...hostFault,
   schema: rolesSchema,
   roles: rolesOf,
   real: supportedEverywhere,

@@ -22,9 +22,10 @@ const workloadSchema = referenceSchema('{deployment: web}', {});
  * `rollout: {restart: {deployment: web}}` replaces the pods of a workload, and `undo` restores its previous
  * template, like `kubectl rollout`. Neither waits for the rollout.
  */
-export const rollout: PortableAction = {
+export const rollout: PortableAction<object, Rollout> = {
   ...operation,
   name: 'rollout',
+  targets: ({ ref }) => ({ workloads: [ref] }),
   schema: {
     ...objectSchema({ restart: workloadSchema, undo: workloadSchema }),
     minProperties: 1,
@@ -32,7 +33,7 @@ export const rollout: PortableAction = {
     description: '{restart: {deployment: web}} or {undo: {deployment: web}}',
   },
   prepare(value, scope) {
-    const [verb, target] = Object.entries(value as object)[0] as [Rollout['verb'], object];
+    const [verb, target] = Object.entries(value)[0] as [Rollout['verb'], object];
     const ref = readReference(target, workloadSchema, scope);
     if (!ref.ok) return ref;
     const { kind, group } = ref.value.resource;
@@ -40,8 +41,7 @@ export const rollout: PortableAction = {
       return err(`names a ${kind}; expected one of ${kinds.join(', ')}`);
     return ok({ verb, ref: ref.value } satisfies Rollout);
   },
-  async perform(value, context) {
-    const { verb, ref } = value as Rollout;
+  async perform({ verb, ref }, context) {
     const workload = await get(ref, context);
     if (specOf(workload)['paused'] === true) {
       throw new ScenarioError(

@@ -19,19 +19,19 @@ const schema = referenceSchema(
 );
 
 /** `scale: {deployment: web, replicas: 10}` sets the replicas through the scale subresource, like `kubectl scale`. */
-export const scale: PortableAction = {
+export const scale: PortableAction<Pick<Scale, 'replicas'>, Scale> = {
   ...operation,
   name: 'scale',
+  targets: ({ ref }) => ({ workloads: [ref] }),
   schema,
   prepare(value, scope) {
-    const ref = readReference(value as object, schema, scope);
+    const ref = readReference(value, schema, scope);
     if (!ref.ok) return ref;
     const { kind, scaling } = ref.value.resource;
     if (scaling === undefined) return err(`names a ${kind}, which has no scale subresource; use \`patch\``);
-    return ok({ ref: ref.value, replicas: (value as Scale).replicas } satisfies Scale);
+    return ok({ ref: ref.value, replicas: value.replicas } satisfies Scale);
   },
-  async perform(value, context) {
-    const { ref, replicas } = value as Scale;
+  async perform({ ref, replicas }, context) {
     const { effect, occur } = pendingEffect(`${ref.name} already had ${replicas} replicas`);
     await setReplicas(ref, replicas, { ...context, onChange: occur });
     return { hosts: [], effect };

@@ -8,12 +8,20 @@ import { NetworkError } from '../../../src/platform/errors.ts';
 import { waitUntil } from '../../cluster/admin/retry.ts';
 import { ScenarioError } from '../../cluster/input/scenario-error.ts';
 import { apiAddressesFrom } from '../../cluster/server-host.ts';
-import { hostsOf, roleSchema, rolesOf, type SimulatedAction, type SimulationContext } from './action.ts';
+import {
+  hostsOf,
+  roleSchema,
+  rolesOf,
+  type SimulatedAction,
+  type SimulationContext,
+  type Roles,
+} from './action.ts';
 import {
   rotationPath,
   skipPath,
   type RotationStatus,
 } from '../../../src/cluster/ca-rotation/rotation-api.ts';
+import { internalFault, serverCommand, touching } from './footprint.ts';
 
 const retryMillis = 300;
 const requestTimeoutMillis = 6000;
@@ -21,8 +29,9 @@ const requestTimeoutMillis = 6000;
 const startTimeoutMillis = 12_000;
 
 /** `enable` and `rotate-keys` start a change of the keys, and `wait` waits until every server has completed it. */
-export const secretsEncrypt: SimulatedAction = {
+export const secretsEncrypt: SimulatedAction<'enable' | 'rotate-keys' | 'wait'> = {
   name: 'secrets-encrypt',
+  ...serverCommand,
   schema: { enum: ['enable', 'rotate-keys', 'wait'], description: '`enable`, `rotate-keys` or `wait`' },
   isOperation: true,
   roles: () => [],
@@ -30,7 +39,7 @@ export const secretsEncrypt: SimulatedAction = {
     if (!context.store.encryptsSecrets)
       throw new ScenarioError('the servers cannot encrypt; set `secrets-encryption: true` in cluster');
     if (value !== 'wait') {
-      await requestUntil(context, 'POST', `${encryptionPath}/${value as string}`, (status) => status === 200);
+      await requestUntil(context, 'POST', `${encryptionPath}/${value}`, (status) => status === 200);
       return { hosts: [], effect: true };
     }
     let stage = '';
@@ -43,8 +52,9 @@ export const secretsEncrypt: SimulatedAction = {
 };
 
 /** `start` starts or resumes a CA rotation, `force` skips the nodes that hold it up, and `wait` waits for its end. */
-export const rotateCa: SimulatedAction = {
+export const rotateCa: SimulatedAction<'start' | 'force' | 'wait'> = {
   name: 'rotate-ca',
+  ...touching({ requests: 'internals', servers: true, checker: 'ca-rotation' }),
   schema: { enum: ['start', 'force', 'wait'], description: '`start`, `force` or `wait`' },
   isOperation: true,
   roles: () => [],
@@ -74,8 +84,9 @@ export const rotateCa: SimulatedAction = {
 };
 
 /** `remove-server: leader` removes a server permanently. It stops when it learns of its removal. */
-export const removeServer: SimulatedAction = {
+export const removeServer: SimulatedAction<Roles> = {
   name: 'remove-server',
+  ...internalFault,
   schema: roleSchema,
   isOperation: true,
   roles: rolesOf,

@@ -1,4 +1,3 @@
-import { err, ok } from '../../../src/base/result.ts';
 import {
   durationRangeSchema,
   percentRangeSchema,
@@ -9,11 +8,12 @@ import {
 import { ScenarioError } from '../../cluster/input/scenario-error.ts';
 import { objectSchema } from '../../cluster/input/schema.ts';
 import { backendNames, type BackendName } from '../../engine/core/fault-points.ts';
-import { hostsOf, rolesOf, rolesSchema, type Action } from './action.ts';
+import { hostsOf, rolesOf, rolesSchema, type SimulatedAction, type Roles } from './action.ts';
 import { pendingEffect } from '../effects.ts';
+import { internalFault } from './footprint.ts';
 
 interface SlowBackend {
-  readonly host: unknown;
+  readonly host: Roles;
   readonly backend: BackendName;
   readonly by: string;
   readonly for: string;
@@ -21,8 +21,9 @@ interface SlowBackend {
 }
 
 /** `slow-backend: {host: agents, backend: runtime, by: 0s..1s, for: 5s}` delays calls, and with `errors` fails some. */
-export const slowBackend: Action = {
+export const slowBackend: SimulatedAction<SlowBackend> = {
   name: 'slow-backend',
+  ...internalFault,
   schema: {
     ...objectSchema(
       {
@@ -36,15 +37,13 @@ export const slowBackend: Action = {
     ),
     description: '{host: agents, backend: runtime, by: 0s..1s, for: 5s, errors: 10%}',
   },
-  roles: (value) => rolesOf((value as SlowBackend).host),
-  prepare(value) {
-    const { backend, errors } = value as SlowBackend;
-    return backend === 'proxy' && errors !== undefined
-      ? err('cannot fail the calls of a proxy; remove errors')
-      : ok(value);
-  },
+  roles: (value) => rolesOf(value.host),
+  check: ({ backend, errors }) =>
+    backend === 'proxy' && errors !== undefined
+      ? 'cannot fail the calls of a proxy; remove errors'
+      : undefined,
   perform(value, context) {
-    const { host, backend, by, for: duration, errors = '0%' } = value as SlowBackend;
+    const { host, backend, by, for: duration, errors = '0%' } = value;
     if (backend === 'csi' && !context.cloud.hasDriver)
       throw new ScenarioError('cannot slow the CSI driver: the cluster has none; set cluster.provider');
     const random = stepRandom('slow-backend', value, context);

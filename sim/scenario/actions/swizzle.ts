@@ -1,4 +1,4 @@
-import { blocksPaths, hostsOf, rolesOf, rolesSchema, type PortableAction } from './action.ts';
+import { blocksPaths, hostsOf, rolesOf, rolesSchema, type PortableAction, type Roles } from './action.ts';
 import {
   sampleMillis,
   stepRandom,
@@ -9,9 +9,10 @@ import {
 import { selectPaths } from './path-selector.ts';
 import { trafficEffect } from './link-effects.ts';
 import type { TargetPath } from '../../engine/fault-target.ts';
+import { linkFault } from './footprint.ts';
 
 interface Swizzle {
-  readonly host: unknown;
+  readonly host: Roles;
   readonly for: string;
 }
 
@@ -20,8 +21,9 @@ interface Swizzle {
  * different order. This is FoundationDB's swizzle-clogging, which its authors found effective at exposing
  * bugs.
  */
-export const swizzle: PortableAction = {
+export const swizzle: PortableAction<Swizzle> = {
   name: 'swizzle',
+  ...linkFault,
   schema: {
     type: 'object',
     description: '{host: servers, for: 10s}',
@@ -29,11 +31,11 @@ export const swizzle: PortableAction = {
     required: ['host', 'for'],
     additionalProperties: false,
   },
-  roles: (value) => rolesOf((value as Swizzle).host),
-  check: (value) => validateRange((value as Swizzle).for, millisBounds),
+  roles: (value) => rolesOf(value.host),
+  check: (value) => validateRange(value.for, millisBounds),
   real: blocksPaths,
   perform(value, context) {
-    const { host, for: duration } = value as Swizzle;
+    const { host, for: duration } = value;
     const random = stepRandom('swizzle', value, context);
     const candidates = hostsOf(host, context);
     const halfMillis = sampleMillis(duration, random) / 2;

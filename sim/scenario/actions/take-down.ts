@@ -9,9 +9,10 @@ import { readReference } from '../../cluster/admin/object-reference.ts';
 import { get } from '../../cluster/admin/requests.ts';
 import { ScenarioError } from '../../cluster/input/scenario-error.ts';
 import { durationMillis, durationSchema, objectSchema } from '../../cluster/input/schema.ts';
-import type { Action } from './action.ts';
+import type { SimulatedAction } from './action.ts';
 import { holdsWithin, placedPods, procedure, withNewTask } from './procedure.ts';
 import { scaleWorkload } from './scale.ts';
+import { hostFault } from './footprint.ts';
 
 interface TakeDown {
   readonly service: string;
@@ -25,16 +26,17 @@ const options = { namespace: { type: 'string' }, for: durationSchema };
  * `take-down: {service: db, for: 1m}` scales the workloads of a Service to zero and back. It reports each container
  * that restarts while a dependency is down, because a restart cannot help.
  */
-export const takeDown: Action = {
+export const takeDown: SimulatedAction<TakeDown> = {
   ...procedure,
   name: 'take-down',
+  ...hostFault,
+  targets: ({ service }) => ({ service }),
   schema: objectSchema({ service: { type: 'string' }, ...options }, ['service', 'for']),
   check(value, scope) {
-    const ref = readReference(value as object, objectSchema(options), scope);
+    const ref = readReference(value, objectSchema(options), scope);
     return ref.ok ? procedure.check(value, scope) : ref.error;
   },
-  async perform(value, context) {
-    const { service: name, namespace = 'default', for: downtime } = value as TakeDown;
+  async perform({ service: name, namespace = 'default', for: downtime }, context) {
     const { state } = context;
     const service = await get({ resource: services, name, namespace }, context);
     const { selector: matchLabels } = service.spec;

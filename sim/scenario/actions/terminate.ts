@@ -1,8 +1,10 @@
-import { hostsOf, processEffect, rolesOf, rolesSchema, type SimulatedAction } from './action.ts';
+import { hostsOf, processEffect, rolesOf, rolesSchema, type SimulatedAction, type Roles } from './action.ts';
+import { hostFault } from './footprint.ts';
 
 /** `terminate: leader` sends SIGTERM to the host's process. The step does not wait for its graceful shutdown. */
-export const terminate: SimulatedAction = {
+export const terminate: SimulatedAction<Roles> = {
   name: 'terminate',
+  ...hostFault,
   schema: rolesSchema,
   roles: rolesOf,
   perform(value, context) {

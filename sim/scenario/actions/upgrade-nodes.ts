@@ -9,9 +9,10 @@ import { ScenarioError } from '../../cluster/input/scenario-error.ts';
 import { durationMillis, durationSchema, objectSchema } from '../../cluster/input/schema.ts';
 import { workloadOf } from '../../cluster/pod-owner.ts';
 import type { Host } from '../../engine/host.ts';
-import type { Action, SimulationContext } from './action.ts';
+import type { SimulationContext, SimulatedAction } from './action.ts';
 import { cordon, isEvictable, uncordon } from './drain.ts';
 import { holdsWithin, placedPods, procedure, targetsMax, withinDefault, withNewTask } from './procedure.ts';
+import { hostFault } from './footprint.ts';
 
 /** The interval between attempts to evict, as in kubectl. */
 const retryMillis = 5000;
@@ -22,12 +23,13 @@ const settledAttemptsMax = 3;
  * `upgrade-nodes: {}` drains the nodes back to back, like the upgrade of a node pool. Only disruption budgets and
  * terminating pods delay it. Each node returns without images.
  */
-export const upgradeNodes: Action = {
+export const upgradeNodes: SimulatedAction<{ readonly within?: string }> = {
   ...procedure,
   name: 'upgrade-nodes',
+  ...hostFault,
   schema: objectSchema({ within: durationSchema }),
   async perform(value, context) {
-    const { within = withinDefault } = value as { readonly within?: string };
+    const { within = withinDefault } = value;
     const random = stepRandom('upgrade-nodes', value, context);
     const blocked = new Set<string>();
     const ownerOf = (pod: Pod): string => workloadOf(pod, context.state).metadata.uid;

@@ -21,10 +21,10 @@ import type { Change, ControllerTest, Operation } from './controller-test.ts';
 import type { TestCluster } from './executor.ts';
 
 /** The actions that a change can use. They need no more of their context than an Operator has. */
-export const changeActions: readonly PortableAction[] = [apply, patch, scale, deleteAction];
+export const changeActions: readonly PortableAction<unknown>[] = [apply, patch, scale, deleteAction];
 
 export interface PreparedOperation {
-  readonly action: PortableAction;
+  readonly action: PortableAction<unknown>;
   readonly value: unknown;
 }
 

@@ -19,6 +19,7 @@ import { heal } from '../actions/heal.ts';
 import { network } from '../actions/network.ts';
 import { reset } from '../actions/reset.ts';
 import { clock } from '../actions/clock.ts';
+import { internalFault } from '../actions/footprint.ts';
 
 type Guest = NonNullable<ReturnType<SimulationContext['guests']['get']>>;
 
@@ -54,8 +55,9 @@ const required = {
 };
 
 /** One run of `drydock sim test --controller`. `--save` writes this step; it is not meant to be written by hand. */
-export const testController: SimulatedAction = {
+export const testController: SimulatedAction<ControllerStep, ControllerStep<PreparedChange>> = {
   name: 'test-controller',
+  ...internalFault,
   schema: {
     ...objectSchema(
       {
@@ -72,15 +74,13 @@ export const testController: SimulatedAction = {
     description: 'the step that `drydock sim test --controller --save` writes',
   },
   roles: () => [],
-  prepare(value, scope) {
-    const step = value as ControllerStep;
+  prepare(step, scope) {
     if (step.plan.changes.some((change) => step.changes[change - 1] === undefined))
       return err(`has a plan with a change that is not one of its ${step.changes.length}`);
     const changes = prepareChanges(step.changes, scope);
     return changes.ok ? ok({ ...step, changes: changes.value }) : changes;
   },
-  async perform(value, context) {
-    const step = value as ControllerStep<PreparedChange>;
+  async perform(step, context) {
     const guest = context.guests.get(step.controller);
     if (guest === undefined) throw new ScenarioError(`\`controllers\` has none named ${step.controller}`);
     const record = await runPlan(step.changes, step, clusterOf(guest, step.webhooks, context));

@@ -16,6 +16,7 @@ import { adoptProcess, callAs, type UserCode } from '../../engine/core/user-code
 import { Session, type Actor, type Workload } from '../workloads/workload.ts';
 import type * as user from './extension.ts';
 import type { Effect } from '../effects.ts';
+import { internalFault } from '../actions/footprint.ts';
 
 /** A user's action or workload threw, or tried to leave the simulation. */
 export class ExtensionError extends Error {
@@ -159,6 +160,8 @@ export function adaptAction(name: string, definition: () => user.Action): Action
   return {
     name,
     schema: definition().schema ?? {},
+    // It can reach everything through its context.
+    ...internalFault,
     ...(definition().isOperation === true && { isOperation: true }),
     roles(value) {
       const found = orMessage(() => roles(value));

@@ -4,7 +4,7 @@ import { listOf, mapOf, textOf } from '../../../src/api/formats/json.ts';
 import type { ApiObject, NewObject } from '../../../src/api/types/meta.ts';
 import { fieldAt } from '../../manifests/fields.ts';
 import { isGatewayObject } from '../../manifests/gateway-api.ts';
-import type { Step } from '../scenario.ts';
+import type { Targets } from '../actions/footprint.ts';
 import type { Model } from './unmodelled-pods.ts';
 
 type IndirectEffect = readonly [object: NewObject<ApiObject>, reason: string];
@@ -12,8 +12,8 @@ type IndirectEffect = readonly [object: NewObject<ApiObject>, reason: string];
 const excludedLabel = 'node.kubernetes.io/exclude-from-external-load-balancers';
 
 /** Yields the objects through which a step would have a further effect on a real cluster. */
-export function* indirectEffectsOf(step: Step, { raw, catalog }: Model): Iterable<IndirectEffect> {
-  const labels = patchedLabelsOf(step);
+export function* indirectEffectsOf(targets: Targets, { raw, catalog }: Model): Iterable<IndirectEffect> {
+  const labels = patchedLabelsOf(targets.patch);
   const custom = catalog.versions
     .filter(({ resource, object }) => resource.isCustom === true && !isGatewayObject(object))
     .map(({ object }) => object);
@@ -30,7 +30,7 @@ export function* indirectEffectsOf(step: Step, { raw, catalog }: Model): Iterabl
       ) ?? {};
     if (via !== 'load-balancer' || object === undefined) continue;
     const isLocal = fieldAt(object, 'spec', 'externalTrafficPolicy') === 'Local';
-    if (labels.includes(excludedLabel) || (isLocal && step.action.name === 'cordon'))
+    if (labels.includes(excludedLabel) || (isLocal && targets.cordons === true))
       yield [
         object,
         'its load balancer sends to the pods directly, while some drop cordoned or excluded nodes',
@@ -38,9 +38,7 @@ export function* indirectEffectsOf(step: Step, { raw, catalog }: Model): Iterabl
   }
 }
 
-function patchedLabelsOf({ action, value }: Step): readonly string[] {
-  if (action.name !== 'patch') return [];
-  const { body } = mapOf(value);
+function patchedLabelsOf(body: unknown): readonly string[] {
   const pointers = listOf(body).flatMap(
     (operation) => /^\/metadata\/labels\/(.+)/.exec(textOf(fieldAt(operation, 'path')))?.[1] ?? [],
   );

@@ -1,12 +1,11 @@
-import { equalJson, mapOf } from '../../../src/api/formats/json.ts';
+import { equalJson } from '../../../src/api/formats/json.ts';
 import type { Pod } from '../../../src/api/types/pod.ts';
-import { manifestOf, type NamedObject } from '../../cluster/admin/object-reference.ts';
-import { experimentsOf, type LocatedPlan } from '../../cluster/chaos/chaos-plan.ts';
+import { manifestOf } from '../../cluster/admin/object-reference.ts';
 import { appliedEntries, hasLabels, type Behaviour } from '../../cluster/containers/behaviour.ts';
 import type { ScenarioScope } from '../../cluster/input/scenario-scope.ts';
 import { titleOf, type Manifest } from '../../manifests/manifest.ts';
 import { mayCreatePod } from '../../manifests/pod-templates.ts';
-import type { PodSelector } from '../../cluster/roles.ts';
+import type { Targets } from '../actions/footprint.ts';
 import type { RawScenario } from '../raw-scenario.ts';
 import type { Step } from '../scenario.ts';
 import { whyIgnored, type Change } from './ignored-objects.ts';
@@ -36,14 +35,15 @@ export class ModelGaps {
   /** Must be called with each valid step, before the next one is read. */
   checkStep(step: Step): void {
     const { sources, versions } = this.#scope.catalog;
-    const changes = this.#changesOf(step);
+    const targets = step.action.targets(step.value);
+    const changes = this.#changesOf(targets);
     for (const change of changes) this.#add(step.line, change, whyIgnored(change, this.#model));
-    for (const [object, reason] of indirectEffectsOf(step, this.#model))
+    for (const [object, reason] of indirectEffectsOf(targets, this.#model))
       this.#add(step.line, { object }, reason);
     const changed = changes.flatMap(
       ({ object }) => versions.findLast((one) => isSameObject(one.object, object)) ?? [],
     );
-    this.#checkPods(step.line, [...changed, ...this.#disruptedBy(step)]);
+    this.#checkPods(step.line, [...changed, ...this.#disruptedBy(targets)]);
     this.#sourceCount = sources.length;
     this.#versionCount = versions.length;
   }
@@ -68,16 +68,16 @@ export class ModelGaps {
     );
   }
 
-  #changesOf({ action, value }: Step): readonly Change[] {
+  #changesOf({ writes, deleted: removed = [] }: Targets): readonly Change[] {
     const { sources, versions } = this.#scope.catalog;
     const [earlier, added] =
-      action.name === 'patch'
+      writes === 'patch'
         ? [objectsOf(versions.slice(0, this.#versionCount)), objectsOf(versions.slice(this.#versionCount))]
         : [sources.slice(0, this.#sourceCount).flat(), sources.slice(this.#sourceCount).flat()];
     const applied = added
       .map((object) => ({ object, previous: earlier.findLast((one) => isSameObject(one, object)) }))
       .filter(({ object, previous }) => !equalJson(contentOf(object), contentOf(previous)));
-    const deleted = deletedBy(action.name, value).flatMap((ref) => manifestOf(ref, this.#scope) ?? []);
+    const deleted = removed.flatMap((ref) => manifestOf(ref, this.#scope) ?? []);
     return [
       ...applied,
       ...deleted.map(({ object, original = object }) => ({
@@ -88,49 +88,25 @@ export class ModelGaps {
     ];
   }
 
-  /** Returns the workloads at whose pods a step aims. A fault of a host stops all its pods, which is simulated. */
-  #disruptedBy({ action, value }: Step): readonly Manifest[] {
-    const scope = this.#scope;
-    const { versions } = scope.catalog;
-    switch (action.name) {
-      case 'scale':
-      case 'rollout':
-        return [manifestOf((value as { ref: NamedObject }).ref, scope) ?? []].flat();
-      case 'evict':
-      case 'kill-containers':
-        return versions.filter((one) => hasPods(one, value as PodSelector));
-      case 'delete': {
-        const { target } = value as { target: NamedObject | PodSelector };
-        return 'resource' in target ? [] : versions.filter((one) => hasPods(one, target));
-      }
-      case 'take-down':
-        return versions.filter(
-          ({ object }) => titleOf(object) === `Service ${String(mapOf(value)['service'])}`,
-        );
-      case 'chaos': {
-        const experiments = (value as readonly LocatedPlan[]).flatMap(({ plan }) => experimentsOf(plan));
-        return versions.filter((manifest) => {
-          const pod = podOf(manifest) as Pod | undefined;
-          return pod && experiments.some(({ pods }) => pods.matches(pod, undefined));
-        });
-      }
-      default:
-        return [];
-    }
+  /** Returns the workloads and Services at whose pods a step aims. */
+  #disruptedBy({ workloads = [], pods, service }: Targets): readonly Manifest[] {
+    const isSelected = (manifest: Manifest): boolean =>
+      (pods !== undefined && hasPods(manifest, pods)) ||
+      (service !== undefined && titleOf(manifest.object) === `Service ${service}`);
+    return [
+      ...workloads.flatMap((ref) => manifestOf(ref, this.#scope) ?? []),
+      ...this.#scope.catalog.versions.filter(isSelected),
+    ];
   }
 }
 
-function hasPods(manifest: Manifest, { pod: name, pods = {}, namespace }: PodSelector): boolean {
+function hasPods(manifest: Manifest, selector: NonNullable<Targets['pods']>): boolean {
   const pod = podOf(manifest);
-  if (pod === undefined || (namespace !== undefined && pod.metadata?.namespace !== namespace)) return false;
+  if (pod === undefined) return false;
+  if (typeof selector === 'function') return selector(pod as Pod);
+  const { pod: name, pods = {}, namespace } = selector;
+  if (namespace !== undefined && pod.metadata?.namespace !== namespace) return false;
   return name === undefined ? hasLabels(pod, pods) : mayCreatePod(manifest, name);
-}
-
-function deletedBy(action: string, value: unknown): readonly NamedObject[] {
-  if (action === 'deploy') return (value as { remove: readonly NamedObject[] }).remove;
-  if (action !== 'delete') return [];
-  const { target } = value as { target: NamedObject | PodSelector };
-  return 'resource' in target ? [target] : [];
 }
 
 function objectsOf(manifests: readonly Manifest[]): readonly Change['object'][] {
