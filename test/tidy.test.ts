@@ -17,9 +17,10 @@ const components = inSrc(
 const hostAndBelow = [...components, ...inSrc('cluster host console platform/os kubelet/runtime/cri')];
 
 /** The layers of sim/, lowest first. */
-const simLayers = 'engine cluster checks scenario component search view runner envtest live'
-  .split(' ')
-  .map((name) => `sim/${name}`);
+const simLayers =
+  'engine manifests cluster checks scenario component search application view runner envtest live'
+    .split(' ')
+    .map((name) => `sim/${name}`);
 const simBelow = (layer: string) => simLayers.slice(0, simLayers.indexOf(layer));
 const simulated = [...components, 'src/cluster'];
 const allButCli = [...hostAndBelow, ...simLayers, 'bench/scheduling'];
@@ -54,11 +55,13 @@ const allowedImports: Readonly<Record<string, readonly string[]>> = {
   'src/cli': allButCli,
   'src/tools': inSrc('host'),
   'sim/engine': inSrc('platform wal mvcc etcd proxy cluster'),
+  'sim/manifests': [...simBelow('sim/manifests'), ...simulated],
   'sim/cluster': [...simBelow('sim/cluster'), ...simulated],
   'sim/checks': [...simBelow('sim/checks'), ...simulated],
   'sim/scenario': [...simBelow('sim/scenario'), ...simulated],
   'sim/component': [...simBelow('sim/component'), ...simulated],
   'sim/search': [...simBelow('sim/search'), ...simulated],
+  'sim/application': [...simBelow('sim/application'), ...simulated],
   'sim/view': [...simBelow('sim/view'), ...simulated, 'src/page'],
   'sim/runner': [...simBelow('sim/runner'), ...inSrc('api host platform')],
   'sim/envtest': [...simBelow('sim/envtest'), ...hostAndBelow],
@@ -68,13 +71,6 @@ const allowedImports: Readonly<Record<string, readonly string[]>> = {
   'bench/coverage': ['src/api', 'sim/component', 'sim/runner'],
   'bench/mutants': [...simBelow('sim/envtest'), 'src/host'],
 };
-
-/** The directories that belong to a layer with another name. The first match counts. */
-const layersOfDirectories = [
-  ['sim/application/runner/', 'sim/runner'],
-  ['sim/application/', 'sim/search'],
-  ['sim/manifests/', 'sim/cluster'],
-];
 
 /** The layers that may use Node.js, the browser and any package directly. */
 const nondeterministicLayers = new Set([
@@ -97,9 +93,11 @@ const allowedPackages: Readonly<Record<string, readonly string[]>> = {
   'src/controllers': ['@noble/hashes'],
   'src/kubelet': ['@noble/hashes'],
   'sim/engine': ['seedrandom'],
+  'sim/manifests': ['@noble/hashes'],
   'sim/cluster': ['@noble/hashes'],
   'sim/scenario': ['ajv'],
   'sim/search': ['ajv'],
+  'sim/application': ['ajv'],
 };
 
 const yamlImport = /(?:\bfrom\s+|(?:\bimport|\brequire|\))\()'(?:js-)?yaml['/]/;
@@ -127,7 +125,7 @@ const banned: readonly (readonly [RegExp, string])[] = [
 
 /** The code that reads users' objects. A search of their text also matches keys, comments and other fields. */
 const readsUserObjects =
-  /^sim\/(?:application(?!\/runner)|checks\/(?:availability|operations)|manifests|cluster\/(?:admin|traffic|containers))\//;
+  /^sim\/(?:application|checks\/(?:availability|operations)|manifests|cluster\/(?:admin|traffic|containers))\//;
 const search = String.raw`\s*\.(?:includes|indexOf|match|matchAll|search)\(`;
 const textSearches = [
   String.raw`JSON\.stringify\((?:[^()]|\([^()]*\))*\)${search}`,
@@ -137,7 +135,7 @@ const textSearches = [
 ].map((pattern) => new RegExp(pattern));
 /** The code that decides findings. It may quote a message, but another wording must not change the result. */
 const decidesFindings =
-  /^sim\/(?:application\/(?!test-text|runner\/)|checks\/(?:availability|operations)\/|cluster\/traffic\/)/;
+  /^sim\/(?:application\/(?!test-text)|checks\/(?:availability|operations)\/|cluster\/traffic\/)/;
 const messageSearch =
   /\bmessage\)?[?!]?\s*\.(?:includes|indexOf|match|matchAll|search|split|startsWith|endsWith)\(|\.(?:test|exec)\([^)]*\bmessage\b/;
 
@@ -149,8 +147,6 @@ function sourcesBelow(directory: string): [string, string][] {
 }
 
 function layerOf(file: string): string {
-  const match = layersOfDirectories.find(([directory]) => file.startsWith(directory));
-  if (match !== undefined) return match[1];
   const layers = Object.keys(allowedImports).filter((layer) => file.startsWith(`${layer}/`));
   return layers.toSorted((a, b) => b.length - a.length)[0] ?? '';
 }

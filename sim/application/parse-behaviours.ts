@@ -4,11 +4,12 @@ import { mapOf } from '../../src/api/formats/json.ts';
 import { err, ok, type Result } from '../../src/base/result.ts';
 import { behavioursFileSchema } from '../cluster/containers/behaviour-schema.ts';
 import { validateBehaviours } from '../cluster/containers/validate-behaviours.ts';
-import { objectSchema, formatPath } from '../cluster/input/schema.ts';
+import { objectSchema } from '../cluster/input/schema.ts';
 import { scopeOf } from '../cluster/input/scenario-scope.ts';
 import { compileSchema, schemaErrors } from '../scenario/schema-errors.ts';
 import type { Behaviour } from '../cluster/containers/behaviour.ts';
 import type { ObjectCatalog } from '../manifests/object-catalog.ts';
+import { formatPath } from '../manifests/fields.ts';
 
 /**
  * Parses a list of behaviours, which may be under the key `behaviours` as in a scenario. Each error has the file

@@ -3,13 +3,12 @@
 import { storageClassOf } from '../../src/api/kinds/volumes.ts';
 import { listOf, mapOf } from '../../src/api/formats/json.ts';
 import type { ApiObject, NewObject } from '../../src/api/types/meta.ts';
-import { classFieldsFor } from '../cluster/cloud/storage-classes.ts';
-import { fieldAt } from '../manifests/fields.ts';
+import { classFieldsFor } from '../manifests/storage-classes.ts';
+import { fieldAt, stringsAt } from '../manifests/fields.ts';
 import { identityOf, titleOf, type Manifest } from '../manifests/manifest.ts';
 import { podTemplateOf } from '../manifests/pod-templates.ts';
 import type { Workload } from '../manifests/workloads.ts';
 import type { ObjectNote } from '../manifests/notices.ts';
-import { stringsAt } from './groups/parts.ts';
 
 export interface StandIn {
   readonly object: NewObject<ApiObject>;

@@ -6,7 +6,7 @@ import type { ApiObject, NewObject } from '../../src/api/types/meta.ts';
 import { localPathProvisioner } from '../../src/api/storage/binding.ts';
 import { isDefinition } from './kinds.ts';
 import type { Manifest } from './manifest.ts';
-import { storageTypeOf } from '../cluster/cloud/storage-classes.ts';
+import { storageTypeOf } from './storage-classes.ts';
 import { isGatewayObject, routeKinds } from './gateway-api.ts';
 
 interface Adaptation {

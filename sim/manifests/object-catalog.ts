@@ -39,10 +39,10 @@ import type { ReaderReport } from './reader-report.ts';
 import type { SourceObject } from './rendering.ts';
 import { ClusterExport, dumpRemedy, isExported, isExportedNode } from './cluster-export.ts';
 import { withoutOutsideFields } from './outside-fields.ts';
-import { isChaosObject } from '../cluster/chaos/experiment.ts';
+import { isChaosObject } from './chaos/experiment.ts';
 import { gatewayDefinitionOf, gatewayGroup, isGatewayObject } from './gateway-api.ts';
 import { customResourceDefinitions } from '../../src/api/kinds/customresourcedefinitions.ts';
-import { readChaosPlan, type LocatedPlan } from '../cluster/chaos/chaos-plan.ts';
+import { readChaosPlan, type LocatedPlan } from './chaos/chaos-plan.ts';
 
 /** A file or directory of manifests, a chart or a kustomization. */
 export interface FileReference extends Omit<RenderOptions, 'follows'> {

@@ -23,7 +23,7 @@ import { generateScenario, swarmScopes } from '../search/swarm/scopes.ts';
 import { UserError } from '../../src/base/user-error.ts';
 import { readInput } from '../../src/host/files/input-file.ts';
 import { prepareGuest, prepareGuestLazily } from './guest-programs.ts';
-import { fileReader } from '../application/runner/manifest-files.ts';
+import { fileReader } from './application/manifest-files.ts';
 import { readExtension } from './read-extension.ts';
 import { readScenarioPolicy, rebasePolicy } from './read-policy.ts';
 import {

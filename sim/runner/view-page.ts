@@ -12,7 +12,7 @@ import { recordSimulation } from '../scenario/simulation.ts';
 import { scenarioText } from '../search/swarm/generate-scenario.ts';
 import { style } from '../view/style.ts';
 import { prepareGuest } from './guest-programs.ts';
-import { fileReader } from '../application/runner/manifest-files.ts';
+import { fileReader } from './application/manifest-files.ts';
 import { nodeEngine } from './node-engine.ts';
 import { readExtension, readExtensionGraph } from './read-extension.ts';
 import { readScenarioPolicy } from './read-policy.ts';

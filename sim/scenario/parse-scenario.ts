@@ -11,7 +11,7 @@ import { actions } from './action-registry.ts';
 import { readExpectations } from './read-expectations.ts';
 import { validateServiceWorkload } from './validate-service-workload.ts';
 import { validateBehaviours } from '../cluster/containers/validate-behaviours.ts';
-import { durationMillis, type Report, formatPath } from '../cluster/input/schema.ts';
+import { durationMillis, type Report } from '../cluster/input/schema.ts';
 import { readExtensions, type Extensions, type LoadExtension } from './extensions/extensions.ts';
 import { readGuests, validateGuests, type PrepareGuest } from '../cluster/guests/guest-spec.ts';
 import { validateWorkloads } from './workloads/registry.ts';
@@ -33,16 +33,17 @@ import { ModelGaps } from './model-gaps/model-gaps.ts';
 import { readTimeline } from './read-timeline.ts';
 import { timingOf, type Timing } from '../../src/cluster/timing.ts';
 import { differences } from '../cluster/differences.ts';
-import { defaultClassesFor } from '../cluster/cloud/storage-classes.ts';
+import { defaultClassesFor } from '../manifests/storage-classes.ts';
 import { mapOf, textOf } from '../../src/api/formats/json.ts';
-import { isChaosMeshObject } from '../cluster/chaos/experiment.ts';
+import { isChaosMeshObject } from '../manifests/chaos/experiment.ts';
 import { storeOptionsOf, type RawCluster } from './cluster-settings.ts';
 import { readApiCapacity, readLeaderElection } from './read-control-plane.ts';
 import { validateApiLoads } from './validate-api-loads.ts';
 import { readDumpedCluster, type DumpedCluster } from './dump/read-dumped-cluster.ts';
 import type { Manifest } from '../manifests/manifest.ts';
 import { noticeOf } from '../manifests/releases.ts';
-import { idleText } from '../cluster/chaos/chaos-plan.ts';
+import { idleText } from '../manifests/chaos/chaos-plan.ts';
+import { formatPath } from '../manifests/fields.ts';
 
 export interface ParsedScenario extends Scenario {
   /** The content of the file, for printing and shrinking. */

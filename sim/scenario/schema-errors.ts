@@ -2,7 +2,8 @@ import { Ajv, type ErrorObject, type ValidateFunction } from 'ajv';
 
 import type { YamlPath } from '../../src/api/yaml/node.ts';
 import { nearest, suggestion } from '../../src/base/nearest.ts';
-import { type Schema, formatPath } from '../cluster/input/schema.ts';
+import { type Schema } from '../cluster/input/schema.ts';
+import { formatPath } from '../manifests/fields.ts';
 
 /** A JSON Schema validation error with a readable message. */
 export interface SchemaError {

@@ -8,7 +8,7 @@ import { planApplication, type TestPlan } from '../../sim/application/plan-appli
 import { TestSummary, type TestReport } from '../../sim/application/test-report.ts';
 import type { Outage, ServiceReport } from '../../sim/cluster/service-report.ts';
 import { ObjectCatalog, type RawObject } from '../../sim/manifests/object-catalog.ts';
-import { renderTest } from '../../sim/application/runner/application-text.ts';
+import { renderTest } from '../../sim/runner/application/application-text.ts';
 import { loadScenario } from '../../sim/runner/source.ts';
 import {
   argumentsText,

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 
-import { readChaosPlan } from '../../sim/cluster/chaos/chaos-plan.ts';
+import { readChaosPlan } from '../../sim/manifests/chaos/chaos-plan.ts';
 import { readScenario } from '../../sim/runner/source.ts';
 import { simulate } from '../../sim/scenario/simulation.ts';
 import { service, workload } from './application-manifests.ts';

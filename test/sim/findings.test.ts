@@ -5,7 +5,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 
 import { ObjectCatalog } from '../../sim/manifests/object-catalog.ts';
 import { templateLocation } from '../../sim/manifests/template-location.ts';
-import { renderTest } from '../../sim/application/runner/application-text.ts';
+import { renderTest } from '../../sim/runner/application/application-text.ts';
 import { faultKinds } from '../../sim/application/application.ts';
 import { baselineText, parseBaseline } from '../../sim/application/findings/baseline.ts';
 import { junitText } from '../../sim/application/junit.ts';

@@ -2,8 +2,8 @@ import { dirname } from 'node:path';
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 
-import { runApplicationTest } from '../../sim/application/runner/application-test.ts';
-import { TestCache } from '../../sim/application/runner/test-cache.ts';
+import { runApplicationTest } from '../../sim/runner/application/application-test.ts';
+import { TestCache } from '../../sim/runner/application/test-cache.ts';
 import { loadGroups } from '../../src/cli/commands/sim/test-application.ts';
 import { fileWith, load, separableExamples } from './outage-examples.ts';
 

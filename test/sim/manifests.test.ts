@@ -4,11 +4,11 @@ import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { describe, expect, it, onTestFinished } from 'vitest';
 
-import { defaultClassesFor } from '../../sim/cluster/cloud/storage-classes.ts';
+import { defaultClassesFor } from '../../sim/manifests/storage-classes.ts';
 import { titleOf } from '../../sim/manifests/manifest.ts';
 import { ObjectCatalog } from '../../sim/manifests/object-catalog.ts';
 import type { ReadFile } from '../../sim/manifests/read-files.ts';
-import { fileReader } from '../../sim/application/runner/manifest-files.ts';
+import { fileReader } from '../../sim/runner/application/manifest-files.ts';
 import { rebaseManifests } from '../../sim/runner/source.ts';
 import { parseScenario } from '../../sim/scenario/parse-scenario.ts';
 

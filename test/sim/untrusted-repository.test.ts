@@ -4,11 +4,11 @@ import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
 import { describe, expect, it } from 'vitest';
 
-import { loadBehaviours } from '../../sim/application/runner/application-input.ts';
-import { renderTest } from '../../sim/application/runner/application-text.ts';
-import { withTimeLimit } from '../../sim/application/runner/repository/limits.ts';
-import { substitute } from '../../sim/application/runner/repository/substitute.ts';
-import { TestCache } from '../../sim/application/runner/test-cache.ts';
+import { loadBehaviours } from '../../sim/runner/application/application-input.ts';
+import { renderTest } from '../../sim/runner/application/application-text.ts';
+import { withTimeLimit } from '../../sim/runner/application/repository/limits.ts';
+import { substitute } from '../../sim/runner/application/repository/substitute.ts';
+import { TestCache } from '../../sim/runner/application/test-cache.ts';
 import { emptyReport } from '../../sim/application/test-report.ts';
 import { markdownText, printableLines } from '../../src/base/printable.ts';
 import { parseSettings, writeOutput } from '../../src/cli/commands/sim/test-options.ts';

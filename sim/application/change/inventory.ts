@@ -14,7 +14,8 @@ import {
 import type { ObjectNote } from '../../manifests/notices.ts';
 import type { ReaderReport } from '../../manifests/reader-report.ts';
 import { culpritLabel } from '../findings/finding.ts';
-import { stringsAt, type Version } from '../groups/parts.ts';
+import { type Version } from '../groups/parts.ts';
+import { stringsAt } from '../../manifests/fields.ts';
 
 export interface LoadedVersion extends Version {
   readonly unsimulated: readonly Unsimulated[];

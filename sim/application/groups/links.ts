@@ -7,10 +7,10 @@ import { hostPortsOf } from '../../../src/api/pods/host-ports.ts';
 import { allowsManyNodes } from '../../../src/api/storage/binding.ts';
 import { groupedBy } from '../../../src/base/lists.ts';
 import { backendsOf } from '../../checks/availability/ingress-backends.ts';
-import { isChaosObject } from '../../cluster/chaos/experiment.ts';
+import { isChaosObject } from '../../manifests/chaos/experiment.ts';
 import { isPodIdentity } from '../../cluster/containers/pod-ports.ts';
 import { webhooksOf } from '../../manifests/adapt.ts';
-import { fieldAt } from '../../manifests/fields.ts';
+import { fieldAt, stringsAt } from '../../manifests/fields.ts';
 import { identityOf, type Manifest } from '../../manifests/manifest.ts';
 import { stringsIn } from '../../manifests/placeholders.ts';
 import { specOf, type Workload } from '../../manifests/workloads.ts';
@@ -18,7 +18,7 @@ import { isLazy, type Call } from '../../cluster/traffic/dependencies.ts';
 import type { ContainerFacts } from '../container-facts.ts';
 import { portUsesIn } from '../guesses/custom-routes.ts';
 import { omittedPullSecret } from '../guesses/registries.ts';
-import { stringsAt, type Part } from './parts.ts';
+import { type Part } from './parts.ts';
 
 /**
  * - `joins`: the two are never separated.

@@ -69,11 +69,3 @@ export function subsetOf({ manifests, sources, unapplied }: Version, parts: read
     unapplied: unapplied.filter((one) => objects.has(one)),
   };
 }
-
-/** Returns the strings in a value, at any depth, whose field matches `fields`. */
-export function stringsAt(value: unknown, fields: RegExp, field = ''): readonly string[] {
-  if (typeof value === 'string') return fields.test(field) ? [value] : [];
-  return Object.entries(value ?? {}).flatMap(([key, item]) =>
-    stringsAt(item, fields, Array.isArray(value) ? field : key),
-  );
-}

@@ -2,17 +2,12 @@
 
 import type { YamlPath } from '../../../src/api/yaml/node.ts';
 import { PodsRunning, type PodsRunningOptions } from './pods-running.ts';
-import {
-  durationMillis,
-  durationSchema,
-  objectSchema,
-  type Schema,
-  formatPath,
-} from '../../cluster/input/schema.ts';
+import { durationMillis, durationSchema, objectSchema, type Schema } from '../../cluster/input/schema.ts';
 import { validateLabels, type ScenarioScope } from '../../cluster/input/scenario-scope.ts';
 import { CelMonitor, validateExpression } from './cel-monitor.ts';
 import type { Monitor } from './monitor.ts';
 import { Settled } from '../operations/settled.ts';
+import { formatPath } from '../../manifests/fields.ts';
 
 /** A condition on the cluster's objects and processes. */
 export type StateCondition =

@@ -13,7 +13,7 @@ import type { Diagnosis } from '../../cluster/service-report.ts';
 import type { PodEvidence } from './evidence.ts';
 import { killDiagnosis } from './container-incidents.ts';
 import { isReallyReady } from '../../cluster/pod-problems.ts';
-import { pauseImage } from '../../cluster/chaos/experiment.ts';
+import { pauseImage } from '../../manifests/chaos/experiment.ts';
 
 /** Why one pod does not answer. */
 export type PodFailure =

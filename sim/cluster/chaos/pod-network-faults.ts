@@ -1,12 +1,5 @@
 import type { RandomStream } from '../../engine/core/random-streams.ts';
-
-export interface Impairment {
-  readonly latencyMillis: number;
-  readonly jitterMillis: number;
-  /** The probability that a packet is lost. */
-  readonly loss: number;
-  readonly bytesPerSecond: number;
-}
+import type { Impairment } from '../../manifests/chaos/experiment.ts';
 
 /** A fault of the packets in one direction. Its ends are sets of pod UIDs, and undefined stands for any peer. */
 interface PodNetworkFault extends Impairment {

@@ -28,7 +28,7 @@ import type { ClusterState } from '../cluster-state.ts';
 import { zoneLabel } from '../node-groups.ts';
 import type { Cloud } from './cloud.ts';
 import { attachmentsOf } from './disks.ts';
-import { storageTypeOf } from './storage-classes.ts';
+import { storageTypeOf } from '../../manifests/storage-classes.ts';
 
 const periodMillis = { managed: 1000, disks: 200 };
 const finalizer = 'drydock.dev/attacher';

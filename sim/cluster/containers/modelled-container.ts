@@ -14,7 +14,7 @@ import { isDuring, type RunPlan } from './run-plan.ts';
 import type { ContainerKill, ContainerProcess } from '../cluster-state.ts';
 import { callKey, isLazy, type Call } from '../traffic/dependencies.ts';
 import { isCheckAssumed, repeatsReadinessProbe } from './probe-targets.ts';
-import { pauseImage } from '../chaos/experiment.ts';
+import { pauseImage } from '../../manifests/chaos/experiment.ts';
 
 /** How often a container checks each dependency. */
 const dependencyMillis = 1000;

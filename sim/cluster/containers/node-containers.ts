@@ -29,7 +29,7 @@ import { settingsOf, type Setting } from './container-settings.ts';
 import { daemonExit, excessHeap, heapFillTime, mayListenOn } from './infer-behaviour.ts';
 import { isCheckAssumed } from './probe-targets.ts';
 import type { RunningContainer } from './running-container.ts';
-import { pauseImage } from '../chaos/experiment.ts';
+import { pauseImage } from '../../manifests/chaos/experiment.ts';
 
 /** Identifies the container of a process in its environment. */
 export const containerIdVariable = 'DRYDOCK_CONTAINER_ID';

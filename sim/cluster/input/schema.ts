@@ -64,12 +64,3 @@ export function durationMillis(text: string): number {
 
 /** Reports an error at a path. The message is appended directly to the text of the path. */
 export type Report = (path: YamlPath, message: string) => void;
-
-/** Formats a path, such as `timeline[0].crash`. */
-export function formatPath(path: YamlPath): string {
-  if (path.length === 0) return 'the scenario';
-  return path
-    .map((step) => (typeof step === 'number' ? `[${step}]` : `.${step}`))
-    .join('')
-    .slice(1);
-}

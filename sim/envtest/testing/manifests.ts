@@ -6,7 +6,7 @@ import { UserError } from '../../../src/base/user-error.ts';
 import { ScenarioError } from '../../cluster/input/scenario-error.ts';
 import { RandomStreams } from '../../engine/core/random-streams.ts';
 import { ObjectCatalog, type RawObject } from '../../manifests/object-catalog.ts';
-import { fileReader } from '../../application/runner/manifest-files.ts';
+import { fileReader } from '../../runner/application/manifest-files.ts';
 import { applyManifests } from '../../cluster/admin/apply-manifests.ts';
 import { Task } from '../../cluster/admin/task.ts';
 import type { TestControlPlane } from '../control-plane/control-plane.ts';

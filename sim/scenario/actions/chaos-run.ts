@@ -1,5 +1,5 @@
-import type { ChaosPlan, SchedulePlan } from '../../cluster/chaos/chaos-plan.ts';
-import type { Experiment } from '../../cluster/chaos/experiment.ts';
+import type { ChaosPlan, SchedulePlan } from '../../manifests/chaos/chaos-plan.ts';
+import type { Experiment } from '../../manifests/chaos/experiment.ts';
 import { ScenarioError } from '../../cluster/input/scenario-error.ts';
 import type { SimulationContext } from './action.ts';
 import { runExperiment } from './chaos-experiment.ts';

@@ -1,6 +1,6 @@
 import { err, ok } from '../../../src/base/result.ts';
-import { experimentsOf, readChaosPlan, type LocatedPlan } from '../../cluster/chaos/chaos-plan.ts';
-import { isChaosObject } from '../../cluster/chaos/experiment.ts';
+import { experimentsOf, readChaosPlan, type LocatedPlan } from '../../manifests/chaos/chaos-plan.ts';
+import { isChaosObject } from '../../manifests/chaos/experiment.ts';
 import type { RawObject } from '../../manifests/object-catalog.ts';
 import { resultOf, type EffectResult } from '../effects.ts';
 import { manifestSchema, type SimulationContext, type SimulatedAction } from './action.ts';

@@ -6,7 +6,7 @@ import { persistentSources } from '../../../src/api/pods/volume-sources.ts';
 import { provisionedByAnnotation } from '../../../src/api/storage/binding.ts';
 import type { ApiObject, NewObject } from '../../../src/api/types/meta.ts';
 import type { PersistentVolume, PersistentVolumeClaim } from '../../../src/api/types/storage.ts';
-import { classFieldsFor } from '../../cluster/cloud/storage-classes.ts';
+import { classFieldsFor } from '../../manifests/storage-classes.ts';
 import type { ClusterDump } from '../../manifests/dumps/cluster-dump.ts';
 import type { Workload } from '../../manifests/dumps/pods.ts';
 import { fieldAt, withoutFields } from '../../manifests/fields.ts';

@@ -6,8 +6,8 @@ import { listOf } from '../../../src/base/text.ts';
 import { namespaceOf, type Manifest } from '../../manifests/manifest.ts';
 import { specOf } from '../../manifests/workloads.ts';
 import type { Change, DefaultChanges } from '../../scenario/controller-run/controller-test.ts';
-import { stringsAt } from '../../application/groups/parts.ts';
 import { editsMax, guessEdits } from './guess-edits.ts';
+import { stringsAt } from '../../manifests/fields.ts';
 
 /** The kinds that can be deleted and created again without harm to permissions or volumes. */
 const companionKinds = new Set([

@@ -1,4 +1,4 @@
-import { completenessCases, junitOf, type TestCase } from '../../application/junit.ts';
+import { completenessCases, junitOf, type TestCase } from '../junit.ts';
 import { acceptedGapsText, failsForGaps, reaches, type FailLevel, type GapLevel } from '../fail-on.ts';
 import type { Strategy } from './generate-plans.ts';
 import type { Plan } from '../../scenario/controller-run/plan.ts';

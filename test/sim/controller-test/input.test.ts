@@ -10,7 +10,7 @@ import { changeTitle } from '../../../sim/search/controller-test/explain.ts';
 import { parseChanges } from '../../../sim/search/controller-test/parse-changes.ts';
 import { faultText } from '../../../sim/scenario/controller-run/plan.ts';
 import { ObjectCatalog } from '../../../sim/manifests/object-catalog.ts';
-import { fileReader } from '../../../sim/application/runner/manifest-files.ts';
+import { fileReader } from '../../../sim/runner/application/manifest-files.ts';
 import { parsePlan } from '../../../src/cli/commands/sim/controller-options.ts';
 import { clientConfig, testWithWebhook } from './webhook-manifests.ts';
 

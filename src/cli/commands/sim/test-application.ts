@@ -6,12 +6,12 @@ import { dirname } from 'node:path';
 import {
   loadBehaviours,
   type ApplicationInput,
-} from '../../../../sim/application/runner/application-input.ts';
+} from '../../../../sim/runner/application/application-input.ts';
 import {
   runApplicationTest,
   type ApplicationTest,
-} from '../../../../sim/application/runner/application-test.ts';
-import { renderTest } from '../../../../sim/application/runner/application-text.ts';
+} from '../../../../sim/runner/application/application-test.ts';
+import { renderTest } from '../../../../sim/runner/application/application-text.ts';
 import { replacesScheduler } from '../../../../sim/runner/replace-flags.ts';
 import { parseSeeds } from '../../../../sim/runner/seeds.ts';
 import {
@@ -24,7 +24,7 @@ import {
 import { behavioursText } from '../../../../sim/application/guesses/guess-text.ts';
 import { workloadId } from '../../../../sim/cluster/containers/behaviour.ts';
 import type { Unsimulated } from '../../../../sim/manifests/manifest.ts';
-import { TestCache } from '../../../../sim/application/runner/test-cache.ts';
+import { TestCache } from '../../../../sim/runner/application/test-cache.ts';
 import { withChange } from '../../../../sim/application/change/plan-change.ts';
 import { inputAssumptions, skippedObjects } from '../../../../sim/application/findings/coverage.ts';
 import { workloadGap } from '../../../../sim/application/findings/workload-coverage.ts';

@@ -33,7 +33,7 @@ import type { ObjectCatalog } from '../../../../sim/manifests/object-catalog.ts'
 import {
   loadBehaviours,
   type ApplicationInput,
-} from '../../../../sim/application/runner/application-input.ts';
+} from '../../../../sim/runner/application/application-input.ts';
 import { parseReplaceFlags, replaceFlagsText, replacementsOf } from '../../../../sim/runner/replace-flags.ts';
 import { verdictText } from '../../../../sim/runner/report-text.ts';
 import { loadProgress, saveProgress } from '../../../../sim/runner/search-progress.ts';

@@ -8,7 +8,7 @@ import { baselineText, parseBaseline, type Baseline } from '../../../../sim/appl
 import { junitText } from '../../../../sim/application/junit.ts';
 import type { Change } from '../../../../sim/application/remedies/draft.ts';
 import { patchFiles, patchHeader } from '../../../../sim/application/remedies/patch-files.ts';
-import { renderMarkdown } from '../../../../sim/application/runner/application-markdown.ts';
+import { renderMarkdown } from '../../../../sim/runner/application/application-markdown.ts';
 import { sarifText } from '../../../../sim/application/sarif.ts';
 import type { TestReport } from '../../../../sim/application/test-report.ts';
 import { printable } from '../../../base/printable.ts';

@@ -1,6 +1,6 @@
 import { SingleBar } from 'cli-progress';
 
-import type { TestProgress } from '../../../../sim/application/runner/application-test.ts';
+import type { TestProgress } from '../../../../sim/runner/application/application-test.ts';
 import { counted } from '../../../../sim/application/test-text.ts';
 
 /** A test that ends sooner prints no line of progress. */

@@ -2,8 +2,8 @@
 
 import { relative, resolve } from 'node:path';
 
-import { ApplicationInput } from '../../../../sim/application/runner/application-input.ts';
-import { Revision } from '../../../../sim/application/runner/revision.ts';
+import { ApplicationInput } from '../../../../sim/runner/application/application-input.ts';
+import { Revision } from '../../../../sim/runner/application/revision.ts';
 import { helmTimeoutMillis } from '../../../../sim/manifests/helm.ts';
 import { UserError } from '../../../base/user-error.ts';
 import type { TestOptions } from './test-options.ts';

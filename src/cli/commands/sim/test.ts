@@ -1,8 +1,8 @@
 import { Option, type Command } from 'commander';
 
 import { controlPlanes } from '../../../../sim/cluster/lean-member.ts';
-import { ApplicationInput } from '../../../../sim/application/runner/application-input.ts';
-import { toolFor } from '../../../../sim/application/runner/render-manifests.ts';
+import { ApplicationInput } from '../../../../sim/runner/application/application-input.ts';
+import { toolFor } from '../../../../sim/runner/application/render-manifests.ts';
 import { failLevels, gapLevels } from '../../../../sim/search/fail-on.ts';
 import { printableLines } from '../../../base/printable.ts';
 import { collect, usageError } from '../../../host/options.ts';

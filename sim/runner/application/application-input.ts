@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { confine, readConfinedInput } from '../../../src/host/files/confined-file.ts';
 import { isDirectory } from '../../../src/host/files/manifest-directory.ts';
 import { usageError } from '../../../src/host/options.ts';
-import { parseBehaviours } from '../parse-behaviours.ts';
+import { parseBehaviours } from '../../application/parse-behaviours.ts';
 import type { Behaviour } from '../../cluster/containers/behaviour.ts';
 import type { Manifest, Unsimulated } from '../../manifests/manifest.ts';
 import { kubeVersionPattern } from '../../manifests/newer-api.ts';

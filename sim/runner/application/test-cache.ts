@@ -20,7 +20,7 @@ import {
 } from '../../../src/host/files/confined-file.ts';
 import { usageError } from '../../../src/host/options.ts';
 import { packageDirectory, packageVersion } from '../../../src/host/program.ts';
-import { hashOf, pruneEntries, writeEntry } from '../../runner/cache-files.ts';
+import { hashOf, pruneEntries, writeEntry } from '../cache-files.ts';
 
 const entriesMax = { runs: 20_000, renderings: 2000 };
 const algorithm = 'aes-256-gcm';

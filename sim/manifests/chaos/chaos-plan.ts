@@ -5,7 +5,7 @@ import { nextRun } from '../../../src/api/jobs/next-run.ts';
 import { parseSchedule } from '../../../src/api/jobs/schedule.ts';
 import type { LocatedObject, ManifestError } from '../../../src/api/manifests/manifest.ts';
 import { err, ok, type Result } from '../../../src/base/result.ts';
-import { titleOf } from '../../manifests/manifest.ts';
+import { titleOf } from '../manifest.ts';
 import { ExperimentField, FieldError } from './experiment-field.ts';
 import {
   durationMillisMax,

@@ -1,9 +1,9 @@
 import { Semaphore } from '../../../src/base/semaphore.ts';
-import type { RunReport } from '../test-report.ts';
-import { tuneEngineForGuests } from '../../runner/engine-tuning.ts';
-import { runTimedSimulation } from '../../runner/scenario-run.ts';
-import { SimulationThread } from '../../runner/simulation-thread.ts';
-import { loadScenario, type ScenarioSource } from '../../runner/source.ts';
+import type { RunReport } from '../../application/test-report.ts';
+import { tuneEngineForGuests } from '../engine-tuning.ts';
+import { runTimedSimulation } from '../scenario-run.ts';
+import { SimulationThread } from '../simulation-thread.ts';
+import { loadScenario, type ScenarioSource } from '../source.ts';
 
 /** Simulates the runs of all groups on the same threads, because a new thread starts cold. */
 export class ApplicationRunner {

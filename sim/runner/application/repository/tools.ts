@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 
 import { simulatedVersion } from '../../../manifests/newer-api.ts';
-import { hashOf } from '../../../runner/cache-files.ts';
+import { hashOf } from '../../cache-files.ts';
 import { TestCache } from '../test-cache.ts';
 import { limitedCommand, toolMemoryMiBMax, toolSecondsMax } from './limits.ts';
 

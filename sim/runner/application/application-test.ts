@@ -11,20 +11,25 @@ import {
   seedsToCompare,
   withExisting,
   withRegressions,
-} from '../change/new-findings.ts';
-import { withoutUpgrade } from '../change/plan-change.ts';
-import { idleFaults, isOfCopy, workloadGap, workloadLabel } from '../findings/workload-coverage.ts';
-import { mergeFindings } from '../findings/run-findings.ts';
-import { mergeReports, type GroupReport } from '../groups/merge-reports.ts';
-import type { PlannedGroup } from '../groups/plan-groups.ts';
-import { planApplication, type TestPlan } from '../plan-application.ts';
-import { withSafeAdvice } from '../remedies/advice.ts';
-import type { Change } from '../remedies/draft.ts';
-import { mergeChanges } from '../remedies/merge-changes.ts';
-import { repeatedSeeds } from '../remedies/repeated-seeds.ts';
-import { replan } from '../remedies/replan.ts';
-import { verifyRemedies, type Verification } from '../remedies/verify.ts';
-import { withRemedies } from '../remedies/with-remedies.ts';
+} from '../../application/change/new-findings.ts';
+import { withoutUpgrade } from '../../application/change/plan-change.ts';
+import {
+  idleFaults,
+  isOfCopy,
+  workloadGap,
+  workloadLabel,
+} from '../../application/findings/workload-coverage.ts';
+import { mergeFindings } from '../../application/findings/run-findings.ts';
+import { mergeReports, type GroupReport } from '../../application/groups/merge-reports.ts';
+import type { PlannedGroup } from '../../application/groups/plan-groups.ts';
+import { planApplication, type TestPlan } from '../../application/plan-application.ts';
+import { withSafeAdvice } from '../../application/remedies/advice.ts';
+import type { Change } from '../../application/remedies/draft.ts';
+import { mergeChanges } from '../../application/remedies/merge-changes.ts';
+import { repeatedSeeds } from '../../application/remedies/repeated-seeds.ts';
+import { replan } from '../../application/remedies/replan.ts';
+import { verifyRemedies, type Verification } from '../../application/remedies/verify.ts';
+import { withRemedies } from '../../application/remedies/with-remedies.ts';
 import {
   emptyReport,
   isDrydockViolation,
@@ -33,12 +38,12 @@ import {
   type Gate,
   type RunReport,
   type TestReport,
-} from '../test-report.ts';
-import { defaultSeeds, upgradeSeed } from '../trials.ts';
+} from '../../application/test-report.ts';
+import { defaultSeeds, upgradeSeed } from '../../application/trials.ts';
 import { ApplicationRunner } from './application-runner.ts';
 import type { TestCache } from './test-cache.ts';
-import { seedCount, seedsIn, type Seeds } from '../../runner/seeds.ts';
-import { sourceText, type ScenarioSource } from '../../runner/source.ts';
+import { seedCount, seedsIn, type Seeds } from '../seeds.ts';
+import { sourceText, type ScenarioSource } from '../source.ts';
 
 export interface ApplicationTest {
   readonly groups: readonly PlannedGroup[];

@@ -3,7 +3,7 @@
 import { matchesLabelSelector, type Labels } from '../../../src/api/meta/selector.ts';
 import type { Pod } from '../../../src/api/types/pod.ts';
 import type { RandomStream } from '../../engine/core/random-streams.ts';
-import { fieldAt } from '../../manifests/fields.ts';
+import { fieldAt } from '../fields.ts';
 import type { ExperimentField } from './experiment-field.ts';
 
 export interface PodChoice {

@@ -1,8 +1,8 @@
 import { stripVTControlCharacters } from 'node:util';
 
 import { markdownText } from '../../../src/base/printable.ts';
-import { openGaps, type TestReport } from '../test-report.ts';
-import { drydockViolationLines, findingLines, headingText } from '../test-text.ts';
+import { openGaps, type TestReport } from '../../application/test-report.ts';
+import { drydockViolationLines, findingLines, headingText } from '../../application/test-text.ts';
 import { summaryLines } from './application-text.ts';
 
 /** GitHub rejects a summary of more than 1 MiB. */

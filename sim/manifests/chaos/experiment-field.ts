@@ -2,7 +2,7 @@ import { isMap, mapOf, textOf } from '../../../src/api/formats/json.ts';
 import type { YamlPath } from '../../../src/api/yaml/node.ts';
 import { parseDurationMillis } from '../../../src/base/duration.ts';
 import { suggestion } from '../../../src/base/nearest.ts';
-import { formatPath } from '../input/schema.ts';
+import { formatPath } from '../fields.ts';
 
 export class FieldError extends Error {
   readonly path: YamlPath;

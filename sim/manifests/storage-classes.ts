@@ -1,9 +1,9 @@
 /** The StorageClasses of a managed cluster. */
 
-import { storageClasses } from '../../../src/api/kinds/storageclasses.ts';
-import { isDefaultClass } from '../../../src/api/meta/default-class.ts';
-import { localPathProvisioner } from '../../../src/api/storage/binding.ts';
-import type { Manifest } from '../../manifests/manifest.ts';
+import { storageClasses } from '../../src/api/kinds/storageclasses.ts';
+import { isDefaultClass } from '../../src/api/meta/default-class.ts';
+import { localPathProvisioner } from '../../src/api/storage/binding.ts';
+import type { Manifest } from './manifest.ts';
 
 /** Provisions a disk, or a file share for a claim that many nodes may mount. */
 const cloudProvisioner = 'cloud.drydock.dev';

@@ -2,9 +2,9 @@ import { groupedBy } from '../../../src/base/lists.ts';
 import { compareStrings } from '../../../src/base/order.ts';
 import { printable, printableLines } from '../../../src/base/printable.ts';
 import { stdoutColors } from '../../../src/host/terminal/colors.ts';
-import type { Finding } from '../findings/finding.ts';
+import type { Finding } from '../../application/findings/finding.ts';
 import { acceptedGapsText } from '../../search/fail-on.ts';
-import { openGaps, type TestReport } from '../test-report.ts';
+import { openGaps, type TestReport } from '../../application/test-report.ts';
 import {
   counted,
   drydockViolationLines,
@@ -12,8 +12,8 @@ import {
   findingLines,
   headingText,
   indented,
-} from '../test-text.ts';
-import { verdictText } from '../../runner/report-text.ts';
+} from '../../application/test-text.ts';
+import { verdictText } from '../report-text.ts';
 
 /** With more causes than this, warnings are shown without their replay commands and effects. */
 const fullCausesMax = 3;

@@ -3,7 +3,14 @@
 import { listOf } from '../../../src/api/formats/json.ts';
 import type { ExperimentField } from './experiment-field.ts';
 import { readPodChoice, type PodChoice } from './pod-choice.ts';
-import type { Impairment } from './pod-network-faults.ts';
+
+export interface Impairment {
+  readonly latencyMillis: number;
+  readonly jitterMillis: number;
+  /** The probability that a packet is lost. */
+  readonly loss: number;
+  readonly bytesPerSecond: number;
+}
 
 export interface Experiment {
   /** The kind and name. */
