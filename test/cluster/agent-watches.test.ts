@@ -7,7 +7,7 @@ import { nodes } from '../../src/client/resources.ts';
 import { withEventsOf } from '../../src/cluster/agent/own-node.ts';
 import { createFakePlatform } from '../client/fake-platform.ts';
 import { FakeApiClient } from '../kubelet/fake-api-client.ts';
-import { engine } from '../sim/engine.ts';
+import { engine } from '../sim/engine/engine.ts';
 
 it("an agent's components share one informer of each kind", async () => {
   const watched = [];

@@ -19,7 +19,7 @@ import { emptyList, parseObject, withRevocation } from '../../src/cluster/revoca
 import { rejoinAnnotations } from '../../src/controllers/certificates/rejoin-proof.ts';
 import { agentIdAnnotation } from '../../src/controllers/nodes/node-ownership.ts';
 import { readFileIfExists } from '../../src/kubelet/runtime/files.ts';
-import { engine } from '../sim/engine.ts';
+import { engine } from '../sim/engine/engine.ts';
 
 const masters = ['system:masters'];
 const admin = { user: 'operator', groups: masters, serial: 'ad' };

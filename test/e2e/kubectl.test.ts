@@ -13,7 +13,7 @@ import { certificateRequest } from '../controllers/certificates/requests.ts';
 import { requires } from '../requirements.ts';
 import { findTool } from '../tools.ts';
 import { drydock, eventually, LiveCluster, runCommand, type Summary } from './live-cluster.ts';
-import { documentsOf, generateRelease, rolloutFindings } from '../sim/hook-charts.ts';
+import { documentsOf, generateRelease, rolloutFindings } from '../sim/application/hook-charts.ts';
 import { seedsUpTo, shareOf } from '../thorough.ts';
 
 const binary = findTool('kubectl');

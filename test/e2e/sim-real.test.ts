@@ -7,7 +7,7 @@ import { describe, expect, it } from 'vitest';
 import { parseScenario } from '../../sim/scenario/parse-scenario.ts';
 import type { Scenario } from '../../sim/scenario/scenario.ts';
 import { runLive, type RealOptions } from '../../sim/live/run-live.ts';
-import { losePuts, repeatReads, skipEvents } from '../sim/faulty-clients.ts';
+import { losePuts, repeatReads, skipEvents } from '../sim/checks/faulty-clients.ts';
 import { drydock } from './live-cluster.ts';
 
 const command = [process.execPath, drydock, 'etcd'];

@@ -5,7 +5,7 @@ import { join, resolve } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 
 import type { TestReport } from '../../sim/application/test-report.ts';
-import { service, workload } from '../sim/application-manifests.ts';
+import { service, workload } from '../sim/application/application-manifests.ts';
 
 const drydock = resolve(import.meta.dirname, '../../dist/program/cli/drydock.js');
 const manifests = [workload('web', { replicas: 2, spec: { strategy: { type: 'Recreate' } } }), service('web')]

@@ -9,7 +9,7 @@ import type { MemberOptions } from '../../src/etcd/member/options.ts';
 import { DiskError } from '../../src/platform/errors.ts';
 import type { Platform } from '../../src/platform/platform.ts';
 import { WalError } from '../../src/wal/wal.ts';
-import { engine } from '../sim/engine.ts';
+import { engine } from '../sim/engine/engine.ts';
 
 /** Three store members in a simulated world, with no other components. */
 export class StoreCluster {

@@ -8,7 +8,7 @@ import type { GrpcMethod } from '../../src/grpc/service.ts';
 import type { GrpcError, GrpcStatus } from '../../src/grpc/status.ts';
 import type { Platform } from '../../src/platform/platform.ts';
 import { World } from '../../sim/engine/world.ts';
-import { engine } from '../sim/engine.ts';
+import { engine } from '../sim/engine/engine.ts';
 
 async function inWorld(seed: number, work: (a: Platform, b: Platform) => Promise<void>): Promise<void> {
   // Disable the traps, because the tests themselves use APIs that simulated code may not.

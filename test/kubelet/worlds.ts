@@ -9,7 +9,7 @@ import type { Platform } from '../../src/platform/platform.ts';
 import type { Program as SimulatedProgram } from '../../sim/engine/core/programs.ts';
 import { World as SimulatedWorld } from '../../sim/engine/world.ts';
 import type { Program, World } from '../platform/worlds.ts';
-import { engine } from '../sim/engine.ts';
+import { engine } from '../sim/engine/engine.ts';
 
 /** A real or simulated host that can run the embedded runtime, with its test programs. */
 export interface RuntimeWorld extends World {

@@ -18,7 +18,7 @@ import { eventually } from '../e2e/live-cluster.ts';
 import { shareOf } from '../thorough.ts';
 
 /**
- * Strings that a real kernel rejects and the simulator accepts, so test/sim/any-object.slow.test.ts cannot cover
+ * Strings that a real kernel rejects and the simulator accepts, so test/sim/scenario/any-object.slow.test.ts cannot cover
  * them. One of them may be created as a hostPath, so it is below /run, which is private to the test host.
  */
 const oddStrings = ['a\0b', `/run/€ \ud800%\n'"$(false)\\`, 'x'.repeat(140_000)];

@@ -6,7 +6,7 @@ import type { Clock } from '../../src/platform/clock.ts';
 import { OsClock } from '../../src/platform/os/os-clock.ts';
 import { JournalBackends } from '../../sim/engine/backend/journal-backend.ts';
 import { World } from '../../sim/engine/world.ts';
-import { engine } from '../sim/engine.ts';
+import { engine } from '../sim/engine/engine.ts';
 import { MemoryDisk } from '../wal/memory-disk.ts';
 import { backendCompliance } from './backend.compliance.ts';
 

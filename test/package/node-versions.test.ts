@@ -7,7 +7,7 @@ import { afterAll, describe, expect, it } from 'vitest';
 
 import { scriptPath } from '../../src/host/program.ts';
 import { requires } from '../requirements.ts';
-import { scenarioWith } from '../sim/guests/scripted-guest.ts';
+import { scenarioWith } from '../sim/cluster/guests/scripted-guest.ts';
 import { toolCache } from '../tools.ts';
 
 describe('versions of Node.js', { ...requires('node-versions'), timeout: 480_000 }, () => {

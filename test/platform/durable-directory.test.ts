@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 
 import { World } from '../../sim/engine/world.ts';
 import { makeDurableDirectory } from '../../src/platform/durable-directory.ts';
-import { engine } from '../sim/engine.ts';
+import { engine } from '../sim/engine/engine.ts';
 
 it('makes every directory on the path survive a power loss', async () => {
   const world = new World({ seed: 1, engine, disk: { keptProbability: 0 } });

@@ -4,7 +4,7 @@ import type { Platform } from '../../src/platform/platform.ts';
 import type { Host } from '../../sim/engine/host.ts';
 import type { Program as SimulatedProgram } from '../../sim/engine/core/programs.ts';
 import { World as SimulatedWorld } from '../../sim/engine/world.ts';
-import { engine } from '../sim/engine.ts';
+import { engine } from '../sim/engine/engine.ts';
 import { clockCompliance } from './clock.compliance.ts';
 import { diskCompliance } from './disk.compliance.ts';
 import { filesCompliance } from './files.compliance.ts';

@@ -5,7 +5,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { parseScenario } from '../../sim/scenario/parse-scenario.ts';
 import { simulate } from '../../sim/scenario/simulation.ts';
 import { requires } from '../requirements.ts';
-import { engine } from '../sim/engine.ts';
+import { engine } from '../sim/engine/engine.ts';
 import { oneOf } from '../thorough.ts';
 import { isBefore, releasedTraceOptions, releases, Workspace, type Build } from './builds.ts';
 

@@ -12,7 +12,7 @@ import { prefixEnd, type Watch } from '../../../src/etcd/client/client.ts';
 import { EtcdError } from '../../../src/etcd/errors.ts';
 import { GrpcEtcdClient } from '../../../src/etcd/client/grpc-client.ts';
 import type { Platform } from '../../../src/platform/platform.ts';
-import { engine } from '../../sim/engine.ts';
+import { engine } from '../../sim/engine/engine.ts';
 import { enableAuth, ServedCluster } from '../served-cluster.ts';
 import { keyPrefix, LeaseChecker, randomOperation, Violations } from '../fault-harness.ts';
 

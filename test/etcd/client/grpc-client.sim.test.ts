@@ -7,7 +7,7 @@ import { encodeUtf8 } from '../../../src/base/bytes.ts';
 import type { Event } from '../../../src/etcd/client/client.ts';
 import { GrpcEtcdClient, type GrpcEtcdClientOptions } from '../../../src/etcd/client/grpc-client.ts';
 import type { LeaseId } from '../../../src/mvcc/types.ts';
-import { engine } from '../../sim/engine.ts';
+import { engine } from '../../sim/engine/engine.ts';
 import { ServedCluster } from '../served-cluster.ts';
 
 const keepalive = { intervalMillis: 1000, timeoutMillis: 500 };

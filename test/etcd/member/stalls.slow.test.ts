@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import type { Host } from '../../../sim/engine/host.ts';
 import { World } from '../../../sim/engine/world.ts';
 import { GrpcEtcdClient } from '../../../src/etcd/client/grpc-client.ts';
-import { engine } from '../../sim/engine.ts';
+import { engine } from '../../sim/engine/engine.ts';
 import { ServedCluster } from '../served-cluster.ts';
 import { StoreCluster } from '../store-cluster.ts';
 

@@ -14,7 +14,7 @@ import {
 import { DataDirectoryError, LostDataError } from '../../../src/etcd/storage/data-directory.ts';
 import { DurableLog } from '../../../src/etcd/storage/durable-log.ts';
 import { Member } from '../../../src/etcd/member/member.ts';
-import { engine } from '../../sim/engine.ts';
+import { engine } from '../../sim/engine/engine.ts';
 
 function configOf(names: string, more: Partial<ClusterConfig> = {}): ClusterConfig {
   const members = names.split('').map((name) => ({ name, peerAddress: { host: name, port: 2380 } }));

@@ -4,7 +4,7 @@ import { JournalBackends } from '../../../sim/engine/backend/journal-backend.ts'
 import { World } from '../../../sim/engine/world.ts';
 import { emptyBytes } from '../../../src/base/bytes.ts';
 import { Member } from '../../../src/etcd/member/member.ts';
-import { engine } from '../../sim/engine.ts';
+import { engine } from '../../sim/engine/engine.ts';
 
 const urlOf = (address) => `http://${address}:2380`;
 

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { World } from '../../../sim/engine/world.ts';
 import { must } from '../../../src/base/assert.ts';
 import { emptyBytes } from '../../../src/base/bytes.ts';
-import { engine } from '../../sim/engine.ts';
+import { engine } from '../../sim/engine/engine.ts';
 import { ServedCluster } from '../served-cluster.ts';
 
 it('serves no client after a restart until it has caught up with what it served before', async () => {

@@ -3,7 +3,7 @@ import { expect, it, vi } from 'vitest';
 import { World } from '../../../sim/engine/world.ts';
 import { Peers } from '../../../src/etcd/peer/peers.ts';
 import type { MemberId } from '../../../src/raft/types.ts';
-import { engine } from '../../sim/engine.ts';
+import { engine } from '../../sim/engine/engine.ts';
 
 /**
  * Returns the removals that a member reports when the peer that it dials responds to its hello with

@@ -9,7 +9,7 @@ import type { Platform } from '../../../src/platform/platform.ts';
 import { index, memberId, term, type Entry, type SnapshotMetadata } from '../../../src/raft/types.ts';
 import { JournalBackends } from '../../../sim/engine/backend/journal-backend.ts';
 import { World } from '../../../sim/engine/world.ts';
-import { engine } from '../../sim/engine.ts';
+import { engine } from '../../sim/engine/engine.ts';
 
 const member = memberId('a');
 const initialMember = { id: member, name: 'a', peerUrls: ['http://a:2380'], clientUrls: [], learner: false };

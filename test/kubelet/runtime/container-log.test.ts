@@ -8,7 +8,7 @@ import { DiskError } from '../../../src/platform/errors.ts';
 import type { Platform } from '../../../src/platform/platform.ts';
 import type { ProgramProcess } from '../../../sim/engine/core/programs.ts';
 import { World } from '../../../sim/engine/world.ts';
-import { engine } from '../../sim/engine.ts';
+import { engine } from '../../sim/engine/engine.ts';
 import { osWorld } from '../worlds.ts';
 import { openEmbedded } from './embedded.ts';
 

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 
 import { World } from '../../../sim/engine/world.ts';
 import type { Runtime } from '../../../src/kubelet/runtime/runtime.ts';
-import { engine } from '../../sim/engine.ts';
+import { engine } from '../../sim/engine/engine.ts';
 import { openEmbedded } from './embedded.ts';
 
 const pod = { namespace: 'default', name: 'web', uid: 'u1' };

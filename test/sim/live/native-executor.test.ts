@@ -11,7 +11,7 @@ import { serviceAccounts } from '../../../src/client/resources.ts';
 import { freePorts } from '../../../src/host/ports.ts';
 import { packageDirectory } from '../../../src/host/program.ts';
 import { NetworkError } from '../../../src/platform/errors.ts';
-import { request, testWithWebhook } from '../controller-test/webhook-manifests.ts';
+import { request, testWithWebhook } from '../search/controller-test/webhook-manifests.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'drydock-native-test-'));
 afterAll(() => rmSync(directory, { recursive: true }));

@@ -1,0 +1,255 @@
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import * as fc from 'fast-check';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+
+import { ApplicationRunner } from '../../../sim/runner/application/application-runner.ts';
+import { runApplicationTest } from '../../../sim/runner/application/application-test.ts';
+import { renderTest } from '../../../sim/runner/application/application-text.ts';
+import { hashOf, pruneEntries, writeEntry } from '../../../sim/runner/cache-files.ts';
+import { TestCache } from '../../../sim/runner/application/test-cache.ts';
+import { loadScenario } from '../../../sim/runner/source.ts';
+import { baselineText, parseBaseline } from '../../../sim/application/findings/baseline.ts';
+import { junitText } from '../../../sim/application/junit.ts';
+import { mergeChanges } from '../../../sim/application/remedies/merge-changes.ts';
+import { loadGroups } from '../../../src/cli/commands/sim/test-application.ts';
+import { service, workload } from './application-manifests.ts';
+import { fileWith, load, separableExamples } from '../scenario/outage-examples.ts';
+
+const split = (objects, flags = {}) => load(fileWith(objects), flags, loadGroups);
+const object = (apiVersion, kind, fields) => ({ apiVersion, kind, metadata: { name: 'shared' }, ...fields });
+const calls = (name) => ({ container: { env: [{ name: 'URL', value: `http://${name}` }] } });
+const namesIn = (workloads) =>
+  workloads
+    .map(({ manifest }) => manifest.object.metadata.name)
+    .toSorted()
+    .join(' ');
+const webhook = (failurePolicy) =>
+  object('admissionregistration.k8s.io/v1', 'ValidatingWebhookConfiguration', {
+    webhooks: [
+      {
+        name: 'a.example.com',
+        failurePolicy,
+        sideEffects: 'None',
+        admissionReviewVersions: ['v1'],
+        clientConfig: { service: { name: 'a', namespace: 'default', port: 80 } },
+        rules: [{ apiGroups: [''], apiVersions: ['v1'], operations: ['CREATE'], resources: ['pods'] }],
+      },
+    ],
+  });
+const paths = ['a', 'b'].map((name) => ({
+  path: `/${name}`,
+  pathType: 'Prefix',
+  backend: { service: { name, port: { number: 80 } } },
+}));
+const claim = (mode) =>
+  object('v1', 'PersistentVolumeClaim', {
+    spec: { accessModes: [mode], resources: { requests: { storage: '1Gi' } } },
+  });
+const mounts = { pod: { volumes: [{ name: 'data', persistentVolumeClaim: { claimName: 'shared' } }] } };
+const pair = (options) => ['a', 'b'].flatMap((name) => [workload(name, options), service(name)]);
+
+describe('groups', () => {
+  it.each([
+    [
+      'a ConfigMap',
+      object('v1', 'ConfigMap'),
+      { container: { envFrom: [{ configMapRef: { name: 'shared' } }] } },
+    ],
+    [
+      'a default-deny policy',
+      object('networking.k8s.io/v1', 'NetworkPolicy', { spec: { podSelector: {} } }),
+      {},
+    ],
+    ['an Ingress', object('networking.k8s.io/v1', 'Ingress', { spec: { rules: [{ http: { paths } }] } }), {}],
+    ['a ReadWriteMany claim', claim('ReadWriteMany'), mounts],
+  ])('each get %s that they share', async (_, shared, options) => {
+    const plans = (await split([shared, ...pair(options)])).groups.map(({ plan }) => plan.value);
+    expect(plans.map(({ workloads }) => namesIn(workloads))).toEqual(['a', 'b']);
+    expect(plans.map(({ application }) => application.services)).toMatchObject([
+      [{ name: 'a' }],
+      [{ name: 'b' }],
+    ]);
+    for (const { application } of plans) expect(application.objects.at(-1).items).toContainEqual(shared);
+  });
+
+  it.each([
+    ['a call', pair(calls('a')), {}, 1],
+    ['a quota', [...pair(), object('v1', 'ResourceQuota')], {}, 1],
+    ['a budget', [...pair(), object('policy/v1', 'PodDisruptionBudget', { spec: { selector: {} } })], {}, 1],
+    ['a disk', [...pair(mounts), claim('ReadWriteOnce')], {}, 1],
+    ['a host port', pair({ container: { ports: [{ containerPort: 80, hostPort: 80 }] } }), {}, 1],
+    ['a stated capacity', pair(), { nodeCapacity: 'cpu=2' }, 1],
+    ['a required webhook', [...pair(), webhook('Fail')], {}, 1],
+    ['an optional webhook', [...pair(), webhook('Ignore')], {}, 2],
+  ])('follow from %s', async (_, objects, flags, count) => {
+    expect((await split(objects, flags)).groups).toHaveLength(count);
+  });
+
+  it('run a copy of a database that many workloads call', async () => {
+    const callers = Array.from({ length: 9 }, (_, i) => `web${i}`);
+    const { groups } = await split([
+      workload('db'),
+      service('db'),
+      ...callers.map((name) => workload(name, calls('db'))),
+    ]);
+    expect(groups.map(({ workloads }) => namesIn(workloads))).toEqual(['db', ...callers]);
+    expect(groups.map(({ plan }) => namesIn(plan.value.workloads))).toEqual([
+      'db',
+      ...callers.map((name) => `db ${name}`),
+    ]);
+  });
+
+  it('run no copy for an address that all workloads read, unless a policy may block the call', async () => {
+    const container = { envFrom: [{ configMapRef: { name: 'shared' } }] };
+    const readers = Array.from({ length: 9 }, (_, i) => workload(`web${i}`, { container }));
+    const objects = [
+      workload('db'),
+      service('db'),
+      object('v1', 'ConfigMap', { data: { URL: 'http://db' } }),
+      ...readers,
+    ];
+    const policy = object('networking.k8s.io/v1', 'NetworkPolicy', { spec: { podSelector: {} } });
+    const { workloads, assumptions } = (await split(objects)).groups[1].plan.value;
+    expect(namesIn(workloads)).toBe('web0');
+    expect(assumptions.map(({ text }) => text).join()).toContain('another group tests it');
+    expect(namesIn((await split([...objects, policy])).groups[1].plan.value.workloads)).toBe('db web0');
+  });
+
+  it('get only their own behaviours, flags and previous objects', async () => {
+    const behaviours = fileWith(
+      '[{image: a, start: 5s}, {workload: Deployment/default/b, stop: 1s}, {workload: "Deployment/default/*", stop: 2s}]',
+    );
+    const from = fileWith([workload('a'), service('a'), workload('a-gone')]);
+    const { groups, source } = await split(pair(), { behaviours, from, faults: 'rollout', quorum: ['b=1'] });
+    const applications = groups.map(({ plan }) => plan.value.application);
+    expect(applications.map(({ previous }) => previous?.removed)).toEqual([
+      [{ deployment: 'a-gone' }],
+      undefined,
+    ]);
+    for (const application of applications)
+      expect(() => loadScenario({ ...source, application }, 1)).not.toThrow();
+    for (const flags of [{ group: 'b' }, { service: ['b'] }])
+      expect((await split(pair(), flags)).groups).toMatchObject([{ name: 'Deployment/default/b' }]);
+    await expect(split(pair(), { group: 'c' })).rejects.toThrow('invalid --group');
+    await expect(split(pair(), { service: ['c'] })).rejects.toThrow('invalid --service');
+  });
+
+  it('have the same scenarios for the examples together as alone', async () => {
+    const scenariosOf = async (objects) =>
+      (await split(objects)).groups.map(({ name, plan }) => [name, plan.value.application]);
+    const property = fc.asyncProperty(
+      fc.shuffledSubarray(separableExamples(), { minLength: 2 }),
+      async (examples) => {
+        const alone = await Promise.all(examples.map(({ objects }) => scenariosOf(objects)));
+        const together = await scenariosOf(examples.flatMap(({ objects }) => objects));
+        expect(Object.fromEntries(together)).toEqual(Object.fromEntries(alone.flat()));
+      },
+    );
+    await fc.assert(property, { numRuns: 3, endOnFailure: true });
+  });
+
+  it('combine their patches of a shared object', () => {
+    const policy = (...ingress) => object('networking.k8s.io/v1', 'NetworkPolicy', { spec: { ingress } });
+    const before = policy('old');
+    const changes = ['a', 'b', 'a'].map((rule) => ({ before, after: policy('old', rule) }));
+    expect(mergeChanges(changes)).toEqual([{ before, after: policy('old', 'a', 'b') }]);
+  });
+});
+
+/** Tests with a simulator in which the name of a group's workload decides what happens. */
+async function gate(objects, options = {}) {
+  const spy = vi
+    .spyOn(ApplicationRunner.prototype, 'run')
+    .mockImplementation(async ({ application }, seed) => {
+      const names = application.restartable.map(({ deployment }) => deployment);
+      if (names.includes('crashes')) throw new Error('its thread exited');
+      const disrupted = names.filter((name) => name !== 'missed').map((name) => `Deployment default/${name}`);
+      const run = { seed, violations: [], podProblems: [], steps: { heal: 1 }, disrupted };
+      if (!names.includes('stuck')) return run;
+      const culprit = { kind: 'Deployment', namespace: 'default', name: 'stuck' };
+      const causes = [
+        { reason: 'container-exit', severity: 'error', cause: 'it exits', objects: [], culprit },
+      ];
+      return { ...run, steps: {}, causes, violations: [{ checker: 'scenario', message: 'timeout' }] };
+    });
+  onTestFinished(() => spy.mockRestore());
+  const defaults = { baseline: [], jobs: 2, verify: 'never', onProgress() {} };
+  return (await runApplicationTest(await split(objects, { faults: 'drain' }), { ...defaults, ...options }))
+    .report;
+}
+
+describe('the verdict', () => {
+  const objects = [workload('fine'), workload('missed')];
+
+  it.each([
+    [undefined, 'failed', 'incomplete'],
+    ['error', 'passed', 'incomplete'],
+    ['warning', 'passed', 'incomplete'],
+    ['incomplete', 'failed', 'failed'],
+  ])('for an untested workload follows --fail-on %s', async (failOn, verdict, outcome) => {
+    const report = await gate(objects, { failOn });
+    expect(report).toMatchObject({ verdict, outcome });
+    expect(renderTest(report).trim().split('\n').at(-1)).toContain('1 of 2 workloads went through faults');
+    expect(/gaps were accepted.*\n$/.test(renderTest(report))).toBe(verdict === 'passed');
+    expect((await gate(objects, { failOn, failOnGaps: 'major' })).verdict).toBe('failed');
+    expect(junitText(report).includes('<failure')).toBe(verdict === 'failed');
+  });
+
+  it('passes if the baseline names the workload', async () => {
+    const baseline = parseBaseline(baselineText([], [], (await gate(objects)).untested)).value;
+    expect(baseline).toEqual([{ id: 'untested/Deployment/default/missed' }]);
+    expect(await gate(objects, { baseline })).toMatchObject({ outcome: 'passed', unusedBaseline: [] });
+  });
+
+  it('applies an accepted failure to start only to its own workload', async () => {
+    const baseline = [{ id: 'container-exit/Deployment/default/stuck' }];
+    const both = [workload('stuck'), workload('fine')];
+    expect((await gate(both, { baseline })).outcome).toBe('passed');
+    expect((await gate([...both, object('v1', 'ResourceQuota')], { baseline })).outcome).toBe('incomplete');
+  });
+
+  it('covers the other groups if one crashes, does not start or cannot be planned', async () => {
+    const report = await gate([
+      ...['crashes', 'stuck', 'fine'].map((name) => workload(name)),
+      workload('huge', { replicas: 3000 }),
+    ]);
+    expect(report.coverage.tested).toEqual(['Deployment/default/fine']);
+    expect(renderTest(report).split('\n\n')[0]).toMatch(
+      /3 of 4.*\n.*failed.*crashes.*\n.*failed.*stuck.*\n.*incomplete.*huge/,
+    );
+  });
+
+  it('counts a custom resource that deploys pods', async () => {
+    const report = await gate([object('postgresql.cnpg.io/v1', 'Cluster', { spec: { instances: 3 } })]);
+    expect(report).toMatchObject({
+      verdict: 'failed',
+      outcome: 'incomplete',
+      coverage: { untested: ['Cluster/default/shared'] },
+    });
+  });
+});
+
+describe('the cache', () => {
+  it('repeats only the groups that changed, crashed or are damaged, and has no stale positions', async () => {
+    const directory = dirname(fileWith(''));
+    const options = { cache: new TestCache(directory, 'runs') };
+    const cached = ({ groups }) => groups.map(({ isCached }) => isCached);
+    const [crashes, stuck] = [workload('crashes'), workload('stuck')];
+    expect((await gate([stuck, crashes, workload('fine')], options)).findings).toMatchObject([{ line: 1 }]);
+    const changed = [crashes, workload('fine', { replicas: 2 }), stuck];
+    const report = await gate(changed, options);
+    expect([cached(report), report.findings]).toMatchObject([[false, false, true], [{ line: 5 }]]);
+    for (const path of readdirSync(join(directory, 'runs')).map((name) => join(directory, 'runs', name)))
+      writeFileSync(path, readFileSync(path).subarray(0, -1));
+    expect(cached(await gate(changed, options))).toEqual([false, false, false]);
+    expect(cached(await gate(changed, options))).toEqual([false, true, true]);
+  });
+
+  it('prunes only its own files', () => {
+    const directory = dirname(fileWith(''));
+    for (const text of ['a', 'b', 'c']) writeEntry(join(directory, hashOf(text)), text);
+    pruneEntries(directory, 1);
+    expect(readdirSync(directory).toSorted()).toEqual([expect.any(String), 'input.yaml']);
+  });
+});

@@ -1,0 +1,184 @@
+import { describe, expect, it } from 'vitest';
+
+import { OutageTracker, type OutageExplainer } from '../../../sim/checks/availability/outage-tracker.ts';
+import { availabilityBound, longestOutageBound } from '../../../sim/checks/availability/service-bounds.ts';
+import type { Measurement } from '../../../sim/cluster/service-report.ts';
+import { tallyLines, tallyServices } from '../../../sim/checks/availability/service-tally.ts';
+import { serviceLines } from '../../../sim/checks/availability/service-text.ts';
+import { testedPort } from '../../../sim/checks/availability/service-workload.ts';
+import { validateServiceWorkload } from '../../../sim/scenario/validate-service-workload.ts';
+import { ObservationBus, type Checker } from '../../../sim/cluster/observations.ts';
+import type { Workloads } from '../../../sim/scenario/workloads/registry.ts';
+
+const explainer: OutageExplainer = {
+  partial: () => ({ reason: 'node-failure', cause: 'one is down', objects: [] }),
+  full: () => ({ reason: 'eviction', cause: 'all are down', remedy: 'add one', objects: [] }),
+  obstacle: () => undefined,
+};
+
+/** Measures one request every 100 ms: `.` succeeds, a letter fails at that endpoint, `-` finds no endpoint. */
+function measure(requests: string, endpoints = 'abc'): Measurement | undefined {
+  const tracker = new OutageTracker(100, explainer);
+  for (const [i, result] of [...requests].entries()) {
+    const sentMillis = 100 * i;
+    if (result === '.') tracker.succeeded(sentMillis);
+    else if (result === '-') tracker.failed({ sentMillis, tried: [], inRotation: [], error: '' });
+    else tracker.failed({ sentMillis, tried: [result], inRotation: [...endpoints], error: '' });
+  }
+  return tracker.finish();
+}
+
+describe('the measurement of a Service', () => {
+  it('starts at the first answer', () => {
+    expect(measure('-----')).toBeUndefined();
+    expect(measure('---..')).toMatchObject({
+      firstAnswerMillis: 300,
+      requests: 2,
+      availability: 1,
+      outages: [],
+    });
+  });
+
+  it("blames a dependency that fails the surviving pods, and records the loss of the Service's own", () => {
+    const diagnosis = { reason: 'dependency', cause: '', objects: [] };
+    const lost = { ...diagnosis, reason: 'node-failure', details: { replicas: 1 } };
+    const explain = (request) => request.diagnosis ?? lost;
+    const tracker = new OutageTracker(500, { partial: explain, full: explain, obstacle: () => undefined });
+    tracker.succeeded(0);
+    for (const [i, ip] of [...'abaaab'].entries())
+      tracker.failed({
+        sentMillis: 500 * (i + 1),
+        tried: [ip],
+        inRotation: ['a', 'b'],
+        error: '',
+        ...(ip === 'b' && { diagnosis }),
+      });
+    expect(tracker.finish()?.outages).toMatchObject([
+      { reason: 'dependency', concurrent: { reason: 'node-failure', startMillis: 1500, endMillis: 3000 } },
+    ]);
+  });
+
+  it('reports dead endpoints among live ones as one partial outage', () => {
+    expect(measure('.ab.ab.ab.')).toMatchObject({
+      availability: 0.4,
+      longestOutageMillis: 0,
+      outages: [{ extent: 'partial', startMillis: 100, endMillis: 900, failures: 6, cause: 'one is down' }],
+    });
+  });
+
+  it('reports a full outage from the first failure once every endpoint has failed', () => {
+    expect(measure('.abcab---.')).toMatchObject({
+      longestOutageMillis: 800,
+      outages: [{ extent: 'full', startMillis: 100, endMillis: 900, failures: 8, cause: 'all are down' }],
+    });
+  });
+
+  it('reports a full outage if the proxy never learns about the live endpoint', () => {
+    expect(measure(`.${'a'.repeat(20)}`, 'ab')?.outages).toMatchObject([{ extent: 'full', ongoing: true }]);
+  });
+
+  it('bounds the outages and the series, and keeps the longest outage and all counts', () => {
+    const { outages, outagesOmitted, longestOutageMillis, series, failures } = measure(
+      `${'.-'.repeat(1000)}---.`,
+    )!;
+    expect([outages.length, outagesOmitted, longestOutageMillis, failures]).toEqual([100, 900, 400, 1003]);
+    expect(series.intervalMillis).toBe(1000);
+    expect(series.failures.slice(0, 2)).toEqual([5, 5]);
+  });
+
+  it('is summed over the runs of a sweep', () => {
+    const tally = {};
+    for (const [seed, requests] of [
+      [3, '.--.'],
+      [2, '.--.'],
+      [1, '.-'],
+    ] as const)
+      tallyServices(tally, seed, [{ service: 'web', status: 'measured', ...measure(requests)! }]);
+    tallyServices(tally, 4, [{ service: 'web', status: 'never-answered', reason: '' }]);
+    expect(tallyLines(tally)).toEqual([
+      'service web: 50% available, longest outage 0.2 s (seed 2), not measured in 1 of the runs',
+    ]);
+  });
+
+  it('is printed with causes and remedies', () => {
+    expect(serviceLines([{ service: 'default/web', status: 'measured', ...measure('.--')! }])).toEqual([
+      '  service    default/web: 33.33% available (2 of 3 requests failed), longest outage 0.2 s',
+      '             down for 0.2 s from 0.1 s until the run ended: all are down',
+      '               remedy: add one',
+    ]);
+  });
+});
+
+describe('bounds on Services', () => {
+  function messagesOf(bound: Checker, requests: string): readonly string[] {
+    const bus = new ObservationBus(() => 0, [bound]);
+    const measurement = measure(requests);
+    const outcome =
+      measurement === undefined
+        ? ({ status: 'never-answered', reason: 'no pods' } as const)
+        : ({ status: 'measured', ...measurement } as const);
+    bus.emit({ type: 'services-measured', services: [{ service: 'default/web', ...outcome }] });
+    return bus.finish().map(({ message }) => message);
+  }
+
+  it('limit full outages only', () => {
+    expect(messagesOf(longestOutageBound(200), '.--.a.a.a.')).toEqual([]);
+    expect(messagesOf(longestOutageBound(200), '.---.')).toEqual([
+      'Service default/web was down for 0.3 s from 0.1 s, longer than 0.2 s: all are down',
+    ]);
+  });
+
+  it('limit the share of failed requests', () => {
+    expect(messagesOf(availabilityBound(0.75), '.a..')).toEqual([]);
+    expect(messagesOf(availabilityBound(0.8), '.a..')).toEqual([
+      'Service default/web answered 75% of the requests, less than 80%: one is down',
+    ]);
+  });
+
+  it('fail if the Service never answered', () => {
+    expect(messagesOf(longestOutageBound(200), '--')).toEqual([
+      'Service default/web never answered: no pods',
+    ]);
+  });
+});
+
+describe('the targets of the service workload', () => {
+  const selector = { app: 'web' };
+  const ports = [
+    { port: 53, protocol: 'UDP' as const },
+    { name: 'http', port: 80 },
+  ];
+  const web = { apiVersion: 'v1', kind: 'Service', metadata: { name: 'web' }, spec: { selector, ports } };
+
+  it('use the first TCP port, and say why a Service cannot be tested', () => {
+    expect(testedPort(web)).toMatchObject({ value: { port: 80 } });
+    expect(testedPort(web, 53)).toMatchObject({ error: expect.stringContaining('no TCP port') });
+    expect(testedPort({ spec: { ports } })).toMatchObject({ error: expect.stringContaining('no selector') });
+    expect(testedPort({ spec: { type: 'ExternalName' } })).toMatchObject({
+      error: expect.stringContaining('ExternalName'),
+    });
+  });
+
+  it('must name existing Services and ports once', () => {
+    const targets = [{ name: 'web' }, { name: 'web' }, { name: 'wbe' }, { name: 'web', port: 81 }];
+    expect(errorsOf({ service: [...targets, { name: 'web', port: 'http', every: '0s' }] })).toEqual([
+      'workload.service.1 repeats default/web; remove it',
+      expect.stringContaining('2: the scenario creates no Service default/wbe; its Services are default/web'),
+      'workload.service.3: Service default/web has no port 81; use 53 or 80',
+      'workload.service.4.every is 0s; expected at least 10ms',
+    ]);
+  });
+
+  it('are required by a bound on availability', () => {
+    expect(errorsOf({})).toEqual([expect.stringContaining('expect.bounds.availability measures nothing')]);
+  });
+
+  function errorsOf(workload: Workloads): readonly string[] {
+    const errors: string[] = [];
+    const raw = { workload, expect: { always: [], bounds: { availability: '99%' } } };
+    validateServiceWorkload(raw, { agents: 1, objects: [web] }, (path, text) =>
+      errors.push(path.join('.') + text),
+    );
+    return errors;
+  }
+});
