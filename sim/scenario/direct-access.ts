@@ -11,16 +11,16 @@ const accessControl =
  */
 export function directAccessOf(scenario: Scenario): DirectAccess | undefined {
   const { cluster, timeline, workload, expect } = scenario;
-  const touched = timeline.map(({ action, written }) => action.touches(written).requests);
+  const touched = new Set(timeline.map(({ action, written }) => action.touches(written).requests));
   const isDirect =
     cluster.controlPlane === 'lean' &&
     (cluster.provider === 'managed' || scenario.trustsCluster === true) &&
     (cluster.policy ?? cluster.apiCapacity ?? cluster.given.audit) === undefined &&
     scenario.guests.length + expect.always.length + expect.extensionCheckers.length === 0 &&
     Object.keys(workload).every((name) => name === 'service' || name === 'health') &&
-    !touched.includes('internals') &&
+    !touched.has('internals') &&
     !scenario.usesAccessControl;
-  return isDirect ? { hasNetworkFaults: touched.includes('connections') } : undefined;
+  return isDirect ? { hasNetworkFaults: touched.has('connections') } : undefined;
 }
 
 /** Reports whether objects, steps or expectations may read or change the built-in roles, flow control or APIServices. */

@@ -58,7 +58,7 @@ it.each([
     [...internalSections.map(sectionText), table('Exemptions', 'Exemption | What it allows', exemptions)],
   ],
 ])('has current tables in %s', (name, tables) => {
-  const page = new URL(`../../docs/${name}`, import.meta.url);
+  const page = new URL(`../../../docs/${name}`, import.meta.url);
   const text = readFileSync(page, 'utf8').split(marker)[0] + marker + tables.join('');
   if (process.env.UPDATE === '1') writeFileSync(page, text);
   expect(readFileSync(page, 'utf8'), `regenerate it with ${command}`).toBe(text);
