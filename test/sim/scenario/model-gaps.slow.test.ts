@@ -90,6 +90,11 @@ describe('a change whose effect is not simulated', () => {
     ['the pod network', cni, { delete: { deployment: 'calico-node' } }],
     ['the pod network', cni, { 'kill-containers': { pods: { app: 'calico-node' } } }],
     ['the pod network', cni, { chaos: podKill }],
+    [
+      'the pod network',
+      [object('v1', 'Pod', 'calico-node', { spec: { containers: [{ name: 'c', image: 'calico-node' }] } })],
+      { recreate: { pod: 'calico-node' } },
+    ],
     ['the routing of Services', [], { apply: deployment('kube-proxy') }],
     ['no container looks up names', dns, stop('kube-dns', 'kube-system')],
     ['a Service kube-dns', [deployment('coredns')], stop('coredns')],
