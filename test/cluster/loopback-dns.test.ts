@@ -2,7 +2,7 @@ import { expect, it, vi } from 'vitest';
 
 import { createApiClient } from '../../src/client/http-api-client.ts';
 import { Informers } from '../../src/client/shared-informer.ts';
-import { openLoopbackDns } from '../../src/cluster/agent/node-dns.ts';
+import { openRelayedDns } from '../../src/cluster/agent/node-dns.ts';
 import { NetworkError } from '../../src/platform/errors.ts';
 import { createOsPlatform } from '../../src/platform/os/os-platform.ts';
 import { silent } from '../kubelet/worlds.ts';
@@ -20,7 +20,7 @@ function openAfter(code) {
     serviceCidr: '10.96.0.0/16',
     serviceAddress: () => '127.96.0.10',
   };
-  return openLoopbackDns(platform, { upstreamDnsServers: () => [] }, options, false);
+  return openRelayedDns(platform, { upstreamDnsServers: () => [] }, options, 'loopback');
 }
 
 it('reports a taken port and retries, while pods keep the address of cluster DNS', async () => {

@@ -24,7 +24,7 @@ it('reports NetworkPolicies as not enforced only while one exists', async () => 
     expect(await causes()).toEqual(['nft is missing']);
     expect(client.list('events')).toMatchObject([{ type: 'Warning', reason: 'NotEnforced' }]);
 
-    await client.resource({ resource: 'networkpolicies' }, 'default').delete('deny');
+    client.delete('networkpolicies', 'deny', 'default', 0);
     expect(await causes()).toEqual([]);
     stop.abort();
     await running;

@@ -15,8 +15,9 @@ import { propertyRuns } from '../../thorough.ts';
 /** A host with cgroup v2. `files` has the last value written to each file below /sys/fs/cgroup. */
 function fakeHost() {
   const files: Record<string, string> = { 'cgroup.controllers': 'cpu memory pids' };
+  files['/proc/self/uid_map'] = '0 0 4294967295';
   const open = async (path: string) => {
-    const name = path.slice('/sys/fs/cgroup/'.length);
+    const name = path.replace('/sys/fs/cgroup/', '');
     return {
       read: async (offset: number) => Buffer.from(files[name] ?? '').subarray(offset),
       write: async (_offset, bytes) => void (files[name] = Buffer.from(bytes).toString()),
@@ -103,6 +104,13 @@ it.each([
   files['cgroup.controllers'] = controllers;
   await openNode(options);
   expect(platform.lastingErrors.list().map(({ object }) => object)).toEqual(expected);
+});
+
+it('reports no missing controller in a user namespace', async () => {
+  const { files, platform, openNode } = fakeHost();
+  Object.assign(files, { 'cgroup.controllers': 'pids', '/proc/self/uid_map': '0 1000 1' });
+  await openNode();
+  expect(platform.lastingErrors.list()).toEqual([]);
 });
 
 it("restores a pod's removed cgroup before a container restarts", async () => {

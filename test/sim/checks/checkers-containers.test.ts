@@ -97,9 +97,10 @@ describe('endpoints-match', () => {
   const check = (...facts: (Fact | number)[]) => firstViolation(new EndpointsMatch(), facts);
 
   it('reports an address that the pod never had', () => {
-    expect(check(stored(service), stored(pod), slice('10.0.0.2'))).toContain(
-      'should be "10.0.0.1 [80] ready, serving"',
-    );
+    const cluster = [stored(nodeOf('a')), stored(service), stored(pod)];
+    expect(
+      check(...cluster, caughtUp('operator kube-controller-manager nodes'), slice('10.0.0.2')),
+    ).toContain('should be "10.0.0.1 [80] ready, serving"');
   });
 
   it('accepts a stale entry unless the cache was newer when the reconcile began', () => {
