@@ -122,7 +122,9 @@ class ProbedNetwork {
     }
     for (const name of this.avoided.filter((one) => !names.includes(one))) {
       const { rounds, isProven } = this.paths.get(name)!;
-      const isEarly = isProven && !this.#has('link-fails') && this.#countRecent(name, 'clean') < 6;
+      // A list reports a deletion without a sighting.
+      const exists = this.#instance.seen.objects.get(nodes, undefined, name) !== undefined;
+      const isEarly = exists && isProven && !this.#has('link-fails') && this.#countRecent(name, 'clean') < 6;
       this.#run.check(
         rules['avoidance-timely'],
         !isEarly,

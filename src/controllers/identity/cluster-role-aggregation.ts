@@ -28,18 +28,26 @@ export const clusterRoleAggregation: Controller = reconcilingController(
   },
 );
 
-/** Returns the deduplicated rules of the selected roles, in order of role name. */
+/**
+ * Returns the deduplicated rules of the selected roles, in order of role name. It follows the selectors of aggregated
+ * roles instead of reading their rules, which roles that select each other would pass around forever.
+ */
 export function aggregatedRules(role: ClusterRole, all: readonly ClusterRole[]): readonly PolicyRule[] {
-  const others = all
-    .filter(({ metadata }) => metadata.name !== role.metadata.name)
-    .toSorted((a, b) => compareStrings(a.metadata.name, b.metadata.name));
+  const sorted = all.toSorted((a, b) => compareStrings(a.metadata.name, b.metadata.name));
+  const visited = new Set([role.metadata.name]);
   const aggregated: PolicyRule[] = [];
-  for (const selector of role.aggregationRule?.clusterRoleSelectors ?? []) {
-    for (const { rules, metadata } of others) {
-      if (!matchesLabelSelector(selector, metadata.labels)) continue;
-      for (const rule of rules ?? [])
-        if (!aggregated.some((existing) => equalJson(existing, rule))) aggregated.push(rule);
+  const collect = ({ aggregationRule, rules }: ClusterRole): void => {
+    for (const rule of aggregationRule === undefined ? (rules ?? []) : [])
+      if (!aggregated.some((existing) => equalJson(existing, rule))) aggregated.push(rule);
+    for (const selector of aggregationRule?.clusterRoleSelectors ?? []) {
+      for (const other of sorted) {
+        const { name, labels } = other.metadata;
+        if (visited.has(name) || !matchesLabelSelector(selector, labels)) continue;
+        visited.add(name);
+        collect(other);
+      }
     }
-  }
+  };
+  collect(role);
   return aggregated;
 }

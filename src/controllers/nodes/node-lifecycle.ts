@@ -127,13 +127,11 @@ class NodeMonitor {
     );
     await forEachParallel(nodes, async (node) => {
       const { name } = node.metadata;
-      try {
-        const updated = await this.#updateNode(node, unresponsive.has(name), evicted.has(name));
-        if (!isNodeReady(updated)) await this.#markNotReady(podsByNode.get(name) ?? []);
-      } catch (error) {
-        // The next pass sees the newer state and decides again.
-        reportFailure(this.#context, 'failed to check node health', error, { node: name });
-      }
+      // The next pass sees the newer state and decides again.
+      const report = (error: unknown): undefined =>
+        void reportFailure(this.#context, 'failed to check node health', error, { node: name });
+      const updated = await this.#updateNode(node, unresponsive.has(name), evicted.has(name)).catch(report);
+      if (!isNodeReady(updated ?? node)) await this.#markNotReady(podsByNode.get(name) ?? []).catch(report);
     });
   }
 

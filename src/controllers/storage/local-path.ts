@@ -50,6 +50,8 @@ export const localPath: Controller = reconcilingController(
   'persistent-volume-binder',
 );
 
+const cleanerPrefix = 'remove-';
+
 class LocalPathProvisioner {
   readonly #context: ControllerContext;
   readonly #queue: WorkQueue;
@@ -182,7 +184,7 @@ class LocalPathProvisioner {
     if (volume.spec.claimRef?.uid === undefined) return;
     const { client, recorder } = this.#context;
     const node = await this.#findNode(annotations[selectedNodeAnnotation] ?? '');
-    const podName = `remove-${name}`;
+    const podName = `${cleanerPrefix}${name}`;
     const cleaner = this.#pods.get(`${cleanerNamespace}/${podName}`);
     const phase = cleaner?.status?.phase;
     if (node === undefined || phase === 'Succeeded') {
@@ -248,8 +250,7 @@ function claimsAwaitedBy(pod: Pod): readonly ObjectKey[] {
   return claimsOf(pod).map((name) => `${pod.metadata.namespace ?? ''}/${name}`);
 }
 
-function volumesCleanedBy({ metadata }: Pod): readonly ObjectKey[] {
-  const { namespace, ownerReferences = [] } = metadata;
-  if (namespace !== cleanerNamespace) return [];
-  return ownerReferences.filter(({ kind }) => kind === 'PersistentVolume').map(({ name }) => name);
+function volumesCleanedBy({ metadata: { namespace, name } }: Pod): readonly string[] {
+  const isCleaner = namespace === cleanerNamespace && name.startsWith(cleanerPrefix);
+  return isCleaner ? [name.slice(cleanerPrefix.length)] : [];
 }

@@ -51,7 +51,7 @@ export class JustifiedDeletions extends WorkloadChecker {
 }
 
 function checkPod(write: Write<Pod>, mayPreemptAnyPod: boolean): Problem {
-  const { object: pod, request } = write;
+  const { object: pod, request, state } = write;
   if (request.user.startsWith('system:node:')) return checkKubelet(write);
   if (isFrom(request, 'pod-garbage-collector')) return checkPodCollection(write);
   const { nodeName, terminationGracePeriodSeconds: graceSeconds = 0 } = pod.spec;
@@ -61,7 +61,8 @@ function checkPod(write: Write<Pod>, mayPreemptAnyPod: boolean): Problem {
     return `it may still run on ${nodeName}, and was not given its grace period of ${graceSeconds} s`;
   if (isFrom(request, ...podOwnerAccounts)) return undefined;
   // The provisioner replaces a pod that has failed to remove a volume's directory.
-  const isCleaner = pod.metadata.ownerReferences?.some(({ kind }) => kind === 'PersistentVolume');
+  const created = state.history.track(pod.metadata.uid)?.[0]?.object ?? pod;
+  const isCleaner = created.metadata.ownerReferences?.some(({ kind }) => kind === 'PersistentVolume');
   if (isFrom(request, 'persistent-volume-binder') && isCleaner && isPodTerminal(pod)) return undefined;
   if (isFrom(request, 'node-controller')) return checkTaintEviction(write);
   if (request.user !== 'system:kube-scheduler') return checkCleanup(write);

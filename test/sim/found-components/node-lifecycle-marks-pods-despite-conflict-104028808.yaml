@@ -1,0 +1,6 @@
+# A lost node's pods are marked even if the write of its taints fails.
+name: node-lifecycle-marks-pods-despite-conflict
+component: node-lifecycle
+settings: {variant: 0}
+timeline: [{at: 0ms, create: {resource: nodes, object: {spec: {}, metadata: {labels: {kubelet: dead}, name: node-1}, status: {conditions: [{type: PIDPressure, status: "True"}]}}}}, {at: 0ms, create: {resource: nodes, object: {spec: {}, metadata: {labels: {kubelet: "True", topology.kubernetes.io/zone: a}, name: node-2}, status: {conditions: [{type: PIDPressure, status: "True"}]}}}}, {at: 0ms, create: {resource: pods, object: {spec: {containers: [{name: main, image: app}], nodeName: node-1, topologySpreadConstraints: [{maxSkew: 1, topologyKey: topology.kubernetes.io/zone, whenUnsatisfiable: ScheduleAnyway, labelSelector: {matchLabels: {app: web}}}]}, status: {conditions: [{type: Ready, status: "True"}, {type: Initialized, status: "True"}]}, metadata: {name: q, namespace: default}}}}, {at: 0ms, race: {resource: pods, nth: 3, how: annotate}}, {at: 5ms, patch: {resource: pods, object: default/q, patch: {metadata: {annotations: {a: a}}}}}, {at: 1598ms, race: {resource: nodes, nth: 1, how: replace}}, {at: 4849ms, patch: {resource: pods, object: 4, patch: {status: {conditions: [{type: Ready, status: "True"}, {type: Initialized, status: "True"}]}}, subresource: status}}]
+duration: 200000ms
