@@ -1,8 +1,13 @@
 /** Uses `drydock local` as an ordinary user does. */
-import { describe, expect, it } from 'vitest';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+
+import { describe, expect, it, onTestFinished } from 'vitest';
 
 import { joinSteps, readSteps } from '../docs/pages.ts';
 import { requires } from '../requirements.ts';
+import { runDrydock } from './etcd-tools.ts';
 import { bootUserMachine, lanAddress } from './user-machine.ts';
 
 const optionalPrograms = [
@@ -133,6 +138,15 @@ eventually kubectl exec client -- cat /data/file`);
 drydock image import app.tar --name app >&2; kubectl run client --image app >&2; ${ready('client')}
 ${callOutside}`);
     expect(output).toBe('hello\n');
+  });
+
+  it('runs pods for root, whose user namespace has almost all IDs', async () => {
+    const directory = mkdtempSync(join(tmpdir(), 'drydock-local-'));
+    onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
+    const flags = ['--once', '--servers', '1', '--agents', '1', '--data-dir', directory];
+    const { code, output } = await runDrydock(['local', 'run', ...flags], { millisMax: 120_000 });
+    expect(code, output).toBe(0);
+    expect(output).toContain('10.77.0.21');
   });
 
   it('uses the loopback mode if it cannot create hosts, and says why', async () => {

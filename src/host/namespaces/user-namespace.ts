@@ -35,7 +35,7 @@ export function singleIdMapping(): IdMapping {
   };
 }
 
-/** Returns the mapping with all IDs that the user may have. Root keeps every ID as it is. */
+/** Returns the mapping with all IDs that the user may have. Root keeps its IDs as they are. */
 export function widestIdMapping(): IdMapping {
   if (process.getuid!() === 0) return { uids: identityOf('uid_map'), gids: identityOf('gid_map') };
   const own = singleIdMapping();
@@ -80,13 +80,16 @@ function subordinateRanges(file: string): readonly IdRange[] {
   return ranges;
 }
 
+/** The agent and runc recognize the machine's own user namespace by its complete map, so no other may have all IDs. */
+const idCountMax = 2 ** 32 - 2;
+
 /** Root may itself be in a user namespace, and then has only the IDs of that one. */
 function identityOf(map: string): readonly IdRange[] {
   const lines = readFileSync(`/proc/self/${map}`, 'utf8').matchAll(/(\d+) +\d+ +(\d+)/g);
   return [...lines].map(([, id, count]) => ({
     inside: Number(id),
     outside: Number(id),
-    count: Number(count),
+    count: Math.min(Number(count), idCountMax),
   }));
 }
 
