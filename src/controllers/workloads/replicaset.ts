@@ -144,7 +144,7 @@ class ReplicasReconciler<O extends ReplicaOwner> {
     });
   }
 
-  /** A rejection, as by a quota, is no ReplicaFailure, because no replica is missing. It has an event and is retried. */
+  /** A rejection, as by a quota, causes an event and a retry. No replica is missing, so ReplicaFailure is not set. */
   async #createExtraPods(owner: O, replicas: readonly Replica[]): Promise<void> {
     const { template } = owner.spec;
     const originals = this.#extraPods?.selectOriginals(owner as ReplicaSet, replicas) ?? [];

@@ -1,5 +1,5 @@
 /**
- * A machine as far as its programs can tell, with its own network, PIDs, mounts, cgroups and host name. It shares the
+ * To its programs, it is a machine with its own network, PIDs, mounts, cgroups and host name. It shares the
  * kernel, the clock and most files.
  *
  * When its init process exits, the kernel kills all of its processes, and its mounts and interfaces go with them.

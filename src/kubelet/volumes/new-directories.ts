@@ -2,8 +2,8 @@ import { fnv1a64 } from '../../base/hash.ts';
 import type { Platform } from '../../platform/platform.ts';
 
 /**
- * Creates a pod's directories once. That takes several steps, so a marker exists while they run. It tells a directory
- * that a crash left unfinished from one whose mode a container or the operator has chosen.
+ * Creates a pod's directories once. That takes several steps, so a marker exists while they run. It distinguishes a
+ * directory that a crash left unfinished from one whose mode a container or the operator has chosen.
  */
 export class NewDirectories {
   readonly #platform: Platform;

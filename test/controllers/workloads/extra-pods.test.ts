@@ -80,7 +80,7 @@ async function setup({
 }
 
 describe('an extra pod', () => {
-  it('starts after 5 s of suspicion, is no further replica, and goes 15 s after the return', async () => {
+  it('starts after 5 s of suspicion, does not count as a replica, and goes 15 s after the return', async () => {
     const { setSuspect, countAfter, names, originals, status } = await setup();
     setSuspect('n3', true);
     expect([await countAfter(4), await countAfter(2), await countAfter(20)]).toEqual([3, 4, 4]);
@@ -142,7 +142,7 @@ describe('an extra pod', () => {
     expect(harness.pods().filter(originalUidOf)).toEqual([]);
   });
 
-  it('is no ReplicaFailure if a quota rejects it, and is tried again', async () => {
+  it('sets no ReplicaFailure if a quota rejects it, and is tried again', async () => {
     const { harness, setSuspect, countAfter, status } = await setup();
     harness.refusePods();
     setSuspect('n3', true);
