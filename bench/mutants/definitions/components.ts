@@ -130,8 +130,8 @@ export const componentMutants: readonly Mutant[] = [
     edits: [
       {
         file: 'src/controllers/nodes/node-lifecycle.ts',
-        find: 'if (!isNodeReady(updated))',
-        replace: 'if (isNodeReady(node) && !isNodeReady(updated))',
+        find: 'if (!isNodeReady(updated ?? node))',
+        replace: 'if (isNodeReady(node) && !isNodeReady(updated ?? node))',
       },
     ],
     witnesses: [`${witnesses}/lost-node.yaml`],
