@@ -4,15 +4,16 @@ import { containFailure } from '../failures.ts';
 import { runHttpGet } from './probe.ts';
 import type { ProbedContainer } from './probe.ts';
 
-/** Runs a postStart or preStop hook. Returns the failure message, or undefined on success. */
+/** Runs a postStart or preStop hook. Returns the failure message, or undefined on success. `signal` ends a sleep. */
 export async function runHook(
   platform: Platform,
   handler: LifecycleHandler,
   target: ProbedContainer,
   timeoutMillis: number,
+  signal?: AbortSignal,
 ): Promise<string | undefined> {
   try {
-    return await runHandler(platform, handler, target, timeoutMillis);
+    return await runHandler(platform, handler, target, timeoutMillis, signal);
   } catch (error) {
     // The hook counts as failed, so that the container can still be stopped.
     return containFailure(platform, 'pod-sync', error, { container: target.container.name });
@@ -24,9 +25,10 @@ async function runHandler(
   { exec, httpGet, sleep }: LifecycleHandler,
   target: ProbedContainer,
   timeoutMillis: number,
+  signal?: AbortSignal,
 ): Promise<string | undefined> {
   if (sleep !== undefined) {
-    await platform.clock.sleep(Math.min(sleep.seconds * 1000, timeoutMillis));
+    await platform.clock.sleep(Math.min(sleep.seconds * 1000, timeoutMillis), signal);
     return undefined;
   }
   if (httpGet !== undefined) {

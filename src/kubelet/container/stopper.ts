@@ -94,10 +94,12 @@ export class ContainerStopper {
           run: (command: readonly [string, ...string[]], timeoutMillis: number) =>
             runInContainer(clock, this.#runtime, id, command, timeoutMillis),
         };
+        const ended = new AbortController();
         const problem = await Promise.race([
-          runHook(this.#platform, hook, target, stopping.graceMillis),
+          runHook(this.#platform, hook, target, stopping.graceMillis, ended.signal),
           this.#untilKill(stopping),
         ]);
+        ended.abort();
         stopping.timer?.cancel();
         if (problem !== undefined)
           this.#events.record('Warning', 'FailedPreStopHook', `PreStopHook failed: ${problem}`);

@@ -11,6 +11,7 @@ import {
   statefulSets,
 } from '../../../../src/client/resources.ts';
 import { isKind, objectLabel } from '../../../cluster/cluster-state.ts';
+import { selects } from '../cluster/scheduling-rules.ts';
 import { isFromControlPlane } from '../control-plane-users.ts';
 import {
   controllerUidOf,
@@ -108,7 +109,11 @@ function checkCreation({ object: set, view, state }: Write<ReplicaSet>, deployme
     if (isRemoval || !isKind(other, replicaSets) || isSameObject(other, set) || isTerminating(other))
       continue;
     if (controllerUidOf(other) !== deployment.metadata.uid || !view.wasAcknowledged(track[0]!)) continue;
-    if (isSameTemplate(other.spec.template, template))
+    // A ReplicaSet that the selector no longer matches is about to be released.
+    if (
+      selects(deployment.spec.selector, other.metadata.labels) &&
+      isSameTemplate(other.spec.template, template)
+    )
       return `already has ${objectLabel(other)} for this template`;
   }
   return undefined;
