@@ -329,7 +329,7 @@ describe('a revocation', () => {
         const { signed } = parseObject(
           await readFileIfExists(hosts[4].platform.disk, `${agentDirectory}/revocations.json`),
         );
-        expect(signed.split('~')[1]).toBe((await reach('complete')).pin);
+        expect(signed.split('~')[0]).toBe((await reach('complete')).pin);
         for (const host of hosts) host.crash();
         for (const host of hosts) host.restart();
         await sleep(5000);
