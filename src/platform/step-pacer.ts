@@ -37,23 +37,10 @@ function* joinShortSlices<T>(clock: Clock, operation: Sliced<T>): Sliced<T> {
 
 /** After steps have run for this long, further ones wait for the next event loop iteration. */
 export const sliceMillis = 25;
-/**
- * After the steps of one request have run for this long, its next step waits for the next iteration. A write needs
- * several iterations, and would otherwise wait for a whole slice of a long list in each.
- */
-const callerMillisMax = 3;
 /** The longest pause after a slow step. It is long enough for a TLS handshake and a write to the store. */
 const pauseMillisMax = 100;
 /** Reading the CPU time is a system call, so steps that start within this time share one reading. */
 const cpuReadingAgeMillisMax = 100;
-
-/** A request or reconcile. */
-interface Caller {
-  readonly flow: string;
-  readonly describe: () => string;
-  /** The duration of its steps since it last waited. */
-  spentMillis: number;
-}
 
 /** The time for which a process has not computed: the monotonic time minus its CPU time. */
 interface CpuReading {
@@ -95,25 +82,19 @@ export class StepPacer {
 
   /** `describe` names the work for the log. It is called only after a long step. */
   runnerOf(flow: string, describe = (): string => flow): StepRunner {
-    const caller: Caller = { flow, describe, spentMillis: 0 };
     return (step) => {
       const queue = this.#slowFlows.get(flow);
-      const mustYield = caller.spentMillis >= callerMillisMax;
-      if (queue === undefined && this.#spentMillis < sliceMillis && !mustYield)
-        return this.#measure(caller, step);
-      caller.spentMillis = 0;
-      if (queue === undefined) this.#schedule();
+      if (queue === undefined && this.#spentMillis < sliceMillis) return this.#measure(flow, describe, step);
       return new Promise((resolve) => {
         // The inner promise turns an exception into a rejection.
-        const run = (): void => resolve(new Promise((done) => done(this.#measure(caller, step))));
+        const run = (): void => resolve(new Promise((done) => done(this.#measure(flow, describe, step))));
         if (queue === undefined) this.#deferred.push({ flow, run });
         else queue.push(run);
       });
     };
   }
 
-  #measure<T>(caller: Caller, step: () => T): T {
-    const { flow, describe } = caller;
+  #measure<T>(flow: string, describe: () => string, step: () => T): T {
     const startMillis = this.#clock.monotonicMillis();
     let reading = cpuReadings.get(this.#clock);
     if (reading === undefined || startMillis - reading.atMillis > cpuReadingAgeMillisMax)
@@ -123,7 +104,6 @@ export class StepPacer {
     } finally {
       const millis = this.#clock.monotonicMillis() - startMillis;
       this.#spentMillis += millis;
-      caller.spentMillis += millis;
       if (this.#spentMillis >= sliceMillis) this.#schedule();
       if (millis >= sliceMillis) {
         this.#clock.reportLongStep?.(describe(), millis);

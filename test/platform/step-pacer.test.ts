@@ -99,21 +99,3 @@ it('runs many short slices in each turn, also after a slow one', async () => {
   expect(await runInSlices(clock, 'list', operation())).toBe('result');
   expect(timers.mock.calls.length).toBeLessThan(20);
 });
-
-it('runs the steps of a write between those of a long list, long before a slice is full', async () => {
-  const stepOf = (name: string, millis: number) => () => {
-    clock.busyMillis += millis;
-    done.push(name);
-  };
-  const [list, write] = [pacer.runnerOf('pods'), pacer.runnerOf('pods')];
-  // Each step of the write needs an iteration of the event loop, as if it waited for the store.
-  const writing = (async () => {
-    for (let i = 0; i < 3; i++) {
-      await clock.sleep(0);
-      await write(stepOf('w', 0.1));
-    }
-  })();
-  for (let i = 0; i < 10; i++) await list(stepOf('l', 2));
-  await writing;
-  expect(done.join('')).toBe('llwllwllwllll');
-});
