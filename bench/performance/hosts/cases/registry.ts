@@ -5,6 +5,7 @@ import { idle } from './idle.ts';
 import { install } from './install.ts';
 import { limits } from './limits.ts';
 import { local } from './local.ts';
+import { up } from './up.ts';
 import { pods } from './pods.ts';
 import { restore } from './restore.ts';
 import { tenant } from './tenant.ts';
@@ -13,6 +14,7 @@ import { rotateCa } from './rotate-ca.ts';
 /** The cases of `npm run bench -- hosts` by name, in the order in which they run. */
 export const benchCases: Readonly<Record<string, BenchCase>> = {
   install,
+  up,
   local,
   pods,
   idle,
