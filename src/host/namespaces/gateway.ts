@@ -48,7 +48,7 @@ const programs: Readonly<Record<string, Starter>> = {
     const noPorts = ['-t', 'none', '-u', 'none', '-T', 'none', '-U', 'none', '--no-map-gw'];
     const flags = ['--foreground', '--quiet', '--ipv4-only', '--config-net', '--ns-ifname', device];
     const dns = ['--dns-forward', gatewayNameserver];
-    // Started as root, pasta would otherwise become nobody, and could not enter the namespace.
+    // Started as root, pasta would otherwise switch to an unprivileged user, who cannot enter the namespace.
     const user = process.getuid!() === 0 ? ['--runas', '0'] : [];
     return ['pasta', ...flags, ...addresses, ...noPorts, ...dns, ...user, String(hostSwitch.pid)];
   },

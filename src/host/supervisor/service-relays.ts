@@ -118,7 +118,7 @@ export class ServiceRelays {
     const events = new EventRecorder(platform, client, { component: 'drydock-local' });
     const nodesOf = ({ service }: NodeAddressPort): readonly string[] => {
       const reachable = [...this.#nodes.addresses.keys()].filter((name) => this.#nodes.isReachable(name));
-      const found = services.lister.list().find((each) => keyOf(each) === service);
+      const found = services.lister.get(service);
       if (found?.spec.externalTrafficPolicy !== 'Local') return reachable;
       // The other nodes drop the traffic of such a Service.
       const endpoints = slices.lister
