@@ -69,6 +69,8 @@ export class ClusterState {
   readonly failedWrites = new FailedWrites();
   /** By the UID of an existing controller, why admission last rejected one of its objects. */
   readonly rejections = new Map<string, InspectedRejection['cause']>();
+  /** The names of the paused nodes, as of the last tick. */
+  pausedNodes: readonly string[] = [];
   readonly podNetwork = new PodNetworkFaults();
   /** The `api-load` steps that have started. */
   readonly apiLoads: LoadTally[] = [];

@@ -38,6 +38,7 @@ import { ClusterState } from './cluster-state.ts';
 import { ModelledWebhooks } from './traffic/modelled-webhooks.ts';
 import { ServiceNetwork } from './traffic/service-network.ts';
 import { DependencyCalls } from './traffic/dependency-calls.ts';
+import { Requests } from './traffic/requests.ts';
 import { SimulatedRootKeys } from './credentials/simulated-root-keys.ts';
 import { caBundleOf } from '../../src/cluster/ca-rotation/root-keys.ts';
 
@@ -53,10 +54,13 @@ export interface ClusterOptions
   readonly behaviours?: readonly Behaviour[];
   /** Whether containers also follow what their manifests reveal. */
   readonly infers?: boolean;
+  /** Whether a user wrote the scenario, as opposed to a generator. */
+  readonly isWritten?: boolean;
   /** The objects by which the application's traffic is routed. */
   readonly state?: ClusterState;
   /** The scenario's controllers, some of which run in containers. */
   readonly guests?: GuestLookup;
+  readonly hasServingPrograms?: boolean;
   /** Receives the changes of containers and proxies. */
   readonly facts?: FactSink;
   /** Wraps the platform of each server. */
@@ -86,6 +90,7 @@ export class Cluster {
   readonly network: ServiceNetwork;
   readonly behaviours: readonly Behaviour[];
   readonly calls: DependencyCalls;
+  readonly requests: Requests;
   readonly containers: ClusterContainers;
   readonly webhooks: ModelledWebhooks;
   readonly #world: World;
@@ -143,9 +148,15 @@ export class Cluster {
     this.#audits = options.audits === true;
     this.#suspicion = options.suspicion ?? differences.suspicion.value;
     this.#observers = { observeClient, observeStore, onDecision };
-    this.network = new ServiceNetwork(world, options.state ?? new ClusterState(), options.infers === true);
+    this.network = new ServiceNetwork(
+      world,
+      options.state ?? new ClusterState(),
+      options.infers === true,
+      options.isWritten,
+    );
     this.behaviours = options.behaviours ?? [];
     this.calls = new DependencyCalls(this.network);
+    this.requests = new Requests(this.calls, () => this.agents, options.hasServingPrograms === true);
     this.webhooks = new ModelledWebhooks(this.network);
     this.containers = new ClusterContainers(this.behaviours, this.calls, options.facts, options.guests);
     const agent = {

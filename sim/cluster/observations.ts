@@ -368,6 +368,8 @@ export type ClusterFact =
   | { readonly type: 'logged'; readonly line: LogLine }
   /** Emitted every `tickMillis` in runs with API servers, for checkers that have deadlines. */
   | { readonly type: 'tick' }
+  /** `ClusterState.pausedNodes` has changed. */
+  | { readonly type: 'pauses-changed' }
   /** Follows every `tick`. */
   | {
       readonly type: 'health-sampled';

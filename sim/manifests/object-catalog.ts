@@ -105,6 +105,8 @@ export class ObjectCatalog {
   /** The objects of each item, as the user gave them. */
   readonly sources: (readonly NewObject<ApiObject>[])[] = [];
   readonly #hasStandIns: boolean;
+  /** Whether the kinds of the Gateway API are defined on demand. */
+  readonly #usesRoutes: boolean;
   readonly #files: ManifestFiles;
   readonly #versions: Manifest[] = [];
   #located: readonly SourceObject[] = [];
@@ -134,6 +136,7 @@ export class ObjectCatalog {
       callsWebhooks = false,
       hasDriver = false,
       hasStandIns = false,
+      usesRoutes = false,
       reportsInvalid = false,
       nodeNames = [] as readonly string[],
       hookTimeoutMillis = undefined as number | undefined,
@@ -145,6 +148,7 @@ export class ObjectCatalog {
     this.#reportsInvalid = reportsInvalid;
     this.#hasControllers = hasControllers;
     this.#hasStandIns = hasStandIns;
+    this.#usesRoutes = usesRoutes || hasStandIns;
     this.#hookTimeoutMillis = hookTimeoutMillis;
     this.#files = files;
     this.#nodeNames = new Set(nodeNames);
@@ -223,7 +227,7 @@ export class ObjectCatalog {
       );
     const definitions = check(isDefinition).flat();
     for (const { object } of definitions) this.#kinds = this.#kinds.withDefinition(object);
-    if (this.#hasStandIns) definitions.push(...this.#defineGatewayKinds(parsed.flat()));
+    if (this.#usesRoutes) definitions.push(...this.#defineGatewayKinds(parsed.flat()));
     // Without its definition, every custom resource would be reported too.
     const isReadable = (object: NewObject<ApiObject>): boolean =>
       !isDefinition(object) && (errors.length === 0 || this.#kinds.resourceOf(object).ok);

@@ -43,6 +43,7 @@ export function createObservedCluster(
     ...(policy !== undefined && { policy }),
     ...(scenario.cluster.placement === 'worst' && { policy: withWorstPlacement(policy) }),
     cloud,
+    isWritten: scenario.expect.checksEffects,
     ...(isControllerTest(scenario.timeline) && { kubeletTiming: controllerTestTiming }),
     rotatesCa: scenario.timeline.some(
       ({ action, written }) => action.touches(written).checker === 'ca-rotation',
@@ -54,6 +55,7 @@ export function createObservedCluster(
     facts: bus,
     state: bus.state,
     guests,
+    hasServingPrograms: scenario.guests.some(({ image }) => image !== undefined),
     observer: raftTrace === undefined ? observer : withRaftTrace(observer, raftTrace),
     observeLeanStore: observeLeanStores(bus, requests, recentWrites),
     lean: {

@@ -10,6 +10,7 @@ import { UserError } from '../../src/base/user-error.ts';
 import { actions } from './action-registry.ts';
 import { readExpectations } from './read-expectations.ts';
 import { validateServiceWorkload } from './validate-service-workload.ts';
+import { isOutside, outsideHost } from '../checks/availability/service-workload.ts';
 import { validateBehaviours } from '../cluster/containers/validate-behaviours.ts';
 import { durationMillis, type Report } from '../cluster/input/schema.ts';
 import { readExtensions, type Extensions, type LoadExtension } from './extensions/extensions.ts';
@@ -108,12 +109,14 @@ export function parseScenario(
   if (errors.length > 0) return failure();
   const settings = { ...dump?.defaults, ...raw.cluster };
   const isManaged = raw.cluster.provider === 'managed';
+  const hasOutsideClients = raw.workload?.service?.some(isOutside) === true;
   const catalog = new ObjectCatalog(
     { readFile, directory },
     {
       hasControllers: added.length > 0,
       hasDriver: settings.provider !== undefined,
       hasStandIns: raw['stand-ins'] ?? dump !== undefined,
+      usesRoutes: hasOutsideClients,
       nodeNames: dump?.nodes.map(({ name }) => name) ?? [],
       hookTimeoutMillis: millisOf(raw['hook-timeout']),
     },
@@ -144,6 +147,7 @@ export function parseScenario(
     cluster,
     catalog,
     added.map(({ name }) => name),
+    hasOutsideClients ? [outsideHost] : [],
   );
   if (scope.isStoreOnly && catalog.versions.length > 0) {
     report(['objects'], ' requires API servers; set `servers: 3` and `agents: 0` in cluster');
@@ -206,6 +210,7 @@ export function parseScenario(
       ),
     ],
     gaps: [...catalog.gaps, ...catalog.idlePlans.map(idleText)],
+    ...(expect.checksEffects && { addOnGaps: modelGaps.addOnGaps() }),
     lineAt,
     extensions,
     workload: raw.workload ?? {},

@@ -1,3 +1,4 @@
+import { outsideHost } from '../checks/availability/service-workload.ts';
 import type { Platform } from '../../src/platform/platform.ts';
 import { aliasesOf, currentName } from './aliases.ts';
 import type { RunExpectations } from './run-expectations.ts';
@@ -154,7 +155,8 @@ export class ScenarioOperator {
       },
       placement: this.#options.placement,
       installed: () => guests.bootHosts(),
-      guestHosts: (name) => guests.hostsOf(name, state),
+      guestHosts: (name) =>
+        guests.hostsOf(name, state) ?? (name === outsideHost ? [world.host(name)] : undefined),
       conditions: expectations.conditions,
       stepsEnded: () => expectations.stepsEnded(world.now),
       ...(scenario.cluster.hasDefaultRaftTiming && {

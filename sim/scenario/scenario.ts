@@ -45,6 +45,8 @@ export interface Scenario {
   readonly notices: readonly string[];
   /** What the scenario asks for that is not simulated. Each gap makes a run incomplete. */
   readonly gaps: readonly string[];
+  /** The gap that the loss of each add-on causes, by `workloadId`. */
+  readonly addOnGaps?: ReadonlyMap<string, string>;
   /** Returns the line of a value in the file, or of its key `key`. */
   lineAt(path: YamlPath, key?: string): number;
   readonly extensions: Extensions;

@@ -42,6 +42,7 @@ import { HookError } from '../cluster/admin/apply-manifests.ts';
 import { itemEffect, type ItemEffect } from './effects.ts';
 import { ChainBuilder } from './chain/chain-builder.ts';
 import { DumpPlacement } from './dump/dump-placement.ts';
+import { LostAddOns } from './model-gaps/lost-add-ons.ts';
 import { Reaction } from './reaction.ts';
 import { StoreResponseCount, writtenEffects } from './written-effects.ts';
 import { labelsText } from '../cluster/input/scenario-scope.ts';
@@ -192,6 +193,7 @@ class Simulation {
       });
       observers.push(this.#reaction, this.#responses);
     }
+    if (scenario.addOnGaps?.size) observers.push(new LostAddOns(scenario.addOnGaps));
     if (recordedText !== undefined) {
       this.recorder = new Recorder(this.world, () => this.#cluster.store, recordedText);
       observers.push(this.recorder);
@@ -299,6 +301,7 @@ class Simulation {
       notices: [
         ...this.#scenario.notices,
         ...this.#operator.notices,
+        ...this.#application.notices,
         ...this.#settlePhase.notices,
         ...controllers.flatMap(guestNotices),
         ...replacementNotices(this.#scenario.guests, this.#checkers),
@@ -435,11 +438,21 @@ class Simulation {
 
   #scheduleTick(): void {
     this.world.schedule(tickMillis, 'tick', () => {
+      this.#samplePauses();
       this.#bus.emit({ type: 'tick' });
       if (this.#scenario.trustsCluster !== true || this.#bus.wants('health-sampled'))
         this.#settlePhase.sample(this.#bus.state);
       this.#scheduleTick();
     });
+  }
+
+  #samplePauses(): void {
+    const { state } = this.#bus;
+    const paused = this.#cluster.agents.filter((host) => host.pausedUntilMillis > this.world.now);
+    const names = paused.map(({ name }) => name);
+    if (names.join() === state.pausedNodes.join()) return;
+    state.pausedNodes = names;
+    this.#bus.emit({ type: 'pauses-changed' });
   }
 
   #sampleLeader(): void {

@@ -1,11 +1,14 @@
-import type { NewObject } from '../../src/api/types/meta.ts';
+import type { ApiObject, NewObject } from '../../src/api/types/meta.ts';
 import type { Service } from '../../src/api/types/service.ts';
 import { suggestion } from '../../src/base/nearest.ts';
+import { controllerKinds } from '../checks/availability/ingress-controllers.ts';
+import { workloadId } from '../cluster/containers/behaviour.ts';
 import type { Report } from '../cluster/input/schema.ts';
 import type { RawScenario } from './raw-scenario.ts';
 import type { ScenarioScope } from '../cluster/input/scenario-scope.ts';
 import {
   everyMillisOf,
+  isOutside,
   isPort,
   isService,
   targetLabel,
@@ -41,7 +44,8 @@ export function validateServiceWorkload(
     const problem =
       labels.indexOf(labels[i]!) < i
         ? ` repeats ${labels[i]}; remove it`
-        : (timingProblem(target) ?? (objects && referenceProblem(target, objects.filter(isService))));
+        : (timingProblem(target) ??
+          (objects && (referenceProblem(target, objects.filter(isService)) ?? pathProblem(target, objects))));
     if (problem !== undefined) report(['workload', 'service', i], problem);
   }
 }
@@ -55,6 +59,17 @@ function timingProblem(target: ServiceTarget): string | undefined {
   return timeoutMillis > 0 && timeoutMillis <= timeoutMillisMax
     ? undefined
     : `.timeout is ${target.timeout}; expected a positive duration of at most ${timeoutMillisMax / 1000}s`;
+}
+
+function pathProblem(target: ServiceTarget, objects: readonly NewObject<ApiObject>[]): string | undefined {
+  const { via, host, controller = 'none' } = target;
+  if (host !== undefined && !isOutside(target)) return '.host has no effect; add `via: ingress`';
+  if (target.controller !== undefined && via !== 'ingress')
+    return '.controller has no effect; add `via: ingress`';
+  const known = objects.filter(({ kind = '' }) => controllerKinds.includes(kind)).map(workloadId);
+  return controller === 'none' || known.includes(controller)
+    ? undefined
+    : `.controller: the scenario creates no ${controller}${suggestion(controller, known)}`;
 }
 
 function referenceProblem(

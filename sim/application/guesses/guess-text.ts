@@ -49,7 +49,7 @@ function claimOf({
 function dependencyText(dependency: Dependency): string {
   if ('dns' in dependency) return 'DNS';
   if ('container' in dependency) return `its container ${dependency.container}`;
-  const uses = { start: ' to start', readiness: ' to be ready', requests: '' };
+  const uses = { start: ' to start', readiness: ' to be ready', requests: '', nothing: ' for nothing' };
   return dependency.service + uses[dependency.for ?? 'start'];
 }
 

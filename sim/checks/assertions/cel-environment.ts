@@ -100,7 +100,9 @@ export function assertionEnvironment(current: () => Evaluation, selections?: Sel
         ],
       }),
       isRunning: podTest(isReallyRunning),
-      isServing: podTest(isReallyReady),
+      isServing: podTest(
+        (pod, state) => isReallyReady(pod, state) && !state.pausedNodes.includes(pod.spec.nodeName ?? ''),
+      ),
       hasCondition: [member([dyn, string], bool, hasCondition)],
     },
   });
@@ -108,7 +110,12 @@ export function assertionEnvironment(current: () => Evaluation, selections?: Sel
 
 /** Returns the value of a variable of the environment. */
 export function variableOf(name: string, state: ClusterState): Value | undefined {
-  if (name === 'containers') return valueOfJson(state.containers());
+  if (name === 'containers')
+    return valueOfJson(
+      state
+        .containers()
+        .map((one) => (state.pausedNodes.includes(one.node) ? { ...one, ready: false } : one)),
+    );
   const resource = resourceVariables.get(name);
   return resource && valueOfJson(state.list(resource));
 }

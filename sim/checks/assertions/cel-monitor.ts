@@ -27,7 +27,7 @@ function compileAssertion(
 /** A CEL expression as a condition. It does not hold while its evaluation fails. */
 export class CelMonitor implements Monitor {
   readonly name: string;
-  readonly factTypes: readonly FactType[] = ['object-changed', 'container-changed'];
+  readonly factTypes: readonly FactType[] = ['object-changed', 'container-changed', 'pauses-changed'];
   readonly #expression: string;
   readonly #selections = new Selections();
   readonly #program: Program;

@@ -16,7 +16,7 @@ import { NodeFaults } from './node-faults.ts';
 import { ObjectHealth } from './object-health.ts';
 import { PodHistory } from './pod-history.ts';
 import { ServiceClient } from './service-client.ts';
-import { targetLabel, testedPort, type ServiceTarget } from './service-workload.ts';
+import { isOutside, outsideHost, targetLabel, testedPort, type ServiceTarget } from './service-workload.ts';
 import { blockedCalls, stallCauses } from './stall-causes.ts';
 import { WorkloadWatcher } from './workload-watcher.ts';
 import type { Evidence } from './evidence.ts';
@@ -37,6 +37,10 @@ const routingKinds = new Set([
   'NetworkPolicy',
   'Namespace',
   'Ingress',
+  'IngressClass',
+  'Secret',
+  'Gateway',
+  'ReferenceGrant',
   ...routeKinds,
 ]);
 
@@ -44,6 +48,8 @@ const routingKinds = new Set([
 export class ApplicationMonitor implements Checker {
   readonly name = 'application';
   readonly factTypes: readonly FactType[] = ['object-changed', 'container-changed', 'proxy-changed'];
+  /** Set by `report`. */
+  notices: readonly string[] = [];
   readonly #workloads: Workloads;
   readonly #cluster: () => Cluster;
   /** By their interval, because those with the same one share a timer. */
@@ -72,16 +78,18 @@ export class ApplicationMonitor implements Checker {
   start(): void {
     const { service = [], health = false } = this.#workloads;
     if (service.length === 0 && !health) return;
-    const { network, calls, agents } = this.#cluster();
+    const { network, calls, requests, agents } = this.#cluster();
     const { world, state } = network;
     const context = {
       network,
       calls,
+      requests,
       state,
       faults: new NodeFaults(world, agents),
       history: new PodHistory(),
     };
     this.#context = context;
+    if (service.some(isOutside)) world.addHost(outsideHost);
     if (health)
       this.#health = {
         incidents: new ContainerIncidents(context),
@@ -147,6 +155,7 @@ export class ApplicationMonitor implements Checker {
     this.#context = undefined;
     if (context === undefined) return {};
     const health = this.#health;
+    this.notices = this.#clients.flatMap(({ path }) => path?.assumptions() ?? []);
     const errors = [
       ...(isStalled ? stallCauses(context) : []),
       ...(health === undefined

@@ -1,5 +1,6 @@
 import type { ClusterState } from '../../cluster/cluster-state.ts';
 import type { DependencyCalls } from '../../cluster/traffic/dependency-calls.ts';
+import type { Requests } from '../../cluster/traffic/requests.ts';
 import type { ServiceNetwork } from '../../cluster/traffic/service-network.ts';
 import type { NodeFaults } from './node-faults.ts';
 import type { PodHistory } from './pod-history.ts';
@@ -20,4 +21,5 @@ export interface Evidence extends PodEvidence {
   readonly faults: NodeFaults;
   readonly network: ServiceNetwork;
   readonly calls: DependencyCalls;
+  readonly requests: Requests;
 }

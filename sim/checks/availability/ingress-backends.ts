@@ -7,7 +7,11 @@ import { isPort } from './service-workload.ts';
 import type { ApiObject, NewObject } from '../../../src/api/types/meta.ts';
 import { gatewayGroup, isGatewayObject, routeKinds } from '../../manifests/gateway-api.ts';
 
-interface Backend {
+export interface Backend {
+  /** The host and path of its rule. Empty ones match every request. */
+  readonly host: string;
+  readonly path: string;
+  readonly isExact: boolean;
   readonly namespace: string;
   readonly name: string;
   readonly port: number | string;
@@ -23,29 +27,51 @@ export function listRoutes(state: ClusterState): readonly ApiObject[] {
 
 /** Returns the Service ports to which an object routes requests from outside the cluster. */
 export function backendsOf(route: ApiObject | NewObject<ApiObject>): readonly Backend[] {
-  const { defaultBackend, rules, parentRefs } = mapOf(mapOf(route)['spec']);
+  const { defaultBackend, rules, parentRefs, hostnames } = mapOf(mapOf(route)['spec']);
   const { namespace = 'default' } = route.metadata;
   // A route whose parents are Services configures a mesh.
   if (isGatewayObject(route) && listOf(parentRefs).some((parent) => mapOf(parent)['kind'] !== 'Service'))
     return listOf(rules)
-      .flatMap((rule) => listOf(mapOf(rule)['backendRefs']).map(mapOf))
-      .filter(
-        ({ group = '', kind = 'Service', weight }) => group === '' && kind === 'Service' && weight !== 0,
-      )
-      .map((ref) => ({
-        namespace: textOf(ref['namespace']) || namespace,
-        name: textOf(ref['name']),
-        port: Number(ref['port'] ?? 0),
-      }));
+      .map(mapOf)
+      .flatMap(({ backendRefs, matches }) =>
+        listOf(backendRefs)
+          .map(mapOf)
+          .filter(
+            ({ group = '', kind = 'Service', weight }) => group === '' && kind === 'Service' && weight !== 0,
+          )
+          .flatMap((ref) =>
+            matchesOf(listOf(hostnames), listOf(matches)).map((match) => ({
+              ...match,
+              namespace: textOf(ref['namespace']) || namespace,
+              name: textOf(ref['name']),
+              port: Number(ref['port'] ?? 0),
+            })),
+          ),
+      );
   if (route.kind !== 'Ingress') return [];
-  const paths = listOf(rules).flatMap((rule) => listOf(mapOf(mapOf(rule)['http'])['paths']));
-  return [defaultBackend, ...paths.map((path) => mapOf(path)['backend'])].flatMap((backend) => {
+  const paths = listOf(rules)
+    .map(mapOf)
+    .flatMap(({ host, http }) => listOf(mapOf(http)['paths']).map((path) => ({ ...mapOf(path), host })));
+  return [{ backend: defaultBackend }, ...paths].map(mapOf).flatMap(({ backend, host, path, pathType }) => {
     const service = mapOf(mapOf(backend)['service']);
     const { number, name } = mapOf(service['port']);
     // With this port name, AWS's controller reads an action from an annotation instead.
     if (service['name'] === undefined || name === 'use-annotation') return [];
-    return { namespace, name: textOf(service['name']), port: textOf(name) || Number(number) };
+    const match = { host: textOf(host), path: textOf(path), isExact: pathType === 'Exact' };
+    return { ...match, namespace, name: textOf(service['name']), port: textOf(name) || Number(number) };
   });
+}
+
+function matchesOf(
+  hostnames: readonly unknown[],
+  matches: readonly unknown[],
+): readonly Pick<Backend, 'host' | 'path' | 'isExact'>[] {
+  return (hostnames.length === 0 ? [''] : hostnames).flatMap((host) =>
+    (matches.length === 0 ? [{}] : matches).map((match) => {
+      const { type, value = '/' } = mapOf(mapOf(match)['path']);
+      return { host: textOf(host), path: textOf(value), isExact: type === 'Exact' };
+    }),
+  );
 }
 
 /** Returns the routes for which an ingress controller finds no Service port. */
@@ -80,7 +106,7 @@ export function unroutableBackends(state: ClusterState): readonly Diagnosis[] {
   );
 }
 
-function isGranted(route: ApiObject, { metadata }: ApiObject, state: ClusterState): boolean {
+export function isGranted(route: ApiObject, { metadata }: ApiObject, state: ClusterState): boolean {
   return state.list({ group: gatewayGroup, kind: 'ReferenceGrant' }).some((grant) => {
     const items = (side: string) => listOf(mapOf(mapOf(grant)['spec'])[side]).map(mapOf);
     return (

@@ -53,8 +53,8 @@ export class OutageTracker {
   #outagesOmitted = 0;
   #firstAnswerMillis: number | undefined;
   #streak: Streak | undefined;
-  /** In an extended run, the times of the successes since the last failure. */
-  #uncounted: number[] | undefined;
+  /** In an extended run, the successes since the last failure. */
+  #uncounted: (readonly [sentMillis: number, count: number])[] | undefined;
   #series = { intervalMillis: seriesIntervalMillisMin, requests: [] as number[], failures: [] as number[] };
 
   constructor(everyMillis: number, explainer: OutageExplainer) {
@@ -72,19 +72,23 @@ export class OutageTracker {
     this.#uncounted = [];
   }
 
-  succeeded(sentMillis: number): void {
-    if (this.#uncounted === undefined || this.#firstAnswerMillis === undefined) this.#count(sentMillis, 0);
-    else this.#uncounted.push(sentMillis);
+  get hasAnswered(): boolean {
+    return this.#firstAnswerMillis !== undefined;
+  }
+
+  succeeded(sentMillis: number, count = 1): void {
+    if (this.#uncounted === undefined || !this.hasAnswered) this.#count(sentMillis, count, 0);
+    else this.#uncounted.push([sentMillis, count]);
     this.#firstAnswerMillis ??= sentMillis;
     this.#endStreak(false);
   }
 
   /** Failures before the first answer are not counted, because the application is still being deployed. */
-  failed(request: FailedRequest): void {
+  failed(request: FailedRequest, count = 1): void {
     if (this.#firstAnswerMillis === undefined) return;
     const { sentMillis, tried, inRotation, isPartial = false } = request;
     this.#countSuccesses();
-    this.#count(sentMillis, 1);
+    this.#count(sentMillis, count, count);
     if ((this.#streak?.first.isPartial === true) !== isPartial) this.#endStreak(false);
     const streak = (this.#streak ??= {
       first: request,
@@ -95,7 +99,7 @@ export class OutageTracker {
       isFull: false,
       obstacleCheckedMillis: -Infinity,
     });
-    streak.failures++;
+    streak.failures += count;
     streak.lastMillis = sentMillis;
     if (!streak.isFull && !isPartial) {
       for (const address of tried) streak.failed.add(address);
@@ -160,7 +164,7 @@ export class OutageTracker {
   }
 
   #countSuccesses(): void {
-    for (const millis of this.#uncounted?.splice(0) ?? []) this.#count(millis, 0);
+    for (const [millis, count] of this.#uncounted?.splice(0) ?? []) this.#count(millis, count, 0);
   }
 
   #endStreak(isOngoing: boolean): void {
@@ -196,7 +200,7 @@ export class OutageTracker {
     this.#outagesOmitted++;
   }
 
-  #count(sentMillis: number, failures: number): void {
+  #count(sentMillis: number, sent: number, failures: number): void {
     while (sentMillis >= this.#series.intervalMillis * seriesLengthMax) {
       const { intervalMillis, requests, failures: failed } = this.#series;
       this.#series = {
@@ -211,7 +215,7 @@ export class OutageTracker {
       series.requests.push(0);
       series.failures.push(0);
     }
-    series.requests[index]!++;
+    series.requests[index]! += sent;
     series.failures[index]! += failures;
   }
 }

@@ -4,16 +4,21 @@ import type { ProxyEndpoint } from '../../../src/proxy/proxy-rule.ts';
 import { durationMillis } from '../../cluster/input/schema.ts';
 import { blame, type Diagnosis, type ServiceReport } from '../../cluster/service-report.ts';
 import type { RequestFailure } from '../../cluster/traffic/request-failures.ts';
+import { plainGet } from '../../cluster/traffic/requests.ts';
+import { connectionOf, type Connect, type FanOut } from '../../cluster/traffic/service-network.ts';
 import type { RandomStream } from '../../engine/core/random-streams.ts';
 import type { Host } from '../../engine/host.ts';
 import { EndpointLag } from './endpoint-lag.ts';
 import { backendsOf, listRoutes } from './ingress-backends.ts';
 import { OutageTracker, type FailedRequest } from './outage-tracker.ts';
 import type { Evidence } from './evidence.ts';
+import { OutsidePath, type Entry } from './outside-path.ts';
+import { ResultOrder, type Interval } from './result-order.ts';
 import { explainChange, routesEqually } from './service-change.ts';
 import { ServiceDiagnosis } from './service-diagnosis.ts';
 import {
   everyMillisOf,
+  isOutside,
   targetLabel,
   testedPort,
   timeoutMillisOf,
@@ -23,8 +28,20 @@ import {
 /** After this many successes in an unchanged cluster, beyond one for each endpoint, requests are only counted. */
 const steadyRequestsMin = 50;
 
+/** The last hop of a request. */
+interface Plan extends Entry {
+  readonly service: Service;
+  readonly port: ServicePort;
+  readonly published: readonly ProxyEndpoint[];
+  /** The endpoints that the sender knows, and those of them that the request tries. */
+  readonly endpoints: readonly ProxyEndpoint[];
+  readonly tried: readonly ProxyEndpoint[];
+}
+
+type Failure = readonly [plan: Plan | RequestFailure, failure: RequestFailure];
+
 /**
- * Sends requests to one Service, each from a healthy node chosen at random. As with kube-proxy, one endpoint is
+ * Sends requests to one Service, each from or through a healthy node chosen at random. As with kube-proxy, one endpoint is
  * selected, and a failed connection is not retried.
  */
 export class ServiceClient {
@@ -35,12 +52,16 @@ export class ServiceClient {
   readonly #random: RandomStream;
   readonly #diagnosis: ServiceDiagnosis;
   readonly tracker: OutageTracker;
+  /** Undefined for a client inside the cluster. */
+  readonly path: OutsidePath | undefined;
   readonly #lag: EndpointLag;
+  readonly #results = new ResultOrder<Failure>((interval) => this.#record(interval));
   /** The Service's last version, which outlives its deletion. */
   #service: Service | undefined;
   /** The version before the last change of its selector or target ports. */
   #previous: Service | undefined;
   #port: ReturnType<typeof testedPort> | undefined;
+  #usedPort: number | undefined;
   #lastFailure: FailedRequest | undefined;
   #firstAnswerMillis = Infinity;
   #sent = 0;
@@ -62,6 +83,7 @@ export class ServiceClient {
       port: target.port ?? target['main-port'],
     });
     this.tracker = new OutageTracker(this.everyMillis, this.#diagnosis);
+    this.path = isOutside(target) ? new OutsidePath(target, context) : undefined;
     this.#lag = new EndpointLag(delayMillis);
     if (quorum !== undefined) context.network.quorums.set(`${namespace}/${name}`, quorum);
   }
@@ -76,17 +98,14 @@ export class ServiceClient {
     }
     if (this.#isSteady) return this.tracker.succeeded(nowMillis);
     if (this.#service === undefined) return;
-    const failure =
-      this.#port?.ok === true ? this.#send(this.#service, this.#port.value, nowMillis) : unsent(nowMillis);
-    if (failure === undefined) {
-      this.#firstAnswerMillis = Math.min(this.#firstAnswerMillis, nowMillis);
-      return this.tracker.succeeded(nowMillis);
-    }
-    this.#successes = 0;
-    if (failure.diagnosis !== undefined || this.#lastFailure?.diagnosis === undefined)
-      this.#lastFailure = failure;
-    const diagnosis = this.#previous && explainChange(this.#previous, this.#service, failure, this.#context);
-    this.tracker.failed(diagnosis === undefined ? failure : { ...failure, diagnosis });
+    if (this.#context.requests.areTimed)
+      return this.#context.requests.agenda.run(() => this.#sendTimed(nowMillis));
+    const plan = this.#plan(nowMillis);
+    const failure = 'published' in plan ? this.#send(plan, plan.tried, false) : plan;
+    if (failure !== undefined) return this.#failed(this.#describe(plan, failure, nowMillis), 1);
+    if (nowMillis >= this.#lag.currentFromMillis) this.#successes++;
+    this.#isSteady = this.#successes > steadyRequestsMin + (plan as Plan).published.length;
+    this.#succeeded(nowMillis, 1);
   }
 
   finish(): ServiceReport {
@@ -95,57 +114,133 @@ export class ServiceClient {
     );
   }
 
+  #succeeded(sentMillis: number, count: number): void {
+    this.#firstAnswerMillis = Math.min(this.#firstAnswerMillis, sentMillis);
+    this.tracker.succeeded(sentMillis, count);
+  }
+
+  #failed(failure: FailedRequest, count: number): void {
+    this.#successes = 0;
+    if (failure.diagnosis !== undefined || this.#lastFailure?.diagnosis === undefined)
+      this.#lastFailure = failure;
+    const diagnosis = this.#previous && explainChange(this.#previous, this.#service!, failure, this.#context);
+    this.tracker.failed(diagnosis === undefined ? failure : { ...failure, diagnosis }, count);
+  }
+
+  #sendTimed(nowMillis: number): void {
+    const { requests } = this.#context;
+    const interval = this.#results.begin(nowMillis, 1);
+    const { host = '', path = this.#target.path ?? '/' } = this.path?.url ?? {};
+    const request = { ...plainGet, path, headers: { host: host || this.#target.name } };
+    let plan: Plan | RequestFailure;
+    const connect: Connect = () => {
+      const current = (plan = this.#plan(requests.agenda.now));
+      if (!('published' in current)) return current;
+      const forward: Connect = () => connectionOf((fanOut) => this.#send(current, current.tried, fanOut));
+      return current.proxy === undefined ? forward() : { ...current.proxy, forward };
+    };
+    requests.send({ timeoutMillis: this.#timeoutMillis }, connect, { request, callers: [] }, (failure) =>
+      this.#results.add(interval, failure && [plan, failure]),
+    );
+  }
+
+  #record({ startMillis, successes, failures }: Interval<Failure>): void {
+    if (successes > 0) this.#succeeded(startMillis, successes);
+    const [first] = failures;
+    if (first !== undefined) this.#failed(this.#describe(...first, startMillis), failures.length);
+  }
+
   #readService(): void {
-    const { state } = this.#context;
-    const { name, namespace = 'default', port, via } = this.#target;
-    const service = state.get(services, namespace, name);
+    const { state, network } = this.#context;
+    const { name, namespace = 'default', port } = this.#target;
+    const named = state.get(services, namespace, name);
+    const { hasAnswered } = this.tracker;
+    if ((named ?? this.#service) !== undefined) this.path?.refresh(named ?? this.#service!, hasAnswered);
+    const rule = this.path?.rule;
+    const service = rule === undefined ? named : state.get(services, rule.namespace, rule.name);
     // The Ingress may be created after the Service.
-    if (service === undefined || (service === this.#service && this.#firstAnswerMillis < Infinity)) return;
-    const routed = ((via ?? 'proxy') === 'proxy' ? [] : listRoutes(state))
-      .flatMap(backendsOf)
-      .find(
-        (backend) =>
-          backend.namespace === namespace && backend.name === name && testedPort(service, backend.port).ok,
-      );
+    if (service === undefined || (service === this.#service && hasAnswered && rule === undefined)) {
+      this.#service ??= named;
+      return;
+    }
+    if (hasAnswered && service.metadata.name !== this.#service?.metadata.name) this.#checkSwitch(service);
+    const routed =
+      rule ??
+      (this.path === undefined ? [] : listRoutes(state))
+        .flatMap(backendsOf)
+        .find(
+          (backend) =>
+            backend.namespace === namespace && backend.name === name && testedPort(service, backend.port).ok,
+        );
     if (this.#service !== undefined && !routesEqually(this.#service, service)) this.#previous = this.#service;
     this.#service = service;
     // Another version of the Service may not have the main port.
     const main = service.spec.ports?.find((one) => one.port === this.#target['main-port']);
-    this.#port = testedPort(service, port ?? routed?.port ?? main?.port);
+    // A client does not learn of a new port, unless `sim test` has derived it from the new version.
+    const used = hasAnswered ? this.#usedPort : undefined;
+    this.#port = testedPort(service, port ?? routed?.port ?? used ?? main?.port);
+    if (this.#port.ok && network.isWritten) this.#usedPort = this.#port.value.port;
   }
 
-  #send(service: Service, port: ServicePort, sentMillis: number): FailedRequest | undefined {
-    const { network, calls } = this.#context;
-    const { via: client = 'proxy' } = this.#target;
-    const published = network.endpoints.published(service, port);
-    this.#lag.update(published, sentMillis, (endpoint) => this.#registrationMillisOf(endpoint));
-    const host = this.#chooseNode(service, port);
-    if (host === undefined) return unsent(sentMillis);
-    const send = (to: readonly ProxyEndpoint[], retries: boolean): RequestFailure | undefined =>
-      network.send(
-        {
-          host,
-          client,
-          service,
-          port,
-          timeoutMillis: this.#timeoutMillis,
-          fanOut: calls.fanOut(retries, this.#timeoutMillis),
-        },
-        to,
+  /** A route may switch to another version of the application, or by mistake to another application. */
+  #checkSwitch(next: Service): void {
+    const imagesOf = (service: Service): readonly string[] =>
+      this.#context.history
+        .selectedBy(service)
+        .map(({ pod }) => pod.spec.containers[0]!.image.replace(/[:@][^/]*$/, ''));
+    if (imagesOf(next).some((image) => imagesOf(this.#service!).includes(image))) return;
+    this.#context.state.gaps.add(
+      `the requests for ${targetLabel(this.#target)} went to Service ${next.metadata.name}, which runs another image, so its responses prove nothing`,
+    );
+  }
+
+  /** Selects the sender and the endpoint of a request, or returns why it does not get that far. */
+  #plan(sentMillis: number, retries = false): Plan | RequestFailure {
+    const { network } = this.#context;
+    const service = this.#service!;
+    if (this.#port?.ok !== true)
+      return (
+        this.path?.failure ??
+        (this.#usedPort === undefined ? unsent(sentMillis) : lostPort(service, this.#usedPort))
       );
-    const endpoints = this.#endpointsAt(host, service, port, sentMillis);
+    const port = this.#port.value;
+    const published = network.endpoints.published(service, port);
+    this.#lag.update(published, sentMillis, this.#registrationMillisOf);
+    const node = this.#chooseNode(service, port);
+    if (node === undefined) return unsent(sentMillis);
+    const entry = this.path?.enter(node, service, retries) ?? { host: node, client: 'proxy' };
+    if ('error' in entry) return entry;
+    const endpoints = this.#endpointsAt(node, service, port, sentMillis);
     // Round robin instead of a random choice, so that a few failures in a row show that every endpoint is down.
     const tried = network.triedFrom(service, endpoints, this.#sent++);
-    const failure = send(tried, false);
-    if (failure === undefined) {
-      if (sentMillis >= this.#lag.currentFromMillis) this.#successes++;
-      this.#isSteady = this.#successes > steadyRequestsMin + published.length;
-      return undefined;
+    return { ...entry, service, port, published, endpoints, tried };
+  }
+
+  #send(
+    { host, client, service, port }: Plan,
+    to: readonly ProxyEndpoint[],
+    use: FanOut | boolean,
+  ): RequestFailure | undefined {
+    const { network, calls } = this.#context;
+    const timeoutMillis = this.#timeoutMillis;
+    const fanOut = typeof use === 'boolean' ? calls.fanOut(use, timeoutMillis) : use;
+    return network.send({ host, client, service, port, timeoutMillis, fanOut }, to);
+  }
+
+  /** Finds out whether another request would have succeeded. */
+  #describe(plan: Plan | RequestFailure, failure: RequestFailure, sentMillis: number): FailedRequest {
+    if (!('published' in plan)) {
+      if (this.path === undefined || 'sentMillis' in plan)
+        return { ...unsent(sentMillis), ...failure, sentMillis };
+      const isPartial = !('error' in this.#plan(sentMillis, true));
+      return { ...unsent(sentMillis), ...this.path.explain(failure, sentMillis, isPartial), isPartial };
     }
-    const total = send(endpoints, true);
-    const isUnregistered = client !== 'proxy' && endpoints.length === 0 && published.length > 0;
+    const { service, published, endpoints, tried } = plan;
+    const total = failure.isOfServer === true ? failure : this.#send(plan, endpoints, true);
+    const isUnregistered = this.path !== undefined && endpoints.length === 0 && published.length > 0;
     // Topology hints restrict a node's rule to some of the endpoints.
-    const inRotation = client === 'proxy' && endpoints.length > 0 ? [...endpoints, ...published] : endpoints;
+    const inRotation =
+      this.path === undefined && endpoints.length > 0 ? [...endpoints, ...published] : endpoints;
     return {
       ...(isUnregistered
         ? unregistered(service)
@@ -180,13 +275,13 @@ export class ServiceClient {
     { port }: ServicePort,
     nowMillis: number,
   ): readonly ProxyEndpoint[] {
-    if ((this.#target.via ?? 'proxy') !== 'proxy' || clusterIP === 'None') return this.#lag.view(nowMillis);
+    if (this.path !== undefined || clusterIP === 'None') return this.#lag.view(nowMillis);
     const current = node.serviceRules.find(clusterIP, port)?.endpoints ?? [];
     const stale = this.#lag.stale(nowMillis).filter(({ ip }) => !current.some((one) => one.ip === ip));
     return stale.length === 0 ? current : [...current, ...stale];
   }
 
-  #registrationMillisOf({ ip }: ProxyEndpoint): number {
+  readonly #registrationMillisOf = ({ ip }: ProxyEndpoint): number => {
     const { via = 'proxy', delay = '0s', registration = delay } = this.#target;
     const { network, history } = this.#context;
     const pod = network.containersAt(ip)[0]?.pod;
@@ -195,7 +290,7 @@ export class ServiceClient {
     return (history.of(pod.metadata.uid)?.createdMillis ?? 0) < this.#firstAnswerMillis
       ? 0
       : durationMillis(registration);
-  }
+  };
 }
 
 /** Ends a client's measurement. `port` is undefined if the Service never existed. */
@@ -216,6 +311,11 @@ export function serviceReportOf(
 
 export function unsent(sentMillis: number): FailedRequest {
   return { sentMillis, tried: [], inRotation: [], error: 'the Service has no endpoints' };
+}
+
+function lostPort(service: Service, port: number): RequestFailure {
+  const cause = `Service ${service.metadata.name} no longer has the port ${port}, which its clients use`;
+  return { error: cause, diagnosis: blame(service, { reason: 'entry-point', cause }) };
 }
 
 function unregistered(service: Service): RequestFailure {

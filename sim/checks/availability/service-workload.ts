@@ -18,6 +18,11 @@ export interface ServiceTarget {
   readonly timeout?: string;
   /** What selects the endpoint. Defaults to the proxy of the client's node. */
   readonly via?: Route;
+  /** The URL that the client requests. Each part defaults to that of the first rule that leads to the Service. */
+  readonly host?: string;
+  readonly path?: string;
+  /** The `workloadId` of the ingress controller, or `none`. By default, it is recognized by its name. */
+  readonly controller?: string;
   /** How long a removed endpoint still receives requests. Defaults to 0. */
   readonly delay?: string;
   /** How long an ingress or load balancer takes to use a new endpoint. Defaults to `delay`. */
@@ -28,6 +33,13 @@ export interface ServiceTarget {
   readonly role?: ServiceRole;
   /** The port to use if neither `port` nor a route names one. It is not part of the target's label. */
   readonly 'main-port'?: number;
+}
+
+/** The host of the clients that use an ingress controller or a load balancer. */
+export const outsideHost = 'outside';
+
+export function isOutside({ via = 'proxy' }: ServiceTarget): boolean {
+  return via !== 'proxy';
 }
 
 const targetsMax = 200;
@@ -45,6 +57,13 @@ export const serviceWorkloadSchema: Schema = {
       every: durationSchema,
       timeout: durationSchema,
       via: { enum: routes },
+      host: { type: 'string', minLength: 1 },
+      path: { type: 'string', pattern: '^/', description: 'a path such as /cart' },
+      controller: {
+        type: 'string',
+        pattern: '^(none|[^/]+/[^/]+/[^/]+)$',
+        description: 'KIND/NAMESPACE/NAME, such as Deployment/edge/proxy, or `none`',
+      },
       delay: durationSchema,
       registration: durationSchema,
       quorum: { type: 'integer', minimum: 1 },
@@ -64,8 +83,15 @@ export function timeoutMillisOf({ timeout = '1s' }: ServiceTarget): number {
 }
 
 /** Returns the name of a target in reports. */
-export function targetLabel({ name, namespace = 'default', port }: ServiceTarget): string {
-  return `${namespace}/${name}${port === undefined ? '' : `:${port}`}`;
+export function targetLabel({
+  name,
+  namespace = 'default',
+  port,
+  host = '',
+  path = '',
+}: ServiceTarget): string {
+  const url = host + path;
+  return `${namespace}/${name}${port === undefined ? '' : `:${port}`}${url && ` (${url})`}`;
 }
 
 export function isService(object: NewObject<ApiObject>): object is NewObject<Service> {

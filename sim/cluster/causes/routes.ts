@@ -136,6 +136,15 @@ export const routeCauses = {
     restsOn: 'depends-on',
     text: 'A member is not ready until DNS lists its peers, while the peers are not listed or not created until it is ready.',
   },
+  'entry-point': {
+    ...simulatedError,
+    traits: ['detected-late'],
+    text: 'Requests from outside failed before they reached the Service: at the load balancer, in the rules of an Ingress or route, or at the ingress controller.',
+  },
+  'server-error': {
+    ...simulatedError,
+    text: 'One of your programs received a request, and responded with an error or not in time.',
+  },
   dependency: {
     ...simulatedError,
     details: ['service'],

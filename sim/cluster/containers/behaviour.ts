@@ -37,7 +37,7 @@ interface ContainerDependency {
   readonly drains?: boolean;
 }
 
-export const dependencyUses = ['start', 'readiness', 'requests'] as const;
+export const dependencyUses = ['start', 'readiness', 'requests', 'nothing'] as const;
 
 export interface ServiceDependency {
   readonly service: string;

@@ -122,8 +122,8 @@ export class NodeContainers implements ProcessSupervisor {
     if (pod === undefined || container === undefined)
       throw new RuntimeError('NotFound', `pod ${plan.pod.namespace}/${plan.pod.name} has been deleted`);
     const behaviour = findBehaviour(this.#cluster.behaviours, pod, container);
-    const isRead =
-      this.#cluster.network.infers || (behaviour?.['depends-on'] ?? behaviour?.memory) !== undefined;
+    const { infers, isWritten } = this.#cluster.network;
+    const isRead = infers || isWritten || (behaviour?.['depends-on'] ?? behaviour?.memory) !== undefined;
     const settings = isRead ? this.#settingsOf(pod, container) : [];
     this.#containers.set(plan.id, {
       plan,
@@ -214,6 +214,7 @@ export class NodeContainers implements ProcessSupervisor {
           localReferences: findLocalReferences(pod, container, entry.settings),
         },
       ),
+      ...((!network.isWritten || behaviour?.['depends-on']?.length === 0) && { suggested: [] }),
       programPort: isServer ? Number(plan.environment['PORT'] ?? 8080) : undefined,
       facts: { node: this.#host.name, pid, podUid, namespace, pod: name, container: container.name, ready },
     };

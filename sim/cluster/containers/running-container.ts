@@ -1,9 +1,17 @@
 import type { Container, Pod } from '../../../src/api/types/pod.ts';
+import type { HttpRequest, HttpResponse } from '../../../src/platform/http.ts';
 import type { ContainerProcess } from '../cluster-state.ts';
 import type { Call } from '../traffic/dependencies.ts';
 import type { LocalCall } from '../traffic/local-calls.ts';
 import type { Behaviour } from './behaviour.ts';
 import type { ModelledContainer } from './modelled-container.ts';
+
+/** The HTTP servers of a user's program. */
+export interface ProgramServer {
+  listensOn(port: number): boolean;
+  /** Rejects if the program resets the connection. */
+  respond(port: number, request: HttpRequest): Promise<HttpResponse>;
+}
 
 /** A container whose process exists on a host. */
 export interface RunningContainer {
@@ -13,9 +21,13 @@ export interface RunningContainer {
   readonly behaviour: Behaviour | undefined;
   readonly calls: readonly Call[];
   readonly localCalls: readonly LocalCall[];
+  /** The Services that its settings name, but its behaviour does not. */
+  readonly suggested: readonly Call[];
   /** The port on which one of the simulator's programs listens. */
   readonly programPort: number | undefined;
   facts: ContainerProcess;
   /** Undefined if the container runs one of the simulator's programs, or has not begun to run. */
   model?: ModelledContainer;
+  /** Set if a user's program receives the container's requests. */
+  program?: ProgramServer;
 }

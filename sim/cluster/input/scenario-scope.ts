@@ -22,6 +22,8 @@ export interface ScenarioScope {
   readonly names: Map<string, number>;
   /** The names of the scenario's controllers. */
   readonly guests: readonly string[];
+  /** The hosts of clients that steps can name. */
+  readonly clients: readonly string[];
   readonly isStoreOnly: boolean;
   readonly nodes: readonly NodeTemplate[];
   readonly serverZones: readonly (string | undefined)[];
@@ -41,9 +43,11 @@ export function scopeOf(
   }: Pick<ScenarioScope, 'servers' | 'nodes' | 'serverZones'> & { readonly agents: number | undefined },
   catalog: ObjectCatalog,
   guests: readonly string[] = [],
+  clients: readonly string[] = [],
 ): ScenarioScope {
   return {
     guests,
+    clients,
     servers,
     agents: agents ?? 0,
     isStoreOnly: agents === undefined,
@@ -93,12 +97,20 @@ export function validateRole(
 }
 
 /** Returns every valid role. */
-export function rolesIn({ servers, agents, nodes, names, guests }: ScenarioScope): readonly string[] {
+export function rolesIn({
+  servers,
+  agents,
+  nodes,
+  names,
+  guests,
+  clients,
+}: ScenarioScope): readonly string[] {
   const numbered = (count: number, word: (n: number) => string): string[] =>
     Array.from({ length: count }, (_, n) => word(n));
   return [
     ...names.keys(),
     ...guests,
+    ...clients,
     'leader',
     'servers',
     ...numbered(servers, (n) => `server-${n + 1}`),
@@ -107,7 +119,7 @@ export function rolesIn({ servers, agents, nodes, names, guests }: ScenarioScope
   ];
 }
 
-function listed({ servers, agents, nodes, names, guests }: ScenarioScope): readonly string[] {
+function listed({ servers, agents, nodes, names, guests, clients }: ScenarioScope): readonly string[] {
   return [
     'leader',
     ...(servers === 1 ? [] : ['followers', followers(servers)]),
@@ -115,6 +127,7 @@ function listed({ servers, agents, nodes, names, guests }: ScenarioScope): reado
     span('server-', 1, servers),
     ...(agents === 0 ? [] : ['agents', nodesText({ agents, nodes })]),
     ...guests,
+    ...clients,
     ...names.keys(),
   ];
 }

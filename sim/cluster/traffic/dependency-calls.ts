@@ -4,6 +4,7 @@ import type { Pod } from '../../../src/api/types/pod.ts';
 import type { Service, ServicePort } from '../../../src/api/types/service.ts';
 import { services } from '../../../src/client/resources.ts';
 import type { ProxyEndpoint } from '../../../src/proxy/proxy-rule.ts';
+import type { Host } from '../../engine/host.ts';
 import { hasTrait } from '../causes/table.ts';
 import { objectLabel } from '../cluster-state.ts';
 import type { RunningContainer } from '../containers/running-container.ts';
@@ -25,13 +26,16 @@ import {
   wrongResolver,
   type RequestFailure,
 } from './request-failures.ts';
-import type { FanOut, ServiceNetwork } from './service-network.ts';
+import { connectionOf, type Connect, type FanOut, type ServiceNetwork } from './service-network.ts';
 
 const checkTimeoutMillis = 1000;
 /** One client request calls at most this many Services, so that the cost is linear in the application's size. */
 const fanOutMax = 32;
 /** A guessed wait that cannot end is abandoned after this time, in which the other objects are applied. */
 const hopelessMillisMax = 10_000;
+
+/** Stands for the Service of a request to a pod's address. */
+const noService: Service = { metadata: { name: '', uid: '' }, spec: {} } as Service;
 
 /** The requests that containers send to their dependencies. */
 export class DependencyCalls {
@@ -64,38 +68,98 @@ export class DependencyCalls {
 
   /** Makes the calls that `server` needs for one request of its own clients, and returns the first failure. */
   #serve(server: RunningContainer, timeoutMillis: number, fanOut: FanOut): RequestFailure | undefined {
+    if (server.program !== undefined) return undefined;
+    const unprepared = this.prepare(server, timeoutMillis);
+    if (unprepared !== undefined) return unprepared;
+    for (const call of server.calls) {
+      if (call.peers !== undefined || fanOut.results!.size >= fanOutMax) continue;
+      const result = this.#send(server, call, timeoutMillis, fanOut);
+      const failure = result && this.consequenceOf(server, call, result, !fanOut.retries);
+      if (failure !== undefined) return failure;
+    }
+    return undefined;
+  }
+
+  /** Does what precedes a server's calls to Services: the calls within its pod, and the lookup of names. */
+  prepare(server: RunningContainer, timeoutMillis: number): RequestFailure | undefined {
+    for (const call of server.suggested) this.#checkSuggested(server, call);
     const local = this.#callLocally(server);
     if (local !== undefined) return local;
     const needsNames = server.calls.some(({ peers }) => peers === undefined);
-    const unresolved = needsNames ? this.#lookUp(server, timeoutMillis) : undefined;
-    if (unresolved !== undefined) return unresolved;
-    for (const call of server.calls) {
-      if (call.peers !== undefined || fanOut.results.size >= fanOutMax) continue;
-      const failure = this.#send(server, call, timeoutMillis, fanOut);
-      if (failure === undefined) continue;
-      // The route is reported when the run ends. Failing every request would hide the caller's other faults.
-      if (
-        isGuessed(server) &&
-        !this.#succeeded.has(call) &&
-        hasTrait(failure.diagnosis?.reason ?? '', 'broken-route')
-      )
-        continue;
-      const key = callKey(call, server.pod);
-      const route = `${server.container.name} ${key}`;
-      if (failure.diagnosis !== undefined && failure.diagnosis.reason !== 'dependency') {
-        this.#blocked.set(route, failure);
-        return failure;
-      }
-      // A route that has never worked remains the cause while a fault also stops the pod at its end.
-      if (!this.#responded.has(key) && this.#blocked.has(route)) return this.#blocked.get(route);
-      // A Service that has never responded is still being deployed, or is reported by itself.
-      if ((isLazy(call) || isGuessed(server)) && !this.#responded.has(key)) continue;
-      const diagnosis = dependencyFailed(workloadOf(server.pod, this.network.state), key, !fanOut.retries);
-      const { service, dependency = service } = failure.diagnosis?.details ?? {};
-      const details = { ...diagnosis.details, service: key, ...(dependency !== undefined && { dependency }) };
-      return { error: diagnosis.cause, diagnosis: { ...diagnosis, reason: 'dependency', details } };
+    return needsNames ? this.#lookUp(server, timeoutMillis) : undefined;
+  }
+
+  #checkSuggested(server: RunningContainer, call: Call): void {
+    const key = callKey(call, server.pod);
+    if (this.#send(server, call, checkTimeoutMillis, undefined) === undefined || !this.#responded.has(key))
+      return;
+    const workload = objectLabel(workloadOf(server.pod, this.network.state));
+    this.network.state.gaps.add(
+      `${workload} names Service ${key} in ${call.source}, but kept serving while that was down; add \`{service: ${call.service}}\` to the \`depends-on\` of its behaviour, with \`for: nothing\` if it can do without`,
+    );
+  }
+
+  /**
+   * Returns how a server's request fails if its call has failed, or undefined if it goes on. With `isPartial`, other
+   * endpoints of the dependency may respond.
+   */
+  consequenceOf(
+    server: RunningContainer,
+    call: Call,
+    failure: RequestFailure,
+    isPartial: boolean,
+  ): RequestFailure | undefined {
+    // The route is reported when the run ends. Failing every request would hide the caller's other faults.
+    if (
+      isGuessed(server) &&
+      !this.#succeeded.has(call) &&
+      hasTrait(failure.diagnosis?.reason ?? '', 'broken-route')
+    )
+      return undefined;
+    if (failure.isOfServer === true) return failure;
+    const key = callKey(call, server.pod);
+    const route = `${server.container.name} ${key}`;
+    if (failure.diagnosis !== undefined && failure.diagnosis.reason !== 'dependency') {
+      this.#blocked.set(route, failure);
+      return failure;
     }
-    return undefined;
+    // A route that has never worked remains the cause while a fault also stops the pod at its end.
+    if (!this.#responded.has(key) && this.#blocked.has(route)) return this.#blocked.get(route);
+    // A Service that has never responded is still being deployed, or is reported by itself.
+    if ((isLazy(call) || isGuessed(server)) && !this.#responded.has(key)) return undefined;
+    const diagnosis = dependencyFailed(workloadOf(server.pod, this.network.state), key, isPartial);
+    const { service, dependency = service } = failure.diagnosis?.details ?? {};
+    const details = { ...diagnosis.details, service: key, ...(dependency !== undefined && { dependency }) };
+    return { error: diagnosis.cause, diagnosis: { ...diagnosis, reason: 'dependency', details } };
+  }
+
+  /** Routes one request of a container, or of a process on a host, to a Service or to the address of a pod. */
+  connect(
+    sender: RunningContainer | Host,
+    to: Call | ProxyEndpoint,
+    timeoutMillis: number,
+  ): ReturnType<Connect> {
+    const { network } = this;
+    return connectionOf((fanOut) => {
+      if ('facts' in sender && 'service' in to)
+        return (
+          (sender.program && this.#lookUp(sender, timeoutMillis)) ??
+          this.#send(sender, to, timeoutMillis, fanOut)
+        );
+      const [host, client] =
+        'facts' in sender
+          ? [network.world.host(sender.facts.node), network.podOf(sender)]
+          : [sender, 'proxy' as const];
+      const request = { host, client, timeoutMillis, fanOut };
+      if ('ip' in to) return network.send({ ...request, service: noService, port: { port: to.port } }, [to]);
+      const service = network.state.get(services, to.namespace ?? 'default', to.service);
+      const port = service?.spec.ports?.find((one) => [undefined, one.port, one.name].includes(to.port));
+      if (service === undefined || port === undefined)
+        return { error: `Service ${to.service} does not exist, or lacks the port` };
+      const all = network.endpoints.published(service, port);
+      const tried = network.triedFrom(service, all, network.random.integer(all.length || 1));
+      return network.send({ ...request, service, port }, tried);
+    });
   }
 
   /** A guess does not show whether the caller caches names, and `sim test` reports an outage of DNS by itself. */
@@ -206,8 +270,8 @@ export class DependencyCalls {
     const host = world.host(caller.facts.node);
     const rule = host.serviceRules.find(clusterIP, port.port);
     if (rule?.hasOnlyRemoteEndpoints === true) return noLocalEndpoint(service, workloadOf(client, state));
-    if (fanOut?.results.has(service) === true) return fanOut.results.get(service);
-    fanOut?.results.set(service, undefined);
+    if (fanOut?.results?.has(service) === true) return fanOut.results.get(service);
+    fanOut?.results?.set(service, undefined);
     const all = rule?.endpoints ?? this.#addressesOf(service, port, call);
     const tried =
       fanOut?.retries === false && all.length > 1
@@ -217,9 +281,9 @@ export class DependencyCalls {
     // The proxy can still have the node's last endpoint after its pod has stopped.
     if (failure !== undefined && this.#servesOnlyElsewhere(service, caller.facts.node))
       return noLocalEndpoint(service, workloadOf(client, state));
-    fanOut?.results.set(service, failure);
+    fanOut?.results?.set(service, failure);
     if (failure !== undefined) return failure;
-    this.#responded.add(callKey(call, client));
+    if (!this.#succeeded.has(call)) this.#responded.add(callKey(call, client));
     this.#succeeded.add(call);
     return undefined;
   }

@@ -7,15 +7,23 @@ import type { Service, ServicePort } from '../../../src/api/types/service.ts';
 import { services, statefulSets } from '../../../src/client/resources.ts';
 import { isKind, objectLabel, type ClusterState } from '../cluster-state.ts';
 import { declaredPorts } from '../containers/pod-ports.ts';
+import type { RunningContainer } from '../containers/running-container.ts';
 import { workloadOf } from '../pod-owner.ts';
 import { blame, type Diagnosis, type Explanation } from '../service-report.ts';
 import type { Call } from './dependencies.ts';
 import type { Denial, Route } from './network-policies.ts';
+import type { ServiceNetwork } from './service-network.ts';
 
 export interface RequestFailure {
   readonly error: string;
   /** Set if the cause lies on the request's route, and not in the state of the Service's pods. */
   readonly diagnosis?: Diagnosis;
+  /** Set if the client gets no response, so that it waits for its timeout. */
+  readonly isSilent?: boolean;
+  /** The status of the response, if there is one. */
+  readonly status?: number | undefined;
+  /** Set if the result of a request to another endpoint cannot be computed, but only tried. */
+  readonly isOfServer?: boolean;
   /** Set if too few of the Service's pods were up. */
   readonly quorum?: { readonly needed: number; readonly available: number };
 }
@@ -57,6 +65,17 @@ export function impairedBy(experiment: string, server: ApiObject): RequestFailur
     cause: `requests to ${server.metadata.name} failed during ${experiment}`,
     details: { experiment },
   });
+}
+
+/** `problem` is what the server did, as a predicate. */
+export function failedInProgram(
+  network: ServiceNetwork,
+  server: RunningContainer,
+  problem: string,
+): RequestFailure {
+  const workload = workloadOf(server.pod, network.state);
+  const cause = `container ${server.container.name} of ${workload.metadata.name} ${problem}`;
+  return { ...failure(workload, { reason: 'server-error', cause }), isOfServer: true };
 }
 
 export function dnsBlocked({ policy }: Denial, client: ApiObject): RequestFailure {

@@ -14,6 +14,8 @@ export interface References {
 export interface Calls {
   readonly calls: readonly Call[];
   readonly localCalls: readonly LocalCall[];
+  /** The Services that the settings name, and `depends-on` omits. */
+  readonly suggested: readonly Call[];
 }
 
 export const guessesMax = 100;
@@ -63,7 +65,8 @@ export function resolveCalls(
         ? found.localReferences.find((one) => one.callee === callee)?.source
         : undefined;
       if (callee !== undefined) localCalls.push({ callee, source, delaysExit: dependency.drains === true });
-    } else if (dependency.address === undefined) calls.push(dependency);
+    } else if (dependency.for === 'nothing') continue;
+    else if (dependency.address === undefined) calls.push(dependency);
     else {
       const named = found.references.filter(({ service }) => service === dependency.service);
       const addresses = named.some(isTaken) ? named.filter(isTaken) : named;
@@ -73,5 +76,12 @@ export function resolveCalls(
       }
     }
   }
-  return { calls, localCalls };
+  const isListed = ({ service }: Call): boolean =>
+    listed?.some((one) => 'service' in one && one.service === service) === true;
+  const suggested = isGuessed
+    ? []
+    : found.references.filter(
+        (one) => isTaken(one) && (one.isExternal ?? one.peers) === undefined && !isListed(one),
+      );
+  return { calls, localCalls, suggested };
 }

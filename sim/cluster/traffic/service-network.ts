@@ -1,7 +1,7 @@
 /**
  * sim/cluster/traffic carries the application's requests: through DNS, a proxy's rules, the hosts' network and
  * NetworkPolicies to a container, and on to its dependencies. A request's result is computed from the state of
- * these at the time that it is sent, so it costs no events.
+ * these at the time that it is sent, so it costs no events, unless its server takes time (requests.ts).
  */
 
 import type { ApiObject } from '../../../src/api/types/meta.ts';
@@ -53,9 +53,37 @@ export interface FanOut {
   /** Whether a call tries every endpoint, which shows whether any request can succeed. */
   readonly retries: boolean;
   /** By Service. Each is called once, which bounds the cost and ends cycles. */
-  readonly results: Map<Service, RequestFailure | undefined>;
-  /** Makes the calls of a container that has received the request. */
-  serve(server: RunningContainer): RequestFailure | undefined;
+  readonly results?: Map<Service, RequestFailure | undefined>;
+  /** Makes the calls of a container that has received the request. `delayMillis` is the network's round trip. */
+  serve(server: RunningContainer, port: number, delayMillis: number): RequestFailure | undefined;
+}
+
+/** A request that has reached a container. */
+export interface Connection {
+  readonly server: RunningContainer;
+  readonly port: number;
+  /** The network's round trip. */
+  readonly delayMillis: number;
+  /** Set if the container is a proxy, which passes the request on. */
+  readonly forward?: Connect;
+}
+
+/** Routes a request at the present time. Undefined is a success that needs no container. */
+export type Connect = () => Connection | RequestFailure | undefined;
+
+export function isConnection(route: Connection | RequestFailure): route is Connection {
+  return 'server' in route;
+}
+
+/** Returns the container that a request reaches, instead of serving it. `retries` tries every endpoint. */
+export function connectionOf(
+  send: (fanOut: FanOut) => RequestFailure | undefined,
+  retries = false,
+): ReturnType<Connect> {
+  let connection: Connection | undefined;
+  const serve: FanOut['serve'] = (server, port, delayMillis) =>
+    void (connection = { server, port, delayMillis });
+  return send({ retries, serve }) ?? connection;
 }
 
 /** The number of a headless Service's addresses that one request tries, as resolvers' callers do. */
@@ -71,6 +99,8 @@ export class ServiceNetwork {
   readonly quorums = new Map<string, number>();
   /** The scenario's `cluster.infer`. */
   readonly infers: boolean;
+  /** Whether a user wrote the scenario. What a generated one lacks is a finding of its generator, and not a gap. */
+  readonly isWritten: boolean;
   /** Counts the changes of modelled containers, some of which emit no fact. */
   containerUpdates = 0;
   readonly #containersByIp = new Map<string, readonly RunningContainer[]>();
@@ -78,7 +108,8 @@ export class ServiceNetwork {
   readonly #denials = new Map<string, Denial | undefined>();
   #hasPolicies = false;
 
-  constructor(world: World, state: ClusterState, infers: boolean) {
+  constructor(world: World, state: ClusterState, infers: boolean, isWritten = false) {
+    this.isWritten = isWritten;
     this.world = world;
     this.state = state;
     this.infers = infers;
@@ -158,16 +189,19 @@ export class ServiceNetwork {
   #sendTo(request: ServiceRequest, { ip, port }: ProxyEndpoint): RequestFailure | undefined {
     const { client, fanOut } = request;
     const containers = this.containersAt(ip);
-    if (containers.length === 0 || !this.#reaches(request, containers[0]!.facts.node))
-      return { error: `no response from ${ip}:${port}` };
+    const delayMillis =
+      containers.length === 0 ? Infinity : this.#roundTrip(request, containers[0]!.facts.node);
+    if (delayMillis > request.timeoutMillis)
+      return { error: `no response from ${ip}:${port}`, isSilent: true };
     const server = containers.find(
-      ({ model, programPort }) => model?.listensOn(port) ?? programPort === port,
+      ({ program, model, programPort }) => (program ?? model)?.listensOn(port) ?? programPort === port,
     );
     if (server === undefined)
       return this.#refusal(request, containers, port) ?? { error: `connection refused by ${ip}:${port}` };
     const pod = this.podOf(server);
     const experiment = this.#impairment(request, pod);
-    if (experiment !== undefined) return impairedBy(experiment, workloadOf(pod, this.state));
+    if (experiment !== undefined)
+      return { ...impairedBy(experiment, workloadOf(pod, this.state)), isSilent: true };
     // A pod that declares no port is assumed to serve the Service, unless other pods of the Service declare it.
     const isUndeclared =
       this.infers &&
@@ -177,16 +211,19 @@ export class ServiceNetwork {
     if (this.#hasPolicies) {
       const key = `${versionOf(client)} ${versionOf(pod)} ${port}`;
       const denial = this.#cached(key, () => connectionDenial(client, pod, port, this.state));
-      if (denial !== undefined && selects(request.service, pod))
-        return deniedByPolicy(denial, client, pod, port, this.state);
+      if (
+        denial !== undefined &&
+        (selects(request.service, pod) || request.service.spec.selector === undefined)
+      )
+        return { ...deniedByPolicy(denial, client, pod, port, this.state), isSilent: true };
     }
     if (server.model?.serves() === false || (fanOut === undefined && !server.facts.ready))
-      return { error: `${ip}:${port} responded with status 503` };
-    return fanOut?.serve(server);
+      return { error: `${ip}:${port} responded with status 503`, status: 503 };
+    return fanOut?.serve(server, port, delayMillis);
   }
 
-  #reaches({ host, timeoutMillis }: ServiceRequest, node: string): boolean {
-    return roundTripMillis(this.world, host, this.world.host(node), this.random) <= timeoutMillis;
+  #roundTrip({ host }: ServiceRequest, node: string): number {
+    return roundTripMillis(this.world, host, this.world.host(node), this.random);
   }
 
   /** Returns the experiment that makes a request time out, if one does. */
@@ -240,7 +277,7 @@ export class ServiceNetwork {
       .filter(
         (pod) =>
           isReallyReady(pod, this.state) &&
-          this.#reaches(request, pod.spec.nodeName!) &&
+          this.#roundTrip(request, pod.spec.nodeName!) <= request.timeoutMillis &&
           this.#impairment(request, pod) === undefined,
       ).length;
     if (available >= needed) return undefined;

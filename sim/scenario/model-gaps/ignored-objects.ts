@@ -3,10 +3,11 @@
 import { equalJson, listOf, mapOf } from '../../../src/api/formats/json.ts';
 import { failoverConfigMap } from '../../../src/api/nodes/failover-settings.ts';
 import type { ApiObject, NewObject } from '../../../src/api/types/meta.ts';
+import { isOutside } from '../../checks/availability/service-workload.ts';
 import { appliedEntries } from '../../cluster/containers/behaviour.ts';
 import { webhooksOf } from '../../manifests/adapt.ts';
 import { fieldAt } from '../../manifests/fields.ts';
-import { isGatewayObject } from '../../manifests/gateway-api.ts';
+import { routeKinds } from '../../manifests/gateway-api.ts';
 import { referencesIn, stringsIn } from '../../manifests/placeholders.ts';
 import { isFaulty, podOf, type Model } from './unmodelled-pods.ts';
 
@@ -31,8 +32,8 @@ export function whyIgnored(change: Change, model: Model): string | undefined {
   if (resource === undefined) return undefined;
   const isAsserted = stringsIn(raw.expect).some((text) => text.toLowerCase().includes(resource.resource));
   if (isAsserted) return undefined;
-  if (object.kind === 'Ingress' || isGatewayObject(object))
-    return raw.workload?.service?.some(({ via }) => via === 'ingress') === true
+  if (['Ingress', 'IngressClass', 'Gateway', 'ReferenceGrant', ...routeKinds].includes(object.kind))
+    return raw.workload?.service?.some(isOutside) === true
       ? undefined
       : 'no `service` workload has `via: ingress`';
   if (resource.isCustom === true) return whyNotReconciled(change, model);

@@ -1,7 +1,7 @@
 import { equalJson } from '../../../src/api/formats/json.ts';
 import type { Pod } from '../../../src/api/types/pod.ts';
 import { manifestOf } from '../../cluster/admin/object-reference.ts';
-import { appliedEntries, hasLabels, type Behaviour } from '../../cluster/containers/behaviour.ts';
+import { appliedEntries, hasLabels, workloadId, type Behaviour } from '../../cluster/containers/behaviour.ts';
 import type { ScenarioScope } from '../../cluster/input/scenario-scope.ts';
 import { titleOf, type Manifest } from '../../manifests/manifest.ts';
 import { mayCreatePod } from '../../manifests/pod-templates.ts';
@@ -20,6 +20,8 @@ export class ModelGaps {
   readonly #model: Model;
   readonly #scope: ScenarioScope;
   readonly #file: string;
+  /** The titles of the objects that have a gap. */
+  readonly #named = new Set<string>();
   /** How many of the catalog's `sources` and `versions` precede the next step. */
   #sourceCount: number;
   #versionCount: number;
@@ -57,12 +59,30 @@ export class ModelGaps {
     this.#checkPods(line, affected);
   }
 
+  /** Returns the gap for the loss of each add-on that no step is known to change, by `workloadId`. */
+  addOnGaps(): ReadonlyMap<string, string> {
+    const gaps = new Map<string, string>();
+    for (const manifest of this.#scope.catalog.versions) {
+      const { object } = manifest;
+      // The pod of a DaemonSet serves only its own node.
+      if (!['Deployment', 'StatefulSet'].includes(object.kind) || this.#named.has(titleOf(object))) continue;
+      const reason = unmodelledRoleOf(manifest, this.#model);
+      if (reason !== undefined)
+        gaps.set(
+          workloadId(object),
+          `${titleOf(object)} lost its last pod, whose effect is not simulated, because ${reason}`,
+        );
+    }
+    return gaps;
+  }
+
   #checkPods(line: number, manifests: readonly Manifest[]): void {
     for (const manifest of manifests) this.#add(line, manifest, unmodelledRoleOf(manifest, this.#model));
   }
 
   #add(line: number, { object }: Pick<Change, 'object'>, reason: string | undefined): void {
     if (reason === undefined) return;
+    this.#named.add(titleOf(object));
     this.#scope.catalog.gaps.add(
       `${this.#file}:${line}: the effect of ${titleOf(object)} is not simulated, because ${reason}`,
     );

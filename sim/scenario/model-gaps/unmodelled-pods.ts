@@ -3,6 +3,7 @@
 import { listOf, mapOf } from '../../../src/api/formats/json.ts';
 import type { PodSpec } from '../../../src/api/types/pod.ts';
 import type { Service } from '../../../src/api/types/service.ts';
+import { isIngressController } from '../../checks/availability/ingress-controllers.ts';
 import { workloadId, type Behaviour, type PodLike } from '../../cluster/containers/behaviour.ts';
 import { selects } from '../../cluster/containers/pod-ports.ts';
 import { webhooksOf } from '../../manifests/adapt.ts';
@@ -54,7 +55,8 @@ export function unmodelledRoleOf(manifest: Manifest, model: Model): string | und
   const names = services.map(({ metadata }) => metadata.name);
   const caller = names.length === 0 ? undefined : unmodelledCallerOf(names, catalog);
   if (caller !== undefined && raw.controllers === undefined) return `${caller} never calls it`;
-  if (isObserved(names, pod, raw)) return undefined;
+  const isOnPath = raw.workload?.service?.some((target) => isIngressController(manifest.object, target));
+  if (isOnPath === true || isObserved(names, pod, raw)) return undefined;
   const title = `${manifest.object.metadata.name} ${pod?.spec.containers[0]?.image ?? ''}`;
   if (
     services.some(

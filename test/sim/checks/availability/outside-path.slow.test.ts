@@ -1,0 +1,198 @@
+import { describe, expect, it } from 'vitest';
+
+import { deployment, object, parse, run, served, service } from '../../scenario/application-objects.ts';
+
+const rule = (host, path, name) => ({
+  host,
+  http: { paths: [{ path, pathType: 'Prefix', backend: { service: { name, port: { number: 80 } } } }] },
+});
+const ingress = (name, spec = {}) =>
+  object('networking.k8s.io/v1', 'Ingress', name, {
+    spec: { rules: [rule('shop.example', '/', 'web')], ...spec },
+  });
+const gatewayApi = (kind, name, spec) => object('gateway.networking.k8s.io/v1', kind, name, { spec });
+const gateway = [
+  gatewayApi('Gateway', 'edge', {
+    gatewayClassName: 'any',
+    listeners: [{ name: 'a', port: 80, protocol: 'HTTP' }],
+  }),
+  gatewayApi('HTTPRoute', 'web', {
+    parentRefs: [{ name: 'edge' }],
+    rules: [{ backendRefs: [{ name: 'web', port: 80 }] }],
+  }),
+];
+const web = served('web');
+const routed = [...web, ingress('web')];
+const traefik = [deployment('traefik'), service('traefik', { type: 'LoadBalancer' })];
+const balanced = [deployment('web'), service('web', { type: 'LoadBalancer' })];
+const patch = (kind, name, merge) => ({ patch: { [kind]: name, merge } });
+const stop = (name) => ({ scale: { deployment: name, replicas: 0 } });
+
+const runStep = (objects, step, client = {}, fields = {}) =>
+  run({
+    objects,
+    workload: { service: [{ name: 'web', via: 'ingress', ...client }] },
+    timeline: [{ at: '7s', ...step }],
+    expect: { bounds: { 'longest-outage': '1s' } },
+    ...fields,
+  });
+
+describe('a request from outside', () => {
+  const secret = object('v1', 'Secret', 'certificate');
+  const ingressClass = object('networking.k8s.io/v1', 'IngressClass', 'a', {
+    spec: { controller: 'example.com/a' },
+  });
+  const fromNamespace = object('networking.k8s.io/v1', 'NetworkPolicy', 'p', {
+    spec: {
+      podSelector: { matchLabels: { app: 'web' } },
+      ingress: [{ from: [{ namespaceSelector: { matchLabels: { name: 'ingress' } } }] }],
+    },
+  });
+  const direct = { via: 'load-balancer' };
+
+  it.each([
+    ['has a rule for shop.example/', routed, { delete: { ingress: 'web' } }],
+    [
+      'has a rule for shop.example/',
+      routed,
+      patch('ingress', 'web', { spec: { rules: [rule('shop.exmaple', '/', 'web')] } }),
+    ],
+    [
+      'has a rule for shop.example/',
+      routed,
+      patch('ingress', 'web', { spec: { rules: [rule('shop.example', '/a', 'web')] } }),
+    ],
+    [
+      'of Service wbe, which does not exist',
+      routed,
+      patch('ingress', 'web', { spec: { rules: [rule('shop.example', '/', 'wbe')] } }),
+    ],
+    ['needs IngressClass b', routed, patch('ingress', 'web', { spec: { ingressClassName: 'b' } })],
+    [
+      'needs IngressClass a',
+      [...web, ingressClass, ingress('web', { ingressClassName: 'a' })],
+      { delete: { ingressclass: 'a' } },
+    ],
+    [
+      'needs Secret certificate',
+      [...web, secret, ingress('web', { tls: [{ secretName: 'certificate' }] })],
+      { delete: { secret: 'certificate' } },
+    ],
+    ['needs Gateway edge', [...web, ...gateway], { delete: { gateway: 'edge' } }],
+    ['the ingress controller traefik was down', [...routed, ...traefik], stop('traefik')],
+    ['the ingress controller traefik was down', [...routed, traefik[0]], stop('traefik')],
+    [
+      'the ingress controller edge was down',
+      [...routed, deployment('edge')],
+      stop('edge'),
+      { controller: 'Deployment/default/edge' },
+    ],
+    [
+      'Service traefik no longer has a load balancer',
+      [...routed, ...traefik],
+      { delete: { service: 'traefik' } },
+    ],
+    ['from Deployment default/traefik', [...routed, ...traefik], { apply: fromNamespace }],
+    ['could not reach its nodes', routed, { cut: 'outside' }],
+    ['could not reach its nodes', balanced, { cut: 'agents' }, direct],
+    [
+      'no longer has a load balancer',
+      balanced,
+      patch('service', 'web', { spec: { type: 'ClusterIP' } }),
+      direct,
+    ],
+    [
+      'no longer has the port 80',
+      balanced,
+      patch('service', 'web', { spec: { ports: [{ port: 81, targetPort: 80 }] } }),
+      direct,
+    ],
+  ])('fails without a hop (%#): %s', async (cause, objects, step, client = {}) => {
+    const { violations } = await runStep(objects, step, client);
+    expect(violations[0]).toMatchObject({
+      checker: 'longest-outage',
+      message: expect.stringContaining(cause),
+    });
+  });
+
+  it('follows the longest path, and a switch to another version', async () => {
+    const green = [deployment('green', { image: 'web:2' }), service('green')];
+    const step = { apply: ingress('green', { rules: [rule('shop.example', '/cart', 'green')] }) };
+    const timeline = [
+      { at: '7s', ...step },
+      { at: '8s', ...stop('web') },
+    ];
+    const report = await runStep([...routed, ...traefik, ...green], step, { path: '/cart/1' }, { timeline });
+    expect(report).toMatchObject({ verdict: 'passed', services: [{ failures: 0 }] });
+    expect(report.untested).toBeUndefined();
+  });
+
+  it.each([
+    [
+      'runs another image',
+      [...routed, ...served('other')],
+      patch('ingress', 'web', { spec: { rules: [rule('shop.example', '/', 'other')] } }),
+    ],
+    ['annotations', routed, patch('ingress', 'web', { metadata: { annotations: { deny: 'all' } } })],
+    [
+      'b.example/ lost its route',
+      [...routed, ingress('b', { rules: [rule('b.example', '/', 'web')] })],
+      { delete: { ingress: 'b' } },
+    ],
+    [
+      'no Ingress or route leads to',
+      [...web, ingress('b', { rules: [rule('b.example', '/', 'wbe')] })],
+      { cordon: 'agents' },
+    ],
+  ])('is a gap if the result is unknown: %s', async (gap, objects, step) => {
+    expect((await runStep(objects, step)).untested).toEqual([expect.stringContaining(gap)]);
+  });
+
+  it('says what it has assumed', async () => {
+    const { notices } = await runStep(web, { cordon: 'agents' });
+    expect(notices).toContainEqual(expect.stringContaining('assumed that an Ingress leads to default/web'));
+    expect(notices).toContainEqual(expect.stringContaining('controller of default/web never fails'));
+  });
+
+  it('rejects a controller that does not exist', () => {
+    const workload = { service: [{ name: 'web', via: 'ingress', controller: 'Deployment/default/wbe' }] };
+    expect(parse({ objects: web, workload }).error[0]).toContain('creates no Deployment/default/wbe');
+  });
+});
+
+describe('a pass that would mean nothing', () => {
+  const client = { via: 'proxy' };
+  const objects = [
+    ...served('web', { env: [{ name: 'DATABASE_URL', value: 'postgres://db:80/shop' }] }),
+    ...served('db'),
+  ];
+
+  it.each([
+    [undefined, 1],
+    [[{ dns: true }], 1],
+    [[{ service: 'db', for: 'nothing' }], 0],
+    [[], 0],
+  ])('is a gap if a Service that the manifests name goes down (%#)', async (listed, count) => {
+    const behaviours = listed && [{ image: 'web', 'depends-on': listed }];
+    const { untested = [], verdict } = await runStep(objects, stop('db'), client, { behaviours });
+    expect(verdict).toBe('passed');
+    expect(untested.filter((gap) => gap.includes('names Service default/db'))).toHaveLength(count);
+  });
+
+  it('is a gap if an add-on loses its last pod without a step that names it', async () => {
+    const on = (pool) => ({ nodeSelector: { pool } });
+    const cluster = { agents: [{ labels: { pool: 'a' } }, { labels: { pool: 'b' } }] };
+    const withAddOn = [...served('web', {}, on('a')), deployment('istiod', {}, on('b'))];
+    const { untested } = await runStep(withAddOn, { drain: 'agent-2' }, client, { cluster });
+    expect(untested).toEqual([expect.stringContaining('Deployment istiod lost its last pod')]);
+  });
+
+  it.each(['pods.exists(p, p.isServing())', 'containers.exists(c, c.ready)'])(
+    'fails with paused pods: %s',
+    async (cel) => {
+      const timeline = [{ at: '7s', pause: { host: 'agents', for: '2s' } }];
+      const { violations } = await run({ objects: web, timeline, expect: { always: [{ cel }] } });
+      expect(violations).toMatchObject([{ checker: 'always[0]', atMillis: expect.closeTo(7100, -2.5) }]);
+    },
+  );
+});
