@@ -1,5 +1,5 @@
 import type { CheckerName } from '../checks/checkers/registry.ts';
-import { ScenarioError } from '../cluster/input/scenario-error.ts';
+import { MissingDenial, ScenarioError } from '../cluster/input/scenario-error.ts';
 import type { Violation } from '../cluster/observations.ts';
 import type { SimulationReport } from '../scenario/report.ts';
 import { AssertionError } from '../../src/base/assert.ts';
@@ -25,7 +25,12 @@ export interface RealReport extends Omit<SimulationReport, 'podProblems'> {
 /** Converts the error that ended a run early to a violation. */
 export function violationOf(error: unknown, atMillis: number): Violation {
   if (error instanceof ActorError) return { where: error.actor, ...violationOf(error.cause, atMillis) };
-  if (error instanceof ScenarioError) return { checker: 'scenario', atMillis, message: error.message };
+  if (error instanceof ScenarioError)
+    return {
+      checker: error.cause instanceof MissingDenial ? 'step-denied' : 'scenario',
+      atMillis,
+      message: error.message,
+    };
   if (error instanceof AssertionError) return { checker: 'assertion', atMillis, message: error.message };
   const message = error instanceof Error ? (error.stack ?? error.message) : String(error);
   return { checker: 'crash', atMillis, message };

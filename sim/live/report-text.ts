@@ -4,7 +4,7 @@ import type { Scenario } from '../scenario/scenario.ts';
 import type { RealReport } from './real-report.ts';
 
 /** Formats the report of a run on real processes. */
-export function renderReal(scenario: Scenario, report: RealReport): string {
+export function renderReal(scenario: Scenario, report: RealReport, title?: string): string {
   const { skippedCheckers, notes, folder, faults, events, simulatedMillis, realMillis } = report;
   const checked = scenario.expect.always.filter((name) => !skippedCheckers.includes(name));
   const counted = Object.entries(faults).map(([name, times]) => `${name} ${times}`);
@@ -23,7 +23,7 @@ export function renderReal(scenario: Scenario, report: RealReport): string {
     ...(folder === undefined ? [] : [['data', folder] as const]),
   ];
   return [
-    `${verdictText(report)}  ${scenario.name} on ${scenario.cluster.agents === undefined ? 'real processes' : 'test hosts'}, seed ${report.seed}`,
+    `${title ?? verdictText(report)}  ${scenario.name} on ${scenario.cluster.agents === undefined ? 'real processes' : 'test hosts'}, seed ${report.seed}`,
     ...effectLines(report),
     ...rows.map(([name, text]) => `  ${name.padEnd(10)} ${text}`),
     ...serviceLines(report.services),

@@ -428,7 +428,7 @@ class LiveRun {
   #check(checkers: readonly Checker[]): void {
     const { revisions } = this.#truth;
     const cutShort = this.#violations.some(({ checker }) =>
-      ['crash', 'assertion', 'scenario'].includes(checker),
+      ['crash', 'assertion', 'scenario', 'step-denied'].includes(checker),
     );
     const missing = this.#offlineChecker.missing(revisions);
     if (missing === undefined) this.#violations.push(...this.#offlineChecker.check(checkers, revisions));

@@ -32,6 +32,7 @@ import { mayBeAccepted } from './invalid-objects.ts';
 import { simulatedVersion, withoutNewerApi } from './newer-api.ts';
 import { normalize } from './normalize.ts';
 import { Notices, type ObjectNote } from './notices.ts';
+import { withPatches } from './object-patches.ts';
 import { ownersFirst, ownersOf, withOwnerUids } from './owners.ts';
 import { placeholdersFor } from './placeholders.ts';
 import { readFiles, type ManifestFiles, type RenderOptions } from './read-files.ts';
@@ -47,6 +48,8 @@ import { readChaosPlan, type LocatedPlan } from './chaos/chaos-plan.ts';
 /** A file or directory of manifests, a chart or a kustomization. */
 export interface FileReference extends Omit<RenderOptions, 'follows'> {
   readonly file: string;
+  /** Changes to some of its objects (object-patches.ts). */
+  readonly patches?: readonly object[];
 }
 
 /** What the items that are applied together share. */
@@ -298,9 +301,10 @@ export class ObjectCatalog {
     if (objects !== undefined) return ok(objects);
     if ('file' in item) {
       const reference = { ...item, ...(this.#hasStandIns && !this.#hasControllers && { follows: true }) };
-      return readFiles(reference, locate([]), this.#files, this.#notices, (part) =>
+      const read = readFiles(reference, locate([]), this.#files, this.#notices, (part) =>
         this.#addUnsimulated(part),
       );
+      return read.ok ? withPatches(read.value, item, locate) : read;
     }
     const found = manifestsIn(item, locate([]));
     if (!found.ok) return found;

@@ -8,11 +8,12 @@
 
 import type { Extension } from '../scenario/extensions/extension.ts';
 import { LibraryScenario } from './library-scenario.ts';
+import { shownVerdict } from '../scenario/shown-verdict.ts';
+import { published, type Judged } from './run-outcome.ts';
 import type { TimedReport } from './scenario-run.ts';
 import { shippedScenarios } from './shipped-scenarios.ts';
 
 export type * from '../scenario/extensions/extension.ts';
-import { shownVerdict } from '../scenario/shown-verdict.ts';
 
 /**
  * The content of a scenario file as an object. It is validated when it runs; `drydock sim schema` prints the
@@ -58,6 +59,8 @@ export interface RunScenarioOptions {
   readonly failOn?: 'error' | 'warning' | 'incomplete';
   /** Unless it is `none`, an incomplete test fails. It overrides `failOn` and `expect.complete` in that. */
   readonly failOnGaps?: 'none' | 'major' | 'all';
+  /** Of a scenario with a `remedy`, selects the run without it or the run with it. */
+  readonly only?: 'outage' | 'remedy';
 }
 
 export interface SweepScenarioOptions extends Omit<RunScenarioOptions, 'seed'> {
@@ -73,6 +76,9 @@ export interface SweepResult {
   readonly outcome: ScenarioResult['outcome'];
   /** What no run has tested. */
   readonly untested?: readonly string[];
+  /** For a scenario with a `remedy`: the cause of the outcome, and how many seeds reproduced the outage. */
+  readonly reason?: string;
+  readonly reproduced?: number;
   readonly runs: number;
   readonly passed: number;
   /** The results of the lowest failed seeds, at most 100. */
@@ -162,9 +168,13 @@ export interface ScenarioResult {
   /** The scenario's `name`. */
   readonly scenario: string;
   readonly seed: number;
-  readonly verdict: 'passed' | 'failed';
-  /** The verdict, or `incomplete` instead of `passed` if `untested` is present. */
-  readonly outcome: 'passed' | 'failed' | 'incomplete';
+  /** A scenario with a `remedy` is `reproduced` or `failed`. Its other fields describe the run without the remedy. */
+  readonly verdict: 'passed' | 'failed' | 'reproduced';
+  /** The verdict, or `incomplete` instead of `passed` if `untested` is present, or how a pair failed. */
+  readonly outcome: 'passed' | 'failed' | 'incomplete' | 'reproduced' | 'not-reproduced' | 'not-remedied';
+  /** For a scenario with a `remedy`: the cause of the outcome, and the run with the remedy. */
+  readonly reason?: string;
+  readonly remedy?: ScenarioResult & { readonly changes: readonly string[] };
   /** Why the run has not tested what it should, such as a selector that never matched. */
   readonly untested?: readonly string[];
   /** Whether each part of the scenario took effect. An expectation does if the run could have violated it. */
@@ -174,6 +184,10 @@ export interface ScenarioResult {
     readonly line: number;
     readonly tookEffect: boolean;
     readonly reason?: string;
+    /** Set if the run is complete even if it has no effect. */
+    readonly isOptional?: boolean;
+    /** Why the API denied the step, if that was expected or allowed. */
+    readonly denial?: string;
   }[];
   /** In order of simulated time. Empty if the run passed. */
   readonly violations: readonly Violation[];
@@ -267,13 +281,14 @@ export async function assertScenario(
   if (options.seed !== undefined && options.seeds !== undefined)
     throw new TypeError('invalid options: expected either seed or seeds');
   const prepared = new LibraryScenario(scenario, options);
-  let report: TimedReport | undefined;
+  let report: (TimedReport & Judged) | undefined;
   if (options.seeds === undefined) report = await prepared.run(options.seed ?? 1);
   else {
-    const { failed, untested } = await prepared.sweep({ ...options, failFast: true });
-    // Every seed shows the gaps of a sweep.
+    const { failed, untested, reproduced } = await prepared.sweep({ ...options, failFast: true });
+    // Every seed shows the gaps of a sweep, or why no seed reproduced an outage.
     const first = typeof options.seeds === 'number' ? 1 : options.seeds.from;
-    report = failed[0] ?? (untested && (await prepared.run(first)));
+    report =
+      failed[0] ?? (untested !== undefined || reproduced === 0 ? await prepared.run(first) : undefined);
   }
   if (
     report?.verdict === 'passed' &&
@@ -302,14 +317,23 @@ export async function shrinkScenario(
 ): Promise<ShrinkResult> {
   const { seed = 1, runsMax = 200 } = options;
   const { report, ...shrunk } = await new LibraryScenario(scenario, options).shrink(seed, runsMax);
-  return { ...shrunk, scenario: shrunk.scenario as ScenarioDefinition, result: resultOf(report) };
+  return {
+    ...shrunk,
+    scenario: shrunk.scenario as ScenarioDefinition,
+    result: resultOf({ ...report, outcome: shownVerdict(report) }),
+  };
 }
 
 function resultOf({
   points: _points,
   branches: _branches,
   probes: _probes,
+  remedy,
   ...result
-}: TimedReport): ScenarioResult {
-  return { ...result, outcome: shownVerdict(result) };
+}: TimedReport & Judged): ScenarioResult {
+  const second = remedy && {
+    ...resultOf({ ...remedy, outcome: shownVerdict(remedy) }),
+    changes: remedy.changes,
+  };
+  return { ...published(result), ...(second && { remedy: second }) };
 }

@@ -11,6 +11,7 @@ import { formatYaml } from '../../src/api/yaml/format.ts';
 import { invocation, quoteArgument } from '../../src/host/command-line.ts';
 import type { Extension } from '../scenario/extensions/extension.ts';
 import type { RawScenario } from '../scenario/raw-scenario.ts';
+import { pairRuns, type PairRun } from '../scenario/remedy/pair.ts';
 import type { Scenario } from '../scenario/scenario.ts';
 import { installNodeTraps } from './node-traps.ts';
 import { readExtension } from './read-extension.ts';
@@ -25,14 +26,17 @@ import {
   loadScenario,
   readScenario,
   rebaseManifests,
+  selectRun,
+  sourceText,
 } from './source.ts';
 import { failLevels, gapLevels, type FailFlags, type Thresholds } from '../search/fail-on.ts';
-import { scenarioThresholds, SweepOutcome, withOutcome } from './run-outcome.ts';
+import { scenarioThresholds, SweepOutcome, withOutcome, type Judged } from './run-outcome.ts';
 
 interface Options extends FailFlags {
   readonly checkDeterminism?: boolean;
   readonly baseDirectory?: string;
   readonly log?: boolean;
+  readonly only?: PairRun;
 }
 
 interface SweepOptions {
@@ -66,11 +70,13 @@ export class LibraryScenario {
   constructor(scenario: string | object, options: Options) {
     checkChoice('failOn', options.failOn, failLevels);
     checkChoice('failOnGaps', options.failOnGaps, gapLevels);
+    checkChoice('only', options.only, pairRuns);
     this.#options = options;
+    const only = options.only && { only: options.only };
     this.#baseDirectory = resolve(options.baseDirectory ?? '');
     const settings = { twice: options.checkDeterminism === true, log: options.log === true };
     if (typeof scenario === 'string') {
-      const source = { type: 'file', file: scenario } as const;
+      const source = { type: 'file', file: scenario, ...only } as const;
       this.#job = { source, ...settings };
       this.#parsed = loadScenario(source, 1);
       this.#directory = baseDirectoryOf(source);
@@ -79,21 +85,23 @@ export class LibraryScenario {
       const raw = this.#withoutObjects(scenario);
       const text = formatYaml(raw);
       const directory = this.#baseDirectory;
-      this.#job = { source: { type: 'text', text, file: 'scenario', directory }, ...settings };
-      this.#parsed = readScenario(text, 'scenario', directory, (path) => {
+      this.#job = { source: { type: 'text', text, file: 'scenario', directory, ...only }, ...settings };
+      const parsed = readScenario(text, 'scenario', directory, (path) => {
         const object = this.#objects.get(path);
         if (object === undefined) return readExtension(path, directory);
         installNodeTraps();
         return () => object;
       });
+      const selected = selectRun(parsed, options.only);
+      this.#parsed = selected;
       this.#directory = directory;
-      this.#raw = () => raw;
+      this.#raw = () => (only ? selected.raw : raw);
     }
     checkMode(this.#parsed, 'sim');
     this.#thresholds = scenarioThresholds(options, this.#parsed);
   }
 
-  async run(seed: number): Promise<TimedReport> {
+  async run(seed: number): Promise<TimedReport & Judged> {
     checkInteger('seed', seed, 0);
     return withOutcome(await this.#withRunner((run) => run(seed)), this.#thresholds);
   }
@@ -103,7 +111,7 @@ export class LibraryScenario {
     checkInteger('first seed', from, 0);
     checkInteger('last seed', to, from);
     checkInteger('jobs', jobs, 1);
-    const totals = { runs: 0, passed: 0, failed: [] as TimedReport[] };
+    const totals = { runs: 0, passed: 0, failed: [] as (TimedReport & Judged)[] };
     const outcome = new SweepOutcome(this.#thresholds);
     let next = from;
     const work = async (run: (seed: number) => Promise<TimedReport>): Promise<void> => {
@@ -129,10 +137,11 @@ export class LibraryScenario {
 
   async shrink(seed: number, runsMax: number) {
     checkInteger('runsMax', runsMax, 1);
-    const options = { ...this.#options, baseDirectory: this.#directory };
+    const { only: _, ...options } = { ...this.#options, baseDirectory: this.#directory };
+    const { remedy: _remedy, ...original } = this.#raw();
     const run = async (raw: RawScenario): Promise<TimedReport> =>
       await new LibraryScenario(this.#withObjects(raw), options).run(seed);
-    const shrunk = await shrinkFailure(this.#raw(), run, runsMax);
+    const shrunk = await shrinkFailure(original, run, runsMax);
     return {
       ...shrunk,
       scenario: this.#withObjects(rebaseManifests(shrunk.scenario, this.#directory, this.#baseDirectory)),
@@ -140,16 +149,21 @@ export class LibraryScenario {
   }
 
   /** Returns the seed and violations of a failed run, and how to replay it. */
-  describeFailure(report: TimedReport): string {
-    const { scenario, seed } = report;
+  describeFailure(report: TimedReport & Judged): string {
+    const { scenario, seed, outcome, reason, remedy } = report;
     const lines = [
-      `scenario ${scenario} failed with seed ${seed}`,
-      ...violationLines(report).map(stripVTControlCharacters),
+      remedy === undefined
+        ? `scenario ${scenario} failed with seed ${seed}`
+        : `scenario ${scenario} was ${outcome.replace('-', ' ')} with seed ${seed}: ${reason}`,
+      ...violationLines(remedy?.verdict === 'failed' ? remedy : report).map(stripVTControlCharacters),
       `  replay     runScenario(scenario, { seed: ${seed}, log: true })`,
     ];
     const file = this.#file();
+    const { source } = this.#job;
     if (file !== undefined)
-      lines.push(`  or run     ${invocation()} sim ${quoteArgument(file)} --seed ${seed}`);
+      lines.push(
+        `  or run     ${invocation()} sim ${source.type === 'file' ? sourceText(source) : quoteArgument(file)} --seed ${seed}`,
+      );
     return lines.join('\n');
   }
 

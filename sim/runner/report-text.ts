@@ -19,7 +19,9 @@ import type { SweepReport, OccurrenceCounts } from './sweep.ts';
 import { shownVerdict } from '../scenario/shown-verdict.ts';
 import { linkText, type ChainLink } from '../scenario/chain/link.ts';
 import { loadText } from '../cluster/load/load-tally.ts';
-import type { ItemEffect } from '../scenario/effects.ts';
+import { isGap, type ItemEffect } from '../scenario/effects.ts';
+import type { Paired } from '../scenario/remedy/pair.ts';
+import { acceptedGapsLine, type Judged } from './run-outcome.ts';
 
 /**
  * A swarm sweep with fewer seeds of a scope may miss its probes at random, so it is not required to hit them.
@@ -28,11 +30,45 @@ const fullCoverageSeedsMin = 200;
 /** Number of failures reported in full. The rest are listed by seed. */
 const failuresShownMax = 5;
 const podProblemsShownMax = 10;
+const interruptedText = 'interrupted: seeds that were still running are not counted';
 
-export function renderRun(scenario: Pick<Scenario, 'name'>, report: TimedReport): string {
+/** Formats a run, or both runs of a pair. `render` receives the title of one run of a pair. */
+export function renderJudged<R extends Pick<TimedReport, 'scenario' | 'seed' | 'verdict' | 'violations'>>(
+  report: Paired<R> & Judged,
+  render: (run: R, title?: string) => string,
+): string {
+  const { remedy, violations, outcome, reason } = report;
+  if (remedy === undefined) return `${render(report)}\n${acceptedGapsLine(report)}`;
+  const verdict = `${pairText(outcome)}  ${report.scenario}, seed ${report.seed}: ${reason}`;
+  return [
+    render(report, `without the remedy: ${violations.length > 0 ? 'failed' : 'no outage'}`),
+    '',
+    render(remedy, `with the remedy: ${shownVerdict(remedy)}`),
+    '',
+    verdict,
+    ...changeLines(remedy.changes),
+    '',
+  ].join('\n');
+}
+
+function pairText(outcome: Judged['outcome']): string {
+  return outcome === 'reproduced'
+    ? stdoutColors.green('✔ reproduced')
+    : stdoutColors.red(`✘ ${outcome.replace('-', ' ')}`);
+}
+
+function changeLines(changes: readonly string[]): readonly string[] {
+  const caveat = stdoutColors.yellow(
+    'the remedy changes the steps, so the runs may not have the same faults',
+  );
+  const hasOtherSteps = changes.some((text) => /^line \d+: (removes|sets) timeline/.test(text));
+  return labelled('remedy', [...changes, ...(hasOtherSteps ? [caveat] : [])]);
+}
+
+export function renderRun(scenario: Pick<Scenario, 'name'>, report: TimedReport, title?: string): string {
   const speed = report.simulatedMillis / report.realMillis;
   const lines = [
-    `${verdictText(report)}  ${scenario.name}, seed ${report.seed}`,
+    `${title ?? verdictText(report)}  ${scenario.name}, seed ${report.seed}`,
     ...effectLines(report),
     `  simulated  ${(report.simulatedMillis / 1000).toFixed(3)} s in ${(report.realMillis / 1000).toFixed(3)} s real (${speed.toFixed(1)} ×)`,
     `  events     ${report.events} (${Math.round(report.events / (report.realMillis / 1000))} per second)`,
@@ -70,6 +106,18 @@ export function renderSweep(
   { details = false, isInterrupted = false },
 ): string {
   const { seeds, passed, simulatedMillis, cpuMillis, realMillis } = report;
+  if (report.reproduced !== undefined) {
+    const counts = `${report.reproduced} of ${seeds} seeds reproduced the outage, and ${seeds - passed} failed`;
+    return [
+      `${pairText(report.outcome)}  ${sourceText(source)}: ${counts}; ${report.reason}`,
+      ...(isInterrupted ? [interruptedText] : []),
+      ...changeLines(report.changes ?? []),
+      ...(details ? detailLines(report) : []),
+      ...labelled('notice', report.notices),
+      ...renderFailures(source, report),
+      '',
+    ].join('\n');
+  }
   const missed = missedProbes(report, source);
   const [success, outcome] =
     report.untested === undefined
@@ -87,7 +135,7 @@ export function renderSweep(
   const lines = [
     `${mark} ${name}: ${passed} of ${seeds} seeds ${outcome}; ${(simulatedMillis / 1000).toFixed(0)} simulated seconds, ` +
       `${(simulatedMillis / cpuMillis).toFixed(1)} per CPU second; ${(seeds / (realMillis / 1000)).toFixed(2)} seeds per second`,
-    ...(isInterrupted ? ['interrupted: seeds that were still running are not counted'] : []),
+    ...(isInterrupted ? [interruptedText] : []),
     ...labelled('components', components.length === 0 ? [] : [components.join(', ')]),
     ...(details ? detailLines(report) : [summaryLine(report)]),
     ...labelled('exemptions', exemptions.length === 0 ? [] : [exemptions.join(', ')]),
@@ -133,10 +181,11 @@ export function renderFailures(
   const lines: string[] = [];
   for (const run of failed.slice(0, shownMax)) {
     const { component } = run;
-    const where = `${sourceText({ ...source, ...(component !== undefined && { component }) })} --seed ${run.seed}`;
+    const only = run.remedy && (run.remedy.verdict === 'failed' ? 'remedy' : 'outage');
+    const where = `${sourceText({ ...source, ...(component !== undefined && { component }), ...(only && { only }) })} --seed ${run.seed}`;
     lines.push(
-      stdoutColors.red(`✘ seed ${run.seed}`),
-      ...violationLines(run),
+      stdoutColors.red(`✘ seed ${run.seed}${only === 'remedy' ? ', with the remedy' : ''}`),
+      ...violationLines(only === 'remedy' ? run.remedy! : run),
       `  reproduce: ${invocation()} sim ${where}; shrink: ${invocation()} sim shrink ${where}`,
     );
   }
@@ -209,7 +258,9 @@ export function effectLines({
   violations,
 }: Pick<TimedReport, 'effects' | 'untested' | 'violations'>): readonly string[] {
   const violated = new Set(violations.map(({ checker }) => currentName('checkers', checker)));
-  const resultOf = ({ kind, name, reason }: ItemEffect): string => {
+  const resultOf = ({ kind, name, reason, denial, isOptional }: ItemEffect): string => {
+    if (denial !== undefined) return `was denied: ${denial}`;
+    if (reason !== undefined && isOptional === true) return `had no effect, and needs none: ${reason}`;
     if (kind !== 'expectation')
       return reason === undefined ? 'took effect' : stdoutColors.yellow(`had no effect: ${reason}`);
     if (!violated.has(name))
@@ -227,7 +278,7 @@ export function effectLines({
           .map((one) => `line ${one.line}: ${one.name} ${resultOf(one)}`),
       ),
     ),
-    ...labelled('not tested', untested.slice(effects.filter(({ tookEffect }) => !tookEffect).length)),
+    ...labelled('not tested', untested.slice(effects.filter(isGap).length)),
   ];
 }
 

@@ -1,5 +1,7 @@
 /** Applies `--fail-on`, `--fail-on-gaps` and `expect.complete` to the runs of a scenario. */
 
+import { isGap } from '../scenario/effects.ts';
+import { judgePair, type Paired, type PairVerdict } from '../scenario/remedy/pair.ts';
 import type { SimulationReport } from '../scenario/report.ts';
 import {
   acceptedGapsText,
@@ -11,28 +13,59 @@ import {
   type Thresholds,
 } from '../search/fail-on.ts';
 
-type Run = Pick<
+type SingleRun = Pick<
   SimulationReport,
   'verdict' | 'violations' | 'untested' | 'effects' | 'causes' | 'simulatedMillis'
 >;
+type Run = Paired<SingleRun>;
+
+/** A pair has a `reason`. Its `verdict` is `passed` if it is reproduced, and its other fields describe the first run. */
+export interface Judged {
+  readonly outcome: Outcome | PairVerdict['outcome'];
+  readonly reason?: string;
+}
 
 /** Only `failOnGaps` overrides the scenario's own demand. Every gap of a scenario counts as major. */
 export function scenarioThresholds(
   flags: FailFlags,
-  { expect }: { readonly expect?: { readonly complete?: boolean } },
+  { expect, remedy }: { readonly expect?: { readonly complete?: boolean }; readonly remedy?: unknown },
 ): Thresholds {
-  const failOnGaps = flags.failOnGaps ?? (expect?.complete === true ? 'all' : undefined);
+  const failOnGaps =
+    flags.failOnGaps ?? (expect?.complete === true || remedy !== undefined ? 'all' : undefined);
   const { severity, gaps } = thresholdsOf({ failOn: flags.failOn, failOnGaps }, 'none');
   return { severity, gaps: gaps === 'none' ? gaps : 'all' };
 }
 
+/** Reports whether an outcome means exit code 1. */
+export function isFailure({ outcome }: Judged): boolean {
+  return ['failed', 'not-reproduced', 'not-remedied'].includes(outcome);
+}
+
 /** Returns the last line of a run or a sweep whose gaps were accepted, and otherwise ''. */
-export function acceptedGapsLine({ outcome }: { readonly outcome: Outcome }): string {
+export function acceptedGapsLine({ outcome }: Judged): string {
   return outcome === 'incomplete' ? `incomplete: ${acceptedGapsText}\n` : '';
 }
 
+export function withOutcome<T extends Run>(run: T, thresholds: Thresholds): T & Judged {
+  if (run.remedy === undefined) return withOwnOutcome(run, thresholds);
+  const { isFatal: _, ...judged } = withPairOutcome(run, run.remedy, thresholds);
+  return { ...run, ...judged };
+}
+
+/** Returns a report for JSON and the library, in which a reproduced outage does not read as passed. */
+export function published<T extends Run & Judged>(run: T) {
+  return run.outcome === 'reproduced' ? { ...run, verdict: run.outcome } : run;
+}
+
+function withPairOutcome(first: SingleRun, second: NonNullable<Run['remedy']>, thresholds: Thresholds) {
+  const remedy = withOwnOutcome(second, { ...thresholds, gaps: 'none' });
+  const { untested: _, ...accepted } = remedy;
+  const judged = judgePair(first, thresholds.gaps === 'none' ? accepted : remedy);
+  return { ...judged, verdict: judged.outcome === 'reproduced' ? 'passed' : 'failed', remedy } as const;
+}
+
 /** In a run that has passed, each warning or gap that reaches a threshold becomes a violation of `fail-on`. */
-export function withOutcome<T extends Run>(
+function withOwnOutcome<T extends SingleRun>(
   run: T,
   thresholds: Thresholds,
 ): T & { readonly outcome: Outcome } {
@@ -51,21 +84,39 @@ export function withOutcome<T extends Run>(
   return { ...run, verdict, outcome, violations };
 }
 
-/** A sweep is incomplete only if all its runs have the same gap, so no single run fails for a gap. */
+/**
+ * A sweep is incomplete only if all its runs have the same gap, so no single run fails for a gap. A pair is
+ * reproduced if one seed reproduces it and no seed fails with the remedy, because an outage may need a race.
+ */
 export class SweepOutcome {
   readonly #thresholds: Thresholds;
   /** The gaps of all runs so far, by their item's index or else by their text. */
   #gaps: ReadonlyMap<number | string, string> | undefined;
   #hasFailed = false;
+  /** The seed that decides the outcome of a pair. */
+  #pair: (PairVerdict & { readonly seed: number }) | undefined;
+  #reproduced = 0;
+  #changes: readonly string[] = [];
 
   constructor(thresholds = scenarioThresholds({}, {})) {
     this.#thresholds = thresholds;
   }
 
-  add<T extends Run>(run: T): T & { readonly outcome: Outcome } {
+  add<T extends Run & { readonly seed: number }>(run: T): T & Judged {
+    if (run.remedy !== undefined) {
+      const judged = { ...withPairOutcome(run, run.remedy, this.#thresholds), seed: run.seed };
+      const rank = ({ isFatal, outcome }: PairVerdict): number =>
+        isFatal ? 3 : ['not-reproduced', 'not-remedied', 'reproduced'].indexOf(outcome);
+      if (this.#pair === undefined || (rank(judged) - rank(this.#pair) || this.#pair.seed - run.seed) > 0)
+        this.#pair = judged;
+      if (judged.outcome === 'reproduced') this.#reproduced++;
+      this.#changes = run.remedy.changes;
+      const { isFatal, ...fields } = judged;
+      return { ...run, ...fields, verdict: isFatal ? 'failed' : 'passed' };
+    }
     const { untested = [], effects = [] } = run;
     // The reason why an item had no effect can differ between seeds.
-    const items = effects.flatMap(({ tookEffect }, i) => (tookEffect ? [] : i));
+    const items = effects.flatMap((one, i) => (isGap(one) ? i : []));
     const gaps = new Map(untested.map((text, i) => [items[i] ?? text, text]));
     this.#gaps = new Map([...(this.#gaps ?? gaps)].filter(([key]) => gaps.has(key)));
     const result = withOutcome(run, { ...this.#thresholds, gaps: 'none' });
@@ -73,7 +124,20 @@ export class SweepOutcome {
     return result;
   }
 
-  result(): { readonly outcome: Outcome; readonly untested?: readonly string[] } {
+  result(): Judged & {
+    readonly untested?: readonly string[];
+    readonly reproduced?: number;
+    readonly changes?: readonly string[];
+  } {
+    if (this.#pair !== undefined) {
+      const { outcome, reason, seed } = this.#pair;
+      return {
+        outcome,
+        reason: `seed ${seed}: ${reason}`,
+        reproduced: this.#reproduced,
+        changes: this.#changes,
+      };
+    }
     const untested = [...(this.#gaps?.values() ?? [])];
     const gaps = { hasGap: untested.length > 0 };
     const { outcome } = decideOutcome(this.#hasFailed ? ['error'] : [], gaps, this.#thresholds);

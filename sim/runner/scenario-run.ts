@@ -1,6 +1,7 @@
 import { isComponentScenario, type ComponentScenario } from '../component/component-scenario.ts';
 import { ComponentSimulation } from '../component/simulation.ts';
 import { runTwice } from '../scenario/determinism.ts';
+import { runPair, type Paired } from '../scenario/remedy/pair.ts';
 import type { Scenario } from '../scenario/scenario.ts';
 import { simulate, simulateTwice } from '../scenario/simulation.ts';
 import type { SimulationOptions } from '../scenario/simulation-options.ts';
@@ -10,10 +11,14 @@ import { nodeEngine } from './node-engine.ts';
 import { readScenarioPolicy } from './read-policy.ts';
 
 /** A report with the wall-clock duration of the run. The seed determines all other fields. */
-export type TimedReport = SimulationReport & {
-  readonly realMillis: number;
-  readonly log?: readonly string[];
-};
+export type TimedReport = Paired<
+  SimulationReport & {
+    readonly realMillis: number;
+    readonly log?: readonly string[];
+  }
+>;
+
+type RunOptions = Omit<SimulationOptions, 'engine'> & { readonly twice?: boolean; readonly log?: boolean };
 
 export type AnyScenario = Scenario | ComponentScenario;
 
@@ -23,13 +28,15 @@ const logLinesMax = 100_000;
  * Simulates one seed and measures the wall-clock time. With `twice`, it runs the seed twice and requires
  * identical results. With `log`, the report has the last lines of the log.
  */
-export async function runTimedSimulation(
+export function runTimedSimulation(scenario: AnyScenario, options: RunOptions): Promise<TimedReport> {
+  return isComponentScenario(scenario)
+    ? runOnce(scenario, options)
+    : runPair(scenario, (one) => runOnce(one, options));
+}
+
+async function runOnce(
   scenario: AnyScenario,
-  {
-    twice = false,
-    log = false,
-    ...options
-  }: Omit<SimulationOptions, 'engine'> & { readonly twice?: boolean; readonly log?: boolean },
+  { twice = false, log = false, ...options }: RunOptions,
 ): Promise<TimedReport> {
   const startedAt = performance.now();
   const lines: string[] = [];

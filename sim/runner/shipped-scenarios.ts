@@ -5,7 +5,7 @@ import { parseYaml } from '../../src/api/yaml/document.ts';
 import { packageDirectory } from '../../src/host/program.ts';
 import type { RawScenario } from '../scenario/raw-scenario.ts';
 
-/** The scenarios of the first directory pass. The second has public outages, which fail, and their remedies. */
+/** The scenarios of the first directory pass. The second has public outages, each with its remedy. */
 const directories = ['scenarios', 'scenarios/outages'];
 
 interface ShippedScenario {
@@ -23,9 +23,10 @@ export function shippedScenarios(): ShippedScenario[] {
   });
 }
 
-/** Returns the path of the shipped scenario `name`, or undefined if there is none. */
+/** Returns the path of the shipped scenario `name`, or undefined. `NAME-remedy` also names a pair. */
 export function shippedScenarioPath(name: string): string | undefined {
-  return shippedFiles().find((file) => file.name === name)?.path;
+  const pair = name.replace(/^(outage-.*)-remedy$/, '$1');
+  return shippedFiles().find((file) => file.name === pair)?.path;
 }
 
 function shippedFiles(): Pick<ShippedScenario, 'name' | 'path'>[] {

@@ -5,7 +5,7 @@ import { parentPort, workerData } from 'node:worker_threads';
 import { must } from '../../src/base/assert.ts';
 import { runTimedSimulation, type AnyScenario } from './scenario-run.ts';
 import type { SimulationJob, WorkerRequest, WorkerResponse } from './simulation-thread.ts';
-import { readScenario, loadAnyScenario } from './source.ts';
+import { readScenario, loadAnyScenario, selectRun } from './source.ts';
 
 const port = must(parentPort);
 let job = workerData as SimulationJob;
@@ -15,7 +15,8 @@ let fixed: AnyScenario | undefined;
 
 function scenarioOf(seed: number): AnyScenario {
   const { source } = job;
-  if (source.type === 'text') return (fixed ??= readScenario(source.text, source.file, source.directory));
+  if (source.type === 'text')
+    return (fixed ??= selectRun(readScenario(source.text, source.file, source.directory), source.only));
   return source.type === 'file' ? (fixed ??= loadAnyScenario(source, seed)) : loadAnyScenario(source, seed);
 }
 

@@ -1,5 +1,6 @@
 import { scriptPath } from '../../src/host/program.ts';
 import { WorkerPool } from '../../src/host/worker-pool.ts';
+import type { PairRun } from '../scenario/remedy/pair.ts';
 import type { TimedReport } from './scenario-run.ts';
 import type { ScenarioSource } from './source.ts';
 
@@ -8,7 +9,13 @@ export interface SimulationJob {
   readonly source:
     | ScenarioSource
     /** The arguments of `readScenario`, for a scenario that is not in a file. */
-    | { readonly type: 'text'; readonly text: string; readonly file: string; readonly directory: string };
+    | {
+        readonly type: 'text';
+        readonly text: string;
+        readonly file: string;
+        readonly directory: string;
+        readonly only?: PairRun;
+      };
   /** Whether to run each seed twice and require identical results. */
   readonly twice: boolean;
   /** Whether the report includes the run's log. */

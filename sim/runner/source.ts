@@ -16,6 +16,7 @@ import { applicationScenario } from '../application/application-scenario.ts';
 import type { Application } from '../application/application.ts';
 import type { LoadExtension } from '../scenario/extensions/extensions.ts';
 import { formatErrors, parseScenario, type ParsedScenario } from '../scenario/parse-scenario.ts';
+import type { PairRun } from '../scenario/remedy/pair.ts';
 import type { RawScenario } from '../scenario/raw-scenario.ts';
 import type { Scenario } from '../scenario/scenario.ts';
 import { scenarioText } from '../search/swarm/generate-scenario.ts';
@@ -39,6 +40,8 @@ import { shippedScenarioPath } from './shipped-scenarios.ts';
 /** The flags that change a scenario. Their paths are relative to the working directory. */
 interface Overrides extends ReplaceFlags {
   readonly policy?: string;
+  /** Selects one run of a pair. */
+  readonly only?: PairRun;
 }
 
 /** Where the scenario for a seed comes from. It is plain data, so that it can be sent to a worker thread. */
@@ -68,6 +71,12 @@ export interface SwarmFlags extends Overrides {
 export function selectSource(file: string | undefined, flags: SwarmFlags): ScenarioSource {
   const { swarm, component, scope = component === undefined ? undefined : 'component' } = flags;
   const overrides = parseOverrides(flags);
+  if (flags.only !== undefined) {
+    const { only, ...others } = flags;
+    if (file === undefined)
+      throw new UserError('--only requires a scenario with a `remedy`', { exitCode: 2 });
+    return { ...selectSource(file, others), only };
+  }
   if (component !== undefined && (scope !== 'component' || swarm !== true))
     throw new UserError('--component requires --swarm, and no --scope other than component', { exitCode: 2 });
   if (scope === 'component')
@@ -132,7 +141,8 @@ function selectPlainSource(
 /** Returns the command-line argument that selects the source. */
 export function sourceText(source: ScenarioSource): string {
   const policy = source.policy === undefined ? '' : ` --policy ${quoteArgument(source.policy)}`;
-  const overrides = policy + replaceFlagsText(source);
+  const overrides =
+    policy + replaceFlagsText(source) + (source.only === undefined ? '' : ` --only ${source.only}`);
   if (source.type === 'file') return quoteArgument(source.file) + overrides;
   if (source.type === 'application') return `test ${source.words}${overrides}`;
   if (source.component !== undefined) return `--swarm --component ${source.component}${overrides}`;
@@ -147,8 +157,11 @@ export function loadComponentScenario(source: ScenarioSource, seed: number): Com
       ? parseComponentScenario(readText(locateScenario(source.file).path), source.file)
       : component && generateComponentScenario(component, seed);
   if (scenario === undefined) return undefined;
-  if (source.replace !== undefined)
-    throw new UserError('--replace needs a cluster, but this scenario runs one component', { exitCode: 2 });
+  if ((source.replace ?? source.only) !== undefined)
+    throw new UserError(
+      `--${source.only ? 'only' : 'replace'} needs a cluster, but this scenario runs one component`,
+      { exitCode: 2 },
+    );
   const policy = source.policy ?? rebaseComponent(scenario, baseDirectoryOf(source), '.').policy;
   if (policy === undefined) return scenario;
   requireScheduler(scenario.component);
@@ -177,7 +190,36 @@ function rejectComponent(source: ScenarioSource, seed: number): void {
 
 /** @throws UserError (exit code 2) that lists the first validation errors with their line numbers */
 export function loadScenario(source: ScenarioSource, seed: number, prepare = prepareGuest): ParsedScenario {
-  const scenario = loadWithOwnPolicy(source, seed, prepare);
+  const only = source.only ?? (source.type === 'file' ? locateScenario(source.file).only : undefined);
+  const scenario = withOverrides(selectRun(loadWithOwnPolicy(source, seed, prepare), only), source);
+  const { remedy } = scenario;
+  return remedy === undefined
+    ? scenario
+    : { ...scenario, remedy: { ...remedy, scenario: withOverrides(remedy.scenario, source) } };
+}
+
+/** Returns one run of a pair, or without `only` the whole scenario. @throws UserError (exit code 2) */
+export function selectRun(scenario: ParsedScenario, only: PairRun | undefined): ParsedScenario {
+  if (only === undefined) return scenario;
+  const { file, remedy, gaps } = scenario;
+  if (remedy === undefined)
+    throw new UserError(`cannot select the ${only} run, because ${file} has no \`remedy\``, { exitCode: 2 });
+  if (only === 'remedy') return remedy.scenario;
+  const { remedy: _, ...raw } = scenario.raw;
+  // A gap is shown only if nothing fails, so an outage that does not occur is incomplete instead of passed.
+  const gap = `${file}: the outage was not reproduced, because every expectation held`;
+  return { ...scenario, raw, remedy: undefined, gaps: [...gaps, gap] };
+}
+
+/** For a command that examines one run. Of a pair, it selects the first unless the source names the other. */
+export function singleRunOf(source: ScenarioSource): ScenarioSource {
+  if (source.type !== 'file' || loadComponentScenario(source, 1) !== undefined) return source;
+  return loadScenario(source, 1, prepareGuestLazily).remedy === undefined
+    ? source
+    : { ...source, only: 'outage' };
+}
+
+function withOverrides(scenario: ParsedScenario, source: ScenarioSource): ParsedScenario {
   if (source.policy === undefined)
     return source.type === 'application' && source.trustsCluster === true
       ? { ...scenario, trustsCluster: true }
@@ -257,12 +299,17 @@ export function baseDirectoryOf(source: ScenarioSource): string {
 }
 
 /** Resolves a path or the name of a shipped scenario. A file takes precedence. @throws UserError */
-export function locateScenario(file: string): { readonly path: string; readonly isShipped: boolean } {
+export function locateScenario(file: string): {
+  readonly path: string;
+  readonly isShipped: boolean;
+  readonly only?: PairRun;
+} {
   const path = resolve(file);
   const shipped = shippedScenarioPath(file);
   const exists = existsSync(path);
   if (shipped !== undefined && (!exists || statSync(path).isDirectory())) {
-    return { path: shipped, isShipped: true };
+    // Releases had a file NAME-remedy for the second run of each shipped pair.
+    return { path: shipped, isShipped: true, ...(file.endsWith('-remedy') && { only: 'remedy' }) };
   }
   // readInput throws a more specific error if the path cannot be accessed.
   if (exists || readInput(path) !== undefined) return { path, isShipped: false };
@@ -308,7 +355,7 @@ export function rebaseManifests(scenario: RawScenario, from: string, to: string)
   const rebasePath = (path: string): string =>
     isAbsolute(path) ? path : relative(to, resolve(from, path)) || '.';
   const rebase = <T>(item: T): T => {
-    const { file, values, charts } = item as Partial<FileReference>;
+    const { file, values, charts } = (item ?? {}) as Partial<FileReference>;
     return typeof file === 'string'
       ? {
           ...item,
@@ -318,23 +365,30 @@ export function rebaseManifests(scenario: RawScenario, from: string, to: string)
         }
       : item;
   };
-  const { cluster, extensions, objects, controllers, timeline } = scenario;
+  const { cluster, extensions, objects, controllers, timeline, remedy } = scenario;
   return {
     ...scenario,
-    cluster: {
-      ...cluster,
-      ...(cluster.policy !== undefined && { policy: rebasePolicy(cluster.policy, from, to) }),
-      ...(cluster.dump !== undefined && { dump: rebasePath(cluster.dump) }),
-    },
+    // A remedy has the same keys, but any of them may be missing.
+    ...(remedy && { remedy: { ...rebaseManifests(remedy as unknown as RawScenario, from, to) } }),
+    ...(cluster && {
+      cluster: {
+        ...cluster,
+        ...(cluster.policy && { policy: rebasePolicy(cluster.policy, from, to) }),
+        ...(cluster.dump && { dump: rebasePath(cluster.dump) }),
+      },
+    }),
     ...(extensions && { extensions: extensions.map(rebasePath) }),
     ...(objects && { objects: objects.map(rebase) }),
     ...(controllers && {
-      controllers: controllers.map((one) => ({ ...one, program: rebasePath(one.program) })),
+      controllers: controllers.map((one) => ({
+        ...one,
+        ...(one.program && { program: rebasePath(one.program) }),
+      })),
     }),
     ...(timeline && {
       timeline: timeline.map((step) => {
-        const deploy = step['deploy'] as { readonly objects: readonly unknown[] } | undefined;
-        if (deploy !== undefined)
+        const deploy = step['deploy'] as { readonly objects?: readonly unknown[] } | undefined;
+        if (deploy?.objects !== undefined)
           return { ...step, deploy: { ...deploy, objects: deploy.objects.map(rebase) } };
         if ('chaos' in step) return { ...step, chaos: rebase(step['chaos']) };
         return 'apply' in step ? { ...step, apply: rebase(step['apply']) } : step;

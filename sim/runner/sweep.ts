@@ -13,7 +13,7 @@ import { seedCount, type Seeds } from './seeds.ts';
 import type { ScenarioSource } from './source.ts';
 import { Progress } from './sweep-progress.ts';
 import { scopeOf, type SwarmScope } from '../search/swarm/scopes.ts';
-import type { Outcome, Thresholds } from '../search/fail-on.ts';
+import type { Thresholds } from '../search/fail-on.ts';
 import { SweepOutcome } from './run-outcome.ts';
 
 export interface SweepOptions {
@@ -40,12 +40,9 @@ export interface SweepOptions {
 export type OccurrenceCounts = Readonly<Record<string, { readonly runs: number; readonly times: number }>>;
 
 /** The aggregated results of a sweep. They do not depend on the order in which runs finish. */
-export interface SweepReport {
+export interface SweepReport extends ReturnType<SweepOutcome['result']> {
   readonly seeds: number;
   readonly passed: number;
-  readonly outcome: Outcome;
-  /** What no run has tested. */
-  readonly untested?: readonly string[];
   /** The number of seeds of each scope. All are 0 unless the swarm generated the scenarios. */
   readonly scopes: Readonly<Record<SwarmScope | 'component', number>>;
   /** The number of seeds of each component that ran alone. */

@@ -8,6 +8,7 @@ import { packageDirectory } from '../../src/host/program.ts';
 import type { PageData, Recording } from '../scenario/recording/recording.ts';
 import { readKeyOf, type ReadFile } from '../manifests/read-files.ts';
 import { parseScenario } from '../scenario/parse-scenario.ts';
+import { judgePair } from '../scenario/remedy/pair.ts';
 import { recordSimulation } from '../scenario/simulation.ts';
 import { scenarioText } from '../search/swarm/generate-scenario.ts';
 import { style } from '../view/style.ts';
@@ -16,17 +17,40 @@ import { fileReader } from './application/manifest-files.ts';
 import { nodeEngine } from './node-engine.ts';
 import { readExtension, readExtensionGraph } from './read-extension.ts';
 import { readScenarioPolicy } from './read-policy.ts';
-import { baseDirectoryOf, loadRawScenario, readScenario, type ScenarioSource } from './source.ts';
+import {
+  baseDirectoryOf,
+  loadRawScenario,
+  loadScenario,
+  readScenario,
+  type ScenarioSource,
+} from './source.ts';
 
 /** Simulates one seed and returns the recording that the viewer displays. @throws UserError */
-export async function recordRun(source: ScenarioSource, seed: number): Promise<Recording> {
+async function recordRun(source: ScenarioSource, seed: number): Promise<Recording> {
   const text = scenarioText(loadRawScenario(source, seed));
   const scenario = readScenario(text, 'scenario.yaml', baseDirectoryOf(source));
-  return await recordSimulation(scenario, text, { seed, engine: nodeEngine });
+  // The runs of a pair are compared by the lines of the file that has both.
+  const run = source.only === undefined ? scenario : loadScenario(source, seed);
+  return await recordSimulation(run, text, { seed, engine: nodeEngine });
 }
 
-/** Renders a recording as a self-contained HTML page, which can also rerun the scenario. */
-export function renderViewPage(source: ScenarioSource, recording: Recording): string {
+/** Simulates one seed, with and without the remedy if there is one, and returns the data of the page. @throws UserError */
+export async function recordPage(source: ScenarioSource, seed: number): Promise<Omit<PageData, 'worker'>> {
+  const record = async (one: ScenarioSource) => pageDataOf(one, await recordRun(one, seed));
+  const scenario = source.type === 'file' ? loadScenario(source, seed) : undefined;
+  if (scenario?.remedy === undefined) return await record(source);
+  const first = await record({ ...source, only: 'outage' });
+  const remedy = await record({ ...source, only: 'remedy' });
+  const { outcome, reason } = judgePair(first.recording.report, remedy.recording.report);
+  return { ...first, pair: { outcome, reason, changes: scenario.remedy.changes, remedy } };
+}
+
+/** Renders a self-contained HTML page, which can also rerun the scenario. */
+export function renderViewPage(data: Omit<PageData, 'worker'>): string {
+  return htmlOf({ ...data, worker: readScript('worker') });
+}
+
+function pageDataOf(source: ScenarioSource, recording: Recording): Omit<PageData, 'worker'> {
   const raw = loadRawScenario(source, recording.report.seed);
   // The page reruns the scenario, so it needs every file that parsing reads.
   const files: Record<string, ReturnType<ReadFile>> = {};
@@ -47,14 +71,7 @@ export function renderViewPage(source: ScenarioSource, recording: Recording): st
     (raw.extensions ?? []).map((path) => [path, readExtensionGraph(path, baseDirectoryOf(source))]),
   );
   const steps = (raw.timeline ?? []).map((step) => formatYaml(step, { isInline: () => true }).trim());
-  return htmlOf({
-    recording,
-    files,
-    policy: policy?.bundle,
-    extensions,
-    steps,
-    worker: readScript('worker'),
-  });
+  return { recording, files, policy: policy?.bundle, extensions, steps };
 }
 
 function htmlOf(data: PageData): string {

@@ -19,6 +19,7 @@ export function directAccessOf(scenario: Scenario): DirectAccess | undefined {
     scenario.guests.length + expect.always.length + expect.extensionCheckers.length === 0 &&
     Object.keys(workload).every((name) => name === 'service' || name === 'health') &&
     !touched.has('internals') &&
+    timeline.every(({ user }) => user === undefined) &&
     !scenario.usesAccessControl;
   return isDirect ? { hasNetworkFaults: touched.has('connections') } : undefined;
 }

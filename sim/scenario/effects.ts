@@ -9,11 +9,18 @@ export type Effect = EffectResult | (() => EffectResult);
 /** Ends the reason of a step that is not a gap if its scenario also runs on real processes. */
 export const onlyOnRealHosts = 'it acts only on real hosts';
 
+export const notStartedText = 'the run ended before the step started';
+export const notCompleteText = 'the run ended before the step was complete';
+
 /** A part of a scenario file. */
 export interface Item {
   readonly kind: 'step' | 'behaviour' | 'workload' | 'expectation';
   readonly name: string;
   readonly line: number;
+  /** Set if the run is complete even if the item has no effect. */
+  readonly isOptional?: boolean;
+  /** Why the API denied the step, if that was expected or allowed. */
+  readonly denial?: string;
 }
 
 export interface ItemEffect extends Item {
@@ -41,6 +48,10 @@ export function pendingEffect(reason: string): { readonly effect: Effect; readon
 export function itemEffect(item: Item, effect: Effect): ItemEffect {
   const result = resultOf(effect);
   return result === true ? { ...item, tookEffect: true } : { ...item, tookEffect: false, reason: result };
+}
+
+export function isGap({ tookEffect, isOptional }: ItemEffect): boolean {
+  return !tookEffect && isOptional !== true;
 }
 
 /** Describes an item without effect, for the report's `untested`. */

@@ -44,12 +44,17 @@ import { readDumpedCluster, type DumpedCluster } from './dump/read-dumped-cluste
 import type { Manifest } from '../manifests/manifest.ts';
 import { noticeOf } from '../manifests/releases.ts';
 import { idleText } from '../manifests/chaos/chaos-plan.ts';
+import type { Located } from '../manifests/merge.ts';
+import { readRemedy } from './remedy/read-remedy.ts';
 import { formatPath } from '../manifests/fields.ts';
 
 export interface ParsedScenario extends Scenario {
   /** The content of the file, for printing and shrinking. */
   readonly raw: RawScenario;
+  readonly remedy?: { readonly scenario: ParsedScenario; readonly changes: readonly string[] } | undefined;
 }
+
+type Parsed = Result<ParsedScenario, readonly string[]>;
 
 /** A validation error. `line` is its sort key, and `text` includes the file and line. */
 interface ValidationError {
@@ -72,10 +77,34 @@ export function parseScenario(
   loadPolicy?: LoadScenarioPolicy,
   prepareGuest?: PrepareGuest,
   loadExtension?: LoadExtension,
-): Result<ParsedScenario, readonly string[]> {
+): Parsed {
   const document = documentOf(text, file);
   if (!document.ok) return err([document.error]);
   const { root, value } = document.value;
+  const read = ({ value: content, locate }: Located<YamlPath>): Parsed => {
+    const lineAt = (path: YamlPath, key?: string): number =>
+      key === undefined ? lineOf(root, locate(path)) : lineOf(root, locate([...path, key]).slice(0, -1), key);
+    return readContent(content, lineAt, file, readFile, loadPolicy, prepareGuest, loadExtension);
+  };
+  const parsed = read({ value, locate: (path) => path });
+  if (!parsed.ok || parsed.value.raw.remedy === undefined) return parsed;
+  const remedy = readRemedy(parsed.value, { readFile, directory: directoryOf(file) }, read);
+  return remedy.ok ? ok({ ...parsed.value, remedy: remedy.value }) : remedy;
+}
+
+function directoryOf(file: string): string {
+  return file.slice(0, file.lastIndexOf('/') + 1);
+}
+
+function readContent(
+  value: unknown,
+  lineAt: Scenario['lineAt'],
+  file: string,
+  readFile: ReadFile,
+  loadPolicy?: LoadScenarioPolicy,
+  prepareGuest?: PrepareGuest,
+  loadExtension?: LoadExtension,
+): Parsed {
   const errors: ValidationError[] = [];
   const errorAt = (line: number, message: string): void => {
     errors.push({ line, text: `${file}:${line}: ${message}` });
@@ -84,24 +113,23 @@ export function parseScenario(
     err([...new Set(errors.toSorted((a, b) => a.line - b.line).map((one) => one.text))]);
   // Extensions add to the schema, so they are loaded first.
   const extensions = readExtensions(value, loadExtension, (i, message) =>
-    errorAt(lineOf(root, ['extensions', i]), `extensions[${i}]: ${message}`),
+    errorAt(lineAt(['extensions', i]), `extensions[${i}]: ${message}`),
   );
   if (errors.length > 0) return failure();
   const validate = validatorOf(extensions);
   if (!validate(value)) {
     for (const { path, key, message } of schemaErrors(validate.errors ?? [])) {
-      errorAt(lineOf(root, path, key), message);
+      errorAt(lineAt(path, key), message);
     }
     return failure();
   }
   const raw = value as RawScenario;
-  const lineAt = (path: YamlPath, key?: string): number => lineOf(root, path, key);
   const report = (path: YamlPath, message: string): void => {
     const last = path.at(-1);
     const line = typeof last === 'string' ? lineAt(path.slice(0, -1), last) : lineAt(path);
     errorAt(line, `${formatPath(path)}${message}`);
   };
-  const directory = file.slice(0, file.lastIndexOf('/') + 1);
+  const directory = directoryOf(file);
   const { controllers = [] } = raw;
   // Steps address a replacement by the names of the components that it replaces.
   const added = controllers.filter(({ replaces }) => replaces === undefined);

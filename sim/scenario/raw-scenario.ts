@@ -23,4 +23,6 @@ export interface RawScenario {
   readonly timeline?: readonly RawStep[];
   readonly expect: RawExpectations;
   readonly duration: string;
+  /** A patch of the other keys. Only its result is validated. */
+  readonly remedy?: Readonly<Record<string, unknown>>;
 }

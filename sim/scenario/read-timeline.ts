@@ -21,6 +21,8 @@ export interface RawStep {
   readonly within?: string;
   readonly as?: string;
   readonly else?: 'skip';
+  readonly expect?: Step['expect'];
+  readonly user?: string;
   readonly wait?: boolean;
   readonly timeout?: string;
   readonly [action: string]: unknown;
@@ -74,6 +76,8 @@ export function readTimeline(
         written: raw[action.name],
         as,
         optional,
+        expect: raw.expect,
+        user: raw.user,
         wait,
         timeoutMillis,
         // As after `kubectl apply`, the next steps do not wait for the experiments.
@@ -130,9 +134,11 @@ function readValue(
   { path, scope, locate }: { path: YamlPath; scope: ScenarioScope; locate: (field: YamlPath) => string },
   report: Report,
 ): unknown {
-  for (const key of ['wait', 'timeout'].filter((one) => one in raw && action.isOperation !== true)) {
+  for (const key of ['wait', 'timeout', 'user'].filter((one) => one in raw && action.isOperation !== true)) {
     report([...path, key], ` only applies to steps that use the API, not to ${action.name}; remove it`);
   }
+  if (raw.expect === 'denied' && action.isOperation !== true)
+    report([...path, 'expect'], ` is denied, but ${action.name} does not use the API; remove it`);
   if (raw.timeout !== undefined && durationMillis(raw.timeout) === 0) {
     report([...path, 'timeout'], ` is ${raw.timeout}; expected a positive duration such as 60s`);
   }

@@ -1,7 +1,7 @@
 import { AssertionError } from '../../src/base/assert.ts';
 import { PolicyError } from '../../src/scheduler/policies/policy-error.ts';
 import type { ApplicationReport } from '../cluster/service-report.ts';
-import { ConditionTimeout, ScenarioError } from '../cluster/input/scenario-error.ts';
+import { ConditionTimeout, MissingDenial, ScenarioError } from '../cluster/input/scenario-error.ts';
 import type { Checker, Violation } from '../cluster/observations.ts';
 import type { PodProblem } from '../cluster/pod-problems.ts';
 import type { RunFailure } from '../engine/core/event-loop.ts';
@@ -81,7 +81,7 @@ export function violationOfFailure({ host, atMillis, error }: RunFailure): Viola
   if (error instanceof PolicyError) return { checker: 'policy', ...at, message: error.message };
   if (error instanceof ScenarioError)
     return {
-      checker: 'scenario',
+      checker: error.cause instanceof MissingDenial ? 'step-denied' : 'scenario',
       ...at,
       message: error.message,
       ...(error.cause instanceof ConditionTimeout && { isTimeout: true }),

@@ -1,7 +1,7 @@
 import type { Checker, Violation } from '../cluster/observations.ts';
 import { outcomesOf, type SimulationReport } from './report.ts';
 import type { Scenario } from './scenario.ts';
-import { gapText, type ItemEffect } from './effects.ts';
+import { gapText, isGap, type ItemEffect } from './effects.ts';
 
 /** Returns the outcomes of a simulated run, and what it has not tested. */
 export function coverageOf(
@@ -17,7 +17,7 @@ export function coverageOf(
   const outcomes = outcomesOf(checkers, violations, emptySelections);
   // A sweep relies on this order to find the item of a gap.
   const untested = [
-    ...(effects ?? []).filter((one) => !one.tookEffect).map((one) => gapText(file, one)),
+    ...(effects ?? []).filter(isGap).map((one) => gapText(file, one)),
     ...(expect.checksEffects ? [...gaps, ...run.gaps] : []),
   ];
   if (effects === undefined)

@@ -19,6 +19,7 @@ import type { Cloud } from '../cluster/cloud/cloud.ts';
 import { StorageDriver } from '../cluster/cloud/storage-driver.ts';
 import type { Damage } from '../checks/operations/damage.ts';
 import type { Host } from '../engine/host.ts';
+import { identityOfUser } from '../cluster/load/load-clients.ts';
 import { equalJson } from '../../src/api/formats/json.ts';
 import type { ChainBuilder } from './chain/chain-builder.ts';
 import type { DumpPlacement } from './dump/dump-placement.ts';
@@ -62,7 +63,8 @@ export class ScenarioOperator {
 
   boot(): void {
     const identity = { user: 'kubernetes-admin', groups: ['system:masters'] };
-    this.#options.world.addHost('operator', { identity }).boot((platform) => this.#operate(platform));
+    const host = this.#options.world.addHost('operator', { identity });
+    host.boot((platform) => this.#operate(platform, host));
     const { world, state, cloud, cluster } = this.#options;
     if (!cloud.hasDriver) return;
     world
@@ -121,7 +123,7 @@ export class ScenarioOperator {
   }
 
   /** Runs the timeline, checks that a healthy majority makes progress, and then clears all faults. */
-  async #operate(platform: Platform): Promise<void> {
+  async #operate(platform: Platform, host: Host): Promise<void> {
     const { scenario, world, cluster, guests, state, facts, expectations, cloud } = this.#options;
     const { store } = cluster;
     const api = cluster.apiClient(platform, 'operator');
@@ -142,7 +144,10 @@ export class ScenarioOperator {
           ...context,
           store,
           world,
-          api,
+          api:
+            step.user === undefined
+              ? api
+              : cluster.apiClient(host.platformAs(identityOfUser(step.user)), 'operator'),
           hasApi,
           state,
           facts,

@@ -26,6 +26,8 @@ const stepSchema = (added: readonly Action[]): Schema => ({
     within: durationSchema,
     as: name,
     else: { const: 'skip', description: '`else: skip`, which skips the step if it cannot be performed' },
+    expect: { enum: ['denied', 'any'] },
+    user: { type: 'string', minLength: 1 },
     wait: { type: 'boolean' },
     timeout: durationSchema,
     ...Object.fromEntries([...actions, ...added].map((action) => [action.name, action.schema])),
@@ -65,6 +67,7 @@ const topLevelSchema = (extensions: Extensions): Schema =>
       timeline: { type: 'array', items: stepSchema(extensions.actions) },
       expect: expectationsSchemaWith([...extensions.checkers.keys()]),
       duration: durationSchema,
+      remedy: { type: 'object', description: 'a patch of the scenario, such as `{cluster: {agents: 3}}`' },
     },
     ['name', 'cluster', 'expect', 'duration'],
   );

@@ -57,6 +57,10 @@ export interface Scenario {
   readonly durationMillis: number;
   /** Leaves out the default checkers and the probes, which observe drydock's own components. */
   readonly trustsCluster?: boolean;
+  /** The second run of a pair, and what its patch changed. */
+  readonly remedy?: { readonly scenario: Scenario; readonly changes: readonly string[] } | undefined;
+  /** Set in the second run of a pair, where behaviours need not take effect. */
+  readonly isRemedy?: boolean;
 }
 
 export interface ScenarioCluster extends ServerTuning {
@@ -106,6 +110,10 @@ export interface Step {
   readonly as: string | undefined;
   /** Whether the step is skipped if it cannot be performed, for example because there is no leader. */
   readonly optional: boolean;
+  /** Whether the API must deny the step, or the step may be denied or have no effect. */
+  readonly expect: 'denied' | 'any' | undefined;
+  /** Who sends an operation's requests. The default is an administrator. */
+  readonly user: string | undefined;
   /** Whether the next step waits for this operation. By default it waits unless faults delay the operation. */
   readonly wait: boolean | undefined;
   /** Time allowed for an operation. */

@@ -315,7 +315,7 @@ class Simulation {
 
   #effects(application: ApplicationReport): readonly ItemEffect[] {
     const { effects = [], disruptions = [] } = this.#operator.timeline ?? {};
-    const { cluster, lineAt } = this.#scenario;
+    const { cluster, lineAt, isRemedy } = this.#scenario;
     return [
       ...effects,
       ...cluster.behaviours.flatMap((behaviour, i) => {
@@ -324,7 +324,7 @@ class Simulation {
         if (guessed !== undefined || isDefault) return [];
         const name = `behaviour of ${workload ?? container ?? image ?? labelsText(labels ?? {})}`;
         return itemEffect(
-          { kind: 'behaviour', name, line: lineAt(['behaviours', i]) },
+          { kind: 'behaviour', name, line: lineAt(['behaviours', i]), ...(isRemedy && { isOptional: true }) },
           this.#cluster.containers.effects.missing(behaviour) ?? true,
         );
       }),

@@ -2,7 +2,7 @@ import { deferred } from '../../src/base/deferred.ts';
 import type { ApiClient } from '../../src/client/api-client.ts';
 import type { Platform } from '../../src/platform/platform.ts';
 import type { Performed, TargetContext } from './actions/action.ts';
-import { ConditionTimeout, ScenarioError } from '../cluster/input/scenario-error.ts';
+import { ConditionTimeout, denialOf, MissingDenial, ScenarioError } from '../cluster/input/scenario-error.ts';
 import { roleText, type HostSelector, type Role, leaseRoles } from '../cluster/roles.ts';
 import type { FaultTarget, TargetHost } from '../engine/fault-target.ts';
 import { stepRandom } from '../cluster/input/ranges.ts';
@@ -15,7 +15,14 @@ import { Task } from '../cluster/admin/task.ts';
 import { areNodesReady, leaseHolder, selectHosts } from './host-selection.ts';
 import type { Monitor } from '../checks/assertions/monitor.ts';
 import type { Condition, Scenario, Step } from './scenario.ts';
-import { itemEffect, onlyOnRealHosts, type Effect, type ItemEffect } from './effects.ts';
+import {
+  itemEffect,
+  notCompleteText,
+  notStartedText,
+  onlyOnRealHosts,
+  type Effect,
+  type ItemEffect,
+} from './effects.ts';
 import type { DumpPlacement } from './dump/dump-placement.ts';
 import { findMisspelling } from '../checks/assertions/cel-spelling.ts';
 import { currentName } from './aliases.ts';
@@ -84,6 +91,7 @@ export class Timeline<H extends TargetHost> {
   readonly #platform: Platform;
   readonly #named = new Map<string, readonly H[]>();
   readonly #effects = new Map<Step, Effect>();
+  readonly #denials = new Map<Step, string>();
   readonly #operations: OperationQueue;
   /** Rejects when an operation fails, which may be while a later step is running. */
   readonly #failure = deferred<never>();
@@ -102,7 +110,7 @@ export class Timeline<H extends TargetHost> {
     const { scenario, state, isReal = false } = this.#options;
     return scenario.timeline.flatMap((step) => {
       const { action, line, trigger } = step;
-      const effect = this.#effects.get(step) ?? 'the run ended before the step was complete';
+      const effect = this.#effects.get(step) ?? notStartedText;
       if (
         typeof effect === 'string' &&
         effect.endsWith(onlyOnRealHosts) &&
@@ -114,8 +122,15 @@ export class Timeline<H extends TargetHost> {
         trigger.type === 'when' && trigger.condition.type === 'cel'
           ? findMisspelling(trigger.condition.expression, state)
           : undefined;
+      const denial = this.#denials.get(step);
       return itemEffect(
-        { kind: 'step', name: currentName('steps', action.name), line },
+        {
+          kind: 'step',
+          name: currentName('steps', action.name),
+          line,
+          ...(step.expect === 'any' && { isOptional: true }),
+          ...(denial !== undefined && { denial }),
+        },
         misspelling ?? effect,
       );
     });
@@ -152,6 +167,7 @@ export class Timeline<H extends TargetHost> {
         await this.#options.refreshRoles?.();
         // On real processes, a step after the end of the run could restart a host.
         if (this.#hasFailed) return;
+        this.#effects.set(step, notCompleteText);
         await (step.action.isOperation === true ? this.#startOperation(step) : this.#perform(step));
       } catch (error) {
         this.#skipOrThrow(step, error);
@@ -201,8 +217,10 @@ export class Timeline<H extends TargetHost> {
     const hosts = (role: Role): readonly H[] => resolved.get(role) ?? this.#hosts(role);
     const ended = this.#operations.start(
       timeoutMillis,
-      async (task) =>
-        void this.#complete(step, await this.#options.perform(step, { ...this.#contextOf(task), hosts })),
+      async (task) => {
+        this.#complete(step, await this.#options.perform(step, { ...this.#contextOf(task), hosts }));
+        if (step.expect === 'denied') throw new MissingDenial('it was allowed, but has `expect: denied`');
+      },
       (error) => {
         try {
           this.#skipOrThrow(step, error);
@@ -245,7 +263,21 @@ export class Timeline<H extends TargetHost> {
 
   #skipOrThrow(step: Step, error: unknown): void {
     if (!(error instanceof ScenarioError)) throw error;
-    if (!step.optional) {
+    const denial = step.expect && denialOf(error);
+    if (denial !== undefined) {
+      this.lastStepMillis = this.#options.world.now;
+      this.#denials.set(step, denial.message);
+      this.#effects.set(step, step.expect === 'denied' || 'it was denied');
+      return;
+    }
+    // Such a step reacts to a consequence of earlier ones, which a remedy may prevent.
+    const isNeedless =
+      step.expect === 'any' &&
+      step.trigger.type === 'when' &&
+      step.trigger.condition.type === 'cel' &&
+      !this.#effects.has(step) &&
+      this.#effects.size > 0;
+    if (error instanceof MissingDenial || !(step.optional || isNeedless)) {
       const message =
         error instanceof ConditionTimeout ? error.message : `${step.action.name}: ${error.message}`;
       throw new ScenarioError(`${this.#options.scenario.file}:${step.line}: ${message}`, { cause: error });

@@ -60,7 +60,8 @@ export function validateRealMode(
   if (expect.eventually !== undefined || expect.always?.some((one) => typeof one !== 'string') === true) {
     report(['expect'], ` has assertions, which are only available in simulation; remove them, ${remedy}`);
   }
-  for (const { line, trigger, action, value } of timeline) {
+  for (const { line, trigger, action, value, user } of timeline) {
+    if (user !== undefined) errorAt(line, `user is only available in simulation; remove it, ${remedy}`);
     if (trigger.type === 'when' && ['cel', 'settled'].includes(trigger.condition.type))
       errorAt(line, `${trigger.condition.type} is only available in simulation; remove it, ${remedy}`);
     const role = action.roles(value).find((one) => typeof one === 'string' && leaseRoles.has(one));

@@ -5,7 +5,7 @@ import type { Span } from './lanes.ts';
 
 const height = 44;
 
-/** Draws the whole run: leaders, outages of the control plane, steps, violations, and the span of the lanes. */
+/** Draws the whole run: leaders, outages of the control plane and of Services, steps, violations, and the span of the lanes. */
 export class Overview {
   readonly canvas = document.createElement('canvas');
 
@@ -21,7 +21,11 @@ export class Overview {
     return Math.min(1, Math.max(0, (clientX - left) / width)) * endMillis;
   }
 
-  draw(recording: Recording, span: Span, cursor: number, colors: Colors): void {
+  draw(
+    recording: Recording,
+    shown: { readonly span: Span; readonly cursor: number } | undefined,
+    colors: Colors,
+  ): void {
     const { endMillis, steps, violations, roles } = recording;
     const width = this.canvas.clientWidth || 800;
     const ratio = devicePixelRatio;
@@ -29,7 +33,6 @@ export class Overview {
     this.canvas.height = height * ratio;
     this.canvas.style.height = `${height}px`;
     this.canvas.setAttribute('aria-valuemax', String(Math.round(endMillis)));
-    this.canvas.setAttribute('aria-valuenow', String(Math.round(cursor)));
     const context = this.canvas.getContext('2d')!;
     context.scale(ratio, ratio);
     const x = (at: number): number => (at / endMillis) * width;
@@ -47,6 +50,13 @@ export class Overview {
     for (const { downtimes } of recording.health.filter(({ kind }) => kind !== 'host'))
       for (const { fromMillis, untilMillis = endMillis } of downtimes)
         context.fillRect(x(fromMillis), 18, x(untilMillis) - x(fromMillis), 8);
+    for (const service of recording.report.services ?? [])
+      for (const { startMillis, endMillis: until, extent } of service.status === 'measured'
+        ? service.outages
+        : []) {
+        const thickness = extent === 'full' ? 8 : 4;
+        context.fillRect(x(startMillis), 18, Math.max(2, x(until) - x(startMillis)), thickness);
+      }
     context.fillStyle = colors.fault;
     for (const { at, action } of steps) {
       const clearsFault = ['heal', 'clear-faults', 'restart'].includes(currentName('steps', action));
@@ -56,6 +66,9 @@ export class Overview {
     context.globalAlpha = 1;
     context.fillStyle = colors.bad;
     for (const { atMillis } of violations) context.fillRect(x(atMillis) - 1.5, 0, 3, height);
+    if (shown === undefined) return;
+    const { span, cursor } = shown;
+    this.canvas.setAttribute('aria-valuenow', String(Math.round(cursor)));
     context.fillStyle = colors.accent;
     context.globalAlpha = 0.15;
     context.fillRect(x(span.from), 0, Math.max(3, x(span.to) - x(span.from)), height);

@@ -16,6 +16,7 @@ import { firstDifference, lowerBound, eventTimesOf, firstOutageMillis } from './
 import { availabilityChart } from './availability-chart.ts';
 import { ObjectTimeline } from './object-timeline.ts';
 import type { Tracks } from './tracks.ts';
+import { pairPanel, showsRemedy } from './pair-panel.ts';
 import { Overview } from './overview.ts';
 import {
   cachesPanel,
@@ -65,7 +66,11 @@ class Page {
   #worker: Worker | undefined;
   #runs = 0;
 
-  constructor(data: PageData) {
+  readonly #pair: HTMLElement | undefined;
+
+  constructor(given: PageData) {
+    const data = { ...given, ...(showsRemedy() && given.pair?.remedy) };
+    this.#pair = given.pair && pairPanel(given.recording, given.pair);
     this.#data = data;
     this.#recording = data.recording;
     this.#eventTimes = eventTimesOf(data.recording).map((at) => ({ at }));
@@ -105,6 +110,9 @@ class Page {
         element('summary', {}, title),
         content,
       );
+    const { pair } = this.#data;
+    const verdict = pair?.outcome ?? shownVerdict(report);
+    const run = pair === undefined ? '' : `${showsRemedy() ? 'with' : 'without'} the remedy, `;
     // Without pods, the store is the subject of the scenario.
     const isAboutStore = this.#recording.pods.length === 0;
     document.body.append(
@@ -115,15 +123,11 @@ class Page {
           'div',
           { className: 'row' },
           element('h1', {}, report.scenario),
-          element(
-            'span',
-            { className: `verdict ${shownVerdict(report)}`, id: 'verdict' },
-            shownVerdict(report),
-          ),
+          element('span', { className: `verdict ${verdict}`, id: 'verdict' }, verdict.replace('-', ' ')),
           element(
             'span',
             { className: 'note' },
-            `seed ${report.seed}, ${secondsText(endMillis, 3)}, trace ${report.traceHash}`,
+            `${run}seed ${report.seed}, ${secondsText(endMillis, 3)}, trace ${report.traceHash}`,
           ),
         ),
         element(
@@ -160,6 +164,7 @@ class Page {
         element(
           'div',
           {},
+          this.#pair ?? '',
           chainPanel(this.#recording, (at) => this.#moveTo(at, true)) ?? '',
           this.#availability.section,
           this.#health.section,
@@ -265,7 +270,7 @@ class Page {
     const at = this.#cursor;
     this.#clock.textContent = secondsText(at, 3);
     this.#play.textContent = this.#playing ? '❚❚ pause' : '▶ play';
-    this.#overview.draw(this.#recording, this.#span, at, colors);
+    this.#overview.draw(this.#recording, { span: this.#span, cursor: at }, colors);
     this.#lanes.draw(this.#recording, this.#span, at, colors);
     if (this.#other !== undefined) this.#otherLanes.draw(this.#other, this.#span, at, colors);
     this.#availability.showCursor(at);
@@ -283,7 +288,7 @@ class Page {
     this.#steps.querySelector('ol')?.scrollTo({ top: scrolled });
     const { report } = this.#recording;
     const hash = `scenario=${report.scenario}&seed=${report.seed}&t=${at.toFixed(3)}&from=${this.#span.from.toFixed(3)}&to=${this.#span.to.toFixed(3)}`;
-    history.replaceState(null, '', `#${hash}`);
+    history.replaceState(null, '', `#${hash}${showsRemedy() ? '&run=remedy' : ''}`);
   }
 
   #togglePlaying(): void {

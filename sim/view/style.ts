@@ -4,7 +4,9 @@ export const style = `${pageStyle}
 header { position: sticky; top: 0; z-index: 2; background: var(--panel); border-bottom: 1px solid var(--line); padding: 10px 20px; }
 header .row, .controls { display: flex; flex-wrap: wrap; gap: 10px; align-items: center; }
 .verdict { padding: 2px 10px; border-radius: 999px; color: #fff; font-weight: 600; background: var(--leader); }
-.verdict.failed { background: var(--bad); } .verdict.incomplete { background: var(--candidate); }
+.pair-row { display: grid; grid-template-columns: 260px minmax(0, 1fr); gap: 10px; align-items: center; }
+.pair-row [aria-pressed=true] { outline: 2px solid var(--accent); font-weight: 600; }
+.verdict:is(.failed, .not-reproduced, .not-remedied) { background: var(--bad); } .verdict.incomplete { background: var(--candidate); }
 .clock { font-variant-numeric: tabular-nums; font-size: 17px; min-width: 110px; }
 input[type=number] { width: 110px; }
 main { display: grid; grid-template-columns: minmax(0, 1fr) clamp(300px, 22%, 400px); gap: 16px; padding: 16px 20px; }

@@ -58,6 +58,14 @@ expect:
 duration: 20s
 `;
 
+/** A pod outgrows its node, unless the node is larger. */
+const outgrown = lostReplica.slice(0, lostReplica.indexOf('timeline:')).replace('lost-replica', 'outgrown')
+  .concat(`behaviours: [{image: nginx, memory: [{use: 1Gi}, {at: 8s, use: 9Gi}]}]
+expect: {bounds: {longest-outage: 1s}}
+duration: 30s
+remedy: {cluster: {agents: [{capacity: {memory: 16Gi}}]}}
+`);
+
 describe('the simulation viewer', requires('chromium'), () => {
   const directory = mkdtempSync(join(tmpdir(), 'drydock-view-'));
   let browser: Browser;
@@ -89,6 +97,30 @@ describe('the simulation viewer', requires('chromium'), () => {
     await page.waitForFunction(`document.querySelector('#clock').textContent !== ''`);
     return page;
   }
+
+  it(
+    'shows an outage in the top bar and on its Node, and both runs of a pair',
+    { timeout: 120_000 },
+    async () => {
+      const page = await open(view(outgrown, 1));
+      const isBarRedAtEnd = () =>
+        page.evaluate(`(() => {
+        const canvas = document.querySelector('header canvas');
+        const [red, green] = canvas.getContext('2d').getImageData(0.95 * canvas.width, 22, 1, 1).data;
+        return red > green;
+      })()`);
+      const pressures = page.locator('#health .failed[title*=MemoryPressure]');
+      expect(await page.textContent('#verdict')).toBe('reproduced');
+      expect(await page.textContent('#pair')).toContain('sets cluster.agents');
+      expect(await isBarRedAtEnd()).toBe(true);
+      expect(await pressures.count()).toBeGreaterThan(0);
+      await page.click('#show-remedy');
+      await page.waitForSelector('#show-remedy[aria-pressed=true]');
+      await page.waitForFunction(`document.querySelector('#clock').textContent !== ''`);
+      expect(await isBarRedAtEnd()).toBe(false);
+      expect(await pressures.count()).toBe(0);
+    },
+  );
 
   it('navigates through time, and stores the position in its URL', { timeout: 120_000 }, async () => {
     const page = await open(view(scenario, 2), '#t=0&from=0&to=1000');

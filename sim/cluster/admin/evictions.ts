@@ -1,6 +1,7 @@
 import { ApiError, isApiError } from '../../../src/api/meta/status.ts';
 import type { Pod } from '../../../src/api/types/pod.ts';
 import { pods } from '../../../src/client/resources.ts';
+import { Denial } from '../input/scenario-error.ts';
 import { retry, waitUntil } from './retry.ts';
 import type { Operator } from './requests.ts';
 
@@ -10,16 +11,21 @@ const blockedMillis = 1000;
 /** Evicts pods through the Eviction API. A pod that a disruption budget protects does not delay the others. */
 export async function evictPods(victims: readonly Pod[], operator: Operator): Promise<void> {
   let remaining = victims;
-  await waitUntil(operator, blockedMillis, async () => {
-    const blocked: { readonly pod: Pod; readonly reason: string }[] = [];
-    for (const pod of remaining) {
-      const reason = await tryEvict(pod, operator);
-      if (reason !== undefined) blocked.push({ pod, reason });
-    }
-    remaining = blocked.map(({ pod }) => pod);
-    const [first] = blocked;
-    return first && `cannot evict ${first.pod.metadata.name}: ${first.reason}`;
-  });
+  await waitUntil(
+    operator,
+    blockedMillis,
+    async () => {
+      const blocked: { readonly pod: Pod; readonly reason: string }[] = [];
+      for (const pod of remaining) {
+        const reason = await tryEvict(pod, operator);
+        if (reason !== undefined) blocked.push({ pod, reason });
+      }
+      remaining = blocked.map(({ pod }) => pod);
+      const [first] = blocked;
+      return first && `cannot evict ${first.pod.metadata.name}: ${first.reason}`;
+    },
+    Denial,
+  );
 }
 
 /** Returns why the eviction is not allowed now, or undefined if the pod is evicted or gone. */

@@ -1,6 +1,6 @@
 import { ApiError } from '../../../src/api/meta/status.ts';
 import { NetworkError } from '../../../src/platform/errors.ts';
-import { ScenarioError } from '../input/scenario-error.ts';
+import { Denial, ScenarioError } from '../input/scenario-error.ts';
 import type { Task } from './task.ts';
 
 /** The limit for a caller without a task, and so without a timeout. */
@@ -31,7 +31,8 @@ export async function retry<T>(operation: string, sleeper: Sleeper, attempt: () 
       if (!(error instanceof NetworkError || error instanceof ApiError)) throw error;
       const failure = error instanceof ApiError ? classify(error) : 'unavailable';
       if (failure === 'rejected' || (failure === 'missing' && ++missing === missingAttemptsMax)) {
-        throw new ScenarioError(`${operation} was rejected: ${error.message}`, { cause: error });
+        const Rejection = failure === 'rejected' && isDenial(error) ? Denial : ScenarioError;
+        throw new Rejection(`${operation} was rejected: ${error.message}`, { cause: error });
       }
       if (task?.isOverdue ?? count === attemptsMax) {
         const limit = task === undefined ? `${count} times` : `for ${task.timeoutMillis / 1000}s`;
@@ -52,10 +53,11 @@ export async function waitUntil(
   sleeper: Required<Sleeper>,
   intervalMillis: number,
   obstacle: () => Promise<string | undefined>,
+  Timeout = ScenarioError,
 ): Promise<void> {
   const { task } = sleeper;
   for (let found = await obstacle(); found !== undefined; found = await obstacle()) {
-    if (task.isOverdue) throw new ScenarioError(`timed out after ${task.timeoutMillis / 1000}s: ${found}`);
+    if (task.isOverdue) throw new Timeout(`timed out after ${task.timeoutMillis / 1000}s: ${found}`);
     task.release();
     await sleeper.sleep(intervalMillis);
   }
@@ -65,6 +67,14 @@ export async function waitUntil(
 const awaitsController = /serviceaccount "default" not found|status unknown for quota|is being terminated/;
 /** The API server reports these mistakes of the client with status 500. */
 const invalidRequest = /failed to create typed patch object|more than one PodDisruptionBudget/;
+
+/** An admission policy chooses its own status, and an immutable object responds with 422. */
+function isDenial(error: Error): boolean {
+  return (
+    (error instanceof ApiError && error.code === 403) ||
+    /denied (the )?request|: Forbidden: /.test(error.message)
+  );
+}
 
 function classify({ code, message }: ApiError): 'rejected' | 'missing' | 'busy' | 'unavailable' {
   if (code === 409 || code === 429 || awaitsController.test(message)) return 'busy';

@@ -122,10 +122,7 @@ export class LoadClients {
 
   #identityOf(pod: Pod | undefined): Identity {
     const { user = pod && accountOf(pod), groups } = this.#options;
-    if (user === undefined) return { user: 'kubernetes-admin', groups: ['system:masters'] };
-    if (nodeOf(user) !== undefined) return { user, groups: ['system:nodes', ...groups] };
-    const account = serviceAccountOf(user);
-    return { user, groups: [...(account ? serviceAccountGroups(account.namespace) : []), ...groups] };
+    return identityOfUser(user, groups);
   }
 
   async #send(api: ApiClient, { name: host, incarnation }: Host, client: number): Promise<void> {
@@ -162,4 +159,12 @@ export class LoadClients {
 
 function accountOf({ metadata: { namespace = 'default' }, spec }: Pod): string {
   return serviceAccountUser({ namespace, name: spec.serviceAccountName ?? 'default' });
+}
+
+/** Adds the groups that the name of a node or a service account implies. The default is an administrator. */
+export function identityOfUser(user: string | undefined, groups: readonly string[] = []): Identity {
+  if (user === undefined) return { user: 'kubernetes-admin', groups: ['system:masters'] };
+  if (nodeOf(user) !== undefined) return { user, groups: ['system:nodes', ...groups] };
+  const account = serviceAccountOf(user);
+  return { user, groups: [...(account ? serviceAccountGroups(account.namespace) : []), ...groups] };
 }

@@ -217,6 +217,7 @@ export const manifestSchema: Schema = either(
       set: { type: 'array', items: { type: 'string' }, description: 'a list such as [replicas=3]' },
       release: { type: 'string', minLength: 1 },
       upgrade: { type: 'boolean' },
+      patches: { type: 'array', items: { type: 'object' }, description: 'a list of partial objects' },
       charts: { type: 'string', minLength: 1, description: 'the directory of the remote charts' },
       kubeVersion: { type: 'string', pattern: kubeVersionPattern, description: 'a version such as v1.37' },
     },

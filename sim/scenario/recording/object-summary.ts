@@ -46,6 +46,10 @@ function summarizePod(pod: Pod, state: ClusterState): ObjectSummary {
 
 function summarizeNode({ spec, status }: Node): ObjectSummary {
   if (!isTrue(status?.conditions, 'Ready')) return { state: 'NotReady', health: 'failed' };
+  const pressures = ['MemoryPressure', 'DiskPressure', 'PIDPressure'].filter((type) =>
+    isTrue(status?.conditions, type),
+  );
+  if (pressures.length > 0) return { state: pressures.join(', '), health: 'failed' };
   return spec?.unschedulable === true
     ? { state: 'Ready, cordoned', health: 'waiting' }
     : { state: 'Ready', health: 'healthy' };

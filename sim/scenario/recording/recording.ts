@@ -46,6 +46,13 @@ export interface PageData {
   readonly steps: readonly string[];
   /** The simulator, bundled as a Web Worker script. */
   readonly worker: string;
+  /** Set for a scenario with a remedy. The fields above describe the run without it. */
+  readonly pair?: {
+    readonly outcome: string;
+    readonly reason: string;
+    readonly changes: readonly string[];
+    readonly remedy: Omit<PageData, 'worker' | 'pair'>;
+  };
 }
 
 export interface RecordedHost {

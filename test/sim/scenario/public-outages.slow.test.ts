@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 
 import { shippedScenarioPath, shippedScenarios } from '../../../sim/runner/shipped-scenarios.ts';
 import { loadScenario } from '../../../sim/runner/source.ts';
+import { judgePair, runPair } from '../../../sim/scenario/remedy/pair.ts';
 import { simulate } from '../../../sim/scenario/simulation.ts';
 import { engine } from '../engine/engine.ts';
 
@@ -17,30 +18,29 @@ const outages: Readonly<Record<string, RegExp>> = {
   'webhook-timeout': /^finally\[0\]: `nodes.exists.*Ready.* is false/,
 };
 
-function run(name: string) {
-  return simulate(loadScenario({ type: 'file', file: name }, 1), { seed: 1, engine });
-}
-
-it('every shipped outage has a row and a remedy', () => {
+it('every shipped outage has a row', () => {
   const shipped = shippedScenarios().filter(({ path }) => path.includes('/scenarios/outages/'));
-  const expected = Object.keys(outages).flatMap((name) => [`outage-${name}`, `outage-${name}-remedy`]);
+  const expected = Object.keys(outages).map((name) => `outage-${name}`);
   expect(shipped.map(({ name }) => name)).toEqual(expected.toSorted());
 });
 
 describe.each(Object.entries(outages))('outage-%s', (name, failure) => {
-  it('cites its source, and is listed as failing', () => {
-    const text = readFileSync(shippedScenarioPath(`outage-${name}`), 'utf8');
-    expect(text).toMatch(/^# Source: https:/m);
-    expect(text).toMatch(/^about: ['"]Fails: /m);
+  const load = (suffix = '') => loadScenario({ type: 'file', file: `outage-${name}${suffix}` }, 1);
+
+  it('cites its source', () => {
+    expect(readFileSync(shippedScenarioPath(`outage-${name}`), 'utf8')).toMatch(/^# Source: https:/m);
   });
 
-  it('fails in the stated way', async () => {
-    const [first] = (await run(`outage-${name}`)).violations;
+  it('fails in the stated way, and passes with its remedy without gaps', async () => {
+    const report = await runPair(load(), (one) => simulate(one, { seed: 1, engine }));
+    const [first] = report.violations;
     expect(`${first?.checker}: ${first?.message}`).toMatch(failure);
+    const { violations, untested = [] } = report.remedy;
+    expect({ violations, untested }).toEqual({ violations: [], untested: [] });
+    expect(judgePair(report, report.remedy).outcome).toBe('reproduced');
   });
 
-  it('passes with its remedy, and without gaps', async () => {
-    const { violations, untested = [] } = await run(`outage-${name}-remedy`);
-    expect({ violations, untested }).toEqual({ violations: [], untested: [] });
+  it('keeps the released name of its second run', () => {
+    expect(load('-remedy').raw).toEqual(load().remedy.scenario.raw);
   });
 });

@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { Option, type Command } from 'commander';
 
 import { exportHistory, historyFormats, type HistoryFormat } from '../../../../sim/runner/history-export.ts';
-import { loadScenario, selectSource, type SwarmFlags } from '../../../../sim/runner/source.ts';
+import { loadScenario, selectSource, singleRunOf, type SwarmFlags } from '../../../../sim/runner/source.ts';
 import { addScenarioArguments, parseSeed } from './scenario-arguments.ts';
 
 interface HistoryOptions extends SwarmFlags {
@@ -35,7 +35,11 @@ Examples:
     )
     .action(async (file: string | undefined, options: HistoryOptions) => {
       const seed = parseSeed(options.seed);
-      const text = await exportHistory(loadScenario(selectSource(file, options), seed), seed, options.format);
+      const text = await exportHistory(
+        loadScenario(singleRunOf(selectSource(file, options)), seed),
+        seed,
+        options.format,
+      );
       if (options.out === undefined) process.stdout.write(text);
       else writeFileSync(options.out, text);
     });

@@ -8,7 +8,12 @@ import { failureRates, type FailureRate } from '../../../../sim/runner/continuat
 import { scenarioThresholds, withOutcome } from '../../../../sim/runner/run-outcome.ts';
 import { renderRun } from '../../../../sim/runner/report-text.ts';
 import { runTimedSimulation, type AnyScenario } from '../../../../sim/runner/scenario-run.ts';
-import { loadAnyScenario, selectSource, type SwarmFlags } from '../../../../sim/runner/source.ts';
+import {
+  loadAnyScenario,
+  selectSource,
+  singleRunOf,
+  type SwarmFlags,
+} from '../../../../sim/runner/source.ts';
 import { renamedOption } from '../../flags/renamed-option.ts';
 import { addScenarioArguments, parseSeed } from './scenario-arguments.ts';
 
@@ -54,7 +59,7 @@ Examples:
   drydock sim replay --swarm --seed 4711 --continuations 20`,
     )
     .action(async (file: string | undefined, options: ReplayOptions) => {
-      const source = selectSource(file, options);
+      const source = singleRunOf(selectSource(file, options));
       const seed = parseSeed(options.seed);
       const scenario = loadAnyScenario(source, seed);
       if (options.continuations !== undefined) {

@@ -1,5 +1,6 @@
-import type { Command } from 'commander';
+import { Option, type Command } from 'commander';
 
+import { pairRuns } from '../../../../sim/scenario/remedy/pair.ts';
 import { integerOption } from '../../../host/options.ts';
 import { policySyntaxHelp } from '../../flags/policy-option.ts';
 import { addReplaceOptions } from './replace-options.ts';
@@ -17,6 +18,12 @@ export function addScenarioArguments(command: Command): Command {
       'with --swarm, generate only this kind of scenario: store, cluster or component (default: the seed decides)',
     )
     .option('--component <names>', 'with --swarm, run only these comma-separated components, each alone')
+    .addOption(
+      new Option(
+        '--only <run>',
+        'of a scenario with a remedy, select the run without it or the run with it; replay, shrink and history default to outage',
+      ).choices(pairRuns),
+    )
     .option('--policy <policy>', `scheduling policy, in place of the scenario's: ${policySyntaxHelp}`);
   return addReplaceOptions(command);
 }

@@ -2,7 +2,7 @@ import type { Command } from 'commander';
 
 import { violationLines } from '../../../../sim/runner/report-text.ts';
 import { shrinkToFile } from '../../../../sim/runner/shrink-to-file.ts';
-import { selectSource, type SwarmFlags } from '../../../../sim/runner/source.ts';
+import { selectSource, singleRunOf, type SwarmFlags } from '../../../../sim/runner/source.ts';
 import { integerOption } from '../../../host/options.ts';
 import { stdoutColors } from '../../../host/terminal/colors.ts';
 import { addScenarioArguments, parseSeed } from './scenario-arguments.ts';
@@ -35,7 +35,7 @@ Examples:
   drydock sim shrink leader-crash --seed 12 --runs 100 --out smaller.yaml`,
     )
     .action(async (file: string | undefined, options: ShrinkOptions) => {
-      const source = selectSource(file, options);
+      const source = singleRunOf(selectSource(file, options));
       const { path, stepsBefore, stepsAfter, runs, minimal, report } = await shrinkToFile(source, {
         seed: parseSeed(options.seed),
         runsMax: integerOption('--runs', options.runs, 1, 1_000_000),

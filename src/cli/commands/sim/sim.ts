@@ -4,6 +4,7 @@ import { Option, type Command } from 'commander';
 
 import { loadGuests } from '../../../../sim/cluster/guests/guests.ts';
 import { isComponentScenario } from '../../../../sim/component/component-scenario.ts';
+import { runPair } from '../../../../sim/scenario/remedy/pair.ts';
 import type { Scenario } from '../../../../sim/scenario/scenario.ts';
 import { scenarioText } from '../../../../sim/search/swarm/generate-scenario.ts';
 import { UserError } from '../../../base/user-error.ts';
@@ -18,9 +19,10 @@ import { addReplayCommand } from './replay.ts';
 import { runLive } from '../../../../sim/live/run-live.ts';
 import { costHint, isCostly, startProgressBar } from '../../../../sim/runner/costly-run.ts';
 import { tuneEngineForGuests } from '../../../../sim/runner/engine-tuning.ts';
-import { missedProbes, renderRun, renderSweep } from '../../../../sim/runner/report-text.ts';
+import { missedProbes, renderJudged, renderRun, renderSweep } from '../../../../sim/runner/report-text.ts';
+import type { RealReport } from '../../../../sim/live/real-report.ts';
 import { renderReal } from '../../../../sim/live/report-text.ts';
-import { runTimedSimulation } from '../../../../sim/runner/scenario-run.ts';
+import { runTimedSimulation, type TimedReport } from '../../../../sim/runner/scenario-run.ts';
 import { addScenarioArguments, parseSeed } from './scenario-arguments.ts';
 import { renamedOption } from '../../flags/renamed-option.ts';
 import { addSchemaCommand } from './schema.ts';
@@ -42,7 +44,13 @@ import {
 import { sweep } from '../../../../sim/runner/sweep.ts';
 import { addTestCommand } from './test.ts';
 import { addViewCommand } from './view.ts';
-import { acceptedGapsLine, scenarioThresholds, withOutcome } from '../../../../sim/runner/run-outcome.ts';
+import {
+  acceptedGapsLine,
+  isFailure,
+  published,
+  scenarioThresholds,
+  withOutcome,
+} from '../../../../sim/runner/run-outcome.ts';
 import { failLevels, gapLevels, type FailLevel, type GapLevel } from '../../../../sim/search/fail-on.ts';
 
 interface SimOptions extends SwarmFlags {
@@ -131,6 +139,7 @@ Examples:
   drydock sim list
   drydock sim leader-crash --seed 7
   drydock sim ./my-scenario.yaml --seeds 1..100 --fail-on-gaps all
+  drydock sim outage-dns --only remedy
   drydock sim byzantine-switch --real
   drydock sim host-reboot --real
   drydock sim --swarm --minutes 10
@@ -144,9 +153,9 @@ Examples:
   drydock sim history --swarm --seed 4711 --format edn
 
 Exit codes:
-  0  no check failed; the last line reports if gaps were accepted
+  0  no check failed, or an outage with a remedy was reproduced; the last line reports if gaps were accepted
   1  a checker reported a violation, the level of --fail-on was reached, a gap was not accepted,
-     or a swarm sweep never reached a situation that it must cover
+     an outage was not reproduced or not remedied, or a swarm sweep never reached a situation that it must cover
   2  the scenario or a flag is invalid
   130  a sweep was interrupted; it first reports the seeds that have finished`,
     )
@@ -202,6 +211,8 @@ async function runOne(source: ScenarioSource, options: SimOptions): Promise<void
     await runReal(scenario, seed, options);
     return;
   }
+  if (options.decisions !== undefined && 'remedy' in scenario && scenario.remedy !== undefined)
+    throw new UserError('--decisions records one run; add --only outage or --only remedy', { exitCode: 2 });
   const onLog = options.log === true ? (line: string) => void process.stderr.write(`${line}\n`) : undefined;
   const onDecision =
     options.decisions === undefined ? undefined : openSimulatedDecisionLog(options.decisions);
@@ -218,8 +229,8 @@ async function runOne(source: ScenarioSource, options: SimOptions): Promise<void
   const report = withOutcome(run, scenarioThresholds(options, scenario));
   process.stdout.write(
     options.json === true
-      ? `${JSON.stringify(report, null, 2)}\n`
-      : `${renderRun(scenario, report)}\n${acceptedGapsLine(report)}`,
+      ? `${JSON.stringify(published(report), null, 2)}\n`
+      : renderJudged<TimedReport>(report, (one, title) => renderRun(scenario, one, title)),
   );
   if (report.verdict === 'failed') process.exitCode = 1;
 }
@@ -227,16 +238,18 @@ async function runOne(source: ScenarioSource, options: SimOptions): Promise<void
 async function runReal(scenario: Scenario, seed: number, options: SimOptions): Promise<void> {
   const printLine = (line: string): void => void process.stderr.write(`${line}\n`);
   for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => process.exit(130));
-  const run = await runLive(scenario, {
-    seed,
-    onProgress: printLine,
-    ...(options.log === true ? { onLog: printLine } : {}),
-  });
+  const run = await runPair(scenario, (one) =>
+    runLive(one, {
+      seed,
+      onProgress: printLine,
+      ...(options.log === true ? { onLog: printLine } : {}),
+    }),
+  );
   const report = withOutcome(run, scenarioThresholds(options, scenario));
   process.stdout.write(
     options.json === true
-      ? `${JSON.stringify(report, null, 2)}\n`
-      : `${renderReal(scenario, report)}\n${acceptedGapsLine(report)}`,
+      ? `${JSON.stringify(published(report), null, 2)}\n`
+      : renderJudged<RealReport>(report, (one, title) => renderReal(scenario, one, title)),
   );
   // Exit explicitly, because the run's open connections would keep the process alive.
   process.exit(report.verdict === 'failed' ? 1 : 0);
@@ -295,5 +308,5 @@ async function runSweep(source: ScenarioSource, options: SimOptions): Promise<vo
           acceptedGapsLine(report),
     () => void interruption.then(() => process.exit(130)),
   );
-  if (report.outcome === 'failed') process.exitCode = 1;
+  if (isFailure(report)) process.exitCode = 1;
 }

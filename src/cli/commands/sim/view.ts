@@ -3,7 +3,8 @@ import { writeFileSync } from 'node:fs';
 import type { Command } from 'commander';
 
 import { selectSource, type SwarmFlags } from '../../../../sim/runner/source.ts';
-import { recordRun, renderViewPage, servePage } from '../../../../sim/runner/view-page.ts';
+import { recordPage, renderViewPage, servePage } from '../../../../sim/runner/view-page.ts';
+import { shownVerdict } from '../../../../sim/scenario/shown-verdict.ts';
 import { integerOption } from '../../../host/options.ts';
 import { stdoutColors } from '../../../host/terminal/colors.ts';
 import { addScenarioArguments, parseSeed } from './scenario-arguments.ts';
@@ -37,12 +38,15 @@ Examples:
 
 async function view(file: string | undefined, options: ViewOptions): Promise<void> {
   const source = selectSource(file, options);
-  const recording = await recordRun(source, parseSeed(options.seed));
+  const page = await recordPage(source, parseSeed(options.seed));
+  const { recording, pair } = page;
   if (options.json === true) {
-    process.stdout.write(`${JSON.stringify(recording)}\n`);
+    process.stdout.write(
+      `${JSON.stringify({ ...recording, ...(pair && { ...pair, remedy: pair.remedy.recording }) })}\n`,
+    );
     return;
   }
-  const html = renderViewPage(source, recording);
+  const html = renderViewPage(page);
   if (options.serve === true) {
     const url = await servePage(html, integerOption('--port', options.port, 0, 65_535));
     process.stdout.write(`${url} (press Ctrl-C to stop)\n`);
@@ -52,6 +56,6 @@ async function view(file: string | undefined, options: ViewOptions): Promise<voi
   const out = options.out ?? `${report.scenario}-${report.seed}.html`;
   writeFileSync(out, html);
   const seconds = (report.simulatedMillis / 1000).toFixed(1);
-  const summary = `${report.verdict}, ${seconds} simulated seconds, ${messages.length} packets`;
+  const summary = `${pair?.outcome.replace('-', ' ') ?? shownVerdict(report)}, ${seconds} simulated seconds, ${messages.length} packets`;
   process.stdout.write(`${stdoutColors.green('✔')} ${out}: ${summary}; open it in a browser\n`);
 }

@@ -1,0 +1,44 @@
+/** Validates a scenario's `remedy`, and returns the second run. Every error names a line of the remedy. */
+
+import type { YamlPath } from '../../../src/api/yaml/node.ts';
+import { err, ok, type Result } from '../../../src/base/result.ts';
+import type { Located } from '../../manifests/merge.ts';
+import { ObjectCatalog, type FileReference } from '../../manifests/object-catalog.ts';
+import type { ManifestFiles } from '../../manifests/read-files.ts';
+import { actions } from '../action-registry.ts';
+import type { RawScenario } from '../raw-scenario.ts';
+import type { Scenario } from '../scenario.ts';
+import { applyRemedy } from './apply-remedy.ts';
+
+/** `read` validates the patched scenario. */
+export function readRemedy<S extends Scenario & { readonly raw: RawScenario }>(
+  { raw, file, lineAt, extensions, expect }: S,
+  files: ManifestFiles,
+  read: (content: Located<YamlPath>) => Result<S, readonly string[]>,
+): Result<{ readonly scenario: S; readonly changes: readonly string[] }, readonly string[]> {
+  const where = `${file}:${lineAt([], 'remedy')}`;
+  if (!expect.checksEffects)
+    return err([`${where}: a remedy requires that steps take effect; remove \`effects: false\``]);
+  const [errors, changes] = [new Set<string>(), new Set<string>()];
+  const catalog = new ObjectCatalog(files, {
+    hasStandIns: raw['stand-ins'] ?? raw.cluster.dump !== undefined,
+  });
+  const patched = applyRemedy(raw, {
+    log: {
+      change: (path, text) => changes.add(`line ${lineAt(path)}: ${text}`),
+      error: (path, message) => errors.add(`${file}:${lineAt(path)}: remedy: ${message}`),
+    },
+    actionNames: [...actions, ...extensions.actions].map(({ name }) => name),
+    objectsIn: (item: FileReference) => {
+      const found = catalog.parse({ item, locate: () => where });
+      return found.ok ? found.value.map(({ object }) => object) : [];
+    },
+  });
+  if (errors.size > 0) return err([...errors]);
+  if (changes.size === 0)
+    return err([`${where}: the remedy changes nothing; to remove a field, set it to null`]);
+  const second = read(patched);
+  if (second.ok) return ok({ scenario: { ...second.value, isRemedy: true }, changes: [...changes] });
+  // The scenario is valid without the remedy, so the remedy also causes an error in another line.
+  return err(second.error.map((text) => `${text} (with the remedy at ${where})`));
+}
