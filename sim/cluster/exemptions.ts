@@ -49,7 +49,7 @@ export const exemptionTable = {
   'exempt-held-by-policy':
     "A pod that its policy, a blocked job or its gang's order can hold at the end of the settle time may wait or start in the remaining 240 s, as may the pods that its start affects.",
   'exempt-unbound-by-user':
-    'A claim may lose a volume whose claimRef or protection finalizer the administrator has changed, until the controller has seen it bound to that claim again.',
+    'A claim may lose a volume whose claimRef or protection finalizer a user has changed, until the controller has seen it bound to that claim again.',
   'exempt-reserved-volume':
     "For 150 s after a failed request to attach a disk, or its retry, the disk's pods on other nodes may wait.",
   'exempt-slow-attachment':

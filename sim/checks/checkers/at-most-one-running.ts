@@ -4,6 +4,7 @@ import { nodes, pods } from '../../../src/client/resources.ts';
 import type { ApiRequest } from '../../cluster/api-request.ts';
 import { isKind, type ContainerProcess } from '../../cluster/cluster-state.ts';
 import type { Checker, FactType, Observation, Violation } from '../../cluster/observations.ts';
+import { isFromUser } from './control-plane-users.ts';
 
 interface Running {
   readonly actual: ContainerProcess;
@@ -81,10 +82,6 @@ export class AtMostOneRunning implements Checker {
   #losesGuarantee(pod: Pod, request: ApiRequest | undefined): boolean {
     const { nodeName = '', terminationGracePeriodSeconds } = pod.spec;
     if (terminationGracePeriodSeconds === 0 || this.#abandonedNodes.has(nodeName)) return true;
-    return (
-      request?.deletion?.gracePeriodSeconds === 0 &&
-      !request.user.startsWith('system:') &&
-      !isPodTerminal(pod)
-    );
+    return request?.deletion?.gracePeriodSeconds === 0 && isFromUser(request) && !isPodTerminal(pod);
   }
 }

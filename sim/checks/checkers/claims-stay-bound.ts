@@ -7,10 +7,10 @@ import { persistentVolumeClaims as claims, persistentVolumes } from '../../../sr
 import { operationOf, type ApiRequest } from '../../cluster/api-request.ts';
 import { isKind, objectLabel, tracksOfKind, type ClusterState } from '../../cluster/cluster-state.ts';
 import type { Checker, FactType, Observation, Violation } from '../../cluster/observations.ts';
+import { isFromUser } from './control-plane-users.ts';
 import { AuthorView } from './workloads/author-view.ts';
 import { hasFinalizer } from './workloads/objects.ts';
 
-const administrator = 'kubernetes-admin';
 const protection = 'kubernetes.io/pv-protection';
 
 export class ClaimsStayBound implements Checker {
@@ -49,6 +49,7 @@ function findProblem(
   // A PersistentVolume owns a pod only to have its data removed.
   const scrubbed = ownerReferences.find(({ kind }) => kind === 'PersistentVolume')?.name;
   if (object.kind === 'Pod') return unlessFree(scrubbed, `${scrubbed} is being scrubbed by ${name} while`);
+  if (request !== undefined && isFromUser(request)) return undefined;
   const [before, after] = [previous, object].map(boundVolumeOf);
   if (before === after || before === (object as Claim).spec.volumeName) return undefined;
   if (before === undefined)
@@ -60,10 +61,10 @@ function findProblem(
 const boundVolumeOf = (one?: ApiObject) =>
   one && isKind(one, claims) && isBound(one) ? one.spec.volumeName : undefined;
 
-/** Reports whether the administrator has changed the claim's volume since the request's author last saw it bound. */
+/** Reports whether a user has changed the claim's volume since the request's author last saw it bound. */
 function isUnboundByUser(claim: Claim, request: ApiRequest | undefined, state: ClusterState): boolean {
   const knownRevision =
-    request === undefined || request.user === administrator
+    request === undefined || isFromUser(request)
       ? Infinity
       : new AuthorView(state.history, request).oldestRevision(persistentVolumes);
   const versions = tracksOfKind(state.history.ofKind('PersistentVolume'), persistentVolumes)
@@ -82,7 +83,8 @@ function isUnboundByUser(claim: Claim, request: ApiRequest | undefined, state: C
     .some(
       ({ object, before, request: write }) =>
         before !== undefined &&
-        write?.user === administrator &&
+        write !== undefined &&
+        isFromUser(write) &&
         !(equalJson(before.spec.claimRef, object.spec.claimRef) && hasFinalizer(object, protection)),
     );
 }

@@ -23,3 +23,13 @@ export function isFromActor({ user, guest, knowledge }: ApiRequest, actor: strin
 export function isFromControlPlane(request: ApiRequest): boolean {
   return electedComponentOf(request) !== undefined || controlPlaneUsers.has(request.user);
 }
+
+/**
+ * Reports whether a step, a workload, or a program that replaces no component sent a request. A rule about drydock's
+ * components must not count such a write, or the changes that it causes.
+ */
+export function isFromUser({ user, guest, host }: ApiRequest): boolean {
+  if (controlPlaneUsers.has(user)) return false;
+  if (guest !== undefined || host === 'operator' || !user.startsWith('system:')) return true;
+  return user.startsWith('system:serviceaccount:') && !user.startsWith(controllerUser(''));
+}

@@ -5,6 +5,7 @@ import { operationOf } from '../../cluster/api-request.ts';
 import { isKind, objectLabel, type ClusterState } from '../../cluster/cluster-state.ts';
 import type { Checker, FactType, Observation, Violation } from '../../cluster/observations.ts';
 import { Fifo } from '../../../src/base/fifo.ts';
+import { isFromUser } from './control-plane-users.ts';
 
 const windowMillis = 5000;
 /** Changes allowed per window: a base amount per group, plus an amount for each object that it had at once. */
@@ -53,6 +54,8 @@ export class NoHotLoop implements Checker {
   readonly #groups = new Map<string, Group>();
   /** By namespace, the changes of pods and those made by users. Statuses, endpoints and quotas follow them. */
   readonly #causes = new Map<string | undefined, Window>();
+  /** The users' changes of nodes. A label or a taint can start or stop a pod of each group. */
+  readonly #nodeCauses = new Window();
   /** A loop that is reported at the next health sample, unless a lagging informer explains it. */
   #suspected: Violation | undefined;
   #sampledAtMillis = 0;
@@ -63,6 +66,8 @@ export class NoHotLoop implements Checker {
   observe(observation: Observation, state: ClusterState): Violation | undefined {
     if (observation.type === 'object-changed' && !heartbeatKinds.has(observation.object.kind))
       this.#suspected ??= this.#count(observation, state);
+    if (observation.type === 'object-changed' && isKind(observation.object, nodes))
+      if (observation.request && isFromUser(observation.request)) this.#nodeCauses.add(observation.atMillis);
     if (observation.type !== 'health-sampled') return undefined;
     // Components with different views undo each other's work until the views agree. For example, a scheduler
     // that has not seen a taint binds each replacement of an evicted pod to the same node.
@@ -85,8 +90,7 @@ export class NoHotLoop implements Checker {
     const causes = this.#causes.get(namespace) ?? new Window();
     this.#causes.set(namespace, causes);
     // Real runs do not attribute changes. There, the `api` workload's ConfigMaps are the ones that users write.
-    const isByUser =
-      request === undefined ? object.kind === 'ConfigMap' : !request.user.startsWith('system:');
+    const isByUser = request === undefined ? object.kind === 'ConfigMap' : isFromUser(request);
     if (isByUser || object.kind === 'Pod') causes.add(atMillis);
     if (isByUser && owner === undefined) return undefined;
     this.exercised = true;
@@ -99,7 +103,10 @@ export class NoHotLoop implements Checker {
     group.peak = Math.max(group.peak, group.alive.add(uid).size);
     if (change === 'DELETED') group.alive.delete(uid);
     group.changes.add(atMillis);
-    const explained = object.kind === 'Pod' ? 0 : changesPerCauseMax * causes.count(atMillis);
+    const explained =
+      object.kind === 'Pod'
+        ? changesPerObjectMax * this.#nodeCauses.count(atMillis)
+        : changesPerCauseMax * causes.count(atMillis);
     const count = group.changes.count(atMillis);
     if (count <= changesPerGroupMax + changesPerObjectMax * group.peak + explained) return undefined;
     const label = objectLabel(object);

@@ -14,6 +14,7 @@ import type {
   Observation,
   Violation,
 } from '../../../cluster/observations.ts';
+import { isFromUser } from '../control-plane-users.ts';
 import { LeaderCaches } from './leader-caches.ts';
 import { namesakesSince, versionsSince } from './past-versions.ts';
 import { nameOf, type Neighbours, type Placed } from './scheduling-rules.ts';
@@ -166,7 +167,7 @@ export abstract class BindingChecker implements Checker {
       const exact = { pods: revision, nodes: revision, namespaces: revision, claims: revision, bindings: 0 };
       this.#decide(pod, node, undefined, exact, state);
     }
-    const suspect = this.#suspects.get(uid)?.get(node);
+    const suspect = fact.request && isFromUser(fact.request) ? undefined : this.#suspects.get(uid)?.get(node);
     this.#suspects.delete(uid);
     this.#knownAtCreation.delete(uid);
     return suspect && { ...suspect, atMillis };

@@ -16,6 +16,7 @@ import type {
 import { secondsText } from '../../../engine/core/seconds-text.ts';
 import { identityOf } from '../../rules/goal.ts';
 import { discrepanciesOf } from '../../rules/registry.ts';
+import { isFromUser } from '../control-plane-users.ts';
 import { restlessNamespaces } from './convergence/restless.ts';
 import { Snapshot, waitMillisMax, type Discrepancy } from './convergence/snapshot.ts';
 import { RetryBackoffs, retryMillisMax } from './retry-backoffs.ts';
@@ -70,6 +71,8 @@ export class ClusterConverges implements Checker {
   /** The latest changes that no restless workload explains, and their number. */
   #recent: readonly Change[] = [];
   #changeCount = 0;
+  /** By namespace, when a user last wrote during the phase. */
+  readonly #userWrites = new Map<string | undefined, number>();
   readonly #retries = new RetryBackoffs();
   #relapses = 0;
   /** Whether the last sample had no discrepancy, and nothing in progress. */
@@ -88,6 +91,9 @@ export class ClusterConverges implements Checker {
       case 'object-changed': {
         const { object, change, request } = observation;
         if (isHeartbeat(observation)) return undefined;
+        // The cloud's storage driver only follows the controllers, so its writes explain none of theirs.
+        if (this.#phase !== undefined && request && isFromUser(request) && request.host !== 'cloud')
+          this.#userWrites.set(object.metadata.namespace, atMillis);
         const label = objectLabel(object);
         const operation =
           request === undefined
@@ -142,7 +148,7 @@ export class ClusterConverges implements Checker {
       if (!restless.has(namespace) || nowMillis - sinceMillis >= transientMillis)
         this.#busyAtMillis = nowMillis;
       if (isProgress === true) continue;
-      const calmSinceMillis = Math.max(sinceMillis, disturbedAtMillis);
+      const calmSinceMillis = Math.max(sinceMillis, disturbedAtMillis, this.#userWriteMillis(namespace));
       if (nowMillis - calmSinceMillis > periodMillis) this.#waitedAtMillis = nowMillis;
       // A backoff is at most the time for which attempts can have failed, unless events have caused more attempts.
       const backoffMillis = Math.max(calmSinceMillis, this.#retries.dueMillis('all') - calmSinceMillis);
@@ -170,9 +176,9 @@ export class ClusterConverges implements Checker {
       startMillis + extensionMillisMax,
     );
     const limitMillis = resumedAtMillis + 2 * timeoutOf(model, Infinity);
-    // Each discrepancy that is old enough to become overdue is awaited, unless faults keep coming.
+    // Each discrepancy that is old enough to become overdue is awaited, unless faults or a user's writes keep coming.
     const isAwaited =
-      disturbedAtMillis < limitMillis &&
+      Math.max(disturbedAtMillis, this.#userWriteMillis(undefined)) < limitMillis &&
       [...this.#open.values()].some((since) => since < limitMillis - periodMillis);
     if (nowMillis < limitMillis || isAwaited) return undefined;
     const explained =
@@ -187,8 +193,20 @@ export class ClusterConverges implements Checker {
     return this.#decide(false);
   }
 
+  /** Returns the time of the last write by a user that can have caused a change in a namespace. */
+  #userWriteMillis(namespace: string | undefined): number {
+    const isShared = namespace === undefined || namespace === 'kube-system';
+    const writes = [...this.#userWrites].filter(
+      ([one]) => one === namespace || one === undefined || isShared,
+    );
+    return Math.max(...writes.map(([, atMillis]) => atMillis));
+  }
+
   #countChanges(restless: ReadonlySet<string | undefined>): void {
-    const unexplained = this.#changes.filter(({ namespace }) => !restless.has(namespace));
+    const unexplained = this.#changes.filter(
+      ({ namespace, operation }) =>
+        !restless.has(namespace) && operation.atMillis > this.#userWriteMillis(namespace) + periodMillis,
+    );
     this.#changes = [];
     if (unexplained.length === 0) return;
     if (this.#wasConverged) this.#relapses++;

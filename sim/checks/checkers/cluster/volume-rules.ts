@@ -9,6 +9,7 @@ import { disksOf, isReachableFrom, needsAttachment } from '../../../cluster/clou
 import type { VolumeFact } from '../../../cluster/cloud/volume-facts.ts';
 import { isKind, type ClusterState, type ContainerProcess } from '../../../cluster/cluster-state.ts';
 import type { Checker, FactType, Observation, Violation } from '../../../cluster/observations.ts';
+import { isFromUser } from '../control-plane-users.ts';
 import { forcedDetachMillis } from './attachment-rules.ts';
 
 /** A volume that is staged on a node. */
@@ -74,7 +75,7 @@ export class VolumeRules implements Checker {
       (change === 'DELETED' || deletionTimestamp !== undefined) &&
       previous?.metadata.deletionTimestamp === undefined;
     const isOverdue = this.#lost.has(nodeName) && atMillis - (mount?.sinceMillis ?? 0) >= forcedDetachMillis;
-    if (isRequested && (isOverdue || this.#abandoned.has(nodeName) || request?.user === 'kubernetes-admin'))
+    if (isRequested && (isOverdue || this.#abandoned.has(nodeName) || (request && isFromUser(request))))
       this.#forced.add(name);
     if (mount === undefined || change !== 'DELETED') return undefined;
     mount.isFenced = true;
