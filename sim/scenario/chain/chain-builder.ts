@@ -1,9 +1,11 @@
 import { leases } from '../../../src/client/resources.ts';
 import { outageText } from '../../checks/availability/service-text.ts';
+import { isFromUser } from '../../checks/checkers/control-plane-users.ts';
+import { actorOf, type ApiRequest } from '../../cluster/api-request.ts';
 import { isKind, type ClusterState } from '../../cluster/cluster-state.ts';
 import type { Cluster } from '../../cluster/cluster.ts';
 import type { Checker, Observation, Violation } from '../../cluster/observations.ts';
-import type { ApplicationReport } from '../../cluster/service-report.ts';
+import type { ApplicationReport, Outage } from '../../cluster/service-report.ts';
 import type { LogLine } from '../../engine/core/logger.ts';
 import type { Host } from '../../engine/host.ts';
 import type { World } from '../../engine/world.ts';
@@ -12,7 +14,7 @@ import type { Scenario, Step } from '../scenario.ts';
 import { FaultLog } from './fault-log.ts';
 import { HealthLog } from './health-log.ts';
 import { inOrder, shorten, type ChainLink } from './link.ts';
-import { changeSymptoms, containerSymptom, eventSymptom, pileUps } from './object-symptoms.ts';
+import { changeSymptoms, containerSymptom, eventSymptom, pileUps, type Author } from './object-symptoms.ts';
 import { withRequestSymptoms } from './request-symptoms.ts';
 import { Symptoms, type Symptom } from './symptoms.ts';
 import type { ItemEffect } from '../effects.ts';
@@ -34,6 +36,7 @@ export class ChainBuilder implements Checker {
   readonly #cluster: Cluster;
   readonly #symptoms = new Symptoms();
   readonly #faults: FaultLog;
+  readonly #hasExtensionWorkloads: boolean;
   /** How many operations of each member's disk had been delayed at the last sample. */
   readonly #diskDelays = new Map<string, number>();
   #hasElected = false;
@@ -45,6 +48,7 @@ export class ChainBuilder implements Checker {
     this.#world = world;
     this.#cluster = cluster;
     this.#faults = new FaultLog(scenario);
+    this.#hasExtensionWorkloads = scenario.extensions.workloads.some(({ name }) => name in scenario.workload);
     cluster.containers.effects.onFirst = (...args) => {
       if (this.#faults.behaviourActed(world.now, ...args)) this.#symptoms.endStartUp(world.now);
     };
@@ -58,9 +62,11 @@ export class ChainBuilder implements Checker {
   observe(observation: Observation, state: ClusterState): undefined {
     if (observation.type === 'warning-stored') this.#add(eventSymptom(observation, state));
     else if (observation.type === 'object-changed') {
-      const { object, change } = observation;
+      const { object, change, request } = observation;
       if (isKind(object, leases) && change === 'MODIFIED') this.health.leaseUpdated(object);
-      else for (const symptom of changeSymptoms(observation, state)) this.#add(symptom);
+      else
+        for (const symptom of changeSymptoms(observation, request && this.#authorOf(request), state))
+          this.#add(symptom);
     } else if (observation.type === 'container-changed') {
       const { node } = observation.process;
       this.#add(containerSymptom(observation.process, this.#world.host(node).hasPower, state));
@@ -100,14 +106,14 @@ export class ChainBuilder implements Checker {
     state: ClusterState,
   ): readonly ChainLink[] {
     const { checker, message } = violation;
-    const atMillis = endMillisOf(violation, application);
+    const [firstEndMillis, atMillis] = endMillisOf(violation, application);
     this.health.sample();
     this.#sampleErrors();
     this.#addDowntimes();
     for (const [symptom, sinceMillis] of pileUps(state)) this.#symptoms.add(symptom, sinceMillis);
     const links: readonly ChainLink[] = [
       ...this.#faults.links(atMillis, stepEffects),
-      ...this.#symptoms.links(atMillis),
+      ...this.#symptoms.links(firstEndMillis, atMillis),
       ...outageLinks(application, violation),
       { atMillis, kind: 'violation', text: `${currentName('checkers', checker)}: ${message}` },
     ];
@@ -115,6 +121,14 @@ export class ChainBuilder implements Checker {
       ...link,
       text: shorten(this.#cluster.store.withNames(link.text), textLengthMax),
     }));
+  }
+
+  /** The built-in workloads write only objects of their own, which explain no failure. */
+  #authorOf(request: ApiRequest): Author | undefined {
+    const { host, guest } = request;
+    if (!isFromUser(request) || host === 'cloud') return undefined;
+    if (guest !== undefined) return { name: actorOf(request), isListed: false };
+    return host === 'operator' ? this.#faults.author : { name: host, isListed: !this.#hasExtensionWorkloads };
   }
 
   #add(symptom: Symptom | undefined): void {
@@ -164,13 +178,21 @@ export class ChainBuilder implements Checker {
       }
   }
 }
-/** A violated bound has the time at which its outage began. The chain must also show what prolonged that. */
-function endMillisOf({ atMillis }: Violation, { services = [] }: ApplicationReport): number {
-  const outages = services.flatMap((one) => (one.status === 'measured' ? one.outages : []));
-  return Math.max(
-    atMillis,
-    ...outages.filter((one) => one.startMillis === atMillis).map((one) => one.endMillis),
+
+/**
+ * A violated bound has the time at which its outage began. The chain must also show what prolonged that, and where
+ * it spread. This returns the end of that outage, and the end of the same Service's last one.
+ */
+function endMillisOf(
+  { atMillis }: Violation,
+  { services = [] }: ApplicationReport,
+): readonly [number, number] {
+  const isViolation = ({ startMillis }: Outage): boolean => startMillis === atMillis;
+  const outages = services.flatMap((one) =>
+    one.status === 'measured' && one.outages.some(isViolation) ? one.outages : [],
   );
+  const endOf = (some: readonly Outage[]): number => Math.max(atMillis, ...some.map((one) => one.endMillis));
+  return [endOf(outages.filter(isViolation)), endOf(outages)];
 }
 
 /** Returns the worst outage of each of the Services that lost the most requests. */

@@ -6,6 +6,7 @@ import type { Host } from '../../engine/host.ts';
 import type { ItemEffect } from '../effects.ts';
 import type { Scenario, Step } from '../scenario.ts';
 import { inlineYaml, inOrder, namesText, type ChainLink } from './link.ts';
+import type { Author } from './object-symptoms.ts';
 
 /** The chain of a long timeline has only this many of its first and last faults. */
 const faultsShown = { first: 3, last: 5 };
@@ -27,6 +28,22 @@ export class FaultLog {
   stepCompleted(action: string, hosts: readonly Host[]): void {
     const started = this.#steps.findLast(({ step }) => step.action.name === action);
     if (started !== undefined) started.hosts ??= hosts.map(({ name }) => name);
+  }
+
+  /** Returns the author of a request that the operator sends now. It is certain only while one step runs. */
+  get author(): Author {
+    const running = this.#steps.filter(({ hosts }) => hosts === undefined).map(({ step }) => step);
+    const { actions } = this.#scenario.extensions;
+    // Only an extension's action writes what its step does not state, and may continue after the step.
+    const candidates =
+      running.length > 0
+        ? running
+        : this.#steps.map(({ step }) => step).filter(({ action }) => actions.includes(action));
+    const [step] = candidates;
+    return {
+      name: candidates.length === 1 ? `the step ${step!.action.name} on line ${step!.line}` : 'a step',
+      isListed: !candidates.some(({ action }) => actions.includes(action)),
+    };
   }
 
   hasStepAt(millis: number): boolean {

@@ -29,10 +29,11 @@ export function shorten(text: string, lengthMax: number): string {
   return line.length <= lengthMax ? line : `${line.slice(0, lengthMax / 2)} … ${line.slice(-lengthMax / 2)}`;
 }
 
-export const namesShownMax = 3;
+const namesShownMax = 8;
 
 export function namesText(names: readonly string[]): string {
-  return names.slice(0, namesShownMax).join(', ') + (names.length > namesShownMax ? ' and others' : '');
+  const more = names.length - namesShownMax;
+  return names.slice(0, namesShownMax).join(', ') + (more > 0 ? ` and ${more} more` : '');
 }
 
 export function inlineYaml(value: unknown): string {

@@ -1,6 +1,6 @@
 /** Reads symptoms from the changes of API objects, from Warning events and from the ends of containers. */
 
-import { mapOf } from '../../../src/api/formats/json.ts';
+import { equalJson, mapOf } from '../../../src/api/formats/json.ts';
 import type { ApiObject } from '../../../src/api/types/meta.ts';
 import type { Node } from '../../../src/api/types/node.ts';
 import type { Pod } from '../../../src/api/types/pod.ts';
@@ -17,38 +17,73 @@ import type { Fact } from '../../cluster/observations.ts';
 import { replicasOf, workloadOf } from '../../cluster/pod-owner.ts';
 import { creationFailure, reportsRunning } from '../../cluster/pod-problems.ts';
 import { secondsText } from '../../engine/core/seconds-text.ts';
+import { namesText } from './link.ts';
 import type { Symptom } from './symptoms.ts';
 
 type Change = Extract<Fact, { type: 'object-changed' }>;
-type Finding = Pick<Symptom, 'what' | 'error'>;
+type Finding = Pick<Symptom, 'what' | 'error' | 'actor'> & Partial<Pick<Symptom, 'source'>>;
 
 /** Pods pile up if a workload has this many more than twice the number that it runs at once. */
 const surplusPodsMin = 3;
 
-export function changeSymptoms(change: Change, state: ClusterState): readonly Symptom[] {
+/** The user's program, workload or step that sent a request. */
+export interface Author {
+  readonly name: string;
+  /** Set for a built-in action, whose link already states what it writes. */
+  readonly isListed: boolean;
+}
+
+export function changeSymptoms(
+  change: Change,
+  author: Author | undefined,
+  state: ClusterState,
+): readonly Symptom[] {
   const { object, previous } = change;
-  if (previous === undefined) return [];
   return [
-    ...requestedChanges(change, previous),
-    ...(isKind(object, pods) ? podChanges(object, previous as Pod) : []),
-    ...(isKind(object, nodes) ? nodeChanges(object, previous as Node) : []),
+    ...requestedChanges(change, author),
+    ...(previous && isKind(object, pods) ? podChanges(object, previous as Pod, author) : []),
+    ...(previous && isKind(object, nodes) ? nodeChanges(object, previous as Node) : []),
   ].map((finding) => ({ source: 'object', subject: subjectOf(object, state), ...finding }));
 }
 
-/** Returns the deletions and the scaling that no step names. */
-function requestedChanges({ object, change, request }: Change, previous: ApiObject): readonly Finding[] {
-  if (request === undefined) return [];
-  const isStep = request.host === 'operator';
+/** Returns the writes of users that no step's link states, and the deletions and the scaling by components. */
+function requestedChanges(
+  { object, previous, change, request }: Change,
+  author: Author | undefined,
+): readonly Finding[] {
+  // An eviction also updates its budget, and is reported with the pod's condition.
+  if (request === undefined || request.subresource === 'eviction') return [];
+  const actor = author?.name ?? actorOf(request);
   const isOwned = controllerOf(object) !== undefined;
-  const [before, after] = [replicasOf(previous), replicasOf(object)];
-  if (before !== after && !isOwned && !(isStep && request.subresource === 'scale'))
-    return [{ what: `scaled to ${after} by ${isStep ? 'a step' : actorOf(request)}` }];
+  const isUnlisted = author?.isListed === false;
+  if (previous === undefined) return isUnlisted ? [{ source: 'write', what: 'created', actor }] : [];
+  const isScaled = replicasOf(previous) !== replicasOf(object);
+  if (isScaled && (isUnlisted || (!isOwned && !(author && request.subresource === 'scale'))))
+    return [{ what: `scaled to ${replicasOf(object)}`, actor }];
+  if (author?.isListed === true) return [];
   const isDeleted = change === 'DELETED' || object.metadata.deletionTimestamp !== undefined;
-  if (!isDeleted || isStep || previous.metadata.deletionTimestamp !== undefined) return [];
-  const matters = isKind(object, pods)
-    ? reportsRunning(previous as Pod) && disruptionOf(object) === undefined
-    : !isOwned && 'spec' in object;
-  return matters ? [{ what: `deleted by ${actorOf(request)}` }] : [];
+  if (isDeleted && previous.metadata.deletionTimestamp === undefined) {
+    const matters = isKind(object, pods)
+      ? reportsRunning(previous as Pod) && disruptionOf(object) === undefined
+      : !isOwned && 'spec' in object;
+    if (matters) return [{ what: 'deleted', actor }];
+    return isUnlisted ? [{ source: 'write', what: 'deleted', actor }] : [];
+  }
+  const fields = isUnlisted ? changedFields(previous, object) : [];
+  const source = fields.some((field) => field.startsWith('spec.')) ? 'object' : 'write';
+  return fields.length === 0 ? [] : [{ source, what: `${namesText(fields)} changed`, actor }];
+}
+
+/** Returns paths such as `spec.taints`, without the fields that the API server maintains. */
+function changedFields(previous: ApiObject, object: ApiObject): readonly string[] {
+  return Object.keys({ ...previous, ...object })
+    .flatMap((key) => {
+      const [before, after] = [mapOf(mapOf(previous)[key]), mapOf(mapOf(object)[key])];
+      return Object.keys({ ...before, ...after }).flatMap((field) =>
+        equalJson(before[field], after[field]) ? [] : `${key}.${field}`,
+      );
+    })
+    .filter((path) => !/^metadata\.(?:resourceVersion|generation|managedFields)$/.test(path));
 }
 
 function disruptionOf({ status }: Pod): Finding | undefined {
@@ -58,9 +93,16 @@ function disruptionOf({ status }: Pod): Finding | undefined {
   return target && { what: target.reason ?? target.type, error: target.message };
 }
 
-function podChanges(pod: Pod, previous: Pod): readonly Finding[] {
+function podChanges(pod: Pod, previous: Pod, author: Author | undefined): readonly Finding[] {
   const disruption = disruptionOf(pod);
-  if (disruption !== undefined) return disruptionOf(previous) === undefined ? [disruption] : [];
+  if (disruption !== undefined) {
+    if (disruptionOf(previous) !== undefined) return [];
+    return [
+      author && disruption.what === 'EvictionByEvictionAPI'
+        ? { what: 'evicted', actor: author.name }
+        : disruption,
+    ];
+  }
   if (!pod.status?.nominatedNodeName || previous.status?.nominatedNodeName) return [];
   const { priority = 0, priorityClassName = 'no class' } = pod.spec;
   return [{ what: `preempt other pods, with priority ${priority} (${priorityClassName})` }];

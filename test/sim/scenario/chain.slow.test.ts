@@ -22,6 +22,15 @@ describe('symptoms', () => {
     ]);
   });
 
+  it('share a link only if they occur together', () => {
+    const at = (seconds, subject) => [seconds, { subject }];
+    expect(shown(at(20, 'a'), at(20.1, 'b'), at(40, 'c'))).toEqual(['20 a, b: failed', '40 c: failed']);
+    expect(shown(...[...'abcdefg'].map((name, i) => at(20 + i, name))).slice(3)).toEqual([
+      '23 d: failed',
+      '24 e, f, g, at different times: failed (until 26.0 s)',
+    ]);
+  });
+
   it('of the start-up are omitted, unless they remain', () => {
     expect(shown([1], [2])).toEqual([]);
     expect(shown([1], [50])).toEqual(['50 a: failed']);
