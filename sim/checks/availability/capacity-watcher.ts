@@ -97,12 +97,14 @@ export class CapacityWatcher {
     const isBlocked = nowMillis - marks.unblockedMillis > blockedMillisMin;
     const sinceMillis = isBlocked ? marks.fullMillis : marks.halfMillis;
     if (nowMillis - sinceMillis <= lastingMillis || this.#found.has(workload.metadata.uid)) return;
+    const remedy =
+      obstacle === undefined
+        ? 'stop fewer pods at once, with a lower maxUnavailable in the strategy and in a PodDisruptionBudget'
+        : obstacle.remedy;
     const diagnosis = blame(workload, {
       reason: 'capacity-loss',
       cause: `${workload.metadata.name} lacked replicas for over a minute, with ${available} of ${replicas} serving: ${obstacle?.cause ?? 'its pods stopped faster than new ones became ready'}`,
-      remedy:
-        obstacle?.remedy ??
-        'stop fewer pods at once, with a lower maxUnavailable in the strategy and in a PodDisruptionBudget',
+      ...(remedy !== undefined && { remedy }),
       details: {
         ...(obstacle && {
           field: entryOf(obstacle.reason).field,

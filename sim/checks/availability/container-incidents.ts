@@ -8,6 +8,7 @@ import { blame, causeKey, type Cause, type Diagnosis } from '../../cluster/servi
 import { secondsText } from '../../engine/core/seconds-text.ts';
 import type { Evidence } from './evidence.ts';
 import type { PodRecord } from './pod-history.ts';
+import { memoryLimitRemedy } from './resource-remedies.ts';
 
 /** A node's fault explains what happens to its containers for this long afterwards. */
 const faultEffectMillis = 30_000;
@@ -54,7 +55,7 @@ export function killDiagnosis({ pod, lastExit }: PodRecord, state: ClusterState)
     return blame(workload, {
       reason: 'memory-limit',
       cause: `${subject} was OOMKilled, because it used ${Math.ceil(kill.bytes / 1024 ** 2)}Mi, more than its memory limit`,
-      remedy: 'raise the memory limit, or configure the process to use less',
+      remedy: memoryLimitRemedy(kill.bytes, state),
       details: { container, bytes: kill.bytes },
     });
   }

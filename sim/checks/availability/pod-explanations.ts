@@ -2,15 +2,18 @@
 
 import { mapOf, textOf } from '../../../src/api/formats/json.ts';
 import { matchesLabelSelector } from '../../../src/api/meta/selector.ts';
+import type { ApiObject } from '../../../src/api/types/meta.ts';
 import type { Pod } from '../../../src/api/types/pod.ts';
 import { listOf } from '../../../src/base/text.ts';
 import {
   daemonSets,
+  deployments,
   nodes,
   persistentVolumeClaims,
   podDisruptionBudgets,
   statefulSets,
 } from '../../../src/client/resources.ts';
+import { actorOf } from '../../cluster/api-request.ts';
 import { isKind, objectLabel } from '../../cluster/cluster-state.ts';
 import { replicasOf, workloadOf } from '../../cluster/pod-owner.ts';
 import { culpritOf, type Explanation } from '../../cluster/service-report.ts';
@@ -21,6 +24,7 @@ import { preStopMillisOf } from './container-incidents.ts';
 import type { NodeFault } from './node-faults.ts';
 import type { PodFailure } from './pod-failure.ts';
 import type { PodEvidence } from './evidence.ts';
+import { explainPressure } from './resource-remedies.ts';
 
 /** Pods that fail in the same way. */
 export interface Group {
@@ -49,8 +53,6 @@ export const faultTexts: Readonly<Record<NodeFault['kind'], string>> = {
   network: 'had a network fault',
 };
 
-const moreReplicas = 'run at least 2 replicas in different zones, where the application supports that';
-
 const ownDisks =
   'run replicas that each have their own disk, because this disk attaches to one node at a time';
 
@@ -65,6 +67,7 @@ function explain({ failure, pods, subject }: Group, evidence: PodEvidence): Expl
   const isOne = pods.length === 1;
   const was = isOne ? 'was' : 'were';
   const onNodes = namesText(pods.map(({ spec }) => spec.nodeName ?? ''));
+  const program = deletingProgramOf(pods[0]!, evidence);
   switch (reason) {
     case 'node-failure':
       return explainNodeFailure({ failure, pods, subject }, faultTexts[failure.fault], evidence);
@@ -84,12 +87,11 @@ function explain({ failure, pods, subject }: Group, evidence: PodEvidence): Expl
         cause: `${subject} ${was} preempted by a pod with a higher priority`,
         remedy: 'set a higher priorityClassName, or add capacity',
       };
-    case 'node-pressure':
-      return {
-        reason,
-        cause: `the kubelet of ${onNodes} evicted ${subject}`,
-        remedy: 'set resource requests that cover what the containers use',
-      };
+    case 'node-pressure': {
+      const { resource, ...advice } = explainPressure(pods[0]!, evidence.state);
+      const scarce = resource === undefined ? '' : `, because the node was low on ${resource}`;
+      return { reason, cause: `the kubelet of ${onNodes} evicted ${subject}${scarce}`, ...advice };
+    }
     case 'recreate-strategy':
       return {
         reason,
@@ -102,16 +104,12 @@ function explain({ failure, pods, subject }: Group, evidence: PodEvidence): Expl
         reason,
         cause: `a rollout stopped ${subject} before a new pod was ready`,
         details: { hasSharedDisk },
-        remedy: hasSharedDisk
-          ? ownDisks
-          : isKind(workload, statefulSets)
-            ? 'run at least 2 replicas where the application supports that, because a StatefulSet stops a pod before it replaces it'
-            : 'set maxUnavailable to 0 and maxSurge to 1 or more',
+        ...(hasSharedDisk ? { remedy: ownDisks } : rolloutAdvice(workload, pods[0]!)),
       };
     case 'scaled-to-zero':
       return { reason, cause: `${workload.metadata.name} was scaled to 0 replicas` };
     case 'deletion':
-      return { reason, cause: `${subject} ${was} deleted` };
+      return { reason, cause: `${subject} ${was} deleted${program === undefined ? '' : ` by ${program}`}` };
     case 'dependency':
       return dependencyFailed(workload, failure.service, false);
     case 'container-exit':
@@ -142,6 +140,33 @@ function explain({ failure, pods, subject }: Group, evidence: PodEvidence): Expl
   }
 }
 
+/** Returns the scenario's program that deleted or evicted a pod, if one did. */
+function deletingProgramOf({ metadata }: Pod, { state }: PodEvidence): string | undefined {
+  const request = state.history
+    .track(metadata.uid)
+    ?.find((one) => one.request?.deletion !== undefined)?.request;
+  return request?.guest === undefined ? undefined : actorOf(request);
+}
+
+/** Advises no setting that the workload already has, or with which its new pods could not start. */
+function rolloutAdvice(workload: ApiObject, { spec }: Pod): Pick<Explanation, 'remedy'> {
+  if (isKind(workload, statefulSets))
+    return replicasOf(workload) === 1
+      ? {
+          remedy:
+            'run at least 2 replicas where the application supports that, because a StatefulSet stops a pod before it replaces it',
+        }
+      : {};
+  const unavailable = isKind(workload, deployments) && workload.spec.strategy?.rollingUpdate?.maxUnavailable;
+  const needsPort =
+    isKind(workload, daemonSets) &&
+    spec.containers.some(({ ports = [] }) => ports.some(({ hostPort }) => hostPort));
+  if (unavailable === 0 || unavailable === '0%') return {};
+  return {
+    remedy: `${needsPort ? 'remove the hostPort, and ' : ''}set maxUnavailable to 0 and maxSurge to 1 or more`,
+  };
+}
+
 function explainNodeFailure({ pods, subject }: Group, faultText: string, evidence: PodEvidence): Explanation {
   const { state } = evidence;
   const names = [...new Set(pods.map(({ spec }) => spec.nodeName ?? ''))];
@@ -161,14 +186,29 @@ function explainNodeFailure({ pods, subject }: Group, faultText: string, evidenc
   const cause = `${subject} ${pods.length === 1 ? 'was' : 'were'} ${where}, which ${faultText}`;
   const reason = isZoneFailure ? 'zone-failure' : 'node-failure';
   const details = replicaDetails(pods, evidence);
+  const others = state
+    .list(nodes)
+    .map(({ metadata }) => metadata.name)
+    .filter((name) => !names.includes(name) && !(isZoneFailure && inZone.includes(name)));
+  // More replicas or a constraint help only if there is somewhere else to run them.
+  const room = others.length > 0 ? '' : `add a node${isZoneFailure ? ' in another zone' : ''}, and `;
+  const apart =
+    others.some((name) => zoneOf(name) !== zone) || isZoneFailure
+      ? 'in different zones'
+      : 'on different nodes';
+  if (isKind(workloadOf(pods[0]!, state), daemonSets))
+    return { reason, cause, ...(room !== '' && { remedy: `${room}let the DaemonSet run on it` }), details };
+  const moreReplicas = `run at least 2 replicas ${apart}, where the application supports that`;
   if (details.replicas === 1)
-    return { reason, cause, remedy: details.hasSharedDisk ? ownDisks : moreReplicas, details };
+    return { reason, cause, remedy: room + (details.hasSharedDisk ? ownDisks : moreReplicas), details };
   if (pods.length === 1 || (!isZoneFailure && names.length > 1)) return { reason, cause, details };
   const key = isZoneFailure ? 'topology.kubernetes.io/zone' : 'kubernetes.io/hostname';
   return {
     reason,
     cause,
-    remedy: `spread the replicas with a topologySpreadConstraint on ${key}`,
+    remedy:
+      room +
+      (details.hasSharedDisk ? ownDisks : `spread the replicas with a topologySpreadConstraint on ${key}`),
     details: { ...details, topologyKey: key },
   };
 }
@@ -188,7 +228,7 @@ function explainEviction({ pods, subject }: Group, evidence: PodEvidence): Expla
         matchesLabelSelector(selector, metadata.labels),
     );
   const isOne = pods.length === 1;
-  const evicted = `${isDrain ? 'a drain' : 'a client of the Eviction API'} evicted ${subject}${isOne ? '' : ' at once'}`;
+  const evicted = `${deletingProgramOf(pods[0]!, evidence) ?? (isDrain ? 'a drain' : 'a client of the Eviction API')} evicted ${subject}${isOne ? '' : ' at once'}`;
   const unused = (budget === undefined ? state.list(podDisruptionBudgets) : []).find(
     (one) => one.metadata.namespace === metadata.namespace && one.status?.expectedPods === 0,
   );
@@ -205,10 +245,12 @@ function explainEviction({ pods, subject }: Group, evidence: PodEvidence): Expla
   const more = details.hasSharedDisk
     ? ownDisks
     : `run at least 2 replicas where the application supports that, and ${protect}`;
+  // A budget cannot allow less than one eviction at a time without blocking every drain.
+  const isProtected = budget !== undefined && isOne;
   return {
     reason: 'eviction',
     cause: `${evicted}; ${allowed}`,
-    remedy: details.replicas === 1 ? more : protect,
+    ...(details.replicas === 1 ? { remedy: more } : !isProtected && { remedy: protect }),
     details,
   };
 }

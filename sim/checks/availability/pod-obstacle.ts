@@ -12,12 +12,14 @@ import {
 } from '../../../src/client/resources.ts';
 import { minTolerationMillis } from '../../../src/controllers/nodes/tolerations.ts';
 import { containerSecurityOf } from '../../../src/kubelet/container/security.ts';
+import { requestedBytes } from '../../../src/kubelet/eviction/ranking.ts';
 import { isKind, objectLabel } from '../../cluster/cluster-state.ts';
 import { fieldAt } from '../../manifests/fields.ts';
 import { referencesIn } from '../../manifests/placeholders.ts';
 import { workloadOf } from '../../cluster/pod-owner.ts';
 import { blame, type Diagnosis, type Explanation } from '../../cluster/service-report.ts';
 import type { PodEvidence } from './evidence.ts';
+import { fitsOnNode } from './resource-remedies.ts';
 import { constraintRemedies, schedulingConstraint } from './scheduling-constraint.ts';
 
 /** How long Kubernetes lets a pod tolerate a lost node by default. */
@@ -92,7 +94,9 @@ function schedulingObstacle(pod: Pod, message: string, { state, history }: PodEv
   const constraint = schedulingConstraint(pod, state);
   const remedy = constraintRemedies.get(constraint);
   if (constraint === 'volume-pinned') return { reason: constraint, cause, remedy: remedy! };
-  const rival = (constraint === 'capacity' ? state.list(pods) : []).find(
+  // A priority cannot help a pod that is too large for an empty node.
+  const mayPreempt = constraint === 'capacity' && fitsOnNode(requestedBytes(pod, 'memory'), state);
+  const rival = (mayPreempt ? state.list(pods) : []).find(
     ({ spec }) =>
       spec.nodeName !== undefined &&
       (spec.priority ?? 0) > (pod.spec.priority ?? 0) &&
