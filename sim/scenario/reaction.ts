@@ -136,6 +136,9 @@ export class Reaction implements Checker {
     const mayFailProbes =
       cluster.infers === true || cluster.behaviours.some((one) => 'fail' in one || 'depends-on' in one);
     const delays = [
+      ...(cluster.behaviours.some((one) => 'memory' in one)
+        ? [timingOf[cluster.timing].kubelet.evictionMillis]
+        : []),
       ...(mayFailProbes ? state.list(pods).flatMap(probeMillisOf) : []),
       ...(workload.service ?? []).map(({ delay = '0s' }) => millisBounds(delay)[1]),
     ];

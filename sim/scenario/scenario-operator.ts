@@ -38,6 +38,7 @@ interface OperatorOptions {
   readonly facts: FactSink;
   readonly expectations: RunExpectations;
   readonly snapshot: () => Snapshot;
+  readonly haveResponded: () => boolean;
   readonly recorder: Recorder | undefined;
   readonly chain: ChainBuilder | undefined;
 }
@@ -163,6 +164,7 @@ export class ScenarioOperator {
       guestHosts: (name) =>
         guests.hostsOf(name, state) ?? (name === outsideHost ? [world.host(name)] : undefined),
       conditions: expectations.conditions,
+      haveResponded: this.#options.haveResponded,
       stepsEnded: () => expectations.stepsEnded(world.now),
       ...(scenario.cluster.hasDefaultRaftTiming && {
         refreshRoles: firstElectionGate(platform.clock, world, store),

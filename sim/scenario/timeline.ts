@@ -6,6 +6,8 @@ import { ConditionTimeout, denialOf, MissingDenial, ScenarioError } from '../clu
 import { roleText, type HostSelector, type Role, leaseRoles } from '../cluster/roles.ts';
 import type { FaultTarget, TargetHost } from '../engine/fault-target.ts';
 import { stepRandom } from '../cluster/input/ranges.ts';
+import { everyMillisOf } from '../checks/availability/service-workload.ts';
+import { durationMillis } from '../cluster/input/schema.ts';
 import type { ClusterState } from '../cluster/cluster-state.ts';
 import { podTemplateOf } from '../manifests/pod-templates.ts';
 import { deployReleases } from '../cluster/admin/deploy-releases.ts';
@@ -45,6 +47,9 @@ export interface Roles<H> {
   };
 }
 
+/** The time in which the endpoints of ready pods reach every proxy, also on a busy machine. */
+const responseMillisMax = 5000;
+
 export interface TimelineOptions<H extends TargetHost> {
   readonly scenario: Scenario;
   readonly world: FaultTarget<H>;
@@ -66,6 +71,8 @@ export interface TimelineOptions<H extends TargetHost> {
   readonly refreshRoles?: () => Promise<void>;
   /** The monitors that track the steps' `when` conditions during the run. */
   readonly conditions: ReadonlyMap<Condition, Monitor>;
+  /** Reports whether each workload has had its first response. */
+  readonly haveResponded: () => boolean;
   /** Called after each completed step. */
   readonly done: (action: string, hosts: readonly H[]) => void;
   /** Called when the scenario's objects have been applied. */
@@ -328,8 +335,20 @@ export class Timeline<H extends TargetHost> {
           }
           await this.#sleep(pollMillis);
         }
+        if (trigger.condition.type === 'settled') await this.#awaitResponses();
       }
     }
+  }
+
+  /** A workload measures nothing before its first response. A Service that never answers is reported at the end. */
+  async #awaitResponses(): Promise<void> {
+    const { world, scenario, haveResponded } = this.#options;
+    if (!scenario.expect.checksEffects) return;
+    const rounds = (scenario.workload.service ?? []).map(
+      (one) => everyMillisOf(one) + durationMillis(one.delay ?? '0s'),
+    );
+    const deadline = world.now + Math.max(0, ...rounds) + responseMillisMax;
+    while (!haveResponded() && world.now < deadline) await this.#sleep(pollMillis);
   }
 
   async #holds(condition: Condition): Promise<boolean> {

@@ -141,6 +141,11 @@ export class ApplicationMonitor implements Checker {
     for (const { tracker } of this.#clients) tracker.extend();
   }
 
+  /** Whether each Service and each watched workload has responded once, which starts its measurement. */
+  get haveResponded(): boolean {
+    return [...this.#clients, ...this.#watchers].every(({ tracker }) => tracker.hasAnswer);
+  }
+
   /** When the latest of the outages began that have not ended. */
   get outageSinceMillis(): number | undefined {
     const times = [...this.#clients, ...this.#watchers].flatMap(

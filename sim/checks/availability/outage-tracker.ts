@@ -62,6 +62,10 @@ export class OutageTracker {
     this.#explainer = explainer;
   }
 
+  get hasAnswer(): boolean {
+    return this.#firstAnswerMillis !== undefined;
+  }
+
   /** When the full outage began that has not ended. */
   get outageSinceMillis(): number | undefined {
     return this.#streak?.isFull === true ? this.#streak.first.sentMillis : undefined;

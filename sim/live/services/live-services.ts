@@ -72,6 +72,10 @@ export class LiveServices implements Checker {
     for (const { tracker } of this.#clients) tracker.extend();
   }
 
+  get haveResponded(): boolean {
+    return this.#clients.every(({ tracker }) => tracker.hasAnswer);
+  }
+
   get hasOutage(): boolean {
     return this.#clients.some(({ tracker }) => tracker.outageSinceMillis !== undefined);
   }
