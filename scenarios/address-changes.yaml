@@ -1,7 +1,7 @@
 # Hosts get new addresses: an agent while it runs, another during a reboot, and then two of the three servers at once.
 name: address-changes
 about: Nodes, pod statuses and the store's membership follow when hosts change their addresses.
-cluster: {servers: 3, agents: 2}
+cluster: {servers: 3, agents: 2, timing: fast-failover}
 objects:
   - file: manifests/hello.yaml
 workload:

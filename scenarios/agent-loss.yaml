@@ -2,7 +2,7 @@
 # must stop the pods that it kept running. A second agent loses power, and a third has its kubelet killed.
 name: agent-loss
 about: Pods of lost agents are replaced, and a returning agent stops its stale pods.
-cluster: {servers: 3, agents: 4}
+cluster: {servers: 3, agents: 4, timing: fast-failover}
 objects:
   - file: manifests/hello.yaml
 workload:

@@ -3,7 +3,7 @@
 name: agent-repairs
 about: An agent rejoins after its certificates have expired, and restores flushed rules and routes.
 modes: [sim, real]
-cluster: {servers: 1, agents: 2}
+cluster: {servers: 1, agents: 2, timing: fast-failover}
 objects:
   - file: manifests/hello.yaml
 timeline:

@@ -3,7 +3,7 @@
 # five must admit at most five objects although each server runs admission independently.
 name: api-races
 about: Lists, watches, optimistic concurrency and quotas stay correct across API servers.
-cluster: {servers: 3, agents: 0}
+cluster: {servers: 3, agents: 0, timing: fast-failover}
 objects:
   - {apiVersion: v1, kind: ResourceQuota, metadata: {name: few}, spec: {hard: {count/configmaps: "5"}}}
 workload: {api: {writers: 9, readers: 3, pause: 50ms}}

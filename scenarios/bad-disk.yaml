@@ -3,7 +3,7 @@
 name: bad-disk
 about: With a slow or full leader disk, no write is acknowledged before it is durable.
 # Log segments are preallocated. They are small here, so that the full disk fails a write.
-cluster: {servers: 3, agents: 2, segment-bytes: 20000}
+cluster: {servers: 3, agents: 2, segment-bytes: 20000, timing: fast-failover}
 objects:
   - file: manifests/hello.yaml
 workload:

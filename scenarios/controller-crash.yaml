@@ -3,7 +3,7 @@
 # fencing must reject the old leader's pending writes.
 name: controller-crash
 about: Controllers crash in the middle of their work, or resume after losing their lease.
-cluster: {servers: 3, agents: 2}
+cluster: {servers: 3, agents: 2, timing: fast-failover}
 objects:
   - file: manifests/hello.yaml
 timeline:

@@ -3,7 +3,7 @@
 name: deaf-follower
 about: Under one-way failures, the leader is retained, writes continue and no pod is evicted.
 modes: [sim, real]
-cluster: {servers: 3, agents: 2}
+cluster: {servers: 3, agents: 2, timing: fast-failover}
 objects:
   - file: manifests/hello.yaml
 workload:

@@ -3,7 +3,7 @@
 name: host-reboot
 about: A server and a node reboot and rejoin without losing a write or a pod.
 modes: [sim, real]
-cluster: {servers: 3, agents: 2}
+cluster: {servers: 3, agents: 2, timing: fast-failover}
 objects:
   - file: manifests/hello.yaml
 workload:

@@ -1,7 +1,7 @@
 # A Job loses a pod to a drain and another to a power loss, while its controller restarts.
 name: job-disruptions
 about: A Job reaches exactly its completions although its pods and its controller are interrupted.
-cluster: {servers: 1, agents: 3}
+cluster: {servers: 1, agents: 3, timing: fast-failover}
 objects:
   - apiVersion: batch/v1
     kind: Job

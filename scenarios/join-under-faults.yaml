@@ -3,6 +3,7 @@
 name: join-under-faults
 about: Interrupted joins and certificate renewals complete.
 cluster:
+  timing: fast-failover
   servers: 3
   spares: 1
   agents: [{count: 1}, {count: 1, zone: b, joined: false}]

@@ -1,7 +1,7 @@
 # The Raft leader loses power during a scale-up, and a follower is partitioned while the cluster recovers.
 name: leader-crash
 about: A scale-up from three to ten pods survives the loss of the leader and a partition.
-cluster: {servers: 3, agents: 3}
+cluster: {servers: 3, agents: 3, timing: fast-failover}
 objects:
   - file: manifests/hello.yaml
 workload:

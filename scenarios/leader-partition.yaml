@@ -2,7 +2,7 @@
 name: leader-partition
 about: Two servers continue without the isolated leader, and pods keep running.
 modes: [sim, real]
-cluster: {servers: 3, agents: 2}
+cluster: {servers: 3, agents: 2, timing: fast-failover}
 objects:
   - file: manifests/hello.yaml
 workload:

@@ -4,7 +4,7 @@ name: maintenance
 about: Maintenance does not interrupt writes, and the drained pods settle on other nodes.
 modes: [sim, real]
 # Log segments are preallocated. They are small here, so that the full disk fails a write.
-cluster: {servers: 3, agents: 2, segment-bytes: 8192}
+cluster: {servers: 3, agents: 2, segment-bytes: 8192, timing: fast-failover}
 objects:
   - file: manifests/hello.yaml
 workload:

@@ -2,7 +2,7 @@
 # restarts with only what its disk had synced, and possibly a torn last record.
 name: power-loss
 about: All servers repeatedly lose power at once, with frequent snapshots and small log segments.
-cluster: {servers: 3, agents: 2, snapshot-entries: 200, catch-up-entries: 50, segment-bytes: 65536}
+cluster: {servers: 3, agents: 2, snapshot-entries: 200, catch-up-entries: 50, segment-bytes: 65536, timing: fast-failover}
 objects:
   - file: manifests/hello.yaml
 workload:

@@ -3,7 +3,7 @@
 # available and the cluster settles.
 name: relist-herd
 about: Fifty agents lose their watches at the same time.
-cluster: {servers: 3, agents: 50}
+cluster: {servers: 3, agents: 50, timing: fast-failover}
 objects:
   - file: manifests/hello.yaml
 workload: {kv: {clients: 2, keys: 2, pause: 200ms}}

@@ -2,7 +2,7 @@
 # write and the number of pods changes. The store is never unavailable for longer than an election.
 name: rolling-restart
 about: Servers restart one at a time, twice, under load.
-cluster: {servers: 3, agents: 3, snapshot-entries: 100, catch-up-entries: 20}
+cluster: {servers: 3, agents: 3, snapshot-entries: 100, catch-up-entries: 20, timing: fast-failover}
 objects:
   - file: manifests/hello.yaml
 workload:

@@ -2,7 +2,7 @@
 # its last member supports them, and until then each upgrade can be rolled back.
 name: rolling-upgrade
 about: Servers and then agents are upgraded one at a time under load, with one rollback.
-cluster: {servers: 3, agents: 3, release: older, snapshot-entries: 300, catch-up-entries: 50}
+cluster: {servers: 3, agents: 3, release: older, snapshot-entries: 300, catch-up-entries: 50, timing: fast-failover}
 objects:
   - file: manifests/hello.yaml
 workload:

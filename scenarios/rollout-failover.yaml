@@ -2,6 +2,7 @@
 name: rollout-failover
 about: A rolling update stays within its limits and completes while the controllers and the scheduler fail over.
 cluster:
+  timing: fast-failover
   servers: 3
   agents: [{zone: a}, {zone: b}, {zone: c}]
 objects:

@@ -3,7 +3,7 @@
 # it stops the deleted pods (Kubernetes' pod safety guarantees).
 name: split-brain-node
 about: A partitioned node's replicas are replaced, but a pod with a stable identity never runs twice.
-cluster: {servers: 3, agents: 3}
+cluster: {servers: 3, agents: 3, timing: fast-failover}
 objects:
   - file: manifests/hello.yaml
   - file: manifests/db.yaml

@@ -3,7 +3,7 @@
 # issue 59848).
 name: stale-statefulset
 about: At most one db-0 runs, even if an agent reads from a stale API server.
-cluster: {servers: 3, agents: 2}
+cluster: {servers: 3, agents: 2, timing: fast-failover}
 objects:
   - apiVersion: apps/v1
     kind: StatefulSet

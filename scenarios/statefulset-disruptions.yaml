@@ -2,7 +2,7 @@
 # of the whole set.
 name: statefulset-disruptions
 about: A StatefulSet with volumes keeps a quorum through a container crash, evictions and a rolling restart.
-cluster: {servers: 1, agents: 3}
+cluster: {servers: 1, agents: 3, timing: fast-failover}
 objects:
   - file: manifests/database.yaml
 timeline:

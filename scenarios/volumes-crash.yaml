@@ -3,7 +3,7 @@
 # bound to two claims, or deleted while it is bound.
 name: volumes-crash
 about: Volumes are provisioned, bound and deleted correctly by controllers that crash midway.
-cluster: {servers: 3, agents: 2}
+cluster: {servers: 3, agents: 2, timing: fast-failover}
 objects:
   - apiVersion: storage.k8s.io/v1
     kind: StorageClass

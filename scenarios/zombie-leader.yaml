@@ -2,7 +2,7 @@
 # deposed. Its wall clock jumps and runs fast. It must not serve a stale read or act on an expired lease.
 name: zombie-leader
 about: Reads stay linearizable when paused leaders resume with stale state and wrong clocks.
-cluster: {servers: 3, agents: 3}
+cluster: {servers: 3, agents: 3, timing: fast-failover}
 objects:
   - file: manifests/hello.yaml
 workload:

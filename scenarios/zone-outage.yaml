@@ -3,6 +3,7 @@
 name: zone-outage
 about: A Deployment with a disruption budget keeps two of three pods through a zone outage and a drain.
 cluster:
+  timing: fast-failover
   servers: [{zone: a}, {zone: b}, {zone: c}]
   agents: [{zone: a}, {zone: b}, {count: 2, zone: c}]
 objects:

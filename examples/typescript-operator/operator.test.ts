@@ -22,7 +22,7 @@ test('the pages match after any resizes and failed writes', { timeout }, async (
       {
         name: 'resizes',
         extensions: ['./checks.ts'],
-        cluster: { servers: 1, agents: 1 },
+        cluster: { servers: 1, agents: 1, timing: 'default' },
         objects: [{ file: 'manifests' }],
         controllers: [
           { name: 'site-operator', program: './src/main.ts', image: 'example.com/site-operator' },

@@ -1,7 +1,7 @@
 name: site-operator
 about: The operator is killed halfway through a resize, and later misses a change.
 extensions: [./checks.ts]
-cluster: {servers: 1, agents: 1}
+cluster: {servers: 1, agents: 1, timing: default}
 objects: [{file: manifests}]
 controllers:
   - {name: site-operator, program: ./src/main.ts, image: example.com/site-operator}

@@ -8,7 +8,7 @@ import { simulatedCiphers } from './credentials/simulated-ciphers.ts';
  *
  * Simulated hosts run the same `startServer` and `startAgent` as real ones (src/cluster). The simulator takes
  * each of these values from here. Apart from them, it replaces only the Platform and applies the scenario's
- * own settings.
+ * own settings. If a difference can turn a failure into a pass, sim/scenario/run-differences.ts must report it.
  */
 export const differences = {
   failover: {

@@ -200,7 +200,7 @@ class LiveRun {
       branches: {},
       probes: {},
       realMillis: performance.now() - startedAt,
-      notices: [...this.#scenario.notices, ...this.#notices],
+      notices: [...this.#scenario.notices, ...timingNotices(this.#scenario), ...this.#notices],
       skippedCheckers,
       notJudged: skippedCheckers,
       notes: [...privileges.notes, ...notes],
@@ -242,6 +242,7 @@ class LiveRun {
       perform: (step, stage) => performLive(step, stage, api),
       refreshRoles: () => this.#findLeader(cluster),
       conditions: this.#live.conditions,
+      haveResponded: () => this.#services?.haveResponded !== false,
       done: (action, hosts) => {
         this.#steps.set(action, (this.#steps.get(action) ?? 0) + 1);
         this.#progress([action, ...hosts.map(({ name }) => name)].join(' '));
@@ -448,4 +449,12 @@ class LiveRun {
   #progress(what: string): void {
     this.#options.onProgress?.(`${((this.#cluster?.now ?? 0) / 1000).toFixed(1)} s  ${what}`);
   }
+}
+
+/** A real run takes too long to repeat with the default timeouts, as a simulated one is. */
+function timingNotices({ cluster }: Scenario): readonly string[] {
+  if (cluster.agents === undefined || cluster.given.timing !== undefined) return [];
+  return [
+    "`timing` is omitted, so a lost node's pods are replaced after 7 s; with `timing: default`, that takes six minutes",
+  ];
 }

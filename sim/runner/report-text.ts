@@ -69,6 +69,7 @@ export function renderRun(scenario: Pick<Scenario, 'name'>, report: TimedReport,
   const speed = report.simulatedMillis / report.realMillis;
   const lines = [
     `${title ?? verdictText(report)}  ${scenario.name}, seed ${report.seed}`,
+    ...differenceLines(report),
     ...effectLines(report),
     `  simulated  ${(report.simulatedMillis / 1000).toFixed(3)} s in ${(report.realMillis / 1000).toFixed(3)} s real (${speed.toFixed(1)} ×)`,
     `  events     ${report.events} (${Math.round(report.events / (report.realMillis / 1000))} per second)`,
@@ -135,6 +136,7 @@ export function renderSweep(
   const lines = [
     `${mark} ${name}: ${passed} of ${seeds} seeds ${outcome}; ${(simulatedMillis / 1000).toFixed(0)} simulated seconds, ` +
       `${(simulatedMillis / cpuMillis).toFixed(1)} per CPU second; ${(seeds / (realMillis / 1000)).toFixed(2)} seeds per second`,
+    ...differenceLines(report),
     ...(isInterrupted ? [interruptedText] : []),
     ...labelled('components', components.length === 0 ? [] : [components.join(', ')]),
     ...(details ? detailLines(report) : [summaryLine(report)]),
@@ -147,6 +149,13 @@ export function renderSweep(
     lines.push(stdoutColors.red(`✘ probe not hit in ${seeds} seeds: ${probe}: ${about}`));
   lines.push(...renderFailures(source, report, isInterrupted ? report.failed.length : failuresShownMax));
   return `${lines.join('\n')}\n`;
+}
+
+function differenceLines({ differences = [] }: Pick<TimedReport, 'differences'>): readonly string[] {
+  return labelled(
+    'differs',
+    differences.map(({ text }) => stdoutColors.yellow(text)),
+  );
 }
 
 function summaryLine(report: SweepReport): string {

@@ -2,7 +2,7 @@
 
 import { isGap } from '../scenario/effects.ts';
 import { judgePair, type Paired, type PairVerdict } from '../scenario/remedy/pair.ts';
-import type { SimulationReport } from '../scenario/report.ts';
+import type { RunDifference, SimulationReport } from '../scenario/report.ts';
 import {
   acceptedGapsText,
   decideOutcome,
@@ -15,7 +15,7 @@ import {
 
 type SingleRun = Pick<
   SimulationReport,
-  'verdict' | 'violations' | 'untested' | 'effects' | 'causes' | 'simulatedMillis'
+  'verdict' | 'violations' | 'untested' | 'differences' | 'effects' | 'causes' | 'simulatedMillis'
 >;
 type Run = Paired<SingleRun>;
 
@@ -85,13 +85,16 @@ function withOwnOutcome<T extends SingleRun>(
 }
 
 /**
- * A sweep is incomplete only if all its runs have the same gap, so no single run fails for a gap. A pair is
- * reproduced if one seed reproduces it and no seed fails with the remedy, because an outage may need a race.
+ * A sweep is incomplete if all its runs have the same gap, or if a difference from a real cluster hid a failure in
+ * one. No single run fails for a gap. A pair is reproduced if one seed reproduces it and no seed fails with the
+ * remedy, because an outage may need a race.
  */
 export class SweepOutcome {
   readonly #thresholds: Thresholds;
   /** The gaps of all runs so far, by their item's index or else by their text. */
   #gaps: ReadonlyMap<number | string, string> | undefined;
+  /** Each difference with its lowest seed, preferably one with a gap. */
+  readonly #differences = new Map<string, RunDifference & { readonly seed: number }>();
   #hasFailed = false;
   /** The seed that decides the outcome of a pair. */
   #pair: (PairVerdict & { readonly seed: number }) | undefined;
@@ -119,6 +122,11 @@ export class SweepOutcome {
     const items = effects.flatMap((one, i) => (isGap(one) ? i : []));
     const gaps = new Map(untested.map((text, i) => [items[i] ?? text, text]));
     this.#gaps = new Map([...(this.#gaps ?? gaps)].filter(([key]) => gaps.has(key)));
+    for (const one of run.differences ?? []) {
+      const known = this.#differences.get(one.name);
+      if (known === undefined || (known.gap === one.gap ? run.seed < known.seed : known.gap === undefined))
+        this.#differences.set(one.name, { ...one, seed: run.seed, text: `seed ${run.seed}: ${one.text}` });
+    }
     const result = withOutcome(run, { ...this.#thresholds, gaps: 'none' });
     this.#hasFailed ||= result.verdict === 'failed';
     return result;
@@ -126,6 +134,7 @@ export class SweepOutcome {
 
   result(): Judged & {
     readonly untested?: readonly string[];
+    readonly differences?: readonly RunDifference[];
     readonly reproduced?: number;
     readonly changes?: readonly string[];
   } {
@@ -138,9 +147,16 @@ export class SweepOutcome {
         changes: this.#changes,
       };
     }
-    const untested = [...(this.#gaps?.values() ?? [])];
+    const differences = [...this.#differences.keys()].toSorted().map((name) => this.#differences.get(name)!);
+    const untested = [
+      ...new Set([...(this.#gaps?.values() ?? []), ...differences.flatMap(({ gap }) => gap ?? [])]),
+    ];
     const gaps = { hasGap: untested.length > 0 };
     const { outcome } = decideOutcome(this.#hasFailed ? ['error'] : [], gaps, this.#thresholds);
-    return { outcome, ...(untested.length > 0 && { untested }) };
+    return {
+      outcome,
+      ...(untested.length > 0 && { untested }),
+      ...(differences.length > 0 && { differences }),
+    };
   }
 }

@@ -53,7 +53,7 @@ export async function shrinkToFile(
   const run = async (raw: Shrinkable): Promise<TimedReport> =>
     await runTimedSimulation(
       isComponentScenario(raw) ? raw : readScenario(scenarioText(raw), path, directory),
-      { seed },
+      { seed, compares: false },
     );
   const original = loadComponentScenario(source, seed) ?? loadRawScenario(source, seed);
   const { scenario, ...result } = await shrinkFailure(original, run, runsMax, (smallest, checker, runs) => {

@@ -72,7 +72,10 @@ const table = {
     lean: true,
   },
   timing: {
-    ...choice(['fast', 'default'], '`fast`, or `default` for the default timeouts of Kubernetes'),
+    ...choice(
+      ['fast', 'fast-failover', 'default'],
+      '`default` for the timeouts of Kubernetes, `fast`, or `fast-failover`, which keeps the default Raft timing',
+    ),
     ...basic,
   },
   'leader-election': { ...value<RawLeaderElection>(leaderElectionSchema), lean: true, essential: true },

@@ -381,7 +381,9 @@ function buildCluster(
   const serverZones = readServerZones(raw.store ?? raw.servers!, report);
   const nodes = [...readNodeGroups(raw.agents ?? 0, report), ...(dump?.nodes ?? [])];
   const raftTiming = raftTimingOf(raw);
-  const { timing = differences.failover.value, 'leader-election': election, 'api-server': apiServer } = raw;
+  const { 'leader-election': election, 'api-server': apiServer } = raw;
+  const timing =
+    raw.timing === 'default' ? 'default' : raw.timing === undefined ? differences.failover.value : 'fast';
   const retentionMillis = millisOf(raw['auto-compaction']) ?? 0;
   return {
     controlPlane: raw['control-plane'] ?? 'full',
@@ -413,12 +415,9 @@ function buildCluster(
  * with. If the scenario sets only one of `tick` and `election-ticks`, the other comes from the `fast`
  * profile.
  */
-function raftTimingOf({
-  tick,
-  'election-ticks': electionTicks,
-  timing = 'default',
-}: RawCluster): Timing['store'] {
-  if (tick === undefined && electionTicks === undefined) return timingOf[timing].store;
+function raftTimingOf({ tick, 'election-ticks': electionTicks, timing }: RawCluster): Timing['store'] {
+  if (tick === undefined && electionTicks === undefined)
+    return timingOf[timing === 'fast' ? 'fast' : 'default'].store;
   const { store } = timingOf.fast;
   return {
     tickMillis: millisOf(tick) ?? store.tickMillis,

@@ -18,6 +18,18 @@ export type Counts = Readonly<Record<string, number>>;
 /** A checker is `not-exercised` if the run contained nothing that could have violated its property. */
 export type CheckerOutcome = 'held' | 'violated' | 'not-exercised';
 
+/** A difference from a real cluster that mattered in a run (run-differences.ts). */
+export interface RunDifference {
+  readonly name: string;
+  readonly text: string;
+  /** The result of the same seed with the real value, if that can be simulated. The outages are by object. */
+  readonly real?: Pick<SimulationReport, 'verdict' | 'violations'> & {
+    readonly longestOutageMillis: Readonly<Record<string, number>>;
+  };
+  /** The entry of `untested`, if the run passed only because of the difference. */
+  readonly gap?: string;
+}
+
 /** The result of a run. The scenario and the seed determine all of it. */
 export interface SimulationReport extends ApplicationReport {
   readonly scenario: string;
@@ -27,6 +39,7 @@ export interface SimulationReport extends ApplicationReport {
   readonly verdict: 'passed' | 'failed';
   /** Why a run without violations has not tested what it should. It is then shown as incomplete. */
   readonly untested?: readonly string[];
+  readonly differences?: readonly RunDifference[];
   /** Each step, behaviour, workload and expectation of the scenario file. Absent with `effects: false`. */
   readonly effects?: readonly ItemEffect[];
   /** The violations, in order of virtual time. */

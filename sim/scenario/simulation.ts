@@ -45,6 +45,7 @@ import { DumpPlacement } from './dump/dump-placement.ts';
 import { LostAddOns } from './model-gaps/lost-add-ons.ts';
 import { Reaction } from './reaction.ts';
 import { StoreResponseCount, writtenEffects } from './written-effects.ts';
+import { unmeasuredDifferences, withMeasuredDifference } from './run-differences.ts';
 import { labelsText } from '../cluster/input/scenario-scope.ts';
 
 /**
@@ -87,7 +88,10 @@ export async function recordSimulation(
   options: SimulationOptions,
 ): Promise<Recording> {
   const simulation = new Simulation(scenario, await loadGuests(scenario.guests), options, text);
-  const report = await simulation.run();
+  const { seed, engine } = options;
+  const report = await withMeasuredDifference(scenario, await simulation.run(), (real) =>
+    simulate(real, { seed, engine }),
+  );
   return must(simulation.recorder).recording(report, [...(simulation.chain?.health.parts.values() ?? [])]);
 }
 
@@ -240,6 +244,8 @@ class Simulation {
       facts: this.#bus,
       expectations: this.#expectations,
       snapshot: () => this.#settlePhase.snapshot(this.#bus.state),
+      haveResponded: () =>
+        this.#application.haveResponded && (scenario.workload.kv === undefined || this.#responses.count > 0),
       recorder: this.recorder,
       chain: this.chain,
     });
@@ -279,11 +285,19 @@ class Simulation {
     const chain =
       violations[0] &&
       this.chain?.build(violations[0], application, this.#operator.timeline?.effects ?? [], this.#bus.state);
+    const differences = unmeasuredDifferences({
+      ...application,
+      scenario: this.#scenario,
+      state: this.#bus.state,
+      hosts: world.hosts,
+      hasPassed: violations.length === 0,
+    });
     return withAliases<SimulationReport>({
       scenario: this.#scenario.name,
       seed: this.#seed,
       verdict: violations.length === 0 ? 'passed' : 'failed',
       violations,
+      ...(differences.length > 0 && { differences }),
       ...(chain && { chain }),
       ...coverageOf(this.#checkers, violations, this.#expectations.emptySelections, this.#scenario, {
         effects: this.#reaction && this.#effects(application),

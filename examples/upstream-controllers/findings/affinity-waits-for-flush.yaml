@@ -4,7 +4,7 @@
 #
 # Upstream report: https://github.com/kubernetes/kubernetes/issues/141354
 name: affinity-waits-for-flush
-cluster: {servers: 1, agents: 2, control-plane: lean}
+cluster: {servers: 1, agents: 2, control-plane: lean, timing: fast-failover}
 objects:
   - apiVersion: v1
     kind: Pod

@@ -6,7 +6,7 @@
 # controller manager is paused. It may have been reported upstream. With leader election, a long outage of the
 # API server restarts the controller manager, which clears the bug.
 name: collector-misses-dependent
-cluster: {servers: 1, agents: 1, control-plane: lean}
+cluster: {servers: 1, agents: 1, control-plane: lean, timing: fast-failover}
 objects:
   - apiVersion: apps/v1
     kind: StatefulSet

@@ -4,7 +4,7 @@
 #
 # https://github.com/kubernetes/kubernetes/issues/115570 has the same symptom.
 name: collector-misses-finalizer
-cluster: {servers: 1, agents: 1, control-plane: lean}
+cluster: {servers: 1, agents: 1, control-plane: lean, timing: fast-failover}
 objects:
   - &owner {apiVersion: v1, kind: ConfigMap, metadata: {name: owner}}
 timeline:

@@ -6,7 +6,7 @@
 # controller manager is paused. It may have been reported upstream. With leader election, a long outage of the
 # API server restarts the controller manager, which clears the bug.
 name: collector-misses-owner
-cluster: {servers: 1, agents: 1, control-plane: lean}
+cluster: {servers: 1, agents: 1, control-plane: lean, timing: fast-failover}
 objects:
   - &web
     apiVersion: apps/v1

@@ -4,7 +4,7 @@
 #
 # Upstream report: https://github.com/kubernetes/kubernetes/issues/136918
 name: cronjob-forgets-job
-cluster: {servers: 1, agents: 1, control-plane: lean}
+cluster: {servers: 1, agents: 1, control-plane: lean, timing: fast-failover}
 behaviours: [{image: backup, exit: never}]
 objects:
   - apiVersion: batch/v1

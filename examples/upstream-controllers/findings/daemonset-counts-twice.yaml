@@ -5,7 +5,7 @@
 # It also occurs on real Kubernetes 1.34.3 without leader election, if two of four deletions are a few seconds
 # late, and then the events of pods. It may have been reported upstream.
 name: daemonset-counts-twice
-cluster: {servers: 1, agents: 10, control-plane: lean}
+cluster: {servers: 1, agents: 10, control-plane: lean, timing: fast-failover}
 behaviours: [{image: web, stop: 3s}, {image: helper, stop: 200ms}]
 objects:
   - apiVersion: apps/v1

@@ -5,7 +5,7 @@
 # https://github.com/kubernetes/kubernetes/issues/129795 discusses the missed event, but not the missing
 # retry.
 name: expectation-never-expires
-cluster: {servers: 1, agents: 1, control-plane: lean}
+cluster: {servers: 1, agents: 1, control-plane: lean, timing: fast-failover}
 objects:
   - apiVersion: apps/v1
     kind: ReplicaSet

@@ -4,7 +4,7 @@
 #
 # https://github.com/kubernetes/kubernetes/issues/105200 is closed, and has the race without a lost response.
 name: job-counts-pod-again
-cluster: {servers: 1, agents: 1, control-plane: lean}
+cluster: {servers: 1, agents: 1, control-plane: lean, timing: fast-failover}
 behaviours: [{image: backup, exit: never}]
 objects:
   - apiVersion: batch/v1

@@ -3,7 +3,7 @@
 #
 # Upstream report: https://github.com/kubernetes/kubernetes/issues/131917
 name: job-inherits-expectation
-cluster: {servers: 1, agents: 1, control-plane: lean}
+cluster: {servers: 1, agents: 1, control-plane: lean, timing: fast-failover}
 behaviours: [{image: backup, exit: never}]
 objects:
   - &backup

@@ -4,7 +4,7 @@
 #
 # No upstream report is known.
 name: job-keeps-finalizer
-cluster: {servers: 1, agents: 1, control-plane: lean}
+cluster: {servers: 1, agents: 1, control-plane: lean, timing: fast-failover}
 behaviours: [{image: backup, exit: never}]
 objects:
   - &backup

@@ -3,7 +3,7 @@
 #
 # No upstream report is known.
 name: namespace-skips-pods
-cluster: {servers: 1, agents: 1, control-plane: lean}
+cluster: {servers: 1, agents: 1, control-plane: lean, timing: fast-failover}
 objects:
   - {apiVersion: v1, kind: Namespace, metadata: {name: team}}
   - apiVersion: networking.k8s.io/v1

@@ -4,7 +4,7 @@
 #
 # https://github.com/kubernetes/kubernetes/pull/141593 has the variant without a relist.
 name: slice-tracker-stays-stale
-cluster: {servers: 1, agents: 1, control-plane: lean}
+cluster: {servers: 1, agents: 1, control-plane: lean, timing: fast-failover}
 objects:
   - &team {apiVersion: v1, kind: Namespace, metadata: {name: team}}
 timeline:

@@ -5,7 +5,7 @@
 # It also occurs on real Kubernetes 1.34.3 without leader election, if status writes of ReplicaSets are a few
 # seconds late. It may have been reported upstream.
 name: status-of-predecessor
-cluster: {servers: 1, agents: 1, control-plane: lean}
+cluster: {servers: 1, agents: 1, control-plane: lean, timing: fast-failover}
 objects:
   - &web
     apiVersion: apps/v1

@@ -20,6 +20,7 @@ export interface Model {
   readonly catalog: ObjectCatalog;
 }
 
+export const nodeAutoscalers = /\b(?:cluster-autoscaler|karpenter)\b/;
 const dnsServers = /\b(?:coredns|kube-dns)\b/;
 
 /** What an add-on provides, by a pattern for the name of its workload or its first image. */
@@ -36,7 +37,8 @@ const addOns: readonly (readonly [RegExp, string])[] = [
   ],
   [/\b(?:istiod?|linkerd)\b/, 'traffic between pods'],
   [/\b(?:csi|longhorn|rook)\b/, 'storage'],
-  [/\b(?:cluster-autoscaler|karpenter|metrics-server|keda)\b/, 'autoscaling'],
+  [nodeAutoscalers, 'autoscaling'],
+  [/\b(?:metrics-server|keda)\b/, 'autoscaling'],
   [/\b(?:kube2iam|kiam|cert-manager)\b/, 'the issuing of credentials'],
   [/\b(?:kube-(?:apiserver|scheduler|controller-manager)|konnectivity)\b/, 'the control plane'],
 ];
