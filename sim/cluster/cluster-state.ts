@@ -30,6 +30,7 @@ export interface ContainerProcess {
   readonly stopMillis?: number;
   /** Whether its behaviour ended it. */
   readonly hasExited?: boolean;
+  readonly memoryBytes?: number;
   readonly kill?: ContainerKill | undefined;
 }
 

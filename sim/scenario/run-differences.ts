@@ -9,9 +9,11 @@
 
 import type { ApiObject } from '../../src/api/types/meta.ts';
 import type { Pod } from '../../src/api/types/pod.ts';
-import { pods } from '../../src/client/resources.ts';
+import { networkPolicies, pods } from '../../src/client/resources.ts';
 import { timingOf } from '../../src/cluster/timing.ts';
 import { backdateMillis } from '../../src/platform/credentials.ts';
+import { schedulingConstraint } from '../checks/availability/scheduling-constraint.ts';
+import { claimsOf } from '../../src/api/storage/binding.ts';
 import { isKind, type ClusterState } from '../cluster/cluster-state.ts';
 import { findBehaviour } from '../cluster/containers/behaviour.ts';
 import type { ApplicationReport } from '../cluster/service-report.ts';
@@ -39,8 +41,10 @@ interface FinishedRun extends ApplicationReport {
 /** Each function returns its difference's text if the difference mattered. */
 const unmeasured: Readonly<Record<string, (run: FinishedRun) => string | false>> = {
   'node-autoscaler': ({ state }) =>
-    [...state.history.ofKind('Pod')].some((track) => track.some(({ object }) => lacksNode(object as Pod))) &&
     [...state.all()].some(isNodeAutoscaler) &&
+    [...state.history.ofKind('Pod')].some((track) =>
+      track.some(({ object }) => lacksNode(object as Pod, state)),
+    ) &&
     'the node autoscaler is not simulated, so no node was added for the pending pods; add nodes with `join` steps',
   'container-start': (run) =>
     run.hasPassed &&
@@ -54,9 +58,7 @@ const unmeasured: Readonly<Record<string, (run: FinishedRun) => string | false>>
     'a host with a wrong clock accepted all certificates, but a real one rejects those that are not valid by its clock',
   'program-egress': ({ scenario, state }) =>
     scenario.guests.length > 0 &&
-    [...state.all()].some(
-      (one) => one.kind === 'NetworkPolicy' && JSON.stringify(one).includes('"Egress"'),
-    ) &&
+    state.list(networkPolicies).some(({ spec }) => spec?.policyTypes?.includes('Egress')) &&
     "no NetworkPolicy applied to a program's requests to the API server, but a real one for egress must allow them",
 };
 
@@ -67,9 +69,10 @@ export function unmeasuredDifferences(run: FinishedRun): readonly RunDifference[
   });
 }
 
-function lacksNode({ status }: Pod): boolean {
-  const condition = status?.conditions?.find(({ reason }) => reason === 'Unschedulable');
-  return condition !== undefined && condition.message?.includes('PersistentVolumeClaim') !== true;
+/** A pod with a claim may wait for its volume instead. */
+function lacksNode(pod: Pod, state: ClusterState): boolean {
+  if (pod.status?.conditions?.some(({ reason }) => reason === 'Unschedulable') !== true) return false;
+  return claimsOf(pod).length === 0 || schedulingConstraint(pod, state) === 'capacity';
 }
 
 function isNodeAutoscaler(object: ApiObject): boolean {

@@ -24,7 +24,7 @@ import { preStopMillisOf } from './container-incidents.ts';
 import type { NodeFault } from './node-faults.ts';
 import type { PodFailure } from './pod-failure.ts';
 import type { PodEvidence } from './evidence.ts';
-import { explainPressure } from './resource-remedies.ts';
+import { pressureAdvice } from './resource-remedies.ts';
 
 /** Pods that fail in the same way. */
 export interface Group {
@@ -87,11 +87,12 @@ function explain({ failure, pods, subject }: Group, evidence: PodEvidence): Expl
         cause: `${subject} ${was} preempted by a pod with a higher priority`,
         remedy: 'set a higher priorityClassName, or add capacity',
       };
-    case 'node-pressure': {
-      const { resource, ...advice } = explainPressure(pods[0]!, evidence.state);
-      const scarce = resource === undefined ? '' : `, because the node was low on ${resource}`;
-      return { reason, cause: `the kubelet of ${onNodes} evicted ${subject}${scarce}`, ...advice };
-    }
+    case 'node-pressure':
+      return {
+        reason,
+        cause: `the kubelet of ${onNodes} evicted ${subject}`,
+        ...pressureAdvice(pods[0]!, evidence),
+      };
     case 'recreate-strategy':
       return {
         reason,

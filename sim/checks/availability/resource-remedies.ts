@@ -5,6 +5,8 @@ import type { Pod } from '../../../src/api/types/pod.ts';
 import { nodes } from '../../../src/client/resources.ts';
 import { requestedBytes } from '../../../src/kubelet/eviction/ranking.ts';
 import type { ClusterState } from '../../cluster/cluster-state.ts';
+import type { Explanation } from '../../cluster/service-report.ts';
+import type { PodEvidence } from './evidence.ts';
 
 const largerNode =
   'use a node with more memory, or configure the process to use less, because no node has that much';
@@ -21,19 +23,22 @@ export function memoryLimitRemedy(bytes: number, state: ClusterState): string {
     : largerNode;
 }
 
-/** Reads the kubelet's message, which has the same form on real hosts. Returns the scarce resource and the remedy. */
-export function explainPressure(
+/** Advises on a pod that its kubelet has evicted. A real run does not know what the containers used. */
+export function pressureAdvice(
   pod: Pod,
-  state: ClusterState,
-): { readonly resource?: string; readonly remedy?: string } {
-  const { message = '' } = pod.status?.conditions?.find(({ type }) => type === 'DisruptionTarget') ?? {};
-  const [, resource, used] = /low on resource: ([\w-]+)\..* was using (\S+?)\.? /.exec(`${message} `) ?? [];
-  if (resource === undefined) return {};
-  if (resource === 'pids') return { resource, remedy: 'limit the processes of each pod' };
-  if (resource !== 'memory')
-    return { resource, remedy: "free space on the node's disk, or use a larger one" };
-  const bytes = quantityValue(mustParseQuantity(used!));
-  if (!fitsOnNode(bytes, state)) return { resource, remedy: largerNode };
-  const whose = bytes > requestedBytes(pod, resource) ? 'the containers' : "the node's other pods";
-  return { resource, remedy: `set memory requests that cover what ${whose} use` };
+  { state, history, network }: PodEvidence,
+): Pick<Explanation, 'remedy'> {
+  const { ip = '', lastExit } = history.of(pod.metadata.uid) ?? {};
+  const running = network.containersAt(ip).filter(({ facts }) => facts.podUid === pod.metadata.uid);
+  const bytes = Math.max(
+    lastExit?.memoryBytes ?? 0,
+    running.reduce((sum, { model }) => sum + (model?.memoryBytes ?? 0), 0),
+  );
+  if (!fitsOnNode(bytes, state)) return { remedy: largerNode };
+  const { conditions = [] } = state.get(nodes, undefined, pod.spec.nodeName ?? '')?.status ?? {};
+  const has = (type: string): boolean => conditions.some((one) => one.type === type && one.status === 'True');
+  if (has('DiskPressure')) return { remedy: "free space on the node's disk, or use a larger one" };
+  if (!has('MemoryPressure')) return {};
+  const whose = bytes > requestedBytes(pod, 'memory') ? 'the containers' : 'all pods on the node';
+  return { remedy: `set memory requests that cover what ${whose} use` };
 }

@@ -63,6 +63,7 @@ export class ModelledContainer {
   /** The latest result of the startup and liveness probes, as the reason for which it failed. */
   readonly #probeResults = new Map<ProbeKind, ContainerKill | undefined>();
   readonly #reportedFailures = new Set<ProbeKind>();
+  memoryBytes = 0;
   #exitCause: 'behaviour' | 'memory' | undefined;
   #hasExited = false;
   #completesAtMillis = Infinity;
@@ -128,13 +129,13 @@ export class ModelledContainer {
   }
 
   /** Returns what is known about the container's end. */
-  exitFacts(): Pick<ContainerProcess, 'stopMillis' | 'hasExited' | 'kill'> {
+  exitFacts(): Pick<ContainerProcess, 'stopMillis' | 'hasExited' | 'kill' | 'memoryBytes'> {
     const { stopMillis } = this.#context.plan;
     const kill =
       this.#exitCause === 'memory'
         ? ({ type: 'memory', bytes: Math.round(this.#amountOf('memory')) } as const)
         : this.#probeKill();
-    return { stopMillis, hasExited: this.#exitCause === 'behaviour', kill };
+    return { stopMillis, hasExited: this.#exitCause === 'behaviour', kill, memoryBytes: this.memoryBytes };
   }
 
   #probeKill(): ContainerKill | undefined {
@@ -235,6 +236,7 @@ export class ModelledContainer {
     const { cpuQuotaMicros = Infinity, memoryLimitBytes = Infinity } = this.#resources;
     const memoryBytes = Math.round(this.#amountOf('memory'));
     if (memoryBytes > memoryLimitBytes) return this.#exit(killedExitCode, 'memory');
+    this.memoryBytes = memoryBytes;
     this.#self.use({
       cores: Math.min(this.#amountOf('cpu'), cpuQuotaMicros / quotaPeriodMicros),
       memoryBytes,

@@ -148,6 +148,15 @@ describe('the remedy of an outage', () => {
       withMemory('9Gi', { limits: { memory: '1Gi' } }),
       /^use a node with more memory/,
     ],
+    [
+      'a pod that exceeds its request',
+      {
+        cluster: { ...lean, agents: 1 },
+        objects: [...web, workload('other', { container: { resources: { requests: { memory: '4Gi' } } } })],
+        behaviours: [{ image: 'other', memory: [{ use: '4Gi' }] }, ...withMemory('4050Mi').behaviours],
+      },
+      /^set memory requests that cover what the containers use/,
+    ],
     ['a low limit', withMemory('2Gi', { limits: { memory: '1Gi' } }), /^raise the memory limit/],
     [
       'a full disk',
