@@ -67,6 +67,8 @@ export class ClusterState {
   readonly gaps = new Set<string>();
   /** By `namespace/resource`, when a write of an object last ended with a status that admission can cause. */
   readonly rejectedAtMillis = new Map<string, number>();
+  /** The UIDs of the pods in which a user's program or extension has failed a startup or liveness probe. */
+  readonly failedByUser = new Set<string>();
   readonly failedWrites = new FailedWrites();
   /** By the UID of an existing controller, why admission last rejected one of its objects. */
   readonly rejections = new Map<string, InspectedRejection['cause']>();

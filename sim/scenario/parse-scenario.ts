@@ -241,6 +241,13 @@ function readContent(
     ...(expect.checksEffects && { addOnGaps: modelGaps.addOnGaps() }),
     lineAt,
     extensions,
+    withSteps: (steps) => {
+      const { remedy: _, ...own } = raw;
+      const longer = { ...own, timeline: [...(raw.timeline ?? []), ...steps] } as RawScenario;
+      // The programs have been built already, and the result is never run.
+      const built = () => must(guests[0]).load;
+      return parseScenario(longer, file, readFile, loadPolicy, built, loadExtension);
+    },
     workload: raw.workload ?? {},
     timeline,
     expect,

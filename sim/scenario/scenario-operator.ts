@@ -22,6 +22,8 @@ import type { Host } from '../engine/host.ts';
 import { identityOfUser } from '../cluster/load/load-clients.ts';
 import { equalJson } from '../../src/api/formats/json.ts';
 import type { ChainBuilder } from './chain/chain-builder.ts';
+import { AddedSteps } from './extensions/added-steps.ts';
+import { clusterAccess } from './extensions/cluster-access.ts';
 import type { DumpPlacement } from './dump/dump-placement.ts';
 
 /** The interval at which the operator checks whether the `api-load` steps with a period have ended. */
@@ -131,7 +133,9 @@ export class ScenarioOperator {
     const hasApi = scenario.cluster.agents !== undefined;
     const record = this.#record.bind(this);
     const report = this.#report.bind(this);
-    const timeline = new Timeline(platform, {
+    const added = new AddedSteps(scenario, state.gaps);
+    const access = clusterAccess(cluster, this.#options.chain);
+    const timeline: Timeline<Host> = new Timeline(platform, {
       scenario,
       world,
       cluster,
@@ -155,6 +159,9 @@ export class ScenarioOperator {
           guests,
           cloud,
           snapshot: this.#options.snapshot,
+          access,
+          spares: added.spares,
+          perform: (action, value) => timeline.performAdded(added.read(action, value, step.line)),
           record,
           report,
         });

@@ -1,3 +1,4 @@
+import type { Result } from '../../src/base/result.ts';
 import type { LimitValues } from '../../src/base/limits.ts';
 import type { Action } from './actions/action.ts';
 import type { Release } from '../engine/fault-target.ts';
@@ -39,6 +40,8 @@ export interface Scenario {
   readonly dump?: DumpedCluster & { readonly manifestCount: number };
   /** Whether the scenario may depend on the built-in roles, flow control or APIServices. */
   readonly usesAccessControl: boolean;
+  /** Parses the scenario again, with these steps after its own. */
+  readonly withSteps: (steps: readonly object[]) => Result<Scenario, readonly string[]>;
   /** The user's controllers. */
   readonly guests: readonly GuestSpec[];
   /** What the scenario contains that is skipped, or does not take effect as it would on a real cluster. */

@@ -41,6 +41,7 @@ import { failedHook } from '../checks/operations/failed-hook.ts';
 import { HookError } from '../cluster/admin/apply-manifests.ts';
 import { itemEffect, type ItemEffect } from './effects.ts';
 import { ChainBuilder } from './chain/chain-builder.ts';
+import { clusterAccess } from './extensions/cluster-access.ts';
 import { DumpPlacement } from './dump/dump-placement.ts';
 import { LostAddOns } from './model-gaps/lost-add-ons.ts';
 import { Reaction } from './reaction.ts';
@@ -206,7 +207,13 @@ class Simulation {
     if (this.#bus.wants('logged'))
       this.world.logs.inspect = (line) => this.#bus.emit({ type: 'logged', line });
     this.#policy = scenario.cluster.policy && trackProfiles(scenario.cluster.policy);
-    this.#guests = new Guests(this.world, guests, () => this.#cluster, this.#bus);
+    this.#guests = new Guests(
+      this.world,
+      guests,
+      () => this.#cluster,
+      this.#bus,
+      isControllerTest(scenario.timeline),
+    );
     const cloud = new Cloud(this.world, this.#bus.state, scenario.cluster.provider);
     const placement = scenario.dump && new DumpPlacement(scenario.dump, this.#bus.state);
     this.#cluster = createObservedCluster(
@@ -249,7 +256,9 @@ class Simulation {
       recorder: this.recorder,
       chain: this.chain,
     });
-    if (scenario.timeline.some(({ action }) => perturbationActions.includes(action))) {
+    // An extension's action can perform any other.
+    const perturbing = new Set([...perturbationActions, ...scenario.extensions.actions]);
+    if (scenario.timeline.some(({ action }) => perturbing.has(action))) {
       const { store } = this.#cluster;
       this.world.interceptor = new Perturbations(this.world, () =>
         Math.max(...store.hosts.map((host) => store.member(host)?.store.revision ?? 0)),
@@ -446,6 +455,7 @@ class Simulation {
       },
       durationMillis: this.#scenario.durationMillis,
       storeClient: this.#storeClient,
+      access: clusterAccess(this.#cluster, this.chain),
       extensionWorkloads: this.#scenario.extensions.workloads,
     });
   }

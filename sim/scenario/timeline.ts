@@ -153,6 +153,11 @@ export class Timeline<H extends TargetHost> {
     await Promise.race([this.#failure.promise, this.#operations.drained()]);
   }
 
+  /** Performs a step that an extension has added. It bypasses the queue, in which the extension's own step may be. */
+  async performAdded(step: Step): Promise<Performed<H>> {
+    return { hosts: await this.#perform(step), effect: this.#effects.get(step)! };
+  }
+
   async #runSteps(): Promise<void> {
     const { world, scenario, api } = this.#options;
     if (api !== undefined) {
@@ -209,11 +214,12 @@ export class Timeline<H extends TargetHost> {
     while (!areNodesReady(scenario.cluster, state) && world.now < deadline) await this.#sleep(pollMillis);
   }
 
-  async #perform(step: Step): Promise<void> {
+  async #perform(step: Step): Promise<readonly H[]> {
     const context = this.#contextOf(new Task(this.#platform.clock, step.timeoutMillis));
     const notice = (text: string): void => this.#notice(step, text);
     const hosts = this.#complete(step, await this.#options.perform(step, { ...context, notice }));
     if (step.as !== undefined) this.#named.set(step.as, hosts);
+    return hosts;
   }
 
   async #startOperation(step: Step): Promise<void> {

@@ -19,7 +19,7 @@ import { usedAnnotation } from '../../../src/api/storage/binding.ts';
 
 /**
  * Carries `KIND CONTAINER` in the request of a probe. Probes of different kinds often send identical requests,
- * and a behaviour can fail one of them.
+ * and a behaviour can fail one of them. A third word marks a request that a user's program can receive.
  */
 export const probeHeader = 'x-drydock-probe';
 /** The program of an exec probe. Its argument is the probe's kind. */
@@ -107,34 +107,35 @@ function withOptionalFile(variable: EnvVar): EnvVar {
     : variable;
 }
 
-export function withModelledHandlers(container: Container): Container {
+/** In a pod with a user's program, HTTP probes and hooks keep their paths and headers. */
+export function withModelledHandlers(container: Container, hasProgram = false): Container {
   const adapted = { ...container };
   for (const kind of probeKinds) {
     const probe = container[`${kind}Probe`];
-    if (probe !== undefined) adapted[`${kind}Probe`] = adaptProbe(probe, kind, container.name);
+    if (probe !== undefined) adapted[`${kind}Probe`] = adaptProbe(probe, kind, container.name, hasProgram);
   }
   const { lifecycle } = container;
   if (lifecycle === undefined) return adapted;
   const { postStart, preStop } = lifecycle;
   const hooks = {
-    ...(postStart && { postStart: adaptHook(postStart) }),
-    ...(preStop && { preStop: adaptHook(preStop) }),
+    ...(postStart && { postStart: adaptHook(postStart, hasProgram) }),
+    ...(preStop && { preStop: adaptHook(preStop, hasProgram) }),
   };
   return { ...adapted, lifecycle: { ...lifecycle, ...hooks } };
 }
 
-function adaptProbe(probe: Probe, kind: ProbeKind, container: string): Probe {
+function adaptProbe(probe: Probe, kind: ProbeKind, container: string, hasProgram: boolean): Probe {
   const port = (probe.httpGet ?? probe.tcpSocket ?? probe.grpc)?.port;
   if (port === undefined) return { ...probe, exec: { command: [probeProgram, kind] } };
-  const httpGet: HttpGetAction = {
-    port,
-    httpHeaders: [{ name: probeHeader, value: `${kind} ${container}` }],
-  };
+  const kept = hasProgram && probe.httpGet ? without(probe.httpGet, 'host', 'scheme') : undefined;
+  const header = { name: probeHeader, value: `${kind} ${container}${kept ? ' http' : ''}` };
+  const httpGet: HttpGetAction = { ...kept, port, httpHeaders: [...(kept?.httpHeaders ?? []), header] };
   return { ...without(probe, 'tcpSocket', 'grpc'), httpGet };
 }
 
-function adaptHook(hook: LifecycleHandler): LifecycleHandler {
-  return hook.httpGet === undefined ? hook : { httpGet: { port: hook.httpGet.port } };
+function adaptHook(hook: LifecycleHandler, hasProgram: boolean): LifecycleHandler {
+  if (hook.httpGet === undefined) return hook;
+  return { httpGet: hasProgram ? without(hook.httpGet, 'host', 'scheme') : { port: hook.httpGet.port } };
 }
 
 /** Returns `object` without some optional properties. */

@@ -4,8 +4,8 @@ import { deferred } from '../../../src/base/deferred.ts';
 import type { ContainerResources } from '../../../src/kubelet/runtime/runtime.ts';
 import type { Timer } from '../../../src/platform/clock.ts';
 import { NetworkError } from '../../../src/platform/errors.ts';
-import type { HttpRequest, HttpResponse } from '../../../src/platform/http.ts';
-import type { Address } from '../../../src/platform/network.ts';
+import type { HttpResponse, HttpServerRequest } from '../../../src/platform/http.ts';
+import type { Address, Listener } from '../../../src/platform/network.ts';
 import type { ProgramProcess } from '../../engine/core/programs.ts';
 import { probeHeader } from './adapt-pod.ts';
 import type { BehaviourEvent } from './behaviour-effects.ts';
@@ -22,6 +22,13 @@ const dependencyMillis = 1000;
 const quotaPeriodMicros = 100_000;
 const killedExitCode = 137;
 
+/** What the model needs of a user's program (guests/container-program.ts). */
+export interface ProbedProgram {
+  readonly isReady: boolean;
+  refuses(port: number): boolean;
+  forward(port: number, request: HttpServerRequest): Promise<HttpResponse> | undefined;
+}
+
 /** What a modelled container needs from its node and cluster. */
 export interface ModelContext {
   readonly pod: Pod;
@@ -31,6 +38,8 @@ export interface ModelContext {
   readonly dependencies: readonly Call[];
   /** The scenario's `cluster.infer`. */
   readonly infers: boolean;
+  /** The user's program, if the container runs one. */
+  readonly program: ProbedProgram | undefined;
   now(): number;
   /** Returns the addresses to listen on. They change with the pod's Services. */
   addresses(): readonly Address[];
@@ -52,7 +61,9 @@ export class ModelledContainer {
   readonly #self: ProgramProcess;
   readonly #context: ModelContext;
   readonly #exited = deferred<number>();
-  readonly #bound = new Set<string>();
+  readonly #bound = new Map<string, { readonly port: number; readonly listener: Promise<Listener | void> }>();
+  /** The results that an extension has set for probes. */
+  readonly #setProbes = new Map<ProbeKind, boolean | undefined>();
   #resources: ContainerResources;
   #timer: Timer | undefined;
   readonly #ports = new Set<number>();
@@ -112,8 +123,15 @@ export class ModelledContainer {
     );
   }
 
+  /** Makes a probe pass, or fail as with a behaviour's `fail`. Undefined restores the container's own result. */
+  setProbe(kind: ProbeKind, passes: boolean | undefined): void {
+    this.#setProbes.set(kind, passes);
+    this.update();
+  }
+
   /** Responds to a probe of the kubelet. */
   probe(kind: ProbeKind): boolean {
+    if (this.#setProbes.get(kind) === true) return true;
     const { container, plan, infers } = this.#context;
     if (kind !== 'readiness') {
       const failure = this.#probeFailure(kind);
@@ -177,6 +195,7 @@ export class ModelledContainer {
   }
 
   #fails(kind: ProbeKind): boolean {
+    if (this.#setProbes.get(kind) === false) return true;
     return this.#context.plan.failures.some(
       (failure) => failure.kind === kind && isDuring(failure, this.#context.now()),
     );
@@ -226,7 +245,8 @@ export class ModelledContainer {
     if (now >= plan.listensAtMillis) this.#listen();
     if (this.#isReady() && this.#completesAtMillis === Infinity)
       this.#completesAtMillis = now + (plan.completion?.millis ?? Infinity);
-    this.#context.reportReadiness(this.#isReady(), this.#failedDependency);
+    const isReady = this.#isReady() && this.#context.program?.isReady !== false;
+    this.#context.reportReadiness(this.#setProbes.get('readiness') ?? isReady, this.#failedDependency);
     this.#reportFailures((kind) => this.#hasProbeFor(kind));
     this.#useResources();
     this.#scheduleUpdate(now);
@@ -272,29 +292,40 @@ export class ModelledContainer {
   }
 
   #listen(): void {
+    const { program } = this.#context;
+    for (const [key, { port, listener }] of this.#bound) {
+      if (program?.refuses(port) !== true) continue;
+      this.#bound.delete(key);
+      this.#ports.delete(port);
+      void listener.then((open) => open?.close());
+    }
     for (const address of this.#context.addresses()) {
       const key = `${address.host}:${address.port}`;
-      if (this.#bound.has(key)) continue;
-      this.#bound.add(key);
+      if (this.#bound.has(key) || program?.refuses(address.port) === true) continue;
       this.#ports.add(address.port);
       const { http } = this.#self.platform.network;
-      http
-        .serve(address, (request) => this.#respond(request), { tls: 'none' })
+      const listener = http
+        .serve(address, (request) => this.#respond(request, address.port), { tls: 'none' })
         .catch((error: unknown) => {
           if (!(error instanceof NetworkError)) return this.#exited.reject(error);
           this.#self.write('stderr', `failed to listen: ${error.message}\n`);
           this.#exit(1);
         });
+      this.#bound.set(key, { port: address.port, listener });
     }
   }
 
-  #respond({ headers }: HttpRequest): Promise<HttpResponse> {
-    const [kind, container] = headers[probeHeader]?.split(' ') ?? [];
+  #respond(request: HttpServerRequest, port: number): Promise<HttpResponse> {
+    const [kind, container, protocol] = request.headers[probeHeader]?.split(' ') ?? [];
     const isHealthy =
       container === undefined
         ? this.#isReady() && this.serves()
         : this.#context.sibling(container)?.probe(kind as ProbeKind) === true;
-    const response = { status: isHealthy ? 200 : 503, headers: {}, body: emptyBytes };
+    const isForwarded =
+      container === undefined ||
+      (isHealthy && protocol === 'http' && this.#setProbes.get(kind as ProbeKind) !== true);
+    const forwarded = isForwarded ? this.#context.program?.forward(port, request) : undefined;
+    const response = forwarded ?? { status: isHealthy ? 200 : 503, headers: {}, body: emptyBytes };
     const millis = this.#context.probeDelayMillis();
     return millis === 0
       ? Promise.resolve(response)

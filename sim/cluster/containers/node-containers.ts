@@ -5,11 +5,13 @@ import type { ApiClient } from '../../../src/client/api-client.ts';
 import { persistentVolumes, pods, services } from '../../../src/client/resources.ts';
 import type { ContainerPlan } from '../../../src/kubelet/runtime/isolation/isolation.ts';
 import { RuntimeError } from '../../../src/kubelet/runtime/runtime.ts';
+import { must } from '../../../src/base/assert.ts';
 import type { Address } from '../../../src/platform/network.ts';
 import type { Host } from '../../engine/host.ts';
 import type { ProcessSupervisor, ProgramSpec } from '../../engine/core/processes.ts';
 import type { RandomStream } from '../../engine/core/random-streams.ts';
 import type { World } from '../../engine/world.ts';
+import { ContainerProgram } from '../guests/container-program.ts';
 import { runInContainer } from '../guests/guest-container.ts';
 import type { Program } from '../../engine/core/programs.ts';
 import type { Fact } from '../observations.ts';
@@ -75,7 +77,10 @@ export class NodeContainers implements ProcessSupervisor {
     const withPods = mapReads(client, pods, (pod, isDeleted) => {
       if (isDeleted) this.#pods.delete(pod.metadata.uid);
       else this.#pods.set(pod.metadata.uid, pod);
-      return adaptPod(pod, (one) => (this.#isModelled(pod, one) ? withModelledHandlers(one) : one));
+      const hasProgram = pod.spec.containers.some((one) => this.#cluster.guests?.ofContainer(pod, one));
+      return adaptPod(pod, (one) =>
+        this.#isModelled(pod, one) ? withModelledHandlers(one, hasProgram) : one,
+      );
     });
     return mapReads(withPods, persistentVolumes, (volume) =>
       hasCsiDriver && volume.spec.csi !== undefined ? volume : adaptPersistentVolume(volume),
@@ -173,22 +178,39 @@ export class NodeContainers implements ProcessSupervisor {
     if (entry === undefined || !this.#isModelled(entry.pod, entry.container)) return undefined;
     return (self) => {
       const running = entry.running!;
+      const program = this.#openProgram(entry, running);
+      if (program !== undefined) running.program = program;
       running.model = new ModelledContainer(
         self,
-        this.#contextOf(entry, running),
+        { ...this.#contextOf(entry, running), program },
         entry.plan.config.resources ?? {},
       );
       const exited = running.model.run();
+      if (program === undefined) return exited;
       const { plan, pod, container } = entry;
-      const guest = this.#cluster.guests?.ofContainer(pod, container);
-      if (guest === undefined) return exited;
-      // The model still responds to probes, because a guest cannot accept connections.
       const { pid } = running.facts;
       return Promise.race([
         exited,
-        runInContainer(guest, { host: this.#host, pid, plan, pod, container, self }),
+        runInContainer(program.guest, { host: this.#host, pid, plan, pod, container, self, program }),
       ]);
     };
+  }
+
+  #openProgram(
+    { pod, container, settings }: NodeContainer,
+    running: RunningContainer,
+  ): ContainerProgram | undefined {
+    const guest = this.#cluster.guests?.ofContainer(pod, container);
+    if (guest === undefined) return undefined;
+    return new ContainerProgram(guest, running, {
+      incarnation: must(this.#host.processes.running.get(running.facts.pid)).incarnation,
+      state: this.#cluster.network.state,
+      ownsPort: (port) => this.#listenAddresses(running, settings).some((one) => one.port === port),
+      targetPorts: () =>
+        [...this.#services.values()]
+          .flatMap((service) => (selects(service, pod) ? (service.spec.ports ?? []) : []))
+          .map(({ port, targetPort = port }) => targetPort),
+    });
   }
 
   started(pid: number, spec: ProgramSpec): void {
@@ -243,7 +265,7 @@ export class NodeContainers implements ProcessSupervisor {
     return !isProgram || findBehaviour(this.#cluster.behaviours, pod, container) !== undefined;
   }
 
-  #contextOf(entry: NodeContainer, running: RunningContainer): ModelContext {
+  #contextOf(entry: NodeContainer, running: RunningContainer): Omit<ModelContext, 'program'> {
     const cluster = this.#cluster;
     const { pod, container, behaviour: matched = {} } = running;
     const isGuest = cluster.guests?.ofContainer(pod, container) !== undefined;

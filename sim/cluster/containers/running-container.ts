@@ -8,6 +8,8 @@ import type { ModelledContainer } from './modelled-container.ts';
 
 /** The HTTP servers of a user's program. */
 export interface ProgramServer {
+  /** False while the container's model stands in for the program's servers. */
+  readonly isServer: boolean;
   listensOn(port: number): boolean;
   /** Rejects if the program resets the connection. */
   respond(port: number, request: HttpRequest): Promise<HttpResponse>;

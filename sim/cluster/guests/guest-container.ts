@@ -6,6 +6,7 @@ import type { ProgramProcess } from '../../engine/core/programs.ts';
 import type { Host } from '../../engine/host.ts';
 import type { FileSystem } from '../../engine/disk/file-system.ts';
 import { accountDirectory } from './api-route.ts';
+import type { ContainerProgram } from './container-program.ts';
 import type { FileEntry } from './guest-files.ts';
 import type { Guest } from './scenario-guest.ts';
 
@@ -27,12 +28,13 @@ interface GuestContainer {
   readonly pod: Pod;
   readonly container: Container;
   readonly self: ProgramProcess;
+  readonly program: ContainerProgram;
 }
 
 /** Runs a guest as the process of a container, and resolves with its exit code. */
 export function runInContainer(
   guest: Guest,
-  { host, pid, plan, pod, container, self }: GuestContainer,
+  { host, pid, plan, pod, container, self, program }: GuestContainer,
 ): Promise<number> {
   const child = must(host.processes.running.get(pid));
   const { incarnation } = child;
@@ -78,6 +80,7 @@ export function runInContainer(
         return file === undefined ? '' : decodeUtf8(file[1]);
       },
       kill,
+      program,
       onTerminate: (handle) => self.onSignal('SIGTERM', handle),
     });
     running.then(resolve, reject);

@@ -7,6 +7,8 @@ export interface GuestReport {
   /** The number of processes that were started. */
   readonly starts: number;
   readonly requests: number;
+  /** Set if it has sent or received a request between pods, other than a probe or a scripted one. */
+  readonly hasTraffic?: true;
   /** The codes with which its processes exited by themselves, each with the last message of the output. */
   readonly exits: readonly { readonly code: number; readonly lastLine: string }[];
   /** The distinct reasons for which the API server denied its requests. */
@@ -94,6 +96,7 @@ export function guestNotices({
   name,
   starts,
   requests,
+  hasTraffic,
   exits,
   denied,
   refused,
@@ -101,7 +104,7 @@ export function guestNotices({
 }: GuestReport): readonly string[] {
   const idle = starts === 0 ? 'never started' : 'sent no request to the API server';
   return [
-    ...(requests === 0 ? [idle] : []),
+    ...(requests === 0 && !hasTraffic ? [idle] : []),
     ...denied.map((reason) => `was denied a request: ${reason}`),
     ...refused.map((connection) => `was refused ${connection}`),
     ...standIns.map(standInText),

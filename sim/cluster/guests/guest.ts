@@ -51,6 +51,21 @@ export interface GuestProcess {
   memoryBytes(): number;
   /** Passes a request to the program's HTTP server on `port`. Resolves with undefined if it has none there. */
   serve?(port: number, request: HttpRequest): Promise<GuestResponse | undefined>;
+  /** Undefined if the runtime cannot accept the connections of probes and other pods. */
+  readonly servers?: GuestServers;
+}
+
+export interface GuestServers {
+  /** Returns undefined if no server listens on the port, or only on the loopback address. */
+  protocolOf(port: number): 'http' | 'other' | undefined;
+  /** Must be called from an event of the process. */
+  accept(port: number, request: HttpRequest): GuestConnection;
+}
+
+export interface GuestConnection {
+  /** Rejects with a NetworkError. */
+  readonly result: Promise<HttpResponse>;
+  readonly close: () => void;
 }
 
 /** Everything that one process of a guest can use of the outside world. */
@@ -74,8 +89,8 @@ export interface GuestEnvironment {
   /**
    * Sends a request, and resolves when the response head arrives. Rejects with a NetworkError if the
    * connection fails or `signal` aborts. `http` and `https` are equivalent, and the core supplies the
-   * credentials. A protocol upgrade, and a request to a Service or a pod, are refused unless a behaviour
-   * scripts the result. Any other URL that is not the API server's is refused too.
+   * credentials. A protocol upgrade is refused unless a behaviour scripts the result. A URL that is not that of
+   * the API server, a Service or a pod is refused too.
    */
   request(request: GuestRequest): Promise<GuestResponse>;
   /** Reports that the runtime has refused a connection to the API server, a Service or a pod. */
@@ -88,6 +103,8 @@ export interface GuestEnvironment {
   calledStandIn(name: string): void;
   /** Appends to the guest's output. The core splits it into lines for the run's log. */
   write(stream: OutputStream, text: string): void;
+  /** Reports that a server has begun or ceased to listen. */
+  portsChanged(): void;
   /** Handles SIGTERM, which otherwise ends the process. */
   onTerminate(handle: () => void): void;
   /** Reports a Go panic or an uncaught exception. The runtime then exits with a code other than 0. */

@@ -32,11 +32,21 @@ export class Guests implements GuestLookup {
   readonly #ownHosts = new Map<Guest, GuestHost>();
 
   /** `cluster` is not called before `addHosts`. */
-  constructor(world: World, loaded: readonly LoadedGuest[], cluster: () => Cluster, facts: FactSink) {
+  constructor(
+    world: World,
+    loaded: readonly LoadedGuest[],
+    cluster: () => Cluster,
+    facts: FactSink,
+    needsScripts: boolean,
+  ) {
     this.#world = world;
     this.#cluster = cluster;
     const servers = () => apiAddressesFrom(cluster().servers, 0);
-    this.#all = loaded.map(({ spec, program }) => new Guest(spec, program, world, servers, cluster, facts));
+    const scripted = () => {
+      const { network, behaviours, requests } = cluster();
+      return { network, behaviours, requests, needsScripts };
+    };
+    this.#all = loaded.map(({ spec, program }) => new Guest(spec, program, world, servers, scripted, facts));
   }
 
   get reports(): readonly GuestReport[] {

@@ -8,6 +8,7 @@ import { guestHeader } from '../api-request.ts';
 import type { Host } from '../../engine/host.ts';
 import type { Incarnation } from '../../engine/core/incarnation.ts';
 import type { World } from '../../engine/world.ts';
+import type { RunningContainer } from '../containers/running-container.ts';
 import type { FactSink } from '../observations.ts';
 import { perturbationsOf } from '../perturbations/perturbations.ts';
 import type { Sender } from '../perturbations/selection.ts';
@@ -50,6 +51,12 @@ export interface GuestPlace {
   /** Kills the process, which then starts again. */
   kill(): void;
   onTerminate(handle: () => void): void;
+  /** Set in a container. */
+  readonly program?: {
+    readonly running: RunningContainer;
+    started(servers: GuestProcess['servers']): void;
+    update(): void;
+  };
 }
 
 /** Receives what a guest does. With an observer, a panic does not end the run. */
@@ -89,6 +96,9 @@ const missingCaMessage = 'Expected to load root CA config from';
 /** One of a scenario's controllers during a run, with all its processes. */
 export class Guest {
   readonly spec: GuestSpec;
+  /** Whether any of its processes has listened on a port. */
+  hasListened = false;
+  hasTraffic = false;
   readonly #program: GuestProgram;
   readonly #world: World;
   readonly #servers: () => readonly Address[];
@@ -128,7 +138,7 @@ export class Guest {
   }
 
   get report(): GuestReport {
-    return this.#tally.report(this.spec.name);
+    return { ...this.#tally.report(this.spec.name), ...(this.hasTraffic && { hasTraffic: true }) };
   }
 
   /** A file of a mount that the latest process has looked for, and has not found yet. */
@@ -183,6 +193,7 @@ export class Guest {
     const environment = this.#environmentOf(place, output);
     const running = this.#program.start(environment);
     this.#latest = { place, running, files: environment.files };
+    place.program?.started(running.servers);
     if (this.#exposedPort !== undefined)
       void exposePort(platform, place.host.name, running, this.#exposedPort);
     const pollMemory = (): void => {
@@ -239,7 +250,7 @@ export class Guest {
       throw new NetworkError('ECONNREFUSED', `this connection to ${target} is not simulated`);
     };
     const send = this.#connect(place);
-    const calls = new ScriptedCalls(this.#cluster(), { ...place, send, refuse });
+    const calls = new ScriptedCalls(this.#cluster(), { ...place, send, refuse, guest: this });
     const kubeconfig = [
       `${env.HOME.replace(/\/$/, '')}/.kube/config`,
       kubeconfigFile(place.token(), place.namespace),
@@ -280,6 +291,10 @@ export class Guest {
       },
       write: (stream, text) => {
         if (incarnation.alive) output.write(stream, text);
+      },
+      portsChanged: () => {
+        this.hasListened = true;
+        place.program?.update();
       },
       onTerminate: (handle) => place.onTerminate(handle),
       panic: (message) => {

@@ -1,4 +1,4 @@
-/** Responds to a guest's `exec` and HTTP requests to containers, as their behaviours specify. */
+/** Responds to a guest's `exec` and HTTP requests to containers: as their behaviours script, or else as any request. */
 
 import { containerOf } from '../../../src/apiserver/subresources/pod-target.ts';
 import {
@@ -20,7 +20,9 @@ import { type Behaviour } from '../containers/behaviour.ts';
 import type { RunningContainer } from '../containers/running-container.ts';
 import { connectionDenial } from '../traffic/network-policies.ts';
 import { roundTripMillis } from '../traffic/reachability.ts';
+import type { Requests } from '../traffic/requests.ts';
 import type { ServiceNetwork } from '../traffic/service-network.ts';
+import { awaitResponse } from './await-response.ts';
 import { isClusterHost } from './cluster-hosts.ts';
 import { refusals } from './guest-report.ts';
 import type { GuestRequest, GuestResponse } from './guest.ts';
@@ -40,6 +42,9 @@ interface CommandOutput {
 export interface ScriptedCluster {
   readonly network: ServiceNetwork;
   readonly behaviours: readonly Behaviour[];
+  readonly requests: Requests;
+  /** Whether a request to a modelled container needs a script, because a test must not rest on an empty response. */
+  readonly needsScripts: boolean;
 }
 
 /** One process of a guest. */
@@ -48,6 +53,8 @@ interface Caller {
   readonly hostname: string;
   readonly namespace: string;
   readonly platform: Platform;
+  readonly guest: { hasTraffic: boolean };
+  readonly program?: { readonly running: RunningContainer };
   /** Sends a request to the API server. */
   send(request: GuestRequest, path: string): Promise<GuestResponse>;
   /** Reports a connection that is not simulated, and rejects with a NetworkError. */
@@ -82,10 +89,19 @@ export class ScriptedCalls {
   request(request: GuestRequest): Promise<GuestResponse> {
     const { network, behaviours } = this.#cluster;
     const [, secure, host = '', port = secure ? 443 : 80, path = '/'] = urlParts.exec(request.url) ?? [];
-    const addresses = resolvePods(network, host, Number(port), this.#caller.namespace);
+    const { addresses, service } = resolvePods(network, host, Number(port), this.#caller.namespace) ?? {};
     if (addresses === undefined && !isClusterHost(host))
       return this.#caller.refuse(`${host}:${port}`, refusals.outside(`send a request to ${host}:${port}`));
     const live = (addresses ?? []).filter(({ ip }) => network.containersAt(ip).length > 0);
+    const servers = live.flatMap(({ ip }) => network.containersAt(ip));
+    const isScripted =
+      servers.some(({ behaviour }) => behaviour?.http !== undefined) ||
+      (this.#cluster.needsScripts && !servers.some(({ program }) => program?.isServer));
+    if (addresses !== undefined && !isScripted && request.headers['upgrade'] === undefined) {
+      const to = service ?? (addresses.length > 0 ? this.#random.pick(addresses) : undefined);
+      if (to === undefined) return this.#fail(`no pod is running at ${host}:${port}`);
+      return this.#fetch(request, to, path, /^(80|443)$/.test(`${port}`) ? host : `${host}:${port}`);
+    }
     const hasScripts = behaviours.some(({ http }) => http !== undefined);
     if (request.headers['upgrade'] !== undefined || (live.length === 0 && !hasScripts))
       return this.#caller.refuse(host, refusals.connection);
@@ -94,16 +110,31 @@ export class ScriptedCalls {
     return this.#respond(request, path, network.containersAt(address.ip), address.port);
   }
 
+  #fetch(
+    { method, headers, body, signal }: GuestRequest,
+    to: Parameters<Requests['fetch']>[1],
+    path: string,
+    host: string,
+  ): Promise<GuestResponse> {
+    const { guest, program, platform } = this.#caller;
+    guest.hasTraffic = true;
+    const request = { method, path: path.replace(/^\?/, '/?'), headers: { ...headers, host }, body };
+    return awaitResponse(this.#cluster.requests.fetch(program?.running, to, request), platform.clock, {
+      signal,
+    });
+  }
+
   get #random() {
     return this.#cluster.network.world.random.stream('scripted calls');
   }
 
   async #respond(
-    { method, signal }: GuestRequest,
+    request: GuestRequest,
     path: string,
     containers: readonly RunningContainer[],
     port: number,
   ): Promise<GuestResponse> {
+    const { method, signal } = request;
     const { network } = this.#cluster;
     const scriptOf = ({ behaviour }: RunningContainer) =>
       behaviour?.http?.find(
@@ -117,6 +148,8 @@ export class ScriptedCalls {
     const server = listener ?? candidates.find((one) => scriptOf(one) !== undefined) ?? candidates[0];
     if (server === undefined) return this.#fail(`nothing listens on ${containers[0]!.ip}:${port}`);
     const script = scriptOf(server);
+    if (script === undefined && server.program?.isServer === true)
+      return this.#fetch(request, { ip: server.ip, port }, path, `${server.ip}:${port}`);
     if (script === undefined) {
       const item = { method, port, path: patternOf(withoutQuery(path), server.facts.pod), body: {} };
       return this.#refuseUnscripted(server, 'http', `${method} ${item.path} on port ${port}`, item);

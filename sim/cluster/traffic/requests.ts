@@ -86,7 +86,8 @@ export class Requests {
       const done: Completion = (failure, response) => {
         const status = failure === undefined ? 200 : failure.status;
         if (status !== undefined) resolve(response ?? { status, headers: {}, body: emptyBytes });
-        else reject(new NetworkError(failure?.isSilent ? 'ETIMEDOUT' : 'ECONNREFUSED', failure!.error));
+        else if (failure?.isSilent === true) reject(new NetworkError('ETIMEDOUT', failure.error));
+        else reject(new NetworkError(failure?.isOfServer ? 'ECONNRESET' : 'ECONNREFUSED', failure!.error));
       };
       this.agenda.run(() => void this.send(untimed, connect, { request, callers: [] }, done));
     });

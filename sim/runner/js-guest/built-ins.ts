@@ -15,7 +15,7 @@ import { createHttpClient } from './http-client.ts';
 import type { Lifecycle } from './lifecycle.ts';
 import type { ProgramFiles } from './program-files.ts';
 import type { Adopt } from './realm.ts';
-import { createServers } from './server.ts';
+import { createServers, type OpenPorts } from './server.ts';
 import { createThreadStream } from './thread-stream.ts';
 import type { Timers } from './timers.ts';
 
@@ -25,6 +25,7 @@ export interface BuiltInParts {
   readonly life: Lifecycle;
   readonly files: ProgramFiles;
   readonly timers: Timers;
+  readonly ports: OpenPorts;
   /** Returns another module of the same start. */
   readonly builtIn: (name: string) => unknown;
   readonly fetch: typeof fetch;
@@ -70,7 +71,7 @@ const attempts: Readonly<Record<string, string>> = {
 const ignore = (): void => {};
 
 export function createBuiltIn(name: string, parts: BuiltInParts): unknown {
-  const { life, timers, builtIn } = parts;
+  const { life, timers, ports, builtIn } = parts;
   const { hostname, env, args, clock } = life.environment;
   /** Returns the module with `overrides`. Its other functions are denied, except for those in `kept`. */
   const trapped = (overrides: object = {}, kept = /^$/): Module => {
@@ -107,17 +108,17 @@ export function createBuiltIn(name: string, parts: BuiltInParts): unknown {
       const globalAgent = new (real(name)['Agent'] as new () => object)();
       const overrides = {
         ...createHttpClient(life, timers, `${name}:`),
-        ...createServers(life),
+        ...createServers(life, ports, 'http'),
         globalAgent,
       };
       return trapped(overrides, /^(Agent|\w+Message|ServerResponse|validate\w+|maxHeaderSize)$/);
     }
     case 'net':
     case 'http2':
-      return trapped(createServers(life), /^(isIP|BlockList|SocketAddress|Http2Server)/);
+      return trapped(createServers(life, ports), /^(isIP|BlockList|SocketAddress|Http2Server)/);
     case 'tls':
       return trapped(
-        { ...createServers(life), createSecureContext: () => ({}) },
+        { ...createServers(life, ports), createSecureContext: () => ({}) },
         /^(rootCert|checkServerId)/,
       );
     case 'dns': {
@@ -181,7 +182,11 @@ export function createBuiltIn(name: string, parts: BuiltInParts): unknown {
         subscribe: ignore,
         unsubscribe: ignore,
       });
-      const tracingChannel = () => ({ ...channel(), start: channel(), end: channel(), error: channel() });
+      const events = ['start', 'end', 'asyncStart', 'asyncEnd', 'error'];
+      const tracingChannel = () => ({
+        ...channel(),
+        ...Object.fromEntries(events.map((one) => [one, channel()])),
+      });
       return trapped({ ...channel(), hasSubscribers: () => false, channel, tracingChannel });
     }
     case 'perf_hooks':

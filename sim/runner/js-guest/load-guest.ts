@@ -22,6 +22,7 @@ import { ModuleSystem } from './module-system.ts';
 import { createConsole, fillProcess } from './process-object.ts';
 import { ProgramFiles } from './program-files.ts';
 import { createRealm, loadSharedGlobals } from './realm.ts';
+import { OpenPorts } from './server.ts';
 import { createTimers } from './timers.ts';
 
 /** The programs that this thread has compiled, by path. */
@@ -68,6 +69,7 @@ function start(files: ProgramFiles, shared: object, environment: GuestEnvironmen
     life,
     files,
     timers,
+    ports: new OpenPorts(),
     fetch,
     adopt,
     builtIn,
@@ -88,5 +90,5 @@ function start(files: ProgramFiles, shared: object, environment: GuestEnvironmen
       .finally(() => (life.isEntryPending = false));
   });
   life.checkIdle();
-  return { exited: life.exited, memoryBytes: () => meter.bytes() };
+  return { exited: life.exited, memoryBytes: () => meter.bytes(), servers: parts.ports };
 }

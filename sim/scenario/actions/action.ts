@@ -17,6 +17,7 @@ import type { Cloud } from '../../cluster/cloud/cloud.ts';
 import type { Damage } from '../../checks/operations/damage.ts';
 import type { StoreHosts } from '../../cluster/store-hosts.ts';
 import type { Effect } from '../effects.ts';
+import type { OpenAccess } from '../extensions/cluster-access.ts';
 import { hostFault, type Declarations } from './footprint.ts';
 
 /**
@@ -54,6 +55,11 @@ export interface SimulationContext extends OperatorContext<Host> {
   readonly hasApi: boolean;
   readonly guests: GuestLookup;
   readonly cloud: Cloud;
+  readonly access: OpenAccess;
+  /** The agents that have yet to join, and for which the timeline has no `join`. */
+  readonly spares: ReadonlySet<string>;
+  /** Validates and performs another action, as a step of its own. */
+  perform(action: string, value: unknown): Promise<Performed>;
   /** Returns the present as the convergence rules see it. */
   snapshot(): Snapshot;
   /** Records a part of the action as a step of its own. */

@@ -88,6 +88,11 @@ export class ChainBuilder implements Checker {
     this.health.sample();
   }
 
+  /** Adds a link of an extension. */
+  explained(subject: string, what: string): void {
+    this.#add({ source: 'extension', subject, what });
+  }
+
   /** Takes the samples that are due. Call it after each event. */
   poll(): void {
     const { now } = this.#world;

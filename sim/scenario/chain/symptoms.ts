@@ -1,11 +1,20 @@
 import { namesText, type ChainLink } from './link.ts';
 
 /** The most links that each source gets. Of two sources that report the same error, the first is shown. */
-const linksMax = { health: 4, object: 5, write: 3, request: 3, event: 3, error: 2, log: 2 } as const;
+const linksMax = {
+  extension: 5,
+  health: 4,
+  object: 5,
+  write: 3,
+  request: 3,
+  event: 3,
+  error: 2,
+  log: 2,
+} as const;
 type Source = keyof typeof linksMax;
 const sources = Object.keys(linksMax) as Source[];
 /** These report changes. The others report errors, which components repeat and pass on. */
-const changeSources: ReadonlySet<Source> = new Set(['health', 'object', 'write']);
+const changeSources: ReadonlySet<Source> = new Set(['extension', 'health', 'object', 'write']);
 /** Logs mostly repeat the other sources, so they are the first to be omitted. */
 const effectsMax = 12;
 export const groupsPerSourceMax = 200;

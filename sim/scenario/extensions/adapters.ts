@@ -3,6 +3,7 @@
  * the definition, because a file is evaluated again for each run.
  */
 
+import { must } from '../../../src/base/assert.ts';
 import type { ApiClient } from '../../../src/client/api-client.ts';
 import { describeThrown, locationOf } from '../../../src/scheduler/loading/modules.ts';
 import type { Action, SimulationContext } from '../actions/action.ts';
@@ -10,12 +11,13 @@ import { retry } from '../../cluster/admin/retry.ts';
 import { ScenarioError } from '../../cluster/input/scenario-error.ts';
 import type { Checker, FactSink, Violation } from '../../cluster/observations.ts';
 import type { Role } from '../../cluster/roles.ts';
-import { Host } from '../../engine/host.ts';
+import type { Host } from '../../engine/host.ts';
 import { setTraps } from '../../engine/core/traps.ts';
 import { adoptProcess, callAs, type UserCode } from '../../engine/core/user-code.ts';
 import { Session, type Actor, type Workload } from '../workloads/workload.ts';
 import type * as user from './extension.ts';
-import type { Effect } from '../effects.ts';
+import { allEffects, resultOf, type Effect } from '../effects.ts';
+import { publicHost, publicWorld, unwrapHosts } from './public-hosts.ts';
 import { internalFault } from '../actions/footprint.ts';
 
 /** A user's action or workload threw, or tried to leave the simulation. */
@@ -174,12 +176,23 @@ export function adaptAction(name: string, definition: () => user.Action): Action
       return problem === undefined ? undefined : `is invalid: ${problem}`;
     },
     async perform(value: unknown, context: SimulationContext) {
-      const { world, state, hosts, sleep, notice } = context;
+      const { world, state, sleep, notice } = context;
       let effect: Effect = true;
+      const stepEffects: Effect[] = [];
+      const perform = async (action: string, given: unknown): Promise<readonly Host[]> => {
+        const performed = await context.perform(action, given);
+        stepEffects.push(performed.effect);
+        if (action === 'restart') for (const host of performed.hosts) await joinSpare(host);
+        return performed.hosts;
+      };
+      const joinSpare = (host: Host) => context.spares.has(host.name) && perform('join', host.name);
+      const wrap = (hosts: readonly Host[]) => hosts.map((host) => publicHost(host, joinSpare));
       const userContext: user.ActionContext = {
-        world,
+        ...context.access(subject, context.task.clock),
+        perform: async (action, given) => wrap(await perform(action, given)),
+        world: publicWorld(world),
         state: state as user.ClusterState,
-        hosts: hosts as user.ActionContext['hosts'],
+        hosts: (role) => wrap(context.hosts(role as Role)),
         sleep,
         notice,
         api: publicApi(context.hasApi ? context.api : undefined),
@@ -200,7 +213,10 @@ export function adaptAction(name: string, definition: () => user.Action): Action
         (error) => world.loop.fail(world.loop.current, error),
         () => definition().perform(copyOf(value), userContext),
       );
-      return { hosts: Array.isArray(result) ? result.filter((host) => host instanceof Host) : [], effect };
+      return {
+        hosts: Array.isArray(result) ? unwrapHosts(result) : [],
+        effect: () => resultOf(allEffects([effect, ...stepEffects])),
+      };
     },
   };
 }
@@ -242,6 +258,7 @@ function adaptActor(workload: string, actor: user.Actor): Actor {
       new Promise((_resolve, reject) => {
         runAdopted(`workload ${workload}`, reject, () =>
           actor.run(platform, {
+            ...must(context.access)(`workload ${workload}`, platform.clock),
             stopped: context.stopped,
             api: publicApi(context.apiClient),
             store: new Session(platform, context) as user.StoreClient,

@@ -128,7 +128,55 @@ export interface Action<Value = unknown> extends Validated<Value> {
 /** A target as in a scenario file: `leader`, `agent-1`, `{zone: 'a'}`, `{pod: 'db-0'}`. */
 export type Role = string | Readonly<Record<string, unknown>>;
 
-export interface ActionContext {
+/** Names a running container. `container` defaults to the pod's first, and `namespace` to `default`. */
+export type ContainerName = Pick<ContainerProcess, 'pod'> &
+  Partial<Pick<ContainerProcess, 'namespace' | 'container'>>;
+
+export interface ServiceRequest {
+  readonly service: string;
+  /** Defaults to the sender's namespace, or to `default`. */
+  readonly namespace?: string;
+  /** The number or name of a port of the Service. Defaults to its first. */
+  readonly port?: number | string;
+  /** The container that sends it. Without one, it enters the cluster at a node that has power. */
+  readonly from?: ContainerName;
+  readonly method?: string;
+  readonly path?: string;
+  readonly headers?: Readonly<Record<string, string>>;
+  readonly body?: string;
+  /** Defaults to 1000. */
+  readonly timeoutMillis?: number;
+}
+
+export interface ServiceResponse {
+  readonly status: number;
+  readonly headers: Readonly<Record<string, string>>;
+  readonly body: string;
+}
+
+/** What both actions and workloads can do to the application. */
+export interface ClusterAccess {
+  /** Sends an HTTP request. Rejects with an error named `NetworkError` if there is no response. */
+  request(request: ServiceRequest): Promise<ServiceResponse>;
+  /**
+   * Makes a probe pass or fail until the container exits, or until `passes` is undefined. A probe of a closed port
+   * always fails. As with a behaviour's `fail`, requests fail together with the probe.
+   */
+  setProbe(
+    container: ContainerName,
+    probe: 'startup' | 'readiness' | 'liveness',
+    passes: boolean | undefined,
+  ): void;
+  /** Adds a link to the chain that explains a failed run. */
+  explain(text: string): void;
+}
+
+export interface ActionContext extends ClusterAccess {
+  /**
+   * Performs any action of a timeline, as in `perform('scale', {deployment: 'web', replicas: 3})`, and resolves with the
+   * affected hosts. Rejects if a scenario file could not have this step, or if the step fails.
+   */
+  perform(action: string, value: unknown): Promise<readonly Host[]>;
   /** Returns the hosts that have a role now. If there is none, the step fails, or is skipped by `else: skip`. */
   hosts(role: Role): readonly Host[];
   readonly world: World;
@@ -157,6 +205,7 @@ export interface Host {
   crash(): void;
   /** Sends SIGKILL to the host's main process. */
   kill(): void;
+  /** Boots the host. An agent with `joined: false` then joins, unless the timeline has a `join` for it. */
   restart(): void;
   pause(forMillis: number): void;
 }
@@ -199,7 +248,7 @@ export interface Platform {
   >;
 }
 
-export interface WorkloadContext {
+export interface WorkloadContext extends ClusterAccess {
   /** Reports whether the scenario's `duration` has passed. */
   stopped(): boolean;
   readonly api: ApiClient;

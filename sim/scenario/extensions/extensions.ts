@@ -1,6 +1,7 @@
 import { Ajv } from 'ajv';
 
 import { must } from '../../../src/base/assert.ts';
+import { suggestion } from '../../../src/base/nearest.ts';
 import { UserError } from '../../../src/base/user-error.ts';
 import type { ModuleGraph } from '../../../src/scheduler/loading/bundle.ts';
 import {
@@ -46,7 +47,8 @@ export function linkExtension(graph: ModuleGraph, requirePackage: RequireBuiltIn
   return () => {
     try {
       const exports = evaluator.evaluate();
-      return (exports['default'] ?? exports) as Extension;
+      const { default: main, ...named } = exports;
+      return (main === undefined ? exports : { ...named, ...main }) as Extension;
     } catch (error) {
       throw new UserError(describeThrown(error), { cause: error });
     }
@@ -92,6 +94,11 @@ export class Extensions {
   /** @throws UserError if the extension is invalid */
   add(create: CreateExtension): void {
     const instance = { create, current: create() };
+    const unknown = Object.keys(instance.current ?? {}).find((key) => !kinds.includes(key as Kind));
+    if (unknown !== undefined)
+      throw new UserError(
+        `unknown export \`${unknown}\`; expected only ${kinds.join(', ')}, so remove its \`export\`, or move it to a file that this one imports${suggestion(unknown, kinds)}`,
+      );
     if (kinds.every((kind) => instance.current?.[kind] === undefined))
       throw new UserError('it has no `checkers`, `actions` or `workloads`; export at least one of them');
     this.#instances.push(instance);

@@ -39,6 +39,7 @@ export interface WorkloadOptions {
   /** Wraps each store connection. Tests use it to inject bugs. */
   readonly storeClient: (etcd: StoreConnection) => StoreConnection;
   readonly extensionWorkloads?: readonly Workload[];
+  readonly access?: WorkloadContext['access'];
 }
 
 /** Adds and boots a host for every actor of the chosen workloads. */
@@ -61,6 +62,7 @@ function boot({ name, groups = [], run }: Actor, index: number, options: Workloa
   host.boot((platform) => {
     const context: WorkloadContext = {
       bus,
+      access: options.access,
       connect: async (kind, credentials) => {
         const addresses = kind === 'link' ? endpoints.linkAddresses() : endpoints.grpcAddresses();
         const address = addresses[next++ % addresses.length]!;

@@ -11,6 +11,7 @@ import type { MembershipControl } from '../../cluster/store-hosts.ts';
 import type { KvOperation, KvOutcome } from '../../cluster/kv-history.ts';
 import type { FactSink } from '../../cluster/observations.ts';
 import type { Host } from '../../engine/host.ts';
+import type { OpenAccess } from '../extensions/cluster-access.ts';
 import { performKvOperation } from './kv-operation.ts';
 
 /**
@@ -58,6 +59,8 @@ export interface WorkloadContext {
   /** Reports whether the actor should stop. It is checked before each call. */
   readonly stopped: () => boolean;
   readonly membership: MembershipControl | undefined;
+  /** Only in simulation. */
+  readonly access?: OpenAccess | undefined;
   /** The nodes of a simulated cluster. */
   readonly agents?: readonly Host[];
   /** A Kubernetes API client, if the cluster has API servers. */

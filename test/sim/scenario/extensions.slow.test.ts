@@ -120,3 +120,146 @@ describe('an extension', () => {
     await expect(runScenario(scenarioWith([extension], others))).rejects.toThrow(message);
   });
 });
+
+describe("an extension's action", () => {
+  const labels = { app: 'web' };
+  const probe = { httpGet: { port: 80 }, periodSeconds: 1, failureThreshold: 1 };
+  const containers = [{ name: 'web', image: 'web', readinessProbe: probe, livenessProbe: probe }];
+  const objects = [
+    {
+      apiVersion: 'apps/v1',
+      kind: 'Deployment',
+      metadata: { name: 'web' },
+      spec: { selector: { matchLabels: labels }, template: { metadata: { labels }, spec: { containers } } },
+    },
+    {
+      apiVersion: 'v1',
+      kind: 'Service',
+      metadata: { name: 'web' },
+      spec: { selector: labels, ports: [{ port: 80 }] },
+    },
+  ];
+  const run = (perform, others = {}, extension = {}) =>
+    runScenario(
+      scenarioWith([{ actions: { own: { perform: (_, context) => perform(context) } }, ...extension }], {
+        cluster: { servers: 1, agents: [{}, { joined: false }], timing: 'fast' },
+        objects,
+        timeline: [{ at: '4s', own: true }],
+        duration: '5s',
+        ...others,
+      }),
+    );
+  const webOf = ({ state }) => state.containers().find(({ container }) => container === 'web');
+  const statusOf = (context, options = {}) =>
+    context.request({ service: 'web', ...options }).then(
+      ({ status }) => status,
+      ({ name }) => name,
+    );
+
+  it('sends requests, as a workload does, and sets probes', async () => {
+    const seen: unknown[] = [];
+    const actor = {
+      name: 'one',
+      run: ({ clock }, context) =>
+        clock.sleep(3500).then(async () => void seen.push(await statusOf(context))),
+    };
+    const result = await run(
+      async (context) => {
+        const web = webOf(context);
+        seen.push(await statusOf(context, { from: web }), await statusOf(context, { port: 81 }));
+        context.setProbe(web, 'readiness', false);
+        seen.push(await statusOf(context));
+        await context.sleep(3000);
+        seen.push(await statusOf(context));
+        context.setProbe(web, 'readiness', undefined);
+        await context.sleep(3000);
+        seen.push(await statusOf(context));
+      },
+      { workload: { caller: true } },
+      { workloads: { caller: { actors: () => [actor] } } },
+    );
+    expect([result.violations, seen]).toEqual([[], [200, 200, 'NetworkError', 503, 'NetworkError', 200]]);
+  });
+
+  it('keeps a container alive whose behaviour fails its liveness probe', async () => {
+    const pids = new Set();
+    await run(
+      async (context) => {
+        pids.add(webOf(context).pid);
+        context.setProbe(webOf(context), 'liveness', true);
+        await context.sleep(6000);
+        pids.add(webOf(context)?.pid);
+      },
+      { behaviours: [{ image: 'web', fail: { liveness: { at: '6s' } } }] },
+    );
+    expect(pids.size).toBe(1);
+  });
+
+  it('may fail the liveness probe of every new container without breaking a rule of the cluster', async () => {
+    const pids = new Set();
+    const result = await run((context) => {
+      void (async () => {
+        for (; ; await context.sleep(1000)) {
+          const web = webOf(context);
+          if (web !== undefined && pids.add(web.pid)) context.setProbe(web, 'liveness', false);
+        }
+      })();
+    });
+    expect(result.violations).toEqual([]);
+    expect(pids.size).toBeGreaterThan(1);
+  });
+
+  it('performs built-in actions, and adds links to the chain', async () => {
+    const result = await run(
+      async ({ perform, explain }) => {
+        explain('the quota ran out');
+        await perform('scale', { deployment: 'web', replicas: 0 });
+      },
+      { expect: { finally: [{ 'pods-running': { count: 1, labels } }] } },
+    );
+    expect(result.chain.map(({ text }) => text)).toEqual(
+      expect.arrayContaining(['action own: the quota ran out', 'scale: {deployment: web, replicas: 0}']),
+    );
+  });
+
+  it.each([
+    ['join', ({ perform }) => perform('join', 'agent-2')],
+    ['restart', ({ perform }) => perform('restart', 'agent-2')],
+    ["the host's restart", ({ hosts }) => hosts('agent-2')[0].restart()],
+  ])('adds a spare agent with %s', async (_, perform) => {
+    const result = await run(perform, {
+      expect: { eventually: [{ cel: 'size(nodes) == 2', within: '10s' }] },
+    });
+    expect(result).toMatchObject({ violations: [], steps: { join: 1 } });
+  });
+
+  it('has no effect if the action that it performs has none', async () => {
+    const result = await run(({ perform }) => perform('reject-write', { component: 'scheduler', nth: 50 }));
+    expect(result.violations).toEqual([]);
+    expect(JSON.stringify(result.untested)).toContain('own had no effect');
+  });
+
+  it.each([
+    [({ perform }) => perform('scael', {}), /invalid step: unknown key scael .*scale/],
+    [({ perform }) => perform('crash', 'agent-9'), /invalid step: crash: there is no agent-9/],
+    [({ perform }) => perform('join', 'agent-1'), /agent-1, which is not a host that has yet to join/],
+    [({ request }) => request({ servce: 'web' }), /invalid request .*only the keys service/],
+    [
+      ({ setProbe }) => setProbe({ pod: 'none' }, 'liveness', false),
+      /default\/none has no running container/,
+    ],
+    [(context) => context.setProbe(webOf(context), 'startup', false), /has no startup probe/],
+  ])('fails the run with an invalid call: %s', async (perform, message) => {
+    expect((await run(perform)).violations[0]?.message).toMatch(message);
+  });
+});
+
+it.each(['export const behaviours = {};', 'export const behaviours = {}; export default { checkers: {} };'])(
+  'rejects an unknown export: %s',
+  async (text) => {
+    writeFileSync(join(baseDirectory, 'unknown.ts'), `export type A = 1; export const actions = {}; ${text}`);
+    await expect(runScenario(scenarioWith(['unknown.ts', counting]), { baseDirectory })).rejects.toThrow(
+      'unknown export `behaviours`; expected only checkers, actions, workloads, so remove its `export`',
+    );
+  },
+);

@@ -234,7 +234,8 @@ function lacksClaim({ metadata, spec }: Pod, { state }: Snapshot): boolean {
 }
 
 /** Reports whether a container can exit, or be killed by a probe, without a fault. */
-export function mayExit(pod: Pod, container: Container, { model }: Snapshot): boolean {
+export function mayExit(pod: Pod, container: Container, { model, state }: Snapshot): boolean {
+  if (state.failedByUser.has(pod.metadata.uid)) return true;
   const { image, command = [], livenessProbe, startupProbe } = container;
   const behaviour = findBehaviour(model.behaviours, pod, container);
   const { exit, fail, memory, start, port } = behaviour ?? {};
