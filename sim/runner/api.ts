@@ -9,7 +9,7 @@
 import type { Extension } from '../scenario/extensions/extension.ts';
 import { LibraryScenario } from './library-scenario.ts';
 import { shownVerdict } from '../scenario/shown-verdict.ts';
-import { published, type Judged } from './run-outcome.ts';
+import { published, type RunOutcome } from './run-outcome.ts';
 import type { TimedReport } from './scenario-run.ts';
 import { shippedScenarios } from './shipped-scenarios.ts';
 
@@ -281,7 +281,7 @@ export async function assertScenario(
   if (options.seed !== undefined && options.seeds !== undefined)
     throw new TypeError('invalid options: expected either seed or seeds');
   const prepared = new LibraryScenario(scenario, options);
-  let report: (TimedReport & Judged) | undefined;
+  let report: (TimedReport & RunOutcome) | undefined;
   if (options.seeds === undefined) report = await prepared.run(options.seed ?? 1);
   else {
     const { failed, untested, reproduced } = await prepared.sweep({ ...options, failFast: true });
@@ -330,7 +330,7 @@ function resultOf({
   probes: _probes,
   remedy,
   ...result
-}: TimedReport & Judged): ScenarioResult {
+}: TimedReport & RunOutcome): ScenarioResult {
   const second = remedy && {
     ...resultOf({ ...remedy, outcome: shownVerdict(remedy) }),
     changes: remedy.changes,

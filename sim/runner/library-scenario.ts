@@ -30,7 +30,7 @@ import {
   sourceText,
 } from './source.ts';
 import { failLevels, gapLevels, type FailFlags, type Thresholds } from '../search/fail-on.ts';
-import { scenarioThresholds, SweepOutcome, withOutcome, type Judged } from './run-outcome.ts';
+import { scenarioThresholds, SweepOutcome, withOutcome, type RunOutcome } from './run-outcome.ts';
 
 interface Options extends FailFlags {
   readonly checkDeterminism?: boolean;
@@ -101,7 +101,7 @@ export class LibraryScenario {
     this.#thresholds = scenarioThresholds(options, this.#parsed);
   }
 
-  async run(seed: number): Promise<TimedReport & Judged> {
+  async run(seed: number): Promise<TimedReport & RunOutcome> {
     checkInteger('seed', seed, 0);
     return withOutcome(await this.#withRunner((run) => run(seed)), this.#thresholds);
   }
@@ -111,7 +111,7 @@ export class LibraryScenario {
     checkInteger('first seed', from, 0);
     checkInteger('last seed', to, from);
     checkInteger('jobs', jobs, 1);
-    const totals = { runs: 0, passed: 0, failed: [] as (TimedReport & Judged)[] };
+    const totals = { runs: 0, passed: 0, failed: [] as (TimedReport & RunOutcome)[] };
     const outcome = new SweepOutcome(this.#thresholds);
     let next = from;
     const work = async (run: (seed: number) => Promise<TimedReport>): Promise<void> => {
@@ -149,7 +149,7 @@ export class LibraryScenario {
   }
 
   /** Returns the seed and violations of a failed run, and how to replay it. */
-  describeFailure(report: TimedReport & Judged): string {
+  describeFailure(report: TimedReport & RunOutcome): string {
     const { scenario, seed, outcome, reason, remedy } = report;
     const lines = [
       remedy === undefined

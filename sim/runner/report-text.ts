@@ -21,7 +21,7 @@ import { linkText, type ChainLink } from '../scenario/chain/link.ts';
 import { loadText } from '../cluster/load/load-tally.ts';
 import { isGap, type ItemEffect } from '../scenario/effects.ts';
 import type { Paired } from '../scenario/remedy/pair.ts';
-import { acceptedGapsLine, type Judged } from './run-outcome.ts';
+import { acceptedGapsLine, type RunOutcome } from './run-outcome.ts';
 
 /**
  * A swarm sweep with fewer seeds of a scope may miss its probes at random, so it is not required to hit them.
@@ -33,8 +33,8 @@ const podProblemsShownMax = 10;
 const interruptedText = 'interrupted: seeds that were still running are not counted';
 
 /** Formats a run, or both runs of a pair. `render` receives the title of one run of a pair. */
-export function renderJudged<R extends Pick<TimedReport, 'scenario' | 'seed' | 'verdict' | 'violations'>>(
-  report: Paired<R> & Judged,
+export function renderRuns<R extends Pick<TimedReport, 'scenario' | 'seed' | 'verdict' | 'violations'>>(
+  report: Paired<R> & RunOutcome,
   render: (run: R, title?: string) => string,
 ): string {
   const { remedy, violations, outcome, reason } = report;
@@ -51,7 +51,7 @@ export function renderJudged<R extends Pick<TimedReport, 'scenario' | 'seed' | '
   ].join('\n');
 }
 
-function pairText(outcome: Judged['outcome']): string {
+function pairText(outcome: RunOutcome['outcome']): string {
   return outcome === 'reproduced'
     ? stdoutColors.green('✔ reproduced')
     : stdoutColors.red(`✘ ${outcome.replace('-', ' ')}`);

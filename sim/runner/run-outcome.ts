@@ -1,7 +1,7 @@
 /** Applies `--fail-on`, `--fail-on-gaps` and `expect.complete` to the runs of a scenario. */
 
 import { isGap } from '../scenario/effects.ts';
-import { judgePair, type Paired, type PairVerdict } from '../scenario/remedy/pair.ts';
+import { pairVerdictOf, type Paired, type PairVerdict } from '../scenario/remedy/pair.ts';
 import type { RunDifference, SimulationReport } from '../scenario/report.ts';
 import {
   acceptedGapsText,
@@ -20,7 +20,7 @@ type SingleRun = Pick<
 type Run = Paired<SingleRun>;
 
 /** A pair has a `reason`. Its `verdict` is `passed` if it is reproduced, and its other fields describe the first run. */
-export interface Judged {
+export interface RunOutcome {
   readonly outcome: Outcome | PairVerdict['outcome'];
   readonly reason?: string;
 }
@@ -37,31 +37,31 @@ export function scenarioThresholds(
 }
 
 /** Reports whether an outcome means exit code 1. */
-export function isFailure({ outcome }: Judged): boolean {
+export function isFailure({ outcome }: RunOutcome): boolean {
   return ['failed', 'not-reproduced', 'not-remedied'].includes(outcome);
 }
 
 /** Returns the last line of a run or a sweep whose gaps were accepted, and otherwise ''. */
-export function acceptedGapsLine({ outcome }: Judged): string {
+export function acceptedGapsLine({ outcome }: RunOutcome): string {
   return outcome === 'incomplete' ? `incomplete: ${acceptedGapsText}\n` : '';
 }
 
-export function withOutcome<T extends Run>(run: T, thresholds: Thresholds): T & Judged {
+export function withOutcome<T extends Run>(run: T, thresholds: Thresholds): T & RunOutcome {
   if (run.remedy === undefined) return withOwnOutcome(run, thresholds);
-  const { isFatal: _, ...judged } = withPairOutcome(run, run.remedy, thresholds);
-  return { ...run, ...judged };
+  const { isFatal: _, ...decided } = withPairOutcome(run, run.remedy, thresholds);
+  return { ...run, ...decided };
 }
 
 /** Returns a report for JSON and the library, in which a reproduced outage does not read as passed. */
-export function published<T extends Run & Judged>(run: T) {
+export function published<T extends Run & RunOutcome>(run: T) {
   return run.outcome === 'reproduced' ? { ...run, verdict: run.outcome } : run;
 }
 
 function withPairOutcome(first: SingleRun, second: NonNullable<Run['remedy']>, thresholds: Thresholds) {
   const remedy = withOwnOutcome(second, { ...thresholds, gaps: 'none' });
   const { untested: _, ...accepted } = remedy;
-  const judged = judgePair(first, thresholds.gaps === 'none' ? accepted : remedy);
-  return { ...judged, verdict: judged.outcome === 'reproduced' ? 'passed' : 'failed', remedy } as const;
+  const decided = pairVerdictOf(first, thresholds.gaps === 'none' ? accepted : remedy);
+  return { ...decided, verdict: decided.outcome === 'reproduced' ? 'passed' : 'failed', remedy } as const;
 }
 
 /** In a run that has passed, each warning or gap that reaches a threshold becomes a violation of `fail-on`. */
@@ -105,16 +105,16 @@ export class SweepOutcome {
     this.#thresholds = thresholds;
   }
 
-  add<T extends Run & { readonly seed: number }>(run: T): T & Judged {
+  add<T extends Run & { readonly seed: number }>(run: T): T & RunOutcome {
     if (run.remedy !== undefined) {
-      const judged = { ...withPairOutcome(run, run.remedy, this.#thresholds), seed: run.seed };
+      const decided = { ...withPairOutcome(run, run.remedy, this.#thresholds), seed: run.seed };
       const rank = ({ isFatal, outcome }: PairVerdict): number =>
         isFatal ? 3 : ['not-reproduced', 'not-remedied', 'reproduced'].indexOf(outcome);
-      if (this.#pair === undefined || (rank(judged) - rank(this.#pair) || this.#pair.seed - run.seed) > 0)
-        this.#pair = judged;
-      if (judged.outcome === 'reproduced') this.#reproduced++;
+      if (this.#pair === undefined || (rank(decided) - rank(this.#pair) || this.#pair.seed - run.seed) > 0)
+        this.#pair = decided;
+      if (decided.outcome === 'reproduced') this.#reproduced++;
       this.#changes = run.remedy.changes;
-      const { isFatal, ...fields } = judged;
+      const { isFatal, ...fields } = decided;
       return { ...run, ...fields, verdict: isFatal ? 'failed' : 'passed' };
     }
     const { untested = [], effects = [] } = run;
@@ -132,7 +132,7 @@ export class SweepOutcome {
     return result;
   }
 
-  result(): Judged & {
+  result(): RunOutcome & {
     readonly untested?: readonly string[];
     readonly differences?: readonly RunDifference[];
     readonly reproduced?: number;

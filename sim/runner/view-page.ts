@@ -8,7 +8,7 @@ import { packageDirectory } from '../../src/host/program.ts';
 import type { PageData, Recording } from '../scenario/recording/recording.ts';
 import { readKeyOf, type ReadFile } from '../manifests/read-files.ts';
 import { parseScenario } from '../scenario/parse-scenario.ts';
-import { judgePair } from '../scenario/remedy/pair.ts';
+import { pairVerdictOf } from '../scenario/remedy/pair.ts';
 import { recordSimulation } from '../scenario/simulation.ts';
 import { scenarioText } from '../search/swarm/generate-scenario.ts';
 import { style } from '../view/style.ts';
@@ -41,7 +41,7 @@ export async function recordPage(source: ScenarioSource, seed: number): Promise<
   if (scenario?.remedy === undefined) return await record(source);
   const first = await record({ ...source, only: 'outage' });
   const remedy = await record({ ...source, only: 'remedy' });
-  const { outcome, reason } = judgePair(first.recording.report, remedy.recording.report);
+  const { outcome, reason } = pairVerdictOf(first.recording.report, remedy.recording.report);
   return { ...first, pair: { outcome, reason, changes: scenario.remedy.changes, remedy } };
 }
 

@@ -38,7 +38,7 @@ export async function runPair<R>(scenario: Scenario, run: (one: Scenario) => Pro
   };
 }
 
-export function judgePair(first: Run, second: Run): PairVerdict {
+export function pairVerdictOf(first: Run, second: Run): PairVerdict {
   const { effects = [], violations } = first;
   const own = new Set([
     ...impliedExpectations,

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 
 import { shippedScenarioPath, shippedScenarios } from '../../../sim/runner/shipped-scenarios.ts';
 import { loadScenario } from '../../../sim/runner/source.ts';
-import { judgePair, runPair } from '../../../sim/scenario/remedy/pair.ts';
+import { pairVerdictOf, runPair } from '../../../sim/scenario/remedy/pair.ts';
 import { simulate } from '../../../sim/scenario/simulation.ts';
 import { engine } from '../engine/engine.ts';
 
@@ -37,7 +37,7 @@ describe.each(Object.entries(outages))('outage-%s', (name, failure) => {
     expect(`${first?.checker}: ${first?.message}`).toMatch(failure);
     const { violations, untested = [] } = report.remedy;
     expect({ violations, untested }).toEqual({ violations: [], untested: [] });
-    expect(judgePair(report, report.remedy).outcome).toBe('reproduced');
+    expect(pairVerdictOf(report, report.remedy).outcome).toBe('reproduced');
   });
 
   it('keeps the released name of its second run', () => {

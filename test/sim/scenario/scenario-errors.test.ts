@@ -273,7 +273,7 @@ const objects: Row[] = [
   [
     '{file: hello.yaml}',
     '{file: hello.yaml, kind: Pod}',
-    's.yaml:3: unknown key kind in objects[0]; expected one of file, namespace, values, set, release, upgrade, charts, kubeVersion',
+    's.yaml:3: unknown key kind in objects[0]; expected one of file, namespace, values, set, release, upgrade, patches, charts, kubeVersion',
   ],
   [
     '{file: hello.yaml}',
@@ -394,7 +394,7 @@ const values: Row[] = [
   [
     second,
     '{at: 60s, restrat: lost}',
-    `s.yaml:7: unknown key restrat in timeline[1]; expected one of at, when, within, as, else, wait, timeout, ${actionNames}; did you mean restart?`,
+    `s.yaml:7: unknown key restrat in timeline[1]; expected one of at, when, within, as, else, expect, user, wait, timeout, ${actionNames}; did you mean restart?`,
   ],
   [
     second,

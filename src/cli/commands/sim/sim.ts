@@ -19,7 +19,7 @@ import { addReplayCommand } from './replay.ts';
 import { runLive } from '../../../../sim/live/run-live.ts';
 import { costHint, isCostly, startProgressBar } from '../../../../sim/runner/costly-run.ts';
 import { tuneEngineForGuests } from '../../../../sim/runner/engine-tuning.ts';
-import { missedProbes, renderJudged, renderRun, renderSweep } from '../../../../sim/runner/report-text.ts';
+import { missedProbes, renderRuns, renderRun, renderSweep } from '../../../../sim/runner/report-text.ts';
 import type { RealReport } from '../../../../sim/live/real-report.ts';
 import { renderReal } from '../../../../sim/live/report-text.ts';
 import { runTimedSimulation, type TimedReport } from '../../../../sim/runner/scenario-run.ts';
@@ -230,7 +230,7 @@ async function runOne(source: ScenarioSource, options: SimOptions): Promise<void
   process.stdout.write(
     options.json === true
       ? `${JSON.stringify(published(report), null, 2)}\n`
-      : renderJudged<TimedReport>(report, (one, title) => renderRun(scenario, one, title)),
+      : renderRuns<TimedReport>(report, (one, title) => renderRun(scenario, one, title)),
   );
   if (report.verdict === 'failed') process.exitCode = 1;
 }
@@ -249,7 +249,7 @@ async function runReal(scenario: Scenario, seed: number, options: SimOptions): P
   process.stdout.write(
     options.json === true
       ? `${JSON.stringify(published(report), null, 2)}\n`
-      : renderJudged<RealReport>(report, (one, title) => renderReal(scenario, one, title)),
+      : renderRuns<RealReport>(report, (one, title) => renderReal(scenario, one, title)),
   );
   // Exit explicitly, because the run's open connections would keep the process alive.
   process.exit(report.verdict === 'failed' ? 1 : 0);

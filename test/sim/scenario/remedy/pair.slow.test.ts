@@ -96,7 +96,7 @@ describe('a pair', () => {
     );
   });
 
-  it('is judged over all seeds of a sweep', async () => {
+  it('has one verdict for all seeds of a sweep', async () => {
     const options = { seeds: 2, jobs: 1 };
     expect(await sweepScenario(pair(), options)).toMatchObject({
       outcome: 'reproduced',
