@@ -95,6 +95,7 @@ const allowedPackages: Readonly<Record<string, readonly string[]>> = {
   'sim/engine': ['seedrandom'],
   'sim/manifests': ['@noble/hashes'],
   'sim/cluster': ['@noble/hashes'],
+  'sim/checks': ['csv-parse'],
   'sim/scenario': ['ajv'],
   'sim/search': ['ajv'],
   'sim/application': ['ajv'],

@@ -129,7 +129,8 @@ export class AgentHost {
     this.#observeClient = observeClient;
     this.#template = template;
     this.#kubeletTiming = kubeletTiming;
-    this.#containers = new NodeContainers(world, this.host, containers, () => this.#address);
+    const cpus = Number(mustParseQuantity({ ...capacityDefault, ...template?.capacity }.cpu).nanos) / 1e9;
+    this.#containers = new NodeContainers(world, this.host, containers, () => this.#address, cpus);
     this.#gaps = containers.network.state.gaps;
     this.#images = new SimulatedImages(this.#containers, () => world.now, cloud, nodeName);
     this.#certificates = new SimulatedCertificates(template?.joined !== false, address);

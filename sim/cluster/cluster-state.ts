@@ -41,6 +41,7 @@ export type ContainerKill =
       | { readonly type: 'starting'; readonly startMillis: number }
       | { readonly type: 'dependency'; readonly service: string; readonly isAssumed: boolean }
       | { readonly type: 'behaviour' }
+      | { readonly type: 'overload'; readonly clause: string; readonly remedy: string }
     ));
 
 /** A Warning event, and the revision at which it was stored. */

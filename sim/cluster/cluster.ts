@@ -20,6 +20,7 @@ import { ClusterContainers } from './containers/cluster-containers.ts';
 import { CertificateExpiry } from './credentials/certificate-expiry.ts';
 import { JoinCommand } from './credentials/join-command.ts';
 import { differences } from './differences.ts';
+import { ClusterLoad } from './load/cluster-load.ts';
 import type { NodeTemplate } from './node-groups.ts';
 import type { FactSink } from './observations.ts';
 import { helloServer } from '../engine/core/programs.ts';
@@ -60,7 +61,8 @@ export interface ClusterOptions
   readonly state?: ClusterState;
   /** The scenario's controllers, some of which run in containers. */
   readonly guests?: GuestLookup;
-  readonly hasServingPrograms?: boolean;
+  /** Whether a request can take time, because of a program, a cost or a retry. */
+  readonly timesRequests?: boolean;
   /** Receives the changes of containers and proxies. */
   readonly facts?: FactSink;
   /** Wraps the platform of each server. */
@@ -156,9 +158,15 @@ export class Cluster {
     );
     this.behaviours = options.behaviours ?? [];
     this.calls = new DependencyCalls(this.network);
-    this.requests = new Requests(this.calls, () => this.agents, options.hasServingPrograms === true);
+    this.requests = new Requests(this.calls, () => this.agents, options.timesRequests === true);
     this.webhooks = new ModelledWebhooks(this.network);
-    this.containers = new ClusterContainers(this.behaviours, this.calls, options.facts, options.guests);
+    this.containers = new ClusterContainers(
+      this.behaviours,
+      this.calls,
+      new ClusterLoad(this.network, this.requests.agenda),
+      options.facts,
+      options.guests,
+    );
     const agent = {
       cloud: options.cloud,
       revokes: this.#revokes,

@@ -7,6 +7,7 @@ import type { ApiObject } from '../../src/api/types/meta.ts';
 import type { Details } from './causes/details.ts';
 import type { Basis } from './causes/entry.ts';
 import type { CauseName, CauseWith, RequiredDetail } from './causes/table.ts';
+import type { ResourceReport } from './load/usage-log.ts';
 import { objectLabel } from './cluster-state.ts';
 
 /** The kinds of damage that an operation can report (sim/checks/operations/damage.ts). */
@@ -116,6 +117,17 @@ export interface Measurement {
   /** The number of short outages that were left out of `outages` to bound its length. */
   readonly outagesOmitted: number;
   readonly series: AvailabilitySeries;
+  /** Set if requests can take time. */
+  readonly latency?: LatencyReport;
+}
+
+export interface LatencyReport {
+  /** The requests that the client sent, with its retries. */
+  readonly attempts: number;
+  /** The mean time of the requests that succeeded, with their retries. */
+  readonly meanMillis: number;
+  /** By names such as `p99`. A failed request counts as slower than any other, and null means that it is one. */
+  readonly percentileMillis: Readonly<Record<string, number | null>>;
 }
 
 /** A Service for a metrics scraper, or for one member of a StatefulSet, is down whenever its pod is replaced. */
@@ -161,6 +173,8 @@ export interface ApplicationReport {
   readonly disrupted?: readonly string[];
   /** The workloads that had a running pod, as `Kind/namespace/name`. A generated name ends in `*`. */
   readonly ran?: readonly string[];
+  /** The use of each resource, if a behaviour states any. */
+  readonly resources?: readonly ResourceReport[];
   /** Set if the scenario has either workload. */
   readonly causes?: readonly Cause[];
 }

@@ -55,7 +55,7 @@ export function createObservedCluster(
     facts: bus,
     state: bus.state,
     guests,
-    hasServingPrograms: scenario.guests.some(({ image }) => image !== undefined),
+    timesRequests: timesRequests(scenario),
     observer: raftTrace === undefined ? observer : withRaftTrace(observer, raftTrace),
     observeLeanStore: observeLeanStores(bus, requests, recentWrites),
     lean: {
@@ -78,4 +78,15 @@ export function createObservedCluster(
       else bus.emit({ type: 'cache-created', host: host.name, cache, isAlive: () => incarnation.alive });
     };
   return cluster;
+}
+
+function timesRequests({ guests, cluster, workload, expect }: Scenario): boolean {
+  const calls = cluster.behaviours.flatMap((one) => one['depends-on'] ?? []);
+  return (
+    guests.some(({ image }) => image !== undefined) ||
+    cluster.behaviours.some((one) => 'serve' in one) ||
+    calls.some((call) => 'timeout' in call || 'retries' in call) ||
+    workload.service?.some((target) => 'rate' in target || 'retries' in target) === true ||
+    'latency' in expect.bounds
+  );
 }

@@ -9,7 +9,7 @@ import { err, ok, type Result } from '../../src/base/result.ts';
 import { UserError } from '../../src/base/user-error.ts';
 import { actions } from './action-registry.ts';
 import { readExpectations } from './read-expectations.ts';
-import { validateServiceWorkload } from './validate-service-workload.ts';
+import { readRates, validateServiceWorkload } from './validate-service-workload.ts';
 import { isOutside, outsideHost } from '../checks/availability/service-workload.ts';
 import { validateBehaviours } from '../cluster/containers/validate-behaviours.ts';
 import { durationMillis, type Report } from '../cluster/input/schema.ts';
@@ -204,6 +204,7 @@ function readContent(
   validateJoins(raw, cluster, report);
   checkWorkloads(raw, extensions, report);
   validateServiceWorkload(raw, scope, report);
+  const rates = readRates(raw, readFile, report);
   validateApiLoads(raw, scope, report);
   if (raw.modes?.includes('real') === true) validateRealMode(raw, timeline, report, errorAt);
   if (cluster.controlPlane === 'lean') validateLeanControlPlane(raw, report);
@@ -249,6 +250,7 @@ function readContent(
       return parseScenario(longer, file, readFile, loadPolicy, built, loadExtension);
     },
     workload: raw.workload ?? {},
+    rates,
     timeline,
     expect,
     durationMillis: durationMillis(raw.duration),

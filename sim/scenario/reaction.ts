@@ -37,6 +37,7 @@ interface ReactionSources {
   snapshot(): Snapshot;
   /** When the latest step was complete, or else when the objects were applied. */
   lastStepMillis(): number;
+  lastRateStepMillis(): number;
   /** When the latest of the outages began that have not ended. */
   outageSinceMillis(): number | undefined;
 }
@@ -92,7 +93,11 @@ export class Reaction implements Checker {
     const limitMillis = finishedAtMillis + reactionMillisMax;
     // A later behaviour is reported as one without effect.
     const onsets = this.#onsets().filter((millis) => millis < limitMillis - restlessMillisMax);
-    this.lastCauseMillis = Math.max(this.#sources.lastStepMillis(), ...onsets);
+    this.lastCauseMillis = Math.max(
+      this.#sources.lastStepMillis(),
+      this.#sources.lastRateStepMillis(),
+      ...onsets,
+    );
     const waits = [...this.#waits()].filter(([untilMillis]) => untilMillis > nowMillis);
     if (waits.some(([untilMillis]) => untilMillis <= limitMillis)) return false;
     this.unfinished = waits[0]?.[1];
@@ -134,7 +139,8 @@ export class Reaction implements Checker {
     const { cluster, workload } = this.#scenario;
     const isSlow = whyUnsettled(state) !== undefined || state.list(horizontalPodAutoscalers).length > 0;
     const mayFailProbes =
-      cluster.infers === true || cluster.behaviours.some((one) => 'fail' in one || 'depends-on' in one);
+      cluster.infers === true ||
+      cluster.behaviours.some((one) => 'fail' in one || 'depends-on' in one || 'serve' in one);
     const delays = [
       ...(cluster.behaviours.some((one) => 'memory' in one)
         ? [timingOf[cluster.timing].kubelet.evictionMillis]

@@ -14,6 +14,7 @@ import type { GuestSpec } from '../cluster/guests/guest.ts';
 import type { Checker } from '../cluster/observations.ts';
 import type { Extensions } from './extensions/extensions.ts';
 import type { Manifest } from '../manifests/manifest.ts';
+import type { ClientDemand } from '../checks/availability/client-rate.ts';
 import type { Workloads } from './workloads/registry.ts';
 import type { ScenarioPolicy } from './scenario-policy.ts';
 import type { Provider } from '../cluster/cloud/cloud.ts';
@@ -54,6 +55,8 @@ export interface Scenario {
   lineAt(path: YamlPath, key?: string): number;
   readonly extensions: Extensions;
   readonly workload: Workloads;
+  /** By the index of a `service` client. */
+  readonly rates?: readonly (ClientDemand | undefined)[];
   readonly timeline: readonly Step[];
   readonly expect: Expectations;
   /** Minimum duration of the workload. The timeline always runs to its end. */

@@ -187,13 +187,14 @@ class Simulation {
       ...this.#expectations.observers,
       ...[...(trustsCluster ? [] : [this.#probes]), ...recorders].map(observeOnly),
     ];
-    this.#application = new ApplicationMonitor(scenario.workload, () => this.#cluster);
+    this.#application = new ApplicationMonitor(scenario.workload, () => this.#cluster, scenario.rates);
     if (scenario.cluster.agents !== undefined) observers.push(this.#application);
     if (scenario.expect.checksEffects && !isControllerTest(scenario.timeline)) {
       this.#reaction = new Reaction(scenario, {
         cluster: () => this.#cluster,
         snapshot: () => this.#settlePhase.snapshot(this.#bus.state),
         lastStepMillis: () => this.#operator.timeline?.lastStepMillis ?? 0,
+        lastRateStepMillis: () => this.#application.lastRateStepMillis,
         outageSinceMillis: () => this.#application.outageSinceMillis,
       });
       observers.push(this.#reaction, this.#responses);

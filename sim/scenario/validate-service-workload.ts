@@ -3,7 +3,11 @@ import type { Service } from '../../src/api/types/service.ts';
 import { suggestion } from '../../src/base/nearest.ts';
 import { controllerKinds } from '../checks/availability/ingress-controllers.ts';
 import { workloadId } from '../cluster/containers/behaviour.ts';
-import type { Report } from '../cluster/input/schema.ts';
+import { readRate, type ClientDemand } from '../checks/availability/client-rate.ts';
+import { millisBounds, validateRange } from '../cluster/input/ranges.ts';
+import { durationMillis, type Report } from '../cluster/input/schema.ts';
+import { backoffMillisMax, policyOf } from '../cluster/load/request-policy.ts';
+import type { ReadFile } from '../manifests/read-files.ts';
 import type { RawScenario } from './raw-scenario.ts';
 import type { ScenarioScope } from '../cluster/input/scenario-scope.ts';
 import {
@@ -32,7 +36,7 @@ export function validateServiceWorkload(
     report(['expect', 'bounds', 'longest-downtime'], ' measures nothing; add `workload: {health: true}`');
   const targets = workload?.service;
   if (targets === undefined) {
-    for (const bound of ['availability', 'longest-outage', 'lost-requests'] as const) {
+    for (const bound of ['availability', 'longest-outage', 'lost-requests', 'latency'] as const) {
       if (expect.bounds?.[bound] === undefined) continue;
       report(['expect', 'bounds', bound], ' measures nothing; add `workload: {service: [{name: NAME}]}`');
     }
@@ -50,7 +54,30 @@ export function validateServiceWorkload(
   }
 }
 
+/** Returns the demand of each `service` client that has a rate. */
+export function readRates(
+  { workload, duration }: RawScenario,
+  readFile: ReadFile,
+  report: Report,
+): readonly (ClientDemand | undefined)[] {
+  return (workload?.service ?? []).map((target, i) => {
+    if (target.rate === undefined) return undefined;
+    const { timeoutMillis, retries, backoffMillis } = policyOf(target, timeoutMillisOf(target));
+    const lifeMillis =
+      timeoutMillis + retries * (timeoutMillis + Math.min(backoffMillisMax, backoffMillis[1] * 2 ** retries));
+    const read = readRate(target.rate, durationMillis(duration), lifeMillis, readFile);
+    if (!read.ok) report(['workload', 'service', i, 'rate'], read.error);
+    return read.ok ? read.value : undefined;
+  });
+}
+
 function timingProblem(target: ServiceTarget): string | undefined {
+  if (target.rate !== undefined && target.every !== undefined)
+    return ' has both `rate` and `every`; remove one';
+  if (target.backoff !== undefined && target.retries === undefined)
+    return '.backoff has no effect; add `retries`';
+  const reversed = validateRange(target.backoff, millisBounds);
+  if (reversed !== undefined) return `.backoff ${reversed}`;
   if (target.registration !== undefined && (target.via ?? 'proxy') === 'proxy')
     return '.registration has no effect; add `via: ingress` or `via: load-balancer`';
   if (everyMillisOf(target) < everyMillisMin)

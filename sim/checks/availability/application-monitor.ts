@@ -9,6 +9,7 @@ import { workloadOf } from '../../cluster/pod-owner.ts';
 import { distinctCauses, type ApplicationReport, type Cause } from '../../cluster/service-report.ts';
 import { serviceKey } from '../../cluster/traffic/endpoint-index.ts';
 import { CapacityWatcher } from './capacity-watcher.ts';
+import type { ClientDemand } from './client-rate.ts';
 import { ContainerIncidents } from './container-incidents.ts';
 import { unroutableBackends } from './ingress-backends.ts';
 import { JobHealth } from './job-health.ts';
@@ -52,6 +53,8 @@ export class ApplicationMonitor implements Checker {
   notices: readonly string[] = [];
   readonly #workloads: Workloads;
   readonly #cluster: () => Cluster;
+  /** By the index of a `service` client. */
+  readonly #rates: readonly (ClientDemand | undefined)[];
   /** By their interval, because those with the same one share a timer. */
   readonly #samplers = new Map<number, Sampler[]>();
   readonly #watchers: WorkloadWatcher[] = [];
@@ -70,7 +73,12 @@ export class ApplicationMonitor implements Checker {
     | undefined;
   #changes = 0;
 
-  constructor(workloads: Workloads, cluster: () => Cluster) {
+  constructor(
+    workloads: Workloads,
+    cluster: () => Cluster,
+    rates: readonly (ClientDemand | undefined)[] = [],
+  ) {
+    this.#rates = rates;
     this.#workloads = workloads;
     this.#cluster = cluster;
   }
@@ -97,7 +105,7 @@ export class ApplicationMonitor implements Checker {
         objects: new ObjectHealth(context),
         capacity: new CapacityWatcher(context),
       };
-    this.#clients = service.map((target) => new ServiceClient(target, context));
+    this.#clients = service.map((target, i) => new ServiceClient(target, context, this.#rates[i]));
     for (const client of this.#clients) this.#schedule(client, context);
     if (this.#health !== undefined) this.#schedule(this.#health.capacity, context);
   }
@@ -138,7 +146,12 @@ export class ApplicationMonitor implements Checker {
 
   /** Called when the run continues only to wait for the cluster's reaction. */
   extend(): void {
-    for (const { tracker } of this.#clients) tracker.extend();
+    for (const client of this.#clients) client.extend();
+  }
+
+  /** When the rate of a client last changes. */
+  get lastRateStepMillis(): number {
+    return Math.max(0, ...this.#clients.map(({ sender }) => sender?.lastStepMillis ?? 0));
   }
 
   /** Whether each Service and each watched workload has responded once, which starts its measurement. */
@@ -158,7 +171,9 @@ export class ApplicationMonitor implements Checker {
   report(isStalled: boolean): ApplicationReport {
     const context = this.#context;
     this.#context = undefined;
-    if (context === undefined) return {};
+    const resources = this.#cluster().containers.load.log.reports();
+    const used = resources.length > 0 && { resources };
+    if (context === undefined) return { ...used };
     const health = this.#health;
     this.notices = this.#clients.flatMap(({ path }) => path?.assumptions() ?? []);
     const errors = [
@@ -172,6 +187,7 @@ export class ApplicationMonitor implements Checker {
           ]),
     ].map((diagnosis): Cause => ({ ...diagnosis, severity: 'error' }));
     return {
+      ...used,
       ...(this.#clients.length > 0 && { services: this.#clients.map((client) => client.finish()) }),
       ...(health && {
         workloads: this.#watchers.flatMap((watcher) => watcher.finish() ?? []),

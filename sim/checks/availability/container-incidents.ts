@@ -81,6 +81,12 @@ export function killDiagnosis({ pod, lastExit }: PodRecord, state: ClusterState)
         remedy: 'give the livenessProbe a URL that does not check dependencies',
         details: { container, service: kill.service, assumed: kill.isAssumed },
       });
+    case 'overload':
+      return blame(workload, {
+        reason: 'overload',
+        cause: `${killed}, whose queue it shares with requests, while ${kill.clause}`,
+        remedy: `give the ${probe}Probe a longer timeout or a tcpSocket, or ${kill.remedy}`,
+      });
     case 'behaviour':
       return blame(workload, { reason: 'liveness-probe', cause: killed, details: { container, probe } });
   }

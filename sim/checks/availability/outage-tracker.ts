@@ -76,12 +76,8 @@ export class OutageTracker {
     this.#uncounted = [];
   }
 
-  get hasAnswered(): boolean {
-    return this.#firstAnswerMillis !== undefined;
-  }
-
   succeeded(sentMillis: number, count = 1): void {
-    if (this.#uncounted === undefined || !this.hasAnswered) this.#count(sentMillis, count, 0);
+    if (this.#uncounted === undefined || !this.hasAnswer) this.#count(sentMillis, count, 0);
     else this.#uncounted.push([sentMillis, count]);
     this.#firstAnswerMillis ??= sentMillis;
     this.#endStreak(false);

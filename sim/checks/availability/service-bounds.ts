@@ -3,10 +3,12 @@ import type { Checker, FactType, Observation, Violation } from '../../cluster/ob
 import { secondsText } from '../../engine/core/seconds-text.ts';
 import { fullMillisOf } from './outage-tracker.ts';
 import type { ApplicationReport, Measurement, Outage } from '../../cluster/service-report.ts';
-import { outageText, percentText } from './service-text.ts';
+import { latencyText, outageText, percentText } from './service-text.ts';
 
 /** Returns how a measurement violates a bound, and the outage that contributes most. */
-type Rule = (measurement: Measurement) => { readonly problem: string; readonly outage: Outage } | undefined;
+type Rule = (
+  measurement: Measurement,
+) => { readonly problem: string; readonly outage: Outage | undefined } | undefined;
 
 /** A name of its own keeps `sim shrink` from reducing an outage to an application that never starts. */
 export const neverAnsweredName = 'service-answers';
@@ -36,9 +38,10 @@ class ServiceBound implements Checker {
       }
       const found = report.role === undefined ? this.#rule(report) : undefined;
       if (found === undefined) continue;
+      const message = `Service ${report.service} ${found.problem}`;
+      if (found.outage === undefined) return { checker: this.name, atMillis: observation.atMillis, message };
       const { startMillis, cause, objects } = found.outage;
-      const message = `Service ${report.service} ${found.problem}: ${cause}`;
-      return { checker: this.name, atMillis: startMillis, message, objects };
+      return { checker: this.name, atMillis: startMillis, message: `${message}: ${cause}`, objects };
     }
     return undefined;
   }
@@ -54,6 +57,24 @@ export function availabilityBound(shareMin: number): Checker {
     if (availability >= shareMin) return undefined;
     const problem = `answered ${percentText(availability)} of the requests, less than ${percentText(shareMin)}`;
     return { problem, outage: outages.reduce((a, b) => (b.failures > a.failures ? b : a)) };
+  });
+}
+
+/** `millisMax` is by the name of a percentile. */
+export function latencyBound(millisMax: Readonly<Record<string, number>>): Checker {
+  return new ServiceBound('latency', ({ latency, outages }) => {
+    for (const [name, limit] of Object.entries(millisMax)) {
+      const millis = latency?.percentileMillis[name] ?? Infinity;
+      if (millis <= limit) continue;
+      if (millis < Infinity)
+        return {
+          problem: `had a ${name} latency of ${latencyText(millis)}, more than ${latencyText(limit)}`,
+          outage: undefined,
+        };
+      const outage = outages.toSorted((a, b) => b.failures - a.failures)[0];
+      return { problem: `failed too many requests for a ${name} latency of ${latencyText(limit)}`, outage };
+    }
+    return undefined;
   });
 }
 

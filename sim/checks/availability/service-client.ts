@@ -4,6 +4,8 @@ import type { ProxyEndpoint } from '../../../src/proxy/proxy-rule.ts';
 import { durationMillis } from '../../cluster/input/schema.ts';
 import { blame, type Diagnosis, type ServiceReport } from '../../cluster/service-report.ts';
 import type { RequestFailure } from '../../cluster/traffic/request-failures.ts';
+import { policyOf } from '../../cluster/load/request-policy.ts';
+import { whyUnsettled } from '../operations/settled.ts';
 import { plainGet } from '../../cluster/traffic/requests.ts';
 import { connectionOf, type Connect, type FanOut } from '../../cluster/traffic/service-network.ts';
 import type { RandomStream } from '../../engine/core/random-streams.ts';
@@ -13,7 +15,8 @@ import { backendsOf, listRoutes } from './ingress-backends.ts';
 import { OutageTracker, type FailedRequest } from './outage-tracker.ts';
 import type { Evidence } from './evidence.ts';
 import { OutsidePath, type Entry } from './outside-path.ts';
-import { ResultOrder, type Interval } from './result-order.ts';
+import type { ClientDemand } from './client-rate.ts';
+import { TimedSender, type Interval } from './timed-sender.ts';
 import { explainChange, routesEqually } from './service-change.ts';
 import { ServiceDiagnosis } from './service-diagnosis.ts';
 import {
@@ -38,7 +41,8 @@ interface Plan extends Entry {
   readonly tried: readonly ProxyEndpoint[];
 }
 
-type Failure = readonly [plan: Plan | RequestFailure, failure: RequestFailure];
+/** A client with a rate waits this long after the first response for the other pods, so that one does not get all the load. */
+const settleMillisMax = 10_000;
 
 /**
  * Sends requests to one Service, each from or through a healthy node chosen at random. As with kube-proxy, one endpoint is
@@ -55,7 +59,8 @@ export class ServiceClient {
   /** Undefined for a client inside the cluster. */
   readonly path: OutsidePath | undefined;
   readonly #lag: EndpointLag;
-  readonly #results = new ResultOrder<Failure>((interval) => this.#record(interval));
+  /** Undefined if every result is computed at once. */
+  readonly sender: TimedSender<Plan | RequestFailure> | undefined;
   /** The Service's last version, which outlives its deletion. */
   #service: Service | undefined;
   /** The version before the last change of its selector or target ports. */
@@ -69,7 +74,7 @@ export class ServiceClient {
   #version = -1;
   #isSteady = false;
 
-  constructor(target: ServiceTarget, context: Evidence) {
+  constructor(target: ServiceTarget, context: Evidence, rate?: ClientDemand) {
     const { name, namespace = 'default', quorum, via = 'proxy', delay = '0s' } = target;
     const delayMillis = durationMillis(delay);
     this.everyMillis = everyMillisOf(target);
@@ -84,6 +89,14 @@ export class ServiceClient {
     });
     this.tracker = new OutageTracker(this.everyMillis, this.#diagnosis);
     this.path = isOutside(target) ? new OutsidePath(target, context) : undefined;
+    const client = {
+      policy: policyOf(target, this.#timeoutMillis),
+      random: this.#random,
+      plan: () => this.#plan(context.requests.agenda.now),
+      connect: (plan: Plan | RequestFailure) => this.#connect(plan),
+      record: (interval: Interval<Plan | RequestFailure>) => this.#record(interval),
+    };
+    this.sender = context.requests.areTimed ? new TimedSender(context.requests, client, rate) : undefined;
     this.#lag = new EndpointLag(delayMillis);
     if (quorum !== undefined) context.network.quorums.set(`${namespace}/${name}`, quorum);
   }
@@ -98,20 +111,44 @@ export class ServiceClient {
     }
     if (this.#isSteady) return this.tracker.succeeded(nowMillis);
     if (this.#service === undefined) return;
-    if (this.#context.requests.areTimed)
-      return this.#context.requests.agenda.run(() => this.#sendTimed(nowMillis));
+    if (this.sender !== undefined && this.#isUp(nowMillis)) {
+      const { host = '', path = this.#target.path ?? '/' } = this.path?.url ?? {};
+      const request = { ...plainGet, path, headers: { host: host || this.#target.name } };
+      return this.sender.send(nowMillis, this.everyMillis, request);
+    }
     const plan = this.#plan(nowMillis);
     const failure = 'published' in plan ? this.#send(plan, plan.tried, false) : plan;
     if (failure !== undefined) return this.#failed(this.#describe(plan, failure, nowMillis), 1);
     if (nowMillis >= this.#lag.currentFromMillis) this.#successes++;
-    this.#isSteady = this.#successes > steadyRequestsMin + (plan as Plan).published.length;
+    this.#isSteady =
+      this.sender === undefined && this.#successes > steadyRequestsMin + (plan as Plan).published.length;
     this.#succeeded(nowMillis, 1);
   }
 
+  /** Reports whether the load can begin. Until then, free requests find out when the Service responds. */
+  #isUp(nowMillis: number): boolean {
+    if (this.#target.rate === undefined || this.sender!.startMillis !== undefined) return true;
+    const waitedMillis = nowMillis - this.#firstAnswerMillis;
+    return (
+      waitedMillis >= settleMillisMax ||
+      (waitedMillis >= 0 && whyUnsettled(this.#context.state) === undefined)
+    );
+  }
+
+  extend(): void {
+    this.tracker.extend();
+    this.sender?.extend();
+  }
+
   finish(): ServiceReport {
-    return serviceReportOf(this.#target, this.tracker, this.#port, () =>
+    const { state, network } = this.#context;
+    const report = serviceReportOf(this.#target, this.tracker, this.#port, () =>
       this.#diagnosis.neverAnswered(this.#lastFailure),
     );
+    if (report.status !== 'measured') return report;
+    const [gap, latency] = [this.sender?.gap(network.world.now), this.sender?.latency()];
+    if (gap !== undefined) state.gaps.add(`the rate of ${report.service} ${gap}`);
+    return latency === undefined ? report : { ...report, latency };
   }
 
   #succeeded(sentMillis: number, count: number): void {
@@ -127,34 +164,30 @@ export class ServiceClient {
     this.tracker.failed(diagnosis === undefined ? failure : { ...failure, diagnosis }, count);
   }
 
-  #sendTimed(nowMillis: number): void {
-    const { requests } = this.#context;
-    const interval = this.#results.begin(nowMillis, 1);
-    const { host = '', path = this.#target.path ?? '/' } = this.path?.url ?? {};
-    const request = { ...plainGet, path, headers: { host: host || this.#target.name } };
-    let plan: Plan | RequestFailure;
-    const connect: Connect = () => {
-      const current = (plan = this.#plan(requests.agenda.now));
-      if (!('published' in current)) return current;
-      const forward: Connect = () => connectionOf((fanOut) => this.#send(current, current.tried, fanOut));
-      return current.proxy === undefined ? forward() : { ...current.proxy, forward };
-    };
-    requests.send({ timeoutMillis: this.#timeoutMillis }, connect, { request, callers: [] }, (failure) =>
-      this.#results.add(interval, failure && [plan, failure]),
-    );
+  #connect(plan: Plan | RequestFailure): ReturnType<Connect> {
+    if (!('published' in plan)) return plan;
+    const forward: Connect = () => connectionOf((fanOut) => this.#send(plan, plan.tried, fanOut));
+    return plan.proxy === undefined ? forward() : { ...plan.proxy, forward };
   }
 
-  #record({ startMillis, successes, failures }: Interval<Failure>): void {
+  #record({ startMillis, successes, failures }: Interval<Plan | RequestFailure>): void {
     if (successes > 0) this.#succeeded(startMillis, successes);
-    const [first] = failures;
-    if (first !== undefined) this.#failed(this.#describe(...first, startMillis), failures.length);
+    const example = failures.find(([, { diagnosis }]) => diagnosis !== undefined) ?? failures[0];
+    if (example === undefined) return;
+    const failure = this.#describe(...example, startMillis);
+    const others = failures.flatMap(([plan]) => ('published' in plan ? plan.tried.map(({ ip }) => ip) : []));
+    const isPartial = failure.isPartial === true || successes > 0;
+    this.#failed(
+      { ...failure, isPartial, ...(!isPartial && { tried: [...new Set(others)] }) },
+      failures.length,
+    );
   }
 
   #readService(): void {
     const { state, network } = this.#context;
     const { name, namespace = 'default', port } = this.#target;
     const named = state.get(services, namespace, name);
-    const { hasAnswered } = this.tracker;
+    const hasAnswered = this.tracker.hasAnswer;
     if ((named ?? this.#service) !== undefined) this.path?.refresh(named ?? this.#service!, hasAnswered);
     const rule = this.path?.rule;
     const service = rule === undefined ? named : state.get(services, rule.namespace, rule.name);

@@ -1,6 +1,11 @@
 import { secondsText } from '../../engine/core/seconds-text.ts';
 import { fullMillisOf } from './outage-tracker.ts';
-import type { ApplicationReport, Outage, ServiceReport } from '../../cluster/service-report.ts';
+import type {
+  ApplicationReport,
+  LatencyReport,
+  Outage,
+  ServiceReport,
+} from '../../cluster/service-report.ts';
 
 const outagesShownMax = 5;
 
@@ -20,6 +25,7 @@ export function serviceLines(reports: readonly ServiceReport[] = []): readonly s
     const more = outages.length - shown.length + outagesOmitted;
     return [
       `${head}: ${percentText(availability)} available (${failures} of ${requests} requests failed), ${longest}`,
+      ...(report.latency === undefined ? [] : [`             ${latencyLine(report.latency, requests)}`]),
       ...shown
         .flatMap((outage) => [
           `${outageText(outage)}: ${outage.cause}`,
@@ -29,6 +35,16 @@ export function serviceLines(reports: readonly ServiceReport[] = []): readonly s
         .map((line) => `             ${line}`),
     ];
   });
+}
+
+function latencyLine({ attempts, percentileMillis }: LatencyReport, requests: number): string {
+  const parts = ['p50', 'p99'].map((name) => `${name} ${latencyText(percentileMillis[name] ?? Infinity)}`);
+  return `latency ${parts.join(', ')}${attempts > 1.1 * requests ? `; ${attempts} attempts with retries` : ''}`;
+}
+
+export function latencyText(millis: number): string {
+  if (millis === Infinity) return 'failed';
+  return millis < 1000 ? `${Number(millis.toPrecision(3))} ms` : secondsText(millis, 2);
 }
 
 /** Formats the `workloads` and `causes` of a run's report. */

@@ -2,11 +2,13 @@ import type { ApiObject, NewObject } from '../../../src/api/types/meta.ts';
 import type { Service, ServicePort } from '../../../src/api/types/service.ts';
 import { err, ok, type Result } from '../../../src/base/result.ts';
 import { durationMillis, durationSchema, objectSchema, type Schema } from '../../cluster/input/schema.ts';
+import { policyKeys, type RawPolicy } from '../../cluster/load/request-policy.ts';
+import { rateSchema, type Rate } from './client-rate.ts';
 import { serviceRoles, type ServiceRole } from '../../cluster/service-report.ts';
 import { routes, type Route } from '../../cluster/traffic/network-policies.ts';
 
-/** One entry of `workload.service`: a client that sends requests to a Service at a fixed interval. */
-export interface ServiceTarget {
+/** One entry of `workload.service`: a client that sends requests to a Service. */
+export interface ServiceTarget extends RawPolicy {
   readonly name: string;
   /** Defaults to `default`. */
   readonly namespace?: string;
@@ -14,8 +16,8 @@ export interface ServiceTarget {
   readonly port?: number | string;
   /** The interval between requests. Defaults to 100 ms. */
   readonly every?: string;
-  /** The time after which a request without a response has failed. Defaults to 1 s. */
-  readonly timeout?: string;
+  /** Instead of `every`, the requests per second of many independent clients. */
+  readonly rate?: Rate;
   /** What selects the endpoint. Defaults to the proxy of the client's node. */
   readonly via?: Route;
   /** The URL that the client requests. Each part defaults to that of the first rule that leads to the Service. */
@@ -55,7 +57,8 @@ export const serviceWorkloadSchema: Schema = {
       namespace: { type: 'string', minLength: 1 },
       port: { type: ['integer', 'string'], description: 'the number or name of a port of the Service' },
       every: durationSchema,
-      timeout: durationSchema,
+      rate: rateSchema,
+      ...policyKeys,
       via: { enum: routes },
       host: { type: 'string', minLength: 1 },
       path: { type: 'string', pattern: '^/', description: 'a path such as /cart' },

@@ -1,10 +1,18 @@
 import {
   availabilityBound,
+  latencyBound,
   longestDowntimeBound,
   longestOutageBound,
   lostRequestsBound,
 } from '../availability/service-bounds.ts';
-import { durationMillis, durationSchema, type Schema } from '../../cluster/input/schema.ts';
+import { percentiles } from '../availability/timed-sender.ts';
+import {
+  durationMillis,
+  durationSchema,
+  either,
+  objectSchema,
+  type Schema,
+} from '../../cluster/input/schema.ts';
 import type { Checker } from '../../cluster/observations.ts';
 import { LeaderChanges } from './leader-changes.ts';
 import { StoreLists } from './store-lists.ts';
@@ -36,6 +44,22 @@ export const bounds = {
   'longest-outage': {
     schema: durationSchema,
     createChecker: (value) => longestOutageBound(durationMillis(value as string)),
+  },
+  latency: {
+    schema: either(
+      { type: 'object' },
+      {
+        ...objectSchema(Object.fromEntries(Object.keys(percentiles).map((name) => [name, durationSchema]))),
+        minProperties: 1,
+      },
+      durationSchema,
+    ),
+    createChecker(value) {
+      const limits = Object.entries(
+        typeof value === 'string' ? { p99: value } : (value as Record<string, string>),
+      );
+      return latencyBound(Object.fromEntries(limits.map(([name, limit]) => [name, durationMillis(limit)])));
+    },
   },
   'lost-requests': {
     schema: { type: 'integer', minimum: 0 },

@@ -141,6 +141,10 @@ export const routeCauses = {
     traits: ['detected-late'],
     text: 'Requests from outside failed before they reached the Service: at the load balancer, in the rules of an Ingress or route, or at the ingress controller.',
   },
+  overload: {
+    ...simulatedError,
+    text: 'A server with a `serve` behaviour rejected requests or did not respond in time, because it lacked CPU, workers or another resource.',
+  },
   'server-error': {
     ...simulatedError,
     text: 'One of your programs received a request, and responded with an error or not in time.',

@@ -4,6 +4,7 @@ import { appliedEntries, probeKinds, type Behaviour, type PodLike, type ProbeKin
 /** The path to a part of a behaviour that happens at some time. The other keys only describe a container. */
 export type BehaviourEvent =
   | readonly ['exit']
+  | readonly ['serve']
   | readonly ['fail', ProbeKind | 'pull']
   | readonly ['cpu' | 'memory', step: number];
 
@@ -42,6 +43,7 @@ export class BehaviourEffects {
 function eventsOf(behaviour: Behaviour): readonly BehaviourEvent[] {
   const { exit, fail = {}, guessed = [] } = behaviour;
   const events: BehaviourEvent[] = typeof exit === 'object' ? [['exit']] : [];
+  if (behaviour.serve !== undefined) events.push(['serve']);
   for (const kind of [...probeKinds, 'pull'] as const) if (kind in fail) events.push(['fail', kind]);
   for (const resource of ['cpu', 'memory'] as const) {
     const usage = behaviour[resource];
@@ -52,6 +54,7 @@ function eventsOf(behaviour: Behaviour): readonly BehaviourEvent[] {
 
 function describeMissed([key, part]: BehaviourEvent): string {
   if (key === 'exit') return 'no container was running at the time of `exit`';
+  if (key === 'serve') return 'no request or probe reached a container with `serve`';
   if (key !== 'fail') return `no container was running at the time of \`${key}[${part}]\``;
   return part === 'pull'
     ? 'no node pulled the image during `fail.pull`'

@@ -1,5 +1,7 @@
 import { durationRangeSchema } from '../input/ranges.ts';
 import { either, objectSchema, type Schema } from '../input/schema.ts';
+import { policyKeys } from '../load/request-policy.ts';
+import { serveSchema } from '../load/serve.ts';
 import { dependencyUses, probeKinds } from './behaviour.ts';
 
 const behavioursMax = 5000;
@@ -45,6 +47,7 @@ const serviceDependency = objectSchema(
     peers: times,
     for: { enum: dependencyUses },
     address: { enum: ['configured'] },
+    ...policyKeys,
   },
   ['service'],
 );
@@ -76,6 +79,7 @@ const behaviourKeys: Schema = {
   }),
   cpu: usageSchema('500m or 2'),
   memory: either({ const: 'heap' }, {}, usageSchema('256Mi or 1Gi')),
+  serve: serveSchema,
   'depends-on': listOf(dependency, 0),
   exec: listOf(objectSchema({ command: name, stdout: {}, stderr: { type: 'string' }, code: exitCode })),
   http: listOf(

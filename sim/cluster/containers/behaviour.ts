@@ -2,6 +2,8 @@ import { isSidecar } from '../../../src/api/pods/all-containers.ts';
 import type { ApiObject, NewObject, ObjectMeta } from '../../../src/api/types/meta.ts';
 import type { Container, PodSpec } from '../../../src/api/types/pod.ts';
 import { matchesGlob } from '../../../src/base/text.ts';
+import type { RawPolicy } from '../load/request-policy.ts';
+import type { Serve } from '../load/serve.ts';
 
 export const probeKinds = ['startup', 'readiness', 'liveness'] as const;
 export type ProbeKind = (typeof probeKinds)[number];
@@ -39,7 +41,7 @@ interface ContainerDependency {
 
 export const dependencyUses = ['start', 'readiness', 'requests', 'nothing'] as const;
 
-export interface ServiceDependency {
+export interface ServiceDependency extends RawPolicy {
   readonly service: string;
   /** Defaults to the pod's namespace. */
   readonly namespace?: string;
@@ -94,6 +96,7 @@ export interface Behaviour {
   };
   readonly cpu?: Usage;
   readonly memory?: Usage;
+  readonly serve?: Serve;
   readonly 'depends-on'?: readonly Dependency[];
   readonly exec?: readonly ScriptedCommand[];
   readonly http?: readonly ScriptedResponse[];

@@ -1,5 +1,6 @@
 import type { Container, Pod } from '../../../src/api/types/pod.ts';
 import type { GuestLookup } from '../guests/scenario-guest.ts';
+import type { ClusterLoad } from '../load/cluster-load.ts';
 import type { FactSink } from '../observations.ts';
 import { BehaviourEffects } from './behaviour-effects.ts';
 import type { Behaviour, UsageStep } from './behaviour.ts';
@@ -14,6 +15,7 @@ export class ClusterContainers {
   readonly guests: GuestLookup | undefined;
   readonly network: ServiceNetwork;
   readonly calls: DependencyCalls;
+  readonly load: ClusterLoad;
   readonly sink: FactSink | undefined;
   readonly #running = new Set<RunningContainer>();
   /** The number of exits that behaviours have caused, by `exitKey`. */
@@ -22,11 +24,13 @@ export class ClusterContainers {
   constructor(
     behaviours: readonly Behaviour[],
     calls: DependencyCalls,
+    load: ClusterLoad,
     sink: FactSink | undefined,
     guests?: GuestLookup,
   ) {
     this.network = calls.network;
     this.calls = calls;
+    this.load = load;
     this.guests = guests;
     this.behaviours = behaviours;
     this.effects = new BehaviourEffects(behaviours);

@@ -10,7 +10,8 @@ import type { ProgramProcess } from '../../engine/core/programs.ts';
 import { probeHeader } from './adapt-pod.ts';
 import type { BehaviourEvent } from './behaviour-effects.ts';
 import type { ProbeKind } from './behaviour.ts';
-import { isDuring, type RunPlan } from './run-plan.ts';
+import { quotaPeriodMicros, type ContainerLoad } from '../load/container-load.ts';
+import { delayPlan, isDuring, type RunPlan } from './run-plan.ts';
 import type { ContainerKill, ContainerProcess } from '../cluster-state.ts';
 import { callKey, isLazy, type Call } from '../traffic/dependencies.ts';
 import { isCheckAssumed, repeatsReadinessProbe } from './probe-targets.ts';
@@ -18,8 +19,6 @@ import { pauseImage } from '../../manifests/chaos/experiment.ts';
 
 /** How often a container checks each dependency. */
 const dependencyMillis = 1000;
-/** The period to which a CPU quota refers. */
-const quotaPeriodMicros = 100_000;
 const killedExitCode = 137;
 
 /** What the model needs of a user's program (guests/container-program.ts). */
@@ -33,7 +32,9 @@ export interface ProbedProgram {
 export interface ModelContext {
   readonly pod: Pod;
   readonly container: Container;
-  readonly plan: RunPlan;
+  /** It changes if the container loses time for want of CPU. */
+  plan: RunPlan;
+  readonly load: ContainerLoad | undefined;
   /** The dependencies that its readiness probe checks. */
   readonly dependencies: readonly Call[];
   /** The scenario's `cluster.infer`. */
@@ -73,12 +74,16 @@ export class ModelledContainer {
   #failedDependency: Call | undefined;
   /** The latest result of the startup and liveness probes, as the reason for which it failed. */
   readonly #probeResults = new Map<ProbeKind, ContainerKill | undefined>();
+  /** The reason for each kind of probe that has not had a timely response since it was last sent. */
+  readonly #overloads = new Map<ProbeKind, ContainerKill>();
   readonly #reportedFailures = new Set<ProbeKind>();
   memoryBytes = 0;
   #exitCause: 'behaviour' | 'memory' | undefined;
   #hasExited = false;
   #completesAtMillis = Infinity;
   #stopsAtMillis = Infinity;
+  /** When the plan was last delayed, and the time that the container had lost by then. */
+  #delayed: { readonly atMillis: number; readonly lostMillis: number };
 
   constructor(self: ProgramProcess, context: ModelContext, resources: ContainerResources) {
     this.#self = self;
@@ -86,6 +91,7 @@ export class ModelledContainer {
     this.#resources = resources;
     this.#failedDependency = context.dependencies.find((one) => !isLazy(one));
     this.#startedMillis = context.now();
+    this.#delayed = { atMillis: context.now(), lostMillis: 0 };
   }
 
   /** Resolves with the exit code. */
@@ -166,6 +172,7 @@ export class ModelledContainer {
     const settings = container[`${probe}Probe`];
     if (this.#stopsAtMillis === Infinity || settings === undefined || container.image === pauseImage)
       return undefined;
+    if (this.#overloads.has(probe)) return this.#overloads.get(probe);
     // The probes before the container listens are refused, so they have left no result.
     const { initialDelaySeconds = 0, periodSeconds = 10, failureThreshold = 3 } = settings;
     const startMillis = Math.round(plan.listensAtMillis - this.#startedMillis);
@@ -235,6 +242,7 @@ export class ModelledContainer {
   /** Brings the container into the state that its plan has for the current time. */
   update(): void {
     if (this.#hasExited) return;
+    this.#delayWork();
     const { plan } = this.#context;
     const now = this.#context.now();
     if (plan.exit !== undefined && now >= plan.exit.atMillis) return this.#exit(plan.exit.code, 'behaviour');
@@ -252,13 +260,28 @@ export class ModelledContainer {
     this.#scheduleUpdate(now);
   }
 
+  #delayWork(): void {
+    const context = this.#context;
+    if (context.load === undefined) return;
+    const { lostMillis } = context.load;
+    const millis = lostMillis - this.#delayed.lostMillis;
+    context.plan = delayPlan(context.plan, this.#delayed.atMillis, millis);
+    this.#completesAtMillis += millis;
+    this.#delayed = { atMillis: context.now(), lostMillis };
+  }
+
   #useResources(): void {
+    const { load } = this.#context;
     const { cpuQuotaMicros = Infinity, memoryLimitBytes = Infinity } = this.#resources;
     const memoryBytes = Math.round(this.#amountOf('memory'));
     if (memoryBytes > memoryLimitBytes) return this.#exit(killedExitCode, 'memory');
     this.memoryBytes = memoryBytes;
+    const wanted = this.#amountOf('cpu');
+    load?.configure(this.#resources, wanted);
+    if (load?.pool?.hasServed === true) this.#context.reportEvent(['serve']);
+    // The use of a container with a load is known only afterwards, so its metrics are one sample late.
     this.#self.use({
-      cores: Math.min(this.#amountOf('cpu'), cpuQuotaMicros / quotaPeriodMicros),
+      cores: load?.recent.cpus ?? Math.min(wanted, cpuQuotaMicros / quotaPeriodMicros),
       memoryBytes,
     });
   }
@@ -316,6 +339,30 @@ export class ModelledContainer {
   }
 
   #respond(request: HttpServerRequest, port: number): Promise<HttpResponse> {
+    const [kind, container] = request.headers[probeHeader]?.split(' ') ?? [];
+    const probed = container === undefined ? undefined : this.#context.sibling(container);
+    const turn = probed && probed.#awaitTurn(kind as ProbeKind);
+    return turn === undefined
+      ? this.#respondNow(request, port)
+      : turn.then((isServed) =>
+          isServed ? this.#respondNow(request, port) : { status: 503, headers: {}, body: emptyBytes },
+        );
+  }
+
+  /** Makes a probe wait in the queue of requests, unless it only connects. Resolves with whether it was accepted. */
+  #awaitTurn(probe: ProbeKind): Promise<boolean> | undefined {
+    const { load, container } = this.#context;
+    const { tcpSocket, timeoutSeconds = 1 } = container[`${probe}Probe`] ?? {};
+    if (load?.pool === undefined || tcpSocket !== undefined || this.isStarting) return undefined;
+    const sentMillis = this.#context.now();
+    if (probe !== 'readiness') this.#overloads.set(probe, { type: 'overload', probe, ...load.bottleneck() });
+    return load.probe().then((isServed) => {
+      if (isServed && this.#context.now() - sentMillis < 1000 * timeoutSeconds) this.#overloads.delete(probe);
+      return isServed;
+    });
+  }
+
+  #respondNow(request: HttpServerRequest, port: number): Promise<HttpResponse> {
     const [kind, container, protocol] = request.headers[probeHeader]?.split(' ') ?? [];
     const isHealthy =
       container === undefined

@@ -57,13 +57,15 @@ export class NodeContainers implements ProcessSupervisor {
   readonly #host: Host;
   readonly #cluster: ClusterContainers;
   readonly #address: () => string;
+  readonly #cpus: number;
   /** The node's pods as its kubelet last received them, by UID. */
   readonly #pods = new Map<string, Pod>();
   /** The Services as the kubelet last received them, by namespace and name. */
   readonly #services = new Map<string, Service>();
   readonly #containers = new Map<string, NodeContainer>();
 
-  constructor(world: World, host: Host, cluster: ClusterContainers, address: () => string) {
+  constructor(world: World, host: Host, cluster: ClusterContainers, address: () => string, cpus: number) {
+    this.#cpus = cpus;
     this.random = world.random.stream(`containers/${host.name}`);
     this.#world = world;
     this.#host = host;
@@ -180,6 +182,7 @@ export class NodeContainers implements ProcessSupervisor {
       const running = entry.running!;
       const program = this.#openProgram(entry, running);
       if (program !== undefined) running.program = program;
+      this.#cluster.load.add(running, this.#cpus);
       running.model = new ModelledContainer(
         self,
         { ...this.#contextOf(entry, running), program },
@@ -252,6 +255,7 @@ export class NodeContainers implements ProcessSupervisor {
     entry.running = undefined;
     running.facts = { ...running.facts, ...running.model?.exitFacts() };
     this.#cluster.report('ended', running);
+    this.#cluster.load.remove(running);
   }
 
   #entryOf({ environment }: ProgramSpec): NodeContainer | undefined {
@@ -289,6 +293,7 @@ export class NodeContainers implements ProcessSupervisor {
       pod,
       container,
       plan: planRun({ behaviour, pod, container, command, earlierExits, nowMillis, random: this.random }),
+      load: running.load,
       dependencies: running.calls.filter((call) => call.for !== 'requests'),
       infers: network.infers,
       now: () => this.#world.now,

@@ -31,6 +31,8 @@ export interface UsageLevel {
   readonly fromMillis: number;
   readonly amount: number;
   readonly isShared: boolean;
+  /** Set if it begins a time after the container's start. */
+  readonly isRelative: boolean;
 }
 
 /** All times are virtual times of the run, except for the durations `stopMillis` and `completion.millis`. */
@@ -39,7 +41,7 @@ export interface RunPlan {
   readonly readyAtMillis: number;
   readonly stopMillis: number;
   /** The exit that the behaviour specifies. */
-  readonly exit: { readonly atMillis: number; readonly code: number } | undefined;
+  readonly exit: { readonly atMillis: number; readonly code: number; readonly isWork: boolean } | undefined;
   /** The work of a container that runs to completion. It begins once the container is ready. */
   readonly completion: CommandOutcome | undefined;
   readonly failures: readonly (Period & { readonly kind: ProbeKind })[];
@@ -70,6 +72,7 @@ export function planRun(inputs: RunInputs): RunPlan {
       fromMillis: onsetMillis(step, nowMillis, random),
       amount: Number(mustParseQuantity(String(step.use)).nanos) / 1e9,
       isShared: step.shared === true,
+      isRelative: step.at === undefined,
     }));
   };
   return {
@@ -84,6 +87,24 @@ export function planRun(inputs: RunInputs): RunPlan {
     }),
     cpu: levelsOf(behaviour.cpu ?? usageDefaults.cpu),
     memory: levelsOf((behaviour.memory === 'heap' ? undefined : behaviour.memory) ?? usageDefaults.memory),
+  };
+}
+
+/**
+ * Returns the plan of a container that has lost time since `sinceMillis`, for want of CPU. Its work ends that much later:
+ * its start with the steps of its CPU use, and a successful exit.
+ */
+export function delayPlan(plan: RunPlan, sinceMillis: number, lostMillis: number): RunPlan {
+  const delayed = (millis: number): number => (millis > sinceMillis ? millis + lostMillis : millis);
+  const { listensAtMillis, readyAtMillis, exit, cpu } = plan;
+  const isWorking = readyAtMillis > sinceMillis || exit?.isWork === true || plan.completion !== undefined;
+  if (!isWorking) return plan;
+  return {
+    ...plan,
+    listensAtMillis: delayed(listensAtMillis),
+    readyAtMillis: delayed(readyAtMillis),
+    exit: exit?.isWork === true ? { ...exit, atMillis: delayed(exit.atMillis) } : exit,
+    cpu: cpu.map((level) => (level.isRelative ? { ...level, fromMillis: delayed(level.fromMillis) } : level)),
   };
 }
 
@@ -118,7 +139,9 @@ function planExit({ behaviour: { exit }, earlierExits, nowMillis, random }: RunI
   const { code = 1, times = exit.at === undefined ? Infinity : 1 } = exit;
   if (earlierExits >= times) return undefined;
   const atMillis = onsetMillis(exit, nowMillis, random);
-  return atMillis < nowMillis && earlierExits === 0 ? undefined : { atMillis, code };
+  return atMillis < nowMillis && earlierExits === 0
+    ? undefined
+    : { atMillis, code, isWork: code === 0 && exit.at === undefined };
 }
 
 /** A pod that is not restarted is taken for a server if no Job owns it and the container has ports or probes. */

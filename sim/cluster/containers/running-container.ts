@@ -1,6 +1,7 @@
 import type { Container, Pod } from '../../../src/api/types/pod.ts';
 import type { HttpRequest, HttpResponse } from '../../../src/platform/http.ts';
 import type { ContainerProcess } from '../cluster-state.ts';
+import type { ContainerLoad } from '../load/container-load.ts';
 import type { Call } from '../traffic/dependencies.ts';
 import type { LocalCall } from '../traffic/local-calls.ts';
 import type { Behaviour } from './behaviour.ts';
@@ -30,6 +31,10 @@ export interface RunningContainer {
   facts: ContainerProcess;
   /** Undefined if the container runs one of the simulator's programs, or has not begun to run. */
   model?: ModelledContainer;
+  /** Set if its behaviour states a use of resources. */
+  load?: ContainerLoad;
+  /** Set once it has received a request. */
+  hasClients?: boolean;
   /** Set if a user's program receives the container's requests. */
   program?: ProgramServer;
 }

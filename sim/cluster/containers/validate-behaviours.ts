@@ -24,7 +24,7 @@ import { siblingsOf } from './pod-ports.ts';
 /** How many of the scenario's containers an error lists. */
 const listedMax = 8;
 const selectorKeys = new Set(['workload', 'container', 'image', 'labels']);
-const durationKeys = new Set(['pull', 'start', 'ready', 'stop', 'at', 'after', 'for']);
+const durationKeys = new Set(['pull', 'start', 'ready', 'stop', 'at', 'after', 'for', 'wait', 'backoff']);
 
 interface Candidate {
   readonly pod: PodLike;
@@ -44,7 +44,7 @@ export function validateBehaviours(
   const candidates = objects === undefined ? [] : catalog.versions.flatMap(containersOf);
   for (const [i, behaviour] of behaviours.entries()) {
     const path = ['behaviours', i];
-    validateTimes({ ...behaviour, labels: {}, 'depends-on': [], exec: [], http: [] }, path, report);
+    validateTimes({ ...behaviour, labels: {}, exec: [], http: [] }, path, report);
     if (behaviour.workload === undefined || (behaviour.container ?? behaviour.image) !== undefined)
       for (const key of workloadKeys.filter((one) => one in behaviour))
         report([...path, key], ' describes a whole workload; select it with `workload` only');
@@ -80,6 +80,10 @@ export function validateBehaviours(
     }
     for (const [j, dependency] of (behaviour['depends-on'] ?? []).entries()) {
       if ('dns' in dependency) continue;
+      if ('timeout' in dependency && millisBounds(dependency.timeout!)[0] === 0)
+        report([...path, 'depends-on', j, 'timeout'], ' is 0; use a positive duration');
+      if ('backoff' in dependency && !('retries' in dependency))
+        report([...path, 'depends-on', j, 'backoff'], ' has no effect; add `retries`');
       const problem =
         'service' in dependency
           ? validateDependency(dependency, matches, objects)
@@ -100,7 +104,8 @@ function validateTimes(value: unknown, path: YamlPath, report: Report): void {
     report(path, " sets both `at` (the time of the run) and `after` (the container's age); remove one");
   for (const [key, child] of Object.entries(value)) {
     const at = [...path, Array.isArray(value) ? Number(key) : key];
-    const problem = durationKeys.has(key) ? validateRange(child, millisBounds) : undefined;
+    const isDuration = durationKeys.has(key) || (key === 'cpu' && path.at(-1) === 'serve');
+    const problem = isDuration ? validateRange(child, millisBounds) : undefined;
     if (problem !== undefined) report(at, ` ${problem}`);
     validateTimes(child, at, report);
   }

@@ -2,17 +2,15 @@
 
 import { allContainers } from '../../../src/api/pods/all-containers.ts';
 import type { ApiObject } from '../../../src/api/types/meta.ts';
-import type { Pod } from '../../../src/api/types/pod.ts';
+import type { Container, Pod } from '../../../src/api/types/pod.ts';
 import type { Service, ServicePort } from '../../../src/api/types/service.ts';
 import { services, statefulSets } from '../../../src/client/resources.ts';
 import { isKind, objectLabel, type ClusterState } from '../cluster-state.ts';
 import { declaredPorts } from '../containers/pod-ports.ts';
-import type { RunningContainer } from '../containers/running-container.ts';
 import { workloadOf } from '../pod-owner.ts';
 import { blame, type Diagnosis, type Explanation } from '../service-report.ts';
 import type { Call } from './dependencies.ts';
 import type { Denial, Route } from './network-policies.ts';
-import type { ServiceNetwork } from './service-network.ts';
 
 export interface RequestFailure {
   readonly error: string;
@@ -69,12 +67,13 @@ export function impairedBy(experiment: string, server: ApiObject): RequestFailur
 
 /** `problem` is what the server did, as a predicate. */
 export function failedInProgram(
-  network: ServiceNetwork,
-  server: RunningContainer,
+  pod: Pod,
+  container: Container,
+  state: ClusterState,
   problem: string,
 ): RequestFailure {
-  const workload = workloadOf(server.pod, network.state);
-  const cause = `container ${server.container.name} of ${workload.metadata.name} ${problem}`;
+  const workload = workloadOf(pod, state);
+  const cause = `container ${container.name} of ${workload.metadata.name} ${problem}`;
   return { ...failure(workload, { reason: 'server-error', cause }), isOfServer: true };
 }
 

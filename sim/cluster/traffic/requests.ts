@@ -5,7 +5,7 @@
  * Invariants:
  * - `send` calls `done` exactly once, and within the timeouts of its policy.
  * - A server responds at most once. It is not told that its client has timed out.
- * - One request causes calls at most `depthMax` deep, which ends cycles of dependencies.
+ * - One request causes at most `callsMax` calls, at most `depthMax` deep, which ends cycles of dependencies.
  */
 
 import { emptyBytes } from '../../../src/base/bytes.ts';
@@ -14,15 +14,13 @@ import type { HttpRequest, HttpResponse } from '../../../src/platform/http.ts';
 import type { ProxyEndpoint } from '../../../src/proxy/proxy-rule.ts';
 import type { Host } from '../../engine/host.ts';
 import type { RunningContainer } from '../containers/running-container.ts';
+import { backoffMillisMax, policyOf, type RequestPolicy } from '../load/request-policy.ts';
+import type { PooledRequest } from '../load/worker-pool.ts';
 import { Agenda } from './agenda.ts';
 import type { Call } from './dependencies.ts';
 import type { DependencyCalls } from './dependency-calls.ts';
 import { failedInProgram, type RequestFailure } from './request-failures.ts';
 import { isConnection, type Connect, type Connection } from './service-network.ts';
-
-export interface RequestPolicy {
-  readonly timeoutMillis: number;
-}
 
 /** Receives a request's failure, and the response if a program has sent one. */
 export type Completion = (failure: RequestFailure | undefined, response?: HttpResponse) => void;
@@ -32,23 +30,34 @@ export interface Origin {
   readonly request: HttpRequest;
   /** The servers that wait for this call. */
   readonly callers: readonly RunningContainer[];
+  /** The attempts that the first request has caused, and whether one reached a server whose requests cost anything. */
+  readonly totals: { calls: number; hasCost: boolean };
+}
+
+/** A request, with its latest attempt. */
+interface Exchange {
+  readonly sentMillis: number;
+  attempt?: Attempt;
 }
 
 interface Attempt {
+  readonly sentMillis: number;
   readonly route: ReturnType<Connect>;
   readonly policy: RequestPolicy;
   readonly origin: Origin;
   /** Set when the client has a response, or has timed out. */
   isOver: boolean;
   /** The request for which the server waits. A proxy's has no `call`. */
-  awaited?: { readonly call?: Call; readonly attempt: Attempt } | undefined;
+  awaited?: { readonly call?: Call; readonly exchange: Exchange } | undefined;
 }
 
 export const plainGet: HttpRequest = { method: 'GET', path: '/', headers: {}, body: emptyBytes };
 
 /** A caller that sets no timeout of its own waits as long as Linux tries to connect. */
-const untimed: RequestPolicy = { timeoutMillis: 127_000 };
+const untimed: RequestPolicy = policyOf({}, 127_000);
 const depthMax = 16;
+/** Retries multiply at each level of dependencies, and servers without a queue do not limit them. */
+const callsMax = 2000;
 /** About a round trip. Without it, a client that retries at once would stop the time. */
 const refusalMillis = 1;
 
@@ -58,6 +67,7 @@ export class Requests {
   readonly areTimed: boolean;
   readonly #calls: DependencyCalls;
   readonly #nodes: () => readonly Host[];
+  readonly #policies = new WeakMap<Call, RequestPolicy>();
 
   constructor(calls: DependencyCalls, nodes: () => readonly Host[], areTimed: boolean) {
     this.areTimed = areTimed;
@@ -89,41 +99,112 @@ export class Requests {
         else if (failure?.isSilent === true) reject(new NetworkError('ETIMEDOUT', failure.error));
         else reject(new NetworkError(failure?.isOfServer ? 'ECONNRESET' : 'ECONNREFUSED', failure!.error));
       };
-      this.agenda.run(() => void this.send(untimed, connect, { request, callers: [] }, done));
+      this.agenda.run(
+        () =>
+          void this.send(
+            untimed,
+            connect,
+            { request, callers: [], totals: { calls: 0, hasCost: false } },
+            done,
+          ),
+      );
     });
   }
 
-  /** Sends a request to the server that `connect` selects. Must be called on the agenda. */
-  send(policy: RequestPolicy, connect: Connect, origin: Origin, done: Completion): Attempt {
+  /** Sends a request to the server that `connect` selects for each attempt. Must be called on the agenda. */
+  send(policy: RequestPolicy, connect: Connect, origin: Origin, done: Completion): Exchange {
+    const { random, state } = this.#calls.network;
+    const exchange: Exchange = { sentMillis: this.agenda.now };
+    let retries = 0;
+    const ended: Completion = (failure, response) => {
+      if (failure === undefined || retries >= policy.retries) return done(failure, response);
+      const [low, high] = policy.backoffMillis;
+      const millis = (low === high ? low : random.between(low, high)) * 2 ** retries++;
+      this.agenda.after(Math.min(millis, Math.max(high, backoffMillisMax)), start);
+    };
+    const start = (): void => {
+      if (origin.totals.calls++ < callsMax) return this.#attempt(exchange, policy, connect, origin, ended);
+      state.gaps.add(
+        `a request caused more than ${callsMax} calls, and the others were not sent; lower the retries`,
+      );
+      this.agenda.after(0, () => done({ error: 'too many calls' }));
+    };
+    start();
+    return exchange;
+  }
+
+  #attempt(
+    exchange: Exchange,
+    policy: RequestPolicy,
+    connect: Connect,
+    origin: Origin,
+    done: Completion,
+  ): void {
     const { agenda } = this;
     const route = connect();
-    const attempt: Attempt = { route, policy, origin, isOver: false };
+    const attempt: Attempt = {
+      sentMillis: agenda.now,
+      route,
+      policy,
+      origin,
+      isOver: false,
+      awaited: undefined,
+    };
+    exchange.attempt = attempt;
     if (route === undefined || !isConnection(route)) {
       agenda.after(route?.isSilent === true ? policy.timeoutMillis : refusalMillis, () => done(route));
-      return attempt;
+      return;
     }
-    const finish: Completion = (failure, response) => {
+    const deadlineMillis = agenda.now + policy.timeoutMillis;
+    const timeout = agenda.after(policy.timeoutMillis, () => {
+      attempt.isOver = true;
+      done({ ...this.#explainWait(attempt), status: undefined, isSilent: true });
+    });
+    this.#accept(route, attempt, (failure, response) => {
+      const millis = failure === undefined ? route.delayMillis : Math.max(route.delayMillis, refusalMillis);
+      if (attempt.isOver || agenda.now + millis > deadlineMillis) return;
       attempt.isOver = true;
       timeout.cancel();
-      done(failure, response);
-    };
-    const timeout = agenda.after(policy.timeoutMillis, () =>
-      finish({ ...this.#explainWait(attempt), status: undefined, isSilent: true }),
-    );
-    this.#serve(route, attempt, (failure, response) => {
-      if (!attempt.isOver) agenda.after(route.delayMillis, () => attempt.isOver || finish(failure, response));
+      agenda.after(millis, () => done(failure, response));
     });
-    return attempt;
   }
 
   /** Returns why a request has no response yet. */
-  #explainWait({ route, awaited }: Attempt): RequestFailure {
+  #explainWait({ route, awaited, sentMillis }: Attempt): RequestFailure {
     if (route === undefined || !isConnection(route)) return route ?? { error: 'no response' };
-    const cause = awaited && this.#explainWait(awaited.attempt);
+    const { server } = route;
+    // A call is not the cause if the request has spent most of its time before it.
+    const isCause = awaited !== undefined && 2 * awaited.exchange.sentMillis <= sentMillis + this.agenda.now;
+    const cause = isCause
+      ? awaited.exchange.attempt && this.#explainWait(awaited.exchange.attempt)
+      : undefined;
+    const late = 'did not respond in time';
     return (
-      (cause && awaited.call ? this.#calls.consequenceOf(route.server, awaited.call, cause, true) : cause) ??
-      failedInProgram(this.#calls.network, route.server, 'did not respond in time')
+      (cause && awaited?.call ? this.#calls.consequenceOf(server, awaited.call, cause, true) : cause) ??
+      (server.load?.pool
+        ? server.load.failure(late)
+        : failedInProgram(server.pod, server.container, this.#calls.network.state, late))
     );
+  }
+
+  /** Makes a request wait for a worker and its CPU time, if the server has any. */
+  #accept(connection: Connection, attempt: Attempt, respond: Completion): void {
+    const { server } = connection;
+    const pool = server.load?.pool;
+    if (pool === undefined) return this.#serve(connection, attempt, respond);
+    attempt.origin.totals.hasCost = true;
+    const request: PooledRequest = {
+      isAbandoned: () => attempt.isOver,
+      proceed: () =>
+        this.#serve(connection, attempt, (failure, response) => {
+          if (pool.release(request)) respond(failure, response);
+        }),
+      reset: () => {
+        const { hasPower } = this.#calls.network.world.host(server.facts.node);
+        if (hasPower) respond({ error: `connection reset by ${server.ip}` });
+      },
+    };
+    if (!pool.accept(request)) respond(server.load!.failure('rejected requests with a full queue'));
   }
 
   #serve({ server, port, forward }: Connection, attempt: Attempt, respond: Completion): void {
@@ -134,16 +215,21 @@ export class Requests {
         const { status } = response;
         const problem = `responded with status ${status}`;
         respond(
-          status < 400 ? undefined : { ...failedInProgram(network, server, problem), status },
+          status < 400
+            ? undefined
+            : { ...failedInProgram(server.pod, server.container, network.state, problem), status },
           response,
         );
       };
       server.program.respond(port, origin.request).then(
         (response) => this.agenda.run(() => responded(response)),
-        () => this.agenda.run(() => respond(failedInProgram(network, server, 'reset the connection'))),
+        () =>
+          this.agenda.run(() =>
+            respond(failedInProgram(server.pod, server.container, network.state, 'reset the connection')),
+          ),
       );
     } else if (forward !== undefined)
-      attempt.awaited = { attempt: this.send(policy, forward, origin, respond) };
+      attempt.awaited = { exchange: this.send({ ...policy, retries: 0 }, forward, origin, respond) };
     else {
       const failure = this.#calls.prepare(server, policy.timeoutMillis);
       if (failure !== undefined) respond({ ...failure, status: 503 });
@@ -155,7 +241,6 @@ export class Requests {
   /** Calls a server's dependencies one after another, from the one at `index`. */
   #call(server: RunningContainer, index: number, attempt: Attempt, respond: Completion): void {
     const call = server.calls[index];
-    attempt.awaited = undefined;
     if (call === undefined) return respond(undefined);
     const next = (result: RequestFailure | undefined): void => {
       const failure = result && this.#calls.consequenceOf(server, call, result, true);
@@ -163,9 +248,14 @@ export class Requests {
       else respond({ ...failure, status: 503 });
     };
     if (call.peers !== undefined) return next(undefined);
-    const { policy } = attempt;
-    const origin = { request: plainGet, callers: [...attempt.origin.callers, server] };
+    if (!this.#policies.has(call)) this.#policies.set(call, policyOf(call, NaN));
+    const stated = this.#policies.get(call)!;
+    // Without a timeout of its own, a call has that of the request that caused it.
+    const policy =
+      call.timeout === undefined ? { ...stated, timeoutMillis: attempt.policy.timeoutMillis } : stated;
+    const { callers, totals } = attempt.origin;
+    const origin = { request: plainGet, callers: [...callers, server], totals };
     const connect: Connect = () => this.#calls.connect(server, call, policy.timeoutMillis);
-    attempt.awaited = { call, attempt: this.send(policy, connect, origin, next) };
+    attempt.awaited = { call, exchange: this.send(policy, connect, origin, next) };
   }
 }

@@ -219,6 +219,7 @@ export class ServiceNetwork {
     }
     if (server.model?.serves() === false || (fanOut === undefined && !server.facts.ready))
       return { error: `${ip}:${port} responded with status 503`, status: 503 };
+    server.hasClients = true;
     return fanOut?.serve(server, port, delayMillis);
   }
 

@@ -1,3 +1,4 @@
+import { saturationText } from '../../cluster/load/usage-log.ts';
 import { leases } from '../../../src/client/resources.ts';
 import { outageText } from '../../checks/availability/service-text.ts';
 import { isFromUser } from '../../checks/checkers/control-plane-users.ts';
@@ -116,6 +117,13 @@ export class ChainBuilder implements Checker {
     this.#sampleErrors();
     this.#addDowntimes();
     for (const [symptom, sinceMillis] of pileUps(state)) this.#symptoms.add(symptom, sinceMillis);
+    for (const resource of application.resources ?? [])
+      for (const { fromMillis, untilMillis } of resource.saturated)
+        this.#symptoms.add(
+          { source: 'resource', subject: resource.subject, what: saturationText(resource) },
+          fromMillis,
+          untilMillis,
+        );
     const links: readonly ChainLink[] = [
       ...this.#faults.links(atMillis, stepEffects),
       ...this.#symptoms.links(firstEndMillis, atMillis),

@@ -57,6 +57,7 @@ export class FaultLog {
     [key, part]: BehaviourEvent,
     { name }: Container,
   ): boolean {
+    if (key === 'serve') return false;
     const whole = behaviour[key];
     const value =
       key === 'exit' ? whole : key === 'fail' ? { [part]: mapOf(whole)[part] } : listOf(whole)[part];

@@ -3,6 +3,7 @@ import { namesText, type ChainLink } from './link.ts';
 /** The most links that each source gets. Of two sources that report the same error, the first is shown. */
 const linksMax = {
   extension: 5,
+  resource: 4,
   health: 4,
   object: 5,
   write: 3,
@@ -14,7 +15,9 @@ const linksMax = {
 type Source = keyof typeof linksMax;
 const sources = Object.keys(linksMax) as Source[];
 /** These report changes. The others report errors, which components repeat and pass on. */
-const changeSources: ReadonlySet<Source> = new Set(['extension', 'health', 'object', 'write']);
+const changeSources: ReadonlySet<Source> = new Set(['extension', 'resource', 'health', 'object', 'write']);
+/** The sources whose symptoms have a known end. */
+const periodSources: ReadonlySet<Source> = new Set(['resource', 'health']);
 /** Logs mostly repeat the other sources, so they are the first to be omitted. */
 const effectsMax = 12;
 export const groupsPerSourceMax = 200;
@@ -144,7 +147,7 @@ function linksOf({ subjects }: Group, endMillis: number): readonly ChainLink[] {
 /** A period of bad health must also end at the same time. Infinity stands for one that has not ended. */
 function areTogether(first: Occurrences, other: Occurrences): boolean {
   const endsApart =
-    first.latest.source === 'health' && Math.abs(other.lastMillis - first.lastMillis) > togetherMillis;
+    periodSources.has(first.latest.source) && Math.abs(other.lastMillis - first.lastMillis) > togetherMillis;
   return other.firstMillis - first.firstMillis <= togetherMillis && !endsApart;
 }
 
@@ -164,6 +167,6 @@ function linkOf(set: readonly Occurrences[]): ChainLink {
     ...(isRepeated && { count }),
     ...(lastMillis > firstMillis &&
       lastMillis < Infinity &&
-      (isRepeated || isInTurn || latest.source === 'health') && { untilMillis: lastMillis }),
+      (isRepeated || isInTurn || periodSources.has(latest.source)) && { untilMillis: lastMillis }),
   };
 }

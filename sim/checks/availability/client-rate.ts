@@ -1,0 +1,153 @@
+/** Reads the `rate` of a `service` client: a number, steps, or a file. */
+
+import { parse } from 'csv-parse/browser/esm/sync';
+
+import { err, ok, type Result } from '../../../src/base/result.ts';
+import {
+  durationMillis,
+  durationSchema,
+  either,
+  objectSchema,
+  type Schema,
+} from '../../cluster/input/schema.ts';
+import { demandOfTable, partsOf, perSecondMax, type Demand } from '../../cluster/load/demand.ts';
+import type { ReadFile } from '../../manifests/read-files.ts';
+
+interface RateStep {
+  /** The time of the run. Defaults to 0. */
+  readonly at?: string;
+  readonly 'per-second': number;
+}
+
+interface RateFile {
+  readonly file: string;
+  /** Multiplies the rates. */
+  readonly scale?: number;
+  /** The part of the file to use. */
+  readonly from?: string;
+  readonly for?: string;
+}
+
+export type Rate = number | readonly RateStep[] | RateFile;
+
+export interface ClientDemand {
+  readonly demand: Demand;
+  /** Set if its times count from the start of the load, and not of the run. */
+  readonly isRelative: boolean;
+}
+
+/** About 15 minutes of real time. */
+const requestsMax = 100e6;
+/** Each request in flight takes about 500 bytes. */
+const inFlightMax = 1e6;
+const stepsMax = 1000;
+
+const perSecond: Schema = {
+  type: 'number',
+  minimum: 0,
+  maximum: perSecondMax,
+  description: `requests per second, from 0 to ${perSecondMax}`,
+};
+
+export const rateSchema: Schema = either(
+  { type: 'array' },
+  {
+    type: 'array',
+    minItems: 1,
+    maxItems: stepsMax,
+    items: objectSchema({ at: durationSchema, 'per-second': perSecond }, ['per-second']),
+  },
+  either(
+    { type: 'object' },
+    objectSchema(
+      {
+        file: { type: 'string', minLength: 1 },
+        scale: { type: 'number', exclusiveMinimum: 0 },
+        from: durationSchema,
+        for: durationSchema,
+      },
+      ['file'],
+    ),
+    perSecond,
+  ),
+);
+
+/** `lifeMillis` is the longest time for which a request and its retries can be in flight. */
+export function readRate(
+  rate: Rate,
+  runMillis: number,
+  lifeMillis: number,
+  readFile: ReadFile,
+): Result<ClientDemand, string> {
+  const isRelative = typeof rate === 'object' && 'file' in rate;
+  const read = isRelative
+    ? readRateFile(rate, runMillis, readFile)
+    : readSteps(typeof rate === 'number' ? [{ 'per-second': rate }] : rate, runMillis);
+  if (!read.ok) return read;
+  const demand = read.value;
+  const peak = demand.reduce((most, step) => Math.max(most, step.perSecond), 0);
+  let requests = 0;
+  for (const part of partsOf(demand, 0, runMillis))
+    requests += (part.perSecond * (part.untilMillis - part.fromMillis)) / 1000;
+  if (peak === 0) return err(' is always 0; set a rate above 0');
+  if (peak > perSecondMax)
+    return err(` reaches ${Math.round(peak)} per second; expected at most ${perSecondMax}`);
+  if (requests > requestsMax)
+    return err(
+      ` sends ${Math.round(requests)} requests; expected at most ${requestsMax}, so lower it or the duration`,
+    );
+  if ((peak * lifeMillis) / 1000 > inFlightMax)
+    return err(` can have more than ${inFlightMax} requests in flight; lower it, the timeout or the retries`);
+  return ok({ demand, isRelative });
+}
+
+function readSteps(steps: readonly RateStep[], runMillis: number): Result<Demand, string> {
+  const demand = steps.map(({ at = '0s', 'per-second': rate }) => ({
+    fromMillis: durationMillis(at),
+    perSecond: rate,
+  }));
+  for (const [i, { fromMillis }] of demand.entries()) {
+    if (fromMillis <= (demand[i - 1]?.fromMillis ?? -1))
+      return err(`[${i}] needs an \`at\` that is after the previous step`);
+    if (i > 0 && fromMillis > runMillis)
+      return err(`[${i}] begins after the run's \`duration\`; increase that`);
+  }
+  return ok(demand);
+}
+
+function readRateFile(
+  { file, scale = 1, from = '0s', for: length }: RateFile,
+  runMillis: number,
+  readFile: ReadFile,
+): Result<Demand, string> {
+  let rows: string[][];
+  try {
+    const text = readFile(file);
+    if (typeof text !== 'string') return err(`.file: ${file} is not a file; name a CSV file`);
+    const delimiter = /[,;\t]/.exec(text.split('\n', 1)[0]!)?.[0] ?? ',';
+    rows = parse(text.replace(/^\uFEFF/, ''), {
+      delimiter,
+      record_delimiter: ['\r\n', '\n', '\r'],
+      skip_records_with_empty_values: true,
+      skip_empty_lines: true,
+    });
+  } catch (error) {
+    return err(`.file: cannot read ${file}: ${(error as Error).message}`);
+  }
+  const table = demandOfTable(rows);
+  if (!table.ok) return err(`.file: ${file}: ${table.error}`);
+  const [fromMillis, endMillis] = [durationMillis(from), table.value.at(-1)!.fromMillis];
+  const untilMillis = length === undefined ? endMillis : fromMillis + durationMillis(length);
+  const seconds = (millis: number): string => `${Math.ceil(millis / 1000)}s`;
+  if (fromMillis >= endMillis || untilMillis > endMillis)
+    return err(`: ${file} ends after ${seconds(endMillis)}; lower \`from\` or \`for\``);
+  if (untilMillis - fromMillis > runMillis)
+    return err(
+      ` lasts ${seconds(untilMillis - fromMillis)}, longer than the run; increase \`duration\`, or select a part with \`from\` and \`for\``,
+    );
+  const steps = [...partsOf(table.value, fromMillis, untilMillis)].map((part) => ({
+    fromMillis: part.fromMillis - fromMillis,
+    perSecond: scale * part.perSecond,
+  }));
+  return ok([...steps, { fromMillis: untilMillis - fromMillis, perSecond: 0 }]);
+}

@@ -1,0 +1,156 @@
+/**
+ * Sends the requests of one client when they take time: one in each interval, or at random times with a rate.
+ *
+ * Invariants:
+ * - It never waits for a response before it sends the next request.
+ * - The results of an interval are recorded together, once all are known, and the intervals in order of time.
+ * - A request counts once, with the result of its last attempt and the time of all attempts.
+ */
+
+import { partsOf } from '../../cluster/load/demand.ts';
+import type { RequestPolicy } from '../../cluster/load/request-policy.ts';
+import type { LatencyReport } from '../../cluster/service-report.ts';
+import type { RequestFailure } from '../../cluster/traffic/request-failures.ts';
+import type { Origin, Requests } from '../../cluster/traffic/requests.ts';
+import type { Connect } from '../../cluster/traffic/service-network.ts';
+import type { HttpRequest } from '../../../src/platform/http.ts';
+import type { RandomStream } from '../../engine/core/random-streams.ts';
+import { secondsText } from '../../engine/core/seconds-text.ts';
+import type { ClientDemand } from './client-rate.ts';
+import { LatencyHistogram } from './latency-histogram.ts';
+
+/** The requests that were sent in one interval. `Route` is what the client needs to explain a failure. */
+export interface Interval<Route> {
+  readonly startMillis: number;
+  pending: number;
+  successes: number;
+  readonly failures: (readonly [Route, RequestFailure])[];
+}
+
+export interface SenderClient<Route> {
+  readonly policy: RequestPolicy;
+  readonly random: RandomStream;
+  plan(): Route;
+  connect(route: Route): ReturnType<Connect>;
+  record(interval: Interval<Route>): void;
+}
+
+export const percentiles = { p50: 0.5, p90: 0.9, p95: 0.95, p99: 0.99, 'p99.9': 0.999, max: 1 } as const;
+export type Percentile = keyof typeof percentiles;
+
+export class TimedSender<Route> {
+  /** When it began to send at its rate. */
+  startMillis: number | undefined;
+  readonly #requests: Requests;
+  readonly #client: SenderClient<Route>;
+  readonly #rate: ClientDemand | undefined;
+  readonly #intervals: Interval<Route>[] = [];
+  readonly #latencies = new LatencyHistogram();
+  #failures = 0;
+  #attempts = 0;
+  #hasCost = false;
+  /** The figures before the run was extended, because the quiet time afterwards must not improve them. */
+  #unextended: LatencyReport | undefined;
+
+  constructor(requests: Requests, client: SenderClient<Route>, rate: ClientDemand | undefined) {
+    this.#requests = requests;
+    this.#client = client;
+    this.#rate = rate;
+  }
+
+  /** When the rate last changes. */
+  get lastStepMillis(): number {
+    return this.#offsetMillis + (this.#rate?.demand.at(-1)?.fromMillis ?? 0);
+  }
+
+  get #offsetMillis(): number {
+    return this.#rate?.isRelative === true ? (this.startMillis ?? 0) : 0;
+  }
+
+  /** Sends the requests of the interval that begins now. */
+  send(nowMillis: number, lengthMillis: number, request: HttpRequest): void {
+    const { agenda } = this.#requests;
+    this.startMillis ??= nowMillis;
+    const delays = this.#arrivals(nowMillis - this.#offsetMillis, lengthMillis);
+    if (delays.length === 0) return;
+    const interval = { startMillis: nowMillis, pending: delays.length, successes: 0, failures: [] };
+    const send = (): void => this.#sendOne(interval, request);
+    this.#intervals.push(interval);
+    agenda.run(() => {
+      for (const millis of delays) agenda.after(millis, send);
+    });
+  }
+
+  /** Independent clients arrive as a Poisson process. */
+  #arrivals(fromMillis: number, lengthMillis: number): readonly number[] {
+    if (this.#rate === undefined) return [0];
+    const delays: number[] = [];
+    for (const part of partsOf(this.#rate.demand, fromMillis, fromMillis + lengthMillis)) {
+      const gap = (): number => this.#client.random.exponential(1000 / part.perSecond);
+      if (part.perSecond === 0) continue;
+      for (let millis = part.fromMillis + gap(); millis < part.untilMillis; millis += gap())
+        delays.push(millis - fromMillis);
+    }
+    return delays;
+  }
+
+  #sendOne(interval: Interval<Route>, request: HttpRequest): void {
+    const [client, { agenda }] = [this.#client, this.#requests];
+    const sentMillis = agenda.now;
+    const origin: Origin = { request, callers: [], totals: { calls: 0, hasCost: false } };
+    let route: Route;
+    const connect: Connect = () => {
+      this.#attempts++;
+      return client.connect((route = client.plan()));
+    };
+    this.#requests.send(client.policy, connect, origin, (failure) => {
+      this.#hasCost ||= origin.totals.hasCost;
+      interval.pending--;
+      if (failure === undefined) {
+        interval.successes++;
+        this.#latencies.add(agenda.now - sentMillis);
+      } else {
+        interval.failures.push([route, failure]);
+        if (this.#latencies.count > 0) this.#failures++;
+      }
+      while (this.#intervals[0]?.pending === 0) client.record(this.#intervals.shift()!);
+    });
+  }
+
+  extend(): void {
+    this.#unextended = this.latency();
+  }
+
+  /** Returns undefined if no request has succeeded. */
+  latency(): LatencyReport | undefined {
+    const { count, sumMillis } = this.#latencies;
+    if (count === 0) return undefined;
+    const entries = Object.entries(percentiles).map(([name, share]) => {
+      const millis = this.#latencies.millisAt(Math.ceil(share * (count + this.#failures)));
+      const earlier = this.#unextended?.percentileMillis[name as Percentile];
+      return [
+        name,
+        millis === undefined || earlier === null ? null : Math.max(millis, earlier ?? 0),
+      ] as const;
+    });
+    return {
+      attempts: this.#attempts,
+      meanMillis: sumMillis / count,
+      percentileMillis: Object.fromEntries(entries),
+    };
+  }
+
+  /** Returns why a stated rate has not tested anything, or only in part. */
+  gap(nowMillis: number): string | undefined {
+    if (this.#rate === undefined) return undefined;
+    const { startMillis = nowMillis } = this;
+    const second = this.#rate.demand.find(({ fromMillis }) => fromMillis > 0);
+    if (!this.#rate.isRelative && (second?.fromMillis ?? Infinity) < startMillis)
+      return `changed before the application was up at ${secondsText(startMillis, 1)}; move its steps later`;
+    if (this.startMillis === undefined || this.lastStepMillis > nowMillis)
+      return 'had not ended when the run did; increase `duration`';
+    return this.#hasCost
+      ? undefined
+      : 'reached no server whose requests cost anything; give its behaviour a cost, such as `serve: {cpu: 10ms}`';
+  }
+}

@@ -1,0 +1,98 @@
+/**
+ * The processors of all nodes, and the containers that use them. It samples their use, and reports demand that has no
+ * effect. A run whose behaviours state no use has no such container, and no events for it.
+ */
+
+import { objectLabel } from '../cluster-state.ts';
+import type { RunningContainer } from '../containers/running-container.ts';
+import { workloadOf } from '../pod-owner.ts';
+import type { Agenda } from '../traffic/agenda.ts';
+import type { ServiceNetwork } from '../traffic/service-network.ts';
+import { ContainerLoad } from './container-load.ts';
+import { Processor } from './processor.ts';
+import { sampleMillis, UsageLog } from './usage-log.ts';
+
+/** A container whose threads run for less of their time than this would respond noticeably late. */
+const speedMin = 0.9;
+
+export class ClusterLoad {
+  readonly log = new UsageLog();
+  readonly #network: ServiceNetwork;
+  readonly #agenda: Agenda;
+  /** By the name of a node. */
+  readonly #processors = new Map<string, Processor>();
+  readonly #containers = new Set<RunningContainer>();
+
+  constructor(network: ServiceNetwork, agenda: Agenda) {
+    this.#network = network;
+    this.#agenda = agenda;
+  }
+
+  /** Gives a container its `load`, if its behaviour states any use. `cpus` is the capacity of its node. */
+  add(running: RunningContainer, cpus: number): void {
+    const { behaviour: { cpu, serve } = {}, facts, pod } = running;
+    if ((cpu ?? serve) === undefined) return;
+    const { world, state } = this.#network;
+    if (this.#processors.size === 0) this.#scheduleSample();
+    const processor = this.#processors.get(facts.node) ?? new Processor(this.#agenda, cpus);
+    this.#processors.set(facts.node, processor);
+    const place = {
+      agenda: this.#agenda,
+      processor,
+      random: world.random.stream(`load/${facts.node}`),
+      node: facts.node,
+      workload: workloadOf(pod, state),
+      dependencies: running.calls
+        .filter(({ isExternal }) => isExternal !== true)
+        .map(({ service }) => service),
+    };
+    this.#agenda.run(() => (running.load = new ContainerLoad(place, serve)));
+    this.#containers.add(running);
+  }
+
+  remove(running: RunningContainer): void {
+    if (this.#containers.delete(running)) running.load!.stop();
+  }
+
+  #scheduleSample(): void {
+    const { world } = this.#network;
+    world.schedule(sampleMillis - (world.now % sampleMillis), 'load sample', () => {
+      this.#agenda.run(() => this.#sample());
+      this.#scheduleSample();
+    });
+  }
+
+  #sample(): void {
+    const used = new Map<string, number>();
+    const starved = new Set<string>();
+    for (const { load, model, facts } of this.#containers) {
+      load!.sample(this.log);
+      model?.update();
+      used.set(facts.node, (used.get(facts.node) ?? 0) + load!.recent.cpus);
+      if (load!.recent.speed < speedMin) starved.add(facts.node);
+    }
+    for (const [node, { cpus }] of this.#processors) {
+      const use = used.get(node) ?? 0;
+      this.log.record(
+        this.#agenda.now,
+        { subject: `Node ${node}`, resource: 'CPU', unit: 'cpus' },
+        { use, capacity: cpus },
+      );
+      if (starved.has(node)) this.#checkFreeServers(node, use >= speedMin * cpus);
+    }
+  }
+
+  /** Adds a gap for each server that lacks CPU, but whose requests cost nothing. */
+  #checkFreeServers(node: string, isNodeFull: boolean): void {
+    const { state } = this.#network;
+    for (const { facts, load, model, hasClients, container, pod } of this.#network.containers()) {
+      if (facts.node !== node || load?.pool !== undefined || model?.isStarting !== false) continue;
+      const isStarved = load !== undefined && Math.max(load.recent.speed, load.speed) < speedMin;
+      const isProbed = (container.livenessProbe ?? container.readinessProbe) !== undefined;
+      if (hasClients === true ? isStarved || isNodeFull : isStarved && isProbed)
+        state.gaps.add(
+          `${objectLabel(workloadOf(pod, state))} ${isNodeFull ? 'ran on a node without spare CPU' : 'wanted more CPU than its limit'}, but its requests and probes cost nothing; give its behaviour a cost, such as \`serve: {cpu: 10ms}\``,
+        );
+    }
+  }
+}

@@ -1,0 +1,174 @@
+/**
+ * The use of resources by one container whose behaviour states any: its threads on the node's processor, and its
+ * workers. The container's model and the requests share it.
+ */
+
+import type { ContainerResources } from '../../../src/kubelet/runtime/runtime.ts';
+import type { ApiObject } from '../../../src/api/types/meta.ts';
+import type { RandomStream } from '../../engine/core/random-streams.ts';
+import { objectLabel } from '../cluster-state.ts';
+import { blame } from '../service-report.ts';
+import type { Agenda } from '../traffic/agenda.ts';
+import type { RequestFailure } from '../traffic/request-failures.ts';
+import { CpuGroup, type Processor } from './processor.ts';
+import { planServe, type Serve } from './serve.ts';
+import { sampleMillis, type UsageLog } from './usage-log.ts';
+import { WorkerPool } from './worker-pool.ts';
+
+/** The period to which a CPU quota refers. */
+export const quotaPeriodMicros = 100_000;
+/** The kernel's least weight, which a container without a request has. */
+const sharesMin = 2;
+/** A health endpoint does little, but it needs a worker and some CPU like any request. */
+const probeCpuMillis = 1;
+
+export interface LoadPlace {
+  readonly agenda: Agenda;
+  readonly processor: Processor;
+  readonly random: RandomStream;
+  readonly node: string;
+  /** The object that manages the container's pod. */
+  readonly workload: ApiObject;
+  /** The names of the Services that it calls. */
+  readonly dependencies: readonly string[];
+}
+
+export class ContainerLoad {
+  /** Undefined if its requests are free. */
+  readonly pool: WorkerPool | undefined;
+  readonly place: LoadPlace;
+  /** The CPUs that it used in the last sample, and the share of their time for which its threads ran. */
+  recent = { cpus: 0, speed: 1 };
+  readonly #cpu: CpuGroup;
+  #limit = Infinity;
+  #sampled = { usedMillis: 0, lostMillis: 0 };
+  /** The failures of the present sample by their symptom, because thousands of requests share them. */
+  readonly #failures = new Map<string, RequestFailure>();
+
+  constructor(place: LoadPlace, serve: Serve | undefined) {
+    this.place = place;
+    this.#cpu = new CpuGroup(place.processor);
+    this.pool = serve && new WorkerPool(planServe(serve), this.#cpu, place.agenda, place.random);
+  }
+
+  /** The share of one CPU that each of its threads has now. */
+  get speed(): number {
+    return this.#cpu.speed;
+  }
+
+  /** The time that a thread of the container has lost for want of CPU, since its start. */
+  get lostMillis(): number {
+    let millis = 0;
+    this.place.agenda.run(() => (millis = this.#cpu.totals().lostMillis));
+    return millis;
+  }
+
+  /** `background` is the CPUs that it wants apart from requests. */
+  configure(
+    { cpuShares = sharesMin, cpuQuotaMicros = Infinity }: ContainerResources,
+    background: number,
+  ): void {
+    this.#limit = cpuQuotaMicros / quotaPeriodMicros;
+    this.place.agenda.run(() => this.#cpu.configure({ weight: cpuShares, limit: this.#limit, background }));
+  }
+
+  /** Resolves with whether a probe got a worker, when it has had its turn. */
+  probe(): Promise<boolean> {
+    const { pool } = this;
+    return new Promise((resolve) =>
+      this.place.agenda.run(() => {
+        const request = {
+          cpuMillisMax: probeCpuMillis,
+          isAbandoned: () => false,
+          proceed: () => {
+            pool!.release(request);
+            resolve(true);
+          },
+          reset: () => resolve(false),
+        };
+        if (pool?.accept(request) !== true) resolve(pool === undefined);
+      }),
+    );
+  }
+
+  stop(): void {
+    this.place.agenda.run(() => {
+      this.#cpu.stop();
+      this.pool?.stop();
+    });
+  }
+
+  /** Must be called on the agenda, every `sampleMillis`. */
+  sample(log: UsageLog): void {
+    const [totals, { pool }] = [this.#cpu.totals(), this];
+    const cpus = (totals.usedMillis - this.#sampled.usedMillis) / sampleMillis;
+    this.recent = { cpus, speed: 1 - (totals.lostMillis - this.#sampled.lostMillis) / sampleMillis };
+    this.#sampled = totals;
+    this.#failures.clear();
+    const { now } = this.place.agenda;
+    const subject = objectLabel(this.place.workload);
+    if (this.#limit < Infinity)
+      log.record(now, { subject, resource: 'CPU limit', unit: 'cpus' }, { use: cpus, capacity: this.#limit });
+    if (pool === undefined) return;
+    // A busy worker is normal, so only requests that wait for one count as saturation.
+    const { workers, queue } = pool.plan;
+    const hasRejected = pool.rejected > 0;
+    pool.rejected = 0;
+    log.record(
+      now,
+      { subject, resource: 'workers', unit: 'count' },
+      { use: pool.busy, capacity: workers },
+      hasRejected || pool.waiting > workers,
+    );
+    if (queue > 0)
+      log.record(
+        now,
+        { subject, resource: 'queue', unit: 'count' },
+        { use: pool.waiting, capacity: queue },
+        hasRejected,
+      );
+  }
+
+  /** Returns the resource that holds the container's requests back, as a clause, with a remedy. */
+  bottleneck(): { readonly clause: string; readonly remedy: string } {
+    const { processor, node, dependencies } = this.place;
+    const { busy, plan } = this.pool!;
+    const isComputing = 2 * this.#cpu.jobCount >= busy;
+    const fewer = 'add replicas, or reduce the load with fewer retries or a shorter queue';
+    if (isComputing && this.#cpu.isThrottled)
+      return {
+        clause: `it was throttled at its CPU limit of ${this.#limit}`,
+        remedy: `raise the limit, ${fewer}`,
+      };
+    if (isComputing && processor.isSaturated && this.#cpu.speed < 1)
+      return {
+        clause: `the CPUs of ${node} were used up`,
+        remedy: 'raise its CPU request, limit its neighbours, or add nodes',
+      };
+    if (busy < plan.workers) return { clause: 'a request takes that long', remedy: 'raise the timeout' };
+    const workers = plan.workers === 1 ? 'its only worker was' : `all its ${plan.workers} workers were`;
+    if (isComputing || dependencies.length === 0)
+      return { clause: `${workers} busy`, remedy: `add workers, ${fewer}` };
+    return {
+      clause: `${workers} waiting for ${dependencies.join(' or ')}`,
+      remedy: 'shorten the timeouts of its calls, or add workers',
+    };
+  }
+
+  /** `symptom` is what the container did with a request, as a predicate. */
+  failure(symptom: string): RequestFailure {
+    const known = this.#failures.get(symptom);
+    if (known !== undefined) return known;
+    const { workload } = this.place;
+    const { clause, remedy } = this.bottleneck();
+    const cause = `${workload.metadata.name} ${symptom}, because ${clause}`;
+    const failure = {
+      error: cause,
+      diagnosis: blame(workload, { reason: 'overload', cause, remedy }),
+      isOfServer: true,
+      status: 503,
+    };
+    this.#failures.set(symptom, failure);
+    return failure;
+  }
+}

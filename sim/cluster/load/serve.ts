@@ -1,0 +1,60 @@
+/** A behaviour's `serve`: what a request costs, and how many requests a container handles at once. */
+
+import { durationRangeSchema, millisBounds } from '../input/ranges.ts';
+import { objectSchema, type Schema } from '../input/schema.ts';
+
+export interface Serve {
+  /** The CPU time of a request. */
+  readonly cpu?: string;
+  /** The further time for which it holds its worker without using CPU. */
+  readonly wait?: string;
+  /** With `exponential`, each of the two times is the mean of that distribution. */
+  readonly distribution?: 'uniform' | 'exponential';
+  readonly workers?: number;
+  /** The number of requests that can wait for a worker. */
+  readonly queue?: number;
+  /** What happens to a waiting request whose client has timed out. */
+  readonly abandoned?: 'finish' | 'drop';
+}
+
+export type Bounds = readonly [low: number, high: number];
+
+export interface ServePlan {
+  readonly cpuMillis: Bounds;
+  readonly waitMillis: Bounds;
+  readonly isExponential: boolean;
+  readonly workers: number;
+  readonly queue: number;
+  readonly dropsAbandoned: boolean;
+}
+
+/** These bound the memory of one container's model. */
+const workersMax = 10_000;
+const queueMax = 100_000;
+
+export const serveSchema: Schema = objectSchema({
+  cpu: durationRangeSchema,
+  wait: durationRangeSchema,
+  distribution: { enum: ['uniform', 'exponential'] },
+  workers: { type: 'integer', minimum: 1, maximum: workersMax },
+  queue: { type: 'integer', minimum: 0, maximum: queueMax },
+  abandoned: { enum: ['finish', 'drop'] },
+});
+
+export function planServe({
+  cpu = '0s',
+  wait = '0s',
+  distribution,
+  workers = 100,
+  queue = 1000,
+  abandoned,
+}: Serve): ServePlan {
+  return {
+    cpuMillis: millisBounds(cpu),
+    waitMillis: millisBounds(wait),
+    isExponential: distribution === 'exponential',
+    workers,
+    queue,
+    dropsAbandoned: abandoned === 'drop',
+  };
+}
