@@ -126,6 +126,17 @@ describe('the chain', () => {
     ]);
   });
 
+  it("names an extension's step with what it wrote", async () => {
+    const extension = `export const actions = { fence: { perform: async (name, { api }) => {
+      await api.resource({ group: '', version: 'v1', resource: 'nodes', kind: 'Node', namespaced: false })
+        .patch(name, { spec: { unschedulable: true } }, { type: 'merge' });
+    } } };`;
+    const report = await runWeb({ extension, timeline: [{ at: '6s', fence: 'agent-1' }], expect: never });
+    expect(chainOf(report)).toContain(
+      '6 Node agent-1: spec.unschedulable changed by the step fence on line 1',
+    );
+  });
+
   it('names the step that evicts', async () => {
     const report = await runWeb({ timeline: [{ at: '6s', drain: { pods: { app: 'web' } } }], expect: never });
     expect(chainOf(report)).toContain(

@@ -37,15 +37,17 @@ const account = [
 ];
 
 /** `program` is the code of the pod `janitor`, which has a service account with all permissions. */
-export function runWeb({ program, objects = [workload('web'), service('web')], ...fields }) {
+export function runWeb({ program, extension, objects = [workload('web'), service('web')], ...fields }) {
   const directory = mkdtempSync(join(tmpdir(), 'drydock-web-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));
   writeFileSync(join(directory, 'janitor.mjs'), prelude + program);
+  writeFileSync(join(directory, 'extension.mjs'), extension ?? '');
   const scenario = {
     name: 'web',
     cluster: lean,
     objects: [...objects, ...(program === undefined ? [] : account)],
     ...(program && { controllers: [{ name: 'janitor', program: './janitor.mjs', image: 'janitor' }] }),
+    ...(extension && { extensions: ['./extension.mjs'] }),
     workload: { service: [{ name: 'web' }] },
     expect: { bounds: { 'longest-outage': '1s' } },
     duration: '10s',
