@@ -13,8 +13,8 @@ export interface PodRecord {
   readonly createdMillis: number;
   /** The last address that the pod had. */
   ip?: string | undefined;
-  /** Set once its status has been Ready. */
-  hasBeenReady?: true;
+  /** When its status was first Ready. */
+  readyMillis?: number;
   /** When its deletion was requested. */
   deletedMillis?: number;
   /** When its object was removed from the store. */
@@ -45,7 +45,7 @@ export class PodHistory {
   hasHadReadyPod(pod: Pod): boolean {
     const [key = ''] = labelKeys(pod.metadata.namespace, pod.metadata.labels);
     return [...(this.#byLabel.get(key) ?? [])].some(
-      (one) => one.hasBeenReady === true && controllerOf(one.pod)?.uid === controllerOf(pod)?.uid,
+      (one) => one.readyMillis !== undefined && controllerOf(one.pod)?.uid === controllerOf(pod)?.uid,
     );
   }
 
@@ -90,7 +90,7 @@ export class PodHistory {
       this.#byLabel.set(key, (this.#byLabel.get(key) ?? new Set<PodRecord>()).add(record));
     record.pod = pod;
     record.ip = pod.status?.podIP ?? record.ip;
-    if (isPodReady(pod)) record.hasBeenReady = true;
+    if (isPodReady(pod)) record.readyMillis ??= atMillis;
     if (isRemoved || pod.metadata.deletionTimestamp !== undefined) record.deletedMillis ??= atMillis;
     if (!isRemoved) return;
     record.removedMillis = atMillis;

@@ -21,7 +21,7 @@ export function explainChange(
   if (!history.selectedBy(before).some((one) => one.deletedMillis === undefined && isPodReady(one.pod)))
     return undefined;
   const subject = `Service ${after.metadata.name}`;
-  if (!history.selectedBy(after).some(({ hasBeenReady }) => hasBeenReady)) {
+  if (!history.selectedBy(after).some(({ readyMillis }) => readyMillis !== undefined)) {
     const labels = Object.entries(after.spec.selector ?? {})
       .filter(([key, value]) => before.spec.selector?.[key] !== value)
       .map(([key, value]) => `${key}=${value}`);

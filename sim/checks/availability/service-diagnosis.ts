@@ -68,7 +68,7 @@ export class ServiceDiagnosis implements OutageExplainer {
     if (diagnosis !== undefined || quorum !== undefined) return this.full(request);
     // A replacement may already have the address of the pod that the proxy meant.
     const holders = this.#records().filter(({ ip }) => ip !== undefined && tried.includes(ip));
-    const record = holders.findLast(({ hasBeenReady }) => hasBeenReady) ?? holders.at(-1);
+    const record = holders.findLast(({ readyMillis }) => readyMillis !== undefined) ?? holders.at(-1);
     if (this.#service().spec.publishNotReadyAddresses === true && tried.length > 0) {
       // After a reboot, the endpoints can have an address that the pod no longer has.
       const cause = `pod ${record?.pod.metadata.name ?? tried[0]} received requests while it was down, because the Service sets publishNotReadyAddresses`;
@@ -133,8 +133,8 @@ export class ServiceDiagnosis implements OutageExplainer {
         Math.min(removedMillis, isPodTerminal(pod) ? exitedMillis : Infinity) >=
         sentMillis - removedMillisMax,
     );
-    // A replacement that is still starting has not caused the outage.
-    const served = candidates.filter(({ hasBeenReady }) => hasBeenReady === true);
+    // A replacement that was still starting has not caused the outage.
+    const served = candidates.filter(({ readyMillis = Infinity }) => readyMillis <= sentMillis);
     const recent = served.length > 0 ? served : candidates;
     if (recent.length === 0) return this.#diagnosis({ reason: 'no-pods', cause: this.#noPodsText() }, []);
     const failures = recent.map((record) => this.#failureOf(record, sentMillis));
