@@ -35,7 +35,7 @@ import {
   replacesScheduler,
   type ReplaceFlags,
 } from './replace-flags.ts';
-import { shippedScenarioPath } from './shipped-scenarios.ts';
+import { findShippedScenario } from './shipped-scenarios.ts';
 
 /** The flags that change a scenario. Their paths are relative to the working directory. */
 interface Overrides extends ReplaceFlags {
@@ -305,12 +305,10 @@ export function locateScenario(file: string): {
   readonly only?: PairRun;
 } {
   const path = resolve(file);
-  const shipped = shippedScenarioPath(file);
+  const shipped = findShippedScenario(file);
   const exists = existsSync(path);
-  if (shipped !== undefined && (!exists || statSync(path).isDirectory())) {
-    // Releases had a file NAME-remedy for the second run of each shipped pair.
-    return { path: shipped, isShipped: true, ...(file.endsWith('-remedy') && { only: 'remedy' }) };
-  }
+  if (shipped !== undefined && (!exists || statSync(path).isDirectory()))
+    return { ...shipped, isShipped: true };
   // readInput throws a more specific error if the path cannot be accessed.
   if (exists || readInput(path) !== undefined) return { path, isShipped: false };
   throw new UserError(

@@ -14,6 +14,7 @@ import { element } from '../../src/page/element.ts';
 import { Lanes, type Span } from './lanes.ts';
 import { firstDifference, lowerBound, eventTimesOf, firstOutageMillis } from './recording-queries.ts';
 import { availabilityChart } from './availability-chart.ts';
+import { resourceChart } from './resource-chart.ts';
 import { ObjectTimeline } from './object-timeline.ts';
 import type { Tracks } from './tracks.ts';
 import { pairPanel, showsRemedy } from './pair-panel.ts';
@@ -52,6 +53,7 @@ class Page {
   readonly #otherTitle = element('h2');
   readonly #otherSection = element('section', { hidden: true }, this.#otherTitle, this.#otherLanes.canvas);
   readonly #availability: Tracks;
+  readonly #resources: Tracks;
   readonly #health: HealthTracks;
   readonly #objects: ObjectTimeline;
   readonly #violations: HTMLElement;
@@ -76,6 +78,7 @@ class Page {
     this.#eventTimes = eventTimesOf(data.recording).map((at) => ({ at }));
     const moveTo = (at: number): void => this.#moveTo(at, true);
     this.#availability = availabilityChart(data.recording, moveTo);
+    this.#resources = resourceChart(data.recording, moveTo);
     this.#health = new HealthTracks(data.recording, moveTo);
     this.#objects = new ObjectTimeline(data.recording, moveTo);
     this.#violations = violationsPanel(data.recording, moveTo);
@@ -167,6 +170,7 @@ class Page {
           this.#pair ?? '',
           chainPanel(this.#recording, (at) => this.#moveTo(at, true)) ?? '',
           this.#availability.section,
+          this.#resources.section,
           this.#health.section,
           this.#objects.section,
           fold(
@@ -274,6 +278,7 @@ class Page {
     this.#lanes.draw(this.#recording, this.#span, at, colors);
     if (this.#other !== undefined) this.#otherLanes.draw(this.#other, this.#span, at, colors);
     this.#availability.showCursor(at);
+    this.#resources.showCursor(at);
     this.#health.showAt(at);
     this.#objects.showAt(at);
     this.#pods.replaceChildren(

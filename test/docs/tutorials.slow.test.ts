@@ -34,6 +34,12 @@ describe('the README', requires('bash'), () => {
 });
 
 describe('the manual', requires('bash'), () => {
+  it('finds the remedy of a retry storm', async () => {
+    const { stdout } = await runLocally('retry-storm');
+    expect(stdout).toMatch(/until the run ended.*not remedied.*3 of 3 seeds/s);
+    for (const resource of ['CPU limit', 'workers', 'queue']) expect(stdout).toContain(`${resource} used up`);
+  });
+
   it('finds, shrinks and fixes a failing scenario', async () => {
     const { stdout, read } = await runLocally('failure-scenarios');
     expect(stdout).toContain('write-gap');

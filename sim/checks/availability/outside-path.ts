@@ -52,7 +52,7 @@ export interface Entry {
   readonly host: Host;
   readonly client: Pod | Route;
   /** The connection to the ingress controller, if the input has one. */
-  readonly proxy?: Connection;
+  readonly proxy?: Connection | undefined;
 }
 
 /** The pods of an ingress controller. Without a Service of type LoadBalancer or NodePort, clients use all that are ready. */

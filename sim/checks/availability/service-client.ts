@@ -241,12 +241,25 @@ export class ServiceClient {
     this.#lag.update(published, sentMillis, this.#registrationMillisOf);
     const node = this.#chooseNode(service, port);
     if (node === undefined) return unsent(sentMillis);
-    const entry = this.path?.enter(node, service, retries) ?? { host: node, client: 'proxy' };
+    const entry: Entry | RequestFailure = this.path?.enter(node, service, retries) ?? {
+      host: node,
+      client: 'proxy',
+    };
     if ('error' in entry) return entry;
     const endpoints = this.#endpointsAt(node, service, port, sentMillis);
     // Round robin instead of a random choice, so that a few failures in a row show that every endpoint is down.
     const tried = network.triedFrom(service, endpoints, this.#sent++);
-    return { ...entry, service, port, published, endpoints, tried };
+    // A spread of `entry` would take a tenth of the time of a run under load.
+    return {
+      host: entry.host,
+      client: entry.client,
+      proxy: entry.proxy,
+      service,
+      port,
+      published,
+      endpoints,
+      tried,
+    };
   }
 
   #send(

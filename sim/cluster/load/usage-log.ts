@@ -94,7 +94,9 @@ function fuller(a: UsagePoint | null = null, b: UsagePoint | null = null): Usage
 /** Describes a resource that is used up, such as "CPU limit used up (capacity: 0.5)". */
 export function saturationText({ resource, unit, points }: ResourceReport): string {
   const { capacity } = points.reduce(fuller, null)!;
-  const amount =
-    unit === 'bytes' ? `${Math.round(capacity / 2 ** 20)} MiB` : `${Number(capacity.toFixed(3))}`;
-  return `${resource} used up (capacity: ${amount})`;
+  return `${resource} used up (capacity: ${amountText(capacity, unit)})`;
+}
+
+export function amountText(amount: number, unit: Resource['unit']): string {
+  return unit === 'bytes' ? `${Math.round(amount / 2 ** 20)} MiB` : `${Number(amount.toFixed(3))}`;
 }

@@ -14,6 +14,7 @@ import type { World } from '../../engine/world.ts';
 
 /** Far below the shortest timeout of a probe, which is one second. */
 const batchMillis = 5;
+const nearMillisMax = 100;
 
 /** The time and timers of a model. */
 export interface Schedule {
@@ -37,12 +38,22 @@ class Entry implements Timer {
   }
 }
 
+function isBefore(a: Entry, b: Entry): boolean {
+  return a.atMillis < b.atMillis || (a.atMillis === b.atMillis && a.sequence < b.sequence);
+}
+
+/** Removes the cancelled timers at the top of a heap, and returns the next. */
+function firstOf(entries: Heap<Entry>): Entry | undefined {
+  while (entries.size > 0 && entries.peek()!.fire === undefined) entries.pop();
+  return entries.peek();
+}
+
 export class Agenda implements Schedule {
   now = 0;
   readonly #world: Pick<World, 'now' | 'schedule'>;
-  readonly #entries = new Heap<Entry>(
-    (a, b) => a.atMillis < b.atMillis || (a.atMillis === b.atMillis && a.sequence < b.sequence),
-  );
+  readonly #near = new Heap(isBefore);
+  /** Most of these are timeouts that are cancelled soon. In a heap of their own, they reach its top and leave at once. */
+  readonly #far = new Heap(isBefore);
   #sequence = 0;
   #batch: { readonly atMillis: number; readonly timer: Timer } | undefined;
   #isRunning = false;
@@ -54,7 +65,7 @@ export class Agenda implements Schedule {
   /** Must be called from a timer, or through `run`. */
   after(millis: number, fire: () => void): Timer {
     const entry = new Entry(this.now + millis, this.#sequence++, fire);
-    this.#entries.push(entry);
+    (millis < nearMillisMax ? this.#near : this.#far).push(entry);
     return entry;
   }
 
@@ -62,8 +73,8 @@ export class Agenda implements Schedule {
   run(action: () => void): void {
     if (this.#isRunning) return action();
     this.#isRunning = true;
-    const [entries, { now }] = [this.#entries, this.#world];
-    while ((entries.peek()?.atMillis ?? Infinity) <= now) {
+    const { now } = this.#world;
+    for (let entries = this.#next(); (entries.peek()?.atMillis ?? Infinity) <= now; entries = this.#next()) {
       const entry = entries.pop();
       this.now = entry.atMillis;
       entry.fire?.();
@@ -74,9 +85,15 @@ export class Agenda implements Schedule {
     this.#scheduleBatch();
   }
 
+  /** Returns the heap with the first timer that has not been cancelled. */
+  #next(): Heap<Entry> {
+    const near = firstOf(this.#near);
+    const far = firstOf(this.#far);
+    return far !== undefined && (near === undefined || isBefore(far, near)) ? this.#far : this.#near;
+  }
+
   #scheduleBatch(): void {
-    const entries = this.#entries;
-    while (entries.size > 0 && entries.peek()!.fire === undefined) entries.pop();
+    const entries = this.#next();
     const atMillis = (Math.floor((entries.peek()?.atMillis ?? Infinity) / batchMillis) + 1) * batchMillis;
     if (atMillis >= (this.#batch?.atMillis ?? Infinity)) return;
     this.#batch?.timer.cancel();

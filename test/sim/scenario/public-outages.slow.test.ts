@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 
-import { shippedScenarioPath, shippedScenarios } from '../../../sim/runner/shipped-scenarios.ts';
+import { findShippedScenario, shippedScenarios } from '../../../sim/runner/shipped-scenarios.ts';
 import { loadScenario } from '../../../sim/runner/source.ts';
 import { pairVerdictOf, runPair } from '../../../sim/scenario/remedy/pair.ts';
 import { simulate } from '../../../sim/scenario/simulation.ts';
@@ -20,15 +20,15 @@ const outages: Readonly<Record<string, RegExp>> = {
 
 it('every shipped outage has a row', () => {
   const shipped = shippedScenarios().filter(({ path }) => path.includes('/scenarios/outages/'));
-  const expected = Object.keys(outages).map((name) => `outage-${name}`);
+  const expected = Object.keys(outages).map((name) => `pair-${name}`);
   expect(shipped.map(({ name }) => name)).toEqual(expected.toSorted());
 });
 
-describe.each(Object.entries(outages))('outage-%s', (name, failure) => {
-  const load = (suffix = '') => loadScenario({ type: 'file', file: `outage-${name}${suffix}` }, 1);
+describe.each(Object.entries(outages))('pair-%s', (name, failure) => {
+  const load = (file = `pair-${name}`) => loadScenario({ type: 'file', file }, 1);
 
   it('cites its source', () => {
-    expect(readFileSync(shippedScenarioPath(`outage-${name}`), 'utf8')).toMatch(/^# Source: https:/m);
+    expect(readFileSync(findShippedScenario(`pair-${name}`).path, 'utf8')).toMatch(/^# Source: https:/m);
   });
 
   it('fails in the stated way, and passes with its remedy without gaps', async () => {
@@ -40,7 +40,9 @@ describe.each(Object.entries(outages))('outage-%s', (name, failure) => {
     expect(pairVerdictOf(report, report.remedy).outcome).toBe('reproduced');
   });
 
-  it('keeps the released name of its second run', () => {
-    expect(load('-remedy').raw).toEqual(load().remedy.scenario.raw);
+  it('keeps the released names of its two runs', () => {
+    const { raw, remedy } = load();
+    expect(load(`outage-${name}`).raw).toEqual({ ...raw, remedy: undefined });
+    expect(load(`outage-${name}-remedy`).raw).toEqual(remedy.scenario.raw);
   });
 });

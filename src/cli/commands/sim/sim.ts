@@ -139,7 +139,7 @@ Examples:
   drydock sim list
   drydock sim leader-crash --seed 7
   drydock sim ./my-scenario.yaml --seeds 1..100 --fail-on-gaps all
-  drydock sim outage-dns --only remedy
+  drydock sim pair-dns --only remedy
   drydock sim byzantine-switch --real
   drydock sim host-reboot --real
   drydock sim --swarm --minutes 10
