@@ -38,6 +38,8 @@ interface ReactionSources {
   /** When the latest step was complete, or else when the objects were applied. */
   lastStepMillis(): number;
   lastRateStepMillis(): number;
+  /** When the oldest request without a result was sent. */
+  pendingSinceMillis(): number;
   /** When the latest of the outages began that have not ended. */
   outageSinceMillis(): number | undefined;
 }
@@ -63,6 +65,8 @@ export class Reaction implements Checker {
   /** The latest time at which a cause or a delayed reaction was due. */
   #dueMillis = 0;
   #nextPollMillis = 0;
+  /** When nothing was left to wait for but responses, for the first time. */
+  #quietAtMillis: number | undefined;
 
   constructor(scenario: Scenario, sources: ReactionSources) {
     this.#scenario = scenario;
@@ -100,6 +104,9 @@ export class Reaction implements Checker {
     );
     const waits = [...this.#waits()].filter(([untilMillis]) => untilMillis > nowMillis);
     if (waits.some(([untilMillis]) => untilMillis <= limitMillis)) return false;
+    // A request that hangs is a failure only after its timeouts, which bound this wait.
+    this.#quietAtMillis ??= nowMillis;
+    if (this.#sources.pendingSinceMillis() < this.#quietAtMillis - pollMillis) return false;
     this.unfinished = waits[0]?.[1];
     return true;
   }

@@ -195,6 +195,7 @@ class Simulation {
         snapshot: () => this.#settlePhase.snapshot(this.#bus.state),
         lastStepMillis: () => this.#operator.timeline?.lastStepMillis ?? 0,
         lastRateStepMillis: () => this.#application.lastRateStepMillis,
+        pendingSinceMillis: () => this.#application.pendingSinceMillis,
         outageSinceMillis: () => this.#application.outageSinceMillis,
       });
       observers.push(this.#reaction, this.#responses);

@@ -51,10 +51,10 @@ export class Overview {
       for (const { fromMillis, untilMillis = endMillis } of downtimes)
         context.fillRect(x(fromMillis), 18, x(untilMillis) - x(fromMillis), 8);
     for (const service of recording.report.services ?? [])
-      for (const { startMillis, endMillis: until, extent } of service.status === 'measured'
+      for (const { startMillis, endMillis: last, extent, ongoing } of service.status === 'measured'
         ? service.outages
         : []) {
-        const thickness = extent === 'full' ? 8 : 4;
+        const [thickness, until] = [extent === 'full' ? 8 : 4, ongoing ? endMillis : last];
         context.fillRect(x(startMillis), 18, Math.max(2, x(until) - x(startMillis)), thickness);
       }
     context.fillStyle = colors.fault;

@@ -149,6 +149,11 @@ export class ApplicationMonitor implements Checker {
     for (const client of this.#clients) client.extend();
   }
 
+  /** When the oldest request without a result was sent. */
+  get pendingSinceMillis(): number {
+    return Math.min(...this.#clients.map(({ sender }) => sender?.pendingSinceMillis ?? Infinity));
+  }
+
   /** When the rate of a client last changes. */
   get lastRateStepMillis(): number {
     return Math.max(0, ...this.#clients.map(({ sender }) => sender?.lastStepMillis ?? 0));

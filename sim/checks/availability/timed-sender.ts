@@ -63,6 +63,11 @@ export class TimedSender<Route> {
     return this.#offsetMillis + (this.#rate?.demand.at(-1)?.fromMillis ?? 0);
   }
 
+  /** When the oldest request without a result was sent. */
+  get pendingSinceMillis(): number {
+    return this.#intervals[0]?.startMillis ?? Infinity;
+  }
+
   get #offsetMillis(): number {
     return this.#rate?.isRelative === true ? (this.startMillis ?? 0) : 0;
   }
