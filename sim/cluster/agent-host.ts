@@ -1,5 +1,8 @@
 /** The settings and adapters with which a simulated host calls `startAgent`. */
 
+import type { Node } from '../../src/api/types/node.ts';
+import { defaultEvictionThresholds } from '../../src/kubelet/eviction/eviction.ts';
+import { allocatableOf } from '../../src/kubelet/node/allocatable.ts';
 import { followNodeAddress, type AddressAdapters } from '../../src/cluster/agent/address-change.ts';
 import { startAgent, type AgentAdapters } from '../../src/cluster/agent/agent.ts';
 import { mustParseQuantity, quantityValue } from '../../src/api/formats/quantity.ts';
@@ -40,6 +43,7 @@ import { agentDirectory } from './cluster-model.ts';
 import { observeProxy } from './cluster-observations.ts';
 import type { FactSink } from './observations.ts';
 import { differences } from './differences.ts';
+import type { NodePool } from './pools/pool.ts';
 import { nodeNameOf, type NodeTemplate } from './node-groups.ts';
 import { releases } from './releases.ts';
 import type { ServerObservers } from './server-host.ts';
@@ -54,7 +58,7 @@ const podAddressesPerNode = 120;
 const registrationTimeoutMillis = 3000;
 const capacityDefault = { cpu: '4', memory: '8Gi', pods: '110', 'ephemeral-storage': '100Gi' };
 
-interface AgentHostOptions
+export interface AgentHostOptions
   extends
     Pick<AgentSettings, 'failover' | 'apiServers'>,
     Pick<AgentAdapters, 'kubeletTiming' | 'opensTunnels'>,
@@ -64,6 +68,7 @@ interface AgentHostOptions
   readonly rotatesCa: boolean;
   readonly cloud: Cloud | undefined;
   readonly template: NodeTemplate | undefined;
+  readonly pool: NodePool | undefined;
   readonly containers: ClusterContainers;
   readonly facts: FactSink | undefined;
 }
@@ -78,6 +83,7 @@ export class AgentHost {
   readonly #facts: FactSink | undefined;
   readonly #observeClient: ServerObservers['observeClient'];
   readonly #template: NodeTemplate | undefined;
+  readonly #pool: NodePool | undefined;
   readonly #kubeletTiming: AgentAdapters['kubeletTiming'];
   readonly #containers: NodeContainers;
   readonly #gaps: Set<string>;
@@ -107,6 +113,7 @@ export class AgentHost {
       apiServers,
       observeClient,
       template,
+      pool,
       containers,
       kubeletTiming,
       facts,
@@ -128,6 +135,7 @@ export class AgentHost {
     this.#facts = facts;
     this.#observeClient = observeClient;
     this.#template = template;
+    this.#pool = pool;
     this.#kubeletTiming = kubeletTiming;
     const cpus = Number(mustParseQuantity({ ...capacityDefault, ...template?.capacity }.cpu).nanos) / 1e9;
     this.#containers = new NodeContainers(world, this.host, containers, () => this.#address, cpus);
@@ -225,6 +233,8 @@ export class AgentHost {
             containers: this.#containers,
             images: this.#images,
             cloud: this.#cloud,
+            limitAddresses: (network) =>
+              this.#pool?.limitAddresses(network, host.name, this.#world) ?? network,
           }),
           host,
         ),
@@ -379,6 +389,20 @@ export class AgentHost {
     }
     this.#settings = { ...this.#settings, podCidr };
   }
+}
+
+/** Returns the Node that an agent with this template would register. */
+export function plannedNodeOf({ labels, taints, capacity }: NodeTemplate, name: string): Node {
+  const own = { 'kubernetes.io/os': 'linux', 'kubernetes.io/arch': 'amd64', 'kubernetes.io/hostname': name };
+  const total = { ...capacityDefault, ...capacity };
+  const allocatable = allocatableOf({ capacity: total, eviction: { hard: defaultEvictionThresholds } });
+  return {
+    apiVersion: 'v1',
+    kind: 'Node',
+    metadata: { name, uid: name, resourceVersion: '', creationTimestamp: '', labels: { ...own, ...labels } },
+    spec: { taints },
+    status: { capacity: total, allocatable },
+  } as Node;
 }
 
 /** Returns an agent's address after `moves` changes. 172.17.0.0/16 belongs to the servers. */

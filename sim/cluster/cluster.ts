@@ -14,7 +14,8 @@ import { PolicyError } from '../../src/scheduler/policies/policy-error.ts';
 import type { Host, HostMain } from '../engine/host.ts';
 import type { World } from '../engine/world.ts';
 import type { Guest, GuestLookup } from './guests/scenario-guest.ts';
-import { AgentHost } from './agent-host.ts';
+import { NodePool, type PoolSpec } from './pools/pool.ts';
+import { AgentHost, type AgentHostOptions } from './agent-host.ts';
 import type { Behaviour } from './containers/behaviour.ts';
 import { ClusterContainers } from './containers/cluster-containers.ts';
 import { CertificateExpiry } from './credentials/certificate-expiry.ts';
@@ -52,6 +53,7 @@ export interface ClusterOptions
   readonly rotatesCa?: boolean;
   /** The template of each agent, in order. */
   readonly nodes?: readonly NodeTemplate[];
+  readonly pools?: readonly PoolSpec[];
   readonly behaviours?: readonly Behaviour[];
   /** Whether containers also follow what their manifests reveal. */
   readonly infers?: boolean;
@@ -88,16 +90,23 @@ export interface ClusterOptions
 /** The servers and agents of a World, each on its own host. */
 export class Cluster {
   readonly store: StoreHosts;
-  readonly agents: readonly Host[];
+  /** The same list throughout the run. Node pools add and remove hosts. */
+  readonly agents: Host[] = [];
+  readonly pools: NodePool[] = [];
   readonly network: ServiceNetwork;
   readonly behaviours: readonly Behaviour[];
   readonly calls: DependencyCalls;
   readonly requests: Requests;
   readonly containers: ClusterContainers;
   readonly webhooks: ModelledWebhooks;
+  /** Called before a node that a pool has added boots. */
+  onAgentAdded: ((host: Host) => void) | undefined;
   readonly #world: World;
   readonly #replacements: readonly Guest[];
-  readonly #agentHosts: readonly AgentHost[];
+  /** Includes those that a pool has removed. */
+  readonly #agentHosts: AgentHost[] = [];
+  readonly #agentOptions: Omit<AgentHostOptions, 'template' | 'pool'>;
+  readonly #expiry = new CertificateExpiry();
   readonly #isStoreOnly: boolean;
   readonly #revokes: boolean;
   readonly #audits: boolean;
@@ -167,7 +176,7 @@ export class Cluster {
       options.facts,
       options.guests,
     );
-    const agent = {
+    this.#agentOptions = {
       cloud: options.cloud,
       revokes: this.#revokes,
       opensTunnels: this.#suspicion,
@@ -180,11 +189,8 @@ export class Cluster {
       facts: options.facts,
       containers: this.containers,
     };
-    this.#agentHosts = Array.from(
-      { length: options.agents ?? 0 },
-      (_, i) => new AgentHost(world, i, { ...agent, template: options.nodes?.[i] }),
-    );
-    this.agents = this.#agentHosts.map(({ host }) => host);
+    for (const spec of options.pools ?? []) this.pools.push(new NodePool(spec, this.pools));
+    for (let i = 0; i < (options.agents ?? 0); i++) this.#createAgent(options.nodes?.[i]);
     if (options.sharesHosts === true)
       for (const [i, server] of this.servers.entries()) this.agents[i]?.shareMachine(server);
   }
@@ -196,7 +202,7 @@ export class Cluster {
   /** Boots every host. */
   boot(): void {
     const { store } = this;
-    const expiry = new CertificateExpiry();
+    const expiry = this.#expiry;
     for (const host of store.all) {
       expiry.addServer(host);
       const join = new JoinCommand(() => apiAddressesFrom(this.servers, 0));
@@ -228,10 +234,38 @@ export class Cluster {
             ),
       );
     }
-    for (const agent of this.#agentHosts) {
-      agent.registerCertificates(expiry);
-      agent.host.boot(asProcess(agent.host, (platform, signal) => agent.run(platform, signal)));
-    }
+    for (const agent of this.#agentHosts) this.#bootAgent(agent);
+  }
+
+  /** Boots a new node. */
+  addAgent(template: NodeTemplate): void {
+    const agent = this.#createAgent(template);
+    agent.host.publishesErrors = this.servers[0]!.publishesErrors;
+    this.onAgentAdded?.(agent.host);
+    this.#bootAgent(agent);
+  }
+
+  removeAgent(name: string): void {
+    const host = this.#world.host(name);
+    host.crash();
+    this.agents.splice(this.agents.indexOf(host), 1);
+  }
+
+  #createAgent(template: NodeTemplate | undefined): AgentHost {
+    const pool = this.pools.find(({ machines }) => [...machines].some(({ name }) => name === template?.name));
+    const agent = new AgentHost(this.#world, this.#agentHosts.length, {
+      ...this.#agentOptions,
+      template,
+      pool,
+    });
+    this.#agentHosts.push(agent);
+    this.agents.push(agent.host);
+    return agent;
+  }
+
+  #bootAgent(agent: AgentHost): void {
+    agent.registerCertificates(this.#expiry);
+    agent.host.boot(asProcess(agent.host, (platform, signal) => agent.run(platform, signal)));
   }
 
   /**

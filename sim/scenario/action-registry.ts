@@ -43,6 +43,7 @@ import { testController } from './controller-run/test-controller.ts';
 import { rollBack, upgrade } from './actions/upgrade.ts';
 import { deploy } from './actions/deploy.ts';
 import { failInTurn } from './actions/fail-in-turn.ts';
+import { pool } from './actions/pool.ts';
 import { imageRegistry } from './actions/image-registry.ts';
 import { reclaim } from './actions/reclaim.ts';
 import { takeDown } from './actions/take-down.ts';
@@ -112,6 +113,7 @@ export const actions: readonly Action[] = [
   upgradeNodes,
   reclaim,
   imageRegistry,
+  pool,
   takeDown,
   chaos,
   testController,

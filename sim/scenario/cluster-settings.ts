@@ -8,6 +8,7 @@ import { limitsSchema } from '../cluster/limits.ts';
 import type { StoreSettings } from '../cluster/store-hosts.ts';
 import type { Release } from '../engine/fault-target.ts';
 import { agentsSchema, serversSchema, type RawNodeGroup, type RawServerGroup } from './read-hosts.ts';
+import { poolsSchema, type RawPool } from './read-pools.ts';
 import { releases } from '../cluster/releases.ts';
 import {
   apiServerSchema,
@@ -45,6 +46,7 @@ const table = {
   servers: { ...value<number | readonly RawServerGroup[]>(serversSchema), ...basic },
   spares: { ...integer(0, 9), real: true, essential: true },
   agents: { ...value<number | readonly RawNodeGroup[]>(agentsSchema), ...basic },
+  pools: { ...value<readonly RawPool[]>(poolsSchema), lean: true, essential: true },
   dump: {
     ...value<string>({
       type: 'string',

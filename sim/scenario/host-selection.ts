@@ -20,12 +20,13 @@ export function selectHosts(
   state: ClusterState,
 ): readonly string[] {
   const agentsWith = (matchLabels: Labels): readonly string[] =>
-    cluster.nodes.flatMap(({ labels }, i) => {
-      const name = nodeNameOf(cluster.nodes[i], i);
-      // An agent has the labels of its group even before it has registered.
-      const current = state.get(nodes, undefined, name)?.metadata.labels ?? labels;
-      return matchesLabelSelector({ matchLabels }, current) ? name : [];
-    });
+    // An agent has the labels of its group even before it has registered.
+    [
+      ...new Map([
+        ...cluster.nodes.map((node, i) => [nodeNameOf(node, i), node.labels] as const),
+        ...state.list(nodes).map(({ metadata }) => [metadata.name, metadata.labels] as const),
+      ]),
+    ].flatMap(([name, labels]) => (matchesLabelSelector({ matchLabels }, labels) ? name : []));
   const { zone, nodes: labels } = selector;
   if (labels !== undefined) return agentsWith(labels);
   if (zone === undefined) {

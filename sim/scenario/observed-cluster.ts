@@ -71,12 +71,14 @@ export function createObservedCluster(
     ...(bus.wants('api-responded') && { observeServer: (platform) => observeResponses(platform, bus) }),
     ...(onDecision !== undefined && { onDecision }),
   });
-  for (const host of [...cluster.store.all, ...cluster.agents])
+  cluster.onAgentAdded = (host) => {
     host.inspect = (cache, incarnation) => {
       const rejection = cache as InspectedRejection;
       if (rejection.type === 'rejection') bus.state.applyRejection(rejection);
       else bus.emit({ type: 'cache-created', host: host.name, cache, isAlive: () => incarnation.alive });
     };
+  };
+  for (const host of [...cluster.store.all, ...cluster.agents]) cluster.onAgentAdded(host);
   return cluster;
 }
 

@@ -24,6 +24,7 @@ import { ineffectiveSettings } from './ineffective-settings.ts';
 import { mentionsAccessControl } from './direct-access.ts';
 import { leanNotice, validateLeanControlPlane } from './lean-control-plane.ts';
 import { readNodeGroups, readServerZones } from './read-hosts.ts';
+import { firstNodesOf, readPools } from './read-pools.ts';
 import { isInlinePolicy, type LoadScenarioPolicy, type ScenarioPolicy } from './scenario-policy.ts';
 import { validatorOf } from './scenario-validator.ts';
 import { validateJoins } from './validate-joins.ts';
@@ -135,7 +136,7 @@ function readContent(
   const added = controllers.filter(({ replaces }) => replaces === undefined);
   const dump = readDump(raw, { readFile, directory }, report);
   if (errors.length > 0) return failure();
-  const settings = { ...dump?.defaults, ...raw.cluster };
+  const settings = { ...(raw.cluster.pools && { agents: 0 }), ...dump?.defaults, ...raw.cluster };
   const isManaged = raw.cluster.provider === 'managed';
   const hasOutsideClients = raw.workload?.service?.some(isOutside) === true;
   const catalog = new ObjectCatalog(
@@ -388,7 +389,12 @@ function buildCluster(
   report: Report,
 ): Omit<ScenarioCluster, 'behaviours'> {
   const serverZones = readServerZones(raw.store ?? raw.servers!, report);
-  const nodes = [...readNodeGroups(raw.agents ?? 0, report), ...(dump?.nodes ?? [])];
+  const pools = readPools(raw.pools ?? [], report);
+  const nodes = [
+    ...readNodeGroups(raw.agents ?? 0, report),
+    ...pools.flatMap(firstNodesOf),
+    ...(dump?.nodes ?? []),
+  ];
   const raftTiming = raftTimingOf(raw);
   const { 'leader-election': election, 'api-server': apiServer } = raw;
   const timing =
@@ -406,6 +412,7 @@ function buildCluster(
     spares: raw.spares ?? 0,
     agents: raw.agents === undefined ? undefined : nodes.length,
     nodes,
+    pools,
     timing,
     leaderElection: election && readLeaderElection(election, timingOf[timing].leaderElection, report),
     apiCapacity: apiServer && readApiCapacity(apiServer),

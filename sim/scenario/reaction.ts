@@ -102,7 +102,7 @@ export class Reaction implements Checker {
       this.#sources.lastRateStepMillis(),
       ...onsets,
     );
-    const waits = [...this.#waits()].filter(([untilMillis]) => untilMillis > nowMillis);
+    const waits = [...this.#waits(nowMillis)].filter(([untilMillis]) => untilMillis > nowMillis);
     if (waits.some(([untilMillis]) => untilMillis <= limitMillis)) return false;
     // A request that hangs is a failure only after its timeouts, which bound this wait.
     this.#quietAtMillis ??= nowMillis;
@@ -111,7 +111,7 @@ export class Reaction implements Checker {
     return true;
   }
 
-  *#waits(): Iterable<Wait> {
+  *#waits(nowMillis: number): Iterable<Wait> {
     const { cluster, expect } = this.#scenario;
     if (cluster.agents === undefined) {
       const { tickMillis, electionTicks } = { ...timingOf.default.store, ...cluster.settings };
@@ -119,11 +119,14 @@ export class Reaction implements Checker {
       return;
     }
     const { state, health, model } = this.#sources.snapshot();
-    const { servers, agents } = this.#sources.cluster();
+    const { servers, agents, pools } = this.#sources.cluster();
     const causes: Wait[] = [
       [this.lastCauseMillis, 'the reaction to the last step'],
       [health.informersLagUntilMillis ?? 0, 'the end of a lag'],
       ...this.#evictions(state, model.timing),
+      ...pools.flatMap(({ machines }) =>
+        [...machines].map(({ bootsAtMillis }): Wait => [bootsAtMillis, 'the boot of a node']),
+      ),
     ];
     if (health.fault !== undefined || [...servers, ...agents].some(({ isUp }) => !isUp))
       causes.push([this.lastCauseMillis + detectionMillisOf(model.timing), 'the detection of a fault']);
@@ -136,15 +139,19 @@ export class Reaction implements Checker {
     );
     yield [busyMillis + windowMillis, 'the end of the changes'];
     const sinceMillis = this.#sources.outageSinceMillis();
+    // The results of requests that hang are known that much later.
+    const lagMillis = Math.max(0, nowMillis - this.#sources.pendingSinceMillis());
     for (const bound of [expect.bounds['longest-outage'], expect.bounds['longest-downtime']])
       if (sinceMillis !== undefined && typeof bound === 'string')
-        yield [sinceMillis + millisBounds(bound)[1] + quietMillis, 'the end of an outage'];
+        yield [sinceMillis + millisBounds(bound)[1] + quietMillis + lagMillis, 'the end of an outage'];
   }
 
   /** Returns how long the cluster can look unchanged although a reaction is under way. */
   #quietMillisIn(state: ClusterState): number {
     const { cluster, workload } = this.#scenario;
-    const isSlow = whyUnsettled(state) !== undefined || state.list(horizontalPodAutoscalers).length > 0;
+    const isSlow =
+      whyUnsettled(state) !== undefined ||
+      state.list(horizontalPodAutoscalers).length + cluster.pools.length > 0;
     const mayFailProbes =
       cluster.infers === true ||
       cluster.behaviours.some((one) => 'fail' in one || 'depends-on' in one || 'serve' in one);

@@ -30,8 +30,8 @@ function groupsSchema(minimum: number, maximum: number, properties: Schema): Sch
 
 export const serversSchema = groupsSchema(1, serversMax, {});
 
-export const agentsSchema = groupsSchema(0, agentsMax, {
-  joined: { type: 'boolean' },
+/** The keys that describe the nodes of a group or a pool. */
+export const nodeGroupKeys = {
   labels: labelsSchema,
   taints: {
     type: 'array',
@@ -48,7 +48,9 @@ export const agentsSchema = groupsSchema(0, agentsMax, {
     type: 'object',
     additionalProperties: { type: ['string', 'number'], description: 'a quantity such as 2, 500m or 4Gi' },
   },
-});
+};
+
+export const agentsSchema = groupsSchema(0, agentsMax, { joined: { type: 'boolean' }, ...nodeGroupKeys });
 
 /** Returns the zone of each server, in order. */
 export function readServerZones(
@@ -66,14 +68,22 @@ export function readNodeGroups(
   for (const [i, group] of (typeof agents === 'number' ? [] : agents).entries()) {
     for (const problem of problemsOf(group)) report(['cluster', 'agents', i], ` ${problem}`);
   }
-  return expand(agents, 'agents', agentsMax, report).map(
-    ({ zone, labels = {}, taints = [], capacity = {}, joined }) => ({
-      ...(joined === false && { joined }),
-      labels: zone === undefined ? labels : { ...labels, [zoneLabel]: zone },
-      taints,
-      capacity: Object.fromEntries(Object.entries(capacity).map(([name, amount]) => [name, String(amount)])),
-    }),
-  );
+  return expand(agents, 'agents', agentsMax, report).map(templateOf);
+}
+
+export function templateOf({
+  zone,
+  labels = {},
+  taints = [],
+  capacity = {},
+  joined,
+}: RawNodeGroup): NodeTemplate {
+  return {
+    ...(joined === false && { joined }),
+    labels: zone === undefined ? labels : { ...labels, [zoneLabel]: zone },
+    taints,
+    capacity: Object.fromEntries(Object.entries(capacity).map(([name, amount]) => [name, String(amount)])),
+  };
 }
 
 /** Returns the group of each host. */
@@ -90,7 +100,12 @@ function expand(
   return Array.from({ length: max }, () => ({}));
 }
 
-function* problemsOf({ zone, labels = {}, taints = [], capacity = {} }: RawNodeGroup): Iterable<string> {
+export function* problemsOf({
+  zone,
+  labels = {},
+  taints = [],
+  capacity = {},
+}: RawNodeGroup): Iterable<string> {
   if (zone !== undefined && zone !== (labels[zoneLabel] ?? zone)) {
     yield `has zone ${zone}, but the label ${zoneLabel} is ${labels[zoneLabel]}; remove one`;
   }

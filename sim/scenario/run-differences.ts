@@ -20,7 +20,7 @@ import type { ApplicationReport } from '../cluster/service-report.ts';
 import { secondsText } from '../engine/core/seconds-text.ts';
 import type { Host } from '../engine/host.ts';
 import { currentName } from './aliases.ts';
-import { nodeAutoscalers } from './model-gaps/unmodelled-pods.ts';
+import { nodeAutoscalers } from '../cluster/pools/pod-rules.ts';
 import { readLeaderElection } from './read-control-plane.ts';
 import type { RunDifference, SimulationReport } from './report.ts';
 import type { Scenario, ScenarioCluster } from './scenario.ts';
@@ -40,12 +40,13 @@ interface FinishedRun extends ApplicationReport {
 
 /** Each function returns its difference's text if the difference mattered. */
 const unmeasured: Readonly<Record<string, (run: FinishedRun) => string | false>> = {
-  'node-autoscaler': ({ state }) =>
+  'node-autoscaler': ({ state, scenario }) =>
+    scenario.cluster.pools.length === 0 &&
     [...state.all()].some(isNodeAutoscaler) &&
     [...state.history.ofKind('Pod')].some((track) =>
       track.some(({ object }) => lacksNode(object as Pod, state)),
     ) &&
-    'the node autoscaler is not simulated, so no node was added for the pending pods; add nodes with `join` steps',
+    'the node autoscaler is not simulated, so no node was added for the pending pods; describe its nodes in `cluster.pools`',
   'container-start': (run) =>
     run.hasPassed &&
     hasInstantReplacement(run) &&

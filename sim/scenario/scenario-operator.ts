@@ -17,6 +17,7 @@ import { firstElectionGate } from './first-election.ts';
 import type { Scenario } from './scenario.ts';
 import type { Cloud } from '../cluster/cloud/cloud.ts';
 import { StorageDriver } from '../cluster/cloud/storage-driver.ts';
+import { NodeAutoscaler } from '../cluster/pools/node-autoscaler.ts';
 import type { Damage } from '../checks/operations/damage.ts';
 import type { Host } from '../engine/host.ts';
 import { identityOfUser } from '../cluster/load/load-clients.ts';
@@ -68,7 +69,13 @@ export class ScenarioOperator {
     const identity = { user: 'kubernetes-admin', groups: ['system:masters'] };
     const host = this.#options.world.addHost('operator', { identity });
     host.boot((platform) => this.#operate(platform, host));
-    const { world, state, cloud, cluster } = this.#options;
+    const { world, state, cloud, cluster, chain } = this.#options;
+    if (cluster.pools.length > 0)
+      world
+        .addHost('node-autoscaler', { identity: { ...identity, user: 'node-autoscaler' } })
+        .boot((platform) =>
+          new NodeAutoscaler(cluster, platform, (subject, what) => chain?.explained(subject, what)).run(),
+        );
     if (!cloud.hasDriver) return;
     world
       .addHost('cloud', { identity: { ...identity, user: 'storage-driver' } })
@@ -157,6 +164,7 @@ export class ScenarioOperator {
           state,
           facts,
           guests,
+          pools: cluster.pools,
           cloud,
           snapshot: this.#options.snapshot,
           access,

@@ -15,6 +15,7 @@ import type { Checker } from '../cluster/observations.ts';
 import type { Extensions } from './extensions/extensions.ts';
 import type { Manifest } from '../manifests/manifest.ts';
 import type { ClientDemand } from '../checks/availability/client-rate.ts';
+import type { PoolSpec } from '../cluster/pools/pool.ts';
 import type { Workloads } from './workloads/registry.ts';
 import type { ScenarioPolicy } from './scenario-policy.ts';
 import type { Provider } from '../cluster/cloud/cloud.ts';
@@ -89,6 +90,7 @@ export interface ScenarioCluster extends ServerTuning {
   readonly agents: number | undefined;
   /** The template of each agent, in order. */
   readonly nodes: readonly NodeTemplate[];
+  readonly pools: readonly PoolSpec[];
   /** How containers behave. The first match applies. */
   readonly behaviours: readonly Behaviour[];
   /** Whether containers also follow what their manifests reveal. */

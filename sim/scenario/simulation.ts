@@ -327,6 +327,10 @@ class Simulation {
         ...this.#scenario.notices,
         ...this.#operator.notices,
         ...this.#application.notices,
+        ...this.#cluster.pools.map(
+          ({ spec, totals }) =>
+            `pool ${spec.name}: size ${spec.count} at the start, added ${totals.ordered - spec.count} and removed ${totals.removed}`,
+        ),
         ...this.#settlePhase.notices,
         ...controllers.flatMap(guestNotices),
         ...replacementNotices(this.#scenario.guests, this.#checkers),

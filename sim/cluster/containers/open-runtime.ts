@@ -14,21 +14,30 @@ interface SimulatedRuntimeOptions {
   readonly containers: IsolatedContainers;
   readonly images: Pick<SimulatedImages, 'open'>;
   readonly cloud: Cloud | undefined;
+  readonly limitAddresses?: (network: PodNetwork) => PodNetwork;
   readonly logRoot?: string | undefined;
 }
 
 /** Opens the real embedded runtime, with simulated images and isolation. */
 export async function openSimulatedRuntime(
   platform: Platform,
-  { directory, podCidr, containers, images, cloud, logRoot }: SimulatedRuntimeOptions,
+  {
+    directory,
+    podCidr,
+    containers,
+    images,
+    cloud,
+    logRoot,
+    limitAddresses = (same) => same,
+  }: SimulatedRuntimeOptions,
 ): Promise<Runtime> {
   const addresses = await LoopbackNetwork.open(platform.disk, `${directory}/addresses`, podCidr);
-  const network: PodNetwork = {
+  const network = limitAddresses({
     // Host ports need no forwarding, because containers listen on them directly.
     attach: (uid) => addresses.attach(uid, []),
     detach: (uid) => addresses.detach(uid),
     list: () => addresses.list(),
-  };
+  });
   return await EmbeddedRuntime.open(platform, {
     directory,
     network: cloud?.isManaged === true ? withManagedTimes(network, cloud, platform) : network,

@@ -24,6 +24,8 @@ export interface ScenarioScope {
   readonly guests: readonly string[];
   /** The hosts of clients that steps can name. */
   readonly clients: readonly string[];
+  /** The names of the node pools. */
+  readonly pools: readonly string[];
   readonly isStoreOnly: boolean;
   readonly nodes: readonly NodeTemplate[];
   readonly serverZones: readonly (string | undefined)[];
@@ -40,7 +42,11 @@ export function scopeOf(
     agents,
     nodes,
     serverZones,
-  }: Pick<ScenarioScope, 'servers' | 'nodes' | 'serverZones'> & { readonly agents: number | undefined },
+    pools = [],
+  }: Pick<ScenarioScope, 'servers' | 'nodes' | 'serverZones'> & {
+    readonly agents: number | undefined;
+    readonly pools?: readonly { readonly name: string }[];
+  },
   catalog: ObjectCatalog,
   guests: readonly string[] = [],
   clients: readonly string[] = [],
@@ -48,6 +54,7 @@ export function scopeOf(
   return {
     guests,
     clients,
+    pools: pools.map(({ name }) => name),
     servers,
     agents: agents ?? 0,
     isStoreOnly: agents === undefined,

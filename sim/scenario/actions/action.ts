@@ -6,6 +6,7 @@ import type { Snapshot } from '../../checks/checkers/cluster/convergence/snapsho
 import type { ClusterState } from '../../cluster/cluster-state.ts';
 import { type Schema, objectSchema, labelsSchema, either } from '../../cluster/input/schema.ts';
 import type { FactSink } from '../../cluster/observations.ts';
+import type { NodePool } from '../../cluster/pools/pool.ts';
 import { selectorKeys, type Role } from '../../cluster/roles.ts';
 import type { GuestLookup } from '../../cluster/guests/scenario-guest.ts';
 import type { Task } from '../../cluster/admin/task.ts';
@@ -54,6 +55,7 @@ export interface SimulationContext extends OperatorContext<Host> {
   /** False in a store-only cluster, where `api` has no server. */
   readonly hasApi: boolean;
   readonly guests: GuestLookup;
+  readonly pools: readonly NodePool[];
   readonly cloud: Cloud;
   readonly access: OpenAccess;
   /** The agents that have yet to join, and for which the timeline has no `join`. */

@@ -12,6 +12,7 @@ import { namespaceOf, titleOf, type Manifest } from '../../manifests/manifest.ts
 import type { ObjectCatalog } from '../../manifests/object-catalog.ts';
 import { stringsIn } from '../../manifests/placeholders.ts';
 import { labelsOf, podTemplateOf } from '../../manifests/pod-templates.ts';
+import { nodeAutoscalers } from '../../cluster/pools/pod-rules.ts';
 import { dnsService } from '../../cluster/traffic/dns-pods.ts';
 import type { RawScenario } from '../raw-scenario.ts';
 
@@ -20,7 +21,6 @@ export interface Model {
   readonly catalog: ObjectCatalog;
 }
 
-export const nodeAutoscalers = /\b(?:cluster-autoscaler|karpenter)\b/;
 const dnsServers = /\b(?:coredns|kube-dns)\b/;
 
 /** What an add-on provides, by a pattern for the name of its workload or its first image. */
@@ -71,7 +71,7 @@ export function unmodelledRoleOf(manifest: Manifest, model: Model): string | und
       ? undefined
       : 'no container looks up names; give one the behaviour `depends-on: [{dns: true}]`';
   }
-  if (pod === undefined) return undefined;
+  if (pod === undefined || (raw.cluster.pools !== undefined && nodeAutoscalers.test(title))) return undefined;
   if (dnsServers.test(title))
     return 'lookups go only to the pods of a Service kube-dns in kube-system; add it to `objects`';
   const [, role] = addOns.find(([pattern]) => pattern.test(title)) ?? [];

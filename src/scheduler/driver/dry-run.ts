@@ -90,7 +90,7 @@ function unbound(pod: Pod): Pod {
 }
 
 /** Returns a cache with these nodes and pods, and with the other objects that the profile's plugins use. */
-async function loadCache(
+export async function loadCache(
   platform: Platform,
   client: ApiClient,
   { nodes, pods }: ClusterState,

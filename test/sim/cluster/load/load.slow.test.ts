@@ -129,10 +129,19 @@ describe('the queue', () => {
 });
 
 it('the run waits for the result of a request that hangs', async () => {
-  const timeline = [{ at: '9s', patch: { deployment: 'web', merge: { spec: { template: { spec: { containers: [{ name: 'web', image: 'hung' }] } } } } } }];
+  const timeline = [
+    {
+      at: '9s',
+      patch: {
+        deployment: 'web',
+        merge: { spec: { template: { spec: { containers: [{ name: 'web', image: 'hung' }] } } } },
+      },
+    },
+  ];
   const behaviours = [webWith({}), { image: 'hung', serve: { wait: '5m', workers: 1000 } }];
-  const report = await runLoad(served('web'), behaviours, { timeout: '1m' }, { timeline, duration: '10s' });
-  expect(report.services[0].failures).toBeGreaterThan(30);
+  const fields = { timeline, duration: '10s', expect: { bounds: { 'longest-outage': '10s' } } };
+  const report = await runLoad(served('web'), behaviours, { timeout: '1m' }, fields);
+  expect(report.violations).toMatchObject([{ checker: 'longest-outage' }]);
 });
 
 describe('the latency bound', () => {
