@@ -5,7 +5,6 @@ import { defaultEvictionThresholds } from '../../src/kubelet/eviction/eviction.t
 import { allocatableOf } from '../../src/kubelet/node/allocatable.ts';
 import { followNodeAddress, type AddressAdapters } from '../../src/cluster/agent/address-change.ts';
 import { startAgent, type AgentAdapters } from '../../src/cluster/agent/agent.ts';
-import { mustParseQuantity, quantityValue } from '../../src/api/formats/quantity.ts';
 import { createApiClient } from '../../src/client/http-api-client.ts';
 import type { ApiClient } from '../../src/client/api-client.ts';
 import { nodes } from '../../src/client/resources.ts';
@@ -44,6 +43,9 @@ import { observeProxy } from './cluster-observations.ts';
 import type { FactSink } from './observations.ts';
 import { differences } from './differences.ts';
 import type { NodePool } from './pools/pool.ts';
+import { amountOf } from './input/ranges.ts';
+import type { Capacity } from './load/capacity.ts';
+import type { ClusterCapacities } from './load/cluster-capacities.ts';
 import { nodeNameOf, type NodeTemplate } from './node-groups.ts';
 import { releases } from './releases.ts';
 import type { ServerObservers } from './server-host.ts';
@@ -86,7 +88,7 @@ export class AgentHost {
   readonly #pool: NodePool | undefined;
   readonly #kubeletTiming: AgentAdapters['kubeletTiming'];
   readonly #containers: NodeContainers;
-  readonly #gaps: Set<string>;
+  readonly #capacities: ClusterCapacities;
   readonly #images: SimulatedImages;
   readonly #certificates: SimulatedCertificates;
   readonly #proxyIdentity = { user: `system:${proxyComponent}`, groups: [] };
@@ -137,9 +139,10 @@ export class AgentHost {
     this.#template = template;
     this.#pool = pool;
     this.#kubeletTiming = kubeletTiming;
-    const cpus = Number(mustParseQuantity({ ...capacityDefault, ...template?.capacity }.cpu).nanos) / 1e9;
-    this.#containers = new NodeContainers(world, this.host, containers, () => this.#address, cpus);
-    this.#gaps = containers.network.state.gaps;
+    const { cpu, memory, 'ephemeral-storage': disk } = { ...capacityDefault, ...template?.capacity };
+    const size = { cpus: amountOf(cpu), memoryBytes: amountOf(memory), diskBytes: amountOf(disk) };
+    this.#containers = new NodeContainers(world, this.host, containers, () => this.#address, size);
+    this.#capacities = containers.load.capacities;
     this.#images = new SimulatedImages(this.#containers, () => world.now, cloud, nodeName);
     this.#certificates = new SimulatedCertificates(template?.joined !== false, address);
     this.#trust = rotatesCa ? new SimulatedNodeTrust(this.#certificates, facts) : undefined;
@@ -205,7 +208,7 @@ export class AgentHost {
   async #start(platform: Platform, signal: AbortSignal): Promise<void> {
     const { host } = this;
     const capacity = { ...capacityDefault, ...this.#template?.capacity };
-    const memoryBytes = quantityValue(mustParseQuantity(capacity.memory));
+    const memoryBytes = Math.ceil(amountOf(capacity.memory));
     const hasDriver = this.#cloud?.hasDriver === true;
     const adapters: AgentAdapters = {
       ...(hasDriver && { openCsi }),
@@ -223,7 +226,7 @@ export class AgentHost {
           osImage: 'drydock-sim',
           kubeletVersion: releases[host.release].kubernetes,
         },
-        machineUsage: () => usageOf(host, memoryBytes, this.#gaps),
+        machineUsage: () => usageOf(host, memoryBytes, this.#capacities.ofNode(host.name, 'pids')),
       },
       openEmbeddedRuntime: async (podCidr) => ({
         runtime: withRuntimeFaults(
@@ -416,16 +419,12 @@ function podAddressesOf(podCidr: string): readonly string[] {
 }
 
 /** Returns what the host's containers use. The agent itself uses nothing. */
-function usageOf({ processes }: Host, nodeMemoryBytes: number, gaps: Set<string>): MachineUsage {
+function usageOf({ processes }: Host, nodeMemoryBytes: number, pids: Capacity | undefined): MachineUsage {
   const programs = [...processes.running.values()].map(({ usage }) => usage);
-  const usedBytes = programs.reduce((sum, { residentBytes }) => sum + residentBytes, 0);
-  if (usedBytes > nodeMemoryBytes)
-    gaps.add(
-      "containers used more memory than their node has, but the kernel's OOM killer and a starved kubelet are not simulated; add a `pause` or `crash` of the node instead",
-    );
   return {
     cpuUsageNanos: programs.reduce((sum, { cpuNanos }) => sum + cpuNanos, 0),
     memoryTotalBytes: nodeMemoryBytes,
-    memoryAvailableBytes: Math.max(0, nodeMemoryBytes - usedBytes),
+    memoryAvailableBytes: Math.max(0, nodeMemoryBytes - processes.residentBytes),
+    ...(pids && { processes: { running: Math.round(pids.used), max: pids.size } }),
   };
 }

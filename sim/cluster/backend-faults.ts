@@ -13,13 +13,32 @@ import type { Host } from '../engine/host.ts';
 
 const runtimeCalls = /^(run|create|start|stop|remove)(PodSandbox|Container)$/;
 
-/** Delays and fails the requests of an API server, and the watches that feed its caches. */
-export function withStoreFaults(etcd: EtcdClient, { points, platform: { clock } }: Host): EtcdClient {
-  const send = <T>(call: () => Promise<T>): Promise<T> =>
-    disturb(points.backends.get('store'), clock, call, timeoutError);
+/**
+ * Delays and fails the requests of an API server, and the watches that feed its caches. With `member`, it instead holds
+ * back what that member serves to any client, and a request times out as in the member.
+ */
+export function withStoreFaults(
+  etcd: EtcdClient,
+  { points, platform: { clock } }: Pick<Host, 'points' | 'platform'>,
+  member?: { readonly timeoutMillis: number },
+): EtcdClient {
+  const side = member && 'member';
+  const send = <T>(call: () => Promise<T>): Promise<T> => {
+    if (member === undefined) return disturb(points.backends.get('store'), clock, call, timeoutError);
+    const millis = points.backends.get('member')?.delayMillis();
+    if (millis === undefined) return call();
+    return clock
+      .sleep(Math.min(millis, member.timeoutMillis))
+      .then(() => (millis > member.timeoutMillis ? Promise.reject(timeoutError()) : call()));
+  };
   return withOverrides(etcd, {
     range: (request) => send(() => etcd.range(request)),
     txn: (request) => send(() => etcd.txn(request)),
+    ...(side && {
+      put: (request) => send(() => etcd.put(request)),
+      deleteRange: (request) => send(() => etcd.deleteRange(request)),
+      leaseGrant: (ttlSeconds, id) => send(() => etcd.leaseGrant(ttlSeconds, id)),
+    }),
     watch(request, events) {
       let held: (() => void)[] | undefined;
       let hasEnded = false;
@@ -28,7 +47,7 @@ export function withStoreFaults(etcd: EtcdClient, { points, platform: { clock } 
         watch.cancel();
       };
       const inOrder = (deliver: () => void): void => {
-        const fault = points.backends.get('watch-cache');
+        const fault = points.backends.get(side ?? 'watch-cache');
         if (held !== undefined) return void held.push(deliver);
         if (fault === undefined) return deliver();
         const batch = (held = [deliver]);
@@ -41,7 +60,8 @@ export function withStoreFaults(etcd: EtcdClient, { points, platform: { clock } 
         created: (revision) => events.created(revision),
         events: (changes, revision) =>
           inOrder(() => {
-            if (points.backends.get('watch-cache')?.fails() !== true) return events.events(changes, revision);
+            if (points.backends.get(side ?? 'watch-cache')?.fails() !== true)
+              return events.events(changes, revision);
             cancel();
             events.closed({ compactRevision: revision, reason: 'compacted' });
           }),

@@ -26,6 +26,10 @@ export interface ContainerProcess {
   readonly failedDependency?: string;
   /** Set if it is only an assumption that the container's probes check that dependency. */
   readonly isDependencyAssumed?: boolean;
+  /** Set while the container waits for a counter at its start, or if it has exited for lack of one. */
+  readonly shortage?:
+    | { readonly reason: 'overload'; readonly cause: string; readonly remedy: string }
+    | undefined;
   /** The fields below are set when a modelled container ends. This is the time that it needs after SIGTERM. */
   readonly stopMillis?: number;
   /** Whether its behaviour ended it. */
@@ -36,7 +40,8 @@ export interface ContainerProcess {
 
 /** Why the kernel or a probe ended a container. */
 export type ContainerKill =
-  | { readonly type: 'memory'; readonly bytes: number }
+  /** `node` is set if the node ran out of memory, and not the container. */
+  | { readonly type: 'memory'; readonly bytes: number; readonly node?: string }
   | ({ readonly probe: 'startup' | 'liveness' } & (
       | { readonly type: 'starting'; readonly startMillis: number }
       | { readonly type: 'dependency'; readonly service: string; readonly isAssumed: boolean }

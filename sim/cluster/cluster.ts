@@ -22,6 +22,7 @@ import { CertificateExpiry } from './credentials/certificate-expiry.ts';
 import { JoinCommand } from './credentials/join-command.ts';
 import { differences } from './differences.ts';
 import { ClusterLoad } from './load/cluster-load.ts';
+import type { Counters } from './load/counters.ts';
 import type { NodeTemplate } from './node-groups.ts';
 import type { FactSink } from './observations.ts';
 import { helloServer } from '../engine/core/programs.ts';
@@ -55,6 +56,7 @@ export interface ClusterOptions
   readonly nodes?: readonly NodeTemplate[];
   readonly pools?: readonly PoolSpec[];
   readonly behaviours?: readonly Behaviour[];
+  readonly counters?: Counters | undefined;
   /** Whether containers also follow what their manifests reveal. */
   readonly infers?: boolean;
   /** Whether a user wrote the scenario, as opposed to a generator. */
@@ -172,7 +174,7 @@ export class Cluster {
     this.containers = new ClusterContainers(
       this.behaviours,
       this.calls,
-      new ClusterLoad(this.network, this.requests.agenda),
+      new ClusterLoad(this.network, this.requests.agenda, options.counters),
       options.facts,
       options.guests,
     );
@@ -216,6 +218,7 @@ export class Cluster {
         keyFiles: this.#rootKeys.get(host),
         failover: this.#failover,
         tuning: this.#tuning,
+        log: this.containers.load.log,
         observers: this.#observers,
         policy: this.#policy,
         audits: this.#audits,

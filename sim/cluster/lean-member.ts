@@ -86,6 +86,10 @@ export class LeanMember implements LocalMember {
     return this.#applied;
   }
 
+  get dbSizeInUseBytes(): number {
+    return this.#machine.backend.liveBytes;
+  }
+
   get committed(): Index {
     return this.#applied;
   }

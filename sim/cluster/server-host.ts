@@ -48,6 +48,7 @@ import { caBundleOf } from '../../src/cluster/ca-rotation/root-keys.ts';
 import type { ServerKeys } from '../../src/cluster/ca-rotation/server-keys.ts';
 import type { LeaderElectionTiming } from '../../src/client/leader-elector.ts';
 import { ApiProcessor, type ApiCapacity } from './load/api-capacity.ts';
+import type { UsageLog } from './load/usage-log.ts';
 
 const apiPort = 6443;
 /** In small ranges, concurrent allocations collide and released values are soon reused. */
@@ -84,6 +85,7 @@ interface SimulatedServer {
   readonly store: StoreHosts;
   readonly failover: FailoverProfile;
   readonly tuning: ServerTuning;
+  readonly log: UsageLog;
   readonly observers: ServerObservers;
   readonly join: JoinCommand;
   readonly revokes: boolean;
@@ -274,10 +276,11 @@ export function isApiServerBusy(host: Host): boolean {
 
 function capacityOptions(
   platform: Platform,
-  host: Host,
+  { world, host, store, log }: SimulatedServer,
   capacity: ApiCapacity,
 ): ControlPlaneAdapters['apiServer'] {
-  const processor = new ApiProcessor(platform, capacity);
+  const storedBytes = (): number => store.member(host)?.dbSizeInUseBytes ?? 0;
+  const processor = new ApiProcessor(platform, capacity, { world, host, log, storedBytes });
   processors.set(host, processor);
   const { seats } = capacity;
   return { execute: processor.execute, ...(seats !== undefined && { maxRequestsInflight: seats }) };
@@ -285,20 +288,10 @@ function capacityOptions(
 
 function controlPlaneAdapters(
   platform: Platform,
-  {
-    world,
-    host,
-    store,
-    observers,
-    policy,
-    replacements,
-    keyFiles,
-    audits,
-    suspicion,
-    tuning,
-  }: SimulatedServer,
+  server: SimulatedServer,
   rootKeys: ServerKeys | undefined,
 ): ControlPlaneAdapters {
+  const { world, host, store, observers, policy, replacements, keyFiles, audits, suspicion, tuning } = server;
   const identityOf = (component: ServerComponent): Platform =>
     host.platformAs({ user: `system:${component}`, groups: [] });
   const bootstrapped = deferred<void>();
@@ -333,7 +326,7 @@ function controlPlaneAdapters(
     apiServer: {
       ...differences.hostExtras.value,
       ...tuning.apiServer,
-      ...(tuning.apiCapacity && capacityOptions(platform, host, tuning.apiCapacity)),
+      ...(tuning.apiCapacity && capacityOptions(platform, server, tuning.apiCapacity)),
       ...(audits && { audit: simulatedAudit(platform) }),
       routesToEndpoints: differences.routesToEndpoints.value,
       version: releases[host.release].kubernetes,

@@ -8,7 +8,11 @@ import { LocalEtcdClient } from '../../src/etcd/client/local-client.ts';
 import type { Store } from '../../src/mvcc/store.ts';
 import { memberIdOf } from '../../src/etcd/membership/cluster.ts';
 import { serveEtcdLink } from '../../src/etcd/server/link-server.ts';
-import { logLengthDefaults, type MemberOptions } from '../../src/etcd/member/options.ts';
+import {
+  logLengthDefaults,
+  requestTimeoutMillisDefault,
+  type MemberOptions,
+} from '../../src/etcd/member/options.ts';
 import { Member } from '../../src/etcd/member/member.ts';
 import type { MemberObserver } from '../../src/etcd/member/observer.ts';
 import { DiskError } from '../../src/platform/errors.ts';
@@ -25,6 +29,7 @@ import { releases } from './releases.ts';
 import { startAfterConflict } from './start-conflicts.ts';
 import { startService } from './store-service.ts';
 import type { World } from '../engine/world.ts';
+import { withStoreFaults } from './backend-faults.ts';
 import { differences } from './differences.ts';
 import { withDiskObservations } from './disk-observations.ts';
 import type { FactSink } from './observations.ts';
@@ -335,7 +340,12 @@ export class StoreHosts implements MembershipControl {
       platform.logger.error('member failed', { error: error.message });
       this.#ended(host, error);
     });
-    const local = new SharingEtcdClient(member, this.#values);
+    const timeoutMillis = options.requestTimeoutMillis ?? requestTimeoutMillisDefault;
+    const local = withStoreFaults(
+      new SharingEtcdClient(member, this.#values),
+      { points: host.points, platform },
+      { timeoutMillis },
+    );
     await platform.network.links.listen(this.etcdAddress(host), (link) => serveEtcdLink(local, link));
     return member;
   }

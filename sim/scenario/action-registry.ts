@@ -9,6 +9,7 @@ import { clog } from './actions/clog.ts';
 import { crashPoint } from './actions/crash-point.ts';
 import { crash } from './actions/crash.ts';
 import { cut } from './actions/cut.ts';
+import { defragment } from './actions/defragment.ts';
 import { deleteAction } from './actions/delete.ts';
 import { cordon, drain, uncordon } from './actions/drain.ts';
 import { evict } from './actions/evict.ts';
@@ -91,6 +92,7 @@ export const actions: readonly Action[] = [
   swapDisks,
   copyDisk,
   oldDisk,
+  defragment,
   clock,
   rarePaths,
   slowBackend,

@@ -5,6 +5,7 @@ import { providers } from '../cluster/cloud/cloud.ts';
 import { durationMillis, durationSchema, type Schema } from '../cluster/input/schema.ts';
 import { controlPlanes } from '../cluster/lean-member.ts';
 import { limitsSchema } from '../cluster/limits.ts';
+import { countersSchema, type Counters } from '../cluster/load/counters.ts';
 import type { StoreSettings } from '../cluster/store-hosts.ts';
 import type { Release } from '../engine/fault-target.ts';
 import { agentsSchema, serversSchema, type RawNodeGroup, type RawServerGroup } from './read-hosts.ts';
@@ -82,6 +83,7 @@ const table = {
   },
   'leader-election': { ...value<RawLeaderElection>(leaderElectionSchema), lean: true, essential: true },
   'api-server': { ...value<RawApiServer>(apiServerSchema), lean: true },
+  counters: { ...value<Counters>(countersSchema), lean: true, essential: true },
   suspicion: { ...flag, essential: true },
   'shared-hosts': { ...flag, lean: true },
   release: { ...value<Release>(releaseSchema), real: true, lean: true },

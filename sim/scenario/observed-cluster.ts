@@ -43,6 +43,7 @@ export function createObservedCluster(
     ...(policy !== undefined && { policy }),
     ...(scenario.cluster.placement === 'worst' && { policy: withWorstPlacement(policy) }),
     cloud,
+    counters: scenario.cluster.given.counters,
     isWritten: scenario.expect.checksEffects,
     ...(isControllerTest(scenario.timeline) && { kubeletTiming: controllerTestTiming }),
     rotatesCa: scenario.timeline.some(

@@ -12,6 +12,7 @@ import { readExpectations } from './read-expectations.ts';
 import { readRates, validateServiceWorkload } from './validate-service-workload.ts';
 import { isOutside, outsideHost } from '../checks/availability/service-workload.ts';
 import { validateBehaviours } from '../cluster/containers/validate-behaviours.ts';
+import { validateCounters } from '../cluster/load/counters.ts';
 import { durationMillis, type Report } from '../cluster/input/schema.ts';
 import { readExtensions, type Extensions, type LoadExtension } from './extensions/extensions.ts';
 import { readGuests, validateGuests, type PrepareGuest } from '../cluster/guests/guest-spec.ts';
@@ -199,6 +200,7 @@ function readContent(
     report,
   );
   validateBehaviours(cluster.behaviours, scope, report);
+  validateCounters(raw.cluster.counters ?? {}, cluster.behaviours, report);
   validateGuests(controllers, scope, report);
   checkReplacedScheduler(raw, report);
   checkSuspicion(raw, report);
@@ -415,7 +417,7 @@ function buildCluster(
     pools,
     timing,
     leaderElection: election && readLeaderElection(election, timingOf[timing].leaderElection, report),
-    apiCapacity: apiServer && readApiCapacity(apiServer),
+    apiCapacity: apiServer && readApiCapacity(apiServer, report),
     hasDefaultRaftTiming: raftTiming === timingOf.default.store,
     release: raw.release ?? 'newer',
     settings: {

@@ -156,7 +156,9 @@ export class Reaction implements Checker {
       cluster.infers === true ||
       cluster.behaviours.some((one) => 'fail' in one || 'depends-on' in one || 'serve' in one);
     const delays = [
-      ...(cluster.behaviours.some((one) => 'memory' in one)
+      ...(cluster.behaviours.some(
+        (one) => (one.memory ?? one.uses ?? one.serve?.memory ?? one.serve?.leaves) !== undefined,
+      )
         ? [timingOf[cluster.timing].kubelet.evictionMillis]
         : []),
       ...(mayFailProbes ? state.list(pods).flatMap(probeMillisOf) : []),
@@ -179,9 +181,9 @@ export class Reaction implements Checker {
   /** Returns the times at which the behaviours change. */
   #onsets(): readonly number[] {
     return this.#scenario.cluster.behaviours.flatMap((behaviour) => {
-      const { exit, fail = {}, cpu, memory } = behaviour;
+      const { exit, fail = {}, cpu, memory, uses = {} } = behaviour;
       const startMillis = this.#starts.get(behaviour) ?? -Infinity;
-      const periods = [exit, ...Object.values(fail), cpu, memory]
+      const periods = [exit, ...Object.values(fail), cpu, memory, ...Object.values(uses)]
         .flat()
         .filter((one) => typeof one === 'object') as readonly FailurePeriod[];
       return periods.flatMap(({ at, after }) => [

@@ -1,6 +1,7 @@
 /** Reads `cluster.api-server` and `cluster.leader-election`. */
 
 import { retryJitter, type LeaderElectionTiming } from '../../src/client/leader-elector.ts';
+import { amountOf, quantitySchema } from '../cluster/input/ranges.ts';
 import { durationMillis, durationSchema, objectSchema, type Report } from '../cluster/input/schema.ts';
 import type { ApiCapacity } from '../cluster/load/api-capacity.ts';
 import { secondsText } from '../engine/core/seconds-text.ts';
@@ -10,6 +11,10 @@ export interface RawApiServer {
   readonly 'request-cost'?: string;
   readonly 'list-cost-per-kib'?: string;
   readonly 'max-requests-inflight'?: number;
+  readonly memory?: string | number;
+  readonly 'list-memory-per-kib'?: string | number;
+  readonly 'stored-memory-per-kib'?: string | number;
+  readonly restart?: string;
 }
 
 export const apiServerSchema = objectSchema({
@@ -17,14 +22,35 @@ export const apiServerSchema = objectSchema({
   'request-cost': durationSchema,
   'list-cost-per-kib': durationSchema,
   'max-requests-inflight': { type: 'integer', minimum: 1 },
+  memory: quantitySchema('8Gi'),
+  'list-memory-per-kib': quantitySchema('1Mi'),
+  'stored-memory-per-kib': quantitySchema('1Mi'),
+  restart: durationSchema,
 });
 
-export function readApiCapacity(raw: RawApiServer): ApiCapacity {
+export function readApiCapacity(raw: RawApiServer, report: Report): ApiCapacity {
+  for (const key of ['list-memory-per-kib', 'stored-memory-per-kib', 'restart'])
+    if (key in raw && raw.memory === undefined)
+      report(['cluster', 'api-server', key], ' has no effect; add `memory`');
+  if (raw.memory !== undefined && (raw['list-memory-per-kib'] ?? raw['stored-memory-per-kib']) === undefined)
+    report(
+      ['cluster', 'api-server', 'memory'],
+      ' has no effect; add `list-memory-per-kib` or `stored-memory-per-kib`',
+    );
   return {
     cpus: raw.cpus ?? 1,
     requestMillis: durationMillis(raw['request-cost'] ?? '1ms'),
     listMillisPerKib: durationMillis(raw['list-cost-per-kib'] ?? '1ms'),
     seats: raw['max-requests-inflight'],
+    memory:
+      raw.memory === undefined
+        ? undefined
+        : {
+            bytes: amountOf(raw.memory),
+            listBytesPerKib: amountOf(raw['list-memory-per-kib'] ?? 0),
+            storedBytesPerKib: amountOf(raw['stored-memory-per-kib'] ?? 0),
+            restartMillis: durationMillis(raw.restart ?? '10s'),
+          },
   };
 }
 

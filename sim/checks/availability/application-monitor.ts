@@ -241,8 +241,7 @@ export class ApplicationMonitor implements Checker {
     if (group.push(sampler) > 1) return;
     const tick = (): void => {
       if (this.#context === undefined) return;
-      // The faults of a pod's network are random, so no earlier result can be reused.
-      if (network.state.podNetwork.active.size > 0) this.#changes++;
+      if (network.isRandom) this.#changes++;
       const version = this.#changes + faults.changes + network.containerUpdates;
       for (const each of group) each.sample(world.now, version);
       world.schedule(everyMillis, 'service request', tick);

@@ -8,7 +8,7 @@ import { blame, causeKey, type Cause, type Diagnosis } from '../../cluster/servi
 import { secondsText } from '../../engine/core/seconds-text.ts';
 import type { Evidence } from './evidence.ts';
 import type { PodRecord } from './pod-history.ts';
-import { memoryLimitRemedy } from './resource-remedies.ts';
+import { fitsOnNode, memoryLimitRemedy } from './resource-remedies.ts';
 
 /** A node's fault explains what happens to its containers for this long afterwards. */
 const faultEffectMillis = 30_000;
@@ -45,13 +45,22 @@ export class ContainerIncidents {
   }
 }
 
-/** Explains the last exit in a pod, if a probe or a memory limit caused it. */
+/** Explains the last exit in a pod, if a probe, a lack of memory or a counter caused it. */
 export function killDiagnosis({ pod, lastExit }: PodRecord, state: ClusterState): Diagnosis | undefined {
-  if (lastExit?.kill === undefined) return undefined;
+  if (lastExit?.kill === undefined)
+    return lastExit?.shortage && blame(workloadOf(pod, state), lastExit.shortage);
   const { kill, container } = lastExit;
   const workload = workloadOf(pod, state);
   const subject = `container ${container} of ${workload.metadata.name}`;
   if (kill.type === 'memory') {
+    if (kill.node !== undefined)
+      return blame(workload, {
+        reason: 'overload',
+        cause: `${subject} was OOMKilled with ${Math.ceil(kill.bytes / 1024 ** 2)}Mi, because ${kill.node} ran out of memory`,
+        remedy: fitsOnNode(kill.bytes, state)
+          ? 'set memory requests and limits that cover what the pods on the node use'
+          : memoryLimitRemedy(kill.bytes, state),
+      });
     return blame(workload, {
       reason: 'memory-limit',
       cause: `${subject} was OOMKilled, because it used ${Math.ceil(kill.bytes / 1024 ** 2)}Mi, more than its memory limit`,

@@ -113,6 +113,8 @@ function explain({ failure, pods, subject }: Group, evidence: PodEvidence): Expl
       return { reason, cause: `${subject} ${was} deleted${program === undefined ? '' : ` by ${program}`}` };
     case 'dependency':
       return dependencyFailed(workload, failure.service, false);
+    case 'overload':
+      return failure.shortage;
     case 'container-exit':
       return failure.kill ?? { reason, cause: `a container of ${subject} ${failure.detail}` };
     case 'no-readiness-probe':

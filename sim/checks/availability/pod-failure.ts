@@ -9,7 +9,7 @@ import { isKind, type ClusterState } from '../../cluster/cluster-state.ts';
 import type { NodeFault } from './node-faults.ts';
 import type { PodRecord } from './pod-history.ts';
 import { replicasOf, workloadOf } from '../../cluster/pod-owner.ts';
-import type { Diagnosis } from '../../cluster/service-report.ts';
+import type { Diagnosis, Explanation } from '../../cluster/service-report.ts';
 import type { PodEvidence } from './evidence.ts';
 import { killDiagnosis } from './container-incidents.ts';
 import { isReallyReady } from '../../cluster/pod-problems.ts';
@@ -20,6 +20,7 @@ export type PodFailure =
   | { readonly type: 'node-failure'; readonly fault: NodeFault['kind'] }
   | { readonly type: 'sidecar-not-ready'; readonly container: string; readonly server: string }
   | { readonly type: 'dependency'; readonly service: string }
+  | { readonly type: 'overload'; readonly shortage: Explanation }
   | { readonly type: 'container-exit'; readonly detail: string; readonly kill: Diagnosis | undefined }
   | {
       readonly type:
@@ -67,6 +68,8 @@ export function podFailureOf(
   );
   const removal =
     disruptions[disruption?.reason ?? ''] ??
+    // An eviction for a pod's own storage limit has no condition.
+    (pod.status?.reason === 'Evicted' ? 'node-pressure' : undefined) ??
     (deletedMillis === Infinity ? undefined : deletionOf(pod, state));
   // A pod whose containers died with their node is still down because of that while they start again.
   const isRecovering =
@@ -101,6 +104,8 @@ function containerFailureOf(
     .filter(({ container }) => pod.spec.containers.some(({ name }) => name === container));
   const service = processes.find(({ failedDependency }) => failedDependency !== undefined)?.failedDependency;
   if (service !== undefined) return { type: 'dependency', service };
+  const shortage = processes.find((one) => one.shortage !== undefined)?.shortage;
+  if (shortage !== undefined) return { type: 'overload', shortage };
   const isRunning = processes.length >= pod.spec.containers.length;
   if (exitedMillis !== undefined && (!isRunning || exitedMillis >= sinceMillis - restartMillisMax))
     return { type: 'container-exit', detail: exitDetailOf(pod), kill: killDiagnosis(record, state) };

@@ -27,8 +27,15 @@ export const tolerationMillisDefault = 300_000;
 
 /** Returns what keeps a pod from starting its containers, or from being replaced. */
 export function podObstacle(pod: Pod, evidence: PodEvidence): Diagnosis | undefined {
+  const { uid } = pod.metadata;
+  const running = evidence.state.containers(uid);
+  const processes = running.length > 0 ? running : [evidence.history.of(uid)?.lastExit];
+  const shortage = processes.find((one) => one?.shortage)?.shortage;
   const explanation =
-    placementObstacle(pod, evidence) ?? evictionObstacle(pod, evidence) ?? startObstacle(pod, evidence);
+    shortage ??
+    placementObstacle(pod, evidence) ??
+    evictionObstacle(pod, evidence) ??
+    startObstacle(pod, evidence);
   return explanation && blame(workloadOf(pod, evidence.state), explanation);
 }
 

@@ -6,7 +6,8 @@ export type BehaviourEvent =
   | readonly ['exit']
   | readonly ['serve']
   | readonly ['fail', ProbeKind | 'pull']
-  | readonly ['cpu' | 'memory', step: number];
+  | readonly ['cpu' | 'memory', step: number]
+  | readonly ['uses', step: number, name: string];
 
 /** Records which behaviours a run has used, and which of their events have happened. */
 export class BehaviourEffects {
@@ -49,13 +50,16 @@ function eventsOf(behaviour: Behaviour): readonly BehaviourEvent[] {
     const usage = behaviour[resource];
     if (typeof usage === 'object') events.push(...usage.map((_, step) => [resource, step] as const));
   }
+  for (const [name, usage] of Object.entries(behaviour.uses ?? {}))
+    if (typeof usage === 'object') events.push(...usage.map((_, step) => ['uses', step, name] as const));
   return events.filter(([key]) => !guessed.includes(key));
 }
 
-function describeMissed([key, part]: BehaviourEvent): string {
+function describeMissed([key, part, name]: BehaviourEvent): string {
   if (key === 'exit') return 'no container was running at the time of `exit`';
   if (key === 'serve') return 'no request or probe reached a container with `serve`';
-  if (key !== 'fail') return `no container was running at the time of \`${key}[${part}]\``;
+  if (key !== 'fail')
+    return `no container was running at the time of \`${name === undefined ? key : `uses.${name}`}[${part}]\``;
   return part === 'pull'
     ? 'no node pulled the image during `fail.pull`'
     : `during \`fail.${part}\`, no container was running that has such a probe or received a request`;

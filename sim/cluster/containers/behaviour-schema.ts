@@ -1,4 +1,4 @@
-import { durationRangeSchema } from '../input/ranges.ts';
+import { durationRangeSchema, quantitySchema } from '../input/ranges.ts';
 import { either, objectSchema, type Schema } from '../input/schema.ts';
 import { policyKeys } from '../load/request-policy.ts';
 import { serveSchema } from '../load/serve.ts';
@@ -23,15 +23,12 @@ function keywordOr(keyword: string, properties: Schema, example: string): Schema
   return either({ type: 'object' }, objectSchema(properties), { const: keyword, description });
 }
 
-function usageSchema(examples: string): Schema {
-  const quantity: Schema = {
-    type: ['string', 'number'],
-    minimum: 0,
-    maximum: 1e15,
-    pattern: '^[0-9]{1,15}(\\.[0-9]{1,6})?(m|k|[MGT]|[KMGT]i)?$',
-    description: `a quantity such as ${examples}`,
-  };
-  const step = objectSchema({ ...onset, use: quantity, shared: { type: 'boolean' } }, ['use']);
+const shared = { shared: { type: 'boolean' } };
+const growth = { 'per-second': quantitySchema('1Mi or 2') };
+
+function usageSchema(examples: string, keys: Schema): Schema {
+  const quantity = quantitySchema(examples);
+  const step = objectSchema({ ...onset, use: quantity, ...keys }, ['use']);
   return either({ type: 'array' }, listOf(step), quantity);
 }
 
@@ -77,8 +74,9 @@ const behaviourKeys: Schema = {
     pull: keywordOr('always', { at: durationRangeSchema, for: durationRangeSchema, times }, '{times: 2}'),
     ...Object.fromEntries(probeKinds.map((kind) => [kind, probeFailure])),
   }),
-  cpu: usageSchema('500m or 2'),
-  memory: either({ const: 'heap' }, {}, usageSchema('256Mi or 1Gi')),
+  cpu: usageSchema('500m or 2', shared),
+  memory: either({ const: 'heap' }, {}, usageSchema('256Mi or 1Gi', { ...shared, ...growth })),
+  uses: { type: 'object', additionalProperties: usageSchema('1Gi or 10', growth) },
   serve: serveSchema,
   'depends-on': listOf(dependency, 0),
   exec: listOf(objectSchema({ command: name, stdout: {}, stderr: { type: 'string' }, code: exitCode })),

@@ -24,6 +24,8 @@ export interface FailurePeriod extends Onset {
 /** The use of a resource from its onset until the next step's. */
 export interface UsageStep extends Onset {
   readonly use: string | number;
+  /** How much the use grows from then on. */
+  readonly 'per-second'?: string | number;
   /** Divides `use` evenly among the ready containers that follow this behaviour, as a load balancer would. */
   readonly shared?: boolean;
 }
@@ -96,6 +98,8 @@ export interface Behaviour {
   };
   readonly cpu?: Usage;
   readonly memory?: Usage;
+  /** By `disk`, `volume` or the name of a counter. */
+  readonly uses?: Readonly<Record<string, Usage>>;
   readonly serve?: Serve;
   readonly 'depends-on'?: readonly Dependency[];
   readonly exec?: readonly ScriptedCommand[];

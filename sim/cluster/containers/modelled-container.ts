@@ -1,7 +1,7 @@
 import type { Container, Pod } from '../../../src/api/types/pod.ts';
 import { emptyBytes } from '../../../src/base/bytes.ts';
 import { deferred } from '../../../src/base/deferred.ts';
-import type { ContainerResources } from '../../../src/kubelet/runtime/runtime.ts';
+import type { ContainerResources, ContainerStats } from '../../../src/kubelet/runtime/runtime.ts';
 import type { Timer } from '../../../src/platform/clock.ts';
 import { NetworkError } from '../../../src/platform/errors.ts';
 import type { HttpResponse, HttpServerRequest } from '../../../src/platform/http.ts';
@@ -11,7 +11,7 @@ import { probeHeader } from './adapt-pod.ts';
 import type { BehaviourEvent } from './behaviour-effects.ts';
 import type { ProbeKind } from './behaviour.ts';
 import { quotaPeriodMicros, type ContainerLoad } from '../load/container-load.ts';
-import { delayPlan, isDuring, type RunPlan } from './run-plan.ts';
+import { delayPlan, isDuring, type RunPlan, type UsageLevel } from './run-plan.ts';
 import type { ContainerKill, ContainerProcess } from '../cluster-state.ts';
 import { callKey, isLazy, type Call } from '../traffic/dependencies.ts';
 import { isCheckAssumed, repeatsReadinessProbe } from './probe-targets.ts';
@@ -53,7 +53,9 @@ export interface ModelContext {
   readyPeers(): number;
   reportReadiness(isReady: boolean, failedDependency: Call | undefined): void;
   reportEvent(event: BehaviourEvent): void;
-  /** Called just before the container exits because of its behaviour's `exit` or its memory limit. */
+  /** Called when it uses more memory than before, so that its node can run out. */
+  memoryGrew(): void;
+  /** Called just before the container exits because of its behaviour's `exit` or for lack of memory. */
   exiting(cause: 'behaviour' | 'memory'): void;
 }
 
@@ -79,7 +81,8 @@ export class ModelledContainer {
   readonly #reportedFailures = new Set<ProbeKind>();
   memoryBytes = 0;
   #exitCause: 'behaviour' | 'memory' | undefined;
-  #hasExited = false;
+  #memoryKill: ContainerKill | undefined;
+  hasExited = false;
   #completesAtMillis = Infinity;
   #stopsAtMillis = Infinity;
   /** When the plan was last delayed, and the time that the container had lost by then. */
@@ -155,10 +158,7 @@ export class ModelledContainer {
   /** Returns what is known about the container's end. */
   exitFacts(): Pick<ContainerProcess, 'stopMillis' | 'hasExited' | 'kill' | 'memoryBytes'> {
     const { stopMillis } = this.#context.plan;
-    const kill =
-      this.#exitCause === 'memory'
-        ? ({ type: 'memory', bytes: Math.round(this.#amountOf('memory')) } as const)
-        : this.#probeKill();
+    const kill = this.#memoryKill ?? this.#probeKill();
     return { stopMillis, hasExited: this.#exitCause === 'behaviour', kill, memoryBytes: this.memoryBytes };
   }
 
@@ -241,7 +241,7 @@ export class ModelledContainer {
 
   /** Brings the container into the state that its plan has for the current time. */
   update(): void {
-    if (this.#hasExited) return;
+    if (this.hasExited) return;
     this.#delayWork();
     const { plan } = this.#context;
     const now = this.#context.now();
@@ -273,8 +273,9 @@ export class ModelledContainer {
   #useResources(): void {
     const { load } = this.#context;
     const { cpuQuotaMicros = Infinity, memoryLimitBytes = Infinity } = this.#resources;
-    const memoryBytes = Math.round(this.#amountOf('memory'));
-    if (memoryBytes > memoryLimitBytes) return this.#exit(killedExitCode, 'memory');
+    const memoryBytes = Math.round(this.#amountOf('memory') + (load?.holdings?.memoryBytes ?? 0));
+    if (memoryBytes > memoryLimitBytes) return this.killForMemory({ type: 'memory', bytes: memoryBytes });
+    const hasGrown = memoryBytes > this.memoryBytes;
     this.memoryBytes = memoryBytes;
     const wanted = this.#amountOf('cpu');
     load?.configure(this.#resources, wanted);
@@ -284,20 +285,49 @@ export class ModelledContainer {
       cores: load?.recent.cpus ?? Math.min(wanted, cpuQuotaMicros / quotaPeriodMicros),
       memoryBytes,
     });
+    for (const [name, levels] of this.#context.plan.uses) {
+      const [step, amount] = this.#stepOf(levels);
+      if (step >= 0) this.#context.reportEvent(['uses', step, name]);
+      if (step >= 0) load!.place.agenda.run(() => load!.holdings!.follow(name, step, amount));
+    }
+    if (hasGrown) this.#context.memoryGrew();
+  }
+
+  /** What the runtime reports besides CPU and memory. */
+  get stats(): Pick<ContainerStats, 'writableLayer' | 'processCount'> {
+    const holdings = this.#context.load?.holdings;
+    const [usedBytes, processCount] = [holdings?.amountOf('disk'), holdings?.amountOf('pids')];
+    return {
+      ...(usedBytes !== undefined && { writableLayer: { usedBytes: Math.round(usedBytes) } }),
+      ...(processCount !== undefined && { processCount: Math.round(processCount) }),
+    };
+  }
+
+  /** Frees the memory at once, so that the node's OOM killer does not select another container for it. */
+  killForMemory(kill: ContainerKill): void {
+    if (!this.hasExited) this.#memoryKill = kill;
+    this.#self.use({ cores: 0, memoryBytes: 0 });
+    this.#exit(killedExitCode, 'memory');
+  }
+
+  /** Returns the index of the present level, which is -1 before the first, and its amount with its growth. */
+  #stepOf(levels: readonly UsageLevel[]): readonly [step: number, amount: number] {
+    const now = this.#context.now();
+    const step = levels.findLastIndex(({ fromMillis }) => fromMillis <= now);
+    const { amount = 0, perSecond = 0, fromMillis = 0 } = levels[step] ?? {};
+    return [step, amount + (perSecond * (now - Math.max(fromMillis, this.#startedMillis))) / 1000];
   }
 
   #amountOf(resource: 'cpu' | 'memory'): number {
     const levels = this.#context.plan[resource];
-    const now = this.#context.now();
-    const step = levels.findLastIndex(({ fromMillis }) => fromMillis <= now);
-    const level = levels[step];
-    if (level !== undefined) this.#context.reportEvent([resource, step]);
-    if (level?.isShared !== true) return level?.amount ?? 0;
-    return this.#isReady() ? level.amount / Math.max(1, this.#context.readyPeers()) : 0;
+    const [step, amount] = this.#stepOf(levels);
+    if (step >= 0) this.#context.reportEvent([resource, step]);
+    if (levels[step]?.isShared !== true) return amount;
+    return this.#isReady() ? amount / Math.max(1, this.#context.readyPeers()) : 0;
   }
 
   #scheduleUpdate(now: number): void {
-    const { listensAtMillis, readyAtMillis, exit, failures, cpu, memory } = this.#context.plan;
+    const { listensAtMillis, readyAtMillis, exit, failures, cpu, memory, uses } = this.#context.plan;
     const times = [
       listensAtMillis,
       readyAtMillis,
@@ -305,7 +335,7 @@ export class ModelledContainer {
       this.#completesAtMillis,
       this.#stopsAtMillis,
       ...failures.flatMap(({ fromMillis, untilMillis }) => [fromMillis, untilMillis]),
-      ...[...cpu, ...memory].map(({ fromMillis }) => fromMillis),
+      ...[...cpu, ...memory, ...uses.flatMap(([, levels]) => levels)].map(({ fromMillis }) => fromMillis),
     ];
     const next = Math.min(...times.filter((time) => time > now));
     this.#timer?.cancel();
@@ -401,8 +431,8 @@ export class ModelledContainer {
   }
 
   #exit(code: number, cause?: 'behaviour' | 'memory'): void {
-    if (this.#hasExited) return;
-    this.#hasExited = true;
+    if (this.hasExited) return;
+    this.hasExited = true;
     this.#exitCause = cause;
     if (cause === 'behaviour') this.#context.reportEvent(['exit']);
     if (cause !== undefined) this.#context.exiting(cause);

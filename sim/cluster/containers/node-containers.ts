@@ -14,6 +14,9 @@ import type { World } from '../../engine/world.ts';
 import { ContainerProgram } from '../guests/container-program.ts';
 import { runInContainer } from '../guests/guest-container.ts';
 import type { Program } from '../../engine/core/programs.ts';
+import type { Capacity } from '../load/capacity.ts';
+import { claimOf } from '../load/claim-disk.ts';
+import type { NodeSize } from '../load/cluster-load.ts';
 import type { Fact } from '../observations.ts';
 import { adaptPersistentVolume, adaptPod, withModelledHandlers } from './adapt-pod.ts';
 import type { BehaviourEvent } from './behaviour-effects.ts';
@@ -57,15 +60,15 @@ export class NodeContainers implements ProcessSupervisor {
   readonly #host: Host;
   readonly #cluster: ClusterContainers;
   readonly #address: () => string;
-  readonly #cpus: number;
+  readonly #size: NodeSize;
   /** The node's pods as its kubelet last received them, by UID. */
   readonly #pods = new Map<string, Pod>();
   /** The Services as the kubelet last received them, by namespace and name. */
   readonly #services = new Map<string, Service>();
   readonly #containers = new Map<string, NodeContainer>();
 
-  constructor(world: World, host: Host, cluster: ClusterContainers, address: () => string, cpus: number) {
-    this.#cpus = cpus;
+  constructor(world: World, host: Host, cluster: ClusterContainers, address: () => string, size: NodeSize) {
+    this.#size = size;
     this.random = world.random.stream(`containers/${host.name}`);
     this.#world = world;
     this.#host = host;
@@ -164,7 +167,7 @@ export class NodeContainers implements ProcessSupervisor {
     return this.#containers.get(id)?.running?.model;
   }
 
-  /** Forgets a container that has exited, and reports whether it exceeded its memory limit. */
+  /** Forgets a container that has exited, and reports whether the OOM killer ended it. */
   finish(id: string): boolean {
     const isOutOfMemory = this.#containers.get(id)?.isOutOfMemory === true;
     this.#containers.delete(id);
@@ -178,11 +181,10 @@ export class NodeContainers implements ProcessSupervisor {
   programOf(spec: ProgramSpec): Program | undefined {
     const entry = this.#entryOf(spec);
     if (entry === undefined || !this.#isModelled(entry.pod, entry.container)) return undefined;
-    return (self) => {
+    const run: Program = (self) => {
       const running = entry.running!;
       const program = this.#openProgram(entry, running);
       if (program !== undefined) running.program = program;
-      this.#cluster.load.add(running, this.#cpus);
       running.model = new ModelledContainer(
         self,
         { ...this.#contextOf(entry, running), program },
@@ -197,6 +199,59 @@ export class NodeContainers implements ProcessSupervisor {
         runInContainer(program.guest, { host: this.#host, pid, plan, pod, container, self, program }),
       ]);
     };
+    return (self) => {
+      const running = entry.running!;
+      this.#cluster.load.add(running, this.#size);
+      if (running.load?.holdings === undefined) return run(self);
+      // Another host's event can free a counter, so the start continues in an event of its own.
+      return this.#takeCounters(running).then(async (hasAll) => {
+        await self.platform.clock.sleep(0);
+        return hasAll ? run(self) : 1;
+      });
+    };
+  }
+
+  /** Resolves with whether a container has got the counters with which it starts. Its facts name the one that it lacks. */
+  #takeCounters(running: RunningContainer): Promise<boolean> {
+    const { holdings, place } = running.load!;
+    const diagnose = (lacking: Capacity | undefined) =>
+      lacking && {
+        reason: 'overload' as const,
+        cause: `${place.workload.metadata.name} could not start, because ${lacking.options.clause}`,
+        remedy: lacking.options.remedy,
+      };
+    return new Promise<Capacity | undefined>((resolve) =>
+      place.agenda.run(() => {
+        running.facts = { ...running.facts, shortage: diagnose(holdings!.start(resolve)) };
+        this.#cluster.report('readiness', running);
+      }),
+    ).then((lacking) => {
+      running.facts = { ...running.facts, shortage: diagnose(lacking) };
+      return lacking === undefined;
+    });
+  }
+
+  /** Kills containers as the kernel does, by their share of the memory plus their oom_score_adj, until the rest fits. */
+  #killIfOutOfMemory(): void {
+    const { name: node, processes } = this.#host;
+    const { memoryBytes: capacity } = this.#size;
+    while (processes.residentBytes > capacity) {
+      this.#cluster.load.log.recordMemory(
+        this.#world.now,
+        `Node ${node}`,
+        'memory',
+        processes.residentBytes,
+        capacity,
+      );
+      const scoreOf = ({ plan, running }: NodeContainer): number =>
+        (1000 * running!.model!.memoryBytes) / capacity + (plan.config.resources?.oomScoreAdjust ?? 0);
+      const [victim] = [...this.#containers.values()]
+        .filter(({ running }) => running?.model?.hasExited === false)
+        .sort((a, b) => scoreOf(b) - scoreOf(a));
+      if (victim === undefined) return;
+      const model = victim.running!.model!;
+      model.killForMemory({ type: 'memory', bytes: model.memoryBytes, node });
+    }
   }
 
   #openProgram(
@@ -240,6 +295,10 @@ export class NodeContainers implements ProcessSupervisor {
         },
       ),
       ...((!network.isWritten || behaviour?.['depends-on']?.length === 0) && { suggested: [] }),
+      claim:
+        network.isWritten || (behaviour?.uses ?? behaviour?.serve) !== undefined
+          ? claimOf(pod, container)
+          : undefined,
       programPort: isServer ? Number(plan.environment['PORT'] ?? 8080) : undefined,
       facts: { node: this.#host.name, pid, podUid, namespace, pod: name, container: container.name, ready },
     };
@@ -327,6 +386,7 @@ export class NodeContainers implements ProcessSupervisor {
       reportEvent: (event) => {
         if (typeof matched[event[0]] === 'object') cluster.effects.record(pod, container, event);
       },
+      memoryGrew: () => this.#killIfOutOfMemory(),
       exiting: (cause) => {
         if (cause === 'memory') entry.isOutOfMemory = true;
         else cluster.countExit(pod, container);

@@ -1,9 +1,8 @@
 /** Turns a behaviour into the times and amounts of one run of a container, by sampling its ranges. */
 
-import { mustParseQuantity } from '../../../src/api/formats/quantity.ts';
 import { isSidecar } from '../../../src/api/pods/all-containers.ts';
 import type { Container, Pod } from '../../../src/api/types/pod.ts';
-import { millisBounds, sampleMillis } from '../input/ranges.ts';
+import { amountOf, millisBounds, sampleMillis } from '../input/ranges.ts';
 import type { RandomStream } from '../../engine/core/random-streams.ts';
 import {
   probeKinds,
@@ -26,10 +25,11 @@ export interface Period {
   readonly untilMillis: number;
 }
 
-/** An amount of cores or bytes, from a time onwards. */
+/** An amount of cores, bytes or a counter, from a time onwards. */
 export interface UsageLevel {
   readonly fromMillis: number;
   readonly amount: number;
+  readonly perSecond: number;
   readonly isShared: boolean;
   /** Set if it begins a time after the container's start. */
   readonly isRelative: boolean;
@@ -47,6 +47,7 @@ export interface RunPlan {
   readonly failures: readonly (Period & { readonly kind: ProbeKind })[];
   readonly cpu: readonly UsageLevel[];
   readonly memory: readonly UsageLevel[];
+  readonly uses: readonly (readonly [name: string, levels: readonly UsageLevel[]])[];
 }
 
 export interface RunInputs {
@@ -70,7 +71,8 @@ export function planRun(inputs: RunInputs): RunPlan {
     const steps: readonly UsageStep[] = typeof usage === 'object' ? usage : [{ use: usage }];
     return steps.map((step) => ({
       fromMillis: onsetMillis(step, nowMillis, random),
-      amount: Number(mustParseQuantity(String(step.use)).nanos) / 1e9,
+      amount: amountOf(step.use),
+      perSecond: step['per-second'] === undefined ? 0 : amountOf(step['per-second']),
       isShared: step.shared === true,
       isRelative: step.at === undefined,
     }));
@@ -87,6 +89,7 @@ export function planRun(inputs: RunInputs): RunPlan {
     }),
     cpu: levelsOf(behaviour.cpu ?? usageDefaults.cpu),
     memory: levelsOf((behaviour.memory === 'heap' ? undefined : behaviour.memory) ?? usageDefaults.memory),
+    uses: Object.entries(behaviour.uses ?? {}).map(([name, usage]) => [name, levelsOf(usage)]),
   };
 }
 
@@ -109,8 +112,10 @@ export function delayPlan(plan: RunPlan, sinceMillis: number, lostMillis: number
 }
 
 /** Returns the latest time at which a failure, an exit or a use begins, for a container that starts at time 0. */
-export function lastChangeMillisOf({ exit, fail = {}, cpu, memory }: Behaviour): number {
-  const onsets = [exit, ...Object.values(fail), cpu, memory].flat().filter((one) => typeof one === 'object');
+export function lastChangeMillisOf({ exit, fail = {}, cpu, memory, uses = {} }: Behaviour): number {
+  const onsets = [exit, ...Object.values(fail), cpu, memory, ...Object.values(uses)]
+    .flat()
+    .filter((one) => typeof one === 'object');
   return Math.max(0, ...onsets.map(({ at, after = '0s' }: Onset) => millisBounds(at ?? after)[1]));
 }
 

@@ -28,6 +28,8 @@ export interface RunningContainer {
   readonly suggested: readonly Call[];
   /** The port on which one of the simulator's programs listens. */
   readonly programPort: number | undefined;
+  /** The claim that it writes to, if that can matter in the run. */
+  readonly claim: string | undefined;
   facts: ContainerProcess;
   /** Undefined if the container runs one of the simulator's programs, or has not begun to run. */
   model?: ModelledContainer;

@@ -20,7 +20,9 @@ export interface IsolatedContainers extends Pick<
   NodeContainers,
   'prepare' | 'hasProgram' | 'reportHandling' | 'finish'
 > {
-  modelOf(id: string): Pick<ModelledContainer, 'probe' | 'resize'> | undefined;
+  modelOf(
+    id: string,
+  ): (Pick<ModelledContainer, 'probe' | 'resize'> & Partial<Pick<ModelledContainer, 'stats'>>) | undefined;
 }
 
 const killed: ExitStatus = { exitCode: 137, signal: 'SIGKILL' };
@@ -82,8 +84,9 @@ export class SimulatedIsolation implements Isolation {
     return processes.signal(program.pid, program.startId, action === 'kill' ? 'SIGKILL' : 'SIGTERM');
   }
 
-  stats(containers: Parameters<Isolation['stats']>[0]): ReturnType<Isolation['stats']> {
-    return this.#processes.stats(containers);
+  async stats(containers: Parameters<Isolation['stats']>[0]): ReturnType<Isolation['stats']> {
+    const stats = await this.#processes.stats(containers);
+    return stats.map((each) => ({ ...each, ...this.#containers.modelOf(each.containerId)?.stats }));
   }
 
   update({ cgroup = '' }: ContainerHandle, resources: ContainerResources): Promise<void> {

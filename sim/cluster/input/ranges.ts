@@ -1,3 +1,4 @@
+import { mustParseQuantity } from '../../../src/api/formats/quantity.ts';
 import { ScenarioError } from './scenario-error.ts';
 import { durationMillis, durationPattern, either, type Schema } from './schema.ts';
 import type { RandomStream } from '../../engine/core/random-streams.ts';
@@ -57,6 +58,21 @@ export const countRangeSchema: Schema = either(
   },
   { type: 'integer', minimum: 0, description: 'an integer such as 3, or a range such as 1..100' },
 );
+
+export function quantitySchema(examples: string): Schema {
+  return {
+    type: ['string', 'number'],
+    minimum: 0,
+    maximum: 1e15,
+    pattern: '^[0-9]{1,15}(\\.[0-9]{1,6})?(m|k|[MGT]|[KMGT]i)?$',
+    description: `a quantity such as ${examples}`,
+  };
+}
+
+/** Converts a quantity of Kubernetes, such as `500m` or `1Gi`, to a number. */
+export function amountOf(quantity: string | number): number {
+  return Number(mustParseQuantity(String(quantity)).nanos) / 1e9;
+}
 
 export function sampleMillis(text: string, random: RandomStream): number {
   return sample(text, random, signedMillis);

@@ -1,11 +1,18 @@
-/** Makes the requests of a simulated API server cost CPU time, during which they hold their seats. */
+/**
+ * Makes the requests of a simulated API server cost CPU time, during which they hold their seats, and lists their memory.
+ * The process is the only group on a processor of its own, so all executing requests share the CPUs equally, as
+ * goroutines do. Priorities and queues belong to flow control.
+ */
 
 import { timeout } from '../../../src/api/meta/errors.ts';
 import { requestTimeoutMillisDefault, type ExecuteRequest } from '../../../src/apiserver/handler-chain.ts';
 import { encodedBytesOf } from '../../../src/base/json-values.ts';
-import type { Timer } from '../../../src/platform/clock.ts';
 import type { HttpResponse } from '../../../src/platform/http.ts';
 import type { Platform } from '../../../src/platform/platform.ts';
+import type { Host } from '../../engine/host.ts';
+import type { World } from '../../engine/world.ts';
+import { CpuGroup, Processor } from './processor.ts';
+import { sampleMillis, type UsageLog } from './usage-log.ts';
 
 export interface ApiCapacity {
   readonly cpus: number;
@@ -15,130 +22,136 @@ export interface ApiCapacity {
   readonly listMillisPerKib: number;
   /** The seats that flow control distributes. If undefined, the API server has its default. */
   readonly seats: number | undefined;
+  /** If undefined, it is unlimited. */
+  readonly memory?: ApiMemory | undefined;
 }
 
-interface Job {
-  readonly user: string;
-  remainingMillis: number;
-  readonly finish: () => void;
+interface ApiMemory {
+  readonly bytes: number;
+  /** The memory for each KiB of a list's response, and of the store's data. */
+  readonly listBytesPerKib: number;
+  readonly storedBytesPerKib: number;
+  /** The time from an OOM kill until the process starts again. */
+  readonly restartMillis: number;
 }
 
-/** Less work than this is a rounding error. */
-const negligibleMillis = 0.001;
-/** The server logs that it is overloaded once it has had this many requests per CPU for a whole interval. */
-const overloadFactor = 4;
-const warningIntervalMillis = 1000;
-/** A server that has worked for this share of an interval may have delayed the components noticeably. */
-const busy = { share: 0.25, intervalMillis: 1000 };
+interface ApiPlace {
+  readonly world: World;
+  readonly host: Host;
+  readonly log: UsageLog;
+  storedBytes(): number;
+}
 
-/**
- * The CPUs of one API server process. All executing requests share them equally, as goroutines do. They have no
- * priorities and no queue, because those belong to flow control.
- */
+/** The server logs that it is overloaded if its requests have run for at most this share of a sample. */
+const overloadedSpeed = 0.25;
+/** A server that has used this much of a CPU may have delayed the components noticeably. */
+const busyCpus = 0.25;
+
+/** The CPUs and memory of one API server process. */
 export class ApiProcessor {
+  isBusy = false;
   readonly #platform: Pick<Platform, 'clock' | 'logger'>;
   readonly #capacity: ApiCapacity;
-  readonly #jobs = new Set<Job>();
-  #timer: Timer | undefined;
-  #advancedAtMillis: number;
-  /** When the overload began, or was last logged. */
-  #overloadedAtMillis = 0;
-  #interval = { millis: 0, workedMillis: 0 };
-  #wasBusy = false;
+  readonly #place: ApiPlace;
+  readonly #cpu: CpuGroup;
+  /** The requests that use CPU, and the memory of their responses. */
+  readonly #executing = new Set<{ readonly user: string; readonly bytes: number }>();
+  #listBytes = 0;
+  #isKilled = false;
+  #sampled = { usedMillis: 0, lostMillis: 0 };
 
-  constructor(platform: Pick<Platform, 'clock' | 'logger'>, capacity: ApiCapacity) {
+  constructor(platform: Pick<Platform, 'clock' | 'logger'>, capacity: ApiCapacity, place: ApiPlace) {
+    const { clock } = platform;
     this.#platform = platform;
     this.#capacity = capacity;
-    this.#advancedAtMillis = platform.clock.monotonicMillis();
-  }
-
-  get isBusy(): boolean {
-    const unchangedMillis = this.#platform.clock.monotonicMillis() - this.#advancedAtMillis;
-    return unchangedMillis > busy.intervalMillis ? this.#jobs.size > 0 : this.#wasBusy;
+    this.#place = place;
+    const schedule = {
+      get now() {
+        return clock.monotonicMillis();
+      },
+      after: (millis: number, fire: () => void) => clock.setTimer(millis, fire),
+    };
+    this.#cpu = new CpuGroup(new Processor(schedule, capacity.cpus));
+    clock.setTimer(sampleMillis, () => this.#sample());
   }
 
   readonly execute: ExecuteRequest = async (info, { name }, route) => {
-    const { requestMillis, listMillisPerKib } = this.#capacity;
-    await this.#work(name, requestMillis);
+    const { requestMillis, listMillisPerKib, memory } = this.#capacity;
+    await this.#work(name, requestMillis, 0);
     const response = await route();
-    if (info.isResource && info.verb === 'list')
-      await this.#work(name, (listMillisPerKib * bytesOf(response)) / 1024);
+    if (!info.isResource || info.verb !== 'list') return response;
+    const kibs = bytesOf(response) / 1024;
+    await this.#work(name, listMillisPerKib * kibs, (memory?.listBytesPerKib ?? 0) * kibs);
     return response;
   };
 
   /** Rejects after the server's request timeout, which bounds the work of requests that need no seat. */
-  #work(user: string, millis: number): Promise<void> {
+  #work(user: string, millis: number, bytes: number): Promise<void> {
+    const request = { user, bytes };
+    this.#executing.add(request);
+    this.#listBytes += bytes;
+    if (bytes > 0) this.#useMemory();
     return new Promise((resolve, reject) => {
-      const expiry = this.#platform.clock.setTimer(requestTimeoutMillisDefault, () => {
-        this.#advance();
-        this.#jobs.delete(job);
-        this.#schedule();
-        reject(timeout('the API server is overloaded'));
-      });
-      const finish = (): void => {
+      const end = (error?: Error): void => {
         expiry.cancel();
-        resolve();
+        this.#executing.delete(request);
+        this.#listBytes -= bytes;
+        if (error === undefined) resolve();
+        else reject(error);
       };
-      const job = { user, remainingMillis: millis, finish };
-      this.#advance();
-      this.#jobs.add(job);
-      this.#schedule();
+      const job = this.#cpu.work(millis, end);
+      const expiry = this.#platform.clock.setTimer(requestTimeoutMillisDefault, () => {
+        this.#cpu.drop(job);
+        end(timeout('the API server is overloaded'));
+      });
     });
   }
 
-  /** The share of one CPU that each job gets. */
-  get #speed(): number {
-    return Math.min(1, this.#capacity.cpus / this.#jobs.size);
-  }
-
-  /** Accounts for the work since the last call, and finishes the jobs that are done. */
-  #advance(): void {
-    const nowMillis = this.#platform.clock.monotonicMillis();
-    const elapsedMillis = nowMillis - this.#advancedAtMillis;
-    this.#advancedAtMillis = nowMillis;
-    this.#measure(elapsedMillis);
-    this.#warnIfOverloaded();
-    const doneMillis = elapsedMillis * this.#speed;
-    for (const job of this.#jobs) {
-      job.remainingMillis -= doneMillis;
-      if (job.remainingMillis > negligibleMillis) continue;
-      this.#jobs.delete(job);
-      job.finish();
-    }
-  }
-
-  #measure(elapsedMillis: number): void {
-    const interval = this.#interval;
-    interval.millis += elapsedMillis;
-    if (this.#jobs.size > 0) interval.workedMillis += elapsedMillis;
-    if (interval.millis < busy.intervalMillis) return;
-    this.#wasBusy = interval.workedMillis > busy.share * interval.millis;
-    this.#interval = { millis: 0, workedMillis: 0 };
-  }
-
-  #schedule(): void {
-    this.#timer?.cancel();
-    if (this.#jobs.size === 0) return;
-    let leastMillis = requestTimeoutMillisDefault;
-    for (const { remainingMillis } of this.#jobs) leastMillis = Math.min(leastMillis, remainingMillis);
-    const delayMillis = Math.min(leastMillis / this.#speed, requestTimeoutMillisDefault);
-    this.#timer = this.#platform.clock.setTimer(delayMillis, () => {
-      this.#advance();
-      this.#schedule();
+  /** The whole process dies, with its member and its components, and its supervisor starts it again. */
+  #useMemory(): void {
+    const { memory } = this.#capacity;
+    const { world, host, log } = this.#place;
+    if (memory === undefined || this.#isKilled) return;
+    const storedBytes = (memory.storedBytesPerKib * this.#place.storedBytes()) / 1024;
+    const use = storedBytes + this.#listBytes;
+    log.recordMemory(world.now, host.name, 'API server memory', use, memory.bytes);
+    this.#isKilled = use > memory.bytes;
+    if (!this.#isKilled) return;
+    const user = storedBytes > this.#listBytes ? undefined : this.#heaviestUser(({ bytes }) => bytes);
+    this.#platform.logger.error('API server is OOMKilled', {
+      error: `most of its memory is for ${user === undefined ? 'stored objects' : `lists, and ${user} has the most`}`,
+    });
+    const { epoch } = host;
+    this.#platform.clock.setTimer(0, () => {
+      host.kill();
+      world.schedule(memory.restartMillis, 'restart after OOM kill', () => {
+        if (host.epoch === epoch && host.hasPower) host.restart();
+      });
     });
   }
 
-  #warnIfOverloaded(): void {
-    if (this.#speed > 1 / overloadFactor) this.#overloadedAtMillis = this.#advancedAtMillis;
-    if (this.#advancedAtMillis < this.#overloadedAtMillis + warningIntervalMillis) return;
-    this.#overloadedAtMillis = this.#advancedAtMillis;
-    const counts = new Map<string, number>();
-    for (const { user } of this.#jobs) counts.set(user, (counts.get(user) ?? 0) + 1);
-    const [user] = [...counts].reduce((most, each) => (each[1] > most[1] ? each : most));
-    this.#platform.logger.warn('API server is overloaded', {
-      executing: this.#jobs.size,
-      error: `its CPUs are saturated, and ${user} has the most requests`,
-    });
+  #sample(): void {
+    const { world, host, log } = this.#place;
+    const totals = this.#cpu.totals();
+    const use = (totals.usedMillis - this.#sampled.usedMillis) / sampleMillis;
+    const speed = 1 - (totals.lostMillis - this.#sampled.lostMillis) / sampleMillis;
+    this.#sampled = totals;
+    this.isBusy = use > busyCpus;
+    const resource = { subject: host.name, resource: 'API server CPU', unit: 'cpus' } as const;
+    log.record(world.now, resource, { use, capacity: this.#capacity.cpus });
+    if (speed <= overloadedSpeed && this.#executing.size > 0)
+      this.#platform.logger.warn('API server is overloaded', {
+        executing: this.#executing.size,
+        error: `its CPUs are saturated, and ${this.#heaviestUser(() => 1)} has the most requests`,
+      });
+    this.#useMemory();
+    this.#platform.clock.setTimer(sampleMillis, () => this.#sample());
+  }
+
+  #heaviestUser(weightOf: (request: { readonly bytes: number }) => number): string {
+    const totals = new Map<string, number>();
+    for (const one of this.#executing) totals.set(one.user, (totals.get(one.user) ?? 0) + weightOf(one));
+    return [...totals].reduce((most, each) => (each[1] > most[1] ? each : most))[0];
   }
 }
 

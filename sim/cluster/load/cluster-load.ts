@@ -1,6 +1,6 @@
 /**
- * The processors of all nodes, and the containers that use them. It samples their use, and reports demand that has no
- * effect. A run whose behaviours state no use has no such container, and no events for it.
+ * The processors and capacities of all nodes, and the containers that use them. It samples their use, and reports
+ * demand that has no effect. A run whose behaviours state no use has no such container, and no events for it.
  */
 
 import { objectLabel } from '../cluster-state.ts';
@@ -8,31 +8,47 @@ import type { RunningContainer } from '../containers/running-container.ts';
 import { workloadOf } from '../pod-owner.ts';
 import type { Agenda } from '../traffic/agenda.ts';
 import type { ServiceNetwork } from '../traffic/service-network.ts';
+import { ClusterCapacities } from './cluster-capacities.ts';
 import { ContainerLoad } from './container-load.ts';
+import type { Counters } from './counters.ts';
+import { Holdings } from './holdings.ts';
 import { Processor } from './processor.ts';
 import { sampleMillis, UsageLog } from './usage-log.ts';
 
 /** A container whose threads run for less of their time than this would respond noticeably late. */
 const speedMin = 0.9;
 
+export interface NodeSize {
+  readonly cpus: number;
+  readonly memoryBytes: number;
+  readonly diskBytes: number;
+}
+
 export class ClusterLoad {
   readonly log = new UsageLog();
+  readonly capacities: ClusterCapacities;
   readonly #network: ServiceNetwork;
   readonly #agenda: Agenda;
   /** By the name of a node. */
   readonly #processors = new Map<string, Processor>();
+  readonly #memoryBytes = new Map<string, number>();
   readonly #containers = new Set<RunningContainer>();
 
-  constructor(network: ServiceNetwork, agenda: Agenda) {
+  constructor(network: ServiceNetwork, agenda: Agenda, counters: Counters = {}) {
+    this.capacities = new ClusterCapacities(network, counters);
     this.#network = network;
     this.#agenda = agenda;
   }
 
-  /** Gives a container its `load`, if its behaviour states any use. `cpus` is the capacity of its node. */
-  add(running: RunningContainer, cpus: number): void {
-    const { behaviour: { cpu, serve } = {}, facts, pod } = running;
-    if ((cpu ?? serve) === undefined) return;
-    const { world, state } = this.#network;
+  /** Gives a container its `load`, if its behaviour states any use. */
+  add(running: RunningContainer, { cpus, memoryBytes, diskBytes }: NodeSize): void {
+    const { behaviour = {}, facts, pod } = running;
+    const { cpu, memory, uses, serve } = behaviour;
+    const { world, state, isWritten } = this.#network;
+    // Memory that does not grow needs samples only for the report of a written scenario.
+    const grows = typeof memory === 'object' && memory.some((step) => 'per-second' in step);
+    if ((cpu ?? uses ?? serve) === undefined && !grows && !(isWritten && memory !== undefined)) return;
+    this.#memoryBytes.set(facts.node, memoryBytes);
     if (this.#processors.size === 0) this.#scheduleSample();
     const processor = this.#processors.get(facts.node) ?? new Processor(this.#agenda, cpus);
     this.#processors.set(facts.node, processor);
@@ -41,17 +57,27 @@ export class ClusterLoad {
       processor,
       random: world.random.stream(`load/${facts.node}`),
       node: facts.node,
+      disk: world.host(facts.node).disk,
+      claim: running.claim,
       workload: workloadOf(pod, state),
       dependencies: running.calls
         .filter(({ isExternal }) => isExternal !== true)
         .map(({ service }) => service),
     };
-    this.#agenda.run(() => (running.load = new ContainerLoad(place, serve)));
+    const holdings =
+      (uses ?? serve?.memory ?? serve?.holds ?? serve?.leaves) === undefined
+        ? undefined
+        : new Holdings(behaviour, (name) => this.capacities.holdingOf(running, name, diskBytes));
+    this.#agenda.run(() => (running.load = new ContainerLoad(place, serve, holdings)));
     this.#containers.add(running);
   }
 
   remove(running: RunningContainer): void {
-    if (this.#containers.delete(running)) running.load!.stop();
+    const {
+      load,
+      facts: { kill },
+    } = running;
+    if (this.#containers.delete(running)) load!.stop(this.log, kill?.type === 'memory' ? kill.bytes : 0);
   }
 
   #scheduleSample(): void {
@@ -66,7 +92,7 @@ export class ClusterLoad {
     const used = new Map<string, number>();
     const starved = new Set<string>();
     for (const { load, model, facts } of this.#containers) {
-      load!.sample(this.log);
+      load!.sample(this.log, model?.memoryBytes ?? 0);
       model?.update();
       used.set(facts.node, (used.get(facts.node) ?? 0) + load!.recent.cpus);
       if (load!.recent.speed < speedMin) starved.add(facts.node);
@@ -77,6 +103,14 @@ export class ClusterLoad {
         this.#agenda.now,
         { subject: `Node ${node}`, resource: 'CPU', unit: 'cpus' },
         { use, capacity: cpus },
+      );
+      const { residentBytes } = this.#network.world.host(node).processes;
+      this.log.recordMemory(
+        this.#agenda.now,
+        `Node ${node}`,
+        'memory',
+        residentBytes,
+        this.#memoryBytes.get(node)!,
       );
       if (starved.has(node)) this.#checkFreeServers(node, use >= speedMin * cpus);
     }

@@ -1,19 +1,22 @@
 /**
- * The use of resources by one container whose behaviour states any: its threads on the node's processor, and its
- * workers. The container's model and the requests share it.
+ * The use of resources by one container whose behaviour states any: its threads on the node's processor, its
+ * workers and its holdings. The container's model and the requests share it.
  */
 
 import type { ContainerResources } from '../../../src/kubelet/runtime/runtime.ts';
 import type { ApiObject } from '../../../src/api/types/meta.ts';
 import type { RandomStream } from '../../engine/core/random-streams.ts';
+import type { HostDisk } from '../../engine/disk/host-disk.ts';
 import { objectLabel } from '../cluster-state.ts';
-import { blame } from '../service-report.ts';
 import type { Agenda } from '../traffic/agenda.ts';
-import type { RequestFailure } from '../traffic/request-failures.ts';
+import { overloaded, type RequestFailure } from '../traffic/request-failures.ts';
+import { Claim, type Bottleneck } from './capacity.ts';
+import { diskBottleneck, isSlow, requestMillis } from './claim-disk.ts';
+import type { Holdings } from './holdings.ts';
 import { CpuGroup, type Processor } from './processor.ts';
 import { planServe, type Serve } from './serve.ts';
 import { sampleMillis, type UsageLog } from './usage-log.ts';
-import { WorkerPool } from './worker-pool.ts';
+import { WorkerPool, type Hold } from './worker-pool.ts';
 
 /** The period to which a CPU quota refers. */
 export const quotaPeriodMicros = 100_000;
@@ -27,6 +30,8 @@ export interface LoadPlace {
   readonly processor: Processor;
   readonly random: RandomStream;
   readonly node: string;
+  readonly disk: HostDisk;
+  readonly claim: string | undefined;
   /** The object that manages the container's pod. */
   readonly workload: ApiObject;
   /** The names of the Services that it calls. */
@@ -36,16 +41,20 @@ export interface LoadPlace {
 export class ContainerLoad {
   /** Undefined if its requests are free. */
   readonly pool: WorkerPool | undefined;
+  /** Undefined if it takes from no capacity, and its requests have no memory. */
+  readonly holdings: Holdings | undefined;
   readonly place: LoadPlace;
   /** The CPUs that it used in the last sample, and the share of their time for which its threads ran. */
   recent = { cpus: 0, speed: 1 };
   readonly #cpu: CpuGroup;
   #limit = Infinity;
+  #memoryLimit = Infinity;
   #sampled = { usedMillis: 0, lostMillis: 0 };
   /** The failures of the present sample by their symptom, because thousands of requests share them. */
   readonly #failures = new Map<string, RequestFailure>();
 
-  constructor(place: LoadPlace, serve: Serve | undefined) {
+  constructor(place: LoadPlace, serve: Serve | undefined, holdings: Holdings | undefined) {
+    this.holdings = holdings;
     this.place = place;
     this.#cpu = new CpuGroup(place.processor);
     this.pool = serve && new WorkerPool(planServe(serve), this.#cpu, place.agenda, place.random);
@@ -65,11 +74,32 @@ export class ContainerLoad {
 
   /** `background` is the CPUs that it wants apart from requests. */
   configure(
-    { cpuShares = sharesMin, cpuQuotaMicros = Infinity }: ContainerResources,
+    { cpuShares = sharesMin, cpuQuotaMicros = Infinity, memoryLimitBytes = Infinity }: ContainerResources,
     background: number,
   ): void {
+    this.#memoryLimit = memoryLimitBytes;
     this.#limit = cpuQuotaMicros / quotaPeriodMicros;
     this.place.agenda.run(() => this.#cpu.configure({ weight: cpuShares, limit: this.#limit, background }));
+  }
+
+  /** Returns what a request that has just arrived takes from capacities, and its wait for the disk under a claim. */
+  holdFor(fail: (failure: RequestFailure) => void): Hold | undefined {
+    const { holdings, pool, place } = this;
+    if (holdings === undefined && place.claim === undefined) return undefined;
+    holdings?.arrived(Math.min(pool!.busy + pool!.waiting + 1, pool!.plan.workers + pool!.plan.queue));
+    let claim: Claim | undefined;
+    const acquire = (work: () => void): void => {
+      claim = new Claim(holdings?.needs ?? [], (lacking) => {
+        const { agenda, disk } = place;
+        if (lacking !== undefined)
+          return void agenda.after(0, () => fail(this.failure('failed requests', lacking.options)));
+        holdings?.served();
+        const millis = place.claim === undefined ? 0 : requestMillis(disk, agenda.now);
+        return millis === 0 ? work() : void agenda.after(millis, work);
+      });
+      claim.advance();
+    };
+    return { acquire, release: () => claim?.release() };
   }
 
   /** Resolves with whether a probe got a worker, when it has had its turn. */
@@ -91,15 +121,18 @@ export class ContainerLoad {
     );
   }
 
-  stop(): void {
+  /** `memoryBytes` is the use that ended the container, or 0. */
+  stop(log: UsageLog, memoryBytes: number): void {
     this.place.agenda.run(() => {
+      this.#sampleAmounts(log, this.place.agenda.now + sampleMillis, memoryBytes);
       this.#cpu.stop();
       this.pool?.stop();
+      this.holdings?.stop();
     });
   }
 
   /** Must be called on the agenda, every `sampleMillis`. */
-  sample(log: UsageLog): void {
+  sample(log: UsageLog, memoryBytes: number): void {
     const [totals, { pool }] = [this.#cpu.totals(), this];
     const cpus = (totals.usedMillis - this.#sampled.usedMillis) / sampleMillis;
     this.recent = { cpus, speed: 1 - (totals.lostMillis - this.#sampled.lostMillis) / sampleMillis };
@@ -109,6 +142,7 @@ export class ContainerLoad {
     const subject = objectLabel(this.place.workload);
     if (this.#limit < Infinity)
       log.record(now, { subject, resource: 'CPU limit', unit: 'cpus' }, { use: cpus, capacity: this.#limit });
+    this.#sampleAmounts(log, now, memoryBytes);
     if (pool === undefined) return;
     // A busy worker is normal, so only requests that wait for one count as saturation.
     const { workers, queue } = pool.plan;
@@ -129,9 +163,25 @@ export class ContainerLoad {
       );
   }
 
+  /** The chain reports an OOM kill by itself, so the memory limit does not count as saturated. */
+  #sampleAmounts(log: UsageLog, nowMillis: number, use: number): void {
+    const { pool, place } = this;
+    this.holdings?.sample(log, nowMillis, pool === undefined ? 0 : pool.busy + pool.waiting);
+    const resource = {
+      subject: objectLabel(place.workload),
+      resource: 'memory limit',
+      unit: 'bytes',
+    } as const;
+    if (this.#memoryLimit < Infinity)
+      log.record(nowMillis, resource, { use, capacity: this.#memoryLimit }, false);
+  }
+
   /** Returns the resource that holds the container's requests back, as a clause, with a remedy. */
-  bottleneck(): { readonly clause: string; readonly remedy: string } {
-    const { processor, node, dependencies } = this.place;
+  bottleneck(): Bottleneck {
+    const { agenda, processor, node, disk, claim, dependencies } = this.place;
+    if (claim !== undefined && isSlow(disk, agenda.now)) return diskBottleneck(claim, 'was slow');
+    const [awaited] = this.holdings?.needs.find(([{ waiting }]) => waiting.size > 0) ?? [];
+    if (awaited !== undefined) return { clause: awaited.options.clause, remedy: awaited.options.remedy };
     const { busy, plan } = this.pool!;
     const isComputing = 2 * this.#cpu.jobCount >= busy;
     const fewer = 'add replicas, or reduce the load with fewer retries or a shorter queue';
@@ -156,19 +206,11 @@ export class ContainerLoad {
   }
 
   /** `symptom` is what the container did with a request, as a predicate. */
-  failure(symptom: string): RequestFailure {
-    const known = this.#failures.get(symptom);
-    if (known !== undefined) return known;
-    const { workload } = this.place;
-    const { clause, remedy } = this.bottleneck();
-    const cause = `${workload.metadata.name} ${symptom}, because ${clause}`;
-    const failure = {
-      error: cause,
-      diagnosis: blame(workload, { reason: 'overload', cause, remedy }),
-      isOfServer: true,
-      status: 503,
-    };
-    this.#failures.set(symptom, failure);
+  failure(symptom: string, reason?: Bottleneck): RequestFailure {
+    const key = reason?.clause ?? symptom;
+    const failure =
+      this.#failures.get(key) ?? overloaded(this.place.workload, symptom, reason ?? this.bottleneck());
+    this.#failures.set(key, failure);
     return failure;
   }
 }

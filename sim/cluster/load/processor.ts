@@ -18,7 +18,8 @@ const negligible = 1e-6;
 interface Job {
   /** The group's `#progressMillis` at which the job is done. */
   readonly endMillis: number;
-  readonly done: () => void;
+  /** Undefined once the job has been dropped. */
+  done: (() => void) | undefined;
 }
 
 export class Processor {
@@ -59,6 +60,8 @@ export class CpuGroup implements CpuClaim {
   speed = 1;
   readonly #processor: Processor;
   readonly #jobs = new Heap<Job>((a, b) => a.endMillis < b.endMillis);
+  /** How many of `#jobs` have been dropped. The first has not. */
+  #dropped = 0;
   #limit = Infinity;
   /** The CPUs that it wants apart from its jobs. */
   #background = 0;
@@ -76,7 +79,7 @@ export class CpuGroup implements CpuClaim {
   }
 
   get jobCount(): number {
-    return this.#jobs.size;
+    return this.#jobs.size - this.#dropped;
   }
 
   /** Whether its own limit holds it back, and not other groups. */
@@ -97,22 +100,33 @@ export class CpuGroup implements CpuClaim {
   }
 
   /** Calls `done` when a new thread has had this much CPU time. */
-  work(millis: number, done: () => void): void {
+  work(millis: number, done: () => void): Job {
     this.#advance();
-    this.#jobs.push({ endMillis: this.#progressMillis + millis, done });
+    const job = { endMillis: this.#progressMillis + millis, done };
+    this.#jobs.push(job);
+    this.#rebalance();
+    return job;
+  }
+
+  /** Ends a thread that is not done, without calling it back. */
+  drop(job: Job): void {
+    this.#advance();
+    job.done = undefined;
+    this.#dropped++;
     this.#rebalance();
   }
 
   /** Ends all threads, without calling them back. */
   stop(): void {
     while (this.#jobs.size > 0) this.#jobs.pop();
+    this.#dropped = 0;
     this.configure({});
   }
 
   /** Only the processor calls this. */
   allot(cpus: number): void {
     this.#advance();
-    const threads = this.#background + this.#jobs.size;
+    const threads = this.#background + this.jobCount;
     const [speed, first] = [threads === 0 ? 1 : cpus / threads, this.#jobs.peek()];
     this.#cpus = cpus;
     if (speed === this.speed && first === this.#timerJob) return;
@@ -128,12 +142,13 @@ export class CpuGroup implements CpuClaim {
     this.#advance();
     const { done } = this.#jobs.pop();
     this.#rebalance();
-    done();
+    done!();
   };
 
   #rebalance(): void {
+    for (; this.#dropped > 0 && this.#jobs.peek()!.done === undefined; this.#dropped--) this.#jobs.pop();
     const before = this.wanted;
-    this.wanted = Math.min(this.#limit, this.#background + this.#jobs.size);
+    this.wanted = Math.min(this.#limit, this.#background + this.jobCount);
     this.#processor.rebalance(this, this.wanted - before);
   }
 

@@ -1,6 +1,6 @@
 /** A behaviour's `serve`: what a request costs, and how many requests a container handles at once. */
 
-import { durationRangeSchema, millisBounds } from '../input/ranges.ts';
+import { durationRangeSchema, millisBounds, quantitySchema } from '../input/ranges.ts';
 import { objectSchema, type Schema } from '../input/schema.ts';
 
 export interface Serve {
@@ -15,7 +15,15 @@ export interface Serve {
   readonly queue?: number;
   /** What happens to a waiting request whose client has timed out. */
   readonly abandoned?: 'finish' | 'drop';
+  /** The memory of a request while it is queued or served. */
+  readonly memory?: string | number;
+  /** What a request takes while it has a worker, by `disk`, `volume` or the name of a counter. */
+  readonly holds?: Amounts;
+  /** What each request leaves behind, by these names or `memory`. */
+  readonly leaves?: Amounts;
 }
+
+type Amounts = Readonly<Record<string, string | number>>;
 
 export type Bounds = readonly [low: number, high: number];
 
@@ -32,6 +40,8 @@ export interface ServePlan {
 const workersMax = 10_000;
 const queueMax = 100_000;
 
+const amountsSchema: Schema = { type: 'object', additionalProperties: quantitySchema('1 or 4Ki') };
+
 export const serveSchema: Schema = objectSchema({
   cpu: durationRangeSchema,
   wait: durationRangeSchema,
@@ -39,6 +49,9 @@ export const serveSchema: Schema = objectSchema({
   workers: { type: 'integer', minimum: 1, maximum: workersMax },
   queue: { type: 'integer', minimum: 0, maximum: queueMax },
   abandoned: { enum: ['finish', 'drop'] },
+  memory: quantitySchema('5Mi'),
+  holds: amountsSchema,
+  leaves: amountsSchema,
 });
 
 export function planServe({

@@ -74,8 +74,14 @@ export class UsageLog {
     const continues =
       last !== undefined &&
       (fromMillis - last.untilMillis <= gapMillisMax || series.saturated.length >= periodsMax);
-    if (continues) last.untilMillis = nowMillis;
+    if (continues) last.untilMillis = Math.max(last.untilMillis, nowMillis);
     else series.saturated.push({ fromMillis, untilMillis: nowMillis });
+  }
+
+  /** Memory is used up only once it is exceeded. That ends a process, so it counts for the time after the kill. */
+  recordMemory(nowMillis: number, subject: string, resource: string, use: number, capacity: number): void {
+    const atMillis = use > capacity ? nowMillis + sampleMillis : nowMillis;
+    this.record(atMillis, { subject, resource, unit: 'bytes' }, { use, capacity }, use > capacity);
   }
 
   reports(): readonly ResourceReport[] {

@@ -4,8 +4,8 @@
  * Invariants:
  * - Requests get a worker in the order of their arrival. None waits while a worker is free.
  * - A request holds its worker from its CPU time until `release`, so also while it waits for a dependency.
- * - Each accepted request gets exactly one call, of `proceed` or `reset`, unless it is dropped as abandoned. If the
- *   server stops before `release`, `reset` follows `proceed`.
+ * - Each accepted request gets exactly one call, of `proceed` or `reset`, unless it is dropped as abandoned or its
+ *   hold fails. If the server stops before `release`, `reset` follows `proceed`.
  */
 
 import type { RandomStream } from '../../engine/core/random-streams.ts';
@@ -13,7 +13,15 @@ import type { Schedule } from '../traffic/agenda.ts';
 import type { CpuGroup } from './processor.ts';
 import type { Bounds, ServePlan } from './serve.ts';
 
+/** What a request needs besides its worker, for as long as it has that. */
+export interface Hold {
+  /** Calls `work` once the request has everything, unless it fails. */
+  acquire(work: () => void): void;
+  release(): void;
+}
+
 export interface PooledRequest {
+  readonly hold?: Hold | undefined;
   /** A probe does no more than this much work, and does not wait afterwards. */
   readonly cpuMillisMax?: number;
   isAbandoned(): boolean;
@@ -64,6 +72,7 @@ export class WorkerPool {
   /** Returns false if the request has been reset. */
   release(request: PooledRequest): boolean {
     if (!this.#running.delete(request)) return false;
+    request.hold?.release();
     while (this.waiting > 0 && this.busy < this.plan.workers) {
       const next = this.#queue[this.#head++]!;
       if (!(this.plan.dropsAbandoned && next.isAbandoned())) this.#start(next);
@@ -77,13 +86,19 @@ export class WorkerPool {
     const requests = [...this.#running, ...this.#queue.slice(this.#head)];
     this.#running.clear();
     [this.#queue, this.#head] = [[], 0];
+    for (const request of requests) request.hold?.release();
     for (const request of requests) request.reset();
   }
 
   #start(request: PooledRequest): void {
-    const { cpuMillisMax = Infinity } = request;
     this.hasServed = true;
     this.#running.add(request);
+    if (request.hold === undefined) this.#work(request);
+    else request.hold.acquire(() => this.#running.has(request) && this.#work(request));
+  }
+
+  #work(request: PooledRequest): void {
+    const { cpuMillisMax = Infinity } = request;
     this.#cpu.work(Math.min(cpuMillisMax, this.#sample(this.plan.cpuMillis)), () => {
       const millis = cpuMillisMax < Infinity ? 0 : this.#sample(this.plan.waitMillis);
       if (millis === 0) request.proceed();

@@ -7,6 +7,7 @@ import type { Service, ServicePort } from '../../../src/api/types/service.ts';
 import { services, statefulSets } from '../../../src/client/resources.ts';
 import { isKind, objectLabel, type ClusterState } from '../cluster-state.ts';
 import { declaredPorts } from '../containers/pod-ports.ts';
+import type { Bottleneck } from '../load/capacity.ts';
 import { workloadOf } from '../pod-owner.ts';
 import { blame, type Diagnosis, type Explanation } from '../service-report.ts';
 import type { Call } from './dependencies.ts';
@@ -75,6 +76,16 @@ export function failedInProgram(
   const workload = workloadOf(pod, state);
   const cause = `container ${container.name} of ${workload.metadata.name} ${problem}`;
   return { ...failure(workload, { reason: 'server-error', cause }), isOfServer: true };
+}
+
+/** `symptom` is what the server did with a request, as a predicate. */
+export function overloaded(
+  server: ApiObject,
+  symptom: string,
+  { clause, remedy }: Bottleneck,
+): RequestFailure {
+  const cause = `${server.metadata.name} ${symptom}, because ${clause}`;
+  return { ...failure(server, { reason: 'overload', cause, remedy }), isOfServer: true, status: 503 };
 }
 
 export function dnsBlocked({ policy }: Denial, client: ApiObject): RequestFailure {

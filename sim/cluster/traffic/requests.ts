@@ -193,12 +193,13 @@ export class Requests {
     const pool = server.load?.pool;
     if (pool === undefined) return this.#serve(connection, attempt, respond);
     attempt.origin.totals.hasCost = true;
+    const finish: Completion = (failure, response) => {
+      if (pool.release(request)) respond(failure, response);
+    };
     const request: PooledRequest = {
+      hold: server.load!.holdFor(finish),
       isAbandoned: () => attempt.isOver,
-      proceed: () =>
-        this.#serve(connection, attempt, (failure, response) => {
-          if (pool.release(request)) respond(failure, response);
-        }),
+      proceed: () => this.#serve(connection, attempt, finish),
       reset: () => {
         const { hasPower } = this.#calls.network.world.host(server.facts.node);
         if (hasPower) respond({ error: `connection reset by ${server.ip}` });

@@ -19,11 +19,13 @@ import {
 } from '../../../src/client/resources.ts';
 import type { ProxyEndpoint } from '../../../src/proxy/proxy-rule.ts';
 import type { RandomStream } from '../../engine/core/random-streams.ts';
+import type { HostDisk } from '../../engine/disk/host-disk.ts';
 import type { Host } from '../../engine/host.ts';
 import type { World } from '../../engine/world.ts';
 import { isKind, type ClusterState } from '../cluster-state.ts';
 import type { RunningContainer } from '../containers/running-container.ts';
 import { selects } from '../containers/pod-ports.ts';
+import { diskBottleneck, failsRequest, isSlow, mayFail, requestMillis } from '../load/claim-disk.ts';
 import { workloadOf } from '../pod-owner.ts';
 import { isReallyReady } from '../pod-problems.ts';
 import { EndpointIndex, serviceKey } from './endpoint-index.ts';
@@ -32,6 +34,7 @@ import { roundTripMillis } from './reachability.ts';
 import {
   deniedByPolicy,
   impairedBy,
+  overloaded,
   portsOf,
   strayEndpoint,
   wrongTargetPort,
@@ -106,6 +109,8 @@ export class ServiceNetwork {
   readonly #containersByIp = new Map<string, readonly RunningContainer[]>();
   /** The decisions of the policies, by the versions of the pods and the port. */
   readonly #denials = new Map<string, Denial | undefined>();
+  /** The disks that have been under a claim. */
+  readonly #disks = new Set<HostDisk>();
   #hasPolicies = false;
 
   constructor(world: World, state: ClusterState, infers: boolean, isWritten = false) {
@@ -117,6 +122,12 @@ export class ServiceNetwork {
     this.endpoints = new EndpointIndex(state);
   }
 
+  /** Whether a fault of a pod's network or disk makes results random, so that no earlier one can be reused. */
+  get isRandom(): boolean {
+    for (const disk of this.#disks) if (mayFail(disk) || isSlow(disk, this.world.now)) return true;
+    return this.state.podNetwork.active.size > 0;
+  }
+
   objectChanged(object: ApiObject, isDeleted: boolean): void {
     if (isKind(object, endpointSlices)) this.endpoints.update(object, isDeleted);
     else if (object.kind === networkPolicies.kind || object.kind === namespaces.kind) {
@@ -126,6 +137,7 @@ export class ServiceNetwork {
   }
 
   containerChanged(running: RunningContainer, hasEnded: boolean): void {
+    if (running.claim !== undefined) this.#disks.add(this.world.host(running.facts.node).disk);
     const others = this.containersAt(running.ip).filter((one) => one !== running);
     if (hasEnded && others.length === 0) this.#containersByIp.delete(running.ip);
     else this.#containersByIp.set(running.ip, hasEnded ? others : [...others, running]);
@@ -220,7 +232,28 @@ export class ServiceNetwork {
     if (server.model?.serves() === false || (fanOut === undefined && !server.facts.ready))
       return { error: `${ip}:${port} responded with status 503`, status: 503 };
     server.hasClients = true;
-    return fanOut?.serve(server, port, delayMillis);
+    const lacking = fanOut && server.load?.holdings?.lacking;
+    if (lacking !== undefined) return server.load!.failure('failed requests', lacking.options);
+    if (server.claim === undefined || fanOut === undefined) return fanOut?.serve(server, port, delayMillis);
+    const disk = this.#useDisk(server, server.claim, request.timeoutMillis - delayMillis);
+    return typeof disk === 'number' ? fanOut.serve(server, port, delayMillis + disk) : disk;
+  }
+
+  /** Returns the time that a server's disk adds to a request, or its failure. With a pool, a worker waits instead. */
+  #useDisk(
+    { facts, pod, load }: RunningContainer,
+    claim: string,
+    timeoutMillis: number,
+  ): number | RequestFailure {
+    const [{ disk }, { now }] = [this.world.host(facts.node), this.world];
+    if (!mayFail(disk) && !isSlow(disk, now)) return 0;
+    const workload = workloadOf(pod, this.state);
+    if (failsRequest(disk))
+      return overloaded(workload, 'failed requests', diskBottleneck(claim, 'returned errors'));
+    const millis = load?.pool === undefined ? requestMillis(disk, now) : 0;
+    if (millis <= timeoutMillis) return millis;
+    const late = overloaded(workload, 'did not respond in time', diskBottleneck(claim, 'was slow'));
+    return { ...late, status: undefined, isSilent: true };
   }
 
   #roundTrip({ host }: ServiceRequest, node: string): number {

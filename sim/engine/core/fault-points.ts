@@ -37,7 +37,8 @@ interface BranchState {
 
 /** The fault points of one host. They persist across restarts. */
 export class HostFaultPoints {
-  readonly backends = new Map<BackendName, BackendFault>();
+  /** `member` stands for the calls of all clients to the host's store member. */
+  readonly backends = new Map<BackendName | 'member', BackendFault>();
   readonly #host: string;
   readonly #random: RandomStreams;
   readonly #hits: FaultHits;

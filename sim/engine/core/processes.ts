@@ -69,6 +69,10 @@ export class ProcessTable {
     return this.#processes;
   }
 
+  get residentBytes(): number {
+    return [...this.#processes.values()].reduce((sum, { usage }) => sum + usage.residentBytes, 0);
+  }
+
   /** Starts a program. Throws a ProcessError if it does not exist. */
   start(
     spec: ProgramSpec,

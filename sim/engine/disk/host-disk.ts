@@ -95,6 +95,8 @@ export class HostDisk {
   #fileSystem = new FileSystem();
   #copy: FileSystem | undefined;
   usedBytes = 0;
+  /** The space of modelled containers, which write no files. Once it is set, the disk reports it as its own. */
+  containerSpace: { readonly size: number; readonly used: number } | undefined;
   /** A stall blocks only the operations on files whose path contains this text. */
   stalledPath = '';
 

@@ -70,8 +70,10 @@ export class SimulatedFiles implements Files {
   space(directory: string): Promise<DiskSpace> {
     return this.#later('room', (fs) => {
       fs.directory(directory);
-      const { faults, options, usedBytes, hits } = this.#host;
-      const capacityBytes = faults.capacityBytes ?? options.capacityBytes;
+      const { faults, options, containerSpace, hits } = this.#host;
+      const modelled = faults.capacityBytes === undefined ? containerSpace : undefined;
+      const capacityBytes = modelled?.size ?? faults.capacityBytes ?? options.capacityBytes;
+      const usedBytes = modelled?.used ?? this.#host.usedBytes;
       const freeBytes = Math.max(0, capacityBytes - usedBytes);
       const totalBytes = Math.max(capacityBytes, faults.capacityBytes === undefined ? 0 : filledDiskBytes);
       if (freeBytes < lowFreeShare * totalBytes) hits.hit('disk-full');

@@ -54,17 +54,17 @@ export class FaultLog {
   behaviourActed(
     atMillis: number,
     behaviour: Behaviour,
-    [key, part]: BehaviourEvent,
+    [key, part, used]: BehaviourEvent,
     { name }: Container,
   ): boolean {
     if (key === 'serve') return false;
-    const whole = behaviour[key];
+    const whole = used === undefined ? behaviour[key] : behaviour.uses![used];
     const value =
       key === 'exit' ? whole : key === 'fail' ? { [part]: mapOf(whole)[part] } : listOf(whole)[part];
     const { at, after } = mapOf(value);
     // The usage with which a container starts is not a fault.
     if (typeof part === 'number' && (at ?? after) === undefined) return false;
-    const text = `${key}: ${inlineYaml(value)} (in container ${name})`;
+    const text = `${used ?? key}: ${inlineYaml(value)} (in container ${name})`;
     this.#behaviours.push({ atMillis, kind: 'behaviour', text });
     return true;
   }

@@ -118,6 +118,6 @@ export function podOf(manifest: Manifest): PodLike | undefined {
 }
 
 /** Reports whether a behaviour can make its containers fail. */
-export function isFaulty({ exit = 'never', fail, memory }: Behaviour): boolean {
-  return exit !== 'never' || fail !== undefined || memory !== undefined;
+export function isFaulty({ exit = 'never', fail, memory, uses }: Behaviour): boolean {
+  return exit !== 'never' || (fail ?? memory ?? uses) !== undefined;
 }

@@ -105,7 +105,7 @@ export function withDefaults(options: MemberOptions): ResolvedOptions {
     segmentBytes: segmentBytesDefault,
     appendBytesMax: 1024 * 1024,
     inflightAppendsMax: 512,
-    requestTimeoutMillis: 7000,
+    requestTimeoutMillis: requestTimeoutMillisDefault,
     requestBytesMax: requestBytesDefault,
     quotaBytes: 2 * 1024 * 1024 * 1024,
     memoryQuotaBytes: Infinity,
@@ -162,6 +162,8 @@ export function truncationBytesOf(options: ResolvedOptions, confState: ConfState
  * log. With etcd's 100 ms, each Lease renewal would be a transaction of its own, with two more fsyncs.
  */
 export const serverCommitMillis = 5_000;
+
+export const requestTimeoutMillisDefault = 7000;
 
 /** The default of `requestBytesMax`, as in etcd. */
 export const requestBytesDefault = 1.5 * 1024 * 1024;

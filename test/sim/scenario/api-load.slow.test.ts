@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 
 import { takeoverMillis } from '../../../sim/cluster/cluster-model.ts';
 import { ApiProcessor } from '../../../sim/cluster/load/api-capacity.ts';
+import { UsageLog } from '../../../sim/cluster/load/usage-log.ts';
 import { World } from '../../../sim/engine/world.ts';
 import { parseScenario } from '../../../sim/scenario/parse-scenario.ts';
 import { simulate } from '../../../sim/scenario/simulation.ts';
@@ -63,8 +64,10 @@ it('lets checkers wait for a longer Lease and slower candidates', () => {
 it('shares the CPUs among requests, and charges a list by its size', async () => {
   const world = new World({ seed: 1, engine });
   const ended = [];
-  world.addHost('server').boot((platform) => {
-    const { execute } = new ApiProcessor(platform, { cpus: 2, requestMillis: 10, listMillisPerKib: 5 });
+  const host = world.addHost('server');
+  host.boot((platform) => {
+    const capacity = { cpus: 2, requestMillis: 10, listMillisPerKib: 5 };
+    const { execute } = new ApiProcessor(platform, capacity, { world, host, log: new UsageLog() });
     const route = () => ({ status: 200, headers: {}, body: new Uint8Array(4096) });
     for (const verb of ['get', 'get', 'get', 'list'])
       void execute({ isResource: true, verb }, { name: 'a' }, route).then(() =>

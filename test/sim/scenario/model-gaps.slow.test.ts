@@ -129,12 +129,6 @@ describe('a change whose effect is not simulated', () => {
     expect(parse(objects, [{ cordon: 'agents' }], { workload }).gaps).toHaveLength(count);
   });
 
-  it('includes a node without memory', async () => {
-    const behaviours = [{ image: 'web', memory: '9Gi' }];
-    const { untested } = await run([deployment('web')], [{ ...stop('web'), at: '15s' }], { behaviours });
-    expect(untested).toEqual([expect.stringContaining('OOM killer')]);
-  });
-
   it('is a gap if a behaviour causes it', () => {
     const behaviours = [{ image: 'calico-node', exit: { at: '5s' } }];
     expect(parse(cni, [], { behaviours }).gaps).toEqual([expect.stringContaining('the pod network')]);

@@ -61,6 +61,7 @@ const tables = {
       [{ wipe: host }, 'fault-limits: off'],
       [{ 'swap-disks': [host, 'server-2'] }, 'fault-limits: off'],
       [{ 'copy-disk': host }, 'restored the copy'],
+      [{ defragment: { host, 'per-second': '1Gi' } }, 'no request reached'],
       [{ 'old-disk': host }, 'fault-limits: off'],
       [{ disk: { host, rot: 'any' } }, 'fault-limits: off'],
       [{ disk: { host, room: '100MiB' } }, 'preallocated space'],

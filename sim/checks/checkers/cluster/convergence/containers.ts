@@ -238,8 +238,8 @@ export function mayExit(pod: Pod, container: Container, { model, state }: Snapsh
   if (state.failedByUser.has(pod.metadata.uid)) return true;
   const { image, command = [], livenessProbe, startupProbe } = container;
   const behaviour = findBehaviour(model.behaviours, pod, container);
-  const { exit, fail, memory, start, port } = behaviour ?? {};
-  if (typeof exit === 'object' || (fail ?? memory) !== undefined) return true;
+  const { exit, fail, memory, uses, start, port } = behaviour ?? {};
+  if (typeof exit === 'object' || (fail ?? memory ?? uses) !== undefined) return true;
   const isProgram = image === 'host' && behaviour === undefined;
   if (isProgram && command[0] !== 'pause' && command[0] !== 'node') return true;
   if (
