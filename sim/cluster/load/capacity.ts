@@ -105,9 +105,10 @@ export class Claim {
     this.#done(undefined);
   }
 
+  /** Gives the last amount back first, so that a claim which waits for an earlier one finds it free. */
   release(): void {
     if (this.awaited?.waiting.delete(this) === true) this.awaited.give(0);
-    for (const [capacity, amount] of this.#needs.slice(0, this.#taken)) capacity.give(amount);
+    for (const [capacity, amount] of this.#needs.slice(0, this.#taken).reverse()) capacity.give(amount);
   }
 }
 

@@ -135,6 +135,13 @@ describe('a counter', () => {
     expect(messageOf(report)).toEqual(cause ? expect.stringContaining(cause) : '');
   });
 
+  it('is free again before a waiting request needs it', async () => {
+    const counters = { slots: { capacity: 1, exhausted: 'wait' }, files: { capacity: 1 } };
+    const behaviours = [{ image: 'web', serve: { wait: '20ms', holds: { slots: 1, files: 1 } } }];
+    const fields = { cluster: { counters }, client: { rate: 20 }, duration: '10s' };
+    expect((await runWeb(served('web'), behaviours, fields)).violations).toEqual([]);
+  });
+
   it.each(['wait', 'fail'])('holds a start back until another container ends: %s', async (exhausted) => {
     const behaviours = [{ image: '*', uses: { slots: 1 } }];
     const scale = (at, name, replicas) => ({ at, scale: { deployment: name, replicas } });
