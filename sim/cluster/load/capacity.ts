@@ -108,7 +108,7 @@ export class Claim {
   /** Gives the last amount back first, so that a claim which waits for an earlier one finds it free. */
   release(): void {
     if (this.awaited?.waiting.delete(this) === true) this.awaited.give(0);
-    for (const [capacity, amount] of this.#needs.slice(0, this.#taken).reverse()) capacity.give(amount);
+    for (const [capacity, amount] of this.#needs.slice(0, this.#taken).toReversed()) capacity.give(amount);
   }
 }
 
