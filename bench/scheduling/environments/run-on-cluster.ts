@@ -60,6 +60,10 @@ export async function runOnCluster(
 ): Promise<ClusterReport> {
   const scheduler = venue.environment === 'live' ? venue.scheduler : undefined;
   const trace = scheduler === undefined ? await traceFor(plan.policy, given) : given;
+  if (trace.services !== undefined)
+    throw usageError(
+      'only a replay runs services: apply the output of `drydock bench trace --manifests` to a cluster',
+    );
   const { seed, withFaults, lateAfterMillis, preemption = restartFromZero, speedModel } = plan;
   const warn = (line: string): void => hooks.warn(`${venue.environment}: ${line}`);
   if (hasUsage(trace)) warn("only a replay applies the trace's usage, so no node was overloaded");

@@ -15,7 +15,7 @@ export class PlacementLog {
   readonly #nodes: readonly MeteredNode[];
   readonly #jobs: readonly JobRecord[];
   /** The offset of each job's last run, or 0. */
-  readonly #lastRuns: Uint32Array;
+  #lastRuns: Uint32Array;
   readonly #sizes: PodSize[] = [];
   readonly #sizeIndexes = new Map<unknown, number>();
   #bytes = new Uint8Array(1024);
@@ -29,6 +29,11 @@ export class PlacementLog {
   }
 
   addRun(index: number, groups: readonly PodGroup[]): void {
+    if (index >= this.#lastRuns.length) {
+      const larger = new Uint32Array(2 * index + 1);
+      larger.set(this.#lastRuns);
+      this.#lastRuns = larger;
+    }
     const previous = this.#lastRuns[index]!;
     this.#lastRuns[index] = this.#length;
     this.#write(previous);

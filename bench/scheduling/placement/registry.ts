@@ -27,6 +27,7 @@ export const placementMetrics: readonly Metric[] = [
     showsZero: true,
   },
   { ...less('skew', 'pods', 'mean skew of the topology spread constraints'), showsZero: true },
+  { ...less('unserved', '% of demand', 'CPU that services wanted and did not get'), showsZero: true },
   less('cpu-imbalance', '%', 'standard deviation of the nodes’ allocated CPU'),
   less('memory-imbalance', '%', 'standard deviation of the nodes’ allocated memory'),
   {

@@ -32,6 +32,8 @@ export class PlacementTracker {
     this.#nowMillis = fromMillis;
     const shapes = new Set<PodShape>();
     for (const { pod, pods = [pod] } of trace.jobs) for (const each of pods) shapes.add(views.of(each).shape);
+    for (const { revisions } of trace.services ?? [])
+      for (const { pod } of revisions) shapes.add(views.of(pod).shape);
     const context = { trace, shapes, gauge: (name: string) => this.gauge(name) };
     this.#meters = meterFactories.flatMap((create) => create(context) ?? []);
   }

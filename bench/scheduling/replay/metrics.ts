@@ -61,6 +61,8 @@ export interface ReplayOutcome {
   readonly reliability?: Reliability | undefined;
   /** Absent if no node has a price. */
   readonly cost?: number | undefined;
+  /** The time for which nodes ran. Absent without services and node pools. */
+  readonly nodeMillis?: number | undefined;
   /** A job that waits longer than this is late. */
   readonly lateAfterMillis: number;
 }
@@ -221,6 +223,13 @@ export const metrics: readonly BuiltInMetric[] = [
     about: 'price of the nodes from the first submission to the end of the run',
     better: 'less',
     of: ({ cost }) => cost,
+  },
+  {
+    name: 'node-hours',
+    unit: 'h',
+    about: 'time for which the nodes ran, without those that their pool had stopped',
+    better: 'less',
+    of: ({ nodeMillis }) => nodeMillis && nodeMillis / 3.6e6,
   },
   ...placementMetrics.map((metric): BuiltInMetric => ({
     ...metric,

@@ -7,6 +7,7 @@ import { JobProgress, restartFromZero } from '../../../src/scheduler/jobs/progre
 import type { PreemptionCost } from '../../../src/scheduler/jobs/queue-policy.ts';
 import { expecting } from '../../../src/scheduler/policies/policy.ts';
 import { hasFactor, type SpeedModel } from '../../../src/scheduler/jobs/speed-model.ts';
+import { ServiceControl } from '../services/control.ts';
 import { usageError } from '../traces/options.ts';
 import { hasUsage, NodeLoads } from '../usage/node-loads.ts';
 import { UsageSampler } from '../usage/sampler.ts';
@@ -28,7 +29,7 @@ import {
 } from './run-recorder.ts';
 import { StallGuard } from './stall-guard.ts';
 import { TimeQueue, type Timed } from './time-queue.ts';
-import type { Trace } from './trace.ts';
+import type { Job, Trace } from './trace.ts';
 import { futileRestartsMax } from './unfinished.ts';
 import { findUnusedSettings } from './unused-settings.ts';
 
@@ -67,7 +68,9 @@ const explainedNodesMin = 100;
 /** Replays a trace through the real scheduler in simulated time, without an API server. @throws PolicyError */
 export function replay(trace: Trace, options: ReplayOptions): ReplayReport {
   const needsLabels = [options.profile, options.change?.profile].some(mayReadPodLabels);
-  const report = new Replay(needsLabels ? withPodLabels(trace) : trace, options).run();
+  const labelled = needsLabels ? withPodLabels(trace) : trace;
+  const own = trace.services === undefined ? labelled : { ...labelled, jobs: [...labelled.jobs] };
+  const report = { ...new Replay(own, options).run(), ...(trace.services && { traceJobs: own.jobs }) };
   for (const line of findUnusedSettings(trace, options, report)) options.warn?.(line);
   return report;
 }
@@ -106,6 +109,9 @@ class Replay {
   readonly #interference: Interference<ActiveJob> | undefined;
   readonly #loads: NodeLoads<ActiveJob> | undefined;
   readonly #sampler: UsageSampler | undefined;
+  readonly #services: ServiceControl<ActiveJob> | undefined;
+  /** The jobs that the trace itself submits. */
+  readonly #jobCount: number;
   readonly #guard = new StallGuard();
   readonly #active = new Set<ActiveJob>();
   readonly #completions = new TimeQueue<Completion>();
@@ -151,6 +157,15 @@ class Replay {
     }
     if (this.#sampler !== undefined || hasUsage(trace))
       this.#loads = new NodeLoads(trace, this.#recorder.placement, this.#sampler);
+    this.#jobCount = trace.jobs.length;
+    this.#services =
+      trace.services &&
+      new ServiceControl(trace.services, {
+        loads: this.#loads!,
+        tracker: this.#recorder.placement,
+        submit: (job) => this.#submit((trace.jobs as Job[]).push(job) - 1),
+        delete: (job) => this.#end(job, 'left'),
+      });
     this.#dependencies = new Dependencies(trace.jobs);
     this.#infrastructure = new Infrastructure(
       { ...options, trace, recorder: this.#recorder },
@@ -165,9 +180,8 @@ class Replay {
   }
 
   run(): ReplayReport {
-    const { jobs } = this.#trace;
     const { profile, seed, onProgress, change } = this.#options;
-    while (this.#submitted < jobs.length || this.#active.size > 0) {
+    while (this.#submitted < this.#jobCount || this.#active.size > 0) {
       const now = this.#nextInstant();
       if (now === undefined) break;
       this.#nowMillis = now;
@@ -175,24 +189,30 @@ class Replay {
       while (this.#nextCompletionMillis() <= now) this.#end(this.#completions.pop().job, 'completed');
       this.#infrastructure.advance(now);
       while ((this.#events.peek()?.atMillis ?? Infinity) <= now) this.#events.pop().fire();
-      while ((jobs[this.#submitted]?.submitMillis ?? Infinity) <= now) this.#arrive();
-      if (!this.#isLeaderless) this.#decideAll();
+      while (this.#nextSubmissionMillis() <= now) this.#arrive();
+      do {
+        this.#services?.reconcile(now);
+        if (!this.#isLeaderless) this.#decideAll();
+      } while (this.#services?.isDue === true);
       this.#infrastructure.resizePools(now);
       if ((this.#interference ?? this.#loads) !== undefined) this.#updateSpeeds(now);
     }
     for (const { index, progress } of this.#active) this.#recorder.wasted(index, progress);
     for (const index of this.#dependencies.held()) this.#recorder.neverQueued(index);
     this.#infrastructure.finish(this.#options.warn);
-    onProgress?.(jobs.length, jobs.length);
+    onProgress?.(this.#jobCount, this.#jobCount);
     const clairvoyant = [profile, change?.profile].some((each) => each?.queue?.clairvoyant === true);
     return this.#recorder.report({ policy: profile.name, seed, clairvoyant });
   }
 
   #updateSpeeds(now: number): void {
-    for (const job of new Set([
+    this.#services?.divideDemand(now);
+    const affected = new Set([
       ...(this.#interference?.takeAffected() ?? []),
       ...(this.#loads?.settle(now) ?? []),
-    ])) {
+    ]);
+    this.#services?.measure(affected, now);
+    for (const job of affected) {
       const slowdown = (this.#interference?.slowdownOf(job) ?? 1) * (this.#loads?.slowdownOf(job) ?? 1);
       if (job.progress.setSlowdown(now, slowdown)) this.#planCompletion(job);
     }
@@ -206,14 +226,12 @@ class Replay {
 
   /** Returns the time at which something happens next, or undefined if no job can progress any more. */
   #nextInstant(): number | undefined {
-    const jobMillis = Math.min(
-      this.#nextCompletionMillis(),
-      this.#trace.jobs[this.#submitted]?.submitMillis ?? Infinity,
-    );
+    const jobMillis = Math.min(this.#nextCompletionMillis(), this.#nextSubmissionMillis());
     let eventMillis = Math.min(
       jobMillis,
       this.#loads?.nextStepMillis() ?? Infinity,
       this.#events.peek()?.atMillis ?? Infinity,
+      this.#services?.nextMillis ?? Infinity,
     );
     if (this.#sampler !== undefined && (eventMillis < Infinity || !this.#isAtRest()))
       eventMillis = Math.min(eventMillis, this.#sampler.nextMillis);
@@ -263,10 +281,13 @@ class Replay {
     return Infinity;
   }
 
+  #nextSubmissionMillis(): number {
+    return this.#submitted < this.#jobCount ? this.#trace.jobs[this.#submitted]!.submitMillis : Infinity;
+  }
+
   #arrive(): void {
-    const { jobs } = this.#trace;
     const index = this.#submitted++;
-    if (index % jobsPerProgress === 0) this.#options.onProgress?.(index, jobs.length);
+    if (index % jobsPerProgress === 0) this.#options.onProgress?.(index, this.#jobCount);
     if (this.#dependencies.arrive(index)) this.#submit(index);
   }
 
@@ -294,6 +315,8 @@ class Replay {
       completion: undefined,
     };
     this.#active.add(job);
+    const { service } = this.#trace.jobs[index]!;
+    if (service !== undefined) this.#services!.added(job, service);
     this.#guard.progressed();
     this.#recorder.submitted(index, this.#nowMillis);
     if (boundTo?.every(({ nodeName }) => !this.#downNodes.has(nodeName)) === true)
@@ -309,6 +332,7 @@ class Replay {
     this.#loads?.stop(job);
     this.#interference?.count(job, -1);
     job.allocations = job.completion = undefined;
+    this.#services?.ended(job);
     this.#guard.progressed();
     job.progress.stop(this.#nowMillis, how === 'failed' ? restartFromZero : undefined);
     this.#recorder.wasted(job.index, job.progress);
@@ -347,6 +371,7 @@ class Replay {
     this.#loads?.stop(job);
     this.#interference?.count(job, -1);
     job.allocations = job.completion = undefined;
+    this.#services?.moved(job, this.#nowMillis);
     this.#recorder.interrupted(job.index, reason, this.#nowMillis);
   }
 
@@ -404,6 +429,7 @@ class Replay {
         job.allocations = allocations;
         this.#interference?.count(job, 1);
         this.#loads?.start(job, this.#nowMillis);
+        this.#services?.moved(job, this.#nowMillis);
         this.#recorder.started(job.index, allocations, this.#nowMillis);
         return this.#planCompletion(job);
       }

@@ -11,6 +11,7 @@ import { DecisionLog, type LoggedDecision } from './decision-log.ts';
 import type { Faults } from './faults.ts';
 import { lateAfterMillisDefault, metrics, type JobRecord, type JobRun, type Reliability } from './metrics.ts';
 import { residentRequests, withoutResidents } from './residents.ts';
+import { TimeWeighted } from './time-weighted.ts';
 import type { Trace } from './trace.ts';
 import { describeUnfinished, EmptyCluster } from './unfinished.ts';
 import { UtilizationTracker, type NodeShare, type Sample, type UtilizationMeans } from './utilization.ts';
@@ -27,6 +28,8 @@ export interface ReplayReport {
   readonly metrics: Readonly<Record<string, number>>;
   /** In the order of the trace. */
   readonly jobs: readonly JobRecord[];
+  /** The jobs of the trace, if the run has added replicas to them. */
+  readonly traceJobs?: Trace['jobs'];
   readonly samples: readonly Sample[];
   readonly placementLog: PlacementLog;
   /** The number of lines in the decision log. */
@@ -118,6 +121,7 @@ export class RunRecorder {
   #nowMillis: number;
   #decisions = 0;
   #preemptions = 0;
+  readonly #nodeCount: TimeWeighted;
   #wastedPodMillis = 0;
   readonly #reliability: Reliability = { failures: 0, lostPodMillis: 0, runPodMillis: 0 };
 
@@ -126,10 +130,14 @@ export class RunRecorder {
     this.#options = options;
     this.#log = new DecisionLog(options.write);
     this.#firstSubmitMillis = trace.jobs[0]?.submitMillis ?? 0;
-    this.#lastSubmitMillis = trace.jobs.at(-1)?.submitMillis ?? 0;
+    this.#lastSubmitMillis = Math.max(
+      trace.jobs.at(-1)?.submitMillis ?? 0,
+      trace.services?.[0]!.untilMillis ?? -Infinity,
+    );
     this.#nowMillis = this.#firstSubmitMillis;
     this.#sampleMillis = Math.max(1, (this.#lastSubmitMillis - this.#firstSubmitMillis) / samplesPerSpan);
     this.#utilization = new UtilizationTracker(() => this.typicalPods(), this.#nowMillis);
+    this.#nodeCount = new TimeWeighted(this.#nowMillis);
     this.placement = new PlacementTracker(trace, this.#views, this.#nowMillis);
     this.#placementLog = new PlacementLog(this.placement.nodes, this.#records, trace.jobs.length);
     for (const node of trace.nodes) this.nodeAdded(node, this.#nowMillis);
@@ -173,6 +181,7 @@ export class RunRecorder {
   nodeAdded(node: Node, nowMillis: number): void {
     this.#advanceTo(nowMillis);
     this.#nodes.set(node.metadata.name, node);
+    this.#nodeCount.add(1, nowMillis);
     this.placement.addNode(node);
     this.#utilization.addNode(node, residentRequests(this.#trace, node), nowMillis);
   }
@@ -186,6 +195,7 @@ export class RunRecorder {
   /** Removes the capacity of a node that its pool can start again. */
   nodeStopped(name: string, nowMillis: number): void {
     this.#advanceTo(nowMillis);
+    this.#nodeCount.add(-1, nowMillis);
     this.placement.removeNode(name);
     this.#utilization.removeNode(name, nowMillis);
   }
@@ -304,6 +314,8 @@ export class RunRecorder {
       lateAfterMillis,
       reliability,
       cost,
+      // With a fixed cluster and batch jobs, it would only repeat the makespan.
+      nodeMillis: (this.#trace.services ?? this.changedJobs) && this.#nodeCount.area(nowMillis),
     };
     const values = metrics.flatMap((metric): [string, number][] => {
       const value = metric.of(outcome);
@@ -345,7 +357,7 @@ export class RunRecorder {
     if (unfinished !== undefined) warn?.(unfinished);
     const possible = jobs.filter((job) => job.unfinished !== 'fits-no-node');
     if (
-      this.#trace.isSnapshot !== true &&
+      (this.#trace.isSnapshot ?? this.#trace.services) === undefined &&
       this.#trace.jobs.every(({ usage }) => usage === undefined) &&
       possible.length > 0 &&
       possible.every((job) => job.waitMillis === 0 && job.startMillis !== null && !wasResized(job))

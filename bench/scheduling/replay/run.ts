@@ -74,7 +74,8 @@ export async function runPlan(
 ): Promise<{ readonly report: ReplayReport; readonly trace: Trace }> {
   const { trace, options } = await preparePlan(plan, hooks.warn);
   try {
-    return { report: replay(trace, { ...options, ...hooks }), trace };
+    const { traceJobs = trace.jobs, ...report } = replay(trace, { ...options, ...hooks });
+    return { report, trace: { ...trace, jobs: traceJobs } };
   } finally {
     options.profile.dispose?.();
   }

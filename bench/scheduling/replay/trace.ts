@@ -4,6 +4,7 @@ import type { Pod } from '../../../src/api/types/pod.ts';
 import type { PodDisruptionBudget } from '../../../src/api/types/policy.ts';
 import type { ObjectInput } from '../../../src/scheduler/core.ts';
 import type { Elasticity } from '../../../src/scheduler/jobs/elastic/elasticity.ts';
+import type { Service } from '../services/service.ts';
 import type { PodUsage } from '../usage/model.ts';
 import type { Place } from './replay-scheduler.ts';
 
@@ -25,7 +26,11 @@ export interface Trace {
   readonly residentUsage?: ReadonlyMap<string, PodUsage>;
   /** Set if the jobs are the present state of a cluster, and not its history. Utilization is then the final one. */
   readonly isSnapshot?: true;
-  /** In order of submission. */
+  /** The workloads whose replicas change during a replay. */
+  readonly services?: readonly Service[];
+  /** The objects that a table of services or the generator stands for. */
+  readonly manifests?: readonly object[];
+  /** In order of submission. A replay appends the replicas that it creates to its own copy. */
   readonly jobs: readonly Job[];
   /** The SHA-256 hash of the trace's files. Absent for a generated trace. */
   readonly sha256?: string;
@@ -86,6 +91,8 @@ export interface Job {
   readonly estimateMillis?: number;
   /** Other facts about the job, such as `model`. Policies see them as labels of the job and its pods. */
   readonly labels?: Readonly<Record<string, string>>;
+  /** The index of the service of which it is a replica. */
+  readonly service?: number;
   /** The indexes of the jobs that must complete before this one is queued. */
   readonly after?: readonly number[];
   /** The time at which the job is deleted, whether or not it has started. */

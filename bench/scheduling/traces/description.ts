@@ -10,6 +10,7 @@ export interface TraceDescription {
   readonly nodes: number;
   readonly capacity: Sizes;
   readonly jobs: number;
+  readonly services?: number;
   /** The time from the first to the last submission. */
   readonly spanSeconds: number;
   /** Absent if all jobs are submitted at once, or the nodes are unknown. */
@@ -64,6 +65,7 @@ export function describeTrace(trace: Trace): TraceDescription {
     nodes: nodes.length,
     capacity: capacity.total,
     jobs: jobs.length,
+    ...(trace.services && { services: trace.services.length }),
     spanSeconds: spanMillisOf(jobs) / 1000,
     offeredLoad: load,
     bottleneck,

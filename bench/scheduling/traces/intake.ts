@@ -1,6 +1,7 @@
 import type { Pod } from '../../../src/api/types/pod.ts';
 import type { Elasticity } from '../../../src/scheduler/jobs/elastic/elasticity.ts';
 import type { Job, Trace } from '../replay/trace.ts';
+import type { StatedService } from '../services/read-services.ts';
 import { intervalsOf } from '../usage/model.ts';
 import { elasticFields, ElasticFields } from './elastic-fields.ts';
 import { RowError } from './input/row.ts';
@@ -61,7 +62,10 @@ export class Intake {
   readonly elastic: ElasticFields;
   readonly site: Site;
   /** What a dump has besides its nodes and jobs. */
-  surroundings: Pick<Trace, 'objects' | 'budgets' | 'nodePods' | 'residentUsage' | 'isSnapshot'> | undefined;
+  surroundings:
+    | Pick<Trace, 'objects' | 'budgets' | 'nodePods' | 'residentUsage' | 'isSnapshot' | 'manifests'>
+    | undefined;
+  services: readonly StatedService[] = [];
   readonly #options: Options;
   readonly #ignoresDependencies: boolean;
   /** The multiple of the run time that replaces every estimate. */

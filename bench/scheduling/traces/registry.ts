@@ -1,6 +1,11 @@
 import type { Node } from '../../../src/api/types/node.ts';
 import type { Job, Trace } from '../replay/trace.ts';
-import { createUsageGenerator } from '../usage/inputs.ts';
+import { generateServices } from '../services/generator.ts';
+import { manifestsOf } from '../services/manifests.ts';
+import { attachServices, parseServiceDuration } from '../services/read-services.ts';
+import { createUsageGenerator, parseUseInterval } from '../usage/inputs.ts';
+import { labelApplications, withHostname } from './applications.ts';
+import { readManifests } from './formats/kubectl.ts';
 import { clusterFile, parseCluster } from './cluster.ts';
 import { dumpFiles } from './dump.ts';
 import { describeNodeMismatches } from './formats/kubectl-warnings.ts';
@@ -9,7 +14,7 @@ import { Intake } from './intake.ts';
 import { accountingLines } from './ledger.ts';
 import { linkJobs } from './link-jobs.ts';
 import { arrivalScaleFor } from './load.ts';
-import { usageError } from './options.ts';
+import { usageError, type Options } from './options.ts';
 import { moveSubmission } from './selection.ts';
 import { Site } from './site.ts';
 import { parseSource, type ParsedSource } from './source.ts';
@@ -27,6 +32,8 @@ export interface TraceSource {
   readonly mayLackNodes?: boolean;
 }
 
+const servicesMax = 20_000;
+const demandStepsMax = 20_000_000;
 const loadMax = 1000;
 /** A first submission from this time on is a calendar time, and not the time since the log began. */
 const calendarMillisMin = Date.UTC(1980, 0);
@@ -69,19 +76,23 @@ function readTrace(
       generateUsage: createUsageGenerator(options, seed),
     };
     recorded = generateInto(intake, settings, seed, options.has('load') ? warn : undefined);
+    if (options.has('services'))
+      readManifests({ path, options, intake, hasCluster: true, warn }, servicesFor(options, recorded, seed));
   } else recorded = format.read({ path, options, intake, hasCluster: given !== undefined, warn });
   const counts = intake.ledger.close(path, invalidRows);
   if (intake.ledger.invalid.count > 0) options.matched('invalid');
-  const nodes = given ?? recorded ?? (source.mayLackNodes ? [] : undefined);
-  if (nodes === undefined)
+  const stated = given ?? recorded ?? (source.mayLackNodes ? [] : undefined);
+  if (stated === undefined)
     throw usageError(`trace ${path} does not specify its nodes: add --cluster, such as 300x32c256g8gpu`);
   if (format !== undefined) for (const line of accountingLines(counts)) warn(`${path}: ${line}`);
   const jobs = intake.selection.finish(seed);
   linkJobs(jobs, warn);
+  const applications = labelApplications(jobs);
+  const nodes = applications.length + intake.services.length === 0 ? stated : stated.map(withHostname);
   if (options.has('traffic')) intake.traffic.read(options.text('traffic')!);
   for (const line of intake.traffic.applyTo(jobs)) warn(line);
   intake.elastic.warnOfUnused(jobs, nodes, warn);
-  for (const line of [...intake.site.warnings(), ...unmatchedOptionLines(options)]) warn(line);
+  for (const line of intake.site.warnings()) warn(line);
   if (intake.surroundings !== undefined && nodes.length > 0)
     for (const line of describeNodeMismatches({ nodes, jobs, ...intake.surroundings })) warn(line);
   const hasRecordedStarts =
@@ -93,11 +104,16 @@ function readTrace(
   if (isMoved) for (const job of jobs) moveSubmission(job, job.submitMillis - originMillis);
   const arrivalScale = load === undefined ? undefined : arrivalScaleFor({ nodes, jobs }, load);
   if (arrivalScale !== undefined) scaleArrivals(jobs, arrivalScale);
+  const { services, owners } = attachServices(intake.services, jobs, options, warn);
+  for (const line of unmatchedOptionLines(options)) warn(line);
+  const objects = [...(intake.surroundings?.objects ?? []), ...applications, ...owners];
   return {
     name: format === undefined ? 'synthetic' : text,
     nodes,
     jobs,
     ...intake.surroundings,
+    ...(objects.length > 0 && { objects }),
+    ...(services.length > 0 && { services }),
     ...(format !== undefined && { sha256: hashFiles(filesOf(parsed)) }),
     ...(hasRecordedStarts && { hasRecordedStarts }),
     accounting: {
@@ -129,6 +145,21 @@ export function parseLoad(text: string): number {
   throw usageError(
     `invalid --load ${JSON.stringify(text)}: expected a fraction of capacity above 0, such as 0.9`,
   );
+}
+
+function servicesFor(options: Options, nodes: readonly Node[], seed: number): readonly object[] {
+  const settings = {
+    count: options.integer('services', 1, servicesMax)!,
+    load: options.positive('service-load') ?? 0.5,
+    durationMillis: parseServiceDuration(options) ?? 6 * 3_600_000,
+    intervalMillis: parseUseInterval(options),
+  };
+  options.matched('service-load');
+  if ((settings.count * settings.durationMillis) / settings.intervalMillis > demandStepsMax)
+    throw usageError(
+      `the services would have more than ${demandStepsMax} steps of demand: raise use-interval`,
+    );
+  return generateServices(settings, nodes, seed).flatMap(manifestsOf);
 }
 
 function filesOf({ format, path, options }: ParsedSource): readonly string[] {

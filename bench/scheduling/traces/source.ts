@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 
 import { suggestion } from '../../../src/base/nearest.ts';
+import { serviceOptions } from '../services/read-services.ts';
 import { usageFields } from '../usage/inputs.ts';
 import { dumpFiles } from './dump.ts';
 import type { TraceFormat } from './format.ts';
@@ -17,6 +18,7 @@ import { planetlab } from './formats/planetlab.ts';
 import { pollux } from './formats/pollux/pollux.ts';
 import { rasa } from './formats/rasa.ts';
 import { sacct } from './formats/sacct.ts';
+import { serviceTable } from './formats/service-table.ts';
 import { swf } from './formats/swf.ts';
 import { locate, statOf } from './input/files.ts';
 import { sampleLines } from './input/text.ts';
@@ -38,6 +40,7 @@ export const traceFormats: readonly TraceFormat[] = [
   helios,
   acme,
   kubectl,
+  serviceTable,
   mappedCsv,
   alibaba2020,
   googleV3,
@@ -63,7 +66,13 @@ export function parseSource(text: string): ParsedSource {
   const path = parts.slice(0, pathEnd).join(',');
   const options = new Options('--trace', parts.slice(pathEnd));
   const format = named ?? (path === 'synthetic' ? undefined : detectFormat(path, options));
-  const own = format?.options ?? [...Object.keys(syntheticDefaults), ...usageFields, 'use-interval'];
+  const own = format?.options ?? [
+    ...Object.keys(syntheticDefaults),
+    ...usageFields,
+    'services',
+    'service-load',
+    ...serviceOptions,
+  ];
   options.allowOnly([...own, ...generalOptions], format?.name ?? 'synthetic');
   return { format, path, options };
 }

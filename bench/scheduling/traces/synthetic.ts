@@ -93,7 +93,7 @@ export function parseSyntheticOptions(
   const defaults = syntheticDefaults;
   return {
     nodes: options.integer('nodes', 1, nodesMax) ?? defaults.nodes,
-    jobs: options.integer('jobs', 1, jobsMax) ?? defaults.jobs,
+    jobs: options.integer('jobs', 1, jobsMax) ?? (options.has('services') ? 0 : defaults.jobs),
     load: options.positive('load') ?? load ?? defaults.load,
     arrivals: options.choice('arrivals', ['poisson', 'diurnal']) ?? defaults.arrivals,
     runs: options.choice('runs', ['exponential', 'pareto']) ?? defaults.runs,

@@ -42,6 +42,8 @@ const unmatchedCauses = {
   memory: 'no job states its memory',
   'memory-unit': 'no memory is a plain number',
   'use-interval': 'no pod has a series of usage',
+  duration: 'the trace has no services',
+  'service-load': 'the trace has no services',
   oversize: 'no job is larger than the machine',
   'open-ended': 'no job began before the trace or outlasts it',
   speed: 'no profile has an amount of computation',

@@ -26,7 +26,7 @@ export function parseUseInterval(options: Options): number {
   throw options.invalid('use-interval', 'a positive duration such as 5m');
 }
 
-function valuesIn(text = ''): readonly string[] {
+export function valuesIn(text = ''): readonly string[] {
   return text === '' ? [] : text.split('|').map((value) => value.trim());
 }
 
@@ -35,7 +35,7 @@ function usageOf(milliCpu: number[], memoryBytes: number[], intervalMillis: numb
 }
 
 /** Returns millicores or bytes. @throws RowError */
-function parseAmount(field: UsageField, text: string, subject: string): number {
+export function parseAmount(field: UsageField, text: string, subject: string): number {
   const parsed = parseQuantity(text);
   if (!parsed.ok || parsed.value.nanos < 0n)
     throw new RowError(`${subject} has ${JSON.stringify(text)}, not a quantity of zero or more`);

@@ -1,5 +1,6 @@
 /** What pods use, as opposed to what they request, and how a node divides its CPU among them. */
 
+import { cpuPerWeight } from '../../../sim/cluster/load/cpu-share.ts';
 import type { NodeUsage } from '../../../src/scheduler/jobs/queue-policy.ts';
 import type { CpuAndMemory } from '../../../src/scheduler/state/amounts.ts';
 import { sumOf, withSample } from '../../../src/scheduler/state/node-usage.ts';
@@ -59,21 +60,12 @@ export function pressureOf(demand: Demand): number {
   return demand.milliCpu / sharesOf(demand);
 }
 
-function sharesOf({ requests }: Demand): number {
+export function sharesOf({ requests }: Demand): number {
   return Math.max(sharesMin, requests.milliCpu);
 }
 
-/**
- * Returns the most CPU that a node gives to one share, or Infinity if all demands are met. As in Linux, what one pod
- * leaves unused goes to the others (weighted max-min fairness).
- */
+/** Returns the most CPU that a node gives to one share, or Infinity if all demands are met. */
 export function cpuPerShare(demands: readonly Demand[], milliCpu: number): number {
-  let left = Math.max(1, milliCpu);
-  let shares = demands.reduce((sum, demand) => sum + sharesOf(demand), 0);
-  for (const demand of demands.toSorted((a, b) => pressureOf(a) - pressureOf(b))) {
-    if (pressureOf(demand) > left / shares) return left / shares;
-    left -= demand.milliCpu;
-    shares -= sharesOf(demand);
-  }
-  return Infinity;
+  const claims = demands.map((demand) => ({ wanted: demand.milliCpu, weight: sharesOf(demand) }));
+  return cpuPerWeight(Math.max(1, milliCpu), claims);
 }

@@ -8,11 +8,22 @@ import type { Placed } from '../replay/replay-scheduler.ts';
 import { residentViews } from '../replay/residents.ts';
 import { TimeQueue, type Timed } from '../replay/time-queue.ts';
 import type { Trace } from '../replay/trace.ts';
-import { cpuPerShare, demandOf, intervalsOf, pressureOf, type Demand, type PodUsage } from './model.ts';
+import {
+  cpuPerShare,
+  demandOf,
+  intervalsOf,
+  pressureOf,
+  sharesOf,
+  type Demand,
+  type PodUsage,
+} from './model.ts';
 import type { UsageSampler } from './sampler.ts';
 
 /** The usage stays in the trace, because the scheduler receives this object and must not see the future. */
-type RunningJob = JobSpec & { readonly index: number; readonly allocations: readonly Placed[] | undefined };
+export type RunningJob = JobSpec & {
+  readonly index: number;
+  readonly allocations: readonly Placed[] | undefined;
+};
 
 interface LoadedNode<J> {
   readonly name: string;
@@ -32,8 +43,8 @@ interface Consumer<J> {
   demand?: Demand;
 }
 
-export function hasUsage({ jobs, residentUsage }: Trace): boolean {
-  return residentUsage !== undefined || jobs.some(({ usage }) => usage !== undefined);
+export function hasUsage({ jobs, residentUsage, services }: Trace): boolean {
+  return (residentUsage ?? services) !== undefined || jobs.some(({ usage }) => usage !== undefined);
 }
 
 /** Follows the demand on each node during a replay, and measures overload. */
@@ -98,6 +109,20 @@ export class NodeLoads<J extends RunningJob> {
       this.#changed.add(consumer.node);
     }
     this.#consumers.delete(job);
+  }
+
+  /** Replaces the CPU that a running job with one pod wants. */
+  setMilliCpu(job: J, milliCpu: number): void {
+    const consumer = this.#consumers.get(job)![0]!;
+    if (consumer.demand!.milliCpu === milliCpu) return;
+    consumer.demand = { ...consumer.demand!, milliCpu };
+    this.#changed.add(consumer.node);
+  }
+
+  /** Returns the CPU that a running job with one pod gets. */
+  usedMilliCpuOf(job: J): number {
+    const { demand, node } = this.#consumers.get(job)![0]!;
+    return Math.min(demand!.milliCpu, sharesOf(demand!) * node.cpuPerShare);
   }
 
   /** Returns the time at which the demand of a running pod changes next. */

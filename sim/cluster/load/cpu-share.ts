@@ -13,18 +13,20 @@ export interface CpuClaim {
   readonly wanted: number;
 }
 
-/** Returns the CPUs of each claim. */
-export function shareCpu(cpus: number, claims: readonly CpuClaim[]): readonly number[] {
-  const order = claims
-    .map((_, i) => i)
-    .sort((a, b) => claims[a]!.wanted / claims[a]!.weight - claims[b]!.wanted / claims[b]!.weight);
-  const shares = claims.map(() => 0);
-  let [left, weights] = [cpus, claims.reduce((sum, { weight }) => sum + weight, 0)];
-  for (const i of order) {
-    const { wanted, weight } = claims[i]!;
-    shares[i] = Math.min(wanted, (left * weight) / weights);
-    left -= shares[i];
+/** Returns the most CPU that one unit of weight gets, or Infinity if every claim gets what it wants. */
+export function cpuPerWeight(cpus: number, claims: readonly CpuClaim[]): number {
+  let left = cpus;
+  let weights = claims.reduce((sum, { weight }) => sum + weight, 0);
+  for (const { wanted, weight } of claims.toSorted((a, b) => a.wanted / a.weight - b.wanted / b.weight)) {
+    if (wanted / weight > left / weights) return left / weights;
+    left -= wanted;
     weights -= weight;
   }
-  return shares;
+  return Infinity;
+}
+
+/** Returns the CPUs of each claim. */
+export function shareCpu(cpus: number, claims: readonly CpuClaim[]): readonly number[] {
+  const perWeight = cpuPerWeight(cpus, claims);
+  return claims.map(({ wanted, weight }) => Math.min(wanted, weight * perWeight));
 }

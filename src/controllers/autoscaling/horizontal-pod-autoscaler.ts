@@ -1,7 +1,6 @@
 import { defineLimit } from '../../base/limits.ts';
 import { withCondition, type Condition } from '../../api/meta/conditions.ts';
 import { equalJson } from '../../api/formats/json.ts';
-import { mustParseQuantity, quantityMilliValue } from '../../api/formats/quantity.ts';
 import { parseLabelSelector, requiredLabelsOf } from '../../api/meta/selector.ts';
 import { formatTime } from '../../api/formats/time.ts';
 import type { Scale } from '../../api/types/core.ts';
@@ -26,14 +25,13 @@ import { kindNameOf } from '../served-objects.ts';
 import { writeStatus } from '../status.ts';
 import { evaluateMetric, type MetricFailure, type MetricOutcome } from './metric-source.ts';
 import { MetricsApis } from './metrics-apis.ts';
+import { tolerancesOf } from './replicas-decision.ts';
 import { limitReplicas, limitsOf, updateHistory, type ScalingHistory } from './scaling-limits.ts';
 import { isRequestError } from '../request-error.ts';
 
 const workers = 5;
 /** kube-controller-manager's `--horizontal-pod-autoscaler-sync-period`. */
 const periodMillis = defineLimit('controllers.autoscaler-millis', 15_000, [1000, 5000]);
-/** kube-controller-manager's `--horizontal-pod-autoscaler-tolerance`. */
-const toleranceDefault = '0.1';
 
 /** The common scale targets. They can be resolved without waiting for discovery. */
 const commonTargets: ReadonlyMap<string, ResourceRef<ApiObject>> = new Map(
@@ -233,12 +231,7 @@ class Autoscaler {
     const pods = findCandidates(this.#pods, namespace, requiredLabelsOf(selector)).filter((pod) =>
       matches.value(pod.metadata.labels),
     );
-    const toleranceOf = (text = toleranceDefault): number =>
-      quantityMilliValue(mustParseQuantity(text)) / 1000;
-    const tolerances = {
-      up: toleranceOf(spec.behavior?.scaleUp?.tolerance),
-      down: toleranceOf(spec.behavior?.scaleDown?.tolerance),
-    };
+    const tolerances = tolerancesOf({ spec });
     const nowMillis = this.#context.platform.clock.wallMillis();
     const metricContext = {
       namespace,

@@ -1,3 +1,5 @@
+import { mustParseQuantity, quantityMilliValue } from '../../api/formats/quantity.ts';
+import type { HorizontalPodAutoscaler } from '../../api/types/autoscaling.ts';
 import { parseTime } from '../../api/formats/time.ts';
 import { findSparePods } from '../../api/pods/extra-pods.ts';
 import type { Pod } from '../../api/types/pod.ts';
@@ -22,6 +24,14 @@ const noPodsMessage = 'no pods returned by selector while calculating replica co
 export interface Tolerances {
   readonly up: number;
   readonly down: number;
+}
+
+/** kube-controller-manager's `--horizontal-pod-autoscaler-tolerance`. */
+const toleranceDefault = '0.1';
+
+export function tolerancesOf({ spec: { behavior } }: Pick<HorizontalPodAutoscaler, 'spec'>): Tolerances {
+  const toleranceOf = (text = toleranceDefault): number => quantityMilliValue(mustParseQuantity(text)) / 1000;
+  return { up: toleranceOf(behavior?.scaleUp?.tolerance), down: toleranceOf(behavior?.scaleDown?.tolerance) };
 }
 
 /** One usage sample of a pod. */

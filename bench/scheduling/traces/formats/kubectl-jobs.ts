@@ -38,6 +38,8 @@ export interface DumpedJob {
   readonly hasEnded: boolean;
   /** Whether the job starts on the nodes that its pods have in the dump. */
   readonly isKept?: true;
+  /** Whether it belongs to a service, which decides when it begins and ends. */
+  readonly isReplica?: boolean;
   readonly elastic: Elasticity | undefined;
   readonly membership: Membership;
   readonly startMillis: number | undefined;
@@ -200,8 +202,9 @@ export function addJob(
   if (podCountMin < needed.length)
     ledger.change('all its pods start together, although its group requires fewer');
   for (const { view } of needed) intake.site.requested(view.shape);
-  if (job.createdMillis === undefined) ledger.change('it has no creation time, so it is submitted first');
-  if (runMillis === Infinity) ledger.change('its run time is unknown, so it runs forever');
+  if (job.createdMillis === undefined && !job.isReplica)
+    ledger.change('it has no creation time, so it is submitted first');
+  if (runMillis === Infinity && !job.isReplica) ledger.change('its run time is unknown, so it runs forever');
   for (const { view } of needed) if (view.shape.traffic) intake.traffic.addStated(view.shape.traffic);
   const confined = needed.filter(({ topology }) => topology !== undefined);
   if (new Set(confined.map(({ view, topology }) => topology + demandKeyOf(view.shape))).size > 1)

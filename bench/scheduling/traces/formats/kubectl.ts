@@ -1,10 +1,12 @@
-import type { ClusterDump } from '../../../../sim/manifests/dumps/cluster-dump.ts';
+import { ClusterDump } from '../../../../sim/manifests/dumps/cluster-dump.ts';
 import { isNodePod, nodePodsOf } from '../../../../sim/manifests/dumps/node-pods.ts';
 import { isWorkload, podsOfWorkload } from '../../../../sim/manifests/dumps/pods.ts';
 import { schedulerInputsOf } from '../../../../sim/manifests/dumps/scheduler-inputs.ts';
 import { isPodTerminal } from '../../../../src/api/pods/state.ts';
+import type { Node } from '../../../../src/api/types/node.ts';
 import type { Pod } from '../../../../src/api/types/pod.ts';
 import { UserError } from '../../../../src/base/user-error.ts';
+import { findServices, ownerKeyOf, serviceOptions } from '../../services/read-services.ts';
 import { parseUseInterval, readDumpedUsage } from '../../usage/inputs.ts';
 import type { PodUsage } from '../../usage/model.ts';
 import { dumpFiles, readTraceDump } from '../dump.ts';
@@ -20,64 +22,93 @@ import { DumpedObjects } from './kubectl-workloads.ts';
 export const kubectl: TraceFormat = {
   name: 'kubectl',
   about: 'the output of kubectl get nodes,pods -A -o json, or -o yaml',
-  options: ['running', 'placement', 'utilization', 'use-interval'],
+  options: ['running', 'placement', 'utilization', ...serviceOptions],
   matches: isDocument,
   files: dumpFiles,
-  read(reading) {
-    const { path, options, intake } = reading;
-    const warn = (line: string): void => reading.warn(`${path}: ${line}`);
-    const dump = readTraceDump(path);
-    dump.notices.forEach(warn);
-    const hasOtherWork = dump.entries.some(({ object }) =>
-      object.kind === 'Pod' ? !isNodePod(object as Pod) : isWorkload(object),
-    );
-    const all = readJobs(dump, intake.ledger, hasOtherWork ? isNodePod : () => false);
-    if (all.length === 0 && intake.ledger.invalid.count === 0)
-      throw new UserError(
-        `${path} has no pods to schedule: expected the output of kubectl get nodes,pods -A; to use only its nodes, pass it to --cluster`,
-      );
-    if (!hasOtherWork && all.length > 0) warn('it has only DaemonSet and static pods, so they are the jobs');
-    const jobs = selectJobs(all, dump, reading);
-    const times = all.flatMap(({ createdMillis }) => createdMillis ?? []).toSorted((a, b) => a - b);
-    const intervalMillis = parseUseInterval(options);
-    const usageOf = (pod: Pod): PodUsage | undefined => readDumpedUsage(pod, dump, warn, intervalMillis);
-    const residentUsage = new Map<string, PodUsage>();
-    for (const pod of dump.pods.filter(isNodePod)) {
-      const usage = usageOf(pod);
-      if (usage !== undefined) residentUsage.set(`${pod.metadata.namespace}/${pod.metadata.name}`, usage);
-    }
-    for (const job of jobs)
-      addJob(reading, job, (job.isKept ? undefined : job.createdMillis) ?? times[0] ?? 0, usageOf);
-    const utilization = options.choice('utilization', ['final', 'mean']);
-    const isSnapshot =
-      utilization === undefined ? isMostlyEndless(jobs, times.at(-1) ?? 0) : utilization === 'final';
-    if (isSnapshot && utilization === undefined)
-      warn(
-        'most of its work never ends, so utilization is that of the final state, and --outages count from the last submission: add utilization=mean for means over time',
-      );
-    if (
-      isSnapshot &&
-      !options.has('placement') &&
-      !reading.hasCluster &&
-      jobs.some((job) => isBound(job, dump))
-    )
-      warn(
-        'its running pods are scheduled again, so they may not all fit: add placement=keep to start from their present nodes',
-      );
-    const pods = jobs.flatMap((job) => job.pods.map(({ pod }) => pod));
-    intake.surroundings = {
-      objects: schedulerInputsOf(dump, [...pods, ...dump.pods.filter(isNodePod)], warn),
-      budgets: dump.list('PodDisruptionBudget'),
-      ...(hasOtherWork && { nodePods: nodePodsOf(dump, warn) }),
-      ...(residentUsage.size > 0 && { residentUsage }),
-      ...(isSnapshot && { isSnapshot }),
-    };
-    return dump.nodes.length === 0 ? undefined : dump.nodes;
-  },
+  read: (reading) => readDump(reading, readTraceDump(reading.path)),
 };
 
+/** Reads objects that drydock has written for a table or the generator. */
+export function readManifests(reading: Reading, manifests: readonly object[]): void {
+  const dump = new ClusterDump(manifests.map((value, i) => ({ value, origin: `object ${i + 1}` })));
+  readDump(reading, dump);
+  reading.intake.surroundings = { ...reading.intake.surroundings, manifests };
+}
+
+function readDump(reading: Reading, dump: ClusterDump): readonly Node[] | undefined {
+  const { path, options, intake } = reading;
+  const warn = (line: string): void => reading.warn(`${path}: ${line}`);
+  dump.notices.forEach(warn);
+  const hasOtherWork = dump.entries.some(({ object }) =>
+    object.kind === 'Pod' ? !isNodePod(object as Pod) : isWorkload(object),
+  );
+  const services = (intake.services = findServices(dump, warn));
+  const autoscalers = new Set<object | undefined>(services.map(({ autoscaler }) => autoscaler));
+  const all = readJobs(dump, intake.ledger, hasOtherWork ? isNodePod : () => false, autoscalers);
+  if (all.length === 0 && intake.ledger.invalid.count === 0)
+    throw new UserError(
+      `${path} has no pods to schedule: expected the output of kubectl get nodes,pods -A; to use only its nodes, pass it to --cluster`,
+    );
+  if (!hasOtherWork && all.length > 0) warn('it has only DaemonSet and static pods, so they are the jobs');
+  const jobs = selectJobs(all, dump, reading);
+  const times = all.flatMap(({ createdMillis }) => createdMillis ?? []).toSorted((a, b) => a - b);
+  const intervalMillis = parseUseInterval(options);
+  const usageOf = (pod: Pod): PodUsage | undefined => readDumpedUsage(pod, dump, warn, intervalMillis);
+  const residentUsage = new Map<string, PodUsage>();
+  for (const pod of dump.pods.filter(isNodePod)) {
+    const usage = usageOf(pod);
+    if (usage !== undefined) residentUsage.set(`${pod.metadata.namespace}/${pod.metadata.name}`, usage);
+  }
+  const keys = new Set(services.map(({ key }) => key));
+  for (const job of jobs) {
+    // A run with services begins in the dump's present, with everything that has not ended.
+    const isFirst = job.isKept === true || (services.length > 0 && !job.hasEnded);
+    const isReplica = keys.has(ownerKeyOf(job.pods[0]!.pod));
+    if (isReplica && job.hasEnded) intake.ledger.drop('it is a replica that has ended', job.origin);
+    else
+      addJob(
+        reading,
+        { ...job, isReplica },
+        (isFirst ? undefined : job.createdMillis) ?? times[0] ?? 0,
+        usageOf,
+      );
+  }
+  const utilization = options.choice('utilization', ['final', 'mean']);
+  const isSnapshot =
+    utilization === undefined
+      ? services.length === 0 && isMostlyEndless(jobs, times.at(-1) ?? 0)
+      : utilization === 'final';
+  if (isSnapshot && utilization === undefined)
+    warn(
+      'most of its work never ends, so utilization is that of the final state, and --outages count from the last submission: add utilization=mean for means over time',
+    );
+  if (
+    isSnapshot &&
+    !options.has('placement') &&
+    !reading.hasCluster &&
+    jobs.some((job) => isBound(job, dump))
+  )
+    warn(
+      'its running pods are scheduled again, so they may not all fit: add placement=keep to start from their present nodes',
+    );
+  const pods = jobs.flatMap((job) => job.pods.map(({ pod }) => pod));
+  intake.surroundings = {
+    objects: schedulerInputsOf(dump, [...pods, ...dump.pods.filter(isNodePod)], warn),
+    budgets: dump.list('PodDisruptionBudget'),
+    ...(hasOtherWork && { nodePods: nodePodsOf(dump, warn) }),
+    ...(residentUsage.size > 0 && { residentUsage }),
+    ...(isSnapshot && { isSnapshot }),
+  };
+  return dump.nodes.length === 0 ? undefined : dump.nodes;
+}
+
 /** Returns the jobs of the dump's pods and workloads, and accounts for all other objects except nodes. */
-function readJobs(dump: ClusterDump, ledger: Ledger, isResident: typeof isNodePod): readonly DumpedJob[] {
+function readJobs(
+  dump: ClusterDump,
+  ledger: Ledger,
+  isResident: typeof isNodePod,
+  used: ReadonlySet<unknown>,
+): readonly DumpedJob[] {
   const objects = new DumpedObjects(dump);
   const singles: DumpedJob[] = [];
   const groups = new Map<string, DumpedJob>();
@@ -111,7 +142,8 @@ function readJobs(dump: ClusterDump, ledger: Ledger, isResident: typeof isNodePo
           if (i > 0) ledger.countRow();
           collect(job);
         }
-      } else if (isDecoded || object.kind === 'PodMetrics' || objects.isUsed(object)) ledger.merge();
+      } else if (isDecoded || object.kind === 'PodMetrics' || objects.isUsed(object) || used.has(object))
+        ledger.merge();
       else ledger.drop('a replay does not use objects of its kind', `${object.kind} ${origin}`);
     });
   }

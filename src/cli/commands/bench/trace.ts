@@ -9,6 +9,7 @@ import { tracesHelp } from '../../../../bench/scheduling/traces/help.ts';
 import { accountingLines } from '../../../../bench/scheduling/traces/ledger.ts';
 import { resourceNames, type Sizes } from '../../../../bench/scheduling/traces/load.ts';
 import { parseLoad, readTraceSource } from '../../../../bench/scheduling/traces/registry.ts';
+import { formatYaml } from '../../../api/yaml/format.ts';
 import { UserError } from '../../../base/user-error.ts';
 import { integerOption } from '../../../host/options.ts';
 import { textTable } from '../../output/tables.ts';
@@ -19,6 +20,7 @@ interface TraceOptions {
   readonly load?: string;
   readonly seed: string;
   readonly json?: boolean;
+  readonly manifests?: boolean;
 }
 
 const tenantsShownMax = 5;
@@ -34,6 +36,7 @@ export function addTraceCommand(bench: Command): void {
     .option('--load <fraction>', 'scale submission times to this offered load, such as 0.9')
     .option('--seed <n>', 'seed for synthetic traces, window=N and resample=N', '1')
     .option('--json', 'print JSON')
+    .option('--manifests', 'print the services of a table or of the generator as Kubernetes objects')
     .addHelpText(
       'after',
       `${tracesHelp}
@@ -49,13 +52,19 @@ Examples:
       const load = options.load === undefined ? undefined : parseLoad(options.load);
       const seed = integerOption('--seed', options.seed, 0, Number.MAX_SAFE_INTEGER);
       const warnings: string[] = [];
-      const description = describeTrace(
-        readTraceSource(
-          { text, cluster: options.cluster, load, mayLackNodes: load === undefined },
-          seed,
-          (line) => warnings.push(line),
-        ),
-      );
+      const source = { text, cluster: options.cluster, load, mayLackNodes: load === undefined };
+      const trace = readTraceSource(source, seed, (line) => warnings.push(line));
+      if (options.manifests === true) {
+        if (trace.manifests === undefined)
+          throw new UserError('--manifests requires a table of services, or synthetic,services=N', {
+            exitCode: 2,
+          });
+        for (const line of warnings) process.stderr.write(`${line}\n`);
+        return void process.stdout.write(
+          formatYaml({ apiVersion: 'v1', kind: 'List', items: trace.manifests }),
+        );
+      }
+      const description = describeTrace(trace);
       const counts = description.accounting === undefined ? [] : accountingLines(description.accounting);
       for (const line of warnings)
         if (!counts.some((each) => line.endsWith(each))) process.stderr.write(`${line}\n`);
@@ -93,6 +102,9 @@ function render(description: TraceDescription, counts: readonly string[]): strin
         '; ',
       ),
     ],
+    ...(description.services
+      ? [['Services', `${description.services}, whose first replicas are among the jobs`]]
+      : []),
     ['Span', `${duration(description.spanSeconds)} from the first to the last submission`],
     ...(nodes === 0
       ? []

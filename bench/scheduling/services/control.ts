@@ -1,0 +1,257 @@
+/**
+ * Runs the services of a replay: it divides each one's demand among its ready replicas, scales it, and rolls it out.
+ *
+ * Invariants:
+ * - A service is examined only after its demand, its replicas or their nodes have changed, so an idle one costs nothing.
+ * - Demand is unserved if no replica is ready, or as far as a limit or a full node denies the replicas CPU.
+ * - A deleted replica frees its node at once.
+ */
+
+import { stepAt } from '../../../sim/cluster/load/demand.ts';
+import { mustParseQuantity, quantityMilliValue } from '../../../src/api/formats/quantity.ts';
+import type { Pod } from '../../../src/api/types/pod.ts';
+import type { Gauge } from '../placement/meter.ts';
+import type { PlacementTracker } from '../placement/tracker.ts';
+import { TimeQueue, type Timed } from '../replay/time-queue.ts';
+import type { Job } from '../replay/trace.ts';
+import type { NodeLoads, RunningJob } from '../usage/node-loads.ts';
+import { Autoscaler, syncMillis } from './autoscaler.ts';
+import { nextStep } from './rollout.ts';
+import type { Service } from './service.ts';
+
+/** What the control needs from a replay. */
+export interface ServiceHost<J extends RunningJob> {
+  readonly loads: NodeLoads<J>;
+  readonly tracker: PlacementTracker;
+  /** Adds a job to the trace and submits it, which calls `added`. */
+  submit(job: Job): void;
+  delete(job: J): void;
+}
+
+interface Replica<J> {
+  readonly job: J;
+  readonly revision: number;
+  isCurrent: boolean;
+  isReady: boolean;
+  node: string | undefined;
+  readyAtMillis: number;
+}
+
+interface Running<J> {
+  readonly service: Service;
+  readonly index: number;
+  readonly autoscaler: Autoscaler | undefined;
+  readonly replicas: Map<J, Replica<J>>;
+  readonly limitMilliCpu: number;
+  wanted: number;
+  revision: number;
+  created: number;
+  /** The time of the next change of its demand or revision, and that of its autoscaler's next sync. */
+  stepAtMillis: number;
+  syncAtMillis: number;
+  /** Its part of the gauge, in millicores. */
+  demanded: number;
+  unserved: number;
+  /** What its autoscaler would last have seen. */
+  inputs: string;
+}
+
+export class ServiceControl<J extends RunningJob> {
+  readonly #host: ServiceHost<J>;
+  readonly #all: readonly Running<J>[];
+  readonly #byJob = new Map<J, Running<J>>();
+  readonly #wakes = new TimeQueue<Timed & { readonly running: Running<J> }>();
+  /** The services to reconcile, and those whose CPU to divide again. */
+  readonly #due = new Set<Running<J>>();
+  readonly #changed = new Set<Running<J>>();
+  readonly #unserved: Gauge;
+  #sequence = 0;
+
+  constructor(services: readonly Service[], host: ServiceHost<J>) {
+    this.#host = host;
+    this.#unserved = host.tracker.gauge('unserved');
+    this.#all = services.map((service, index) => ({
+      service,
+      index,
+      autoscaler: service.autoscaler && new Autoscaler(service.autoscaler, service.replicas),
+      replicas: new Map(),
+      limitMilliCpu: cpuLimitOf(service.revisions[0]!.pod),
+      wanted: service.replicas,
+      revision: 0,
+      created: 0,
+      stepAtMillis: -Infinity,
+      syncAtMillis: Infinity,
+      demanded: 0,
+      unserved: 0,
+      inputs: '',
+    }));
+  }
+
+  get nextMillis(): number {
+    return this.#wakes.peek()?.atMillis ?? Infinity;
+  }
+
+  added(job: J, service: number): void {
+    const running = this.#all[service]!;
+    const replica = {
+      job,
+      revision: running.revision,
+      isCurrent: true,
+      isReady: false,
+      node: undefined,
+      readyAtMillis: Infinity,
+    };
+    running.replicas.set(job, replica);
+    this.#byJob.set(job, running);
+    this.#due.add(running);
+  }
+
+  /** Must be called when a job has started, or has lost its node. */
+  moved(job: J, nowMillis: number): void {
+    const running = this.#byJob.get(job);
+    if (running === undefined) return;
+    const replica = running.replicas.get(job)!;
+    const { readyMillis, fromMillis } = running.service;
+    replica.node = job.allocations?.[0]!.node.name;
+    // The first replicas stand for an application that is already running.
+    replica.readyAtMillis =
+      replica.node === undefined ? Infinity : nowMillis + (nowMillis === fromMillis ? 0 : readyMillis);
+    this.#due.add(running);
+    if (replica.readyAtMillis > nowMillis) this.#wake(running, replica.readyAtMillis);
+  }
+
+  ended(job: J): void {
+    const running = this.#byJob.get(job);
+    if (running?.replicas.delete(job) !== true) return;
+    this.#byJob.delete(job);
+    this.#due.add(running);
+  }
+
+  /** Whether a replica has changed since `reconcile`. */
+  get isDue(): boolean {
+    return this.#due.size > 0;
+  }
+
+  /** Creates and deletes replicas. */
+  reconcile(nowMillis: number): void {
+    while (this.nextMillis <= nowMillis) this.#due.add(this.#wakes.pop().running);
+    for (const running of this.#due) {
+      if (nowMillis < running.service.untilMillis) this.#reconcile(running, nowMillis);
+      this.#changed.add(running);
+      this.#due.delete(running);
+    }
+  }
+
+  #reconcile(running: Running<J>, nowMillis: number): void {
+    const { service, autoscaler, replicas } = running;
+    if (nowMillis >= running.stepAtMillis) this.#step(running, nowMillis);
+    if (nowMillis >= running.syncAtMillis) {
+      running.syncAtMillis = Infinity;
+      const measured = Array.from(replicas.values(), ({ job, isReady }) => ({
+        name: job.name,
+        requestedMilliCpu: job.pod.shape.requests.milliCpu,
+        usedMilliCpu:
+          isReady && job.allocations !== undefined ? this.#host.loads.usedMilliCpuOf(job) : undefined,
+      }));
+      running.wanted = autoscaler!.sync(running.wanted, measured, nowMillis);
+      if (autoscaler!.isPending) this.#planSync(running, nowMillis);
+    }
+    for (const replica of replicas.values()) {
+      replica.isReady = replica.readyAtMillis <= nowMillis;
+      replica.isCurrent = replica.revision === running.revision;
+    }
+    for (;;) {
+      const step = nextStep([...replicas.values()], running.wanted, service.strategy);
+      if (step === undefined) return;
+      for (const { job } of step.remove) this.#host.delete(job);
+      for (let i = 0; i < step.create; i++) this.#create(running, nowMillis);
+    }
+  }
+
+  /** Begins the rollouts that are due, and plans the next change. */
+  #step(running: Running<J>, nowMillis: number): void {
+    const { demand, revisions, fromMillis } = running.service;
+    running.revision = revisions.findLastIndex(({ atMillis }) => fromMillis + atMillis <= nowMillis);
+    const next = [
+      demand[demandStepAt(running.service, nowMillis) + 1]?.fromMillis,
+      revisions[running.revision + 1]?.atMillis,
+    ];
+    running.stepAtMillis = fromMillis + Math.min(...next.map((millis) => millis ?? Infinity));
+    this.#wake(running, running.stepAtMillis);
+  }
+
+  #create(running: Running<J>, submitMillis: number): void {
+    const { name, namespace, revisions, untilMillis } = running.service;
+    this.#host.submit({
+      name: `${name}-n${++running.created}`,
+      tenant: namespace,
+      submitMillis,
+      podCount: 1,
+      pod: revisions[running.revision]!.pod,
+      runMillis: Infinity,
+      leavesAtMillis: untilMillis,
+      service: running.index,
+    });
+  }
+
+  /** Gives the replicas of the changed services their demand. Call it before the nodes divide their CPU. */
+  divideDemand(nowMillis: number): void {
+    for (const running of this.#changed) {
+      const {
+        service: { demand, untilMillis },
+        replicas,
+        limitMilliCpu,
+      } = running;
+      if (demand.length === 0) continue;
+      const demanded =
+        nowMillis < untilMillis ? 1000 * demand[demandStepAt(running.service, nowMillis)]!.perSecond : 0;
+      const ready = [...replicas.values()].filter(({ isReady }) => isReady).length;
+      for (const { job, isReady, node } of replicas.values())
+        if (node !== undefined)
+          this.#host.loads.setMilliCpu(job, isReady ? Math.min(limitMilliCpu, demanded / ready) : 0);
+      this.#host.tracker.advanceTo(nowMillis);
+      this.#unserved.whole += demanded - running.demanded;
+      running.demanded = demanded;
+    }
+  }
+
+  /** Measures what the replicas get. `affected` are the jobs on nodes that are or were full. */
+  measure(affected: Iterable<J>, nowMillis: number): void {
+    for (const job of affected) if (this.#byJob.has(job)) this.#changed.add(this.#byJob.get(job)!);
+    for (const running of this.#changed) {
+      const ready = [...running.replicas.values()].filter(({ isReady }) => isReady);
+      const used = ready.reduce((sum, { job }) => sum + this.#host.loads.usedMilliCpuOf(job), 0);
+      // Whole millicores keep the sum of the gauge exact.
+      const unserved = Math.max(0, Math.round(running.demanded - used));
+      this.#unserved.part += 100 * (unserved - running.unserved);
+      running.unserved = unserved;
+      const inputs = `${running.replicas.size} ${ready.length} ${Math.round(used)}`;
+      if (running.autoscaler !== undefined && inputs !== running.inputs) this.#planSync(running, nowMillis);
+      running.inputs = inputs;
+    }
+    this.#changed.clear();
+  }
+
+  #planSync(running: Running<J>, nowMillis: number): void {
+    if (running.syncAtMillis < Infinity) return;
+    running.syncAtMillis = (Math.floor(nowMillis / syncMillis) + 1) * syncMillis;
+    this.#wake(running, running.syncAtMillis);
+  }
+
+  #wake(running: Running<J>, atMillis: number): void {
+    if (atMillis < running.service.untilMillis)
+      this.#wakes.push({ atMillis, sequence: this.#sequence++, running });
+  }
+}
+
+/** The microsecond covers the rounding of a start that is not a whole number. */
+function demandStepAt({ demand, fromMillis }: Service, nowMillis: number): number {
+  return stepAt(demand, nowMillis - fromMillis + 1e-3);
+}
+
+function cpuLimitOf({ spec }: Pod): number {
+  return spec.containers.reduce((sum, { resources }) => {
+    const limit = resources?.limits?.['cpu'];
+    return sum + (limit === undefined ? Infinity : quantityMilliValue(mustParseQuantity(limit)));
+  }, 0);
+}

@@ -1,0 +1,114 @@
+import { UserError } from '../../../../src/base/user-error.ts';
+import {
+  domains,
+  manifestsOf,
+  type Domain,
+  type PlacementRule,
+  type ServiceDescription,
+} from '../../services/manifests.ts';
+import { serviceOptions } from '../../services/read-services.ts';
+import type { TraceFormat } from '../format.ts';
+import { findHeader } from '../input/layout.ts';
+import { columnKey } from '../input/row.ts';
+import { sampleLines } from '../input/text.ts';
+import { readAllRows, type CsvRow } from '../rows.ts';
+import { readManifests } from './kubectl.ts';
+
+const required = ['service', 'replicas'];
+const optional = [
+  'cpu',
+  'memory',
+  'min',
+  'max',
+  'target',
+  'demand',
+  'rollouts',
+  'ready-after',
+  'budget',
+  'spread',
+  'anti-affinity',
+  'affinity',
+];
+
+/** A table with one service in each row. */
+export const serviceTable: TraceFormat = {
+  name: 'services',
+  about:
+    'a table with the columns service and replicas, and optionally autoscalers, demand, rollouts and rules',
+  options: serviceOptions,
+  matches: (sample) => findHeader(sample, required) !== undefined,
+  read(reading) {
+    const { path } = reading;
+    const known = new Set([...required, ...optional].map(columnKey));
+    const unused =
+      findHeader(sampleLines(path), required)?.columns.filter((name) => !known.has(columnKey(name))) ?? [];
+    if (unused.length > 0)
+      reading.warn(`${path}: the columns ${unused.join(', ')} are not used: expected ${optional.join(', ')}`);
+    const services = readAllRows(path, required, readService);
+    const names = services.map(({ name }) => name);
+    const repeated = names.find((name, i) => names.indexOf(name) < i);
+    const missing = services
+      .flatMap(({ affinities = [] }) => affinities)
+      .find(({ service }) => !names.includes(service));
+    if (repeated !== undefined)
+      throw new UserError(`cannot use ${path}: it has the service ${repeated} twice`);
+    if (missing !== undefined)
+      throw new UserError(
+        `cannot use ${path}: an affinity names ${missing.service}, which is not one of its services`,
+      );
+    readManifests(reading, services.flatMap(manifestsOf));
+  },
+};
+
+function readService(row: CsvRow): ServiceDescription {
+  const text = (column: string): string | undefined =>
+    row.has(column) && row.hasValue(column) ? row.text(column) : undefined;
+  const count = (column: string, fallback: number): number =>
+    text(column) === undefined ? fallback : row.wholeNumber(column);
+  const [name, replicas] = [row.text('service'), row.wholeNumber('replicas')];
+  if (!/^[a-z0-9]([a-z0-9-]{0,38}[a-z0-9])?$/.test(name))
+    throw row.invalid('service', 'at most 40 lower-case letters, digits and dashes');
+  const [min, max] = [count('min', 1), count('max', 0)];
+  if ((text('min') ?? text('max') ?? text('target')) !== undefined && (min < 1 || max < min))
+    throw row.invalid(row.has('max') ? 'max' : 'service', 'an autoscaler with 1 <= min <= max');
+  const percent = Number((text('target') ?? '80').replace(/%$/, ''));
+  if (!Number.isInteger(percent) || percent < 1)
+    throw row.invalid('target', 'a percentage of the requests, such as 70');
+  const budget = text('budget');
+  if (budget !== undefined && !/^\d+%?$/.test(budget))
+    throw row.invalid('budget', 'the replicas that may be unavailable, such as 1 or 25%');
+  const rule = (column: string, words: readonly string[]): PlacementRule => {
+    const [domain = '', weight = '50', ...rest] = words;
+    const isValid =
+      Object.hasOwn(domains, domain) && rest.length === 0 && /^(?:required|100|[1-9]\d?)$/.test(weight);
+    if (!isValid)
+      throw row.invalid(
+        column,
+        `${column === 'affinity' ? 'SERVICE:' : ''}node or zone, and optionally :required or a weight up to :100`,
+      );
+    return { domain: domain as Domain, weight: weight === 'required' ? undefined : Number(weight) };
+  };
+  const ownRule = (column: string): PlacementRule | undefined =>
+    text(column) === undefined ? undefined : rule(column, text(column)!.split(':'));
+  return {
+    name,
+    replicas,
+    cpu: /^\d+m$/.test(text('cpu') ?? '')
+      ? text('cpu')!
+      : `${Math.round(1000 * (text('cpu') === undefined ? 1 : row.amount('cpu')))}m`,
+    memory: `${text('memory') === undefined ? 1024 : Math.round(row.mebibytes('memory', 1024))}Mi`,
+    autoscaler: max === 0 ? undefined : { min, max, percent },
+    demand: text('demand'),
+    rollouts: text('rollouts'),
+    ready: text('ready-after'),
+    budget: budget?.endsWith('%') === false ? Number(budget) : budget,
+    spread: ownRule('spread'),
+    antiAffinity: ownRule('anti-affinity'),
+    affinities: text('affinity')
+      ?.split('|')
+      .map((item) => {
+        const [service = '', ...words] = item.trim().split(':');
+        return { service, ...rule('affinity', words.length === 0 ? ['node'] : words) };
+      }),
+  };
+}
