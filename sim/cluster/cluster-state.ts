@@ -69,6 +69,8 @@ export class ClusterState {
   model: ClusterModel | undefined;
   readonly contacts = new ContactLog();
   readonly exemptions = new Exemptions();
+  /** The longest round trip of an application's request that reached a working container. */
+  slowestResponseMillis = 0;
   /** What the scenario asks for that a model could not simulate. Each gap makes the run incomplete. */
   readonly gaps = new Set<string>();
   /** By `namespace/resource`, when a write of an object last ended with a status that admission can cause. */

@@ -235,11 +235,11 @@ function linkLine(link: ChainLink): string {
 /** Formats each violation with its time and the objects and operations involved. */
 function violatedLines(violations: TimedReport['violations']): readonly string[] {
   return violations.flatMap(
-    ({ checker, atMillis, where, message, requirement, objects = [], operations = [] }) => {
+    ({ checker, setting, atMillis, where, message, requirement, objects = [], operations = [] }) => {
       const place = where === undefined ? '' : ` on ${where}`;
       return [
         stdoutColors.red(
-          `  violated   ${currentName('checkers', checker)} at ${secondsText(atMillis, 3)}${place}: ${message}`,
+          `  violated   ${setting ?? currentName('checkers', checker)} at ${secondsText(atMillis, 3)}${place}: ${message}`,
         ),
         ...labelled('requires', requirement === undefined ? [] : [requirement]),
         ...labelled('objects', objects.length === 0 ? [] : [objects.join(', ')]),

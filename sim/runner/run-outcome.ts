@@ -33,7 +33,8 @@ export function scenarioThresholds(
   const failOnGaps =
     flags.failOnGaps ?? (expect?.complete === true || remedy !== undefined ? 'all' : undefined);
   const { severity, gaps } = thresholdsOf({ failOn: flags.failOn, failOnGaps }, 'none');
-  return { severity, gaps: gaps === 'none' ? gaps : 'all' };
+  const isOfFile = expect?.complete === true && flags.failOnGaps === undefined;
+  return { severity, gaps: gaps === 'none' ? gaps : 'all', ...(isOfFile && { gapSetting: 'complete' }) };
 }
 
 /** Reports whether an outcome means exit code 1. */
@@ -80,7 +81,13 @@ function withOwnOutcome<T extends SingleRun>(
     ...(reaches('warning', thresholds.severity) ? causes.map(({ cause }) => cause) : []),
     ...(thresholds.gaps === 'none' ? [] : untested),
   ];
-  const violations = messages.map((message) => ({ checker: 'fail-on', atMillis, message }));
+  const violations = messages.map((message) => ({
+    checker: 'fail-on',
+    ...(thresholds.gapSetting !== undefined &&
+      untested.includes(message) && { setting: thresholds.gapSetting }),
+    atMillis,
+    message,
+  }));
   return { ...run, verdict, outcome, violations };
 }
 

@@ -42,6 +42,7 @@ export interface RawExpectations {
   readonly effects?: boolean;
   readonly 'internal-rules'?: boolean;
   readonly complete?: boolean;
+  readonly accept?: readonly string[];
 }
 
 interface RawFinal extends RawCondition {
@@ -87,6 +88,7 @@ export function expectationsSchemaWith(added: readonly string[]): Schema {
     effects: { type: 'boolean' },
     'internal-rules': { type: 'boolean' },
     complete: { type: 'boolean' },
+    accept: { type: 'array', items: { type: 'string', minLength: 1 } },
   });
 }
 
@@ -170,6 +172,11 @@ export function readExpectations(
     checksEffects: raw.effects !== false,
     bounds: raw.bounds ?? {},
     complete: raw.complete ?? false,
+    accept: raw.accept ?? [],
+    responseMillisMax:
+      raw.bounds?.['longest-outage'] === undefined || raw.bounds.latency !== undefined
+        ? Infinity
+        : durationMillis(raw.bounds['longest-outage'] as string),
     livenessMillis: raw.liveness === undefined ? undefined : durationMillis(raw.liveness),
     hungDiskMillis: raw['hung-disk'] === undefined ? undefined : durationMillis(raw['hung-disk']),
     faultyMinorityMillis:

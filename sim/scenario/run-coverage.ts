@@ -8,17 +8,14 @@ export function coverageOf(
   checkers: readonly Checker[],
   violations: readonly Violation[],
   emptySelections: ReadonlyMap<string, string>,
-  { expect, timeline, workload, manifests, guests, file, gaps }: Scenario,
-  {
-    effects,
-    ...run
-  }: { readonly effects: readonly ItemEffect[] | undefined; readonly gaps: Iterable<string> },
+  { expect, timeline, workload, manifests, guests, file }: Scenario,
+  { effects, gaps }: { readonly effects: readonly ItemEffect[] | undefined; readonly gaps: Iterable<string> },
 ): Pick<SimulationReport, 'checkers' | 'untested' | 'effects'> {
   const outcomes = outcomesOf(checkers, violations, emptySelections);
   // A sweep relies on this order to find the item of a gap.
   const untested = [
     ...(effects ?? []).filter(isGap).map((one) => gapText(file, one)),
-    ...(expect.checksEffects ? [...gaps, ...run.gaps] : []),
+    ...(expect.checksEffects ? gaps : []),
   ];
   if (effects === undefined)
     for (const [name, selector] of emptySelections)

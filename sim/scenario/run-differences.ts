@@ -3,7 +3,7 @@
  * settings, and each one that can turn a failure into a pass has an entry here.
  *
  * - If the real value can be simulated, the seed runs again with it. A pass that then fails is incomplete.
- * - Otherwise the difference is reported if the run contained what it affects. That changes no verdict.
+ * - Otherwise the difference is reported if the run contained what it affects. If it can hide a failure, it is also a gap.
  * - A run with `effects: false` reports none, so `sim test` and the swarm pay nothing.
  */
 
@@ -51,6 +51,7 @@ const unmeasured: Readonly<Record<string, (run: FinishedRun) => string | false>>
     run.hasPassed &&
     hasInstantReplacement(run) &&
     'new containers served at once, but real ones take time to start; set `start` or `ready` in `behaviours`',
+  'late-responses': lateResponses,
   'pod-cidrs': ({ scenario }) =>
     (scenario.cluster.agents ?? 0) > realNodesMax &&
     `all nodes got a pod CIDR, but with the default --cluster-cidr only ${realNodesMax} do`,
@@ -63,11 +64,46 @@ const unmeasured: Readonly<Record<string, (run: FinishedRun) => string | false>>
     "no NetworkPolicy applied to a program's requests to the API server, but a real one for egress must allow them",
 };
 
-export function unmeasuredDifferences(run: FinishedRun): readonly RunDifference[] {
-  return Object.entries(unmeasured).flatMap(([name, check]) => {
-    const text = run.scenario.expect.checksEffects && check(run);
+/** These can hide the very failure that a scenario tests. */
+const hidingDifferences = new Set(['pod-cidrs', 'program-egress', 'late-responses']);
+
+/** Returns the gaps of a run apart from those of its items. One that `expect.accept` names is only a difference. */
+export function differencesAndGaps(run: FinishedRun): {
+  readonly differences: readonly RunDifference[];
+  readonly gaps: readonly string[];
+} {
+  const { scenario, state } = run;
+  const { accept } = scenario.expect;
+  const found = Object.entries(unmeasured).flatMap(([name, check]) => {
+    const text = scenario.expect.checksEffects && check(run);
     return text === false ? [] : { name, text };
   });
+  const hiding = found.filter(({ name }) => hidingDifferences.has(name));
+  const gaps = [...scenario.gaps, ...state.gaps, ...hiding.map(({ name, text }) => `${name}: ${text}`)];
+  const accepted = accept.map((part) => ({
+    name: `accept ${part}`,
+    text: `accepted "${part}": ${gaps.filter((gap) => gap.includes(part)).join('; ') || 'this run has no such gap'}`,
+  }));
+  return {
+    differences: [...found, ...accepted],
+    gaps: gaps.filter((gap) => !accept.some((part) => gap.includes(part))),
+  };
+}
+
+/** A response within the client's timeout is a success, even if the Service was silent for longer than the bound. */
+function lateResponses({ scenario, state, services = [], hasPassed }: FinishedRun): string | false {
+  if (!hasPassed) return false;
+  const timed = services.flatMap((one) =>
+    one.status === 'measured' ? Object.values(one.latency?.percentileMillis ?? {}) : [],
+  );
+  const millis = Math.max(
+    state.slowestResponseMillis,
+    ...timed.map((one) => (one === Infinity ? 0 : (one ?? 0))),
+  );
+  return (
+    millis > Math.max(scenario.expect.responseMillisMax, tolerance.millis) &&
+    `a response took ${secondsText(millis, 1)}, longer than \`longest-outage\`, and counted as a success; lower the client's \`timeout\`, or add a \`latency\` bound`
+  );
 }
 
 /** A pod with a claim may wait for its volume instead. */

@@ -168,6 +168,10 @@ export interface Expectations {
   readonly faultyMinorityMillis?: number | undefined;
   /** Whether an incomplete run or sweep fails. */
   readonly complete: boolean;
+  /** A gap whose text contains one of these does not make a run incomplete. */
+  readonly accept: readonly string[];
+  /** The `longest-outage`, which a slower response would hide. Infinity without it, or with a bound on latency. */
+  readonly responseMillisMax: number;
   readonly finally: readonly FinalExpectation[];
   /** Time allowed, after the timeline and the workload, for the final expectations to hold. */
   readonly withinMillis: number;

@@ -46,7 +46,7 @@ import { DumpPlacement } from './dump/dump-placement.ts';
 import { LostAddOns } from './model-gaps/lost-add-ons.ts';
 import { Reaction } from './reaction.ts';
 import { StoreResponseCount, writtenEffects } from './written-effects.ts';
-import { unmeasuredDifferences, withMeasuredDifference } from './run-differences.ts';
+import { differencesAndGaps, withMeasuredDifference } from './run-differences.ts';
 import { labelsText } from '../cluster/input/scenario-scope.ts';
 
 /**
@@ -296,7 +296,7 @@ class Simulation {
     const chain =
       violations[0] &&
       this.chain?.build(violations[0], application, this.#operator.timeline?.effects ?? [], this.#bus.state);
-    const differences = unmeasuredDifferences({
+    const { differences, gaps } = differencesAndGaps({
       ...application,
       scenario: this.#scenario,
       state: this.#bus.state,
@@ -312,7 +312,7 @@ class Simulation {
       ...(chain && { chain }),
       ...coverageOf(this.#checkers, violations, this.#expectations.emptySelections, this.#scenario, {
         effects: this.#reaction && this.#effects(application),
-        gaps: this.#bus.state.gaps,
+        gaps,
       }),
       simulatedMillis: result.nowMillis,
       events: result.events,

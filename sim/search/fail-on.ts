@@ -18,6 +18,8 @@ export interface FailFlags {
 
 /** What fails a test. Neither setting affects the other. */
 export interface Thresholds {
+  /** The key of the scenario that set `gaps`, if no flag did. */
+  readonly gapSetting?: string;
   readonly severity: Severity;
   readonly gaps: GapLevel;
 }

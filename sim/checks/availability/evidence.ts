@@ -11,6 +11,7 @@ export interface PodEvidence {
   readonly faults: Pick<NodeFaults, 'since'>;
   readonly history: PodHistory;
   readonly network: Pick<ServiceNetwork, 'containers' | 'containersAt'> & {
+    readonly isWritten?: boolean;
     readonly world: { readonly now: number };
   };
   readonly calls: Pick<DependencyCalls, 'check'>;

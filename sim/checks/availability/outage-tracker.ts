@@ -226,7 +226,7 @@ export function fullMillisOf({ extent, startMillis, endMillis }: Outage): number
 }
 
 function withObstacle({ diagnosis, obstacle }: Streak): Diagnosis {
-  if (obstacle === undefined) return diagnosis;
+  if (obstacle === undefined || diagnosis.cause.includes(obstacle.cause)) return diagnosis;
   const remedy = [...new Set([diagnosis.remedy, obstacle.remedy])]
     .filter((one) => one !== undefined)
     .join('; ');

@@ -71,8 +71,17 @@ function explain({ failure, pods, subject }: Group, evidence: PodEvidence): Expl
   switch (reason) {
     case 'node-failure':
       return explainNodeFailure({ failure, pods, subject }, faultTexts[failure.fault], evidence);
-    case 'node-not-ready':
-      return { reason, cause: `${subject} ${was} on ${onNodes}, which the control plane considered lost` };
+    case 'node-not-ready': {
+      const taints = evidence.state.get(nodes, undefined, pods[0]!.spec.nodeName ?? '')?.spec?.taints ?? [];
+      const evicting = taints.filter(({ effect }) => effect === 'NoExecute').map(({ key }) => key);
+      if (evicting.length === 0 || evicting.some((key) => /\/(?:not-ready|unreachable)$/.test(key)))
+        return { reason, cause: `${subject} ${was} on ${onNodes}, which the control plane considered lost` };
+      return {
+        reason: 'deletion',
+        cause: `the NoExecute taint ${namesText(evicting)} evicted ${subject} from ${onNodes}`,
+        remedy: 'tolerate the taint, or drain the nodes one by one before you add it',
+      };
+    }
     case 'eviction':
       return explainEviction({ failure, pods, subject }, evidence);
     case 'spot-reclaim':

@@ -24,6 +24,7 @@ import type { PodRecord } from './pod-history.ts';
 import { podObstacle } from './pod-obstacle.ts';
 import { testedPort } from './service-workload.ts';
 import { creationObstacle, podStall } from './stall-causes.ts';
+import { killDiagnosis } from './container-incidents.ts';
 import type { PodEvidence } from './evidence.ts';
 
 /** A pod that was removed longer than this before an outage did not cause it. */
@@ -136,7 +137,8 @@ export class ServiceDiagnosis implements OutageExplainer {
     // A replacement that was still starting has not caused the outage.
     const served = candidates.filter(({ readyMillis = Infinity }) => readyMillis <= sentMillis);
     const recent = served.length > 0 ? served : candidates;
-    if (recent.length === 0) return this.#diagnosis({ reason: 'no-pods', cause: this.#noPodsText() }, []);
+    if (recent.length === 0 || this.#service().spec.type === 'ExternalName')
+      return this.#diagnosis({ reason: 'no-pods', cause: this.#noPodsText() }, []);
     const failures = recent.map((record) => this.#failureOf(record, sentMillis));
     // If a pod is healthy, the failure is that of the endpoint to which the proxy still sent the request.
     if (failures.includes(undefined) && request.tried.length > 0 && quorum === undefined)
@@ -184,7 +186,7 @@ export class ServiceDiagnosis implements OutageExplainer {
   obstacle(): Diagnosis | undefined {
     const { state, faults, network } = this.#evidence;
     const pods = this.#existingPods();
-    const obstacles = pods.map((pod) => podObstacle(pod, this.#evidence));
+    const obstacles = pods.map((pod) => podObstacle(pod, this.#evidence) ?? this.#killOf(pod));
     // Nothing prevents recovery while a pod is starting normally.
     const isRecovering = pods.some(
       (pod, i) =>
@@ -199,6 +201,15 @@ export class ServiceDiagnosis implements OutageExplainer {
       obstacles.find((one) => one !== undefined) ??
       (pods.every(isPodTerminating) ? this.#creationObstacle() : undefined)
     );
+  }
+
+  /** Returns the probe or limit that keeps a replacement from ever becoming ready. `sim test` reports that by itself. */
+  #killOf({ metadata }: Pod): Diagnosis | undefined {
+    const { history, network, state } = this.#evidence;
+    const record = network.isWritten === true ? history.of(metadata.uid) : undefined;
+    return record !== undefined && record.readyMillis === undefined
+      ? killDiagnosis(record, state)
+      : undefined;
   }
 
   /** Returns why the Service has not answered any request. `last` is the most telling of them. */
@@ -256,9 +267,12 @@ export class ServiceDiagnosis implements OutageExplainer {
     const workloads = namesText(pods.map((pod) => this.#workloadName(pod)));
     if (!areAll)
       return `${pods.length === 1 ? 'pod' : 'pods'} ${namesText(pods.map(({ metadata }) => metadata.name))}`;
-    const replicas = replicasOf(workloadOf(pods[0]!, this.#evidence.state)) ?? 1;
+    const replicas = replicasOf(workloadOf(pods[0]!, this.#evidence.state)) ?? 0;
     const noun = replicas > pods.length ? 'running replica' : 'replica';
     if (pods.length === 1) return `the only ${noun} of ${workloads}`;
+    // Replacements and surge pods are not further replicas.
+    if (replicas > 0 && replicas < pods.length && workloads === this.#workloadName(pods[0]!))
+      return `all pods of ${workloads}`;
     return `${pods.length === 2 ? 'both' : `all ${pods.length}`} ${noun}s of ${workloads}`;
   }
 
@@ -268,7 +282,9 @@ export class ServiceDiagnosis implements OutageExplainer {
 
   #noPodsText(): string {
     const service = this.#service();
-    const { selector = {} } = service.spec;
+    const { selector = {}, type, externalName } = service.spec;
+    if (type === 'ExternalName') return `it is an ExternalName for ${externalName}, which did not respond`;
+    if (Object.keys(selector).length === 0) return 'it has no selector, and no endpoint that responds';
     const unplaced = this.#evidence.state
       .list(daemonSets)
       .find(

@@ -1,12 +1,16 @@
 /** Explains why an application does not reach its desired state. */
 
+import { mapOf, textOf } from '../../../src/api/formats/json.ts';
 import { allContainerStatuses } from '../../../src/api/pods/all-containers.ts';
 import { isPodTerminal } from '../../../src/api/pods/state.ts';
 import type { ApiObject, NewObject } from '../../../src/api/types/meta.ts';
 import type { Pod } from '../../../src/api/types/pod.ts';
-import { pods, resourceQuotas } from '../../../src/client/resources.ts';
+import { pods, resourceQuotas, services } from '../../../src/client/resources.ts';
 import { objectLabel, type ClusterState } from '../../cluster/cluster-state.ts';
 import { webhooksOf } from '../../manifests/adapt.ts';
+import { fieldAt } from '../../manifests/fields.ts';
+import { labelsOf } from '../../manifests/pod-templates.ts';
+import { selects } from '../../cluster/containers/pod-ports.ts';
 import { workloadOf } from '../../cluster/pod-owner.ts';
 import { creationFailure, isReallyReady, whyNotRunning } from '../../cluster/pod-problems.ts';
 import { blame, type Diagnosis } from '../../cluster/service-report.ts';
@@ -89,8 +93,14 @@ export function creationObstacle(controller: ApiObject, state: ClusterState): Di
     const configuration = ['ValidatingWebhookConfiguration', 'MutatingWebhookConfiguration']
       .flatMap((kind) => state.list({ group: 'admissionregistration.k8s.io', kind }))
       .find((one) => webhooksOf(one as NewObject<ApiObject>).some(({ name }) => name === webhook));
+    const called = configuration && webhooksOf(configuration).find(({ name }) => name === webhook);
+    const { namespace, name } = mapOf(fieldAt(called, 'clientConfig', 'service'));
+    const service = state.get(services, textOf(namespace), textOf(name));
+    const labels = labelsOf(mapOf(fieldAt(controller, 'spec', 'template')));
     const remedy =
-      "exempt the webhook's own pods with a namespaceSelector or objectSelector, or set failurePolicy to Ignore";
+      service !== undefined && selects(service, { metadata: { ...controller.metadata, labels } })
+        ? "exempt the webhook's own pods with a namespaceSelector or objectSelector, or set failurePolicy to Ignore"
+        : 'keep the webhook available, narrow its rules and selectors, or set failurePolicy to Ignore';
     return blame(configuration ?? workload, {
       reason: 'webhook',
       cause,

@@ -39,6 +39,16 @@ export function commandOutcome(
   return { millis, exitCode: 0 };
 }
 
+/** Reports whether `commandOutcome` knows what every statement of a command does. */
+export function isFollowed(command: readonly string[]): boolean {
+  const isKnown = (statement: string): boolean =>
+    [endless, harmless, /^(?:(?:do )?sleep [\d.]+[smhd]?|exit \d+|false|done)$/].some((one) =>
+      one.test(statement),
+    );
+  const statements = statementsOf(command, {});
+  return statements.length > 0 && statements.every((one) => isKnown(one) && !/[|>]/.test(one));
+}
+
 /** Returns the name of a program without its directory. */
 export function programName(path: string): string {
   return path.slice(path.lastIndexOf('/') + 1);

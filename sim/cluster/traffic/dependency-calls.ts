@@ -255,8 +255,16 @@ export class DependencyCalls {
     if (denial !== undefined) return dnsBlocked(denial, workloadOf(client, state));
     if (call.isExternal === true) return undefined;
     if (!usesClusterDns(client)) return wrongResolver(client, workloadOf(client, state), call);
-    const service = this.#serviceOf(call, client);
+    let service = this.#serviceOf(call, client);
     if (service === undefined) return unknownName(workloadOf(client, state), call, state);
+    if (network.isWritten && service.spec.type === 'ExternalName') {
+      const { externalName = '' } = service.spec;
+      const [, name, namespace] = /([^.]+)\.([^.]+)\.svc\b/.exec(externalName) ?? [];
+      // A host outside the cluster always responds.
+      if (name === undefined) return undefined;
+      service = state.get(services, namespace, name);
+      if (service === undefined) return { error: `${externalName} does not exist` };
+    }
     if (call.peers !== undefined) return this.#findPeers(service, client, call.peers);
     const { clusterIP = 'None', ports = [] } = service.spec;
     const matching = ports.filter(
@@ -266,7 +274,10 @@ export class DependencyCalls {
     if (matching.length === 0 && clusterIP !== 'None')
       return unknownPort(workloadOf(client, state), service, call.port ?? '');
     const port = (matching.length > 0 ? matching : ports).find(({ protocol = 'TCP' }) => protocol === 'TCP');
-    if (port === undefined) return undefined;
+    if (port === undefined)
+      return this.#responded.has(callKey(call, client)) && network.isWritten
+        ? unknownPort(workloadOf(client, state), service, call.port ?? 'for TCP')
+        : undefined;
     const host = world.host(caller.facts.node);
     const rule = host.serviceRules.find(clusterIP, port.port);
     if (rule?.hasOnlyRemoteEndpoints === true) return noLocalEndpoint(service, workloadOf(client, state));

@@ -21,6 +21,8 @@ export class DnsPods {
   readonly #network: ServiceNetwork;
   /** Stays set if the Service or its pods are deleted. */
   #isInstalled = false;
+  /** The Service's first address. Kubelets are configured with it, so pods never learn of another. */
+  #address: string | undefined;
 
   constructor(network: ServiceNetwork) {
     this.#network = network;
@@ -37,6 +39,11 @@ export class DnsPods {
     if (hasOwnServers || !usesClusterDns(client)) return undefined;
     if (service === undefined)
       return dnsDown(workloadOf(client, network.state), dnsServiceKey, 'was deleted');
+    this.#address ??= service.spec.clusterIP;
+    if (network.isWritten && service.spec.clusterIP !== this.#address) {
+      const problem = `no longer had the address ${this.#address}, which every resolv.conf names`;
+      return dnsDown(workloadOf(client, network.state), dnsServiceKey, problem);
+    }
     const failure = this.#query(service, caller, timeoutMillis);
     // With inferred behaviour, pods that have never served may only lack something that a real cluster has.
     this.#isInstalled ||= failure === undefined || (!network.infers && network.hasWorkload(service));

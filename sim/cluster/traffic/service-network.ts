@@ -232,6 +232,7 @@ export class ServiceNetwork {
     if (server.model?.serves() === false || (fanOut === undefined && !server.facts.ready))
       return { error: `${ip}:${port} responded with status 503`, status: 503 };
     server.hasClients = true;
+    this.state.slowestResponseMillis = Math.max(this.state.slowestResponseMillis, delayMillis);
     const lacking = fanOut && server.load?.holdings?.lacking;
     if (lacking !== undefined) return server.load!.failure('failed requests', lacking.options);
     if (server.claim === undefined || fanOut === undefined) return fanOut?.serve(server, port, delayMillis);
@@ -251,7 +252,10 @@ export class ServiceNetwork {
     if (failsRequest(disk))
       return overloaded(workload, 'failed requests', diskBottleneck(claim, 'returned errors'));
     const millis = load?.pool === undefined ? requestMillis(disk, now) : 0;
-    if (millis <= timeoutMillis) return millis;
+    if (millis <= timeoutMillis) {
+      this.state.slowestResponseMillis = Math.max(this.state.slowestResponseMillis, millis);
+      return millis;
+    }
     const late = overloaded(workload, 'did not respond in time', diskBottleneck(claim, 'was slow'));
     return { ...late, status: undefined, isSilent: true };
   }

@@ -153,6 +153,8 @@ export class ChainBuilder implements Checker {
     const { host, level, message, fields } = line;
     // The health log has the alarms, and a lost Event only repeats that requests fail.
     if ((level !== 'warn' && level !== 'error') || /^(?:alarm|event dropped)/.test(message)) return;
+    // The application's requests pass no socket of the simulated proxy, so its limits cause none of their failures.
+    if (message.startsWith('userspace proxy')) return;
     const error = (fields['error'] ?? fields['problem'] ?? fields['reason'])?.toString();
     this.#add({ source: 'log', subject: host, what: message, error });
   }

@@ -2,14 +2,18 @@
 
 import { equalJson, listOf, mapOf } from '../../../src/api/formats/json.ts';
 import { failoverConfigMap } from '../../../src/api/nodes/failover-settings.ts';
+import { matchesLabelSelector } from '../../../src/api/meta/selector.ts';
+import type { NetworkPolicy, PolicyPeer } from '../../../src/api/types/networking.ts';
 import type { ApiObject, NewObject } from '../../../src/api/types/meta.ts';
 import { isOutside } from '../../checks/availability/service-workload.ts';
 import { appliedEntries } from '../../cluster/containers/behaviour.ts';
+import { selects } from '../../cluster/containers/pod-ports.ts';
 import { webhooksOf } from '../../manifests/adapt.ts';
 import { fieldAt } from '../../manifests/fields.ts';
 import { routeKinds } from '../../manifests/gateway-api.ts';
 import { referencesIn, stringsIn } from '../../manifests/placeholders.ts';
-import { isFaulty, podOf, type Model } from './unmodelled-pods.ts';
+import { simulatedKinds } from './simulated-fields.ts';
+import { isFaulty, podOf, servicesOf, type Model } from './unmodelled-pods.ts';
 
 export interface Change {
   readonly object: NewObject<ApiObject>;
@@ -37,6 +41,8 @@ export function whyIgnored(change: Change, model: Model): string | undefined {
       ? undefined
       : 'no `service` workload has `via: ingress`';
   if (resource.isCustom === true) return whyNotReconciled(change, model);
+  if (!simulatedKinds.has(object.kind)) return 'no simulated component acts on this kind';
+  if (object.kind === 'NetworkPolicy') return whyNotEnforced(change, model);
   if (object.kind === 'ConfigMap' || object.kind === 'Secret') return whyNotRead(change, model);
   return resource.group === 'rbac.authorization.k8s.io' ? whyNotAuthorized(change, model) : undefined;
 }
@@ -62,6 +68,32 @@ function whyNotCalled({ object, previous, isDeleted }: Change, { raw, catalog }:
   return undefined;
 }
 
+/** A policy acts only on simulated requests, and the `service` workload's client has no labels. */
+function whyNotEnforced({ object, isDeleted }: Change, { raw, catalog }: Model): string | undefined {
+  const { podSelector = {}, policyTypes, ingress = [], egress } = (object as NetworkPolicy).spec ?? {};
+  const pods = catalog.versions
+    .flatMap((manifest) => podOf(manifest) ?? [])
+    .filter(({ metadata }) => metadata?.namespace === (object.metadata.namespace ?? 'default'))
+    .filter(({ metadata }) => matchesLabelSelector(podSelector, metadata?.labels));
+  const limitsIngress = policyTypes?.includes('Ingress') ?? true;
+  if (isDeleted === true || pods.length === 0 || (limitsIngress && ingress.length === 0)) return undefined;
+  const hasClient = servicesOf(catalog.versions).some(
+    (service) =>
+      pods.some((pod) => selects(service, pod)) &&
+      raw.workload?.service?.some((one) => one.name === service.metadata.name && !isOutside(one)) === true,
+  );
+  const isOpen = (peer: PolicyPeer): boolean => stringsIn(peer).every((text) => text === '0.0.0.0/0');
+  if (limitsIngress && hasClient && !ingress.some(({ from = [] }) => from.length === 0 || from.some(isOpen)))
+    return 'the client of the `service` workload has no labels, and passes every `from`; request a Service whose pods have this one in `depends-on`';
+  const stated = pods.flatMap((pod) =>
+    pod.spec.containers.flatMap((one) => appliedEntries(raw.behaviours ?? [], pod, one)),
+  );
+  const hasCalls = raw.cluster.infer === true || stated.some((one) => 'depends-on' in one);
+  return (policyTypes?.includes('Egress') ?? egress !== undefined) && !hasCalls
+    ? 'its pods send no requests; list what they call in `depends-on`'
+    : undefined;
+}
+
 /** Finalizers and owner references take effect without the kind's controller. */
 function whyNotReconciled({ object }: Change, { catalog }: Model): string | undefined {
   const isOwner = catalog.versions.some((one) =>
@@ -85,13 +117,20 @@ function whyNotRead({ object, previous, isDeleted }: Change, { raw, catalog }: M
   const isSystem =
     namespace === 'kube-system' && object.kind === 'ConfigMap' && name !== failoverConfigMap.name;
   const isCertificate = 'tls.crt' in valuesOf(object);
+  // A pull secret, an optional reference and an argument name an object that no simulated kubelet needs.
+  const isNamed = catalog.versions.some((one) =>
+    stringsIn(podOf(one)?.spec ?? fieldAt(one.object, 'imagePullSecrets')).some((text) =>
+      text.split(/[=/]/).includes(name ?? ''),
+    ),
+  );
   if (readers.length === 0)
-    return isSystem || (isCertificate && previous !== undefined)
-      ? 'no simulated component reads it'
+    return isSystem || (previous !== undefined && (isCertificate || (isNamed && !behaviours.some(isFaulty))))
+      ? 'no simulated component reads it; state the consequence in `behaviours`, with `fail` or `exit`'
       : undefined;
+  const requiredKeys = new Set(readers.flatMap(({ spec }) => referencesIn(spec).flatMap(({ keys }) => keys)));
   const values = valuesOf(object);
-  const hasNewValue = Object.entries(valuesOf(previous)).some(
-    ([key, old]) => !equalJson(values[key] ?? old, old),
+  const hasNewValue = Object.entries(valuesOf(previous)).some(([key, old]) =>
+    key in values ? !equalJson(values[key], old) : !requiredKeys.has(key),
   );
   const stated = readers.flatMap((pod) =>
     pod.spec.containers.flatMap((one) => appliedEntries(behaviours, pod, one)),

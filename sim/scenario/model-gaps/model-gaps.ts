@@ -3,11 +3,12 @@ import type { Pod } from '../../../src/api/types/pod.ts';
 import { manifestOf } from '../../cluster/admin/object-reference.ts';
 import { appliedEntries, hasLabels, workloadId, type Behaviour } from '../../cluster/containers/behaviour.ts';
 import type { ScenarioScope } from '../../cluster/input/scenario-scope.ts';
-import { titleOf, type Manifest } from '../../manifests/manifest.ts';
+import { identityOf, titleOf, type Manifest } from '../../manifests/manifest.ts';
 import { mayCreatePod } from '../../manifests/pod-templates.ts';
 import type { Targets } from '../actions/footprint.ts';
 import type { RawScenario } from '../raw-scenario.ts';
 import type { Step } from '../scenario.ts';
+import { unsimulatedFields } from './changed-fields.ts';
 import { whyIgnored, type Change } from './ignored-objects.ts';
 import { indirectEffectsOf } from './indirect-effects.ts';
 import { isFaulty, podOf, unmodelledRoleOf, type Model } from './unmodelled-pods.ts';
@@ -36,12 +37,14 @@ export class ModelGaps {
 
   /** Must be called with each valid step, before the next one is read. */
   checkStep(step: Step): void {
+    if (this.#model.raw.expect.effects === false) return;
     const { sources, versions } = this.#scope.catalog;
     const targets = step.action.targets(step.value);
     const changes = this.#changesOf(targets);
     for (const change of changes) this.#add(step.line, change, whyIgnored(change, this.#model));
     for (const [object, reason] of indirectEffectsOf(targets, this.#model))
       this.#add(step.line, { object }, reason);
+    if (step.expect !== 'denied') this.#checkFields(step.line);
     const changed = changes.flatMap(
       ({ object }) => versions.findLast((one) => isSameObject(one.object, object)) ?? [],
     );
@@ -74,6 +77,18 @@ export class ModelGaps {
         );
     }
     return gaps;
+  }
+
+  #checkFields(line: number): void {
+    const { versions, gaps } = this.#scope.catalog;
+    const earlier = versions.slice(0, this.#versionCount);
+    for (const manifest of versions.slice(this.#versionCount)) {
+      const previous = earlier.findLast((one) => identityOf(one) === identityOf(manifest));
+      for (const field of unsimulatedFields(manifest, previous, earlier, this.#model))
+        gaps.add(
+          `${this.#file}:${line}: the step changes ${titleOf(manifest.object)}, but no simulated part reads the ${field}; state the consequence in \`behaviours\`, or add "${field}" to \`expect.accept\``,
+        );
+    }
   }
 
   #checkPods(line: number, manifests: readonly Manifest[]): void {

@@ -7,7 +7,7 @@ import { isIngressController } from '../../checks/availability/ingress-controlle
 import { workloadId, type Behaviour, type PodLike } from '../../cluster/containers/behaviour.ts';
 import { selects } from '../../cluster/containers/pod-ports.ts';
 import { webhooksOf } from '../../manifests/adapt.ts';
-import { fieldAt } from '../../manifests/fields.ts';
+import { fieldAt, stringsAt } from '../../manifests/fields.ts';
 import { namespaceOf, titleOf, type Manifest } from '../../manifests/manifest.ts';
 import type { ObjectCatalog } from '../../manifests/object-catalog.ts';
 import { stringsIn } from '../../manifests/placeholders.ts';
@@ -22,6 +22,8 @@ export interface Model {
 }
 
 const dnsServers = /\b(?:coredns|kube-dns)\b/;
+/** The fields in which volumes and StorageClasses have the address of their server. */
+const volumeServerFields = /^(?:server|source|targetPortal|portals|monitors|endpoints)$/;
 
 /** What an add-on provides, by a pattern for the name of its workload or its first image. */
 const addOns: readonly (readonly [RegExp, string])[] = [
@@ -47,18 +49,22 @@ const addOns: readonly (readonly [RegExp, string])[] = [
 export function unmodelledRoleOf(manifest: Manifest, model: Model): string | undefined {
   const { raw, catalog } = model;
   const pod = podOf(manifest);
-  const services = catalog.versions
-    .filter((one) => one.resource.kind === 'Service' && 'spec' in one.object)
-    .map(
-      (one) =>
-        ({ ...one.object, metadata: { ...one.object.metadata, namespace: namespaceOf(one) } }) as Service,
-    )
-    .filter((one) => (pod === undefined ? titleOf(one) === titleOf(manifest.object) : selects(one, pod)));
+  const services = servicesOf(catalog.versions).filter((one) =>
+    pod === undefined ? titleOf(one) === titleOf(manifest.object) : selects(one, pod),
+  );
   const names = services.map(({ metadata }) => metadata.name);
   const caller = names.length === 0 ? undefined : unmodelledCallerOf(names, catalog);
   if (caller !== undefined && raw.controllers === undefined) return `${caller} never calls it`;
   const isOnPath = raw.workload?.service?.some((target) => isIngressController(manifest.object, target));
   if (isOnPath === true || isObserved(names, pod, raw)) return undefined;
+  const hosts = new Set(services.flatMap(({ metadata, spec }) => [metadata.name, spec.clusterIP]));
+  const mounter = catalog.versions.find(({ object }) =>
+    stringsAt([fieldAt(object, 'spec'), fieldAt(object, 'parameters')], volumeServerFields).some((text) =>
+      hosts.has(/^\/*([\d.]{7,}|[\w-]+)/.exec(text)?.[1]),
+    ),
+  );
+  if (mounter !== undefined)
+    return `it serves a volume of ${titleOf(mounter.object)}, which is a local directory here; name its Service in \`depends-on\``;
   const title = `${manifest.object.metadata.name} ${pod?.spec.containers[0]?.image ?? ''}`;
   if (
     services.some(
@@ -104,6 +110,15 @@ function isObserved(services: readonly string[], pod: PodLike | undefined, raw: 
   const expected = JSON.stringify(expect).split(/[^\w-]+/);
   const isExpected = Object.values(pod?.metadata?.labels ?? {}).some((value) => expected.includes(value));
   return isExpected && workload.service === undefined;
+}
+
+export function servicesOf(versions: readonly Manifest[]): readonly Service[] {
+  return versions
+    .filter((one) => one.resource.kind === 'Service' && 'spec' in one.object)
+    .map(
+      (one) =>
+        ({ ...one.object, metadata: { ...one.object.metadata, namespace: namespaceOf(one) } }) as Service,
+    );
 }
 
 export function podOf(manifest: Manifest): PodLike | undefined {

@@ -64,7 +64,7 @@ it('fails an incomplete test of the library with failOn, and otherwise warns', a
   const warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
   await assertScenario(idle, { failOn: 'error' });
   const strict = { ...idle, expect: { complete: true } };
-  await expect(assertScenario(strict, { seeds: 2 })).rejects.toThrow(/violated +fail-on/);
+  await expect(assertScenario(strict, { seeds: 2 })).rejects.toThrow(/violated +complete/);
   expect(await sweepScenario(strict, { seeds: 2, failOn: 'warning' })).toMatchObject({ outcome: 'failed' });
   await assertScenario(strict, { failOnGaps: 'none' });
   await assertScenario(idle);

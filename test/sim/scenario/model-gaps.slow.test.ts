@@ -156,6 +156,70 @@ describe('a change whose effect is not simulated', () => {
   });
 });
 
+describe('a run that could hide its outage', () => {
+  const web = served('web');
+  const measured = (expected = {}, client = {}) => ({
+    behaviours: [{ image: 'web', 'depends-on': [{ service: 'db', for: 'requests' }] }],
+    workload: { service: [{ name: 'web', ...client }] },
+    expect: { bounds: { 'longest-outage': '2s' }, ...expected },
+  });
+  const alias = (name) => ({
+    patch: { service: 'db', merge: { spec: { type: 'ExternalName', externalName: `${name}.default.svc` } } },
+  });
+
+  it('follows an ExternalName within the cluster', async () => {
+    const objects = [...web, ...served('db'), ...served('other')];
+    expect(await failureOf(objects, [alias('missing')], measured())).toMatch(/ExternalName for missing/);
+    expect(await failureOf(objects, [alias('other'), stop('db')], measured())).toBeUndefined();
+  });
+
+  it('keeps the first address of DNS', async () => {
+    const moved = { ...dns[1], spec: { ...dns[1].spec, clusterIP: '10.96.0.53' } };
+    const steps = [
+      { delete: { service: 'kube-dns', namespace: 'kube-system' } },
+      { at: '+0s', apply: moved },
+    ];
+    expect(await failureOf([...dns, ...web, ...served('db')], steps, measured())).toMatch(/resolve names/);
+  });
+
+  it('is incomplete after a late response, unless the scenario accepts that', async () => {
+    const parts = [[...web, ...served('db')], [{ pause: { host: 'agents', for: '4s' } }]];
+    const cluster = { servers: 1, agents: 2, 'control-plane': 'lean' };
+    parts[1][0].pause.host = { pods: { app: 'web' } };
+    const slow = (expected) => run(...parts, { cluster, ...measured(expected, { timeout: '30s' }) });
+    expect((await slow({})).untested).toEqual([expect.stringContaining('late-responses')]);
+    const { untested, differences } = await slow({ accept: ['late-responses', 'other'] });
+    expect(untested).toBeUndefined();
+    expect(differences.at(-1).text).toBe('accepted "other": this run has no such gap');
+  });
+});
+
+describe('the cause of an outage', () => {
+  const measured = {
+    workload: { service: [{ name: 'web' }] },
+    expect: { bounds: { 'longest-outage': '2s' } },
+  };
+
+  it('is a taint that a step has set', async () => {
+    const taint = {
+      patch: { node: 'agent-1', merge: { spec: { taints: [{ key: 'a', effect: 'NoExecute' }] } } },
+    };
+    expect(await failureOf(served('web'), [taint], measured)).toMatch(/the NoExecute taint a evicted/);
+  });
+
+  it('includes the probe that kills each replacement', async () => {
+    const livenessProbe = { tcpSocket: { port: 443 }, periodSeconds: 1, failureThreshold: 1 };
+    const containers = [{ name: 'web', image: 'web:2', livenessProbe, readinessProbe: livenessProbe }];
+    const objects = served('web');
+    objects[0].spec.strategy = { type: 'Recreate' };
+    const step = { patch: { deployment: 'web', merge: { spec: { template: { spec: { containers } } } } } };
+    const behaviours = [{ image: 'web:2', start: '20s' }];
+    expect(await failureOf(objects, [step], { ...measured, behaviours })).toMatch(
+      /Recreate.*liveness probe killed/,
+    );
+  });
+});
+
 describe('DNS pods', () => {
   const objects = [...dns, ...served('web'), ...served('db')];
   const calling = (behaviour) => ({

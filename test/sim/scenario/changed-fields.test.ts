@@ -1,0 +1,116 @@
+import { expect, it } from 'vitest';
+
+import { simulatedFields, simulatedKinds } from '../../../sim/scenario/model-gaps/simulated-fields.ts';
+import { parseScenario } from '../../../sim/scenario/parse-scenario.ts';
+import { builtinResources } from '../../../src/api/meta/resources.ts';
+import { structNamed } from '../../../src/api/schema/library.ts';
+
+const object = (apiVersion, kind, name, fields) => ({ apiVersion, kind, metadata: { name }, ...fields });
+const container = {
+  name: 'web',
+  image: 'web:1',
+  ports: [{ containerPort: 80 }],
+  env: [
+    { name: 'DB_HOST', value: 'db' },
+    { name: 'TOKEN', valueFrom: { secretKeyRef: { name: 'token', key: 'a' } } },
+  ],
+  readinessProbe: { httpGet: { path: '/', port: 80 } },
+};
+const deployment = (name, spec) =>
+  object('apps/v1', 'Deployment', name, {
+    spec: {
+      selector: { matchLabels: { app: name } },
+      template: { metadata: { labels: { app: name } }, spec },
+    },
+  });
+const service = (name) =>
+  object('v1', 'Service', name, { spec: { selector: { app: name }, ports: [{ port: 80 }] } });
+const web = deployment('web', {
+  containers: [container],
+  imagePullSecrets: [{ name: 'registry' }],
+  volumes: [{ name: 'files', nfs: { server: 'nfs.default.svc', path: '/' } }],
+});
+const objects = [
+  web,
+  service('web'),
+  deployment('nfs', { containers: [{ name: 'nfs', image: 'nfs' }] }),
+  service('nfs'),
+  object('v1', 'Secret', 'token', { stringData: { a: '1', b: '2' } }),
+  object('v1', 'Secret', 'registry', {}),
+];
+const template = (changes) => ({ patch: { deployment: 'web', strategic: { spec: { template: changes } } } });
+const pod = (spec) => template({ spec });
+const main = (fields) => pod({ containers: [{ name: 'web', ...fields }] });
+const init = (script) =>
+  pod({ initContainers: [{ name: 'init', image: 'sh', command: ['sh', '-c', script] }] });
+const token = (name, key) => main({ env: [{ name: 'TOKEN', valueFrom: { secretKeyRef: { name, key } } }] });
+const policy = (spec) => ({
+  apply: object('networking.k8s.io/v1', 'NetworkPolicy', 'p', { spec: { podSelector: {}, ...spec } }),
+});
+
+function gapsOf(step, fields = {}) {
+  const raw = {
+    name: 'test',
+    cluster: { servers: 1, agents: 1 },
+    objects,
+    workload: { service: [{ name: 'web' }] },
+    timeline: [{ at: '5s', ...step }],
+    expect: {},
+    duration: '10s',
+    ...fields,
+  };
+  const parsed = parseScenario(raw, 'test.yaml', () => '');
+  if (!parsed.ok) throw new Error(parsed.error.join('\n'));
+  return parsed.value.gaps;
+}
+
+it('lists only kinds and fields that the API has', () => {
+  expect(builtinResources.map(({ kind }) => kind)).toEqual(expect.arrayContaining([...simulatedKinds]));
+  for (const [name, fields] of Object.entries(simulatedFields))
+    expect([...structNamed(`v1.${name}`).byName.keys()]).toEqual(expect.arrayContaining([...fields]));
+});
+
+it.each([
+  ['args of container web', main({ args: ['--wrong'] })],
+  ['env DB_HOST', main({ env: [{ name: 'DB_HOST', value: 'other' }] })],
+  ['env POOL', main({ env: [{ name: 'POOL', value: '0' }] })],
+  ['env TOKEN', token('token', 'b')],
+  ['image name', main({ image: 'wbe:1' })],
+  ['memory limit', main({ resources: { limits: { memory: '8Mi' } } })],
+  ['readinessProbe request', main({ readinessProbe: { httpGet: { path: '/wrong' } } })],
+  ['port of container', main({ readinessProbe: { httpGet: { port: 81 } } })],
+  ['hostAliases', pod({ hostAliases: [{ ip: '10.0.0.1', hostnames: ['db'] }] })],
+  ['volume host', pod({ volumes: [{ name: 'host', hostPath: { path: '/missing' } }] })],
+  ['command of container init', init('until nc -z cache 1; do sleep 1; done')],
+  ['sidecar.istio.io/inject', template({ metadata: { annotations: { 'sidecar.istio.io/inject': 'true' } } })],
+  [
+    'command of container c',
+    { apply: deployment('c', { containers: [{ name: 'c', image: 'c', args: ['hog'] }] }) },
+  ],
+  ['externalIPs', { patch: { service: 'web', merge: { spec: { externalIPs: ['192.0.2.1'] } } } }],
+  ['this kind', { apply: object('node.k8s.io/v1', 'RuntimeClass', 'a', { handler: 'a' }) }],
+  ['Secret registry', { delete: { secret: 'registry' } }],
+  ['serves a volume', { scale: { deployment: 'nfs', replicas: 0 } }],
+  ['has no labels', policy({ ingress: [{ from: [{ podSelector: { matchLabels: { app: 'a' } } }] }] })],
+  ['send no requests', policy({ policyTypes: ['Egress'] })],
+])('finds the gap "%s"', (text, step) => {
+  expect(gapsOf(step)).toEqual([expect.stringContaining(text)]);
+});
+
+it.each([
+  ['an unchanged object', { apply: web }],
+  ['an ordinary rollout', main({ image: 'web:2', env: [{ name: 'APP_VERSION', value: '2' }] })],
+  ['a new probe', main({ livenessProbe: { tcpSocket: { port: 80 } }, readinessProbe: { periodSeconds: 1 } })],
+  ['resources', main({ resources: { limits: { memory: '1Gi' } } })],
+  ['a missing Secret', token('missing', 'a')],
+  ['a command that is followed', init('sleep 5; exit 1')],
+  ['a policy that admits every pod', policy({ ingress: [{ from: [{ podSelector: {} }] }] })],
+  ['a denied step', { ...main({ args: ['a'] }), expect: 'denied' }],
+  [
+    'a stated consequence',
+    main({ image: 'web:2', args: ['a'] }),
+    { behaviours: [{ image: 'web:2', start: '9s' }] },
+  ],
+])('finds no gap in %s', (_, step, fields = {}) => {
+  expect(gapsOf(step, fields)).toEqual([]);
+});
