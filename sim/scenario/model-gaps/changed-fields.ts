@@ -152,7 +152,7 @@ function containerFields(
   const isTask = pod.spec.containers.includes(container)
     ? (pod.spec.restartPolicy ?? 'Always') !== 'Always'
     : !isSidecar(container);
-  // The command of a container that is no task is not read, so only one that keeps running has its real effect.
+  // The command of a server or sidecar is not read, so it has its real effect only if it keeps running.
   if (before === undefined) {
     const keepsRunning = command.length === 0 || commandOutcome(command, {}).millis === Infinity;
     return (isTask ? isFollowed(command) : keepsRunning) ? [] : ['command'];
