@@ -118,6 +118,10 @@ export interface PlacementPolicy {
   reserve?(pod: PendingPod, node: NodeInfo): Rejection | void;
   /** Called when an assignment is undone before the pod is bound. */
   unreserve?(pod: PendingPod, nodeName: string): void;
+  /** Without a queue policy: returns pods of `snapshot.nodes` to evict, as far as their disruption budgets allow. */
+  deschedule?(snapshot: Snapshot): readonly PendingPod[] | undefined;
+  /** The time between two calls of `deschedule`. Defaults to one minute. */
+  readonly descheduleIntervalMillis?: number;
   /** Without a queue policy: reports whether pod `a` is scheduled before `b`. */
   less?(a: { readonly pod: PendingPod; readonly queuedAtMillis: number }, b: typeof a): boolean;
 }

@@ -94,6 +94,10 @@ class Cluster:
         """Stops a running job. `progress` is "keep" or "restart"."""
         self._act(type="preempt", job=job["name"], cost=_cost(progress, overhead_millis))
 
+    def evict(self, job, progress=None, overhead_millis=None):
+        """Like preempt, but the placement policy selects the job's next nodes."""
+        self._act(type="evict", job=job["name"], cost=_cost(progress, overhead_millis))
+
     def charge(self, job, millis):
         """Adds work to a running job."""
         self._act(type="charge", job=job["name"], millis=millis)

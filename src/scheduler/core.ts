@@ -153,6 +153,12 @@ export class SchedulerCore {
     return this.#cache.snapshot();
   }
 
+  /** Returns the snapshot for a reader between two steps. */
+  snapshotAt(atMillis: number): NodeSnapshot {
+    this.#cache.setTime(this.#options.snapshotTime?.(atMillis) ?? atMillis);
+    return this.#cache.snapshot();
+  }
+
   /** Returns the next time at which `decide` may have work, in the absence of other inputs. */
   nextWakeMillis(): number | undefined {
     if (this.#attempt !== undefined) return undefined;

@@ -8,6 +8,8 @@ export type SchedulerAction = Action | JobPreemption | JobResize;
 /** The state machine that a cluster's scheduler drives. */
 export interface ClusterCore extends Pick<SchedulerCore, 'nextWakeMillis' | 'pendingCounts'> {
   step(input: Input): readonly SchedulerAction[];
+  /** Absent behind a queue policy, which moves pods itself. */
+  snapshotAt?: SchedulerCore['snapshotAt'];
 }
 
 /** Returns the scheduler core, behind the queue policy if a profile has one. */

@@ -66,6 +66,8 @@ export interface Plugin {
    * Scores the node: an integer from 0 to `nodeScoreMax`, or any number if `normalize` maps it to that range.
    */
   score?(pod: PodShape, node: NodeView): number;
+  /** The `score` of Kubernetes up to version 1.`lastMinor`, for clusters that run such a version. */
+  readonly olderScore?: { readonly lastMinor: number; score(pod: PodShape, node: NodeView): number };
   /** Returns a scorer that may depend on several nodes, or undefined if all nodes score 0 (kube: Skip). */
   preScore?(pod: PodView, feasible: readonly NodeView[], snapshot: NodeSnapshot): NodeScorer | undefined;
   /** Maps the scores of all feasible nodes to 0..nodeScoreMax, in place. */
@@ -98,6 +100,16 @@ export interface Plugin {
   bind?(pod: PodView, nodeName: string): Effect | undefined;
   /** Returns work to do after binding. A failure is only logged. */
   postBind?(pod: PodView, nodeName: string): Effect | undefined;
+
+  // Descheduling, which kube-scheduler leaves to another program.
+
+  /**
+   * Returns placed pods of the snapshot to evict, in order. One is skipped if a disruption budget forbids its
+   * eviction. Their replacements are scheduled like any other pod.
+   */
+  deschedule?(snapshot: NodeSnapshot): readonly PodView[] | undefined;
+  /** The time between two calls of `deschedule`. Defaults to one minute. */
+  readonly descheduleIntervalMillis?: number;
 }
 
 /** Creates a plugin from the `args` of its pluginConfig. @throws ConfigurationError if they are invalid */

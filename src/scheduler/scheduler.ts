@@ -45,6 +45,7 @@ import { NetworkError } from '../platform/errors.ts';
 import type { Platform } from '../platform/platform.ts';
 import { internalErrorMessage, type Action, type CoreOptions, type UntimedInput } from './core.ts';
 import { createCore, type ClusterCore, type SchedulerAction } from './create-core.ts';
+import { deschedulersOf, type Descheduler } from './descheduling.ts';
 import type { AdmissionOptions } from './jobs/admission/job-admission.ts';
 import type { ExtenderConfiguration } from './config/configuration.ts';
 import type { ExtenderResults } from './extenders/extender-results.ts';
@@ -282,6 +283,16 @@ class SchedulingTerm {
         await this.#scheduleWithUsage(signal);
       else await this.#scheduleAll();
     };
+    const deschedulers = [...this.#profiles].flatMap(([schedulerName, profile]) =>
+      deschedulersOf(profile).map((descheduler) => async (signal: AbortSignal): Promise<void> => {
+        for (const informer of informers) if (!(await informer.waitForSync(signal))) return;
+        while (await this.#platform.clock.sleep(descheduler.intervalMillis, signal)) {
+          await this.#deschedule(descheduler, schedulerName).catch((error: unknown) => {
+            if (!signal.aborted) this.#platform.containment.contain('scheduling-cycle', error);
+          });
+        }
+      }),
+    );
     const onAbort = (): void => {
       for (const abort of this.#preBindAborts) abort.abort(this.#signal.reason);
       this.#wake();
@@ -292,9 +303,16 @@ class SchedulingTerm {
         ...informers.map((informer) => (signal: AbortSignal) => informer.run(signal)),
         (signal) => this.#recorder.run(signal),
         schedule,
+        ...deschedulers,
       ],
       this.#signal,
     );
+  }
+
+  async #deschedule(descheduler: Descheduler, schedulerName: string): Promise<void> {
+    const snapshot = must(this.#core.snapshotAt?.(this.#platform.clock.monotonicMillis()));
+    for (const pod of descheduler.selectPods(snapshot))
+      if (pod.shape.schedulerName === schedulerName) await this.#writer.deschedule(pod, descheduler.name);
   }
 
   async #scheduleWithUsage(signal: AbortSignal): Promise<void> {

@@ -11,7 +11,7 @@ const template = (name: string) => readFileSync(`examples/policies/${name}`, 'ut
 afterEach(() => void Reflect.deleteProperty(globalThis, 'leak'));
 
 describe('drydock policy check', () => {
-  it.each(['placement.ts', 'queue.ts'])('passes the template %s', async (name) => {
+  it.each(['placement.ts', 'queue.ts', 'consolidate.ts'])('passes the template %s', async (name) => {
     expect(await check(template(name))).toEqual({ problems: [], warnings: [] });
   });
 

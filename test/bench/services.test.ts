@@ -88,3 +88,38 @@ it("spreads the pods of a table's application, and measures them under a built-i
   );
   expect(metrics['node-loss']).toBeLessThan(50);
 });
+
+describe("the scores of a dump's Kubernetes version", () => {
+  it.each([
+    ['v1.34.3', 'even'],
+    ['v1.36.0', 'uneven'],
+  ])('balance resources as %s does', (kubeletVersion, expected) => {
+    const allocatable = { cpu: '8', memory: '8Gi', pods: '110' };
+    const node = (name) => ({
+      apiVersion: 'v1',
+      kind: 'Node',
+      metadata: { name },
+      status: { allocatable, nodeInfo: { kubeletVersion } },
+    });
+    const pod = (name, cpu, memory, nodeName) => ({
+      apiVersion: 'v1',
+      kind: 'Pod',
+      metadata: { name, creationTimestamp: `2026-01-01T00:00:0${nodeName ? 0 : 1}Z` },
+      spec: { nodeName, containers: [{ name: 'c', image: 'i', resources: { requests: { cpu, memory } } }] },
+    });
+    const items = [
+      node('even'),
+      node('uneven'),
+      pod('a', '2', '2Gi', 'even'),
+      pod('b', '4', '1Mi', 'uneven'),
+      pod('c', '1m', '1Gi'),
+    ];
+    const text = `${writeFile(JSON.stringify({ kind: 'List', items }))},placement=keep`;
+    const lines = [];
+    replay(
+      readTraceSource({ text }, 1, () => {}),
+      { profile: kubeDefault, seed: 1, write: (line) => lines.push(line) },
+    );
+    expect(JSON.parse(lines.at(-1))).toMatchObject({ pod: 'default/c', node: expected });
+  });
+});

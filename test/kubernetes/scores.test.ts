@@ -6,6 +6,7 @@ import type { Container, Pod } from '../../src/api/types/pod.ts';
 import { SchedulerCache } from '../../src/scheduler/state/cache.ts';
 import { SchedulingCycle, type Decision } from '../../src/scheduler/cycle/cycle.ts';
 import { plugins } from '../../src/scheduler/plugins/registry.ts';
+import { atMinorVersion } from '../../src/scheduler/policies/kubernetes-version.ts';
 import { PodViews } from '../../src/scheduler/state/pod-view.ts';
 import { bench, workspace } from '../bench/bench-command.ts';
 import { ApiServerProcess } from '../e2e/apiserver-process.ts';
@@ -23,11 +24,7 @@ const podCount = 100;
 /** Older pods are deleted, so that the cluster never fills up. */
 const placedMax = 15;
 
-/**
- * This plugin is not compared: 1.34 scores a node's balance with the pod, and 1.36 scores the improvement in
- * balance.
- */
-const incomparablePlugin = 'NodeResourcesBalancedAllocation';
+const nodeInfo = { kubeletVersion: 'v1.34.3' };
 
 /** A scheduler's results for a pod: the feasible nodes, and `node plugin score` for each score above 0. */
 interface Findings {
@@ -54,7 +51,7 @@ describe('the real kube-scheduler', requires('kubernetes'), () => {
       const lines = startScheduler(server, /Plugin scored|Successfully bound|Unable to schedule/);
       const defaults = Object.values(plugins).map(({ make, weight }) => ({ plugin: make(), weight }));
       const cycle = new SchedulingCycle(
-        { name: 'p', plugins: defaults, tieBreak: 'first', seed: 0, sampling: 'all' },
+        atMinorVersion({ name: 'p', plugins: defaults, tieBreak: 'first', seed: 0, sampling: 'all' }, 34),
         () => 0,
       );
       const views = new PodViews();
@@ -109,7 +106,15 @@ describe('the real kube-scheduler', requires('kubernetes'), () => {
       };
       for (const seed of dumpSeeds) {
         const { items, pending } = await generateDump(server, seed);
-        files.write(`${seed}.json`, JSON.stringify({ kind: 'List', items }));
+        files.write(
+          `${seed}.json`,
+          JSON.stringify({
+            kind: 'List',
+            items: items.map((item) =>
+              item.kind === 'Node' ? { ...item, status: { ...item.status, nodeInfo } } : item,
+            ),
+          }),
+        );
         const trace = `${files.path(`${seed}.json`)},placement=keep`;
         await bench('replay', '--trace', trace, '--policies', 'kube-default', '--out', files.path('out'));
         for (const line of files.read('out/explanations-kube-default-1.jsonl').trim().split('\n')) {
@@ -223,7 +228,7 @@ function pathOf({ metadata }: Pod): string {
 
 function findingsIn(lines: readonly Line[]): Findings {
   const nodes = lines.flatMap(({ node }) => (typeof node === 'object' ? node.name : (node ?? [])));
-  const scores = lines.filter(({ plugin, score = 0 }) => score > 0 && plugin !== incomparablePlugin);
+  const scores = lines.filter(({ score = 0 }) => score > 0);
   return {
     nodes: new Set(nodes),
     scores: new Set(scores.map(({ node, plugin, score }) => `${node as string} ${plugin} ${score}`)),

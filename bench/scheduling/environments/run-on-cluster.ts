@@ -2,6 +2,7 @@ import type { Engine } from '../../../sim/engine/core/event-loop.ts';
 import { loadPolicy } from '../../../src/host/policies/load-policy.ts';
 import { readPolicyBundle } from '../../../src/host/policies/read-bundle.ts';
 import type { PolicySource, Profile } from '../../../src/scheduler/framework.ts';
+import { deschedulersOf } from '../../../src/scheduler/descheduling.ts';
 import { restartFromZero } from '../../../src/scheduler/jobs/progress.ts';
 import { firstFit } from '../../../src/scheduler/policies/first-fit.ts';
 import { expecting } from '../../../src/scheduler/policies/policy.ts';
@@ -128,6 +129,8 @@ async function traceFor(policy: string, trace: Trace): Promise<Trace> {
   profile.dispose?.();
   if (profile.readsUsage)
     throw usageError(`policy ${policy} reads usage, which fake nodes do not have: remove --on`);
+  if (deschedulersOf(profile).length > 0)
+    throw usageError(`policy ${policy} evicts pods, which no controller of a trace replaces: remove --on`);
   return mayReadPodLabels(profile) ? withPodLabels(trace) : trace;
 }
 

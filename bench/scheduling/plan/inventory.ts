@@ -128,6 +128,7 @@ export class Inventory {
       remark(`the row's policy places it, instead of its scheduler ${spec.schedulerName}`);
     const { pod: object, changes } = admitPod(given, this.dump);
     for (const change of changes) remark(change);
+    if ('schedulingGroup' in spec) remark('its spec.schedulingGroup is left out');
     const pod = this.#describe(object);
     const { kind } = pod.application;
     if (!(kind in dumpedKinds))

@@ -27,19 +27,23 @@ export function fitElsewhere(shadow: ShadowCluster, jobs: readonly JobState[], c
 }
 
 /** Reports whether the disruption budgets allow the eviction of all victims at once. */
-export function budgetsAllow(trace: Trace, victims: readonly JobState[], all: Iterable<JobState>): boolean {
-  const podsOf = ({ index, podCount }: JobState): readonly Pod[] =>
+export function budgetsAllow<J extends Pick<JobState, 'index' | 'podCount'>>(
+  trace: Trace,
+  victims: readonly J[],
+  all: Iterable<J>,
+  isHealthy: (job: J) => boolean,
+): boolean {
+  const podsOf = ({ index, podCount }: J): readonly Pod[] =>
     trace.jobs[index]!.pods ?? Array.from({ length: podCount }, () => trace.jobs[index]!.pod);
   const open = [...all];
   return (trace.budgets ?? []).every((budget) => {
-    const count = (jobs: readonly JobState[]): number =>
+    const count = (jobs: readonly J[]): number =>
       jobs
         .flatMap(podsOf)
         .filter((pod) => pod.metadata.namespace === budget.metadata.namespace && selectsPod(budget, pod))
         .length;
-    const evicted = count(victims);
-    if (evicted === 0) return true;
-    const healthy = count(open.filter(({ shares }) => shares !== undefined));
-    return healthy - evicted >= desiredHealthyOf(budget, count(open));
+    if (count(victims) === 0) return true;
+    const remaining = count(open.filter(isHealthy)) - count(victims.filter(isHealthy));
+    return remaining >= desiredHealthyOf(budget, count(open));
   });
 }

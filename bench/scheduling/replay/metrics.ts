@@ -55,6 +55,7 @@ export interface ReplayOutcome {
   /** The metrics of the placement, by name. */
   readonly placement?: ReadonlyMap<string, number>;
   readonly preemptions: number;
+  readonly evictions?: number;
   /** The pod-milliseconds of work that restarts discarded. */
   readonly wastedPodMillis: number;
   /** Absent if the run has neither failures nor checkpoints. */
@@ -185,6 +186,13 @@ export const metrics: readonly BuiltInMetric[] = [
     about: 'pods evicted by preemption',
     better: 'less',
     of: ({ preemptions }) => preemptions,
+  },
+  {
+    name: 'evictions',
+    unit: 'pods',
+    about: 'pods that the policy evicted to place them again',
+    better: 'less',
+    of: ({ evictions }) => evictions ?? 0,
   },
   {
     name: 'wasted',

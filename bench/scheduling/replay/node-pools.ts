@@ -234,7 +234,7 @@ export class NodePools {
     return (
       jobs.every(({ shares, restarts }) => shares !== undefined && restarts < restartsMax) &&
       fitElsewhere(this.#shadow, jobs, { rankOf, isAbsent }) &&
-      budgetsAllow(this.#trace, jobs, this.#demand.jobs.values())
+      budgetsAllow(this.#trace, jobs, this.#demand.jobs.values(), ({ shares }) => shares !== undefined)
     );
   }
 

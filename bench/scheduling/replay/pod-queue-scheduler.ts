@@ -7,6 +7,7 @@ import {
   type ObjectInput,
 } from '../../../src/scheduler/core.ts';
 import { gangLabels } from '../../../src/scheduler/cycle/gang.ts';
+import type { Descheduler } from '../../../src/scheduler/descheduling.ts';
 import type { Profile } from '../../../src/scheduler/framework.ts';
 import type { JobSpec } from '../../../src/scheduler/jobs/job.ts';
 import { restartFromZero } from '../../../src/scheduler/jobs/progress.ts';
@@ -126,6 +127,11 @@ export class PodQueueScheduler implements ReplayScheduler {
       for (const action of actions) this.#perform(action, decisions, atMillis);
     }
     return decisions;
+  }
+
+  selectJobs(descheduler: Descheduler, nowMillis: number): readonly JobSpec[] {
+    const pods = descheduler.selectPods(this.#core.snapshotAt(nowMillis));
+    return [...new Set(pods.flatMap(({ uid }) => this.#byUid.get(uid)?.job ?? []))];
   }
 
   nextWakeMillis(): number | undefined {

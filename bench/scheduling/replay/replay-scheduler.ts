@@ -1,5 +1,6 @@
 import type { Node } from '../../../src/api/types/node.ts';
 import type { ObjectInput } from '../../../src/scheduler/core.ts';
+import type { Descheduler } from '../../../src/scheduler/descheduling.ts';
 import type { Profile } from '../../../src/scheduler/framework.ts';
 import type { Allocation, JobSpec } from '../../../src/scheduler/jobs/job.ts';
 import type { PreemptionCost } from '../../../src/scheduler/jobs/queue-policy.ts';
@@ -18,7 +19,8 @@ export interface Place {
 /** A decision about a job. The scheduler has already applied it to `job.progress`. */
 export type ReplayDecision =
   | { readonly type: 'start'; readonly job: JobSpec; readonly allocations: readonly Placed[] }
-  | { readonly type: 'preempt' | 'charge'; readonly job: JobSpec }
+  | { readonly type: 'preempt'; readonly job: JobSpec; readonly isEviction?: true }
+  | { readonly type: 'charge'; readonly job: JobSpec }
   /** The job cannot start on submission. Reported once per job. */
   | { readonly type: 'wait'; readonly job: JobSpec; readonly reason: string };
 
@@ -44,5 +46,7 @@ export interface ReplayScheduler {
   requeue(job: JobSpec, nowMillis: number, cost: PreemptionCost): void;
   /** Returns the next decisions, or none if there is nothing more to decide at this time. */
   decide(nowMillis: number): readonly ReplayDecision[];
+  /** Returns the jobs whose pods the descheduler wants to move. Absent with a queue policy. */
+  selectJobs?(descheduler: Descheduler, nowMillis: number): readonly JobSpec[];
   nextWakeMillis(): number | undefined;
 }

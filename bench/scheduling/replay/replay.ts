@@ -5,13 +5,16 @@ import type { JobSpec } from '../../../src/scheduler/jobs/job.ts';
 import type { PoolLink } from '../../../src/scheduler/jobs/pool-control.ts';
 import { JobProgress, restartFromZero } from '../../../src/scheduler/jobs/progress.ts';
 import type { PreemptionCost } from '../../../src/scheduler/jobs/queue-policy.ts';
+import { atMinorVersion, minorVersionOf } from '../../../src/scheduler/policies/kubernetes-version.ts';
 import { expecting } from '../../../src/scheduler/policies/policy.ts';
 import { hasFactor, type SpeedModel } from '../../../src/scheduler/jobs/speed-model.ts';
 import { ServiceControl } from '../services/control.ts';
 import { usageError } from '../traces/options.ts';
 import { hasUsage, NodeLoads } from '../usage/node-loads.ts';
 import { UsageSampler } from '../usage/sampler.ts';
+import { budgetsAllow } from './consolidation.ts';
 import { Dependencies } from './dependencies.ts';
+import { DeschedulingRounds } from './descheduling-rounds.ts';
 import { Infrastructure } from './infrastructure.ts';
 import { Interference } from './interference.ts';
 import { isInPool } from './node-pools.ts';
@@ -121,6 +124,7 @@ class Replay {
   readonly #lagMillis: number;
   #change: ReplayChange | undefined;
   #profile: Profile;
+  #rounds: DeschedulingRounds;
   #sequence = 0;
   #nowMillis: number;
   #submitted = 0;
@@ -137,6 +141,7 @@ class Replay {
     this.#nowMillis = trace.jobs[0]?.submitMillis ?? 0;
     const profile = this.#tune(options.profile);
     this.#profile = profile;
+    this.#rounds = new DeschedulingRounds(profile, this.#nowMillis);
     const explainedMax = explainedNodesMax / Math.max(explainedNodesMin, trace.nodes.length);
     const pools: PoolLink = {};
     const common = { profile, seed, preemption, speedModel };
@@ -190,6 +195,7 @@ class Replay {
       this.#infrastructure.advance(now);
       while ((this.#events.peek()?.atMillis ?? Infinity) <= now) this.#events.pop().fire();
       while (this.#nextSubmissionMillis() <= now) this.#arrive();
+      if (this.#rounds.nextMillis <= now) this.#deschedule(now);
       do {
         this.#services?.reconcile(now);
         if (!this.#isLeaderless) this.#decideAll();
@@ -205,6 +211,20 @@ class Replay {
     return this.#recorder.report({ policy: profile.name, seed, clairvoyant });
   }
 
+  #deschedule(now: number): void {
+    const isHealthy = (job: ActiveJob): boolean =>
+      job.allocations !== undefined && this.#services?.isStarting(job, now) !== true;
+    for (const descheduler of this.#rounds.takeDue(now)) {
+      if (this.#isLeaderless) continue;
+      for (const job of this.#scheduler.selectJobs!(descheduler, now) as ActiveJob[]) {
+        if (job.allocations === undefined || !budgetsAllow(this.#trace, [job], this.#active, isHealthy))
+          continue;
+        this.#scheduler.requeue(job, now, this.#options.preemption ?? restartFromZero);
+        this.#apply({ type: 'preempt', job, isEviction: true });
+      }
+    }
+  }
+
   #updateSpeeds(now: number): void {
     this.#services?.divideDemand(now);
     const affected = new Set([
@@ -218,8 +238,9 @@ class Replay {
     }
   }
 
-  /** Returns the profile with its plugins tuned for the trace's pods. */
-  #tune(profile: Profile): Profile {
+  /** Returns the profile with its plugins tuned for the trace's pods, and the scores of its nodes' version. */
+  #tune(given: Profile): Profile {
+    const profile = atMinorVersion(given, minorVersionOf(this.#trace.nodes));
     const isTunable = profile.plugins.some(({ plugin }) => plugin.expecting !== undefined);
     return isTunable ? expecting(profile, this.#recorder.typicalPods()) : profile;
   }
@@ -233,6 +254,8 @@ class Replay {
       this.#events.peek()?.atMillis ?? Infinity,
       this.#services?.nextMillis ?? Infinity,
     );
+    // Rounds alone do not prolong a run.
+    if (eventMillis < Infinity) eventMillis = Math.min(eventMillis, this.#rounds.nextMillis);
     if (this.#sampler !== undefined && (eventMillis < Infinity || !this.#isAtRest()))
       eventMillis = Math.min(eventMillis, this.#sampler.nextMillis);
     const wakeMillis = this.#isLeaderless ? Infinity : (this.#scheduler.nextWakeMillis() ?? Infinity);
@@ -403,6 +426,7 @@ class Replay {
     if (profile !== undefined) {
       this.#profile = this.#tune(profile);
       this.#scheduler.useProfile(this.#profile);
+      this.#rounds = new DeschedulingRounds(this.#profile, this.#nowMillis);
     }
     for (const name of removedNodes) {
       this.#removedNodes.add(name);
@@ -435,7 +459,8 @@ class Replay {
       }
       case 'preempt':
         this.#guard.preempted(this.#profile.name);
-        if (job.allocations !== undefined) this.#interrupt(job, 'preempted');
+        if (job.allocations !== undefined)
+          this.#interrupt(job, decision.isEviction ? 'evicted' : 'preempted');
         return;
       case 'charge':
         if (job.allocations !== undefined) this.#planCompletion(job);

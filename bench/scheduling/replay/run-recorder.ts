@@ -54,7 +54,7 @@ export interface RecorderOptions {
 /** A job `left` at its `leavesAtMillis`, and has `failed` if it was given up. */
 export type JobEnd = 'completed' | 'left' | 'failed';
 
-export type Interruption = 'preempted' | 'lost a node';
+export type Interruption = 'preempted' | 'evicted' | 'lost a node';
 
 /** A job during one wait or one run. */
 export interface JobState {
@@ -121,6 +121,7 @@ export class RunRecorder {
   #nowMillis: number;
   #decisions = 0;
   #preemptions = 0;
+  #evictions = 0;
   readonly #nodeCount: TimeWeighted;
   #wastedPodMillis = 0;
   readonly #reliability: Reliability = { failures: 0, lostPodMillis: 0, runPodMillis: 0 };
@@ -263,6 +264,7 @@ export class RunRecorder {
     this.#endRun(job, nowMillis);
     record.restarts++;
     if (reason === 'preempted') this.#preemptions += job.podCount;
+    else if (reason === 'evicted') this.#evictions += job.podCount;
     else this.#reliability.failures++;
     this.#utilization.addPending(job.podCount, nowMillis);
     this.#logDecision({ at: nowMillis, pod: keyOf(job), node: null, reason });
@@ -270,7 +272,9 @@ export class RunRecorder {
 
   /** Adds run time that the job repeated or spent on overhead. */
   wasted(index: number, { wastedMillis, lostMillis }: JobProgress): void {
-    const { podCount } = this.#trace.jobs[index]!;
+    const { podCount, service } = this.#trace.jobs[index]!;
+    // A replica has no work to repeat.
+    if (service !== undefined) return;
     this.#wastedPodMillis += podCount * wastedMillis;
     this.#reliability.lostPodMillis += podCount * lostMillis;
   }
@@ -283,9 +287,11 @@ export class RunRecorder {
 
   ended(index: number, how: JobEnd | 'dependency', nowMillis: number): void {
     const job = this.#jobAt(index, nowMillis);
+    const isRestartingReplica = this.#trace.jobs[index]!.service !== undefined && job.record.restarts > 0;
     if (how === 'completed') job.record.endMillis = nowMillis;
     // A job without a run time is meant to run until it leaves.
-    else if (job.shares === undefined || job.record.runMillis !== null) job.record.unfinished = how;
+    else if ((job.shares === undefined && !isRestartingReplica) || job.record.runMillis !== null)
+      job.record.unfinished = how;
     this.#close(job, nowMillis);
     this.#open.delete(index);
   }
@@ -310,6 +316,7 @@ export class RunRecorder {
       means,
       placement,
       preemptions,
+      evictions: this.#evictions,
       wastedPodMillis: this.#wastedPodMillis,
       lateAfterMillis,
       reliability,

@@ -126,7 +126,8 @@ function* checkFlags(
       ['--preemption-overhead', overheadMillis > 0, own.overheadMillis !== overheadMillis],
     ] as const;
     for (const [flag, isStated, isOverridden] of flags) {
-      if (isStated && !metrics['preemptions']) yield `${flag} had no effect, because no job was preempted`;
+      if (isStated && !metrics['preemptions'] && !metrics['evictions'])
+        yield `${flag} had no effect, because no job was preempted`;
       else if (isStated && isOverridden) yield `${flag} had no effect, because the policy sets its own value`;
     }
   }

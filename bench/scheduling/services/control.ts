@@ -127,6 +127,11 @@ export class ServiceControl<J extends RunningJob> {
     this.#due.add(running);
   }
 
+  /** Reports whether the job is a replica that is not ready yet. */
+  isStarting(job: J, nowMillis: number): boolean {
+    return (this.#byJob.get(job)?.replicas.get(job)?.readyAtMillis ?? nowMillis) > nowMillis;
+  }
+
   /** Whether a replica has changed since `reconcile`. */
   get isDue(): boolean {
     return this.#due.size > 0;

@@ -98,7 +98,6 @@ export function admitPod(
   const changes: string[] = [];
   const { spec } = pod;
   if (spec.resourceClaims !== undefined) changes.push('its device claims are left out');
-  if ('schedulingGroup' in spec) changes.push('its spec.schedulingGroup is left out');
   const resolved = {
     ...(spec.priority === undefined && resolvePriority(spec, dump, changes)),
     ...(spec.runtimeClassName && resolveRuntimeClass(spec, dump, changes)),

@@ -122,7 +122,9 @@ async function computeDecision(
   const { profiles } = await readConfigurationOrPolicy(config, policy);
   try {
     const pod = await client.resource(pods).get(name, namespace);
-    const { schedulerName = 'default-scheduler' } = pod.spec;
+    const { schedulerName = 'default-scheduler', nodeName } = pod.spec;
+    if (nodeName !== undefined)
+      process.stderr.write(`${name} runs on ${nodeName}. This shows where it would be placed now.\n`);
     // If no profile has the pod's scheduler name, its real behavior is unknown, so use the first profile.
     const profile = profiles.get(schedulerName) ?? [...profiles.values()][0]!;
     return await dryRunSchedule(platform, client, pod, profile);

@@ -35,6 +35,7 @@ const fieldsOf = {
   setBatchSize: ['job', 'batchSize'],
   job: ['job'],
   preempt: ['job', 'cost'],
+  evict: ['job', 'cost'],
   charge: ['job', 'millis'],
   findPlacement: ['job'],
   candidates: ['job'],
@@ -171,7 +172,7 @@ class ExternalPolicy {
     if (type === 'start') {
       return { started: pass.start(job, message.placement as Placement | undefined), job, free: pass.free };
     }
-    if (type === 'preempt') pass.preempt(job, cost);
+    if (type === 'preempt' || type === 'evict') pass[type](job, cost);
     else if (type === 'charge') pass.charge(job, message.millis as number);
     else if (type === 'setBatchSize') pass.setBatchSize(job, message.batchSize as number);
     return { job, free: pass.free };

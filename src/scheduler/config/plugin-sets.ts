@@ -182,7 +182,7 @@ function checkPoint(point: ConfigurablePoint, active: readonly WeightedName[], f
 
 /** Returns the plugin with only some of its methods. */
 export function restrictTo(plugin: Plugin, methods: readonly (keyof Plugin)[]): Plugin {
-  const { name, uses, reads, helps } = plugin;
+  const { name, uses, reads, helps, olderScore } = plugin;
   const boundMethods = methods
     .filter((method) => plugin[method] !== undefined)
     // Bind the method, because it may use `this`.
@@ -192,6 +192,7 @@ export function restrictTo(plugin: Plugin, methods: readonly (keyof Plugin)[]): 
     ...(uses === undefined ? {} : { uses }),
     ...(reads === undefined ? {} : { reads }),
     ...(helps === undefined ? {} : { helps: helps.bind(plugin) }),
+    ...(olderScore !== undefined && methods.includes('score') && { olderScore }),
     ...Object.fromEntries(boundMethods),
   } as Plugin;
 }

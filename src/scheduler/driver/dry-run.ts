@@ -14,6 +14,7 @@ import { SchedulerCache } from '../state/cache.ts';
 import { SchedulingCycle } from '../cycle/cycle.ts';
 import { buildDecisionRecord, type DecisionRecord } from '../cycle/decision-record.ts';
 import type { Profile } from '../framework.ts';
+import { atMinorVersion, minorVersionOf } from '../policies/kubernetes-version.ts';
 import { createObjectInformers } from './object-informers.ts';
 import { UsagePoller } from './usage-poller.ts';
 import { PodViews } from '../state/pod-view.ts';
@@ -40,7 +41,8 @@ export async function dryRunSchedule(
   const others = pods.filter(({ metadata }) => metadata.uid !== pod.metadata.uid);
   const cache = await loadCache(platform, client, { nodes, pods: others }, profile, signal);
   const view = new PodViews().of(unbound(pod));
-  const cycle = new SchedulingCycle({ ...profile, sampling: 'all' }, () => 0);
+  const versioned = atMinorVersion(profile, minorVersionOf(nodes));
+  const cycle = new SchedulingCycle({ ...versioned, sampling: 'all' }, () => 0);
   const decision = cycle.decide(view, cache.snapshot(), { explain: true });
   return buildDecisionRecord(
     view,

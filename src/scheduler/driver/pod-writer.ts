@@ -101,6 +101,30 @@ export class PodWriter {
     this.#recordEvent(victim, victim, 'Normal', 'Preempted', `Preempted by queue policy ${policy}`);
   }
 
+  /** Evicts a pod through the Eviction API, which enforces disruption budgets. */
+  async deschedule(pod: PodView, policy: string): Promise<void> {
+    const { client, logger } = this.#options;
+    const { name, uid, key, shape } = pod;
+    const { namespace, owner } = shape;
+    if (owner === undefined)
+      return logger.warn('not evicting a pod that no controller would replace', { pod: key, policy });
+    const body = {
+      apiVersion: 'policy/v1',
+      kind: 'Eviction',
+      metadata: { name, namespace },
+      deleteOptions: { preconditions: { uid } },
+    };
+    try {
+      await client.resource(pods).subresource('POST', name, 'eviction', { namespace, body });
+    } catch (error) {
+      if (!(error instanceof ApiError) && !(error instanceof NetworkError)) throw error;
+      // A budget answers 429, and a pod that has left 404 or 409. The next round decides again.
+      const isExpected = error instanceof ApiError && [404, 409, 429].includes(error.code);
+      return logger[isExpected ? 'debug' : 'warn']('failed to evict pod', { pod: key, error: error.message });
+    }
+    this.#recordEvent(pod, pod, 'Normal', 'Descheduled', `Evicted from ${pod.nodeName} by policy ${policy}`);
+  }
+
   async #deleteVictim(victim: PodView, message: string, metadata?: object): Promise<boolean> {
     const { name, uid, shape } = victim;
     const condition: Condition = {

@@ -32,7 +32,12 @@ const policyWarningsMax = 20;
 /** An effect of a pass. The scheduler has already applied it to `job.progress`. */
 export type JobDecision =
   | { readonly type: 'start'; readonly job: JobSpec; readonly allocations: readonly Allocation[] }
-  | { readonly type: 'preempt'; readonly job: JobSpec; readonly cost: PreemptionCost }
+  | {
+      readonly type: 'preempt';
+      readonly job: JobSpec;
+      readonly cost: PreemptionCost;
+      readonly isEviction?: true;
+    }
   /** The job continues, but ends at another time. */
   | { readonly type: 'charge'; readonly job: JobSpec };
 
@@ -259,7 +264,7 @@ export class JobScheduler {
     const { nowMillis } = this.#context;
     const decisions: JobDecision[] = [];
     const started: Job[] = [];
-    for (const [job, { before, cost, isCharged }] of changes) {
+    for (const [job, { before, cost, isCharged, isEvicted }] of changes) {
       this.#timeline.markChanged(job);
       const isRunning = job.state === 'running';
       if (before === undefined) {
@@ -270,7 +275,12 @@ export class JobScheduler {
         if (isCharged) decisions.push({ type: 'charge', job: Job.specOf(job) });
       } else {
         this.#stop(job, must(cost));
-        decisions.push({ type: 'preempt', job: Job.specOf(job), cost: must(cost) });
+        decisions.push({
+          type: 'preempt',
+          job: Job.specOf(job),
+          cost: must(cost),
+          ...(isEvicted && { isEviction: true }),
+        });
         if (isRunning) started.push(job);
         else this.#pending.add(job);
       }

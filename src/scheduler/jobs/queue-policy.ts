@@ -253,8 +253,13 @@ export interface Pass {
   speed(job: JobInfo, layout: Layout, batchSize?: number): number;
   /** Changes the batch size of a running job that has `batch`, without a pause. It lasts across restarts. */
   setBatchSize(job: JobInfo, batchSize: number): void;
-  /** Stops all pods of a running job, which becomes pending. `cost` overrides the policy's `preemption`. */
+  /**
+   * Stops all pods of a running job, which becomes pending. `cost` overrides the policy's `preemption`. If the job
+   * starts again in this pass, it returns to its nodes where they have room.
+   */
   preempt(job: JobInfo, cost?: Partial<PreemptionCost>): void;
+  /** Like `preempt`, but the placement policy selects the job's next nodes, even in this pass. */
+  evict(job: JobInfo, cost?: Partial<PreemptionCost>): void;
   /** Pauses a running job, such as for the time to write a checkpoint. A real job is not affected. */
   charge(job: JobInfo, millis: number): void;
   /**

@@ -51,6 +51,8 @@ export interface JobChange {
   readonly podCount: number;
   /** The cost of the last `preempt` call. */
   cost: PreemptionCost | undefined;
+  /** Whether that call was `evict`, after which the job has no claim to its nodes. */
+  isEvicted?: boolean;
   /** Whether a pause or a new batch size has moved the job's end. */
   isCharged: boolean;
 }
@@ -243,11 +245,20 @@ export class SchedulingPass implements Pass {
   }
 
   preempt(info: JobInfo, cost?: Partial<PreemptionCost>): void {
+    this.#stop('preempt', info, cost);
+  }
+
+  evict(info: JobInfo, cost?: Partial<PreemptionCost>): void {
+    this.#stop('evict', info, cost);
+  }
+
+  #stop(action: 'preempt' | 'evict', info: JobInfo, cost: Partial<PreemptionCost> | undefined): void {
     const { policy, cluster } = this.#input;
-    const job = this.#jobIn('running', info, 'preempt');
+    const job = this.#jobIn('running', info, action);
     this.#undoLog?.push(this.#save(job));
     const change = this.#changeOf(job);
     change.cost = policy.checkCost(cost, policy.preemption);
+    change.isEvicted = action === 'evict';
     cluster.release(Job.allocationsOf(job));
     Job.setAllocations(job, []);
     Job.setPodCount(job, change.podCount);
@@ -286,10 +297,10 @@ export class SchedulingPass implements Pass {
     const { changes } = this.#output;
     const { state, startMillis, podCount } = job;
     const [held, change] = [Job.allocationsOf(job), changes.get(job)];
-    const cost = change?.cost;
+    const { cost, isEvicted = false } = change ?? {};
     return () => {
       if (change === undefined) changes.delete(job);
-      else change.cost = cost;
+      else Object.assign(change, { cost, isEvicted });
       if (job.state === state) return;
       placer.undo(Job.allocationsOf(job));
       cluster.releases++;
@@ -327,7 +338,8 @@ export class SchedulingPass implements Pass {
     if (placement?.some(({ node }) => cluster.snapshot().node(node) === undefined)) return undefined;
     const spec = Job.sizedSpecOf(job);
     if (placement !== undefined) return placer.allocateOn(spec, sequence, placement);
-    const previous = change?.podCount === job.podCount ? change.before?.placement : undefined;
+    const previous =
+      change?.podCount === job.podCount && !change.isEvicted ? change.before?.placement : undefined;
     const isAllowed = ({ node, podCount }: Placement[number]): boolean => {
       const view = cluster.snapshot().node(node);
       return view !== undefined && (limit === undefined || podCount <= limit(view));

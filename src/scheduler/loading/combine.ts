@@ -32,6 +32,7 @@ const podQueueHooks: Readonly<Partial<Record<PluginHook, string>>> = {
   helps: 'remove it',
   postFilter: 'call `pass.preempt` in `schedule`',
   permit: 'hold jobs with `admit`',
+  deschedule: 'call `pass.evict` in `schedule`',
 };
 
 /** The hooks at which one part decides. All other hooks run for every part that has them. */

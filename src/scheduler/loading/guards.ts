@@ -57,6 +57,10 @@ const checks: Readonly<Record<Exclude<PluginHook, 'score' | 'normalize'>, Check>
   preBind: effect,
   bind: effect,
   postBind: effect,
+  deschedule: (result) =>
+    result === undefined || (Array.isArray(result) && result.every(isPod))
+      ? undefined
+      : 'undefined, or an array of pods from `node.pods.values()`',
 };
 
 /** Returns the queue hooks and settings of `object`. The job engine validates the hooks' results. */
@@ -74,8 +78,13 @@ export function guardQueue(
 }
 
 /** Returns the plugin hooks of `object`. The plugin is called `defaultName` unless the object has a name. */
-export function guardPlugin(policy: string, object: PolicyObject, defaultName: string): Plugin {
-  const { name, uses } = object;
+export function guardPlugin(
+  policy: string,
+  object: PolicyObject,
+  defaultName: string,
+  helpers: readonly PluginHook[] = [],
+): Plugin {
+  const { name, uses, descheduleIntervalMillis } = object;
   const isNormalized = object['normalize'] !== undefined;
   const hookOf = (hook: PluginHook): Hook => {
     if (hook === 'score') return guard(policy, object, hook, isNormalized ? rawScore : finalScore);
@@ -89,14 +98,17 @@ export function guardPlugin(policy: string, object: PolicyObject, defaultName: s
       };
     if (hook === 'preFilter') return guardResult((filter) => guardNodeFilter(policy, filter));
     if (hook === 'preScore') return guardResult((scorer) => guardNodeScorer(policy, scorer, isNormalized));
-    if (hook === 'expecting') return guardResult((tuned) => guardPlugin(policy, tuned, defaultName));
+    if (hook === 'expecting') return guardResult((tuned) => guardPlugin(policy, tuned, defaultName, helpers));
     return call;
   };
   return {
     name: typeof name === 'string' ? name : defaultName,
     ...(Array.isArray(uses) && { uses }),
+    ...(typeof descheduleIntervalMillis === 'number' && { descheduleIntervalMillis }),
     ...Object.fromEntries(
-      pluginHooks.filter((hook) => object[hook] !== undefined).map((hook) => [hook, hookOf(hook)]),
+      pluginHooks
+        .filter((hook) => object[hook] !== undefined && !helpers.includes(hook))
+        .map((hook) => [hook, hookOf(hook)]),
     ),
   };
 }
@@ -182,6 +194,10 @@ function isNomination(value: unknown, { snapshot }: Trial): boolean {
     Array.isArray(victims) &&
     victims.every((victim) => isObject(victim) && typeof victim['uid'] === 'string')
   );
+}
+
+function isPod(value: unknown): boolean {
+  return isObject(value) && typeof value['uid'] === 'string' && isObject(value['shape']);
 }
 
 function areDevices(value: unknown, { gpu }: PodShape, { gpus }: NodeView): boolean {

@@ -22,6 +22,7 @@ export const pluginHooks = [
   'preBind',
   'bind',
   'postBind',
+  'deschedule',
 ] as const satisfies readonly (keyof Plugin)[];
 export type PluginHook = (typeof pluginHooks)[number];
 
@@ -38,6 +39,10 @@ const queueSettings = [
 ] as const satisfies readonly (keyof QueuePolicy)[];
 export const queueMembers = [...queueHooks, ...queueSettings];
 export type QueueMember = (typeof queueMembers)[number];
+
+const intervalSetting = 'descheduleIntervalMillis' satisfies keyof Plugin;
+const intervalMillisMin = 1000;
+const intervalMillisMax = 7 * 24 * 3_600_000;
 
 export const hookNames: readonly string[] = [...queueHooks, ...pluginHooks];
 
@@ -64,11 +69,12 @@ export function findHooks(policy: PolicyObject, code: string | undefined): Found
       members.map((name) => (typeof policy[name] === 'function' ? String(policy[name]) : '')).join('\n'),
   );
   const unused: string[] = [];
+  const settings = [...queueSettings, intervalSetting];
   for (const name of members) {
-    if ([...hookNames, ...queueSettings, 'name', 'uses'].includes(name) || name.startsWith('_')) continue;
+    if ([...hookNames, ...settings, 'name', 'uses'].includes(name) || name.startsWith('_')) continue;
     const isMethod = typeof policy[name] === 'function';
     // With two edits, ordinary names such as `helper` and `scale` would resemble hooks.
-    const intended = isMethod ? nearest(name, hookNames, 1) : nearest(name, queueSettings);
+    const intended = isMethod ? nearest(name, hookNames, 1) : nearest(name, settings);
     if (
       (intended === undefined && (!isMethod || code === undefined)) ||
       isUsed(name, text, code !== undefined)
@@ -82,12 +88,14 @@ export function findHooks(policy: PolicyObject, code: string | undefined): Found
       `unknown ${isMethod ? 'hook' : 'setting'} ${name}: did you mean ${intended}? (name an unused helper _${name})`,
     );
   }
-  const plugin = pluginHooks.filter((name) => members.includes(name));
-  const named = queueMembers.filter((name) => members.includes(name));
-  // A placement policy that was written before queue policies existed may have a helper such as `order`.
-  const isHelper = (name: QueueMember): boolean =>
+  // A policy that was written before a hook existed may have a helper of that name, such as `order`.
+  const isHelper = (name: QueueMember | PluginHook): boolean =>
     new RegExp(`\\b(this|policy)\\.${name}\\b`).test(text) ||
     (hookNames.includes(name) && typeof policy[name] !== 'function');
+  const plugin = pluginHooks.filter(
+    (name) => members.includes(name) && !(name === 'deschedule' && isHelper(name)),
+  );
+  const named = queueMembers.filter((name) => members.includes(name));
   const scores = plugin.includes('score') || plugin.includes('preScore');
   const queue = scores && named.every(isHelper) ? [] : named;
   for (const name of [...plugin, ...queue]) checkMember(name, policy[name]);
@@ -97,7 +105,15 @@ export function findHooks(policy: PolicyObject, code: string | undefined): Found
     );
   }
   if (plugin.includes('normalize') && !scores) throw new Error('`normalize` has no effect without `score`');
+  if (members.includes(intervalSetting)) checkInterval(policy[intervalSetting], plugin);
   return { plugin, queue, unused };
+}
+
+function checkInterval(millis: unknown, hooks: readonly PluginHook[]): void {
+  if (!hooks.includes('deschedule'))
+    throw new Error(`\`${intervalSetting}\` has no effect without \`deschedule\``);
+  if (typeof millis !== 'number' || !(millis >= intervalMillisMin && millis <= intervalMillisMax))
+    throw new Error(`\`${intervalSetting}\` must be from ${intervalMillisMin} to ${intervalMillisMax}`);
 }
 
 /** Returns the names of the members that have a value, including the methods of a class. */

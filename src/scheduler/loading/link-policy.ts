@@ -170,7 +170,7 @@ function userPart(
     warn?.(`policy ${name}: nodes have no \`usage\` unless the policy requests it: add \`uses: ['usage']\``);
   for (const method of hooks.unused)
     warn?.(`policy ${name}: method ${method} is never called: the hooks are ${hookNames.join(', ')}`);
-  const plugin = guardPlugin(policy, object, name);
+  const plugin = guardPlugin(policy, object, name, hooks.plugin.includes('deschedule') ? [] : ['deschedule']);
   if (weight !== undefined && !isScorer(plugin))
     throw new Error(`parameter ${weightName} has no effect, because ${name} has no \`score\`: remove it`);
   return {

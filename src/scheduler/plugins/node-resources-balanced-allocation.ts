@@ -1,5 +1,7 @@
 import { fields, type Decoder } from '../config/decoders.ts';
 import { nodeScoreMax, type Plugin } from '../framework.ts';
+import type { NodeView } from '../state/node-view.ts';
+import type { PodShape } from '../state/pod-view.ts';
 import { amountOf, cpuAndMemory, resourceSpecs, resourceUse, type ResourceSpec } from './resources.ts';
 
 export interface NodeResourcesBalancedAllocationArgs {
@@ -17,17 +19,16 @@ export const nodeResourcesBalancedAllocationArgs: Decoder<NodeResourcesBalancedA
 export function nodeResourcesBalancedAllocation({
   resources = cpuAndMemory,
 }: NodeResourcesBalancedAllocationArgs = {}): Plugin {
-  return {
-    name: 'NodeResourcesBalancedAllocation',
-    reads: 'resources',
-    score(pod, node) {
+  const scoreWith =
+    (combine: (withPod: number, without: number) => number) =>
+    (pod: PodShape, node: NodeView): number => {
       // Otherwise, all pods without requests would go to the most balanced node (kubernetes#129138).
       if (resources.every(({ name }) => amountOf(pod.requests, name) === 0)) return 0;
       const { allocatable, requested } = node;
       if (resources === cpuAndMemory && allocatable.milliCpu > 0 && allocatable.memoryBytes > 0) {
         // The common case needs no arrays.
         const { milliCpu, memoryBytes } = pod.requests;
-        return improvementScore(
+        return combine(
           pairBalance(
             (requested.milliCpu + milliCpu) / allocatable.milliCpu,
             (requested.memoryBytes + memoryBytes) / allocatable.memoryBytes,
@@ -46,8 +47,14 @@ export function nodeResourcesBalancedAllocation({
         withPod.push(Math.min(1, (use.used + use.podRequest) / use.capacity));
         without.push(Math.min(1, use.used / use.capacity));
       }
-      return improvementScore(balanceScore(withPod), balanceScore(without));
-    },
+      return combine(balanceScore(withPod), balanceScore(without));
+    };
+  return {
+    name: 'NodeResourcesBalancedAllocation',
+    reads: 'resources',
+    score: scoreWith(improvementScore),
+    // Before kubernetes#135573, the score was the node's balance with the pod.
+    olderScore: { lastMinor: 35, score: scoreWith((withPod) => withPod) },
   };
 }
 

@@ -22,6 +22,15 @@ describe('a dump', () => {
     expect(jobsOf(...twoPods(metadata), object('PodGroup', 'g', { minMember: 1 }))).toHaveLength(2);
   });
 
+  it('has a gang for a PodGroup of Kubernetes', () => {
+    const pods = ['a', 'b'].map((name) =>
+      object('Pod', name, { ...podSpec, schedulingGroup: { podGroupName: 'g' } }),
+    );
+    const jobsWith = (schedulingPolicy) => jobsOf(...pods, object('PodGroup', 'g', { schedulingPolicy }));
+    expect(jobsWith({ gang: { minCount: 2 } })).toMatchObject([{ name: 'g', pods: 2 }]);
+    expect(jobsWith({ basic: {} })).toHaveLength(2);
+  });
+
   it('has the replicas of a Deployment, unless it has its pods', () => {
     const web = object('Deployment', 'web', { replicas: 3, template });
     expect(jobsOf(web).map(({ name }) => name)).toEqual(['web-0', 'web-1', 'web-2']);

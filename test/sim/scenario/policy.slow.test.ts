@@ -62,6 +62,36 @@ describe('a policy in a simulation', () => {
     expect(report.violations).toEqual([]);
   });
 
+  it('evicts through the API, but not against a budget or without a controller', async () => {
+    const evictsAll = `export const policy = { descheduleIntervalMillis: 10_000,
+      filter: () => seen ? { reasons: ['no'], unresolvable: true } : undefined,
+      deschedule: ({ nodes }) => ((seen = true), nodes.flatMap((node) => [...node.pods.values()])) }; let seen;`;
+    const deployment = (app) => ({
+      apiVersion: 'apps/v1',
+      kind: 'Deployment',
+      metadata: { name: app },
+      spec: {
+        selector: { matchLabels: { app } },
+        template: { metadata: { labels: { app } }, spec: pod(app).spec },
+      },
+    });
+    const budget = {
+      apiVersion: 'policy/v1',
+      kind: 'PodDisruptionBudget',
+      metadata: { name: 'kept' },
+      spec: { selector: { matchLabels: { app: 'kept' } }, minAvailable: 1 },
+    };
+    const report = await run(evictsAll, {
+      objects: [pod('bare'), budget, deployment('kept'), deployment('free')],
+      duration: '40s',
+      expect: { finally: [{ 'pods-running': { count: 3 } }], within: '1s' },
+    });
+    // The policy places no pod after its first round, so only those that were never evicted run.
+    expect(report.violations.map(({ message }) => message)).toEqual([
+      expect.stringMatching(/2 of 3 pods are running: Pod default\/free-\S+ Pending[^;]*$/),
+    ]);
+  });
+
   it('may preempt a pod of equal priority', async () => {
     const preemptsFirst = `export const policy = { schedule(pass) {
       for (const job of pass.running) if (job.sequence === 0 && job.attainedMillis > 2000) pass.preempt(job);

@@ -31,6 +31,7 @@ export interface DumpedObject extends ApiObject {
   readonly spec: Workload['spec'] & {
     readonly minAvailable?: number;
     readonly minMember?: number;
+    readonly schedulingPolicy?: { readonly gang?: { readonly minCount?: number } };
     readonly queue?: string;
     readonly clusterQueue?: string;
   };
@@ -119,11 +120,16 @@ export class DumpedObjects {
       tags[kueueQueueLabel] ?? (job ?? this.#ownerOf(pod))?.metadata.labels?.[kueueQueueLabel];
     // Kueue and Volcano admit all pods of a Job together.
     const isGang = localQueue !== undefined || job?.spec.tasks !== undefined;
-    const named = groupKeys.map((key) => tags[key]).find(Boolean);
+    const { schedulingGroup } = pod.spec as { readonly schedulingGroup?: { readonly podGroupName?: string } };
+    const named = schedulingGroup?.podGroupName ?? groupKeys.map((key) => tags[key]).find(Boolean);
     const group = named ?? (isGang ? jobNameOf(pod) : undefined);
     const podGroup = find('PodGroup', group)?.spec;
+    // The pods of a PodGroup of Kubernetes without `gang` are scheduled one by one.
+    const minMember = podGroup?.schedulingPolicy
+      ? (podGroup.schedulingPolicy.gang?.minCount ?? 1)
+      : podGroup?.minMember;
     const podCountMin =
-      Number(tags['kueue.x-k8s.io/pod-group-total-count'] ?? podGroup?.minMember ?? job?.spec.minAvailable) ||
+      Number(tags['kueue.x-k8s.io/pod-group-total-count'] ?? minMember ?? job?.spec.minAvailable) ||
       undefined;
     const owner = job ?? this.#ownerOf(pod);
     const stated = { ...find('PodGroup', group)?.metadata.annotations, ...metadata.annotations };

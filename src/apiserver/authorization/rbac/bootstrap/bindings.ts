@@ -4,6 +4,8 @@
  */
 export const clusterRoleSubjects: Readonly<Record<string, readonly string[]>> = {
   'cluster-admin': ['Group:system:masters'],
+  // A scheduling policy with a `deschedule` hook evicts pods.
+  'drydock:descheduler': ['User:system:kube-scheduler'],
   // Kubernetes leaves NetworkPolicy to network plugins. In drydock, each node's proxy enforces it.
   'drydock:network-policy': ['User:system:kube-proxy'],
   'system:basic-user': ['Group:system:authenticated'],

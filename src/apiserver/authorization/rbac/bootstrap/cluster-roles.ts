@@ -142,6 +142,8 @@ system:node-problem-detector
   get core nodes
   patch core nodes/status
   events
+drydock:descheduler
+  create core pods/eviction
 drydock:network-policy
   list,watch core namespaces,pods
   list,watch networking.k8s.io networkpolicies
