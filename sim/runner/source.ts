@@ -348,7 +348,7 @@ export function checkMode({ file, modes }: Scenario, mode: 'sim' | 'real'): void
   );
 }
 
-/** Rewrites the relative paths of manifests, programs, extensions and the policy, so that the scenario also runs from the directory `to`. */
+/** Rewrites the relative paths of manifests, programs, rates and the like, so that the scenario also runs from `to`. */
 export function rebaseManifests(scenario: RawScenario, from: string, to: string): RawScenario {
   const rebasePath = (path: string): string =>
     isAbsolute(path) ? path : relative(to, resolve(from, path)) || '.';
@@ -363,7 +363,8 @@ export function rebaseManifests(scenario: RawScenario, from: string, to: string)
         }
       : item;
   };
-  const { cluster, extensions, objects, controllers, timeline, remedy } = scenario;
+  const { cluster, extensions, objects, controllers, workload, timeline, remedy } = scenario;
+  const clients = workload?.['service'];
   return {
     ...scenario,
     // A remedy has the same keys, but any of them may be missing.
@@ -382,6 +383,12 @@ export function rebaseManifests(scenario: RawScenario, from: string, to: string)
         ...one,
         ...(one.program && { program: rebasePath(one.program) }),
       })),
+    }),
+    ...(Array.isArray(clients) && {
+      workload: {
+        ...workload,
+        service: clients.map((one) => (one.rate ? { ...one, rate: rebase(one.rate) } : one)),
+      },
     }),
     ...(timeline && {
       timeline: timeline.map((step) => {

@@ -1,6 +1,6 @@
 /** Reads the `rate` of a `service` client: a number, steps, or a file. */
 
-import { parse } from 'csv-parse/browser/esm/sync';
+import { CsvError, parse } from 'csv-parse/browser/esm/sync';
 
 import { err, ok, type Result } from '../../../src/base/result.ts';
 import {
@@ -10,7 +10,13 @@ import {
   objectSchema,
   type Schema,
 } from '../../cluster/input/schema.ts';
-import { demandOfTable, partsOf, perSecondMax, type Demand } from '../../cluster/load/demand.ts';
+import {
+  demandOfTable,
+  partsOf,
+  perSecondMax,
+  titleRowsMax,
+  type Demand,
+} from '../../cluster/load/demand.ts';
 import type { ReadFile } from '../../manifests/read-files.ts';
 
 interface RateStep {
@@ -124,15 +130,14 @@ function readRateFile(
   try {
     const text = readFile(file);
     if (typeof text !== 'string') return err(`.file: ${file} is not a file; name a CSV file`);
-    const delimiter = /[,;\t]/.exec(text.split('\n', 1)[0]!)?.[0] ?? ',';
     rows = parse(text.replace(/^\uFEFF/, ''), {
-      delimiter,
+      delimiter: delimiterOf(text),
       record_delimiter: ['\r\n', '\n', '\r'],
-      skip_records_with_empty_values: true,
-      skip_empty_lines: true,
+      relax_column_count: true,
     });
   } catch (error) {
-    return err(`.file: cannot read ${file}: ${(error as Error).message}`);
+    // The errors of `readFile` already name the file.
+    return err(`.file: ${error instanceof CsvError ? `${file}: ` : ''}${(error as Error).message}`);
   }
   const table = demandOfTable(rows);
   if (!table.ok) return err(`.file: ${file}: ${table.error}`);
@@ -150,4 +155,12 @@ function readRateFile(
     perSecond: scale * part.perSecond,
   }));
   return ok([...steps, { fromMillis: untilMillis - fromMillis, perSecond: 0 }]);
+}
+
+/** A comma comes last, because it can also be a decimal mark. A title may have no delimiter, or another one. */
+function delimiterOf(text: string): string {
+  const lines = text.split(/[\r\n]+/, 2 * titleRowsMax).filter((line) => /[,;\t]/.test(line));
+  return (
+    ['\t', ';'].find((one) => 2 * lines.filter((line) => line.includes(one)).length > lines.length) ?? ','
+  );
 }

@@ -20,6 +20,8 @@ export type Demand = readonly DemandStep[];
 export const perSecondMax = 50_000;
 /** A week of seconds, which bounds the steps of a file. */
 const spanSecondsMax = 7 * 86_400;
+/** The header is among this many rows at the start. */
+export const titleRowsMax = 20;
 const rateColumn = /^(?:rate|rps|qps|per[-_ ]?second|requests[-_ ]per[-_ ]second)$/i;
 const timeColumn = /^(?:time|timestamp|date|datetime|seconds?|at|ts)$/i;
 
@@ -50,30 +52,41 @@ export function* partsOf(
 /**
  * Reads a table with a header and a column of times, which are timestamps or seconds. With a column `rate`, each row is
  * a step, and the last one lasts as long as the one before it. Otherwise, each row is one request. The first time
- * becomes 0, and the demand ends with a rate of 0.
+ * becomes 0, and the demand ends with a rate of 0. Empty rows are skipped, and so is a title above a header that names
+ * the times.
  */
-export function demandOfTable([header = [], ...rows]: readonly (readonly string[])[]): Result<
-  Demand,
-  string
-> {
-  const names = header.map((name) => name.trim());
-  const timeIndex = Math.max(
-    0,
-    names.findIndex((name) => timeColumn.test(name)),
-  );
+export function demandOfTable(table: readonly (readonly string[])[]): Result<Demand, string> {
+  const filled = table
+    .map((row, i) => ({ cells: row.map((cell) => cell.trim()), number: i + 1 }))
+    .filter(({ cells }) => cells.some((cell) => cell !== ''));
+  const isTime = (name: string): boolean => timeColumn.test(name);
+  const firstData = filled.findIndex(({ cells }) => !Number.isNaN(millisOf(cells[0]!)));
+  const headerIndex = filled
+    .slice(0, firstData < 0 ? titleRowsMax : Math.min(firstData, titleRowsMax))
+    .findLastIndex(({ cells }) => cells.some(isTime));
+  const [header, ...rows] = filled.slice(Math.max(0, headerIndex));
+  const names = header?.cells ?? [];
+  const timeIndex = Math.max(0, names.findIndex(isTime));
   const rateIndex = names.findIndex((name) => rateColumn.test(name));
   if (rows.length === 0 || !Number.isNaN(millisOf(names[timeIndex]!)))
     return err('expected a header, such as `time` or `time,rate`, and at least one row');
+  const hasRateWith = (mark: RegExp): boolean => rows.some(({ cells }) => mark.test(cells[rateIndex] ?? ''));
+  if (hasRateWith(/,/) && hasRateWith(/\./))
+    return err('its rates have both commas and points; write them like 1200.5, without thousands separators');
   const steps: DemandStep[] = [];
-  for (const [i, row] of rows.entries()) {
-    const [time = '', rate = ''] = [row[timeIndex], rateIndex < 0 ? '1' : row[rateIndex]];
-    const step = { fromMillis: millisOf(time.trim()), perSecond: rate.trim() === '' ? NaN : Number(rate) };
+  for (const { cells, number } of rows) {
+    const [time = '', rate = ''] = [cells[timeIndex], rateIndex < 0 ? '1' : cells[rateIndex]];
+    const step = { fromMillis: millisOf(time), perSecond: numberOf(rate) };
+    if (cells.slice(names.length).some((cell) => cell !== ''))
+      return err(`row ${number} has ${cells.length} cells, but the header has ${names.length}`);
     if (!Number.isFinite(step.fromMillis))
       return err(
-        `row ${i + 2}: invalid time "${time.slice(0, 40)}": expected seconds, or a time such as 2024-05-10 12:00:00`,
+        `row ${number}: invalid time "${time.slice(0, 40)}": expected seconds, or a time such as 2024-05-10 12:00:00`,
       );
     if (!(step.perSecond >= 0))
-      return err(`row ${i + 2}: invalid rate "${rate.slice(0, 40)}": expected requests per second`);
+      return err(
+        `row ${number}: invalid rate "${rate.slice(0, 40)}": expected requests per second, such as 1200.5`,
+      );
     steps.push(step);
   }
   const sorted = steps.toSorted((a, b) => a.fromMillis - b.fromMillis);
@@ -81,7 +94,15 @@ export function demandOfTable([header = [], ...rows]: readonly (readonly string[
   const lastMillis = shifted.at(-1)!.fromMillis;
   if (lastMillis > 1000 * spanSecondsMax)
     return err('its times span more than a week; check their unit, which must be seconds');
+  const unit = otherUnitOf(numberOf(rows[0]!.cells[timeIndex]!), lastMillis / 1000);
+  if (unit !== undefined) return err(`its times look like ${unit}; write timestamps, or seconds from 0`);
+  const gaps = shifted.slice(1).map((step, i) => step.fromMillis - shifted[i]!.fromMillis);
+  if (rateIndex < 0 && names.length > 1 && isRegular(gaps))
+    return err(
+      'its rows are evenly spaced, but no column is named `rate`; rename the one with the requests per second, or keep only the times if each row is one request',
+    );
   if (rateIndex >= 0) {
+    if (gaps.includes(0)) return err('two of its rows have the same time; add up their rates');
     const lengthMillis = lastMillis - (shifted.at(-2)?.fromMillis ?? -1000);
     return ok([...shifted, { fromMillis: lastMillis + lengthMillis, perSecond: 0 }]);
   }
@@ -90,10 +111,30 @@ export function demandOfTable([header = [], ...rows]: readonly (readonly string[
   return ok(counts.map((perSecond, second) => ({ fromMillis: 1000 * second, perSecond })));
 }
 
+/** Recognizes numeric times that are not seconds, by one of them and by their span. */
+function otherUnitOf(time: number, span: number): string | undefined {
+  if (time >= 1e11) return 'milliseconds since 1970';
+  // A spreadsheet numbers the days of the years 2000 to 2099 like this.
+  return time >= 36_526 && time <= 73_050 && span < 7 ? "a spreadsheet's days" : undefined;
+}
+
+/** Samples of a rate have one interval, apart from a few missing ones. Requests do not. */
+function isRegular(gaps: readonly number[]): boolean {
+  const median = gaps.toSorted((a, b) => a - b)[gaps.length >> 1] ?? 0;
+  return gaps.length > 1 && median > 0 && gaps.filter((gap) => gap === median).length > 0.8 * gaps.length;
+}
+
+/** Accepts a decimal comma, unless it could separate thousands, as in `1,200`. */
+function numberOf(text: string): number {
+  const isNumber =
+    /^-?(?:\d+[.,]?\d*|\.\d+)(?:e[+-]?\d+)?$/i.test(text) && !/^[1-9]\d{0,2},\d{3}$/.test(text);
+  return isNumber ? Number(text.replace(',', '.')) : NaN;
+}
+
 /** A timestamp without a zone is in UTC, so that it means the same on every machine. */
 function millisOf(text: string): number {
-  if (/^-?\d+(?:\.\d+)?(?:e[+-]?\d+)?$/i.test(text)) return 1000 * Number(text);
   const [, day, time, zone = 'Z'] =
-    /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d(?::\d\d(?:\.\d{1,3})?)?)\d* ?(Z|[+-]\d\d:\d\d)?$/.exec(text) ?? [];
-  return day === undefined ? NaN : Date.parse(`${day}T${time}${zone}`);
+    /^(\d{4}[-/]\d\d[-/]\d\d)[T ](\d\d:\d\d(?::\d\d(?:\.\d{1,3})?)?)\d* ?(Z|[+-]\d\d:\d\d)?$/.exec(text) ??
+    [];
+  return day === undefined ? 1000 * numberOf(text) : Date.parse(`${day.replaceAll('/', '-')}T${time}${zone}`);
 }

@@ -51,9 +51,7 @@ export function fileReader(
     // Windows PowerShell redirects output as UTF-16, whose byte order mark is two invalid UTF-8 bytes.
     if (text?.startsWith('\uFFFD\uFFFD') === true) return readFileSync(path, 'utf16le');
     if (text !== undefined) return text;
-    throw new Error(
-      `cannot read ${name}: it does not exist; manifest paths are relative to the scenario's directory`,
-    );
+    throw new Error(`cannot read ${name}: it does not exist; paths are relative to the scenario's directory`);
   };
 }
 

@@ -219,6 +219,7 @@ spec:
     const paths = (file: string) => ({
       objects: [{ file, namespace: 'n' }],
       timeline: [{ at: '1s', apply: { file } }],
+      workload: { service: [{ name: 'a', rate: { file } }, { name: 'b', rate: 5 }, { name: 'c' }] },
     });
     const rest = { name: 'a', cluster: {}, expect: {}, duration: '1s' };
     expect(rebaseManifests({ ...rest, ...paths('m') }, '/a/b', '/a')).toEqual({ ...rest, ...paths('b/m') });

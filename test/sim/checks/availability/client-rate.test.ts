@@ -30,6 +30,26 @@ describe('a rate', () => {
   });
 
   it.each([
+    ['a title', 'Requests, by minute\nDate,today\n\ntime,rate\n0,1.5\n60,2\n'],
+    ['a line that names the delimiter', 'sep=;\ntime;rate\n0;1.5\n60;2\n'],
+    ['decimal commas', 'time;rate\n0,0;1,5\n60,0;2\n'],
+    ['a line of spaces', 'time,rate\n0,1.5\n  \n60,2\n'],
+    ['slashes in dates', 'time\trate\n2024/05/10 12:00\t1.5\n2024/05/10 12:01\t2\n'],
+  ])('is read from a table with %s', (_, text) => {
+    expect(stepsOf(file, text, 120_000).join(' ')).toBe('0,1.5 60000,2 120000,0');
+  });
+
+  it.each([
+    ['row 4: invalid time', file, 'time\n\n1\nnoon\n'],
+    ['row 3: invalid time "time"', file, 'time\n1\ntime\n2\n'],
+    ['row 2 has 3 cells', file, 'time,rate\n0,1,5\n'],
+    ['invalid rate "1,200"', file, 'time;rate\n0;1,200\n'],
+    ['both commas and points', file, 'time;rate\n0;1,5\n10;1.200\n'],
+    ['rate.csv: Quote Not Closed', file, 'time\n"1\n'],
+    ['the same time', file, 'time,rate\n0,1\n0,2\n'],
+    ['no column is named `rate`', file, 'time,value\n0,500\n10,700\n20,600\n'],
+    ["a spreadsheet's days", file, 'time,rate\n45422.5,1\n45422.5007,2\n'],
+    ['milliseconds since 1970', { ...file, for: '5s' }, 'time\n1700000000000\n1700000060000\n'],
     ['is always 0', 0],
     ['needs an `at`', [{ 'per-second': 1 }, { 'per-second': 2 }]],
     ["begins after the run's `duration`", [{ 'per-second': 1 }, { at: '2m', 'per-second': 2 }]],
