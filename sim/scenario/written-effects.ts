@@ -71,7 +71,8 @@ function serviceEffect(report: ServiceReport | undefined, { disruptions }: Finis
   if (report?.status !== 'measured') return `no request was answered: ${report?.reason ?? 'none was sent'}`;
   const last = disruptions.findLast(({ step }) => step.action.targets(step.value).writes !== 'manifests');
   if (last === undefined || last.atMillis >= report.firstAnswerMillis) return true;
-  return `the measurement starts with the first response, which came after ${stepText(last)}; move the step later`;
+  const start = secondsText(report.firstAnswerMillis, 1);
+  return `the measurement starts with the first response, or with the load of a \`rate\`, which came at ${start}, after ${stepText(last)}; move the step later`;
 }
 
 function checkerEffect(name: string, scenario: Scenario, run: FinishedRun): EffectResult {

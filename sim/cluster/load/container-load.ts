@@ -24,6 +24,7 @@ export const quotaPeriodMicros = 100_000;
 const sharesMin = 2;
 /** A health endpoint does little, but it needs a worker and some CPU like any request. */
 const probeCpuMillis = 1;
+const fewer = 'add replicas, or reduce the load with fewer retries or a shorter queue';
 
 export interface LoadPlace {
   readonly agenda: Agenda;
@@ -178,23 +179,19 @@ export class ContainerLoad {
 
   /** Returns the resource that holds the container's requests back, as a clause, with a remedy. */
   bottleneck(): Bottleneck {
-    const { agenda, processor, node, disk, claim, dependencies } = this.place;
+    const { agenda, disk, claim, dependencies } = this.place;
     if (claim !== undefined && isSlow(disk, agenda.now)) return diskBottleneck(claim, 'was slow');
     const [awaited] = this.holdings?.needs.find(([{ waiting }]) => waiting.size > 0) ?? [];
-    if (awaited !== undefined) return { clause: awaited.options.clause, remedy: awaited.options.remedy };
     const { busy, plan } = this.pool!;
-    const isComputing = 2 * this.#cpu.jobCount >= busy;
-    const fewer = 'add replicas, or reduce the load with fewer retries or a shorter queue';
-    if (isComputing && this.#cpu.isThrottled)
-      return {
-        clause: `it was throttled at its CPU limit of ${this.#limit}`,
-        remedy: `raise the limit, ${fewer}`,
-      };
-    if (isComputing && processor.isSaturated && this.#cpu.speed < 1)
-      return {
-        clause: `the CPUs of ${node} were used up`,
-        remedy: 'raise its CPU request, limit its neighbours, or add nodes',
-      };
+    const { jobCount } = this.#cpu;
+    const isComputing = 2 * jobCount >= busy - (awaited?.waiting.size ?? 0);
+    const shortage = isComputing && (awaited === undefined || jobCount > 0) ? this.#cpuShortage() : undefined;
+    if (awaited !== undefined) {
+      const { clause, remedy } = awaited.options;
+      // Requests that lack CPU keep their counters for longer, so a larger counter would not help.
+      return shortage ? { ...shortage, clause: `${clause} while ${shortage.clause}` } : { clause, remedy };
+    }
+    if (shortage !== undefined) return shortage;
     if (busy < plan.workers) return { clause: 'a request takes that long', remedy: 'raise the timeout' };
     const workers = plan.workers === 1 ? 'its only worker was' : `all its ${plan.workers} workers were`;
     if (isComputing || dependencies.length === 0)
@@ -202,6 +199,20 @@ export class ContainerLoad {
     return {
       clause: `${workers} waiting for ${dependencies.join(' or ')}`,
       remedy: 'shorten the timeouts of its calls, or add workers',
+    };
+  }
+
+  #cpuShortage(): Bottleneck | undefined {
+    const { processor, node } = this.place;
+    if (this.#cpu.isThrottled)
+      return {
+        clause: `it was throttled at its CPU limit of ${this.#limit}`,
+        remedy: `raise the limit, ${fewer}`,
+      };
+    if (!processor.isSaturated || this.#cpu.speed >= 1) return undefined;
+    return {
+      clause: `the CPUs of ${node} were used up`,
+      remedy: 'raise its CPU request, limit its neighbours, or add nodes',
     };
   }
 

@@ -139,6 +139,7 @@ export class LoadClients {
       const code = error instanceof ApiError ? error.status.code : error.code;
       tally.ended(pending, code === 429 ? 'rejected' : 'failed', world.now);
       tally.hasTimedOut ||= code === 'ETIMEDOUT' || code === 504;
+      tally.wasReset ||= code === 'ECONNRESET';
       tally.lastError = error.message;
     }
   }

@@ -34,6 +34,8 @@ export class LoadTally {
   lastError: string | undefined;
   /** Whether a client gave up on a request, whose latency is therefore unknown. */
   hasTimedOut = false;
+  /** Whether a connection broke during a request, for example because the requests killed the server. */
+  wasReset = false;
   readonly #pending = new Set<PendingRequest>();
   readonly #latencies: number[] = [];
   #slowestMillis = 0;

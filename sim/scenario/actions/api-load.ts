@@ -195,8 +195,8 @@ function writerOf(
   };
 }
 
-function effectOf({ started }: LoadClients, { counts, lastError }: LoadTally): EffectResult {
-  if (counts.succeeded + counts.rejected > 0) return true;
+function effectOf({ started }: LoadClients, { counts, lastError, wasReset }: LoadTally): EffectResult {
+  if (counts.succeeded + counts.rejected > 0 || wasReset) return true;
   if (started === 0) return 'no pod with the labels of `per-pod` was running';
   if (counts.requests === 0) return 'the run or the period ended before the first request';
   // An overloaded server may not have responded to any request yet.

@@ -1,4 +1,4 @@
-import { saturationText } from '../../cluster/load/usage-log.ts';
+import { sampleMillis, saturationText } from '../../cluster/load/usage-log.ts';
 import { leases } from '../../../src/client/resources.ts';
 import { outageText } from '../../checks/availability/service-text.ts';
 import { isFromUser } from '../../checks/checkers/control-plane-users.ts';
@@ -117,15 +117,21 @@ export class ChainBuilder implements Checker {
     this.#sampleErrors();
     this.#addDowntimes();
     for (const [symptom, sinceMillis] of pileUps(state)) this.#symptoms.add(symptom, sinceMillis);
+    const faults = this.#faults.links(atMillis, stepEffects);
+    // A saturation begins at some time of its first sample, so it follows the steps in that sample, which may be its cause.
+    const beginningOf = (fromMillis: number): number =>
+      faults
+        .filter((one) => one.atMillis < fromMillis + sampleMillis && one.atMillis <= firstEndMillis)
+        .reduce((latest, one) => Math.max(latest, one.atMillis), fromMillis);
     for (const resource of application.resources ?? [])
       for (const { fromMillis, untilMillis } of resource.saturated)
         this.#symptoms.add(
           { source: 'resource', subject: resource.subject, what: saturationText(resource) },
-          fromMillis,
+          beginningOf(fromMillis),
           untilMillis,
         );
     const links: readonly ChainLink[] = [
-      ...this.#faults.links(atMillis, stepEffects),
+      ...faults,
       ...this.#symptoms.links(firstEndMillis, atMillis),
       ...outageLinks(application, violation),
       { atMillis, kind: 'violation', text: `${currentName('checkers', checker)}: ${message}` },

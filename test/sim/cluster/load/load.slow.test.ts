@@ -39,6 +39,12 @@ describe('a retry storm', () => {
   });
 });
 
+it('reports when the load began, if a step came before it', async () => {
+  const timeline = [{ at: '3s', 'kill-containers': { pods: { app: 'web' } } }];
+  const { untested } = await runLoad(served('web'), [webWith({})], { rate: 5 }, { timeline });
+  expect(untested).toEqual([expect.stringMatching(/load of a `rate`, which came at [\d.]+ s, after `kill-/)]);
+});
+
 describe('CPU', () => {
   it('is throttled at the limit, which the chain names', async () => {
     const report = await runLoad(served('web', limited('200m')), [webWith({})], { rate: 30 });
