@@ -92,7 +92,7 @@ const tables = {
   },
   cluster: {
     scenario: {
-      cluster: { servers: 1, agents: [{ count: 2 }, { joined: false }] },
+      cluster: { servers: 1, agents: [{ count: 2 }, { joined: false }], pools: [{ name: 'spare', max: 1 }] },
       objects: [deployment(0), service, stuckPod],
     },
     steps: [
@@ -125,6 +125,7 @@ const tables = {
         'no pod',
       ],
       [{ 'api-load': { name: 'a', list: 'pods', every: '1s', for: '1s', 'per-pod': labels } }, 'no pod'],
+      [{ pool: { name: 'spare', max: 1 } }, 'already had these limits'],
       [{ registry: 'down' }, 'needed an image'],
       [{ 'flush-network': { host: 'agent-1', what: 'routes' } }, 'only on real hosts'],
       [{ reset: { between } }, 'no connection'],
