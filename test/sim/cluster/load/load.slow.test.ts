@@ -41,7 +41,8 @@ describe('a retry storm', () => {
 
 it('reports when the load began, if a step came before it', async () => {
   const timeline = [{ at: '3s', 'kill-containers': { pods: { app: 'web' } } }];
-  const { untested } = await runLoad(served('web'), [webWith({})], { rate: 5 }, { timeline });
+  const behaviours = [webWith({}, { start: '5s' })];
+  const { untested } = await runLoad(served('web'), behaviours, { rate: 5 }, { timeline });
   expect(untested).toEqual([expect.stringMatching(/load of a `rate`, which came at [\d.]+ s, after `kill-/)]);
 });
 
