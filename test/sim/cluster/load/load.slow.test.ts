@@ -40,10 +40,11 @@ describe('a retry storm', () => {
 });
 
 it('reports when the load began, if a step came before it', async () => {
-  const timeline = [{ at: '3s', 'kill-containers': { pods: { app: 'web' } } }];
+  const timeline = [{ when: { 'pods-running': { count: 1 } }, 'kill-containers': { pods: { app: 'web' } } }];
   const behaviours = [webWith({}, { start: '5s' })];
-  const { untested } = await runLoad(served('web'), behaviours, { rate: 5 }, { timeline });
-  expect(untested).toEqual([expect.stringMatching(/load of a `rate`, which came at [\d.]+ s, after `kill-/)]);
+  const { effects } = await runLoad(served('web'), behaviours, { rate: 5 }, { timeline });
+  const { reason } = effects.find(({ kind }) => kind === 'workload');
+  expect(reason).toMatch(/load of a `rate`, which came at [\d.]+ s, after `kill-/);
 });
 
 describe('CPU', () => {
