@@ -14,6 +14,7 @@ import type {
   NodeUsage,
   QueuePolicy,
   Resources,
+  Series,
   Traffic,
 } from '../../src/scheduler/jobs/queue-policy.ts';
 import { builtInPolicyNames, linkPolicyObject } from '../../src/scheduler/loading/link-policy.ts';
@@ -42,6 +43,9 @@ export type {
   PreemptionCost,
   QueuePolicy,
   Resources,
+  Series,
+  SeriesStep,
+  SeriesSubject,
   Size,
   Timeline,
   Traffic,
@@ -53,6 +57,8 @@ export interface PodInfo {
   readonly labels: Readonly<Record<string, string>>;
   readonly priority: number;
   readonly requests: Resources;
+  /** The number of GPUs, and the share of each in thousandths. Undefined if the pod requests none. */
+  readonly gpu?: { readonly count: number; readonly milli: number } | undefined;
   /** Absent if no traffic is stated for the pod. */
   readonly traffic?: Traffic;
 }
@@ -66,6 +72,8 @@ export interface NodeInfo {
   readonly requested: Resources;
   /** Undefined unless the policy `uses` it, and while a cluster has no recent sample of the node. */
   readonly usage?: NodeUsage | undefined;
+  /** The GPU model, or '', and the free share of each GPU in thousandths. */
+  readonly gpus: { readonly model: string; readonly milliLeft: readonly number[] };
   /** The pods on the node, by UID. Pods that a queue policy placed together in a replay may be one larger entry. */
   readonly pods: ReadonlyMap<string, PendingPod>;
 }
@@ -82,6 +90,8 @@ export interface PendingPod {
 /** The cluster during one scheduling decision. */
 export interface Snapshot {
   readonly nowMillis: number;
+  /** Once a policy has read a series, each change of it retries the rejected pods. */
+  readonly series: Series;
   /** In name order. */
   readonly nodes: readonly NodeInfo[];
 }
@@ -114,6 +124,8 @@ export interface PlacementPolicy {
     pod: PendingPod,
     snapshot: Snapshot,
   ): { filter?(node: NodeInfo): Rejection | undefined; readonly everywhere?: Rejection } | undefined;
+  /** Returns the indexes of the node's GPUs for the pod, in place of a built-in policy's choice. */
+  devices?(pod: PodInfo, node: NodeInfo): readonly number[];
   /** Called when a pod is assigned to a node. The policy may update its state here. */
   reserve?(pod: PendingPod, node: NodeInfo): Rejection | void;
   /** Called when an assignment is undone before the pod is bound. */
@@ -221,7 +233,9 @@ export interface JobResult {
 /** One run, as a custom metric sees it. */
 export interface MeasuredRun extends RunPlacements {
   /** In the order of the trace, including the jobs that did not complete. */
-  readonly jobs: readonly (JobResult & Pick<JobInfo, 'labels' | 'priority' | 'estimateMillis'>)[];
+  readonly jobs: readonly (JobResult & Pick<JobInfo, 'labels' | 'priority' | 'estimateMillis' | 'traffic'>)[];
+  /** The actual values at all times. The present is the end of the run. */
+  readonly series: Series;
   readonly capacity: { readonly cpus: number; readonly gpus: number };
   /** The built-in metrics that apply to the run. */
   readonly metrics: Readonly<Record<string, number>>;
@@ -299,6 +313,7 @@ export async function runReplay(options: RunReplayOptions = {}): Promise<ReplayR
     const {
       samples: _samples,
       placementLog,
+      series,
       ...result
     } = replay(readTraceToRun({ text: trace, cluster, load }, seed, warn), {
       profile: { ...profile, tieBreak: tieBreak ?? profile.tieBreak },
@@ -309,6 +324,7 @@ export async function runReplay(options: RunReplayOptions = {}): Promise<ReplayR
       checkpoints: plan.checkpoints,
       ...(lateAfterMillis !== undefined && { lateAfterMillis }),
     });
+    for (const line of series?.warnings(result.policy) ?? []) warn(line);
     return placementLog.attachTo({ ...result, warnings });
   } finally {
     profile.dispose?.();

@@ -125,6 +125,19 @@ class Cluster:
     def nodes(self):
         return self._request(type="nodes")["nodes"]
 
+    def series_names(self):
+        """The names of the trace's series. A real cluster has none."""
+        return self._request(type="series")["names"]
+
+    def series_at(self, name, subject=None, at_millis=None):
+        """The value of a series, by default now, or None. `subject` is such as {"node": NAME} or {"zone": NAME}."""
+        return self._request(type="series", name=name, subject=subject, atMillis=at_millis)["value"]
+
+    def series_between(self, name, subject, from_millis, to_millis):
+        """The mean of a period, and its values as {"fromMillis", "toMillis", "value"}. The future needs a forecast."""
+        result = self._request(type="series", name=name, subject=subject, fromMillis=from_millis, toMillis=to_millis)
+        return result["mean"], result["steps"]
+
     def pools(self):
         """The node pools, and the jobs that the running nodes could not hold."""
         result = self._request(type="pools")
@@ -179,8 +192,8 @@ def _cost(progress, overhead_millis):
 def serve(schedule, **hello):
     """Calls schedule(cluster) in each pass, until the run is over.
 
-    `hello` may hold `parameters` (their defaults), `clairvoyant`, `preemption` and `timeoutMillis`. From this call on,
-    standard output goes to standard error, so that print() cannot corrupt the protocol.
+    `hello` may hold `parameters` (their defaults), `clairvoyant`, `preemption`, `uses` and `timeoutMillis`. From this
+    call on, standard output goes to standard error, so that print() cannot corrupt the protocol.
     """
     writer = os.fdopen(os.dup(1), "w", encoding="utf-8")
     os.dup2(2, 1)

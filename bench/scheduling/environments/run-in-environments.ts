@@ -152,7 +152,7 @@ async function runGroup(
     runs.push({
       policy,
       environment,
-      result: { ...summary, warnings: [...warnings] },
+      result: { ...summary, warnings: [...warnings, ...summary.warnings] },
       cluster,
       profile: entry.foreign?.program?.profile,
       difference: first && differenceOf(run, first.run),

@@ -68,6 +68,8 @@ export async function runOnCluster(
   const { seed, withFaults, lateAfterMillis, preemption = restartFromZero, speedModel } = plan;
   const warn = (line: string): void => hooks.warn(`${venue.environment}: ${line}`);
   if (hasUsage(trace)) warn("only a replay applies the trace's usage, so no node was overloaded");
+  if (trace.series !== undefined)
+    warn('only a replay shows series to a policy, so they affected only nodes and metrics');
   const failures = { faults: faultsOf(plan), checkpoints: plan.checkpoints };
   const recorder = new RunRecorder(trace, { ...hooks, ...failures, warn, lateAfterMillis });
   let policy: PolicySource | undefined;
@@ -117,6 +119,7 @@ export async function runOnCluster(
   const submitDelaySeconds = { median: median(delays), p99: quantile(delays, 0.99) };
   const cluster = { timeScale: pace.timeScale, submitDelaySeconds, partialGangs, faults };
   for (const line of caveatsOf(trace, result, cluster, scheduler !== undefined)) warn(`${name}: ${line}`);
+  if (used?.readsUsage === true) warn(`${name}: fake nodes have no usage, so the policy got none`);
   const report = recorder.report({ policy: name, seed, clairvoyant: used?.queue?.clairvoyant === true });
   for (const line of findUnusedSettings(trace, { ...plan, ...failures, profile: used }, report)) warn(line);
   return { ...report, cluster };

@@ -1,5 +1,6 @@
 import { gpuCountOf, wholeGpuMilli } from '../../../src/scheduler/state/gpus.ts';
 import { runsOf, type JobRecord } from '../replay/metrics.ts';
+import type { NodeShare } from '../replay/utilization.ts';
 import type { MeteredNode, PodGroup } from './meter.ts';
 import type { NodeResult, PodPlacement, RunPlacements } from './placement-types.ts';
 
@@ -7,7 +8,8 @@ type PodSize = Pick<PodPlacement, 'cpus' | 'memoryBytes' | 'gpus'>;
 
 /**
  * The nodes of every run of every job. A run takes a few bytes, because a trace may have millions of wide jobs. It is
- * stored as varints: the offset of the job's previous run, four numbers for each range of nodes, and a zero.
+ * stored as varints: the offset of the job's previous run, four numbers for each range of nodes, and a zero. A range
+ * with GPUs also has their number and indexes.
  */
 export class PlacementLog {
   /** Marks the nodes that have had a job. */
@@ -28,7 +30,7 @@ export class PlacementLog {
     this.#lastRuns = new Uint32Array(jobCount);
   }
 
-  addRun(index: number, groups: readonly PodGroup[]): void {
+  addRun(index: number, groups: readonly PodGroup[], shares: readonly NodeShare[]): void {
     if (index >= this.#lastRuns.length) {
       const larger = new Uint32Array(2 * index + 1);
       larger.set(this.#lastRuns);
@@ -39,12 +41,22 @@ export class PlacementLog {
     this.#write(previous);
     for (const { node } of groups) this.usedSlots[node.slot] = true;
     for (let first = 0, end = 1; first < groups.length; first = end++) {
-      while (end < groups.length && continues(groups[end - 1]!, groups[end]!)) end++;
+      const { devices } = shares[first]!;
+      while (
+        end < groups.length &&
+        continues(groups[end - 1]!, groups[end]!) &&
+        areEqual(devices, shares[end]!.devices)
+      )
+        end++;
       const group = groups[first]!;
       this.#write(end - first);
       this.#write(group.node.slot);
       this.#write(group.podCount);
-      this.#write(this.#sizeIndexOf(group));
+      const sizeIndex = this.#sizeIndexOf(group);
+      this.#write(sizeIndex);
+      if (this.#sizes[sizeIndex]!.gpus === 0) continue;
+      this.#write(devices.length);
+      for (const device of devices) this.#write(device);
     }
     this.#write(0);
   }
@@ -63,6 +75,7 @@ export class PlacementLog {
       const bySlot = new Map<number, PodPlacement>();
       for (let nodeCount = read(); nodeCount > 0; nodeCount = read()) {
         const [first, podCount, size] = [read(), read(), this.#sizes[read()]!];
+        const devices = size.gpus > 0 ? Array.from({ length: read() }, read) : [];
         for (let slot = first; slot < first + nodeCount; slot++) {
           const others = bySlot.get(slot);
           bySlot.set(slot, {
@@ -74,6 +87,7 @@ export class PlacementLog {
             cpus: podCount * size.cpus + (others?.cpus ?? 0),
             memoryBytes: podCount * size.memoryBytes + (others?.memoryBytes ?? 0),
             gpus: podCount * size.gpus + (others?.gpus ?? 0),
+            devices: others?.devices.concat(devices) ?? devices,
           });
         }
       }
@@ -126,6 +140,10 @@ export class PlacementLog {
     this.#bytes[this.#length++] = value < 128 ? value : 128 + (value % 128);
     if (value >= 128) this.#write(value >>> 7);
   }
+}
+
+function areEqual(devices: readonly number[], others: readonly number[]): boolean {
+  return devices.length === others.length && devices.every((device, i) => device === others[i]);
 }
 
 function continues(group: PodGroup, next: PodGroup): boolean {

@@ -21,6 +21,8 @@ export interface PodPlacement {
   readonly cpus: number;
   readonly memoryBytes: number;
   readonly gpus: number;
+  /** The indexes of the node's GPUs. An index repeats for each pod that shares the GPU. */
+  readonly devices: readonly number[];
 }
 
 /** Where the pods of a run were. */

@@ -1,5 +1,6 @@
 import type { Node } from '../../../src/api/types/node.ts';
 import type { Profile } from '../../../src/scheduler/framework.ts';
+import { Availability } from '../series/availability.ts';
 import { Outages, type Faults } from './faults.ts';
 import { isInPool, NodePools } from './node-pools.ts';
 import type { Interruption, RunRecorder } from './run-recorder.ts';
@@ -15,15 +16,17 @@ export interface InfrastructureHandler {
   profile(): Profile;
 }
 
-/** Decides which of a trace's nodes are available at each time, from failures and from the sizes of pools. */
+/** Decides which of a trace's nodes are available at each time, from failures, series and the sizes of pools. */
 export class Infrastructure {
   readonly #recorder: RunRecorder;
   readonly #handler: InfrastructureHandler;
   readonly #outages: Outages | undefined;
   readonly #pools: NodePools | undefined;
+  readonly #availability: Availability | undefined;
   readonly #hasEndlessJobs: boolean;
   readonly #stopped = new Set<Node>();
   readonly #failed = new Set<Node>();
+  readonly #absent = new Set<Node>();
 
   /** Reports the nodes that run only on demand as down. @throws UserError if an outage names no node */
   constructor(
@@ -47,21 +50,31 @@ export class Infrastructure {
         trace.isSnapshot ? trace.jobs.at(-1)!.submitMillis : firstMillis,
       );
     this.#hasEndlessJobs = trace.jobs.some((job) => (job.leavesAtMillis ?? job.runMillis) === Infinity);
-    this.#pools = trace.nodes.some(isInPool) ? new NodePools(trace, firstMillis) : undefined;
+    const { series } = recorder;
+    const hasPools = trace.nodes.some(isInPool) || series?.has('price') === true;
+    this.#pools = hasPools ? new NodePools(trace, firstMillis, series) : undefined;
+    this.#availability = series && new Availability(series, trace.nodes, firstMillis);
     recorder.costAt = (atMillis) => this.#pools?.cost(atMillis);
     if (this.#pools?.isElastic === true) recorder.changedJobs = new Set();
-    for (const node of this.#pools?.stoppedNodes() ?? []) this.#setRunning(node, false, firstMillis);
+    for (const node of this.#pools?.stoppedNodes() ?? [])
+      this.#setCapacity(this.#stopped, node, false, firstMillis);
   }
 
   /** The time of the next change. With random failures, there always is one. */
   get nextMillis(): number {
-    return Math.min(this.#outages?.nextMillis ?? Infinity, this.#pools?.nextMillis ?? Infinity);
+    return Math.min(
+      this.#outages?.nextMillis ?? Infinity,
+      this.#pools?.nextMillis ?? Infinity,
+      this.#availability?.nextMillis ?? Infinity,
+    );
   }
 
   /** Whether nothing is down or about to start, so that waiting cannot help a pending job. */
   get isSettled(): boolean {
     // A job that never ends is still running at every planned outage.
     if (this.#hasEndlessJobs && (this.#outages?.plannedLeft ?? 0) > 0) return false;
+    if (this.#hasEndlessJobs && (this.#availability?.nextMillis ?? Infinity) < Infinity) return false;
+    if (this.#availability?.mayReturnNodes === true && this.#recorder.hasFittingJob()) return false;
     return this.#outages?.isAnyDown !== true && (this.#pools?.nextMillis ?? Infinity) === Infinity;
   }
 
@@ -74,10 +87,16 @@ export class Infrastructure {
   advance(nowMillis: number): void {
     if (nowMillis < this.nextMillis) return;
     if (this.#pools !== undefined) this.#recorder.sampleUntil(nowMillis);
-    this.#pools?.advance(nowMillis, (node, isRunning) => this.#setRunning(node, isRunning, nowMillis));
+    this.#pools?.advance(nowMillis, (node, isRunning) =>
+      this.#setCapacity(this.#stopped, node, isRunning, nowMillis),
+    );
+    this.#availability?.advance(nowMillis, (node, isPresent) => {
+      this.#pools?.setDown(node, this.#failed.has(node), !isPresent, nowMillis);
+      this.#setCapacity(this.#absent, node, isPresent, nowMillis);
+    });
     this.#outages?.advance(nowMillis, (node, isUp) => {
       if (node === undefined) return this.#handler.leaderChanged?.(isUp);
-      this.#pools?.setDown(node, !isUp);
+      this.#pools?.setDown(node, !isUp, this.#absent.has(node), nowMillis);
       this.#update(this.#failed, node, isUp);
     });
   }
@@ -101,15 +120,17 @@ export class Infrastructure {
       warn?.(`${unused} node outages of --outages had no effect, because the run ended before them`);
   }
 
-  #setRunning(node: Node, isRunning: boolean, nowMillis: number): void {
-    if (isRunning) this.#recorder.nodeAdded(node, nowMillis);
-    this.#update(this.#stopped, node, isRunning);
-    if (!isRunning) this.#recorder.nodeStopped(node.metadata.name, nowMillis);
+  /** Unlike a failed node, one that is stopped or absent is not part of the capacity. */
+  #setCapacity(unavailable: Set<Node>, node: Node, isUp: boolean, nowMillis: number): void {
+    const changes = !(unavailable === this.#stopped ? this.#absent : this.#stopped).has(node);
+    if (changes && isUp) this.#recorder.nodeAdded(node, nowMillis);
+    this.#update(unavailable, node, isUp);
+    if (changes && !isUp) this.#recorder.nodeStopped(node.metadata.name, nowMillis);
   }
 
   #update(unavailable: Set<Node>, node: Node, isUp: boolean): void {
     unavailable.delete(node);
-    const hasOtherCause = this.#stopped.has(node) || this.#failed.has(node);
+    const hasOtherCause = this.#stopped.has(node) || this.#failed.has(node) || this.#absent.has(node);
     if (!isUp) unavailable.add(node);
     if (hasOtherCause) return;
     if (isUp) this.#handler.nodeUp(node);

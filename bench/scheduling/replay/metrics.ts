@@ -62,6 +62,8 @@ export interface ReplayOutcome {
   readonly reliability?: Reliability | undefined;
   /** Absent if no node has a price. */
   readonly cost?: number | undefined;
+  /** Absent unless the nodes have a series of carbon intensity. */
+  readonly carbonKg?: number | undefined;
   /** The time for which nodes ran. Absent without services and node pools. */
   readonly nodeMillis?: number | undefined;
   /** A job that waits longer than this is late. */
@@ -108,10 +110,17 @@ export const metrics: readonly BuiltInMetric[] = [
   mean(
     'energy',
     'kWh',
-    'energy of the whole run: 200 W for a node with pods, 400 W at full CPU allocation, and 300 W per allocated GPU',
+    'energy of the whole run: by default 200 W for a node with pods, 400 W at full CPU allocation, and 300 W per allocated GPU',
     'less',
     'energyKwh',
   ),
+  {
+    name: 'carbon',
+    unit: 'kg',
+    about: 'emissions of the energy, at the intensity of the series carbon',
+    better: 'less',
+    of: ({ carbonKg }) => carbonKg,
+  },
   startedJobsMetric('wait', 's', 'mean time that a job was pending, also after preemptions', waitOf, meanOf),
   startedJobsMetric('wait-p99', 's', '99th percentile of the time that a job was pending', waitOf, (values) =>
     quantile(values, 0.99),

@@ -4,6 +4,8 @@ import { UserError } from '../../../src/base/user-error.ts';
 import type { Profile } from '../../../src/scheduler/framework.ts';
 import type { PoolInfo } from '../../../src/scheduler/jobs/queue-policy.ts';
 import type { NodeView } from '../../../src/scheduler/state/node-view.ts';
+import type { RunSeries } from '../series/run-series.ts';
+import type { Steps } from '../series/steps.ts';
 import { budgetsAllow, fitElsewhere, utilizationOf } from './consolidation.ts';
 import { PoolDemand } from './pool-demand.ts';
 import type { JobState } from './run-recorder.ts';
@@ -38,12 +40,16 @@ interface Member {
   rank: number;
   readonly pool: string;
   readonly price: number;
+  /** Determines the cost, while the order of the nodes follows the value at the start. */
+  readonly prices: Steps | undefined;
   /** Undefined if the node always runs. */
   readonly startDelayMillis: number | undefined;
   readonly idleMillis: number;
   readonly consolidateBelow: number;
-  /** Whether the node has failed. */
+  /** Whether the node has failed or is absent. */
   isDown: boolean;
+  /** Whether a series has taken the node away, so that it costs nothing. */
+  isAbsent: boolean;
   state: 'stopped' | 'starting' | 'running';
   /** The start of the period that is not in the cost yet. */
   requestedMillis: number;
@@ -78,23 +84,26 @@ export class NodePools {
   /** Prices multiplied by milliseconds, for the nodes that have stopped. */
   #spent = 0;
 
-  constructor(trace: Trace, nowMillis: number) {
+  constructor(trace: Trace, nowMillis: number, series?: RunSeries) {
     this.#trace = trace;
-    this.#shadow = new ShadowCluster(trace);
+    this.#shadow = new ShadowCluster(trace, series);
     this.#demand = new PoolDemand(this.#shadow);
     const members = trace.nodes.map((node, slot): Member => {
       const delay = numberOf(node, 'startDelay');
+      const prices = series?.ofNode('price', node.metadata.name);
       return {
         node,
         view: this.#shadow.nodes[slot]!,
         jobs: this.#shadow.jobsOn(this.#shadow.nodes[slot]!),
         rank: 0,
         pool: node.metadata.labels?.[poolLabels.name] ?? 'default',
-        price: numberOf(node, 'price') ?? 0,
+        price: prices?.at(nowMillis) ?? numberOf(node, 'price') ?? 0,
+        prices,
         startDelayMillis: delay && 1000 * delay,
         idleMillis: 1000 * (numberOf(node, 'idle') ?? 0),
         consolidateBelow: numberOf(node, 'consolidate') ?? 0,
         isDown: false,
+        isAbsent: false,
         state: delay === undefined ? 'running' : 'stopped',
         requestedMillis: nowMillis,
         dueMillis: Infinity,
@@ -141,9 +150,14 @@ export class NodePools {
     return isChange;
   }
 
-  setDown(node: Node, isDown: boolean): void {
+  setDown(node: Node, hasFailed: boolean, isAbsent: boolean, nowMillis: number): void {
     const member = this.#members.find((each) => each.node === node)!;
-    member.isDown = isDown;
+    if (isAbsent !== member.isAbsent) {
+      this.#spent += unbilled(member, nowMillis);
+      member.requestedMillis = nowMillis;
+    }
+    member.isAbsent = isAbsent;
+    member.isDown = hasFailed || isAbsent;
     this.#demand.release(member.view);
   }
 
@@ -153,10 +167,9 @@ export class NodePools {
 
   /** Returns the cost so far, or undefined if no node has a price. A node is paid for while it starts, too. */
   cost(nowMillis: number): number | undefined {
-    if (this.#members.every(({ price }) => price === 0)) return undefined;
+    if (this.#members.every(({ price, prices }) => price === 0 && prices === undefined)) return undefined;
     let sum = this.#spent;
-    for (const { state, price, requestedMillis } of this.#members)
-      if (state !== 'stopped') sum += price * (nowMillis - requestedMillis);
+    for (const member of this.#members) sum += unbilled(member, nowMillis);
     return sum / 3.6e6;
   }
 
@@ -165,7 +178,7 @@ export class NodePools {
     if (nowMillis < this.nextMillis) return;
     for (const member of this.#members.filter(({ dueMillis }) => dueMillis <= nowMillis)) {
       const isRunning = member.state === 'starting';
-      if (!isRunning) this.#spent += member.price * (nowMillis - member.requestedMillis);
+      if (!isRunning) this.#spent += unbilled(member, nowMillis);
       member.state = isRunning ? 'running' : 'stopped';
       member.dueMillis = Infinity;
       if (!isRunning) this.#demand.release(member.view);
@@ -246,7 +259,7 @@ export class NodePools {
     for (const member of inState('stopped').slice(0, Math.max(0, -surplus))) start(member, nowMillis);
     for (const member of inState('starting').toSorted((a, b) => b.dueMillis - a.dueMillis)) {
       if (surplus-- <= 0) break;
-      this.#spent += member.price * (nowMillis - member.requestedMillis);
+      this.#spent += unbilled(member, nowMillis);
       this.#demand.release(member.view);
       member.state = 'stopped';
       member.dueMillis = Infinity;
@@ -268,6 +281,12 @@ export class NodePools {
 /** Reports whether the node has a price or runs on demand. */
 export function isInPool(node: Node): boolean {
   return (numberOf(node, 'price') ?? numberOf(node, 'startDelay')) !== undefined;
+}
+
+/** Returns the price multiplied by milliseconds of the period that is not in the cost yet. */
+function unbilled({ state, isAbsent, price, prices, requestedMillis }: Member, nowMillis: number): number {
+  if (state === 'stopped' || isAbsent) return 0;
+  return prices?.integral(requestedMillis, nowMillis) ?? price * (nowMillis - requestedMillis);
 }
 
 function start(member: Member, nowMillis: number): void {

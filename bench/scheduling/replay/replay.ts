@@ -182,6 +182,7 @@ class Replay {
       },
     );
     pools.control = this.#infrastructure.poolControl;
+    this.#reportSeries();
   }
 
   run(): ReplayReport {
@@ -189,7 +190,9 @@ class Replay {
     while (this.#submitted < this.#jobCount || this.#active.size > 0) {
       const now = this.#nextInstant();
       if (now === undefined) break;
+      const hasNewValues = this.#nextSeriesMillis() <= now;
       this.#nowMillis = now;
+      if (hasNewValues) this.#reportSeries();
       this.#sampler?.advance(now);
       while (this.#nextCompletionMillis() <= now) this.#end(this.#completions.pop().job, 'completed');
       this.#infrastructure.advance(now);
@@ -225,6 +228,16 @@ class Replay {
     }
   }
 
+  #reportSeries(): void {
+    const value = this.#recorder.series?.forPolicy;
+    if (value)
+      this.#scheduler.setObject({ type: 'object', kind: 'series', name: '', value }, this.#nowMillis);
+  }
+
+  #nextSeriesMillis(): number {
+    return this.#recorder.series?.nextChangeMillis(this.#nowMillis) ?? Infinity;
+  }
+
   #updateSpeeds(now: number): void {
     this.#services?.divideDemand(now);
     const affected = new Set([
@@ -256,8 +269,9 @@ class Replay {
     );
     // Rounds alone do not prolong a run.
     if (eventMillis < Infinity) eventMillis = Math.min(eventMillis, this.#rounds.nextMillis);
-    if (this.#sampler !== undefined && (eventMillis < Infinity || !this.#isAtRest()))
-      eventMillis = Math.min(eventMillis, this.#sampler.nextMillis);
+    const sampleMillis = Math.min(this.#sampler?.nextMillis ?? Infinity, this.#nextSeriesMillis());
+    if (sampleMillis < eventMillis && (eventMillis < Infinity || !this.#isAtRest()))
+      eventMillis = sampleMillis;
     const wakeMillis = this.#isLeaderless ? Infinity : (this.#scheduler.nextWakeMillis() ?? Infinity);
     const isIdle = eventMillis === Infinity && this.#infrastructure.isSettled;
     if (isIdle && wakeMillis === Infinity) return undefined;
@@ -280,7 +294,7 @@ class Replay {
     return Math.max(this.#nowMillis, Math.min(eventMillis, wakeMillis));
   }
 
-  /** Reports whether nothing waits, so that samples of usage alone must not prolong the run. */
+  /** Reports whether nothing waits, so that samples of usage or series alone must not prolong the run. */
   #isAtRest(): boolean {
     const allRun = [...this.#active].every(({ allocations }) => allocations !== undefined);
     return allRun && this.#infrastructure.isSettled && this.#scheduler.nextWakeMillis() === undefined;
@@ -423,6 +437,8 @@ class Replay {
       throw usageError(
         'cannot add or remove nodes that have a price or run on demand: compare two values of --cluster',
       );
+    if (this.#trace.series !== undefined && addedNodes.length + removed.length > 0)
+      throw usageError('cannot add or remove nodes in a trace with series: compare two values of --cluster');
     if (profile !== undefined) {
       this.#profile = this.#tune(profile);
       this.#scheduler.useProfile(this.#profile);

@@ -7,6 +7,8 @@ import { PodViews, type PodShape, type PodView } from '../../../src/scheduler/st
 import { PlacementLog } from '../placement/log.ts';
 import type { PodGroup } from '../placement/meter.ts';
 import { PlacementTracker } from '../placement/tracker.ts';
+import { measureEnergy } from '../series/energy.ts';
+import { RunSeries } from '../series/run-series.ts';
 import { DecisionLog, type LoggedDecision } from './decision-log.ts';
 import type { Faults } from './faults.ts';
 import { lateAfterMillisDefault, metrics, type JobRecord, type JobRun, type Reliability } from './metrics.ts';
@@ -32,6 +34,7 @@ export interface ReplayReport {
   readonly traceJobs?: Trace['jobs'];
   readonly samples: readonly Sample[];
   readonly placementLog: PlacementLog;
+  readonly series?: RunSeries;
   /** The number of lines in the decision log. */
   readonly decisions: number;
   /** The wall-clock throughput of the run. */
@@ -99,6 +102,7 @@ export class RunRecorder {
   /** If set, it receives the index of each job whose state may have changed. */
   changedJobs: Set<number> | undefined;
   readonly placement: PlacementTracker;
+  readonly series: RunSeries | undefined;
   readonly #trace: Trace;
   readonly #options: RecorderOptions;
   readonly #views = new PodViews();
@@ -136,6 +140,7 @@ export class RunRecorder {
       trace.services?.[0]!.untilMillis ?? -Infinity,
     );
     this.#nowMillis = this.#firstSubmitMillis;
+    this.series = trace.series && new RunSeries(trace.series, this.#nowMillis);
     this.#sampleMillis = Math.max(1, (this.#lastSubmitMillis - this.#firstSubmitMillis) / samplesPerSpan);
     this.#utilization = new UtilizationTracker(() => this.typicalPods(), this.#nowMillis);
     this.#nodeCount = new TimeWeighted(this.#nowMillis);
@@ -250,7 +255,7 @@ export class RunRecorder {
     job.shares = shares.map((share, i) => this.#utilization.allocate(shapeAt(job, i), share, nowMillis));
     job.groups = shares.map((share, i) => this.placement.groupOf(shapeAt(job, i), share));
     this.placement.moveJob(job.groups, 1, index);
-    this.#placementLog.addRun(index, job.groups);
+    this.#placementLog.addRun(index, job.groups, job.shares);
     const { node, devices } = shares[0]!;
     const nodes = job.podCount > 1 ? podsByNode(shares) : undefined;
     this.#logDecision({ at: nowMillis, pod: keyOf(job), node: node.name, devices, nodes });
@@ -302,8 +307,11 @@ export class RunRecorder {
     const nowMillis = this.#nowMillis;
     const whole = this.#utilization.means(nowMillis);
     const usage = this.#trace.isSnapshot ? this.#utilization.current() : (this.#means ?? whole);
-    const means = { ...usage, energyKwh: whole.energyKwh };
-    const reliability = (this.#options.faults ?? this.#options.checkpoints) && this.#reliability;
+    const { series } = this;
+    const mayLoseNodes = series?.has('availability') === true || series?.has('available-nodes') === true;
+    const reliability = mayLoseNodes
+      ? this.#reliability
+      : (this.#options.faults ?? this.#options.checkpoints) && this.#reliability;
     const samples = this.#samples.filter(({ atMillis }) => atMillis < nowMillis);
     const cost = this.costAt?.(nowMillis);
     samples.push(this.#utilization.sample(nowMillis, cost));
@@ -311,9 +319,14 @@ export class RunRecorder {
     this.#closeUnfinished();
     const jobs = this.#records;
     const preemptions = this.#preemptions;
+    if (series !== undefined) series.endMillis = nowMillis;
+    const { energyKwh = whole.energyKwh, carbonKg } = series
+      ? measureEnergy(series, this.#placementLog, jobs.length)
+      : {};
     const outcome = {
       jobs,
-      means,
+      means: { ...usage, energyKwh },
+      carbonKg,
       placement,
       preemptions,
       evictions: this.#evictions,
@@ -322,7 +335,10 @@ export class RunRecorder {
       reliability,
       cost,
       // With a fixed cluster and batch jobs, it would only repeat the makespan.
-      nodeMillis: (this.#trace.services ?? this.changedJobs) && this.#nodeCount.area(nowMillis),
+      nodeMillis:
+        mayLoseNodes || (this.#trace.services ?? this.changedJobs)
+          ? this.#nodeCount.area(nowMillis)
+          : undefined,
     };
     const values = metrics.flatMap((metric): [string, number][] => {
       const value = metric.of(outcome);
@@ -336,6 +352,7 @@ export class RunRecorder {
       jobs,
       samples,
       placementLog: this.#placementLog,
+      ...(series && { series }),
       decisions: this.#decisions,
       decisionsPerSecond:
         (this.#decisions * 1000) / Math.max(1e-3, performance.now() - this.#createdAtMillis),
@@ -343,13 +360,22 @@ export class RunRecorder {
     };
   }
 
-  #closeUnfinished(): void {
-    if (this.#open.size === 0) return;
+  /** Reports whether a job that has not ended would fit if all nodes were present and empty. */
+  hasFittingJob(): boolean {
+    return [...this.#open.values()].some(this.#createFitTest());
+  }
+
+  #createFitTest(): (job: OpenJob) => boolean {
     const emptyCluster = new EmptyCluster(
       Array.from(this.#nodes.values(), (node) => withoutResidents(this.#trace, node)),
     );
-    const fits = ({ shape, pods, podCount }: OpenJob): boolean =>
+    return ({ shape, pods, podCount }) =>
       pods === undefined ? emptyCluster.fits(shape, podCount) : emptyCluster.fitsAll(pods);
+  }
+
+  #closeUnfinished(): void {
+    if (this.#open.size === 0) return;
+    const fits = this.#createFitTest();
     for (const job of this.#open.values()) {
       if (job.shares !== undefined) job.record.unfinished = 'running';
       else job.record.unfinished = fits(job) ? 'held' : 'fits-no-node';
@@ -364,7 +390,7 @@ export class RunRecorder {
     if (unfinished !== undefined) warn?.(unfinished);
     const possible = jobs.filter((job) => job.unfinished !== 'fits-no-node');
     if (
-      (this.#trace.isSnapshot ?? this.#trace.services) === undefined &&
+      (this.#trace.isSnapshot ?? this.#trace.services ?? this.series) === undefined &&
       this.#trace.jobs.every(({ usage }) => usage === undefined) &&
       possible.length > 0 &&
       possible.every((job) => job.waitMillis === 0 && job.startMillis !== null && !wasResized(job))

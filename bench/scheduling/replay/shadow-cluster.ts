@@ -6,6 +6,7 @@ import { tightestDevices } from '../../../src/scheduler/state/gpus.ts';
 import { idleUsage } from '../../../src/scheduler/state/node-usage.ts';
 import type { NodeView } from '../../../src/scheduler/state/node-view.ts';
 import type { PodShape, PodView } from '../../../src/scheduler/state/pod-view.ts';
+import type { RunSeries } from '../series/run-series.ts';
 import { residentViews } from './residents.ts';
 import type { JobState } from './run-recorder.ts';
 import type { Trace } from './trace.ts';
@@ -28,9 +29,10 @@ export class ShadowCluster {
   #plugins: Profile['plugins'] = [];
   #cycle!: SchedulingCycle;
 
-  constructor(trace: Trace) {
+  constructor(trace: Trace, series?: RunSeries) {
     const { nodes, objects = [] } = trace;
     for (const { kind, name, value } of objects) this.#cache.setObject(kind, name, value);
+    if (series !== undefined) this.#cache.setObject('series', '', series.forPolicy);
     for (const node of nodes) {
       this.#cache.setNode(node);
       this.#cache.setObject('usage', node.metadata.name, idleUsage);

@@ -4,6 +4,7 @@ import type { Pod } from '../../../src/api/types/pod.ts';
 import type { PodDisruptionBudget } from '../../../src/api/types/policy.ts';
 import type { ObjectInput } from '../../../src/scheduler/core.ts';
 import type { Elasticity } from '../../../src/scheduler/jobs/elastic/elasticity.ts';
+import type { TraceSeries } from '../series/read-series.ts';
 import type { Service } from '../services/service.ts';
 import type { PodUsage } from '../usage/model.ts';
 import type { Place } from './replay-scheduler.ts';
@@ -28,11 +29,12 @@ export interface Trace {
   readonly isSnapshot?: true;
   /** The workloads whose replicas change during a replay. */
   readonly services?: readonly Service[];
+  readonly series?: TraceSeries;
   /** The objects that a table of services or the generator stands for. */
   readonly manifests?: readonly object[];
   /** In order of submission. A replay appends the replicas that it creates to its own copy. */
   readonly jobs: readonly Job[];
-  /** The SHA-256 hash of the trace's files. Absent for a generated trace. */
+  /** The SHA-256 hash of the trace's files. Absent for a generated trace without series. */
   readonly sha256?: string;
   /** Set if jobs have `recordedWaitMillis`, and the times between submissions are those of the log. */
   readonly hasRecordedStarts?: true;

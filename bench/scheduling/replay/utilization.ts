@@ -12,12 +12,10 @@ import type { PodShape } from '../../../src/scheduler/state/pod-view.ts';
 import { TimeWeighted } from './time-weighted.ts';
 
 /**
- * The power of a node that has pods, at zero and at full CPU allocation. A node without pods counts as off.
+ * The power of a node that has pods, and what its fully allocated CPU and each allocated GPU add, by the name of the
+ * series that replaces it. A node without pods counts as off.
  */
-const idleWatts = 200;
-const busyWatts = 400;
-/** The additional power of an allocated GPU. */
-const gpuWatts = 300;
+export const defaultWatts = { 'idle-power': 200, 'cpu-power': 200, 'gpu-power': 300 };
 
 /** The state of the cluster at one time. Percentages are of its capacity. */
 export interface Sample {
@@ -168,9 +166,9 @@ export class UtilizationTracker {
       ...meansOf(area, elapsedMillis),
       singleNode: this.#replicas.size === 0 ? undefined : ratio(area('singleNode'), elapsedMillis),
       energyKwh:
-        (idleWatts * area('nodesOn') +
-          (busyWatts - idleWatts) * area('busyNodes') +
-          (gpuWatts * area('gpu')) / wholeGpuMilli) /
+        (defaultWatts['idle-power'] * area('nodesOn') +
+          defaultWatts['cpu-power'] * area('busyNodes') +
+          (defaultWatts['gpu-power'] * area('gpu')) / wholeGpuMilli) /
         3.6e9,
     };
   }

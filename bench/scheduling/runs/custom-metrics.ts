@@ -8,6 +8,8 @@ import { nodePolicyHost } from '../../../src/host/policies/load-policy.ts';
 import { readModuleGraph } from '../../../src/host/policies/read-bundle.ts';
 import { describe } from '../../../src/scheduler/jobs/checked-policy.ts';
 import { describeThrown, ModuleEvaluator } from '../../../src/scheduler/loading/modules.ts';
+import { noSeries } from '../../../src/scheduler/state/no-series.ts';
+import { parseTraffic } from '../../../src/scheduler/state/traffic.ts';
 import type { CustomMetric } from '../api.ts';
 import { placementMetrics } from '../placement/registry.ts';
 import { metrics, type Metric } from '../replay/metrics.ts';
@@ -17,8 +19,10 @@ import { usageError } from '../traces/options.ts';
 
 type LoadedMetric = Metric & Pick<CustomMetric, 'of'>;
 
-/** A file may replace a metric of the placement, because files with those names are older than the built-in ones. */
-const reserved = metrics.filter(({ name }) => !placementMetrics.some((other) => other.name === name));
+/** A file may replace `carbon` or a metric of the placement, because files with those names are older than the built-in ones. */
+const reserved = metrics.filter(
+  ({ name }) => name !== 'carbon' && !placementMetrics.some((other) => other.name === name),
+);
 
 export const isMetricFile = (name: string): boolean => /\.m?[jt]s$/i.test(name);
 
@@ -68,11 +72,13 @@ export function measure(
     const jobs = run.jobs.map((job, i) => {
       const { pod, labels, estimateMillis = Infinity } = traced[i]!;
       const { priority = 0 } = pod.spec;
-      return { ...job, labels: { ...pod.metadata.labels, ...labels }, priority, estimateMillis };
+      const { traffic } = parseTraffic(pod.metadata);
+      return { ...job, labels: { ...pod.metadata.labels, ...labels }, priority, estimateMillis, traffic };
     });
+    const series = run.series?.forMetric() ?? noSeries;
     try {
       const value = metric.of(
-        run.placementLog.attachTo({ jobs, capacity: run.capacity, metrics: run.metrics }),
+        run.placementLog.attachTo({ jobs, series, capacity: run.capacity, metrics: run.metrics }),
       );
       if (value === undefined) continue;
       if (!Number.isFinite(value))

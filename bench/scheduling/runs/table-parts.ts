@@ -51,6 +51,7 @@ export const tableColumns = {
     'cpus',
     'memoryBytes',
     'gpus',
+    'devices',
   ] satisfies (keyof PodPlacement)[],
   nodes: ['name', 'cpus', 'memoryBytes', 'gpus', 'zone', 'rack', 'labels'] satisfies (keyof NodeResult)[],
 };
@@ -65,6 +66,7 @@ export const textColumns: ReadonlySet<string> = new Set([
   'zone',
   'rack',
   'labels',
+  'devices',
 ]);
 
 export type PartTable = keyof typeof tableColumns;
@@ -103,7 +105,8 @@ function* rowsOf({ jobs, samples, placementLog }: ReplayReport, table: PartTable
       .map((node) => Object.assign(node, { labels: JSON.stringify(node.labels) }));
   for (const [index, job] of jobs.entries()) {
     const runs = placementLog.readRuns(index);
-    if (table === 'placements') for (const run of runs) yield* run;
+    if (table === 'placements')
+      for (const each of runs.flat()) yield Object.assign(each, { devices: each.devices.join(' ') });
     else
       yield {
         nodes: runs

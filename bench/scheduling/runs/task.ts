@@ -26,7 +26,7 @@ export interface RunTask {
 }
 
 export interface RunResult {
-  readonly report: Omit<ReplayReport, 'jobs' | 'samples' | 'placementLog'>;
+  readonly report: Omit<ReplayReport, 'jobs' | 'samples' | 'placementLog' | 'series'>;
   readonly trace: {
     readonly nodes: number;
     readonly jobs: number;
@@ -56,7 +56,8 @@ export async function runTask(task: RunTask): Promise<TaskOutcome> {
       warn: (line) => void warnings.add(line),
       ...logs?.hooks,
     }).finally(() => logs?.close());
-    return { ...summarizeRun(report, trace, task), warnings: [...warnings] };
+    const result = summarizeRun(report, trace, task);
+    return { ...result, warnings: [...warnings, ...result.warnings] };
   } catch (error) {
     return failureOf(plan, error);
   }
@@ -68,7 +69,7 @@ export function summarizeRun(
   trace: Trace,
   { detail, outDirectory, plan }: Omit<RunTask, 'plan'> & Partial<RunTask>,
 ): RunResult {
-  const { jobs, samples: _samples, placementLog, ...report } = full;
+  const { jobs, samples: _samples, placementLog, series, ...report } = full;
   if (outDirectory !== undefined && detail !== 'metrics') writeParts(outDirectory, full);
   const excluded = { started: 0, completed: 0 };
   for (const { startMillis, endMillis } of jobs) {
@@ -87,7 +88,7 @@ export function summarizeRun(
     trace: { nodes: nodes.length, jobs: trace.jobs.length, sha256, accounting },
     excluded,
     recorded: recordedRunOf(trace, plan?.lateAfterMillis),
-    warnings: [],
+    warnings: [...(series?.warnings(report.policy) ?? [])],
     distributions: detail === 'metrics' ? undefined : distributionsOf(jobs),
     course: detail === 'course' ? courseOf(full, trace) : undefined,
   };

@@ -16,4 +16,7 @@ Options of every trace, appended after commas:
   zero-runs=keep|drop                 keep or drop the jobs whose run time is zero
   dependencies=ignore                 leave out the dependencies between jobs
   traffic=FILE                        traffic between applications: a table with the columns from, to, rate
+  series=[NAME=]FILE:...              quantities over time, such as carbon, price, availability and power
+  forecast=NAME|[NAME=]FILE:...       the series whose future policies may read, or files with forecasts
+  series-start=DATE                   the time in the series at which the first job is submitted
   invalid=skip                        skip invalid rows, however many there are`;

@@ -25,6 +25,9 @@ export const generalOptions = [
   ...elasticFields,
   'profiles',
   'traffic',
+  'series',
+  'forecast',
+  'series-start',
 ];
 
 /** A job as a reader states it. */

@@ -166,7 +166,7 @@ export class ColumnFacts {
   }
 }
 
-function notationOf(options: Options, defaults: Notation = {}): Notation {
+export function notationOf(options: Options, defaults: Notation = {}): Notation {
   const units = Object.keys(unitMillis) as TimeUnit[];
   const zone = options.text('timezone');
   let toUtc: Notation['toUtc'];

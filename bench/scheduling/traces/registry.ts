@@ -1,5 +1,6 @@
 import type { Node } from '../../../src/api/types/node.ts';
 import type { Job, Trace } from '../replay/trace.ts';
+import { calendarMillisMin, readSeries, seriesFiles } from '../series/read-series.ts';
 import { generateServices } from '../services/generator.ts';
 import { manifestsOf } from '../services/manifests.ts';
 import { attachServices, parseServiceDuration } from '../services/read-services.ts';
@@ -35,8 +36,6 @@ export interface TraceSource {
 const servicesMax = 20_000;
 const demandStepsMax = 20_000_000;
 const loadMax = 1000;
-/** A first submission from this time on is a calendar time, and not the time since the log began. */
-const calendarMillisMin = Date.UTC(1980, 0);
 
 /**
  * Reads or generates a trace. `seed` determines a synthetic trace entirely. For a recorded trace it affects
@@ -105,6 +104,7 @@ function readTrace(
   const arrivalScale = load === undefined ? undefined : arrivalScaleFor({ nodes, jobs }, load);
   if (arrivalScale !== undefined) scaleArrivals(jobs, arrivalScale);
   const { services, owners } = attachServices(intake.services, jobs, options, warn);
+  const series = readSeries(options, { nodes, jobs, services }, isMoved ? originMillis : undefined, warn);
   for (const line of unmatchedOptionLines(options)) warn(line);
   const objects = [...(intake.surroundings?.objects ?? []), ...applications, ...owners];
   return {
@@ -114,7 +114,8 @@ function readTrace(
     ...intake.surroundings,
     ...(objects.length > 0 && { objects }),
     ...(services.length > 0 && { services }),
-    ...(format !== undefined && { sha256: hashFiles(filesOf(parsed)) }),
+    ...(series && { series }),
+    ...((format ?? series) !== undefined && { sha256: hashFiles(filesOf(parsed)) }),
     ...(hasRecordedStarts && { hasRecordedStarts }),
     accounting: {
       ...counts,
@@ -167,7 +168,7 @@ function filesOf({ format, path, options }: ParsedSource): readonly string[] {
   return [
     ...new Set(
       own
-        .concat(options.text('profiles') ?? [], options.text('traffic') ?? [])
+        .concat(options.text('profiles') ?? [], options.text('traffic') ?? [], seriesFiles(options))
         .map((each) => mustLocate(each).file),
     ),
   ];

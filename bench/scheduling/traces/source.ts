@@ -49,6 +49,9 @@ export const traceFormats: readonly TraceFormat[] = [
   planetlab,
 ];
 
+/** The options of tables that also apply to the files of series, whatever the format of the trace. */
+const notationOptions = ['decimal', 'date-order', 'timezone', 'time-unit', 'duration-unit'];
+
 export interface ParsedSource {
   /** Undefined for a synthetic trace. */
   readonly format: TraceFormat | undefined;
@@ -73,7 +76,8 @@ export function parseSource(text: string): ParsedSource {
     'service-load',
     ...serviceOptions,
   ];
-  options.allowOnly([...own, ...generalOptions], format?.name ?? 'synthetic');
+  const ofSeries = options.has('series') || options.has('forecast') ? notationOptions : [];
+  options.allowOnly([...new Set([...own, ...generalOptions, ...ofSeries])], format?.name ?? 'synthetic');
   return { format, path, options };
 }
 

@@ -90,7 +90,7 @@ export class TrafficMatrix {
 }
 
 /** Returns the names by which traffic can refer to the pod, in order of precedence. */
-function namesOf({ metadata }: Pod, job: DraftJob): readonly string[] {
+export function namesOf({ metadata }: Pod, job: Pick<DraftJob, 'name' | 'labels'>): readonly string[] {
   const labels = { ...metadata.labels, ...job.labels };
   const owner = metadata.ownerReferences?.[0];
   const deployment = owner?.kind === 'ReplicaSet' ? owner.name.replace(/-[^-]+$/, '') : undefined;

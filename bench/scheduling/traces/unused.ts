@@ -44,6 +44,7 @@ const unmatchedCauses = {
   'use-interval': 'no pod has a series of usage',
   duration: 'the trace has no services',
   'service-load': 'the trace has no services',
+  'series-start': 'no series has dates',
   oversize: 'no job is larger than the machine',
   'open-ended': 'no job began before the trace or outlasts it',
   speed: 'no profile has an amount of computation',

@@ -10,6 +10,8 @@ import type {
   Placement,
   PreemptionCost,
   QueuePolicy,
+  Series,
+  SeriesSubject,
 } from '../../scheduler/jobs/queue-policy.ts';
 import type { PolicyPart } from '../../scheduler/loading/combine.ts';
 import type { PolicyHost } from '../../scheduler/loading/link-policy.ts';
@@ -28,7 +30,7 @@ const shownLengthMax = 80;
 
 /** The fields that each message from the process may have, besides `type`. */
 const fieldsOf = {
-  hello: ['version', 'parameters', 'clairvoyant', 'preemption', 'timeoutMillis'],
+  hello: ['version', 'parameters', 'clairvoyant', 'preemption', 'timeoutMillis', 'uses'],
   start: ['job', 'placement'],
   resize: ['job', 'placement', 'cost'],
   speed: ['job', 'layouts', 'batchSize'],
@@ -41,6 +43,7 @@ const fieldsOf = {
   candidates: ['job'],
   eligible: ['job'],
   nodes: [],
+  series: ['name', 'subject', 'atMillis', 'fromMillis', 'toMillis'],
   pools: [],
   scalePool: ['pool', 'nodeCount'],
   beginTrial: [],
@@ -60,7 +63,9 @@ export const startCommand: NonNullable<PolicyHost['startCommand']> = (
   { name, words, values },
 ): PolicyPart => {
   const external = new ExternalPolicy(policy, new PolicyProcess(words));
-  return { name, queue: external.greet(values), sortsJobs: true, dispose: () => external.dispose() };
+  const queue = external.greet(values);
+  const readsUsage = queue.uses?.includes('usage') === true;
+  return { name, queue, readsUsage, sortsJobs: true, dispose: () => external.dispose() };
 };
 
 class ExternalPolicy {
@@ -81,7 +86,15 @@ class ExternalPolicy {
   /** Waits for `hello`, and returns the policy that it declares. @throws PolicyError */
   greet(values: Readonly<Record<string, string>>): QueuePolicy {
     const hello = this.#exchange('', 'at the start');
-    const { type, version, parameters = {}, clairvoyant = false, preemption, timeoutMillis } = hello;
+    const {
+      type,
+      version,
+      parameters = {},
+      clairvoyant = false,
+      preemption,
+      timeoutMillis,
+      uses = [],
+    } = hello;
     if (type !== 'hello') this.#fail(`sent ${type} as its first message: expected hello`);
     if (version !== protocolVersion) {
       this.#fail(
@@ -92,6 +105,8 @@ class ExternalPolicy {
     if (timeoutMillis !== undefined && !(typeof timeoutMillis === 'number' && timeoutMillis > 0)) {
       this.#fail('invalid timeoutMillis in hello: expected a positive number');
     }
+    if (!Array.isArray(uses) || uses.some((each) => each !== 'usage'))
+      this.#fail('invalid uses in hello: expected ["usage"]');
     this.#timeoutMillis = timeoutMillis ?? messageTimeoutMillisDefault;
     try {
       this.#unsent = lineOf({
@@ -103,6 +118,7 @@ class ExternalPolicy {
     }
     return {
       clairvoyant,
+      uses,
       ...(preemption !== undefined && { preemption: preemption as Partial<PreemptionCost> }),
       schedule: (pass) => this.#schedule(pass),
     };
@@ -146,6 +162,7 @@ class ExternalPolicy {
       return { kept: pass.trial(attempt), free: pass.free };
     }
     if (type === 'nodes') return { nodes: pass.nodes.map(plainNode) };
+    if (type === 'series') return this.#readSeries(message, pass.series);
     if (type === 'pools') return { pools: pass.pools, unfit: pass.unfit };
     if (type === 'scalePool') {
       pass.scalePool(message.pool as string, message.nodeCount as number);
@@ -176,6 +193,24 @@ class ExternalPolicy {
     else if (type === 'charge') pass.charge(job, message.millis as number);
     else if (type === 'setBatchSize') pass.setBatchSize(job, message.batchSize as number);
     return { job, free: pass.free };
+  }
+
+  #readSeries(message: Message, series: Series): object {
+    const [name, subject] = [message.name as string | undefined, (message.subject ?? {}) as SeriesSubject];
+    const [from, to] = [message.fromMillis as number, message.toMillis as number];
+    if (name === undefined) return { names: series.names };
+    try {
+      if ((from ?? to) === undefined)
+        return { value: series.at(name, subject, message.atMillis as number | undefined) ?? null };
+      if (message.atMillis !== undefined)
+        throw new Error('sent series with atMillis and a period: remove one');
+      return {
+        steps: series.steps(name, subject, from, to),
+        mean: series.mean(name, subject, from, to) ?? null,
+      };
+    } catch (error) {
+      this.#fail((error as Error).message);
+    }
   }
 
   /** Sends `text`, and returns the next message without its null fields. `when` is for errors. */
@@ -235,9 +270,9 @@ function parseObject(line: string): Readonly<Record<string, unknown>> | undefine
   }
 }
 
-function plainNode({ name, labels, allocatable, requested, gpus }: NodeInfo): NodeInfo {
+function plainNode({ name, labels, allocatable, requested, gpus, usage }: NodeInfo): NodeInfo {
   const { milliCpu, memoryBytes, others } = requested;
-  return { name, labels, allocatable, requested: { milliCpu, memoryBytes, others }, gpus };
+  return { name, labels, allocatable, requested: { milliCpu, memoryBytes, others }, gpus, usage };
 }
 
 function plainCandidate({ node, room }: Candidate): Candidate {

@@ -91,6 +91,37 @@ export interface Traffic {
   readonly peers: readonly { readonly application: string; readonly rate: number }[];
 }
 
+/** What a value of a series describes, by name. Without fields, it is the whole cluster. */
+export interface SeriesSubject {
+  readonly node?: string | undefined;
+  readonly zone?: string | undefined;
+  /** A pod, a job or an application. */
+  readonly pod?: string | undefined;
+  /** The ends of a pair, each a zone or a node. */
+  readonly from?: string | undefined;
+  readonly to?: string | undefined;
+}
+
+export interface SeriesStep {
+  readonly fromMillis: number;
+  readonly toMillis: number;
+  readonly value: number;
+}
+
+/**
+ * The named quantities over time of a replay's trace, such as `carbon`. A cluster has none. A policy that reads a time
+ * after the present gets the forecast, or an exception if the series has none.
+ */
+export interface Series {
+  readonly names: readonly string[];
+  /** Returns the value at a time, by default the present, or undefined if there is none. */
+  at(name: string, subject?: SeriesSubject, atMillis?: number): number | undefined;
+  /** Returns the time-weighted mean of a period, or undefined unless all of it has values. */
+  mean(name: string, subject: SeriesSubject, fromMillis: number, toMillis: number): number | undefined;
+  /** Returns the values of a period in order, or none unless all of it has values. */
+  steps(name: string, subject: SeriesSubject, fromMillis: number, toMillis: number): readonly SeriesStep[];
+}
+
 /** A job: pods that start and stop together. The object stays the same while its fields change. */
 export interface JobInfo {
   /** Unique among the jobs that have not ended. */
@@ -191,6 +222,8 @@ export interface Timeline {
  */
 export interface Pass {
   readonly nowMillis: number;
+  /** Once a policy has read a series, each change of it causes a pass. */
+  readonly series: Series;
 
   /** The waiting jobs, by `order` and then by submission. A job that cannot fit the empty cluster is not listed. */
   readonly pending: readonly JobInfo[];

@@ -99,6 +99,10 @@ export class SchedulingPass implements Pass {
     return this.#input.nodes;
   }
 
+  get series(): Pass['series'] {
+    return this.#input.cluster.snapshot().series;
+  }
+
   get capacity(): Size {
     return this.#input.cluster.capacity;
   }

@@ -66,11 +66,18 @@ function hooksOf({ queue, plugin, profile, sortsJobs }: PolicyPart): ReadonlySet
   ]);
 }
 
+/** Reports whether `other` chooses devices, and is built in if and only if `part` is. */
+function isRival(other: PolicyPart, part: PolicyPart): boolean {
+  return hooksOf(other).has('devices') && (other.plugin === undefined) === (part.plugin === undefined);
+}
+
 function checkHooks(parts: readonly PolicyPart[]): void {
   const owners = new Map<string, string>();
   for (const part of parts) {
     for (const hook of hooksOf(part)) {
       const other = owners.get(hook);
+      // A file's choice of devices replaces that of a built-in policy.
+      if (hook === 'devices' && parts.filter((each) => isRival(each, part)).length === 1) continue;
       if (other !== undefined && exclusiveHooks.has(hook))
         throw new Error(`${other} and ${part.name} both define \`${hook}\`: remove one`);
       owners.set(hook, part.name);
@@ -144,7 +151,9 @@ function withPlugin(
   // At these extension points the first plugin wins, so the built-in ones must come after the user's.
   const isOverridden = ({ plugin: other }: Profile['plugins'][number]): boolean =>
     other !== plugin &&
-    (['postFilter', 'bind'] as const).some((hook) => plugin[hook] !== undefined && other[hook] !== undefined);
+    (['postFilter', 'bind', 'devices'] as const).some(
+      (hook) => plugin[hook] !== undefined && other[hook] !== undefined,
+    );
   // Exactly one plugin sorts the queue.
   const plugins = extended.plugins.filter(
     ({ plugin: other }) => other === plugin || plugin.less === undefined || other.less === undefined,

@@ -3,6 +3,7 @@ import { defineLimit } from '../../base/limits.ts';
 import { compareStrings } from '../../base/order.ts';
 import type { Node } from '../../api/types/node.ts';
 import { MutableClusterObjects, type ObjectKinds } from './cluster-objects.ts';
+import { noSeries } from './no-series.ts';
 import { NodeInfo, type NodeView } from './node-view.ts';
 import { PodIndexes } from './pod-indexes.ts';
 import type { PodView } from './pod-view.ts';
@@ -42,7 +43,7 @@ export class SchedulerCache {
   readonly #objects = new MutableClusterObjects();
   readonly #nodesWithImage = new Map<string, number>();
   /** Reset to undefined when a node is added or removed, or its labels or taints change. */
-  #snapshot: (NodeSnapshot & { nowMillis: number }) | undefined;
+  #snapshot: (NodeSnapshot & { nowMillis: number; series: NodeSnapshot['series'] }) | undefined;
   /** The pod indexes of the current snapshot. */
   #indexes = new PodIndexes();
   /** Whether no node was added or removed since the last snapshot. */
@@ -56,11 +57,14 @@ export class SchedulerCache {
   #generation = 0;
   readonly #generations = { bySlot: [] as number[], spec: 0 };
   #nowMillis = 0;
+  #seriesAt: ObjectKinds['series'] = () => noSeries;
 
   /** Sets the time that plugins read from the snapshot. */
   setTime(nowMillis: number): void {
     this.#nowMillis = nowMillis;
-    if (this.#snapshot !== undefined) this.#snapshot.nowMillis = nowMillis;
+    if (this.#snapshot === undefined) return;
+    this.#snapshot.nowMillis = nowMillis;
+    this.#snapshot.series = this.#seriesAt(nowMillis);
   }
 
   setNode(node: Node): void {
@@ -94,10 +98,18 @@ export class SchedulerCache {
    */
   setObject<K extends keyof ObjectKinds>(kind: K, name: string, value: ObjectKinds[K] | undefined): boolean {
     if (kind === 'usage') return this.#setUsage(name, value as NodeView['usage']);
+    if (kind === 'series') return this.#setSeries(value as ObjectKinds['series']);
     const changed = this.#objects.set(kind, name, value);
     // Pod indexes may depend on namespace labels.
     if (changed && kind === 'namespaces') this.#snapshot = undefined;
     return changed;
+  }
+
+  /** A replay sets the same function again whenever a value changes. */
+  #setSeries(seriesAt: ObjectKinds['series']): true {
+    this.#seriesAt = seriesAt;
+    this.setTime(this.#nowMillis);
+    return true;
   }
 
   #setUsage(name: string, usage: NodeView['usage']): boolean {
@@ -242,6 +254,7 @@ export class SchedulerCache {
     this.#indexes = indexes;
     const snapshot: NodeSnapshot = {
       nowMillis: this.#nowMillis,
+      series: this.#seriesAt(this.#nowMillis),
       nodes,
       node: (name) => this.node(name),
       generations: this.#generations,

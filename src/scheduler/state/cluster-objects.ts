@@ -8,7 +8,7 @@ import type {
 } from '../../api/types/storage.ts';
 import { KeyIndex } from '../../base/key-index.ts';
 import { keysBelow } from '../../base/sorted-keys.ts';
-import type { NodeUsage } from '../jobs/queue-policy.ts';
+import type { NodeUsage, Series } from '../jobs/queue-policy.ts';
 
 /** Workload kinds that select their pods with a label selector. */
 export type OwnerKind = 'ReplicationController' | 'ReplicaSet' | 'StatefulSet';
@@ -34,6 +34,8 @@ export interface ObjectKinds {
   readonly storageCapacities: CsiStorageCapacity;
   /** Keyed by node name. Plugins read it from the node. */
   readonly usage: NodeUsage;
+  /** Returns a replay's series as known at a time. Plugins read it from the snapshot. */
+  readonly series: (nowMillis: number) => Series;
 }
 
 /** The current allowance of a PodDisruptionBudget. */
@@ -47,7 +49,7 @@ export interface DisruptionBudget {
 
 /** The objects other than nodes and pods that plugins read. They do not change during a cycle. */
 export type ClusterObjects = {
-  readonly [K in keyof ObjectKinds]: ReadonlyMap<string, ObjectKinds[K]>;
+  readonly [K in Exclude<keyof ObjectKinds, 'series'>]: ReadonlyMap<string, ObjectKinds[K]>;
 } & {
   /** A counter that increases with every change to these objects, except to `usage`. */
   readonly generation: number;
@@ -81,7 +83,7 @@ export class MutableClusterObjects implements ClusterObjects {
 
   /** Stores an object, or deletes it if `value` is undefined. Reports whether it changed. */
   set<K extends keyof ObjectKinds>(kind: K, name: string, value: ObjectKinds[K] | undefined): boolean {
-    const objects = this[kind] as Map<string, ObjectKinds[K]>;
+    const objects = this[kind as Exclude<K, 'series'>] as Map<string, ObjectKinds[K]>;
     // Most updates change only a status that the scheduler does not read.
     if (JSON.stringify(objects.get(name)) === JSON.stringify(value)) return false;
     if (kind === 'services')

@@ -1,3 +1,4 @@
+import type { Series } from '../jobs/queue-policy.ts';
 import type { ClusterObjects } from './cluster-objects.ts';
 import type { PodView } from './pod-view.ts';
 import type { Topology } from './topology.ts';
@@ -7,6 +8,7 @@ import type { NodeView } from './node-view.ts';
 export interface NodeSnapshot {
   /** The scheduler's clock. The passing of time alone does not retry a pod that a plugin rejected. */
   readonly nowMillis: number;
+  readonly series: Series;
   /** The nodes in name order. */
   readonly nodes: readonly NodeView[];
   node(name: string): NodeView | undefined;

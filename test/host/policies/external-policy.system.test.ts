@@ -3,6 +3,7 @@ import { join, resolve } from 'node:path';
 
 import { describe, expect, it, vi } from 'vitest';
 
+import { runReplay } from '../../../bench/scheduling/api.ts';
 import { busyTrace } from '../../../bench/scheduling/policy-check/busy-trace.ts';
 import { replay } from '../../../bench/scheduling/replay/replay.ts';
 import { parseCluster } from '../../../bench/scheduling/traces/cluster.ts';
@@ -105,6 +106,32 @@ describe('the Python client', requires('python'), () => {
     ];
     expect(strict.decisionHash).toBe(fcfs.decisionHash);
     expect(patient.metrics['wait']).toBeLessThan(fcfs.metrics['wait']!);
+  });
+
+  it('reads series and usage, and the future only of a forecast', async () => {
+    const directory = directoryWith({
+      'drydock_policy.py': readFileSync('examples/policies/drydock_policy.py', 'utf8'),
+      'jobs.csv': 'submit,run,cpu,cpu-use\n0,900,2,0.5\n0,60,1,1',
+      'grid.csv': 'time,zone,x\n0,zone-0,3\n600,zone-0,1',
+      'wait.py': `from drydock_policy import serve
+def schedule(cluster):
+    [node] = cluster.nodes()
+    assert cluster.series_names() == ["x"] and cluster.series_at("x") is None
+    mean, steps = cluster.series_between("x", {"zone": "zone-0"}, 0, 1200000)
+    assert (mean, [step["value"] for step in steps]) == (2, [3, 1])
+    for job in list(cluster.pending.values()):
+        if job["sequence"] == 0 or (cluster.series_at("x", {"node": node["name"]}), node["usage"]["milliCpu"]) == (1, 500):
+            cluster.start(job)
+serve(schedule, uses=["usage"])`,
+    });
+    const runWith = (more: string) =>
+      runReplay({
+        trace: `${directory}/jobs.csv,series=${directory}/grid.csv${more}`,
+        cluster: '1x4c8g,zones=1',
+        policy: join(directory, 'wait.py'),
+      });
+    expect((await runWith(',forecast=x')).jobs[1].startMillis).toBe(600_000);
+    await expect(runWith('')).rejects.toThrow('policy wait: cannot read the future of series x');
   });
 
   it('reads speeds and progress, and resizes a job', async () => {

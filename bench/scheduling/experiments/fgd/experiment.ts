@@ -16,6 +16,7 @@ import { RandomStream } from '../../statistics/random-stream.ts';
 import { DecisionLog } from '../../replay/decision-log.ts';
 import { generateArrivals } from './arrivals.ts';
 import { Curve, type Column } from './curves.ts';
+import { measureArrivals, type Arrival } from './measure.ts';
 
 /** The pods' total GPU request as a multiple of the cluster's capacity. */
 const demandRatio = 1.3;
@@ -25,6 +26,8 @@ export interface FgdTrace {
   /** Sorted by name, as are the pods. */
   readonly nodes: readonly Node[];
   readonly pods: readonly PodView[];
+  /** The objects of `pods`. */
+  readonly templates: readonly Pod[];
   readonly typicalPods: readonly TypicalPod[];
   readonly gpuMilli: number;
 }
@@ -37,6 +40,8 @@ export interface FgdRun {
   readonly allocatedPercent: number;
   /** SHA-256 of the decision log. */
   readonly decisionHash: string;
+  /** The selected metrics, with null for one that does not apply. */
+  readonly metrics?: Readonly<Record<string, number | null>>;
 }
 
 export function prepareTrace(nodes: readonly Node[], pods: readonly Pod[]): FgdTrace {
@@ -47,6 +52,7 @@ export function prepareTrace(nodes: readonly Node[], pods: readonly Pod[]): FgdT
   return {
     nodes: byName(nodes),
     pods: podViews,
+    templates: byName(pods),
     typicalPods: typicalPodsOf(podViews.map(({ shape }) => shape)),
     gpuMilli: sumOf(cache.snapshot().nodes, ({ gpus }) => totalMilliLeft(gpus)),
   };
@@ -56,7 +62,7 @@ export function prepareTrace(nodes: readonly Node[], pods: readonly Pod[]): FgdT
  * Runs the experiment of "Beware of Fragmentation" (ATC'23, section 6). Pods arrive one at a time and never
  * leave, and a pod that does not fit is dropped. `policy` runs in the scheduler's real scheduling cycle.
  */
-export function runFgd(trace: FgdTrace, policy: Profile, seed: number): FgdRun {
+export function runFgd(trace: FgdTrace, policy: Profile, seed: number, metrics?: readonly string[]): FgdRun {
   const { nodes, pods, typicalPods, gpuMilli } = trace;
   const demands = pods.map(({ shape: { gpu } }) => ({
     eachMilli: gpu?.milli ?? 0,
@@ -64,7 +70,8 @@ export function runFgd(trace: FgdTrace, policy: Profile, seed: number): FgdRun {
   }));
   const { order, nodeRanks } = generateArrivals(seed, demands, nodes.length, demandRatio * gpuMilli);
   const cache = new SchedulerCache();
-  for (const [i, node] of nodes.entries()) cache.setNode(withRank(node, nodeRanks[i]!));
+  const ranked = nodes.map((node, i) => withRank(node, nodeRanks[i]!));
+  for (const node of ranked) cache.setNode(node);
   const snapshot = cache.snapshot();
   const random = new RandomStream(`fgd ties ${seed}`);
   const profile = expecting(policy, typicalPods);
@@ -73,6 +80,7 @@ export function runFgd(trace: FgdTrace, policy: Profile, seed: number): FgdRun {
 
   const log = new DecisionLog();
   const curve = new Curve();
+  const arrivals: Arrival[] = [];
   let arrived = 0;
   let allocated = 0;
   let placed = 0;
@@ -90,6 +98,10 @@ export function runFgd(trace: FgdTrace, policy: Profile, seed: number): FgdRun {
       node: isScheduled ? decision.node : null,
       devices: isScheduled ? decision.devices : [],
     });
+    const share = isScheduled
+      ? { node: { name: decision.node }, podCount: 1, devices: decision.devices }
+      : undefined;
+    arrivals.push({ pod: trace.templates[index]!, share });
     arrived += totalMilli;
     if (isScheduled) {
       const node = snapshot.node(decision.node);
@@ -113,6 +125,7 @@ export function runFgd(trace: FgdTrace, policy: Profile, seed: number): FgdRun {
     podsPlaced: placed,
     allocatedPercent: percent(allocated),
     decisionHash: log.end(),
+    ...(metrics && { metrics: measureArrivals(ranked, arrivals, metrics) }),
   };
 }
 

@@ -18,6 +18,8 @@ interface FgdSweepOptions {
   readonly lists: string;
   readonly policies: readonly PolicySource[];
   readonly seeds: readonly number[];
+  /** Names of metrics and paths of files, as for a replay. */
+  readonly metrics?: readonly string[] | undefined;
   /** The directory of the authors' results, if the runs are to be compared with them. */
   readonly publishedDirectory: string | undefined;
   readonly onWarning: (line: string) => void;
@@ -59,7 +61,13 @@ export function sweepFgd(options: FgdSweepOptions): readonly NamedRun[] {
         const published = publishedRuns.find(
           (each) => each.list === list && each.policy === policy.name && each.seed === seed,
         );
-        runs.push({ list, policy: policy.name, seed, ...runFgd(trace, policy.create(), seed), published });
+        runs.push({
+          list,
+          policy: policy.name,
+          seed,
+          ...runFgd(trace, policy.create(), seed, options.metrics),
+          published,
+        });
       }
     }
   }

@@ -13,6 +13,7 @@ import type { PolicySource, TieBreak } from '../../../scheduler/framework.ts';
 import { renamedOption } from '../../flags/renamed-option.ts';
 import { parseSeeds, seedsIn } from '../../../../sim/runner/seeds.ts';
 import { textTable } from '../../output/tables.ts';
+import { metricFilesOf, parseMetric } from './run-options.ts';
 import { parseTieBreak, tieBreakOption } from './tie-break-option.ts';
 
 interface FgdOptions {
@@ -21,6 +22,7 @@ interface FgdOptions {
   readonly policies: string;
   readonly seeds: string;
   readonly tieBreak?: string;
+  readonly metrics?: string;
   readonly published?: string;
   readonly csv?: string;
   readonly json?: boolean;
@@ -54,6 +56,10 @@ export function addFgdCommand(bench: Command): void {
       '42..42',
     )
     .option(...tieBreakOption)
+    .option(
+      '--metrics <names>',
+      'comma-separated metrics of a replay, or .ts or .js files with your own; one pod arrives each second',
+    )
     .option('--published <dir>', 'directory with the published analysis_*_discrete.csv files to compare with')
     .option('--csv <file>', 'write all curves to this CSV file')
     .option('--json', 'print JSON')
@@ -94,6 +100,8 @@ async function runAll(options: FgdOptions): Promise<readonly NamedRun[]> {
   const policies = await Promise.all(
     splitPolicies(options.policies).map((text) => loadPlacement(text, tieBreak)),
   );
+  const metrics = options.metrics?.split(',').map((name) => parseMetric(name.trim()));
+  metricFilesOf(metrics);
   const bar = process.stderr.isTTY
     ? new SingleBar({ format: '{name} {bar} {percentage} %, {eta_formatted} left', clearOnComplete: true })
     : undefined;
@@ -102,6 +110,7 @@ async function runAll(options: FgdOptions): Promise<readonly NamedRun[]> {
       directory: options.trace,
       lists: options.lists,
       policies,
+      metrics,
       seeds: [...seedsIn(parseSeeds(options.seeds, undefined))],
       publishedDirectory: options.published,
       onWarning: (line) => process.stderr.write(`${line}\n`),
@@ -118,6 +127,7 @@ function render(runs: readonly NamedRun[]): string {
   const nameOf = ({ list, policy }: NamedRun): string => `${list} ${policy}`;
   const groups = [...new Set(runs.map(nameOf))].map((name) => runs.filter((run) => nameOf(run) === name));
   const isCompared = runs.some(({ published }) => published !== undefined);
+  const metrics = Object.keys(runs[0]?.metrics ?? {});
   const rows = groups.map((group) => {
     const [{ list, policy }] = group as [NamedRun];
     const row = [
@@ -126,6 +136,7 @@ function render(runs: readonly NamedRun[]): string {
       group.length,
       withSpread(group.map(({ allocatedPercent }) => allocatedPercent)),
       withSpread(group.map(({ columns }) => columns.at(-1)?.fragmentedPercent ?? 0)),
+      ...metrics.map((name) => withSpread(group.flatMap((run) => run.metrics![name] ?? []))),
     ];
     if (!isCompared) return row;
     const publishedRuns = group.flatMap(({ published }) => published ?? []);
@@ -133,18 +144,22 @@ function render(runs: readonly NamedRun[]): string {
     const distances = group.flatMap(({ columns, published }) =>
       published === undefined ? [] : [distance(columns, published, 'allocatedPercent')],
     );
-    return [
-      ...row,
-      last.length === 0 ? '-' : withSpread(last),
-      distances.length === 0 ? '-' : Math.max(...distances).toFixed(3),
-    ];
+    return [...row, withSpread(last), distances.length === 0 ? '-' : Math.max(...distances).toFixed(3)];
   });
-  const head = ['PODS', 'POLICY', 'RUNS', 'ALLOCATED %', 'FRAGMENTED %'];
+  const head = [
+    'PODS',
+    'POLICY',
+    'RUNS',
+    'ALLOCATED %',
+    'FRAGMENTED %',
+    ...metrics.map((name) => name.toUpperCase()),
+  ];
   return textTable(isCompared ? [...head, 'PUBLISHED %', 'MAX DISTANCE'] : head, rows);
 }
 
 /** Formats the mean and standard deviation, as in `95.39 ± 0.08`. */
 function withSpread(values: readonly number[]): string {
+  if (values.length === 0) return '-';
   const mean = meanOf(values).toFixed(2);
   return values.length === 1 ? mean : `${mean} ± ${standardDeviation(values).toFixed(2)}`;
 }

@@ -70,7 +70,7 @@ function firstDifference({ decisions: before }: LoggedRun, { decisions: after }:
 
 function toJson(before: LoggedRun, after: LoggedRun): object {
   const [beforeJson, afterJson] = [before, after].map(({ report }) => {
-    const { jobs: _jobs, samples: _samples, placementLog: _log, ...summary } = report;
+    const { jobs: _jobs, samples: _samples, placementLog: _log, series: _series, ...summary } = report;
     return summary;
   });
   return { firstDifference: firstDifference(before, after), before: beforeJson, after: afterJson };
