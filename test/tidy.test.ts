@@ -66,7 +66,7 @@ const allowedImports: Readonly<Record<string, readonly string[]>> = {
   'sim/runner': [...simBelow('sim/runner'), ...inSrc('api host platform')],
   'sim/envtest': [...simBelow('sim/envtest'), ...hostAndBelow],
   'sim/live': [...simBelow('sim/live'), ...hostAndBelow],
-  'bench/scheduling': [...simBelow('sim/runner'), ...inSrc('scheduler client api platform host')],
+  'bench/scheduling': [...simBelow('sim/runner'), ...inSrc('scheduler controllers client api platform host')],
   'bench/performance': allButCli,
   'bench/coverage': ['src/api', 'sim/component', 'sim/runner'],
   'bench/mutants': [...simBelow('sim/envtest'), 'src/host'],

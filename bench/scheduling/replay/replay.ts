@@ -224,6 +224,8 @@ class Replay {
           continue;
         this.#scheduler.requeue(job, now, this.#options.preemption ?? restartFromZero);
         this.#apply({ type: 'preempt', job, isEviction: true });
+        if (job.progress.runMillis < Infinity && job.progress.futileRestarts >= futileRestartsMax)
+          this.#end(job, 'failed');
       }
     }
   }

@@ -72,9 +72,11 @@ export function summarizeRun(
   const { jobs, samples: _samples, placementLog, series, ...report } = full;
   if (outDirectory !== undefined && detail !== 'metrics') writeParts(outDirectory, full);
   const excluded = { started: 0, completed: 0 };
-  for (const { startMillis, endMillis } of jobs) {
+  for (const { startMillis, endMillis, unfinished } of jobs) {
     if (startMillis === null) excluded.started++;
-    if (endMillis === null) excluded.completed++;
+    // A replica runs until it is deleted, so it has no completion to miss.
+    if (endMillis === null && (unfinished !== undefined || trace.services === undefined))
+      excluded.completed++;
   }
   const { nodes, sha256, accounting } = trace;
   const custom = loadMetrics(plan?.metricFiles);

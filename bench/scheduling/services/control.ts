@@ -194,6 +194,7 @@ export class ServiceControl<J extends RunningJob> {
       podCount: 1,
       pod: revisions[running.revision]!.pod,
       runMillis: Infinity,
+      estimateMillis: untilMillis - submitMillis,
       leavesAtMillis: untilMillis,
       service: running.index,
     });

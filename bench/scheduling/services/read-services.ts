@@ -186,6 +186,7 @@ export function attachServices(
         Object.assign(job, {
           service: index,
           runMillis: Infinity,
+          estimateMillis: durationMillis,
           leavesAtMillis: fromMillis + durationMillis,
         });
         if (cpus.length > 0) delete job.usage;

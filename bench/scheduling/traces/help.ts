@@ -3,7 +3,7 @@ import { traceFormats } from './source.ts';
 /** The description of `--trace` for the help of every command that has the flag. */
 export const tracesHelp = `
 Generated trace:
-  synthetic[,nodes=100,jobs=3000,load=1.1,arrivals=poisson|diurnal,runs=exponential|pareto,gangs=0.1]
+  synthetic[,nodes=100,jobs=3000,load=1.1,arrivals=poisson|diurnal,runs=exponential|pareto,gangs=0.1,gpu-jobs=0.8]
            [,cpu-use=0.8,memory-use=0.5,use-interval=5m][,services=50,service-load=0.5,duration=6h]
 Recorded traces, also in gzip or zip files. Without a prefix, the format is detected from the content:
 ${traceFormats.map(({ name, about }) => `  ${`${name}:PATH`.padEnd(20)} ${about}`).join('\n')}

@@ -71,6 +71,7 @@ export function parseSource(text: string): ParsedSource {
   const format = named ?? (path === 'synthetic' ? undefined : detectFormat(path, options));
   const own = format?.options ?? [
     ...Object.keys(syntheticDefaults),
+    'gpu-jobs',
     ...usageFields,
     'services',
     'service-load',

@@ -2,13 +2,14 @@ import { must } from '../../../src/base/assert.ts';
 import type { Node, Taint, Toleration } from '../../../src/api/types/node.ts';
 import type { Pod } from '../../../src/api/types/pod.ts';
 import { listedAmounts } from '../../../src/scheduler/state/amounts.ts';
+import { gpuCountOf } from '../../../src/scheduler/state/gpus.ts';
 import { PodViews } from '../../../src/scheduler/state/pod-view.ts';
 import { RandomStream } from '../statistics/random-stream.ts';
 import type { Trace } from '../replay/trace.ts';
 import { EmptyCluster } from '../replay/unfinished.ts';
 import type { UsageGenerator } from '../usage/inputs.ts';
 import { Intake } from './intake.ts';
-import { nodesMax } from './objects.ts';
+import { nodesMax, tracePod } from './objects.ts';
 import { Options, usageError } from './options.ts';
 import { jobsMax } from './selection.ts';
 
@@ -24,6 +25,8 @@ export interface SyntheticOptions {
   readonly runs: 'exponential' | 'pareto';
   /** The fraction of jobs that are gangs of 2 to 16 pods. */
   readonly gangs: number;
+  /** The fraction of jobs that request GPUs. */
+  readonly gpuJobs?: number | undefined;
   /** What becomes of a job that cannot fit the empty nodes. */
   readonly unfit: 'resample' | 'keep';
   /** Replaces the generated nodes. */
@@ -71,6 +74,17 @@ const podSizes = [
   { share: 0.1, milliCpu: [8000, 12_000] },
 ] as const;
 
+/** A request is a part of one GPU, or whole ones. The shares are assumptions. */
+const gpuSizes = [
+  { share: 0.15, count: 1, milli: 250 },
+  { share: 0.25, count: 1, milli: 500 },
+  { share: 0.4, count: 1, milli: 1000 },
+  { share: 0.1, count: 2, milli: 1000 },
+  { share: 0.06, count: 4, milli: 1000 },
+  { share: 0.04, count: 8, milli: 1000 },
+] as const;
+const coresPerGpu = [2, 4, 8] as const;
+
 const gangSizes = [2, 4, 8, 16] as const;
 const memoryGibPerCore = [2, 4, 4, 8] as const;
 const zones = ['a', 'b', 'c'] as const;
@@ -90,16 +104,22 @@ export function parseSyntheticOptions(
     throw usageError('--cluster contradicts the --trace option nodes: remove one');
   if (load !== undefined && options.has('load'))
     throw usageError('--load contradicts the --trace option load: remove one');
+  if (
+    options.has('gpu-jobs') &&
+    cluster?.some(({ status }) => gpuCountOf(listedAmounts(status?.allocatable ?? {})) > 0) !== true
+  )
+    throw usageError('--trace option gpu-jobs needs nodes with GPUs: add --cluster, such as 24x64c512g8gpu');
   const defaults = syntheticDefaults;
+  const fraction = (name: string): number | undefined =>
+    options.number(name, (share) => share >= 0 && share <= 1, 'a fraction from 0 to 1');
   return {
     nodes: options.integer('nodes', 1, nodesMax) ?? defaults.nodes,
     jobs: options.integer('jobs', 1, jobsMax) ?? (options.has('services') ? 0 : defaults.jobs),
     load: options.positive('load') ?? load ?? defaults.load,
     arrivals: options.choice('arrivals', ['poisson', 'diurnal']) ?? defaults.arrivals,
     runs: options.choice('runs', ['exponential', 'pareto']) ?? defaults.runs,
-    gangs:
-      options.number('gangs', (share) => share >= 0 && share <= 1, 'a fraction from 0 to 1') ??
-      defaults.gangs,
+    gangs: fraction('gangs') ?? defaults.gangs,
+    gpuJobs: fraction('gpu-jobs'),
     unfit: options.choice('unfit', ['resample', 'keep']) ?? defaults.unfit,
     cluster,
     hasSteadyRate: load !== undefined,
@@ -133,7 +153,8 @@ export function generateInto(
   const [empty, views] = [new EmptyCluster(nodes), new PodViews()];
   /** Samples the pods of a job, and reports whether they are acceptable. */
   const sample = (i: number, stream: RandomStream): boolean => {
-    templateIndexes[i] = templates.generate(stream);
+    const wantsGpus = options.gpuJobs !== undefined && stream.chance(options.gpuJobs);
+    templateIndexes[i] = wantsGpus ? templates.generateWithGpus(stream) : templates.generate(stream);
     podCounts[i] = stream.chance(options.gangs) ? stream.oneOf(gangSizes) : 1;
     const { shape } = views.of(templates.all[templateIndexes[i]]!.pod);
     return options.unfit === 'keep' || empty.fits(shape, podCounts[i]);
@@ -224,6 +245,18 @@ class PodTemplates {
 
   constructor(omitsSelectors: boolean) {
     this.#omitsSelectors = omitsSelectors;
+  }
+
+  /** Like `generate`, for a pod that requests GPUs. */
+  generateWithGpus(random: RandomStream): number {
+    const { count, milli } = random.weighted(gpuSizes);
+    const milliCpu = count * milli * random.oneOf(coresPerGpu);
+    const key = -(milliCpu * 10_000 + count * milli);
+    if (!this.#indexes.has(key)) {
+      const pod = tracePod('job', { milliCpu, memoryMib: 4 * milliCpu, gpu: { count, milli, models: [] } });
+      this.#indexes.set(key, this.all.push({ pod, milliCpu }) - 1);
+    }
+    return this.#indexes.get(key)!;
   }
 
   /** Samples a pod, and returns its index in `all`. */

@@ -226,7 +226,7 @@ export function fullMillisOf({ extent, startMillis, endMillis }: Outage): number
 }
 
 function withObstacle({ diagnosis, obstacle }: Streak): Diagnosis {
-  if (obstacle === undefined || diagnosis.cause.includes(obstacle.cause)) return diagnosis;
+  if (obstacle === undefined || obstacle.reason === diagnosis.reason) return diagnosis;
   const remedy = [...new Set([diagnosis.remedy, obstacle.remedy])]
     .filter((one) => one !== undefined)
     .join('; ');

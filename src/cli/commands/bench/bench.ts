@@ -9,6 +9,7 @@ const subcommands: ReadonlyMap<string, () => Promise<AddCommand>> = new Map([
   ['plan', async () => (await import('./plan.ts')).addPlanCommand],
   ['replay', async () => (await import('./replay.ts')).addReplayCommand],
   ['compare', async () => (await import('./replay.ts')).addCompareCommand],
+  ['suite', async () => (await import('./suite.ts')).addSuiteCommand],
   ['sweep', async () => (await import('./sweep.ts')).addSweepCommand],
   ['whatif', async () => (await import('./whatif.ts')).addWhatIfCommand],
   ['trace', async () => (await import('./trace.ts')).addTraceCommand],
@@ -20,7 +21,7 @@ const subcommands: ReadonlyMap<string, () => Promise<AddCommand>> = new Map([
 ]);
 
 /** The subcommands that keep whole traces in memory, where V8's default would let the heap grow fourfold. */
-const replayingCommands = new Set(['replay', 'compare', 'sweep', 'whatif', 'reproduce']);
+const replayingCommands = new Set(['replay', 'compare', 'suite', 'sweep', 'whatif', 'reproduce']);
 const heapGrowthPercent = 25;
 
 /** Returns a function that adds `drydock bench`: with the subcommand that `args` run, or else with all. */

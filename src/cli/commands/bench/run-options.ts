@@ -108,7 +108,10 @@ export async function withOutDirectory<T>(directory: string | undefined, work: (
 }
 
 /** Returns the results in the order of the tasks. @throws UserError for the first task that fails */
-export async function runAll(tasks: readonly RunTask[], { jobs }: RunOptions): Promise<readonly RunResult[]> {
+export async function runAll(
+  tasks: readonly RunTask[],
+  { jobs }: Pick<RunOptions, 'jobs'>,
+): Promise<readonly RunResult[]> {
   const results: RunResult[] = [];
   await runTasks(tasks, jobs, (outcome, index) => {
     if ('error' in outcome) throw new UserError(outcome.error, { exitCode: outcome.exitCode });
