@@ -46,7 +46,7 @@ export const suiteWorkloads: readonly SuiteWorkload[] = [
       cluster: '24x32c128g',
       load: 0.9,
     },
-    metrics: ['wait', 'wait-p99', 'slowdown', 'makespan'],
+    metrics: ['wait', 'wait-p99', 'slowdown', 'cpu'],
   },
   {
     name: 'gpus',

@@ -4,7 +4,7 @@ import type { Pod } from '../../../src/api/types/pod.ts';
 import type { PodDisruptionBudget } from '../../../src/api/types/policy.ts';
 import type { ObjectInput } from '../../../src/scheduler/core.ts';
 import type { Elasticity } from '../../../src/scheduler/jobs/elastic/elasticity.ts';
-import type { TraceSeries } from '../series/read-series.ts';
+import type { TraceSeries } from '../series/trace-series.ts';
 import type { Service } from '../services/service.ts';
 import type { PodUsage } from '../usage/model.ts';
 import type { Place } from './replay-scheduler.ts';

@@ -12,16 +12,7 @@ import { NameList } from '../traces/unused.ts';
 import { readSeriesTable, type Track } from './read-table.ts';
 import { Steps } from './steps.ts';
 import { keyOf, Subjects } from './subjects.ts';
-
-/** The steps of each series by its name, and then by the key of the subject. */
-export type SeriesTable = ReadonlyMap<string, ReadonlyMap<string, Steps>>;
-
-export interface TraceSeries {
-  readonly actual: SeriesTable;
-  /** What policies see of the future. */
-  readonly forecasts: SeriesTable;
-  readonly subjects: Subjects;
-}
+import type { TraceSeries } from './trace-series.ts';
 
 const namesMax = 100;
 /** A time from this one on is a calendar time, and not the time since a log began. */

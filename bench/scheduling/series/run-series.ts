@@ -8,7 +8,7 @@ import { suggestion } from '../../../src/base/nearest.ts';
 import { describe } from '../../../src/scheduler/jobs/checked-policy.ts';
 import type { Series, SeriesSubject } from '../../../src/scheduler/jobs/queue-policy.ts';
 import { NameList } from '../traces/unused.ts';
-import type { TraceSeries } from './read-series.ts';
+import type { TraceSeries } from './trace-series.ts';
 import { isSubject } from './read-table.ts';
 import { lastIndexUpTo, type Steps } from './steps.ts';
 import { subjectFields } from './subjects.ts';
