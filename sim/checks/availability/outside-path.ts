@@ -14,7 +14,7 @@ import { isPodReady, isPodTerminating } from '../../../src/api/pods/state.ts';
 import type { ApiObject } from '../../../src/api/types/meta.ts';
 import type { Pod } from '../../../src/api/types/pod.ts';
 import type { Service, ServicePort } from '../../../src/api/types/service.ts';
-import { pods, services } from '../../../src/client/resources.ts';
+import { nodes, pods, services } from '../../../src/client/resources.ts';
 import type { ProxyEndpoint } from '../../../src/proxy/proxy-rule.ts';
 import { objectLabel } from '../../cluster/cluster-state.ts';
 import { selects } from '../../cluster/containers/pod-ports.ts';
@@ -110,6 +110,16 @@ export class OutsidePath {
       this.failure = this.#route(rules, this.url, service, hasAnswered);
     if (via === 'ingress') this.#findController(rules);
     this.#checkSettings(service, hasAnswered);
+    this.#checkCutNodes();
+  }
+
+  /** Requests avoid a node whose network has a fault, but the load balancer's health check is affected by it. */
+  #checkCutNodes(): void {
+    const { state, faults, network } = this.#evidence;
+    const { world, random } = network;
+    for (const { metadata } of state.list(nodes))
+      if (faults.since(metadata.name, world.now)?.kind === 'network')
+        roundTripMillis(world, world.host(outsideHost), world.host(metadata.name), random);
   }
 
   #isOwn({ namespace, name }: Rule): boolean {

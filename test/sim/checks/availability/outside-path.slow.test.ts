@@ -50,6 +50,13 @@ describe('a request from outside', () => {
   });
   const direct = { via: 'load-balancer' };
 
+  it('avoids a node that is cut off, which is an effect of the cut', async () => {
+    const report = await runStep(balanced, { cut: ['outside', 'agent-1'] }, direct, {
+      cluster: { agents: 2 },
+    });
+    expect([report.services[0].failures, report.untested ?? []]).toEqual([0, []]);
+  });
+
   it.each([
     ['has a rule for shop.example/', routed, { delete: { ingress: 'web' } }],
     [
