@@ -248,7 +248,11 @@ export class ServiceClient {
     if ('error' in entry) return entry;
     const endpoints = this.#endpointsAt(node, service, port, sentMillis);
     // Round robin instead of a random choice, so that a few failures in a row show that every endpoint is down.
-    const tried = network.triedFrom(service, endpoints, this.#sent++);
+    // But kube-proxy chooses at random, which under load makes queues longer.
+    const isRandom =
+      this.#target.rate !== undefined && this.#target.via !== 'ingress' && endpoints.length > 1;
+    const turn = isRandom ? this.#random.integer(endpoints.length) : this.#sent++;
+    const tried = network.triedFrom(service, endpoints, turn);
     // A spread of `entry` would take a tenth of the time of a run under load.
     return {
       host: entry.host,

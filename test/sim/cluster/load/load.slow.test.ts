@@ -99,6 +99,13 @@ describe('CPU', () => {
 });
 
 describe('the queue', () => {
+  it('of each pod gets random arrivals, because the proxy does not take turns', async () => {
+    const objects = served('web', {}, { replicas: 4 });
+    const { services } = await runLoad(objects, [webWith({ workers: 1 })], { rate: 280 });
+    // M/D/1 at a utilization of 0.7 takes 21.7 ms. With round robin, it would be 12 ms.
+    expect(services[0].latency.meanMillis).toBeCloseTo(21.7, -0.8);
+  });
+
   it.each([
     [{ httpGet: { port: 80 } }, true],
     [{ tcpSocket: { port: 80 } }, false],
