@@ -124,7 +124,19 @@ const cniPlugin = {
   output: { file: 'dist/cni/plugin.js', format: 'esm' },
 };
 
-export const packageBundles = [...browserScripts, program, sucrase, cniPlugin];
+/**
+ * The containers of `sim --real` run this script under CPU limits, so it must load little.
+ *
+ * @type {import('rolldown').BuildOptions}
+ */
+const standIn = {
+  input: 'sim/live/stand-in/main.ts',
+  platform: 'node',
+  treeshake: { moduleSideEffects: false },
+  output: { file: 'dist/stand-in.mjs', format: 'esm' },
+};
+
+export const packageBundles = [...browserScripts, program, sucrase, cniPlugin, standIn];
 
 /**
  * `npm run bench -- sim` is bundled like the program, so that it measures the code that `drydock sim` runs.

@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 import type { TargetHost } from '../engine/fault-target.ts';
+import { outsideHost } from '../checks/availability/service-workload.ts';
 import { boundCheckers } from '../checks/checkers/bounds.ts';
 import { ScenarioError } from '../cluster/input/scenario-error.ts';
 import type { Checker, Violation } from '../cluster/observations.ts';
@@ -189,7 +190,7 @@ class LiveRun {
       violations,
       ...coverageOf(all, violations, new Map(), this.#scenario, {
         effects: expect.checksEffects ? this.#effects(all, skippedCheckers) : undefined,
-        gaps: this.#gaps,
+        gaps: [...this.#gaps, ...this.#live.bus.state.gaps],
       }),
       simulatedMillis: playedMillis || cluster.now,
       events: this.#offlineChecker.count,
@@ -224,10 +225,12 @@ class LiveRun {
       awaitRead: (revision) => this.#awaitHistory(() => revision <= 1 || this.#truth.revisions.has(revision)),
       storeClient: this.#options.storeClient ?? ((etcd) => etcd),
     });
-    const failed = actors.boot(scenario.workload);
+    const booted = actors.boot(scenario.workload);
     const { service } = scenario.workload;
-    if (service !== undefined && cluster instanceof TestHostCluster)
-      this.#services = new LiveServices(service, cluster, this.#live.bus);
+    const hosts = cluster instanceof TestHostCluster ? cluster : undefined;
+    if (hosts !== undefined) this.#live.bus.add([hosts.orders]);
+    if (hosts && service) this.#services = new LiveServices(scenario, hosts, this.#live.bus);
+    const failed = hosts === undefined ? booted : Promise.race([booted, hosts.orders.refusal.promise]);
     const measuring = this.#services?.run().then(() => failed) ?? failed;
     const api = cluster.apiClient(0);
     const watching = this.#pollContinuously(cluster);
@@ -241,6 +244,7 @@ class LiveRun {
       notice: (text) => this.#notices.push(text),
       perform: (step, stage) => performLive(step, stage, api),
       refreshRoles: () => this.#findLeader(cluster),
+      guestHosts: (name) => (name === outsideHost ? [cluster.host(name)] : undefined),
       conditions: this.#live.conditions,
       haveResponded: () => this.#services?.haveResponded !== false,
       done: (action, hosts) => {
@@ -252,7 +256,7 @@ class LiveRun {
     try {
       await Promise.race([timeline.run(), failed, measuring, watching]);
       hasEnded = true;
-      await Promise.race([this.#settle(cluster, timeline), measuring]);
+      await Promise.race([this.#settle(cluster, timeline), failed, measuring]);
       await this.#stopServices();
       if (service !== undefined) this.#offlineChecker.emit({ type: 'services-measured', ...this.#measured });
     } finally {

@@ -1,11 +1,14 @@
-import { appendFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { appendFileSync, realpathSync, writeFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
 
 import type { TargetHost } from '../engine/fault-target.ts';
 import type { NodeTemplate } from '../cluster/node-groups.ts';
 import type { Scenario, ScenarioCluster } from '../scenario/scenario.ts';
 import { worstPlacementSource } from '../scenario/scheduling/worst-placement.ts';
 import { assert, must } from '../../src/base/assert.ts';
+import { UserError } from '../../src/base/user-error.ts';
+import { findProgram } from '../../src/host/namespaces/commands.ts';
+import { isOutside, outsideHost } from '../checks/availability/service-workload.ts';
 import type { ApiClient } from '../../src/client/api-client.ts';
 import type { Address } from '../../src/platform/network.ts';
 import { GrpcError } from '../../src/grpc/status.ts';
@@ -22,7 +25,9 @@ import { HostPath } from './host-path.ts';
 import { MemberClient } from './member-client.ts';
 import type { LiveCluster, LiveClusterOptions } from './live-cluster.ts';
 import type { RealMember } from './real-member.ts';
-import { installStandIns } from './services/stand-ins.ts';
+import { divideCpus, enforceCapacity, hasCpuQuotas, reservationFlags, type NodeCpu } from './node-cpus.ts';
+import { installStandIns } from './stand-in/admission-policy.ts';
+import { Orders } from './stand-in/orders.ts';
 import { StoreView } from './store-view.ts';
 import { RealTimeTarget } from './real-time-target.ts';
 
@@ -32,6 +37,12 @@ const diskMegabytes = 1024;
 const requestTimeoutMillis = 3000;
 const statusMillisMax = 10_000;
 const retryMillis = 50;
+
+/** What a scenario needs of this machine. */
+interface Needs {
+  readonly cpus: ReadonlyMap<string, NodeCpu>;
+  readonly traefik: string | undefined;
+}
 
 /** A server's host, with its store member. */
 class ServerHost extends ClusterHost implements RealMember {
@@ -69,10 +80,12 @@ export class TestHostCluster extends RealTimeTarget<HostPath> implements LiveClu
   readonly agents: readonly ClusterHost[];
   readonly view: StoreView;
   readonly store: LiveCluster['store'];
-  readonly #manifests: Scenario['manifests'];
+  readonly orders: Orders;
+  readonly outside: TestHost | undefined;
+  readonly #needs: Needs;
   readonly #machines: TestHosts;
   readonly #cluster: HostedCluster;
-  readonly #clientHost = new ClientHost('clients');
+  readonly #clientHosts: readonly ClientHost[];
   readonly #apiAddresses: Address[] = [];
   readonly #fail: LiveClusterOptions['onEnded'];
   #isClosed = false;
@@ -80,12 +93,21 @@ export class TestHostCluster extends RealTimeTarget<HostPath> implements LiveClu
   private constructor(
     platform: Platform,
     machines: TestHosts,
-    { cluster: settings, manifests }: Scenario,
+    scenario: Scenario,
+    needs: Needs,
     { seed, drydock, folder, onLog, onEnded }: LiveClusterOptions,
   ) {
     super(seed);
-    const { servers, timing, nodes } = settings;
-    this.#manifests = manifests;
+    const settings = scenario.cluster;
+    const { servers, timing, nodes, agents = 0 } = settings;
+    this.#needs = needs;
+    this.orders = new Orders(scenario, join(folder, 'orders'), {
+      seed,
+      now: () => this.now,
+      cpus: needs.cpus,
+    });
+    this.outside = machines.all.find(({ name }) => name === outsideHost);
+    this.#clientHosts = machines.all.slice(servers + agents).map(({ name }) => new ClientHost(name));
     this.#machines = machines;
     this.#fail = onEnded;
     const { hits } = this;
@@ -128,11 +150,15 @@ export class TestHostCluster extends RealTimeTarget<HostPath> implements LiveClu
           optionsOf(host, () => cluster.launchServer(host, ['--advertise-address', host.address])),
         ),
     );
-    this.agents = machines.all.slice(servers, -1).map(
+    this.agents = machines.all.slice(servers, servers + agents).map(
       (host, i) =>
         new ClusterHost({
           ...optionsOf(host, (token) =>
-            cluster.launchAgent(host, undefined, [...nodeFlags(nodes[i]!), ...tokenFlags(token)]),
+            cluster.launchAgent(host, undefined, [
+              ...nodeFlags(nodes[i]!),
+              ...reservationFlags(needs.cpus.get(host.name)),
+              ...tokenFlags(token),
+            ]),
           ),
           expireCertificates: () => expireAgentCertificates(host, must(machines.all[0])),
         }),
@@ -151,18 +177,28 @@ export class TestHostCluster extends RealTimeTarget<HostPath> implements LiveClu
     scenario: Scenario,
     options: LiveClusterOptions,
   ): Promise<{ readonly site: TestHostCluster; readonly notes: readonly string[] }> {
-    const { cluster } = scenario;
+    const { cluster, file, workload } = scenario;
+    const needs = { cpus: divideCpus(scenario), traefik: findTraefik(scenario) };
     const names = [
       ...Array.from({ length: cluster.servers }, (_, i) => `server-${i + 1}`),
       ...Array.from({ length: cluster.agents ?? 0 }, (_, i) => `agent-${i + 1}`),
+      ...(workload.service?.some(isOutside) === true ? [outsideHost] : []),
       'clients',
     ];
     // A node's own processes reach a cluster IP only if it has a default route.
-    const router = scenario.workload.service && { behindRouter: [] };
+    const router = workload.service && { behindRouter: [] };
     const machines = await TestHosts.create(names, { diskMegabytes, ids: options.ids, ...router });
+    const usesCpu = cluster.behaviours.some(({ cpu, serve }) => (cpu ?? serve?.cpu) !== undefined);
+    if ((usesCpu || needs.cpus.size > 0) && !hasCpuQuotas(must(machines.all[0]))) {
+      await machines.close();
+      const remedy = 'run it as root, or delegate the cgroup controller `cpu` to this user';
+      throw new UserError(`cannot run ${file}, because CPU limits cannot be enforced; ${remedy}`, {
+        exitCode: 2,
+      });
+    }
     const settings = Object.keys(cluster.settings);
     return {
-      site: new TestHostCluster(platform, machines, scenario, options),
+      site: new TestHostCluster(platform, machines, scenario, needs, options),
       notes:
         settings.length === 0
           ? []
@@ -175,7 +211,7 @@ export class TestHostCluster extends RealTimeTarget<HostPath> implements LiveClu
   }
 
   get hosts(): readonly TargetHost[] {
-    return [...this.members, ...this.agents, this.#clientHost];
+    return [...this.members, ...this.agents, ...this.#clientHosts];
   }
 
   /** Starts the servers one at a time, because each joins the earlier ones, and then all agents. */
@@ -194,7 +230,20 @@ export class TestHostCluster extends RealTimeTarget<HostPath> implements LiveClu
         port: await clientMachine.forwardPort(apiPort, machine.address),
       });
     const clients = this.members.map((_, i) => this.apiClient(i));
-    if (this.agents.length > 0) await installStandIns(clients, this.#manifests);
+    const files = { orders: resolve(this.orders.directory), traefik: this.#needs.traefik };
+    if (this.agents.length > 0) await installStandIns(clients, files);
+    if (this.#needs.cpus.size > 0) this.#enforceCapacities();
+  }
+
+  #enforceCapacities(): void {
+    for (const [name, cpu] of this.#needs.cpus) {
+      try {
+        enforceCapacity(this.#machineOf({ name }), cpu);
+      } catch (error) {
+        return this.#fail(name, `failed to limit the CPU of its pods: ${String(error)}`);
+      }
+    }
+    this.schedule(retryMillis, 'capacity', () => this.#enforceCapacities());
   }
 
   directAddress(member: RealMember): Address {
@@ -232,9 +281,18 @@ export class TestHostCluster extends RealTimeTarget<HostPath> implements LiveClu
     });
   }
 
-  #machineOf({ name }: TargetHost): TestHost {
+  #machineOf({ name }: Pick<TargetHost, 'name'>): TestHost {
     return must(this.#machines.all.find((machine) => machine.name === name));
   }
+}
+
+function findTraefik({ workload, file }: Scenario): string | undefined {
+  if (workload.service?.some(({ via }) => via === 'ingress') !== true) return undefined;
+  const path = findProgram('traefik');
+  if (path !== undefined) return realpathSync(path);
+  throw new UserError(`cannot run ${file} without an ingress controller; put \`traefik\` on the PATH`, {
+    exitCode: 2,
+  });
 }
 
 function policyFlags({ policy, placement }: ScenarioCluster, folder: string): readonly string[] {

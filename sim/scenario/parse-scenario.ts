@@ -209,7 +209,7 @@ function readContent(
   validateServiceWorkload(raw, scope, report);
   const rates = readRates(raw, readFile, report);
   validateApiLoads(raw, scope, report);
-  if (raw.modes?.includes('real') === true) validateRealMode(raw, timeline, report, errorAt);
+  if (raw.modes?.includes('real') === true) validateRealMode(raw, scope, timeline, report, errorAt);
   if (cluster.controlPlane === 'lean') validateLeanControlPlane(raw, report);
   // Building a program can take minutes, so it waits until the rest is valid.
   const guests = errors.length > 0 ? [] : readGuests(controllers, prepareGuest, report);

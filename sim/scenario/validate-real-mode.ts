@@ -1,29 +1,65 @@
 import { type RealDeployment } from './actions/action.ts';
 import type { Report } from '../cluster/input/schema.ts';
 import { roleText, leaseRoles } from '../cluster/roles.ts';
+import type { YamlPath } from '../../src/api/yaml/node.ts';
+import { isOutside } from '../checks/availability/service-workload.ts';
+import type { ScenarioScope } from '../cluster/input/scenario-scope.ts';
+import { findEntrance } from './real-entrance.ts';
 import type { RawScenario } from './raw-scenario.ts';
 import type { Step } from './scenario.ts';
 import { clusterSettings } from './cluster-settings.ts';
 
 const remedy = 'or remove `real` from `modes`';
 
+/** The keys that a real run honours. Any other is rejected, so that a new key is never ignored. */
+const supported = {
+  group: 'count zone labels taints capacity',
+  client: 'name namespace port main-port role every rate timeout retries backoff via host path controller',
+  behaviour: 'workload image labels container start ready cpu serve depends-on',
+  serve: 'cpu wait distribution workers queue abandoned',
+  cpu: 'at after use',
+  'depends-on': 'service namespace port for timeout retries backoff',
+};
+
 /** Reports the features of a scenario with `modes: [sim, real]` that real processes do not support. */
 export function validateRealMode(
-  { cluster, extensions, behaviours, controllers, workload = {}, expect }: RawScenario,
+  { cluster, extensions, behaviours = [], controllers, workload = {}, expect }: RawScenario,
+  { objects }: Pick<ScenarioScope, 'objects'>,
   timeline: readonly Step[],
   report: Report,
   errorAt: (line: number, message: string) => void,
 ): void {
   const deployment: RealDeployment = cluster.store === undefined ? 'hosts' : 'relays';
-  for (const [i, group] of (typeof cluster.agents === 'object' ? cluster.agents : []).entries())
-    for (const key of ['capacity', 'joined'] as const)
-      if (group[key] !== undefined)
-        report(['cluster', 'agents', i, key], ` is only available in simulation; remove it, ${remedy}`);
-  for (const [i, target] of (workload.service ?? []).entries())
-    for (const key of ['via', 'delay', 'registration', 'quorum'] as const)
-      if (target[key] !== undefined && target[key] !== 'proxy')
-        report(['workload', 'service', i, key], ` is only available in simulation; remove it, ${remedy}`);
-  for (const [key, value] of Object.entries({ extensions, behaviours, controllers }))
+  const allowOnly = (keys: string, path: YamlPath, value: object = {}): void => {
+    for (const key of Object.keys(value).filter((one) => !keys.split(' ').includes(one)))
+      report([...path, key], ` is only available in simulation; remove it, ${remedy}`);
+  };
+  for (const [i, group] of (typeof cluster.agents === 'object' ? cluster.agents : []).entries()) {
+    allowOnly(supported.group, ['cluster', 'agents', i], group);
+    allowOnly('cpu', ['cluster', 'agents', i, 'capacity'], group.capacity);
+  }
+  for (const [i, target] of (workload.service ?? []).entries()) {
+    allowOnly(supported.client, ['workload', 'service', i], target);
+    const entrance = objects && isOutside(target) ? findEntrance(target, objects) : undefined;
+    if (entrance?.ok === false) report(['workload', 'service', i, 'via'], ` ${entrance.error}, ${remedy}`);
+  }
+  for (const [i, behaviour] of behaviours.entries()) {
+    allowOnly(supported.behaviour, ['behaviours', i], behaviour);
+    allowOnly(supported.serve, ['behaviours', i, 'serve'], behaviour.serve);
+    for (const key of ['cpu', 'depends-on'] as const)
+      for (const [j, item] of (typeof behaviour[key] === 'object' ? behaviour[key] : []).entries())
+        allowOnly(supported[key], ['behaviours', i, key, j], item);
+  }
+  // The cause of a failure decides whether it is a loss, and a real run cannot tell these causes.
+  if (
+    expect.bounds?.['lost-requests'] !== undefined &&
+    (behaviours.length > 0 || workload.service?.some(isOutside))
+  )
+    report(
+      ['expect', 'bounds', 'lost-requests'],
+      ` needs simulation with behaviours or \`via\`; remove it, ${remedy}`,
+    );
+  for (const [key, value] of Object.entries({ extensions, controllers }))
     if (value !== undefined) report([key], ` is only available in simulation; remove it, ${remedy}`);
   if (cluster.infer === true)
     report(['cluster', 'infer'], ` is only available in simulation; remove it, ${remedy}`);

@@ -105,6 +105,7 @@ describe.each(sampled)('the package installed from $name', { timeout: 120_000 },
       'console',
       'program',
       'sbom.cdx.json',
+      'stand-in.mjs',
       'sucrase.cjs',
       'view',
     ]);

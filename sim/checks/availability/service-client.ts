@@ -42,7 +42,7 @@ interface Plan extends Entry {
 }
 
 /** A client with a rate waits this long after the first response for the other pods, so that one does not get all the load. */
-const settleMillisMax = 10_000;
+export const settleMillisMax = 10_000;
 
 /**
  * Sends requests to one Service, each from or through a healthy node chosen at random. As with kube-proxy, one endpoint is

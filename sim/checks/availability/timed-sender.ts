@@ -11,7 +11,7 @@ import { partsOf } from '../../cluster/load/demand.ts';
 import type { RequestPolicy } from '../../cluster/load/request-policy.ts';
 import type { LatencyReport } from '../../cluster/service-report.ts';
 import type { RequestFailure } from '../../cluster/traffic/request-failures.ts';
-import type { Origin, Requests } from '../../cluster/traffic/requests.ts';
+import type { Completion, Origin } from '../../cluster/traffic/requests.ts';
 import type { Connect } from '../../cluster/traffic/service-network.ts';
 import type { HttpRequest } from '../../../src/platform/http.ts';
 import type { RandomStream } from '../../engine/core/random-streams.ts';
@@ -27,22 +27,32 @@ export interface Interval<Route> {
   readonly failures: (readonly [Route, RequestFailure])[];
 }
 
-export interface SenderClient<Route> {
+/** Carries requests in simulation, or on a real network. `Attempt` is what a client returns when it connects. */
+export interface Carrier<Attempt> {
+  readonly agenda: {
+    readonly now: number;
+    run(action: () => void): void;
+    after(millis: number, fire: () => void): unknown;
+  };
+  send(policy: RequestPolicy, connect: () => Attempt, origin: Origin, done: Completion): unknown;
+}
+
+export interface SenderClient<Route, Attempt> {
   readonly policy: RequestPolicy;
   readonly random: RandomStream;
   plan(): Route;
-  connect(route: Route): ReturnType<Connect>;
+  connect(route: Route): Attempt;
   record(interval: Interval<Route>): void;
 }
 
 export const percentiles = { p50: 0.5, p90: 0.9, p95: 0.95, p99: 0.99, 'p99.9': 0.999, max: 1 } as const;
 export type Percentile = keyof typeof percentiles;
 
-export class TimedSender<Route> {
+export class TimedSender<Route, Attempt = ReturnType<Connect>> {
   /** When it began to send at its rate. */
   startMillis: number | undefined;
-  readonly #requests: Requests;
-  readonly #client: SenderClient<Route>;
+  readonly #requests: Carrier<Attempt>;
+  readonly #client: SenderClient<Route, Attempt>;
   readonly #rate: ClientDemand | undefined;
   readonly #intervals: Interval<Route>[] = [];
   readonly #latencies = new LatencyHistogram();
@@ -52,7 +62,11 @@ export class TimedSender<Route> {
   /** The figures before the run was extended, because the quiet time afterwards must not improve them. */
   #unextended: LatencyReport | undefined;
 
-  constructor(requests: Requests, client: SenderClient<Route>, rate: ClientDemand | undefined) {
+  constructor(
+    requests: Carrier<Attempt>,
+    client: SenderClient<Route, Attempt>,
+    rate: ClientDemand | undefined,
+  ) {
     this.#requests = requests;
     this.#client = client;
     this.#rate = rate;
@@ -104,7 +118,7 @@ export class TimedSender<Route> {
     const sentMillis = agenda.now;
     const origin: Origin = { request, callers: [], totals: { calls: 0, hasCost: false } };
     let route: Route;
-    const connect: Connect = () => {
+    const connect = (): Attempt => {
       this.#attempts++;
       return client.connect((route = client.plan()));
     };

@@ -14,7 +14,7 @@ import { Claim, type Bottleneck } from './capacity.ts';
 import { diskBottleneck, isSlow, requestMillis } from './claim-disk.ts';
 import type { Holdings } from './holdings.ts';
 import { CpuGroup, type Processor } from './processor.ts';
-import { planServe, type Serve } from './serve.ts';
+import { planServe, probeCpuMillis, type Serve } from './serve.ts';
 import { sampleMillis, type UsageLog } from './usage-log.ts';
 import { WorkerPool, type Hold } from './worker-pool.ts';
 
@@ -22,8 +22,6 @@ import { WorkerPool, type Hold } from './worker-pool.ts';
 export const quotaPeriodMicros = 100_000;
 /** The kernel's least weight, which a container without a request has. */
 const sharesMin = 2;
-/** A health endpoint does little, but it needs a worker and some CPU like any request. */
-const probeCpuMillis = 1;
 const fewer = 'add replicas, or reduce the load with fewer retries or a shorter queue';
 
 export interface LoadPlace {

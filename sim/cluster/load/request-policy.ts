@@ -2,6 +2,7 @@
 
 import { durationRangeSchema, millisBounds } from '../input/ranges.ts';
 import { durationMillis, durationSchema, type Schema } from '../input/schema.ts';
+import type { RandomStream } from '../../engine/core/random-streams.ts';
 import type { Bounds } from './serve.ts';
 
 export interface RawPolicy {
@@ -38,4 +39,14 @@ export function policyOf(
     retries,
     backoffMillis: millisBounds(backoff),
   };
+}
+
+/** Samples the wait before a retry. The first one has the number 0. */
+export function backoffMillisOf(
+  { backoffMillis: [low, high] }: RequestPolicy,
+  retry: number,
+  random: RandomStream,
+): number {
+  const millis = (low === high ? low : random.between(low, high)) * 2 ** retry;
+  return Math.min(millis, Math.max(high, backoffMillisMax));
 }

@@ -36,6 +36,8 @@ export interface ServePlan {
   readonly dropsAbandoned: boolean;
 }
 
+/** A health endpoint does little, but it needs a worker and some CPU like any request. */
+export const probeCpuMillis = 1;
 /** These bound the memory of one container's model. */
 const workersMax = 10_000;
 const queueMax = 100_000;

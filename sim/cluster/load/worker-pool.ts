@@ -9,8 +9,6 @@
  */
 
 import type { RandomStream } from '../../engine/core/random-streams.ts';
-import type { Schedule } from '../traffic/agenda.ts';
-import type { CpuGroup } from './processor.ts';
 import type { Bounds, ServePlan } from './serve.ts';
 
 /** What a request needs besides its worker, for as long as it has that. */
@@ -30,12 +28,21 @@ export interface PooledRequest {
   reset(): void;
 }
 
+/** A model, or in a real run the machine's own CPU and timers. */
+interface Cpu {
+  work(millis: number, done: () => void): unknown;
+}
+
+interface Schedule {
+  after(millis: number, fire: () => void): unknown;
+}
+
 export class WorkerPool {
   readonly plan: ServePlan;
   hasServed = false;
   /** Counts the requests that found the queue full. */
   rejected = 0;
-  readonly #cpu: CpuGroup;
+  readonly #cpu: Cpu;
   readonly #schedule: Schedule;
   readonly #random: RandomStream;
   readonly #running = new Set<PooledRequest>();
@@ -43,7 +50,7 @@ export class WorkerPool {
   #queue: PooledRequest[] = [];
   #head = 0;
 
-  constructor(plan: ServePlan, cpu: CpuGroup, schedule: Schedule, random: RandomStream) {
+  constructor(plan: ServePlan, cpu: Cpu, schedule: Schedule, random: RandomStream) {
     this.plan = plan;
     this.#cpu = cpu;
     this.#schedule = schedule;

@@ -14,7 +14,7 @@ import type { HttpRequest, HttpResponse } from '../../../src/platform/http.ts';
 import type { ProxyEndpoint } from '../../../src/proxy/proxy-rule.ts';
 import type { Host } from '../../engine/host.ts';
 import type { RunningContainer } from '../containers/running-container.ts';
-import { backoffMillisMax, policyOf, type RequestPolicy } from '../load/request-policy.ts';
+import { backoffMillisOf, policyOf, type RequestPolicy } from '../load/request-policy.ts';
 import type { PooledRequest } from '../load/worker-pool.ts';
 import { Agenda } from './agenda.ts';
 import type { Call } from './dependencies.ts';
@@ -118,9 +118,7 @@ export class Requests {
     let retries = 0;
     const ended: Completion = (failure, response) => {
       if (failure === undefined || retries >= policy.retries) return done(failure, response);
-      const [low, high] = policy.backoffMillis;
-      const millis = (low === high ? low : random.between(low, high)) * 2 ** retries++;
-      this.agenda.after(Math.min(millis, Math.max(high, backoffMillisMax)), start);
+      this.agenda.after(backoffMillisOf(policy, retries++, random), start);
     };
     const start = (): void => {
       if (origin.totals.calls++ < callsMax) return this.#attempt(exchange, policy, connect, origin, ended);

@@ -7,11 +7,19 @@ import type { ByteStream, Streams } from '../../../src/platform/streams.ts';
 
 const statusLineLength = 'HTTP/1.1 200'.length;
 
-/** Sends `GET /` on a new connection. Returns why it failed, or undefined after a status below 500. */
+export interface LiveRequest {
+  readonly path: string;
+  readonly headers: Readonly<Record<string, string>>;
+  readonly timeoutMillis: number;
+  /** The lowest status that is a failure. */
+  readonly failingStatus: number;
+}
+
+/** Sends a GET request on a new connection. Returns why it failed, or undefined. */
 export async function sendRequest(
   from: Pick<Streams, 'connect'>,
   to: Address,
-  timeoutMillis: number,
+  { path, headers, timeoutMillis, failingStatus }: LiveRequest,
 ): Promise<string | undefined> {
   let settle!: (failure: string | undefined) => void;
   const result = new Promise<string | undefined>((resolve) => (settle = resolve));
@@ -20,13 +28,17 @@ export async function sendRequest(
   const data = (bytes: Uint8Array): void => {
     head += Buffer.from(bytes.subarray(0, statusLineLength)).toString('latin1');
     if (head.length < statusLineLength) return;
-    settle(/^HTTP\/1\.[01] [1-4]/.test(head) ? undefined : `the response began with ${JSON.stringify(head)}`);
+    const status = Number(/^HTTP\/1\.[01] (\d+)/.exec(head)?.[1]);
+    settle(status < failingStatus ? undefined : `the response began with ${JSON.stringify(head)}`);
   };
   const closed = (error?: string): void => settle(error ?? 'the connection was closed without a response');
   let stream: ByteStream | undefined;
   try {
     stream = await from.connect(to, { data, drained: () => {}, ended: closed, closed }, { timeoutMillis });
-    stream.write(encodeUtf8(`GET / HTTP/1.1\r\nHost: ${to.host}:${to.port}\r\nConnection: close\r\n\r\n`));
+    const lines = Object.entries({ host: `${to.host}:${to.port}`, connection: 'close', ...headers }).map(
+      ([name, value]) => `${name}: ${value}\r\n`,
+    );
+    stream.write(encodeUtf8(`GET ${path} HTTP/1.1\r\n${lines.join('')}\r\n`));
     return await result;
   } catch (error) {
     if (!(error instanceof NetworkError)) throw error;

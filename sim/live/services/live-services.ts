@@ -14,6 +14,7 @@ import { isKind, type ContainerProcess } from '../../cluster/cluster-state.ts';
 import type { Checker, FactType, Observation, ObservationBus } from '../../cluster/observations.ts';
 import type { ServiceReport } from '../../cluster/service-report.ts';
 import { EndpointIndex } from '../../cluster/traffic/endpoint-index.ts';
+import type { Scenario } from '../../scenario/scenario.ts';
 import type { TestHostCluster } from '../test-host-cluster.ts';
 import { LiveServiceClient } from './live-service-client.ts';
 
@@ -30,8 +31,8 @@ export class LiveServices implements Checker {
   #isStopped = false;
 
   /** `bus` delivers the changes of the store while the run goes on. */
-  constructor(targets: readonly ServiceTarget[], cluster: TestHostCluster, bus: ObservationBus) {
-    this.#targets = targets;
+  constructor(scenario: Scenario, cluster: TestHostCluster, bus: ObservationBus) {
+    const targets = (this.#targets = scenario.workload.service ?? []);
     this.#cluster = cluster;
     this.#bus = bus;
     this.#endpoints = new EndpointIndex(bus.state);
@@ -44,8 +45,17 @@ export class LiveServices implements Checker {
       network,
       calls: { check: () => undefined },
     };
-    const surroundings = { evidence, endpoints: this.#endpoints, clientNodes: () => faults.clientNodes() };
-    this.#clients = targets.map((target) => new LiveServiceClient(target, surroundings));
+    const surroundings = {
+      evidence,
+      endpoints: this.#endpoints,
+      clientNodes: () => faults.clientNodes(),
+      outside: cluster.outside,
+      random: cluster.random,
+      hasCost: scenario.cluster.behaviours.some(({ serve }) => serve !== undefined),
+    };
+    this.#clients = targets.map(
+      (target, i) => new LiveServiceClient(target, surroundings, scenario.rates?.[i]),
+    );
     bus.add([this]);
   }
 
@@ -69,7 +79,7 @@ export class LiveServices implements Checker {
 
   /** Called when the run continues only to wait for the cluster's reaction. */
   extend(): void {
-    for (const { tracker } of this.#clients) tracker.extend();
+    for (const client of this.#clients) client.extend();
   }
 
   get haveResponded(): boolean {
@@ -84,17 +94,14 @@ export class LiveServices implements Checker {
   async stop(): Promise<readonly ServiceReport[]> {
     this.#isStopped = true;
     await Promise.allSettled([this.#running]);
-    return this.#clients.map((client) => client.finish());
+    return Promise.all(this.#clients.map((client) => client.finish()));
   }
 
   async #runClient(client: LiveServiceClient, everyMillis: number): Promise<void> {
-    let recorded: Promise<void> | undefined;
     while (!this.#isStopped) {
-      recorded = client.sample(this.#cluster.now);
-      const due = sleep(everyMillis - (this.#cluster.now % everyMillis) + 1);
-      await Promise.race([due, recorded.then(() => due)]);
+      client.sample(this.#cluster.now);
+      await sleep(everyMillis - (this.#cluster.now % everyMillis) + 1);
     }
-    await recorded;
   }
 
   #updateContainers(podUid: string, current: readonly ContainerProcess[]): void {

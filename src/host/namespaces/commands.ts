@@ -19,15 +19,20 @@ export function toolEnvironment(): NodeJS.ProcessEnv {
 }
 
 /** `program` is a name or an absolute path. */
-export function isInstalled(program: string): boolean {
-  return (toolEnvironment()['PATH'] ?? '').split(delimiter).some((directory) => {
+export function findProgram(program: string): string | undefined {
+  const paths = (toolEnvironment()['PATH'] ?? '').split(delimiter).map((one) => resolvePath(one, program));
+  return paths.find((path) => {
     try {
-      accessSync(resolvePath(directory, program), constants.X_OK);
+      accessSync(path, constants.X_OK);
       return true;
     } catch {
       return false;
     }
   });
+}
+
+export function isInstalled(program: string): boolean {
+  return findProgram(program) !== undefined;
 }
 
 /** Sends `input` to a child whose standard streams are pipes, and collects its output. Never rejects. */

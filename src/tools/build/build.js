@@ -58,6 +58,7 @@ async function buildDeveloperTools() {
 const packageOutputs = [
   'dist/program/cli',
   'dist/cni',
+  'dist/stand-in.mjs',
   'dist/console',
   'dist/view',
   'dist/sucrase.cjs',

@@ -1,6 +1,8 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 
+import { findProblem } from '../../../sim/live/stand-in/orders.ts';
+import { loadScenario } from '../../../sim/runner/source.ts';
 import { parseScenario } from '../../../sim/scenario/parse-scenario.ts';
 
 const base = `name: real
@@ -71,36 +73,85 @@ describe('validation of real mode', () => {
     expect(errorsOf(forSim.replace('kill: leader', 'disk: {host: leader, full: true}'))).toEqual([]);
   });
 
-  it('accepts zones and Services, but not what only a model has', () => {
-    const service = {
-      apiVersion: 'v1',
-      kind: 'Service',
-      metadata: { name: 'web' },
-      spec: { ports: [{ port: 80 }] },
-    };
-    const errorsWith = (group: object, target: object) =>
+  describe('with Services', () => {
+    const metadata = { name: 'web', labels: { app: 'web' } };
+    const objects = [
+      { apiVersion: 'v1', kind: 'Pod', metadata, spec: { containers: [{ name: 'web', image: 'web' }] } },
+      {
+        apiVersion: 'v1',
+        kind: 'Service',
+        metadata,
+        spec: { selector: metadata.labels, ports: [{ port: 80 }] },
+      },
+    ];
+    const errorsWith = ({ group = {}, target = {}, behaviour = {}, bounds = {} }) =>
       errorsOf(
         JSON.stringify({
           name: 's',
           modes: ['real'],
           cluster: { servers: 1, agents: [{ zone: 'a', ...group }], placement: 'worst' },
-          objects: [service],
+          objects,
+          behaviours: [{ image: 'web', start: '1s', ...behaviour }],
           workload: { service: [{ name: 'web', ...target }] },
           timeline: [{ at: '1s', crash: { zone: 'a' } }],
-          expect: { bounds: { availability: '99%' } },
+          expect: { bounds: { availability: '99%', ...bounds } },
           duration: '2s',
         }),
       );
-    expect(errorsWith({}, { via: 'proxy' })).toEqual([]);
-    expect(errorsWith({ capacity: { cpu: 1 } }, { via: 'ingress' })).toEqual([
-      expect.stringContaining('cluster.agents[0].capacity is only available in simulation'),
-      expect.stringContaining('workload.service[0].via is only available in simulation'),
-    ]);
+
+    it('accepts zones, load and a CPU capacity', () => {
+      const target = { via: 'proxy', rate: 5, retries: 1, backoff: '1s' };
+      const behaviour = { serve: { cpu: '5ms', abandoned: 'drop' }, cpu: [{ after: '1s', use: '10m' }] };
+      expect(errorsWith({ group: { capacity: { cpu: 1 } }, target, behaviour })).toEqual([]);
+    });
+
+    it.each([
+      [
+        { group: { capacity: { memory: '1Gi' } } },
+        'agents[0].capacity.memory is only available in simulation',
+      ],
+      [{ target: { delay: '1s' } }, 'service[0].delay is only available in simulation'],
+      [{ target: { via: 'ingress' } }, 'service[0].via needs Traefik behind a load balancer'],
+      [{ target: { via: 'load-balancer' } }, 'service[0].via needs a real load balancer'],
+      [{ behaviour: { memory: '1Mi' } }, 'behaviours[0].memory is only available in simulation'],
+      [{ behaviour: { cpu: [{ use: 1, shared: true }] } }, 'cpu[0].shared is only available in simulation'],
+      [{ behaviour: { 'depends-on': [{ dns: true }] } }, 'depends-on[0].dns is only available in simulation'],
+      [{ bounds: { 'lost-requests': 0 } }, 'lost-requests needs simulation'],
+    ])('rejects %j', (parts, message) => {
+      expect(errorsWith(parts)).toEqual([expect.stringContaining(message)]);
+    });
   });
+
+  it.each([
+    [{ serve: { cpu: '5ms' } }, {}, undefined, 'more than one CPU'],
+    [{ cpu: [{ use: '1500m' }] }, {}, 2000, 'more than one CPU'],
+    [{ serve: { cpu: '5ms', workers: 1 } }, {}, undefined, undefined],
+    [{ serve: { cpu: '5ms' } }, { resources: { limits: { cpu: '1' } } }, undefined, undefined],
+    [{ serve: { cpu: '5ms' } }, {}, 500, undefined],
+    [undefined, { resources: { limits: { cpu: '1' } } }, 500, "exceed its node's capacity"],
+    [{ start: '1s' }, { livenessProbe: { exec: { command: ['true'] } } }, undefined, 'would always pass'],
+    [{ start: '1s' }, { image: 'host' }, undefined, 'a program of its own'],
+  ])(
+    'decides whether a stand-in can follow %j in %j on a node of %s',
+    (behaviour, fields, millis, problem) => {
+      const container = { name: 'web', image: 'web', ...fields };
+      expect(findProblem({ spec: { containers: [container] } }, container, behaviour, millis)).toEqual(
+        problem && expect.stringContaining(problem),
+      );
+    },
+  );
 
   for (const [from, to, message] of rows) {
     it(`${from} → ${to}`, () => expect(errorsOf(base.replace(from, to))).toEqual([message]));
   }
+
+  it.each(readdirSync('test/sim/live/path').filter((name) => name.endsWith('.yaml')))(
+    'accepts %s',
+    (name) => {
+      const { remedy } = loadScenario({ type: 'file', file: `test/sim/live/path/${name}` }, 1);
+      expect(remedy.scenario.modes).toEqual(['sim', 'real']);
+    },
+  );
 
   it('accepts the shipped scenarios that enable it', () => {
     const files = readdirSync('scenarios').filter((name) => name.endsWith('.yaml'));

@@ -131,13 +131,15 @@ describe('the validation of a scenario', () => {
     expect(errorsOf({ behaviours, timeline: [{ at: '1s', patch: { pod: 'web', strategic } }] })).toEqual([]);
   });
 
-  it('rejects behaviours on real processes', () => {
+  it('rejects a behaviour that no stand-in follows on real processes', () => {
     const fields = {
       modes: ['sim', 'real'],
       cluster: { servers: 1, agents: 1 },
       behaviours: [{ stop: '1s' }],
     };
-    expect(errorsOf(fields)).toEqual([expect.stringContaining('behaviours is only available in simulation')]);
+    expect(errorsOf(fields)).toEqual([
+      expect.stringContaining('behaviours[0].stop is only available in simulation'),
+    ]);
   });
 
   it.each([

@@ -1,0 +1,148 @@
+/**
+ * Replaces the images of a real run, because test hosts have no registry. An admission policy makes each container run
+ * the stand-in (server.ts) on the node's own files, or the machine's Traefik in place of that image.
+ *
+ * Invariants:
+ * - Only pods are changed, so a workload's template, and every step that changes it, stays as the scenario wrote it.
+ * - A container with the image `host` is never changed.
+ */
+
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+
+import { ApiError } from '../../../src/api/meta/status.ts';
+import type { Container } from '../../../src/api/types/pod.ts';
+import type { ApiClient } from '../../../src/client/api-client.ts';
+import { pods } from '../../../src/client/resources.ts';
+import { packageDirectory } from '../../../src/host/program.ts';
+import { probeHeader } from '../../cluster/containers/adapt-pod.ts';
+import { probeKinds } from '../../cluster/containers/behaviour.ts';
+import { ScenarioError } from '../../cluster/input/scenario-error.ts';
+import { traefikImage } from '../../scenario/real-entrance.ts';
+
+const group = 'admissionregistration.k8s.io';
+const name = 'drydock-stand-ins';
+/** A server applies a policy once its informer has seen it, which takes milliseconds on an idle machine. */
+const activationMillisMax = 30_000;
+const pollMillis = 50;
+const [nodePath, scriptPath, traefikPath] = ['/drydock-node', '/drydock-stand-in.mjs', '/drydock-traefik'];
+const ordersPath = '/drydock-orders';
+const uidVariable = { name: 'DRYDOCK_POD_UID', valueFrom: { fieldRef: { fieldPath: 'metadata.uid' } } };
+/** Traefik exits if it cannot search its home, and only root can search that of the image `host`. */
+const homeVariable = { name: 'HOME', value: '/' };
+
+/** Paths on this machine. Without `traefik`, its image is replaced like any other. */
+export interface StandInFiles {
+  readonly orders: string;
+  readonly traefik: string | undefined;
+}
+
+/** Returns the image in whose place a container runs the stand-in. */
+export function replacedImageOf({ command, args }: Container): string | undefined {
+  return command?.[1] === scriptPath ? args?.[1] : undefined;
+}
+
+/** Returns a CEL literal. The values of a map must have one type. */
+function literal(value: unknown): string {
+  if (typeof value !== 'object') return JSON.stringify(value);
+  return `{${Object.entries(value!)
+    .map(([key, one]) => `"${key}": dyn(${literal(one)})`)
+    .join(', ')}}`;
+}
+
+/** Returns the CEL expression of the patches that add items to the list `field`, whose JSON pointer is `path`. */
+function append(field: string, path: string, items: readonly object[]): string {
+  const additions = items.map(
+    (item) => `JSONPatch{op: "add", path: ${path} + "/-", value: ${literal(item)}}`,
+  );
+  return `(has(${field}) ? [] : [JSONPatch{op: "add", path: ${path}, value: []}]) + [${additions.join(', ')}]`;
+}
+
+/** Returns the CEL expression of the JSON patch for one list of containers. `c` is the one at the index `i`. */
+function patchOf(list: string, mounts: readonly object[], hasTraefik: boolean): string {
+  const at = (field: string): string => `"/spec/${list}/" + string(i) + "/${field}"`;
+  const set = (field: string, value: string): string =>
+    `JSONPatch{op: "add", path: ${at(field)}, value: ${value}}`;
+  const standIn = [
+    set('command', JSON.stringify([nodePath, scriptPath])),
+    set('args', `["${ordersPath}/$(${uidVariable.name})-" + string(c.name) + ".json", string(c.image)]`),
+  ];
+  const changes = [
+    `[${set('image', '"host"')}, ${set('workingDir', '"/"')}]`,
+    `(${hasTraefik} && c.image.matches("${traefikImage}") ? [${set('command', `["${traefikPath}"]`)}] : [${standIn.join(', ')}])`,
+    append('c.volumeMounts', at('volumeMounts'), mounts),
+    append('c.env', at('env'), [uidVariable, homeVariable]),
+  ];
+  // The stand-in serves only plain HTTP, and the image's own programs are missing.
+  const probes = probeKinds.map((kind) => {
+    const probe = `${kind}Probe`;
+    const removals = ['grpc', 'httpGet'].map(
+      (type) => `(has(c.${probe}.${type}) ? [JSONPatch{op: "remove", path: ${at(`${probe}/${type}`)}}] : [])`,
+    );
+    const header = { name: probeHeader, value: kind };
+    return `(!has(c.${probe}) || has(c.${probe}.tcpSocket) ? [] :
+      has(c.${probe}.httpGet) && c.${probe}.httpGet.?scheme.orValue("") != "HTTPS" ?
+      ${append(`c.${probe}.httpGet.httpHeaders`, at(`${probe}/httpGet/httpHeaders`), [header])} :
+      ${removals.join(' + ')} + [${set(`${probe}/exec`, '{"command": ["true"]}')}])`;
+  });
+  return `object.spec.?${list}.orValue([]).transformList(i, c, c.image != "host", ${[...changes, ...probes].join(' + ')}).flatten()`;
+}
+
+function policySpecOf({ orders, traefik }: StandInFiles): object {
+  // The image `host` lacks the node's /tmp and its other file systems, where these may be.
+  const paths = Object.entries({
+    [nodePath]: process.execPath,
+    [scriptPath]: join(packageDirectory, 'dist/stand-in.mjs'),
+    [ordersPath]: orders,
+    ...(traefik !== undefined && { [traefikPath]: traefik }),
+  });
+  const volumes = paths.map(([, path], i) => ({ name: `${name}-${i}`, hostPath: { path } }));
+  const mounts = paths.map(([mountPath], i) => ({ name: `${name}-${i}`, mountPath }));
+  const expressions = [
+    append('object.spec.volumes', '"/spec/volumes"', volumes),
+    ...['initContainers', 'containers'].map((list) => patchOf(list, mounts, traefik !== undefined)),
+  ];
+  const hasImage =
+    '(object.spec.containers + object.spec.?initContainers.orValue([])).exists(c, c.image != "host")';
+  return {
+    matchConstraints: {
+      resourceRules: [{ apiGroups: [''], apiVersions: ['v1'], operations: ['CREATE'], resources: ['pods'] }],
+    },
+    matchConditions: [{ name: 'has-image', expression: hasImage }],
+    reinvocationPolicy: 'Never',
+    mutations: expressions.map((expression) => ({ patchType: 'JSONPatch', jsonPatch: { expression } })),
+  };
+}
+
+/** Creates the policy, and resolves when the server of every client applies it. @throws ScenarioError */
+export async function installStandIns(clients: readonly ApiClient[], files: StandInFiles): Promise<void> {
+  const create = (kind: string, resource: string, spec: object): Promise<unknown> => {
+    const object = { apiVersion: `${group}/v1`, kind, metadata: { name }, spec };
+    return clients[0]!.resource({ group, version: 'v1', resource, kind, namespaced: false }).create(object);
+  };
+  await create('MutatingAdmissionPolicy', 'mutatingadmissionpolicies', policySpecOf(files));
+  await create('MutatingAdmissionPolicyBinding', 'mutatingadmissionpolicybindings', { policyName: name });
+  const until = performance.now() + activationMillisMax;
+  for (const client of clients) {
+    for (let problem; (problem = await findProblem(client)) !== undefined; await sleep(pollMillis))
+      if (performance.now() > until)
+        throw new ScenarioError(`failed to replace the images of pods: ${problem}`);
+  }
+}
+
+async function findProblem(client: ApiClient): Promise<string | undefined> {
+  const metadata = { name, namespace: 'default' };
+  const spec = { containers: [{ name, image: name }] };
+  try {
+    // An apply is the client's only way to create an object in a dry run.
+    const options = { type: 'apply', namespace: 'default', fieldManager: name, dryRun: 'All' } as const;
+    const pod = await client
+      .resource(pods)
+      .patch(name, { apiVersion: 'v1', kind: 'Pod', metadata, spec }, options);
+    return pod.spec.containers[0]!.image === 'host' ? undefined : 'a server does not apply the policy';
+  } catch (error) {
+    // A new cluster has no service account yet.
+    if (!(error instanceof ApiError)) throw error;
+    return error.message;
+  }
+}

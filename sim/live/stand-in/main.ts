@@ -1,0 +1,19 @@
+/** The program of a stand-in. Its first argument is the path of its order. */
+
+import { execFileSync } from 'node:child_process';
+import { existsSync, readFileSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
+
+import type { Order } from './protocol.ts';
+import { StandIn } from './server.ts';
+
+const pollMillis = 20;
+
+process.on('SIGTERM', () => process.exit(0));
+const file = process.argv[2]!;
+// The kubelet may have observed the pod before the run has.
+while (!existsSync(file)) await sleep(pollMillis);
+const order = JSON.parse(readFileSync(file, 'utf8')) as Order;
+if (order.cores !== undefined) execFileSync('taskset', ['-apc', order.cores, String(process.pid)]);
+await new StandIn(order).run();
+process.exit(0);
