@@ -238,7 +238,10 @@ it('measures the power of the example pwr in the experiment of FGD', async () =>
 it.each([
   ['zone,carbon\nzone-1,1\nmars,2', ['the trace has no zone mars', 'carbon is left out']],
   ['from,to,latency\nzone-0,mars,1', ['no from zone-0 to mars', 'used the series latency']],
-  ['pod,power,note\nb,1,text', ['columns without numbers: note', 'no pod b', 'used the series power']],
+  [
+    'pod,power,note\nb,1,text',
+    ['a column without numbers: line 2: note is "text"', 'no pod b', 'used the series power'],
+  ],
   ['time,carbon\n60,1\n120,2\n180,3', ['begins after the first submission', 'ends before the run']],
 ])('warns about %j', async (table, expected) => {
   const { warnings } = await replayWith({ 's.csv': table }, 'series=@s.csv');
@@ -252,6 +255,7 @@ it.each([
   ['time,carbon\n0,-1', '', 'expected zero or more'],
   ['time,availability\n0,16', '', 'available-nodes'],
   ['node,pod,x\nn,a,1', '', 'not a node, a zone, a pod, or both from and to'],
+  ['time,carbon\n43904.5,1', '', 'the days of a spreadsheet'],
   ['time\n0', '', 'no column with values'],
   ['time,carbon\n0,1', ',forecast=price', 'one of the series (carbon)'],
 ])('rejects %j%s', async (table, more, message) => {

@@ -86,7 +86,10 @@ export function readSeries(
   if (actual.size > namesMax) throw usageError(`the trace has more than ${namesMax} series: remove some`);
   for (const name of options.list('forecast').filter(isName)) {
     if (!actual.has(name))
-      throw options.invalid('forecast', `a file, or one of the series (${[...actual.keys()].join(', ')})`);
+      throw options.invalid(
+        'forecast',
+        `a file, or one of the series (${[...actual.keys()].join(', ') || 'there are none'})`,
+      );
     if (!forecasts.has(name)) forecasts.set(name, actual.get(name)!);
   }
   return { actual, forecasts, subjects };

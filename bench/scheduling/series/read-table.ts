@@ -6,11 +6,10 @@
 import type { SeriesSubject } from '../../../src/scheduler/jobs/queue-policy.ts';
 import { parseDate } from '../traces/input/dates.ts';
 import { parseDuration } from '../traces/input/durations.ts';
-import { columnKey, RowError, type CsvRow, type Notation } from '../traces/input/row.ts';
+import { columnKey, isSpreadsheetDate, RowError, type CsvRow, type Notation } from '../traces/input/row.ts';
 import { scanTable } from '../traces/input/table.ts';
 import { Ledger } from '../traces/ledger.ts';
 import { usageError } from '../traces/options.ts';
-import { NameList } from '../traces/unused.ts';
 import { keyOf, subjectFields } from './subjects.ts';
 
 /** A value takes about 50 bytes while it is read. */
@@ -52,6 +51,12 @@ export function readSeriesTable(
   scanTable(path, { required, notation }, ledger, (row) => {
     const { roles, columns } = (layout ??= layoutOf(row, wanted, fail));
     const millis = roles.time === undefined ? -Infinity : timeOf(row, roles.time);
+    if (
+      valueCount === 0 &&
+      notation.timeUnit === undefined &&
+      isSpreadsheetDate(Number(roles.time && row.text(roles.time)))
+    )
+      throw fail('its times may be seconds, or the days of a spreadsheet: write dates, or add time-unit=s');
     const subject = subjectOf(row, roles);
     for (const column of columns.filter((each) => row.hasValue(each))) {
       if (++valueCount > valuesMax) throw fail(`it has more than ${valuesMax} values: use longer intervals`);
@@ -70,9 +75,7 @@ export function readSeriesTable(
   if (ledger.invalid.count > 0) throw fail(ledger.invalid.examples.join('; '));
   if (tracks.size === 0) throw fail(problems.values().next().value ?? 'it has no column with values');
   for (const { column } of tracks.values()) if (problems.has(column)) throw fail(problems.get(column)!);
-  const texts = new NameList(problems.keys());
-  for (const line of texts.describe((list) => `${path}: ignored the columns without numbers: ${list}`))
-    warn(line);
+  for (const problem of problems.values()) warn(`${path}: ignored a column without numbers: ${problem}`);
   return [...tracks.values()];
 }
 
