@@ -78,7 +78,6 @@ export class PodQueueScheduler implements ReplayScheduler {
 
   setObject(input: ObjectInput, atMillis: number): void {
     this.#core.step({ ...input, atMillis });
-    if (input.kind === 'series') this.#queue.wakeAll();
   }
 
   setNode(node: Node, residents: readonly PodView[], atMillis: number): void {
