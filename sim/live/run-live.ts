@@ -152,6 +152,9 @@ class LiveRun {
         this.#addViolation('crash', `${host} ${how}`, host);
         this.#endEarly();
       },
+    }).catch((error: unknown) => {
+      if (this.#options.directory === undefined) rmSync(this.#directory, { recursive: true, force: true });
+      throw error;
     });
     this.#cluster = cluster;
     // Make sure that child processes do not outlive this one, however it exits.

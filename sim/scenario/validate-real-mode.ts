@@ -50,7 +50,7 @@ export function validateRealMode(
       for (const [j, item] of (typeof behaviour[key] === 'object' ? behaviour[key] : []).entries())
         allowOnly(supported[key], ['behaviours', i, key, j], item);
   }
-  // The cause of a failure decides whether it is a loss, and a real run cannot tell these causes.
+  // The cause of a failure decides whether it is a loss, and a real run cannot identify these causes.
   if (
     expect.bounds?.['lost-requests'] !== undefined &&
     (behaviours.length > 0 || workload.service?.some(isOutside))
