@@ -59,7 +59,7 @@ export interface RunScenarioOptions {
   readonly failOn?: 'error' | 'warning' | 'incomplete';
   /** Unless it is `none`, an incomplete test fails. It overrides `failOn` and `expect.complete` in that. */
   readonly failOnGaps?: 'none' | 'major' | 'all';
-  /** Of a scenario with a `remedy`, selects the run without it or the run with it. */
+  /** Selects the run without or with the scenario's `remedy`. */
   readonly only?: 'outage' | 'remedy';
 }
 

@@ -120,7 +120,7 @@ export interface Step {
   readonly optional: boolean;
   /** Whether the API must deny the step, or the step may be denied or have no effect. */
   readonly expect: 'denied' | 'any' | undefined;
-  /** Who sends an operation's requests. The default is an administrator. */
+  /** The user that sends an operation's requests. The default is an administrator. */
   readonly user: string | undefined;
   /** Whether the next step waits for this operation. By default it waits unless faults delay the operation. */
   readonly wait: boolean | undefined;

@@ -24,7 +24,7 @@ export const suitePreemption: PreemptionCost = { progress: 'keep', overheadMilli
 const seedCount = 12;
 const seedsFrom = (first: number): readonly number[] =>
   Array.from({ length: seedCount }, (_, i) => first + i);
-/** Those for the result are far from the small seeds that people pass to other commands. */
+/** The result seeds are large, so that runs of other commands are unlikely to have used them. */
 export const suiteSeeds = { tuning: seedsFrom(1), result: seedsFrom(1_000_001) };
 
 export interface SuiteWorkload {
@@ -68,7 +68,7 @@ export interface WorkloadResult extends SuiteWorkload {
 }
 
 export function compareWorkload(workload: SuiteWorkload, runs: readonly RunResult[]): WorkloadResult {
-  // The suite sets the cost of a preemption, so the user need not hear that a policy had no use for it.
+  // The suite sets the cost of a preemption, so a warning that it had no effect is not useful.
   const own = runs.map((run) => ({
     ...run,
     warnings: run.warnings.filter((line) => !line.includes('--preemption')),

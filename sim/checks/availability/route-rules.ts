@@ -51,7 +51,7 @@ export function bestRules(rules: readonly Rule[], url: Url): readonly Rule[] {
 function matches({ host, path, isExact }: Rule, url: Url): boolean {
   const isHost = host.startsWith('*') ? url.host.endsWith(host.slice(1)) : host === '' || host === url.host;
   if (!isHost || isExact) return isHost && path === url.path;
-  // Of a regular expression, only the text before its first operator is compared.
+  // A regular expression is compared only up to its first operator.
   const [prefix = '', pattern] = path.split(/[(*[?$]|\.\*/);
   return pattern === undefined
     ? `${url.path}/`.startsWith(prefix.replace(/\/?$/, '/'))

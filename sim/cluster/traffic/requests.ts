@@ -4,7 +4,7 @@
  *
  * Invariants:
  * - `send` calls `done` exactly once, and within the timeouts of its policy.
- * - A server responds at most once. It is not told that its client has timed out.
+ * - A server responds at most once. It is not notified when its client times out.
  * - One request causes at most `callsMax` calls, at most `depthMax` deep, which ends cycles of dependencies.
  */
 
