@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { join } from 'node:path';
+import { gunzipSync } from 'node:zlib';
 
 import { formatYaml } from '../../src/api/yaml/format.ts';
 import { UserError } from '../../src/base/user-error.ts';
@@ -97,9 +98,9 @@ function htmlOf(data: PageData): string {
 
 /** Reads a browser script that the build bundled from sim/view. */
 function readScript(name: 'page' | 'worker'): string {
-  const path = join(packageDirectory, 'dist/view', `${name}.js`);
+  const path = join(packageDirectory, 'dist/view', `${name}.js.gz`);
   try {
-    return readFileSync(path, 'utf8');
+    return gunzipSync(readFileSync(path)).toString();
   } catch (error) {
     throw new UserError(`${path} is missing: run npm run build`, { cause: error });
   }

@@ -8,8 +8,9 @@
  */
 
 import { execFileSync } from 'node:child_process';
-import { chmodSync, readFileSync, writeFileSync } from 'node:fs';
+import { chmodSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { gzipSync } from 'node:zlib';
 
 import { recordCommit } from './commit.js';
 import { packageDirectories, thirdPartyNotices } from './notices.js';
@@ -43,6 +44,11 @@ async function buildPackage() {
   const { dependencies } = JSON.parse(readFileSync('package.json', 'utf8'));
   const pinned = Object.keys(dependencies).map((name) => join('node_modules', name));
   writeSbom('.', [...bundled, ...pinned].map(packageComponent));
+  // The worker is a second copy of the simulator, and `sim view` only copies it into a page.
+  for (const script of ['dist/view/page.js', 'dist/view/worker.js']) {
+    writeFileSync(`${script}.gz`, gzipSync(readFileSync(script)));
+    rmSync(script);
+  }
   chmodSync('dist/program/cli/drydock.js', 0o755);
 }
 
