@@ -30,6 +30,20 @@ describe('a service in a replay', () => {
     expect(replicasAt(report, 299, 316, 331, 600, 880, 920)).toEqual([2, 6, 12, 12, 12, 2]);
   });
 
+  it.each([
+    ['Deployment', 'in any order', false],
+    ['StatefulSet', 'by their ordinals', true],
+  ])('deletes the equally old replicas of a %s %s', (kind, _, isOrdered) => {
+    const row = { replicas: 12, cpu: 3, max: 12, target: 100, demand: '36|18|18|18' };
+    const items = runRow(row, '12x4c16g').trace.manifests;
+    const file = writeFile(
+      JSON.stringify({ apiVersion: 'v1', kind: 'List', items }).replaceAll('Deployment', kind),
+    );
+    const stays = run(file, '12x4c16g').jobs.map(({ runs }) => runs[0].endMillis === 1_200_000);
+    expect(stays.filter(Boolean)).toHaveLength(6);
+    expect(stays.slice(0, 6).every(Boolean)).toBe(isOrdered);
+  });
+
   it('has unserved demand while its node is full', () => {
     const { metrics } = runRow({ replicas: 1, demand: '2|6' }, '1x4c16g');
     expect(metrics).toMatchObject({ unserved: 25, overload: 50, 'node-hours': 1 / 6 });

@@ -10,13 +10,14 @@
 import { stepAt } from '../../../sim/cluster/load/demand.ts';
 import { mustParseQuantity, quantityMilliValue } from '../../../src/api/formats/quantity.ts';
 import type { Pod } from '../../../src/api/types/pod.ts';
+import { fnv1a32 } from '../../../src/base/hash.ts';
 import type { Gauge } from '../placement/meter.ts';
 import type { PlacementTracker } from '../placement/tracker.ts';
 import { TimeQueue, type Timed } from '../replay/time-queue.ts';
 import type { Job } from '../replay/trace.ts';
 import type { NodeLoads, RunningJob } from '../usage/node-loads.ts';
 import { Autoscaler, syncMillis } from './autoscaler.ts';
-import { nextStep } from './rollout.ts';
+import { firstFreeOrdinal, nextStep } from './rollout.ts';
 import type { Service } from './service.ts';
 
 /** What the control needs from a replay. */
@@ -31,6 +32,8 @@ export interface ServiceHost<J extends RunningJob> {
 interface Replica<J> {
   readonly job: J;
   readonly revision: number;
+  readonly uid: number;
+  readonly ordinal: number | undefined;
   isCurrent: boolean;
   isReady: boolean;
   node: string | undefined;
@@ -93,9 +96,13 @@ export class ServiceControl<J extends RunningJob> {
 
   added(job: J, service: number): void {
     const running = this.#all[service]!;
+    const owner = running.service.revisions[0]!.pod.metadata.ownerReferences?.[0];
     const replica = {
       job,
       revision: running.revision,
+      // The suffix lets the hash mix the number at the end of the name.
+      uid: fnv1a32(`${job.name} uid`),
+      ordinal: owner?.kind === 'StatefulSet' ? firstFreeOrdinal(running.replicas.values()) : undefined,
       isCurrent: true,
       isReady: false,
       node: undefined,
@@ -166,7 +173,7 @@ export class ServiceControl<J extends RunningJob> {
       replica.isCurrent = replica.revision === running.revision;
     }
     for (;;) {
-      const step = nextStep([...replicas.values()], running.wanted, service.strategy);
+      const step = nextStep([...replicas.values()], running.wanted, service.strategy, nowMillis);
       if (step === undefined) return;
       for (const { job } of step.remove) this.#host.delete(job);
       for (let i = 0; i < step.create; i++) this.#create(running, nowMillis);
