@@ -59,15 +59,19 @@ describe('the manual', { timeout }, () => {
     expect(stdout).toContain('deployment.apps/web condition met');
   });
 
-  it('tunes a score, and runs it on a local cluster', requires('test-hosts'), async () => {
+  it('tunes a score, and runs it on a local cluster', requires('test-hosts', 'kubectl'), async () => {
     await using hosts = await TestHosts.create(1);
     const stdout = await runOn(hosts.all[0], joinSteps(readSteps('docs/guides/scoring.md')));
-    const [without, weighted] = [...stdout.matchAll(/\),[01],(.+),(.+)/g)].map((row) =>
+    const [without, weighted] = [...stdout.matchAll(/\),(?:0|16),(.+),(.+)/g)].map((row) =>
       row.slice(1).map(Number),
     );
-    expect(weighted[0]).toBeLessThan(without[0]);
-    expect(weighted[1]).toBeGreaterThan(without[1]);
-    expect(stdout.match(/ busy +PodTopologySpread.*\nagent-\d .* 200 /g)).toHaveLength(2);
+    expect(weighted[0], 'traffic within nodes').toBeGreaterThan(without[0]);
+    expect(weighted[1], 'loss of a node').toBeGreaterThan(without[1]);
+    const [[cluster], [standard, tuned]] = [...stdout.matchAll(/^traffic-in-node, % +(.+)/gm)].map((row) =>
+      row[1].split(/ +/).map(Number),
+    );
+    expect(cluster).toBeGreaterThan(standard);
+    expect(Math.abs(cluster - tuned)).toBeLessThan(cluster - standard);
   });
 
   it('runs the examples of the reference on a local cluster', requires('test-hosts', 'kubectl'), async () => {

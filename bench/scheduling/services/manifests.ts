@@ -1,6 +1,7 @@
 /** Writes the manifests of a service that a table or the generator describes. */
 
 import { zoneLabel } from '../../../sim/cluster/node-groups.ts';
+import { hostImage } from '../../../src/api/pods/host-image.ts';
 import { trafficAnnotations } from '../../../src/scheduler/state/traffic.ts';
 import type { Traffic } from '../../../src/scheduler/jobs/queue-policy.ts';
 import { serviceAnnotations } from './service.ts';
@@ -88,7 +89,16 @@ function templateOf({
       annotations: peers.length === 0 ? undefined : trafficAnnotations({ application: name, peers }),
     },
     spec: {
-      containers: [{ name: 'main', image: 'main', resources: { requests: { cpu, memory } } }],
+      // The container idles on a cluster, and needs no registry. As PID 1, `sleep` ignores SIGTERM.
+      terminationGracePeriodSeconds: 1,
+      containers: [
+        {
+          name: 'main',
+          image: hostImage,
+          command: ['sleep', 'infinity'],
+          resources: { requests: { cpu, memory } },
+        },
+      ],
       topologySpreadConstraints: spread && [
         {
           maxSkew: 1,
