@@ -11,7 +11,7 @@ timeline:
   - {at: +100ms, scale: {rc: hello, replicas: 8}}
   - {at: +8s, crash-point: {host: servers, point: client.before-write, nth: 1..20, restart-after: 500ms..2s}}
   - {at: +100ms, scale: {rc: hello, replicas: 2}}
-  - {at: +8s, pause: {host: leader, for: 8s}, else: skip}
+  - {at: +10s, pause: {host: leader, for: 8s}, else: skip}
   - {at: +100ms, scale: {rc: hello, replicas: 5}}
 expect:
   always: [no-zombie-writes, no-double-bind, at-most-one-running, no-overcommit, caches-forward, no-hot-loop]

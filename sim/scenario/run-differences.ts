@@ -8,7 +8,7 @@
  */
 
 import type { ApiObject } from '../../src/api/types/meta.ts';
-import type { Pod } from '../../src/api/types/pod.ts';
+import type { Container, Pod } from '../../src/api/types/pod.ts';
 import { networkPolicies, pods } from '../../src/client/resources.ts';
 import { timingOf } from '../../src/cluster/timing.ts';
 import { backdateMillis } from '../../src/platform/credentials.ts';
@@ -51,6 +51,10 @@ const unmeasured: Readonly<Record<string, (run: FinishedRun) => string | false>>
     run.hasPassed &&
     hasInstantReplacement(run) &&
     'new containers served at once, but real ones take time to start; set `start` or `ready` in `behaviours`',
+  'new-image': (run) =>
+    run.hasPassed &&
+    hasNewImage(run) &&
+    'a new image was assumed to exist, to run on its node and to accept the old data; state a failure in `behaviours`',
   'late-responses': lateResponses,
   'pod-cidrs': ({ scenario }) =>
     (scenario.cluster.agents ?? 0) > realNodesMax &&
@@ -117,11 +121,28 @@ function isNodeAutoscaler(object: ApiObject): boolean {
   return nodeAutoscalers.test([object.apiVersion, object.metadata.name, ...images].join(' '));
 }
 
+/** Reports whether a container got another image after a Service had begun to answer. */
+function hasNewImage(run: FinishedRun): boolean {
+  const sinceMillis = firstAnswerMillisOf(run);
+  const firstVersions = [...run.state.history.ofKind('Pod')].flatMap((track) => track[0] ?? []);
+  const containersOf = (isNew: boolean): readonly Container[] =>
+    firstVersions
+      .filter(({ atMillis }) => atMillis > sinceMillis === isNew)
+      .flatMap(({ object }) => (object as Pod).spec.containers);
+  const old = containersOf(false);
+  const [names, images] = [new Set(old.map(({ name }) => name)), new Set(old.map(({ image }) => image))];
+  return containersOf(true).some(({ name, image }) => names.has(name) && !images.has(image));
+}
+
+function firstAnswerMillisOf({ services = [] }: FinishedRun): number {
+  return Math.min(...services.map((one) => (one.status === 'measured' ? one.firstAnswerMillis : Infinity)));
+}
+
 /** Reports whether a container without a start time was started after a Service had begun to answer. */
-function hasInstantReplacement({ scenario: { cluster }, services = [], state }: FinishedRun): boolean {
-  const sinceMillis = Math.min(
-    ...services.map((one) => (one.status === 'measured' ? one.firstAnswerMillis : Infinity)),
-  );
+function hasInstantReplacement(run: FinishedRun): boolean {
+  const { state } = run;
+  const { cluster } = run.scenario;
+  const sinceMillis = firstAnswerMillisOf(run);
   return state.list(pods).some((pod) => {
     const isNew = (state.history.track(pod.metadata.uid)?.[0]?.atMillis ?? 0) > sinceMillis;
     const hasStarted = isNew || pod.status?.containerStatuses?.some(({ restartCount }) => restartCount > 0);

@@ -18,7 +18,13 @@ import {
 } from '../../cluster/containers/behaviour.ts';
 import { commandOutcome, isFollowed } from '../../cluster/containers/command-outcome.ts';
 import { settingsOf, type FindConfig } from '../../cluster/containers/container-settings.ts';
-import { declaredPorts, handlerPorts, selects } from '../../cluster/containers/pod-ports.ts';
+import {
+  declaredPorts,
+  handlerPorts,
+  lastingContainers,
+  selects,
+  targetPorts,
+} from '../../cluster/containers/pod-ports.ts';
 import { fieldAt } from '../../manifests/fields.ts';
 import { namespaceOf, type Manifest } from '../../manifests/manifest.ts';
 import { referencesIn, stringsIn } from '../../manifests/placeholders.ts';
@@ -40,7 +46,10 @@ export function unsimulatedFields(
   model: Model,
 ): readonly string[] {
   const pod = podOf(manifest);
-  if (pod === undefined) return previous === undefined ? [] : objectFields(previous, manifest);
+  if (pod === undefined)
+    return previous === undefined
+      ? []
+      : [...objectFields(previous, manifest), ...guessedPorts(previous, manifest, model)];
   // A new workload behind an existing Service is another version of the workload that serves it.
   const services = servicesOf(earlier).filter((one) => selects(one, pod));
   const base = previous ?? earlier.findLast((one) => services.some((s) => selects(s, podOf(one) ?? {})));
@@ -67,6 +76,22 @@ function objectFields(previous: Manifest, manifest: Manifest): readonly string[]
       (field) => field === 'externalName' && !/\.svc\b/.test(String(externalName)),
     ),
   ];
+}
+
+/** Pods that state no port listen wherever their Service sends requests, so they would follow it to a wrong port. */
+function guessedPorts(previous: Manifest, manifest: Manifest, { raw, catalog }: Model): readonly string[] {
+  const [old, service] = servicesOf([previous, manifest]);
+  if (old === undefined || service === undefined) return [];
+  const isMoved = targetPorts(old).some((port) => !targetPorts(service).includes(port));
+  const statesNoPort = (pod: PodLike): boolean =>
+    lastingContainers(pod).every(
+      (one) =>
+        declaredPorts(one).length === 0 &&
+        !runsProgram(one, raw) &&
+        appliedEntries(raw.behaviours ?? [], pod, one).every(({ port }) => port === undefined),
+    );
+  const pods = catalog.versions.flatMap((one) => podOf(one) ?? []).filter((pod) => selects(service, pod));
+  return isMoved && pods.some(statesNoPort) ? ['targetPort'] : [];
 }
 
 function metadataFields(old: unknown, next: unknown): readonly string[] {
@@ -176,11 +201,13 @@ function containerFields(
     stringsIn(
       unlistedChanges('Probe', {}, probe).map((field) => ({ ...mapOf(fieldAt(probe, field)), port: 0 })),
     ).join();
-  const probes = probeKinds
-    .map((kind) => `${kind}Probe` as const)
-    .filter(
-      (field) => before[field] && ![requestOf(before[field]), ''].includes(requestOf(container[field])),
-    );
+  const probeFields = probeKinds.map((kind) => `${kind}Probe` as const);
+  const answered = ['', ...probeFields.map((field) => requestOf(before[field]))];
+  const probes = probeFields.filter((field) => !answered.includes(requestOf(container[field])));
+  // A simulated hook succeeds too, and a failure of this one kills the container.
+  const hasNewHook =
+    container.lifecycle?.postStart !== undefined &&
+    changedKeys(before.lifecycle, container.lifecycle).includes('postStart');
   return [
     ...unlistedChanges('Container', before, container).filter((field) => !isRead(field)),
     ...(repositoryOf(before) === repositoryOf(container) ? [] : ['image name']),
@@ -188,6 +215,7 @@ function containerFields(
     ...(!statesPorts && (closesPort || probesOtherPort) ? ['port'] : []),
     ...(lowersMemory(before, container) && !entries.some((one) => 'memory' in one) ? ['memory limit'] : []),
     ...probes.map((field) => `${field} request`),
+    ...(hasNewHook ? ['postStart hook'] : []),
   ];
 }
 

@@ -78,6 +78,8 @@ it.each([
   ['image name', main({ image: 'wbe:1' })],
   ['memory limit', main({ resources: { limits: { memory: '8Mi' } } })],
   ['readinessProbe request', main({ readinessProbe: { httpGet: { path: '/wrong' } } })],
+  ['livenessProbe request', main({ livenessProbe: { httpGet: { path: '/new' } } })],
+  ['postStart hook', main({ lifecycle: { postStart: { exec: { command: ['bash'] } } } })],
   ['port of container', main({ readinessProbe: { httpGet: { port: 81 } } })],
   ['hostAliases', pod({ hostAliases: [{ ip: '10.0.0.1', hostnames: ['db'] }] })],
   ['volume host', pod({ volumes: [{ name: 'host', hostPath: { path: '/missing' } }] })],

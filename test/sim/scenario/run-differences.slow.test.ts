@@ -83,6 +83,14 @@ describe('a run reports', () => {
     ['no autoscaler without pending pods', { objects: [...web, autoscaler] }, []],
     ['no autoscaler that the input lacks', { objects: [...web, large] }, []],
     ['a container without a start time', { timeline: scale }, ['container-start']],
+    [
+      'a new image',
+      {
+        timeline: [{ at: '6s', apply: workload('web', { container: { image: 'web:next' } }) }],
+        behaviours: slowStart,
+      },
+      ['new-image'],
+    ],
     ['no container with a start time', { timeline: scale, behaviours: slowStart }, []],
     [
       'a clock that is far off',
