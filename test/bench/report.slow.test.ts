@@ -192,6 +192,15 @@ describe('the results directory', () => {
     expect(output.match(/.* made identical/g)).toEqual(['best-fit and first-fit made identical']);
   });
 
+  it('does not call a policy identical that only pauses jobs', async () => {
+    const { run, path } = setUp({
+      'paused.ts':
+        'export const policy = { schedule(pass) { for (const job of pass.pending) if (pass.start(job)) pass.charge(job, 1000); } };',
+      'jobs.csv': 'at,run,cpu,team\n0,100,4,a\n',
+    });
+    expect(await run('compare', `fcfs,${path('paused.ts')}`)).not.toContain('made identical');
+  });
+
   it('is the same for the same runs, and replaces only its own figures', async () => {
     const { run, path, read, write } = setUp();
     await run('replay', 'fcfs', '--out', path('one'));

@@ -175,11 +175,13 @@ function summarizePolicy(
     [...metrics, ...(runs[0]!.customMetrics ?? [])].every(({ name }) =>
       isConstant(runs.map(({ report }) => report.metrics[name] ?? -1)),
     );
-  const hashes = new Map(runs.map(({ report }) => [report.seed, report.decisionHash]));
+  // The log has no pauses and no changes of requests, so policies with one hash can still differ in their metrics.
+  const outcomeOf = ({ report }: RunResult): string => JSON.stringify([report.decisionHash, report.metrics]);
+  const outcomes = new Map(runs.map((run) => [run.report.seed, outcomeOf(run)]));
   const same = earlier.find(
     (others) =>
       others.length === runs.length &&
-      others.every(({ report }) => hashes.get(report.seed) === report.decisionHash),
+      others.every((run) => outcomes.get(run.report.seed) === outcomeOf(run)),
   );
   return { policy, clairvoyant, seeds: runs.length, repeated, sameDecisionsAs: same?.[0]!.report.policy };
 }

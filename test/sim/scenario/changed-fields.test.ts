@@ -116,3 +116,10 @@ it.each([
 ])('finds no gap in %s', (_, step, fields = {}) => {
   expect(gapsOf(step, fields)).toEqual([]);
 });
+
+it('finds a new target port for pods that state no port', () => {
+  const step = { patch: { service: 'nfs', merge: { spec: { ports: [{ port: 80, targetPort: 81 }] } } } };
+  const named = (fields) => gapsOf(step, fields).filter((gap) => gap.includes('targetPort'));
+  expect(named({})).toHaveLength(1);
+  expect(named({ behaviours: [{ image: 'nfs', port: 80 }] })).toEqual([]);
+});
