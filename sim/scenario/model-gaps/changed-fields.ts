@@ -202,8 +202,8 @@ function containerFields(
       unlistedChanges('Probe', {}, probe).map((field) => ({ ...mapOf(fieldAt(probe, field)), port: 0 })),
     ).join();
   const probeFields = probeKinds.map((kind) => `${kind}Probe` as const);
-  const answered = ['', ...probeFields.map((field) => requestOf(before[field]))];
-  const probes = probeFields.filter((field) => !answered.includes(requestOf(container[field])));
+  const answered = new Set(['', ...probeFields.map((field) => requestOf(before[field]))]);
+  const probes = probeFields.filter((field) => !answered.has(requestOf(container[field])));
   // A simulated hook succeeds too, and a failure of this one kills the container.
   const hasNewHook =
     container.lifecycle?.postStart !== undefined &&

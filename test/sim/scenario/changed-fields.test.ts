@@ -78,7 +78,7 @@ it.each([
   ['image name', main({ image: 'wbe:1' })],
   ['memory limit', main({ resources: { limits: { memory: '8Mi' } } })],
   ['readinessProbe request', main({ readinessProbe: { httpGet: { path: '/wrong' } } })],
-  ['livenessProbe request', main({ livenessProbe: { httpGet: { path: '/new' } } })],
+  ['livenessProbe request', main({ livenessProbe: { httpGet: { path: '/new', port: 80 } } })],
   ['postStart hook', main({ lifecycle: { postStart: { exec: { command: ['bash'] } } } })],
   ['port of container', main({ readinessProbe: { httpGet: { port: 81 } } })],
   ['hostAliases', pod({ hostAliases: [{ ip: '10.0.0.1', hostnames: ['db'] }] })],
