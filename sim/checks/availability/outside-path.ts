@@ -20,7 +20,7 @@ import { objectLabel } from '../../cluster/cluster-state.ts';
 import { selects } from '../../cluster/containers/pod-ports.ts';
 import { blame } from '../../cluster/service-report.ts';
 import type { Route } from '../../cluster/traffic/network-policies.ts';
-import { roundTripMillis } from '../../cluster/traffic/reachability.ts';
+import { isFaultyBetween, roundTripMillis } from '../../cluster/traffic/reachability.ts';
 import { portsOf, type RequestFailure } from '../../cluster/traffic/request-failures.ts';
 import { connectionOf, isConnection, type Connection } from '../../cluster/traffic/service-network.ts';
 import type { Host } from '../../engine/host.ts';
@@ -53,6 +53,8 @@ export interface Entry {
   readonly client: Pod | Route;
   /** The connection to the ingress controller, if the input has one. */
   readonly proxy?: Connection | undefined;
+  /** The round trip from outside to the node that passes the request on, if one does. */
+  readonly entryMillis?: number | undefined;
 }
 
 /** The pods of an ingress controller. Without a Service of type LoadBalancer or NodePort, clients use all that are ready. */
@@ -68,6 +70,8 @@ export class OutsidePath {
   rule: Rule | undefined;
   /** Why no request can pass, whatever the pods do. */
   failure: RequestFailure | undefined;
+  /** The nodes that the load balancer keeps using, although the network to them is degraded. */
+  slowNodes: readonly Host[] = [];
   readonly #target: ServiceTarget;
   readonly #evidence: Evidence;
   /** The client's URL, and then those of the other rules that led to the Service at its first response. */
@@ -113,13 +117,19 @@ export class OutsidePath {
     this.#checkCutNodes();
   }
 
-  /** Requests avoid a node whose network has a fault, but the load balancer's health check is affected by it. */
+  /**
+   * Requests avoid a node whose network has a fault, but the load balancer's health check is affected by it. If
+   * requests are timed, a node that passes the check over a degraded path stays in use, so that its delay counts.
+   */
   #checkCutNodes(): void {
-    const { state, faults, network } = this.#evidence;
+    const { state, faults, network, requests } = this.#evidence;
     const { world, random } = network;
-    for (const { metadata } of state.list(nodes))
-      if (faults.since(metadata.name, world.now)?.kind === 'network')
-        roundTripMillis(world, world.host(outsideHost), world.host(metadata.name), random);
+    this.slowNodes = state.list(nodes).flatMap(({ metadata: { name } }) => {
+      if (faults.since(name, world.now)?.kind !== 'network') return [];
+      const [outside, node] = [world.host(outsideHost), world.host(name)];
+      const passes = roundTripMillis(world, outside, node, random) <= timeoutMillisOf(this.#target);
+      return requests.areTimed && passes && isFaultyBetween(world, outside, node) ? [node] : [];
+    });
   }
 
   #isOwn({ namespace, name }: Rule): boolean {
@@ -252,7 +262,7 @@ export class OutsidePath {
       );
   }
 
-  /** Sends a request up to its last hop. `node` has no fault of its own. With `retries`, it tries every pod. */
+  /** Sends a request up to its last hop. `node` is healthy, or one of `slowNodes`. With `retries`, it tries every pod. */
   enter(node: Host, service: Service, retries = false): Entry | RequestFailure {
     const { network } = this.#evidence;
     const { world, random } = network;
@@ -263,9 +273,12 @@ export class OutsidePath {
     const isLocal = (controller?.service ?? service).spec.externalTrafficPolicy === 'Local';
     const host =
       isLocal || (controller !== undefined && controller.service.kind !== 'Service') ? outside : node;
-    if (roundTripMillis(world, outside, node, random) > timeoutMillis)
+    const nodeMillis = roundTripMillis(world, outside, node, random);
+    if (nodeMillis > timeoutMillis)
       return { ...closed(service, 'clients outside the cluster could not reach its nodes'), isSilent: true };
-    if (controller === undefined) return { host, client };
+    // The next hop has its own round trip from outside if no node passes the request on.
+    const entryMillis = host === outside ? 0 : nodeMillis;
+    if (controller === undefined) return { host, client, entryMillis };
     const { endpoints, port } = controller;
     const tried = retries ? endpoints : network.triedFrom(controller.service, endpoints, this.#sent++);
     const request = {
@@ -276,8 +289,13 @@ export class OutsidePath {
       timeoutMillis,
     } as const;
     const proxy = connectionOf((fanOut) => network.send({ ...request, fanOut }, tried))!;
-    if (!isConnection(proxy)) return proxy;
-    return { host: world.host(proxy.server.facts.node), client: network.podOf(proxy.server), proxy };
+    if (!isConnection(proxy)) return { ...proxy, delayMillis: entryMillis };
+    return {
+      host: world.host(proxy.server.facts.node),
+      client: network.podOf(proxy.server),
+      proxy,
+      entryMillis,
+    };
   }
 
   /** Explains a failure of `enter` by what has happened to the controller's pods. */

@@ -7,7 +7,7 @@ import type { RequestFailure } from '../../cluster/traffic/request-failures.ts';
 import { policyOf } from '../../cluster/load/request-policy.ts';
 import { whyUnsettled } from '../operations/settled.ts';
 import { plainGet } from '../../cluster/traffic/requests.ts';
-import { connectionOf, type Connect, type FanOut } from '../../cluster/traffic/service-network.ts';
+import { connectionOf, delayed, type Connect, type FanOut } from '../../cluster/traffic/service-network.ts';
 import type { RandomStream } from '../../engine/core/random-streams.ts';
 import type { Host } from '../../engine/host.ts';
 import { EndpointLag } from './endpoint-lag.ts';
@@ -167,7 +167,7 @@ export class ServiceClient {
   #connect(plan: Plan | RequestFailure): ReturnType<Connect> {
     if (!('published' in plan)) return plan;
     const forward: Connect = () => connectionOf((fanOut) => this.#send(plan, plan.tried, fanOut));
-    return plan.proxy === undefined ? forward() : { ...plan.proxy, forward };
+    return delayed(plan.proxy === undefined ? forward() : { ...plan.proxy, forward }, plan.entryMillis);
   }
 
   #record({ startMillis, successes, failures }: Interval<Plan | RequestFailure>): void {
@@ -258,6 +258,7 @@ export class ServiceClient {
       host: entry.host,
       client: entry.client,
       proxy: entry.proxy,
+      entryMillis: entry.entryMillis,
       service,
       port,
       published,
@@ -305,7 +306,8 @@ export class ServiceClient {
   }
 
   #chooseNode({ spec: { clusterIP = 'None' } }: Service, { port }: ServicePort): Host | undefined {
-    const healthy = this.#context.faults.clientNodes();
+    const [faultless, slow = []] = [this.#context.faults.clientNodes(), this.path?.slowNodes];
+    const healthy = slow.length === 0 ? faultless : [...new Set([...faultless, ...slow])];
     if (healthy.length === 0) return undefined;
     const start = this.#random.integer(healthy.length);
     if (clusterIP === 'None') return healthy[start];

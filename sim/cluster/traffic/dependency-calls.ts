@@ -12,7 +12,7 @@ import { fitsPod, selects } from '../containers/pod-ports.ts';
 import { workloadOf } from '../pod-owner.ts';
 import type { Diagnosis } from '../service-report.ts';
 import { callKey, isLazy, type Call } from './dependencies.ts';
-import { DnsPods, dnsServiceKey, usesClusterDns } from './dns-pods.ts';
+import { DnsPods, dnsServiceKey, usesClusterDns, type LookupTimer } from './dns-pods.ts';
 import { wrongOrder } from './local-calls.ts';
 import {
   dependencyFailed,
@@ -26,7 +26,7 @@ import {
   wrongResolver,
   type RequestFailure,
 } from './request-failures.ts';
-import { connectionOf, type Connect, type FanOut, type ServiceNetwork } from './service-network.ts';
+import { connectionOf, delayed, type Connect, type FanOut, type ServiceNetwork } from './service-network.ts';
 
 const checkTimeoutMillis = 1000;
 /** One client request calls at most this many Services, so that the cost is linear in the application's size. */
@@ -81,12 +81,12 @@ export class DependencyCalls {
   }
 
   /** Does what precedes a server's calls to Services: the calls within its pod, and the lookup of names. */
-  prepare(server: RunningContainer, timeoutMillis: number): RequestFailure | undefined {
+  prepare(server: RunningContainer, timeoutMillis: number, took?: LookupTimer): RequestFailure | undefined {
     for (const call of server.suggested) this.#checkSuggested(server, call);
     const local = this.#callLocally(server);
     if (local !== undefined) return local;
     const needsNames = server.calls.some(({ peers }) => peers === undefined);
-    return needsNames ? this.#lookUp(server, timeoutMillis) : undefined;
+    return needsNames ? this.#lookUp(server, timeoutMillis, took) : undefined;
   }
 
   #checkSuggested(server: RunningContainer, call: Call): void {
@@ -140,10 +140,11 @@ export class DependencyCalls {
     timeoutMillis: number,
   ): ReturnType<Connect> {
     const { network } = this;
-    return connectionOf((fanOut) => {
+    let lookupMillis = 0;
+    const route = connectionOf((fanOut) => {
       if ('facts' in sender && 'service' in to)
         return (
-          (sender.program && this.#lookUp(sender, timeoutMillis)) ??
+          (sender.program && this.#lookUp(sender, timeoutMillis, (millis) => (lookupMillis = millis))) ??
           this.#send(sender, to, timeoutMillis, fanOut)
         );
       const [host, client] =
@@ -160,11 +161,12 @@ export class DependencyCalls {
       const tried = network.triedFrom(service, all, network.random.integer(all.length || 1));
       return network.send({ ...request, service, port }, tried);
     });
+    return delayed(route, lookupMillis);
   }
 
   /** A guess does not show whether the caller caches names, and `sim test` reports an outage of DNS by itself. */
-  #lookUp(caller: RunningContainer, timeoutMillis: number): RequestFailure | undefined {
-    return isGuessed(caller) ? undefined : this.#dns.lookUp(caller, timeoutMillis);
+  #lookUp(caller: RunningContainer, timeoutMillis: number, took?: LookupTimer): RequestFailure | undefined {
+    return isGuessed(caller) ? undefined : this.#dns.lookUp(caller, timeoutMillis, took);
   }
 
   /** Returns the `namespace/name` of the Service because of which a check of `call` has just failed. */

@@ -13,6 +13,9 @@ export const dnsServiceKey = `${dnsService.namespace}/${dnsService.name}`;
 
 const dnsPort = 53;
 
+/** Receives the round trip of a lookup that has succeeded. */
+export type LookupTimer = (millis: number) => void;
+
 /**
  * Sends name lookups to the pods of the Service kube-dns, if the manifests have them. Resolvers retry, so one pod that
  * responds suffices. Nothing is cached.
@@ -28,7 +31,7 @@ export class DnsPods {
     this.#network = network;
   }
 
-  lookUp(caller: RunningContainer, timeoutMillis: number): RequestFailure | undefined {
+  lookUp(caller: RunningContainer, timeoutMillis: number, took?: LookupTimer): RequestFailure | undefined {
     const network = this.#network;
     const service = network.state.get(services, dnsService.namespace, dnsService.name);
     if (service === undefined && !this.#isInstalled) return undefined;
@@ -44,13 +47,18 @@ export class DnsPods {
       const problem = `no longer had the address ${this.#address}, which every resolv.conf names`;
       return dnsDown(workloadOf(client, network.state), dnsServiceKey, problem);
     }
-    const failure = this.#query(service, caller, timeoutMillis);
+    const failure = this.#query(service, caller, timeoutMillis, took);
     // With inferred behaviour, pods that have never served may only lack something that a real cluster has.
     this.#isInstalled ||= failure === undefined || (!network.infers && network.hasWorkload(service));
     return this.#isInstalled ? failure : undefined;
   }
 
-  #query(service: Service, caller: RunningContainer, timeoutMillis: number): RequestFailure | undefined {
+  #query(
+    service: Service,
+    caller: RunningContainer,
+    timeoutMillis: number,
+    took?: LookupTimer,
+  ): RequestFailure | undefined {
     const network = this.#network;
     const { state, world, endpoints } = network;
     const client = network.podOf(caller);
@@ -68,11 +76,11 @@ export class DnsPods {
         .map(({ status }) => status?.podIP ?? '');
     let denied: RequestFailure | undefined;
     for (const server of addresses.flatMap((ip) => network.containersAt(ip).filter(isFirstContainer))) {
-      if (server.model?.serves() === false || network.delayMillis(host, client, server) > timeoutMillis)
-        continue;
+      const millis = server.model?.serves() === false ? Infinity : network.delayMillis(host, client, server);
+      if (millis > timeoutMillis) continue;
       const pod = network.podOf(server);
       const denial = connectionDenial(client, pod, targetPort, state, 'UDP');
-      if (denial?.direction !== 'Ingress') return undefined;
+      if (denial?.direction !== 'Ingress') return void took?.(millis);
       denied = deniedByPolicy(denial, client, pod, targetPort, state);
     }
     return denied ?? dnsDown(workloadOf(client, state), dnsServiceKey, 'did not respond');

@@ -24,6 +24,10 @@ export function roundTripMillis(
   );
 }
 
+export function isFaultyBetween(world: World, a: Host, b: Host): boolean {
+  return a !== b && (world.path(a, b).isFaulty || world.path(b, a).isFaulty);
+}
+
 function oneWayMillis(
   path: Path,
   random: RandomStream,

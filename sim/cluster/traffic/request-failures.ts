@@ -14,6 +14,8 @@ import type { Call } from './dependencies.ts';
 import type { Denial, Route } from './network-policies.ts';
 
 export interface RequestFailure {
+  /** The time of the hops that the request passed before it was refused. */
+  readonly delayMillis?: number;
   readonly error: string;
   /** Set if the cause lies on the request's route, and not in the state of the Service's pods. */
   readonly diagnosis?: Diagnosis;

@@ -47,6 +47,8 @@ interface Attempt {
   readonly origin: Origin;
   /** Set when the client has a response, or has timed out. */
   isOver: boolean;
+  /** The time that the server's lookup of names adds to the response. */
+  lookupMillis: number;
   /** The request for which the server waits. A proxy's has no `call`. */
   awaited?: { readonly call?: Call; readonly exchange: Exchange } | undefined;
 }
@@ -146,11 +148,13 @@ export class Requests {
       policy,
       origin,
       isOver: false,
+      lookupMillis: 0,
       awaited: undefined,
     };
     exchange.attempt = attempt;
     if (route === undefined || !isConnection(route)) {
-      agenda.after(route?.isSilent === true ? policy.timeoutMillis : refusalMillis, () => done(route));
+      const millis = route?.isSilent === true ? Infinity : (route?.delayMillis ?? 0) + refusalMillis;
+      agenda.after(Math.min(millis, policy.timeoutMillis), () => done(route));
       return;
     }
     const deadlineMillis = agenda.now + policy.timeoutMillis;
@@ -159,7 +163,10 @@ export class Requests {
       done({ ...this.#explainWait(attempt), status: undefined, isSilent: true });
     });
     this.#accept(route, attempt, (failure, response) => {
-      const millis = failure === undefined ? route.delayMillis : Math.max(route.delayMillis, refusalMillis);
+      const millis = Math.max(
+        route.delayMillis + attempt.lookupMillis,
+        failure === undefined ? 0 : refusalMillis,
+      );
       if (attempt.isOver || agenda.now + millis > deadlineMillis) return;
       attempt.isOver = true;
       timeout.cancel();
@@ -230,7 +237,11 @@ export class Requests {
     } else if (forward !== undefined)
       attempt.awaited = { exchange: this.send({ ...policy, retries: 0 }, forward, origin, respond) };
     else {
-      const failure = this.#calls.prepare(server, policy.timeoutMillis);
+      const failure = this.#calls.prepare(
+        server,
+        policy.timeoutMillis,
+        (millis) => (attempt.lookupMillis = millis),
+      );
       if (failure !== undefined) respond({ ...failure, status: 503 });
       else if (origin.callers.includes(server) || origin.callers.length >= depthMax) respond(undefined);
       else this.#call(server, 0, attempt, respond);

@@ -30,7 +30,7 @@ import { workloadOf } from '../pod-owner.ts';
 import { isReallyReady } from '../pod-problems.ts';
 import { EndpointIndex, serviceKey } from './endpoint-index.ts';
 import { connectionDenial, dnsDenial, type Denial, type Route } from './network-policies.ts';
-import { roundTripMillis } from './reachability.ts';
+import { isFaultyBetween, roundTripMillis } from './reachability.ts';
 import {
   deniedByPolicy,
   impairedBy,
@@ -76,6 +76,13 @@ export type Connect = () => Connection | RequestFailure | undefined;
 
 export function isConnection(route: Connection | RequestFailure): route is Connection {
   return 'server' in route;
+}
+
+/** Adds the time of an earlier hop to a connection, or to its refusal. */
+export function delayed(route: ReturnType<Connect>, millis = 0): ReturnType<Connect> {
+  return route === undefined || millis === 0
+    ? route
+    : { ...route, delayMillis: (route.delayMillis ?? 0) + millis };
 }
 
 /** Returns the container that a request reaches, instead of serving it. `retries` tries every endpoint. */
@@ -201,19 +208,28 @@ export class ServiceNetwork {
   #sendTo(request: ServiceRequest, { ip, port }: ProxyEndpoint): RequestFailure | undefined {
     const { client, fanOut } = request;
     const containers = this.containersAt(ip);
-    const delayMillis =
+    // On a healthy network, the fixed time of a refusal (requests.ts) already stands for the round trip.
+    const refused = (failure: RequestFailure, delayMillis: number): RequestFailure =>
+      this.#isDegraded(request, containers[0]!) ? { ...failure, delayMillis } : failure;
+    const hostsMillis =
       containers.length === 0 ? Infinity : this.#roundTrip(request, containers[0]!.facts.node);
-    if (delayMillis > request.timeoutMillis)
+    if (hostsMillis > request.timeoutMillis)
       return { error: `no response from ${ip}:${port}`, isSilent: true };
     const server = containers.find(
       ({ program, model, programPort }) => (program ?? model)?.listensOn(port) ?? programPort === port,
     );
     if (server === undefined)
-      return this.#refusal(request, containers, port) ?? { error: `connection refused by ${ip}:${port}` };
+      return refused(
+        this.#refusal(request, containers, port) ?? { error: `connection refused by ${ip}:${port}` },
+        hostsMillis,
+      );
     const pod = this.podOf(server);
-    const experiment = this.#impairment(request, pod);
-    if (experiment !== undefined)
-      return { ...impairedBy(experiment, workloadOf(pod, this.state)), isSilent: true };
+    const podsMillis = this.#podDelay(request, pod);
+    if (podsMillis > request.timeoutMillis) {
+      const [experiment] = this.state.podNetwork.affecting(uidOf(client), pod.metadata.uid);
+      return { ...impairedBy(experiment!.title, workloadOf(pod, this.state)), isSilent: true };
+    }
+    const delayMillis = hostsMillis + podsMillis;
     // A pod that declares no port is assumed to serve the Service, unless other pods of the Service declare it.
     const isUndeclared =
       this.infers &&
@@ -230,11 +246,12 @@ export class ServiceNetwork {
         return { ...deniedByPolicy(denial, client, pod, port, this.state), isSilent: true };
     }
     if (server.model?.serves() === false || (fanOut === undefined && !server.facts.ready))
-      return { error: `${ip}:${port} responded with status 503`, status: 503 };
+      return refused({ error: `${ip}:${port} responded with status 503`, status: 503 }, delayMillis);
     server.hasClients = true;
     this.state.slowestResponseMillis = Math.max(this.state.slowestResponseMillis, delayMillis);
     const lacking = fanOut && server.load?.holdings?.lacking;
-    if (lacking !== undefined) return server.load!.failure('failed requests', lacking.options);
+    if (lacking !== undefined)
+      return refused(server.load!.failure('failed requests', lacking.options), delayMillis);
     if (server.claim === undefined || fanOut === undefined) return fanOut?.serve(server, port, delayMillis);
     const disk = this.#useDisk(server, server.claim, request.timeoutMillis - delayMillis);
     return typeof disk === 'number' ? fanOut.serve(server, port, delayMillis + disk) : disk;
@@ -264,13 +281,16 @@ export class ServiceNetwork {
     return roundTripMillis(this.world, host, this.world.host(node), this.random);
   }
 
-  /** Returns the experiment that makes a request time out, if one does. */
-  #impairment({ client, timeoutMillis }: ServiceRequest, { metadata }: Pod): string | undefined {
-    const { podNetwork } = this.state;
-    const sender = typeof client === 'string' ? undefined : client.metadata.uid;
-    return podNetwork.delayMillis(sender, metadata.uid) > timeoutMillis
-      ? podNetwork.affecting(sender, metadata.uid)[0]?.title
-      : undefined;
+  #isDegraded({ host, client }: ServiceRequest, { facts }: RunningContainer): boolean {
+    return (
+      isFaultyBetween(this.world, host, this.world.host(facts.node)) ||
+      this.state.podNetwork.affecting(uidOf(client), facts.podUid).length > 0
+    );
+  }
+
+  /** Samples the time that faults of the pods' networks add to a request. */
+  #podDelay({ client }: ServiceRequest, { metadata }: Pod): number {
+    return this.state.podNetwork.delayMillis(uidOf(client), metadata.uid);
   }
 
   /** Explains a closed port that the pod will never open. */
@@ -316,7 +336,7 @@ export class ServiceNetwork {
         (pod) =>
           isReallyReady(pod, this.state) &&
           this.#roundTrip(request, pod.spec.nodeName!) <= request.timeoutMillis &&
-          this.#impairment(request, pod) === undefined,
+          this.#podDelay(request, pod) <= request.timeoutMillis,
       ).length;
     if (available >= needed) return undefined;
     return {
@@ -338,6 +358,10 @@ export class ServiceNetwork {
     for (let i = 0; i < count; i++) tried.push(endpoints[(start + i) % endpoints.length]!);
     return tried;
   }
+}
+
+function uidOf(client: Pod | Route): string | undefined {
+  return typeof client === 'string' ? undefined : client.metadata.uid;
 }
 
 function versionOf(client: Pod | Route): string {

@@ -155,6 +155,51 @@ describe('a request from outside', () => {
     expect((await runStep(objects, step)).untested).toEqual([expect.stringContaining(gap)]);
   });
 
+  const slow = (hosts) => ({ network: { between: ['outside', hosts], latency: '300ms' } });
+  const local = [deployment('web'), service('web', { type: 'LoadBalancer', externalTrafficPolicy: 'Local' })];
+  const delay = (app) => ({
+    apply: object('chaos-mesh.org/v1alpha1', 'NetworkChaos', 'slow', {
+      spec: {
+        action: 'delay',
+        mode: 'all',
+        selector: { labelSelectors: { app } },
+        delay: { latency: '300ms' },
+      },
+    }),
+  });
+  const dns = [
+    {
+      ...deployment('dns', { ports: [{ containerPort: 53 }] }),
+      metadata: { name: 'dns', namespace: 'kube-system' },
+    },
+    {
+      ...service('dns', { ports: [{ port: 53 }] }),
+      metadata: { name: 'kube-dns', namespace: 'kube-system' },
+    },
+  ];
+  const slowDns = { apply: { ...delay('dns').apply, metadata: { name: 'slow', namespace: 'kube-system' } } };
+
+  it.each([
+    ['to a controller', [...routed, ...traefik], slow('agents')],
+    ['to a load balancer, with a rate', balanced, slow('agents'), { ...direct, rate: 20 }],
+    ['to the node of the pod', local, slow('agents'), direct],
+    ['to one of the nodes', balanced, slow('agent-1'), direct],
+    ['to the pod', routed, delay('web')],
+    ['to DNS', [...routed, ...dns], slowDns, {}, [{ image: 'web', 'depends-on': [{ dns: true }] }]],
+  ])('counts the delay once on the hop %s', async (_, objects, step, client = {}, behaviours = []) => {
+    const fields = { cluster: { agents: 2 }, behaviours, expect: { bounds: { latency: '100ms' } } };
+    const { violations, services } = await runStep(objects, step, client, fields);
+    expect(violations).toMatchObject([{ checker: 'latency' }]);
+    expect(services[0].latency.percentileMillis.p99).toBeCloseTo(600, -2);
+  });
+
+  it('counts the delay of an attempt that is refused', async () => {
+    const behaviours = [{ image: 'web', fail: { readiness: { at: '8s', for: '200ms' } } }];
+    const fields = { behaviours, expect: { bounds: { latency: '100ms' } } };
+    const { services } = await runStep(routed, delay('web'), { retries: 1 }, fields);
+    expect(services[0].latency.percentileMillis.max).toBeGreaterThan(1150);
+  });
+
   it('says what it has assumed', async () => {
     const { notices } = await runStep(web, { cordon: 'agents' });
     expect(notices).toContainEqual(expect.stringContaining('assumed that an Ingress leads to default/web'));
