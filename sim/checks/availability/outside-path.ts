@@ -83,7 +83,8 @@ export class OutsidePath {
   readonly #workloads = new Map<string, ApiObject>();
   readonly #exposed = new Map<string, Service>();
   #controller: Controller | undefined;
-  #settings: string | undefined;
+  /** The settings at the first response, as JSON, by the name that a gap gives them. */
+  readonly #settings = new Map<string, string>();
   #sent = 0;
 
   constructor(target: ServiceTarget, evidence: Evidence) {
@@ -243,23 +244,26 @@ export class OutsidePath {
     if (this.failure !== undefined) return;
     const route = this.rule?.route;
     const balancer = this.#controller?.service ?? (route === undefined ? service : undefined);
-    const settings = JSON.stringify([
-      route?.metadata.annotations,
-      listOf(fieldAt(route, 'spec', 'rules')).flatMap((rule) => listOf(fieldAt(rule, 'filters'))),
-      route &&
-        requirementsOf(route, this.url!).flatMap(
-          (one) => fieldAt(state.get(one, one.namespace, one.name), 'spec') ?? [],
-        ),
-      balancer?.kind === 'Service' && [
-        balancer.metadata.annotations,
-        fieldAt(balancer, 'spec', 'loadBalancerSourceRanges'),
-      ],
-    ]);
-    if (!hasAnswered) this.#settings = settings;
-    else if (settings !== this.#settings)
-      state.gaps.add(
-        `annotations, filters, source ranges or a Gateway on the path to ${targetLabel(this.#target)} changed, but their effect is not simulated; inject the consequence, such as \`cut: ${outsideHost}\``,
-      );
+    const specsOf = (kind: string): unknown =>
+      (route === undefined ? [] : requirementsOf(route, this.url!))
+        .filter((one) => one.kind === kind)
+        .flatMap((one) => fieldAt(state.get(one, one.namespace, one.name), 'spec') ?? []);
+    const settings = Object.entries({
+      "the route's annotations": route?.metadata.annotations,
+      "the route's filters": listOf(fieldAt(route, 'spec', 'rules')).flatMap((rule) =>
+        listOf(fieldAt(rule, 'filters')),
+      ),
+      'the ingress class': specsOf('IngressClass'),
+      'the Gateway': specsOf('Gateway'),
+      'the load balancer or its annotations': balancer?.kind === 'Service' && [balancer.metadata.annotations],
+      'the source ranges': fieldAt(balancer, 'spec', 'loadBalancerSourceRanges'),
+    });
+    for (const [name, value] of settings)
+      if (!hasAnswered) this.#settings.set(name, JSON.stringify(value));
+      else if (JSON.stringify(value) !== this.#settings.get(name))
+        state.gaps.add(
+          `${name} on the path to ${targetLabel(this.#target)} changed, but the effect is not simulated; inject the consequence, such as \`cut: ${outsideHost}\``,
+        );
   }
 
   /** Sends a request up to its last hop. `node` is healthy, or one of `slowNodes`. With `retries`, it tries every pod. */

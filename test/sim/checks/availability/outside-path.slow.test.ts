@@ -140,6 +140,16 @@ describe('a request from outside', () => {
       [...routed, ...served('other')],
       patch('ingress', 'web', { spec: { rules: [rule('shop.example', '/', 'other')] } }),
     ],
+    [
+      'the ingress class on the path to default/web changed',
+      [
+        ...web,
+        ingressClass,
+        { ...ingressClass, metadata: { name: 'b' }, spec: { controller: 'example.com/b' } },
+        ingress('web', { ingressClassName: 'a' }),
+      ],
+      patch('ingress', 'web', { spec: { ingressClassName: 'b' } }),
+    ],
     ['annotations', routed, patch('ingress', 'web', { metadata: { annotations: { deny: 'all' } } })],
     [
       'b.example/ lost its route',
