@@ -15,6 +15,8 @@ export class BehaviourEffects {
   onFirst: ((behaviour: Behaviour, event: BehaviourEvent, container: Container) => void) | undefined;
   readonly #behaviours: readonly Behaviour[];
   readonly #happened = new Map<Behaviour, Set<string>>();
+  /** The behaviours whose `memory` was in use by a container that was OOMKilled. */
+  readonly #outOfMemory = new Set<Behaviour>();
 
   constructor(behaviours: readonly Behaviour[]) {
     this.#behaviours = behaviours;
@@ -31,12 +33,21 @@ export class BehaviourEffects {
     happened.add(event.join());
   }
 
+  /** Records an OOM kill. It is the effect of the behaviour's `memory`, although it prevents the later steps. */
+  recordMemoryKill(pod: PodLike, container: Container): void {
+    const owner = appliedEntries(this.#behaviours, pod, container).find((entry) => 'memory' in entry);
+    if (owner !== undefined && this.#happened.get(owner)?.has('memory,0') === true)
+      this.#outOfMemory.add(owner);
+  }
+
   /** Returns why a behaviour has not taken its full effect so far, or undefined if it has. */
   missing(behaviour: Behaviour): string | undefined {
     const happened = this.#happened.get(behaviour);
     if (happened === undefined && behaviour.fail?.pull === undefined)
       return 'no container that it matches has started';
-    const missed = eventsOf(behaviour).filter((event) => happened?.has(event.join()) !== true);
+    const missed = eventsOf(behaviour)
+      .filter((event) => happened?.has(event.join()) !== true)
+      .filter(([key]) => key !== 'memory' || !this.#outOfMemory.has(behaviour));
     return missed.length === 0 ? undefined : missed.map(describeMissed).join('; ');
   }
 }

@@ -388,8 +388,9 @@ export class NodeContainers implements ProcessSupervisor {
       },
       memoryGrew: () => this.#killIfOutOfMemory(),
       exiting: (cause) => {
-        if (cause === 'memory') entry.isOutOfMemory = true;
-        else cluster.countExit(pod, container);
+        if (cause !== 'memory') return cluster.countExit(pod, container);
+        entry.isOutOfMemory = true;
+        cluster.effects.recordMemoryKill(pod, container);
       },
     };
   }

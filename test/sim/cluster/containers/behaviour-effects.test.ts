@@ -20,6 +20,10 @@ const cases = [
   { behaviour: { fail: { pull: { at: '4s' } } }, reason: '`fail.pull`' },
   { behaviour: { memory: [{ use: '1Mi' }, { after: '1s', use: '2Mi' }] } },
   { behaviour: { memory: [{ use: '1Mi' }, { at: '10h', use: '2Mi' }] }, reason: '`memory[1]`' },
+  {
+    behaviour: { memory: [{ use: '20Mi' }, { after: '1s', use: '2Mi' }] },
+    container: { resources: { limits: { memory: '10Mi' } } },
+  },
 ];
 
 it('reports the behaviours and CEL assertions that have tested nothing', async () => {
