@@ -19,8 +19,8 @@ export interface OutageExplainer {
   partial(request: FailedRequest): Diagnosis;
   /** Explains why no endpoint has answered since `request` was sent. */
   full(request: FailedRequest): Diagnosis;
-  /** Returns what prevents recovery from a full outage, if anything does. */
-  obstacle(): Diagnosis | undefined;
+  /** Returns what prevents recovery from the full outage that began at `sinceMillis`, if anything does. */
+  obstacle(sinceMillis: number): Diagnosis | undefined;
 }
 
 /** Consecutive failures. They are a full outage once every endpoint has failed. */
@@ -121,7 +121,8 @@ export class OutageTracker {
       streak.diagnosis = this.#explainer.full(request);
     if (!streak.isFull || sentMillis < streak.obstacleCheckedMillis + obstacleEveryMillis) return;
     // A replacement pod would not repair a broken route.
-    if (!hasTrait(streak.diagnosis.reason, 'broken-route')) streak.obstacle ??= this.#explainer.obstacle();
+    if (!hasTrait(streak.diagnosis.reason, 'broken-route'))
+      streak.obstacle ??= this.#explainer.obstacle(streak.first.sentMillis);
     if (streak.diagnosis.reason === 'dependency') this.#trackConcurrent(streak, request);
     streak.obstacleCheckedMillis = sentMillis;
   }

@@ -183,10 +183,10 @@ export class ServiceDiagnosis implements OutageExplainer {
     );
   }
 
-  obstacle(): Diagnosis | undefined {
+  obstacle(sinceMillis: number): Diagnosis | undefined {
     const { state, faults, network } = this.#evidence;
     const pods = this.#existingPods();
-    const obstacles = pods.map((pod) => podObstacle(pod, this.#evidence) ?? this.#killOf(pod));
+    const obstacles = pods.map((pod) => podObstacle(pod, this.#evidence) ?? this.#killOf(pod, sinceMillis));
     // Nothing prevents recovery while a pod is starting normally.
     const isRecovering = pods.some(
       (pod, i) =>
@@ -204,12 +204,15 @@ export class ServiceDiagnosis implements OutageExplainer {
   }
 
   /** Returns the probe or limit that keeps a replacement from ever becoming ready. `sim test` reports that by itself. */
-  #killOf({ metadata }: Pod): Diagnosis | undefined {
+  #killOf({ metadata }: Pod, sinceMillis: number): Diagnosis | undefined {
     const { history, network, state } = this.#evidence;
     const record = network.isWritten === true ? history.of(metadata.uid) : undefined;
-    return record !== undefined && record.readyMillis === undefined
-      ? killDiagnosis(record, state)
-      : undefined;
+    if (record === undefined) return undefined;
+    // A pod without a readiness probe is Ready between its kills, although it never serves.
+    const { readyMillis, exitedMillis = 0, lastExit } = record;
+    const isKilledSince =
+      exitedMillis > sinceMillis && ['memory', 'starting'].includes(lastExit?.kill?.type ?? '');
+    return readyMillis === undefined || isKilledSince ? killDiagnosis(record, state) : undefined;
   }
 
   /** Returns why the Service has not answered any request. `last` is the most telling of them. */

@@ -6,6 +6,7 @@ import type { SimulationReport } from '../../../sim/scenario/report.ts';
 import { simulate } from '../../../sim/scenario/simulation.ts';
 import { service, workload, type WorkloadOptions } from '../application/application-manifests.ts';
 import { engine } from '../engine/engine.ts';
+import { run, served } from './application-objects.ts';
 
 const on = (node: string) => ({ nodeSelector: { 'kubernetes.io/hostname': node } });
 const claim = {
@@ -90,6 +91,18 @@ const scenario = {
   expect: { bounds: { 'longest-outage': '5s' } },
   duration: '27s',
 };
+
+it('names the OOM kill of a replacement that has no readiness probe', async () => {
+  const container = { resources: { limits: { memory: '10Mi' } } };
+  const { violations } = await run({
+    objects: served('web', container),
+    behaviours: [{ image: 'large', start: '5s', memory: [{ after: '1s', use: '20Mi' }] }],
+    workload: { service: [{ name: 'web' }] },
+    timeline: [{ at: '7s', apply: served('web', { ...container, image: 'large' })[0] }],
+    expect: { bounds: { 'longest-outage': '1s' } },
+  });
+  expect(violations[0]?.message).toContain('container web of web was OOMKilled');
+});
 
 describe('the service workload', () => {
   let report: SimulationReport;
