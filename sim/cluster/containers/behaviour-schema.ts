@@ -32,7 +32,11 @@ function usageSchema(examples: string, keys: Schema): Schema {
   return either({ type: 'array' }, listOf(step), quantity);
 }
 
-const probeFailure = keywordOr('always', { ...onset, for: durationRangeSchema }, '{after: 10s, for: 5s}');
+const probeFailure = keywordOr(
+  'always',
+  { ...onset, for: durationRangeSchema, until: { enum: ['restart'] } },
+  '{after: 10s, for: 5s}',
+);
 
 const portOrName = either({ type: 'string' }, name, port);
 

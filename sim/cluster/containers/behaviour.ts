@@ -19,6 +19,8 @@ export interface Onset {
 /** A period during which something fails. Without `for`, it does not end. */
 export interface FailurePeriod extends Onset {
   readonly for?: string;
+  /** Limits a failure with `at` to the containers that are running at that time. */
+  readonly until?: 'restart';
 }
 
 /** The use of a resource from its onset until the next step's. */

@@ -126,6 +126,8 @@ export function samplePeriod(
 ): Period {
   const period = failure === 'always' ? {} : failure;
   const fromMillis = onsetMillis(period, startedAtMillis, random);
+  if (period.until === 'restart' && fromMillis < startedAtMillis)
+    return { fromMillis, untilMillis: fromMillis };
   const millis = period.for === undefined ? Infinity : sampleMillis(period.for, random);
   return { fromMillis, untilMillis: fromMillis + millis };
 }

@@ -102,6 +102,11 @@ function validateTimes(value: unknown, path: YamlPath, report: Report): void {
   if (typeof value !== 'object' || value === null) return;
   if ('at' in value && 'after' in value)
     report(path, " sets both `at` (the time of the run) and `after` (the container's age); remove one");
+  if ('until' in value && !('at' in value))
+    report(
+      [...path, 'until'],
+      ' has no effect without `at`, because the failure begins again in each container; add `at`',
+    );
   for (const [key, child] of Object.entries(value)) {
     const at = [...path, Array.isArray(value) ? Number(key) : key];
     const isDuration = durationKeys.has(key) || (key === 'cpu' && path.at(-1) === 'serve');

@@ -104,6 +104,17 @@ it('names the OOM kill of a replacement that has no readiness probe', async () =
   expect(violations[0]?.message).toContain('container web of web was OOMKilled');
 });
 
+it('ends the outage of a container that hangs until it is restarted', async () => {
+  const { services: [report] = [] } = await run({
+    objects: served('web'),
+    behaviours: [{ image: 'web', fail: { liveness: { at: '6s', until: 'restart' } } }],
+    workload: { service: [{ name: 'web' }] },
+    timeline: [{ at: '8s', delete: { pods: { app: 'web' } } }],
+    duration: '12s',
+  });
+  expect(report).toMatchObject({ longestOutageMillis: expect.closeTo(2200, -3) });
+});
+
 describe('the service workload', () => {
   let report: SimulationReport;
   beforeAll(async () => {

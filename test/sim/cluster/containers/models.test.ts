@@ -116,6 +116,7 @@ describe('the validation of a scenario', () => {
     [[{ image: 'nginx' }, { container: 'main' }], 'behaviours[1] never applies'],
     [[{ start: '2s..1s' }], 'behaviours[0].start is the reversed range'],
     [[{ fail: { liveness: { at: '1s', after: '1s' } } }], 'sets both `at`'],
+    [[{ fail: { liveness: { after: '1s', until: 'restart' } } }], 'has no effect without `at`'],
     [[{ memory: 'much' }], 'a quantity such as 256Mi'],
     [[{ exit: 'soon' }], '`never`'],
     [[{ 'depends-on': [{ service: 'cache' }] }], 'has no Service cache'],
