@@ -167,7 +167,10 @@ export abstract class BindingChecker implements Checker {
       const exact = { pods: revision, nodes: revision, namespaces: revision, claims: revision, bindings: 0 };
       this.#decide(pod, node, undefined, exact, state);
     }
-    const suspect = fact.request && isFromUser(fact.request) ? undefined : this.#suspects.get(uid)?.get(node);
+    // A program that binds pods is a scheduler, and the rules hold for it too.
+    const isByHand =
+      fact.request !== undefined && fact.request.guest === undefined && isFromUser(fact.request);
+    const suspect = isByHand ? undefined : this.#suspects.get(uid)?.get(node);
     this.#suspects.delete(uid);
     this.#knownAtCreation.delete(uid);
     return suspect && { ...suspect, atMillis };
