@@ -60,7 +60,7 @@ duration: 20s
 
 /** A pod outgrows its node, unless the node is larger. */
 const outgrown = lostReplica.slice(0, lostReplica.indexOf('timeline:')).replace('lost-replica', 'outgrown')
-  .concat(`behaviours: [{image: nginx, memory: [{use: 1Gi}, {at: 8s, use: 9Gi}]}]
+  .concat(`behaviours: [{image: nginx, memory: [{use: 1Gi}, {at: 8s, use: 8150Mi}]}]
 expect: {bounds: {longest-outage: 1s}}
 duration: 30s
 remedy: {cluster: {agents: [{capacity: {memory: 16Gi}}]}}
