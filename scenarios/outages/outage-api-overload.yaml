@@ -3,7 +3,7 @@
 # requests here. The failure of DNS that followed is not part of this scenario.
 # Source: https://failure-modes.dev/library/fm-009
 name: outage-api-overload
-about: A new DaemonSet lists all pods from every node, and the API server becomes too slow for kubectl.
+about: 'Fails: a new DaemonSet lists all pods from every node, and the API server becomes too slow for kubectl.'
 cluster:
   servers: 1
   agents: 3
@@ -18,23 +18,3 @@ timeline:
 expect:
   bounds: {api-latency: {kubectl: 3s}, api-availability: {kubectl: 100%}}
 duration: 50s
-remedy:
-  about: Flow control rejects most lists of the DaemonSet, so that kubectl stays fast.
-  # The agent gets a small priority level of its own. Deckhouse also has a FlowSchema for the lists of a node agent:
-  # https://github.com/deckhouse/deckhouse/pull/3530
-  objects:
-    - apiVersion: flowcontrol.apiserver.k8s.io/v1
-      kind: PriorityLevelConfiguration
-      metadata: {name: telemetry}
-      spec:
-        type: Limited
-        # Without a borrowing limit, the level would get the idle seats of the others.
-        limited: {nominalConcurrencyShares: 2, borrowingLimitPercent: 0, limitResponse: {type: Reject}}
-    - apiVersion: flowcontrol.apiserver.k8s.io/v1
-      kind: FlowSchema
-      metadata: {name: telemetry}
-      spec:
-        priorityLevelConfiguration: {name: telemetry}
-        rules:
-          - subjects: [{kind: ServiceAccount, serviceAccount: {name: telemetry, namespace: default}}]
-            resourceRules: [{verbs: [list], apiGroups: ['*'], resources: ['*'], clusterScope: true}]

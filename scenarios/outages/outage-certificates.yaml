@@ -2,7 +2,7 @@
 # so all nodes become NotReady and stay so.
 # Source: https://github.com/kubernetes/kubernetes/issues/78758
 name: outage-certificates
-about: The certificates of all kubelets expire, and the nodes stay NotReady.
+about: 'Fails: the certificates of all kubelets expire, and the nodes stay NotReady.'
 cluster: {servers: 1, agents: 2, timing: fast}
 objects:
   - file: ../manifests/hello.yaml
@@ -13,7 +13,3 @@ expect:
     - cel: "nodes.all(n, n.hasCondition('Ready'))"
   within: 20s
 duration: 40s
-remedy:
-  about: Nodes whose certificates have expired rejoin with a new token.
-  timeline:
-    - {when: {cel: "nodes.all(n, !n.hasCondition('Ready'))"}, rejoin: agents}

@@ -2,7 +2,7 @@
 # application has no DNS cache, so all its requests fail.
 # Source: https://kubernetes-on-aws.readthedocs.io/en/latest/postmortems/jan-2019-dns-outage.html
 name: outage-dns
-about: All CoreDNS pods run out of memory, and no name resolves.
+about: 'Fails: all CoreDNS pods run out of memory, and no name resolves.'
 cluster: {servers: 1, agents: [{zone: a}, {zone: b}], timing: default}
 objects:
   - file: ../manifests/web.yaml
@@ -27,9 +27,3 @@ workload: {service: [{name: web}]}
 expect:
   bounds: {longest-outage: 5s}
 duration: 30s
-remedy:
-  about: With a higher memory limit, CoreDNS survives a spike of queries.
-  objects:
-    - kind: Deployment
-      metadata: {name: coredns}
-      spec: {template: {spec: {containers: [{name: coredns, resources: {limits: {memory: 2000Mi}}}]}}}

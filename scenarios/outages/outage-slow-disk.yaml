@@ -2,7 +2,7 @@
 # longer timeouts.
 # Source: https://github.com/k3s-io/k3s/issues/8956
 name: outage-slow-disk
-about: The disk is so slow that the controllers cannot keep their Lease, so a Deployment does not scale.
+about: 'Fails: the disk is so slow that the controllers cannot keep their Lease, so a Deployment does not scale.'
 cluster:
   servers: 1
   agents: [{count: 2, zone: a}]
@@ -15,6 +15,3 @@ expect:
   finally: [{pods-running: {count: 4, labels: {app: web}}}]
   within: 2m
 duration: 50s
-remedy:
-  about: With a longer Lease, the controllers keep working on a slow disk.
-  cluster: {leader-election: {lease-duration: 60s, renew-deadline: 40s, retry-period: 5s}}

@@ -2,7 +2,7 @@
 # rejects the replacement, and from then on every other pod.
 # Source: https://github.com/confidential-containers/cloud-api-adaptor/issues/305
 name: outage-webhook-deadlock
-about: A webhook that is down blocks the creation of its own pod.
+about: 'Fails: a webhook that is down blocks the creation of its own pod.'
 cluster: {servers: 1, agents: 2, timing: fast}
 objects:
   - file: ../manifests/policy-webhook.yaml
@@ -23,12 +23,3 @@ expect:
   finally: [{pods-running: {count: 3, labels: {app: hello}}}]
   within: 60s
 duration: 20s
-remedy:
-  about: A webhook that exempts its own namespace recovers from the loss of its pod.
-  objects:
-    - kind: ValidatingWebhookConfiguration
-      metadata: {name: gate}
-      webhooks:
-        - name: gate.example.com
-          namespaceSelector:
-            matchExpressions: [{key: kubernetes.io/metadata.name, operator: NotIn, values: [policy]}]

@@ -7,7 +7,7 @@ import type { PairRun } from '../scenario/remedy/pair.ts';
 import type { RawScenario } from '../scenario/raw-scenario.ts';
 
 /** The scenarios of the first directory pass. The second has public outages, each with its remedy. */
-const directories = ['scenarios', 'scenarios/outages'];
+const directories = ['scenarios', 'scenarios/pairs'];
 
 interface ShippedScenario {
   readonly name: string;

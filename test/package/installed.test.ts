@@ -155,7 +155,7 @@ describe.each(sampled)('the package installed from $name', { timeout: 120_000 },
   });
 
   it('lists the shipped scenarios and runs one by name', async () => {
-    const names = ['scenarios', 'scenarios/outages']
+    const names = ['scenarios', 'scenarios/pairs']
       .flatMap((directory) => readdirSync(join(checkout, directory)))
       .flatMap((file) => /^(.*)\.yaml$/.exec(file)?.[1]?.replace(/^outage-/, 'pair-') ?? []);
     const listed = (await drydock('sim', 'list')).trim().split('\n').slice(1);

@@ -7,7 +7,7 @@ import { pairVerdictOf, runPair } from '../../../sim/scenario/remedy/pair.ts';
 import { simulate } from '../../../sim/scenario/simulation.ts';
 import { engine } from '../engine/engine.ts';
 
-/** How each `scenarios/outages/outage-NAME.yaml` fails. A pattern matches "checker: message" of the first violation. */
+/** How each `scenarios/pairs/outage-NAME.yaml` fails. A pattern matches "checker: message" of the first violation. */
 const outages: Readonly<Record<string, RegExp>> = {
   'store-quota': /^write-gap: no write was acknowledged/,
   'api-overload': /^api-latency: a request of kubectl took more than 3s/,
