@@ -50,7 +50,7 @@ const chains: Readonly<Record<string, RegExp>> = {
 };
 
 it('every shipped outage has a row', () => {
-  const shipped = shippedScenarios().filter(({ path }) => /\/outages\/(?!load-)/.test(path));
+  const shipped = shippedScenarios().filter(({ path }) => /\/pairs\/(?!load-)/.test(path));
   const expected = Object.keys(outages).map((name) => `pair-${name}`);
   expect(shipped.map(({ name }) => name)).toEqual(expected.toSorted());
 });
