@@ -73,10 +73,19 @@ export function makeDirectory(path: string): void {
   // Create the parents one by one: Node's recursive mkdir never returns on some file systems, such as /proc.
   if (dirname(path) !== path) makeDirectory(dirname(path));
   try {
-    mkdirSync(path, { mode: 0o700 });
+    createUnlessPresent(path);
     syncPath(dirname(path));
   } catch (error) {
     const { message } = diskError(error, 'create directory', path);
     throw new UserError(`${message}; choose another --data-dir`, { cause: error });
+  }
+}
+
+/** Another process may create the same directory at the same time. */
+function createUnlessPresent(path: string): void {
+  try {
+    mkdirSync(path, { mode: 0o700 });
+  } catch (error) {
+    if (statSync(path, { throwIfNoEntry: false })?.isDirectory() !== true) throw error;
   }
 }
