@@ -19,8 +19,8 @@ const evictionsPerRoundMax = 100;
 export interface Descheduler {
   readonly name: string;
   readonly intervalMillis: number;
-  /** Returns the pods to evict, in order. */
-  selectPods(snapshot: NodeSnapshot): readonly PodView[];
+  /** Returns the pods to evict, in order. Those that the caller may not evict do not count towards the limit. */
+  selectPods(snapshot: NodeSnapshot, mayEvict: (pod: PodView) => boolean): readonly PodView[];
 }
 
 /** Returns one descheduler for each plugin that has the hook. */
@@ -30,13 +30,14 @@ export function deschedulersOf({ plugins }: Profile): readonly Descheduler[] {
     .map(({ plugin }) => ({
       name: plugin.name,
       intervalMillis: plugin.descheduleIntervalMillis ?? intervalMillisDefault,
-      selectPods: (snapshot) => selectPods(plugin, snapshot),
+      selectPods: (snapshot, mayEvict) =>
+        movablePods(plugin, snapshot).filter(mayEvict).slice(0, evictionsPerRoundMax),
     }));
 }
 
-function selectPods(plugin: Plugin, snapshot: NodeSnapshot): readonly PodView[] {
+function movablePods(plugin: Plugin, snapshot: NodeSnapshot): readonly PodView[] {
   const byUid = new Map((plugin.deschedule?.(snapshot) ?? []).map((pod) => [pod.uid, pod]));
-  return [...byUid.values()].filter(isMovable).slice(0, evictionsPerRoundMax);
+  return [...byUid.values()].filter(isMovable);
 }
 
 function isMovable({ nodeName, terminating, shape: { owner } }: PodView): boolean {

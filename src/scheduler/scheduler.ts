@@ -311,8 +311,17 @@ class SchedulingTerm {
 
   async #deschedule(descheduler: Descheduler, schedulerName: string): Promise<void> {
     const snapshot = must(this.#core.snapshotAt?.(this.#platform.clock.monotonicMillis()));
-    for (const pod of descheduler.selectPods(snapshot))
-      if (pod.shape.schedulerName === schedulerName) await this.#writer.deschedule(pod, descheduler.name);
+    const mayEvict = ({ key, shape }: PodView): boolean => {
+      if (shape.schedulerName !== schedulerName) return false;
+      if (shape.owner === undefined)
+        this.#platform.logger.warn('not evicting a pod that no controller would replace', {
+          pod: key,
+          policy: descheduler.name,
+        });
+      return shape.owner !== undefined;
+    };
+    for (const pod of descheduler.selectPods(snapshot, mayEvict))
+      await this.#writer.deschedule(pod, descheduler.name);
   }
 
   async #scheduleWithUsage(signal: AbortSignal): Promise<void> {

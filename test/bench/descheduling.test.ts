@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { replay } from '../../bench/scheduling/replay/replay.ts';
 import { readTraceSource } from '../../bench/scheduling/traces/registry.ts';
 import { loadPolicy } from '../../src/host/policies/load-policy.ts';
+import { deschedulersOf } from '../../src/scheduler/descheduling.ts';
 import { directoryWith } from '../host/policies/policy-directory.ts';
 import { writeFile } from './traces/files.ts';
 
@@ -57,6 +58,12 @@ describe('a policy that evicts', () => {
     ['{ deschedule() {}, order: () => 0 }', 'call `pass.evict`'],
   ])('is refused as %s', async (code, message) => {
     await expect(run(code, 'service,replicas,demand\nweb,1,1\n')).rejects.toThrow(message);
+  });
+
+  it('does not use up the limit of a round with pods that cannot be evicted', () => {
+    const pods = Array.from({ length: 250 }, (_, uid) => ({ uid, nodeName: 'a', shape: {} }));
+    const [descheduler] = deschedulersOf({ plugins: [{ plugin: { deschedule: () => pods } }] });
+    expect(descheduler.selectPods({}, ({ uid }) => uid >= 120)).toEqual(pods.slice(120, 220));
   });
 
   it('may have a helper of the same name', async () => {

@@ -130,8 +130,8 @@ export class PodQueueScheduler implements ReplayScheduler {
   }
 
   selectJobs(descheduler: Descheduler, nowMillis: number): readonly JobSpec[] {
-    const pods = descheduler.selectPods(this.#core.snapshotAt(nowMillis));
-    return [...new Set(pods.flatMap(({ uid }) => this.#byUid.get(uid)?.job ?? []))];
+    const pods = descheduler.selectPods(this.#core.snapshotAt(nowMillis), ({ uid }) => this.#byUid.has(uid));
+    return [...new Set(pods.map(({ uid }) => this.#byUid.get(uid)!.job))];
   }
 
   nextWakeMillis(): number | undefined {

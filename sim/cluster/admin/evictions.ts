@@ -1,5 +1,6 @@
 import { ApiError, isApiError } from '../../../src/api/meta/status.ts';
 import type { Pod } from '../../../src/api/types/pod.ts';
+import { evictPod } from '../../../src/client/evict-pod.ts';
 import { pods } from '../../../src/client/resources.ts';
 import { Denial } from '../input/scenario-error.ts';
 import { retry, waitUntil } from './retry.ts';
@@ -31,17 +32,10 @@ export async function evictPods(victims: readonly Pod[], operator: Operator): Pr
 /** Returns why the eviction is not allowed now, or undefined if the pod is evicted or gone. */
 export function tryEvict({ metadata }: Pod, operator: Operator): Promise<string | undefined> {
   const { name, namespace = 'default', uid } = metadata;
-  const body = {
-    apiVersion: 'policy/v1',
-    kind: 'Eviction',
-    metadata: { name, namespace },
-    // A StatefulSet's replacement has the same name, and a retry must not evict it too.
-    deleteOptions: { preconditions: { uid } },
-  };
   const client = operator.api.resource(pods);
   return retry(`evicting ${name}`, operator, async () => {
     try {
-      await client.subresource('POST', name, 'eviction', { namespace, body });
+      await evictPod(operator.api, metadata);
     } catch (error) {
       if (isApiError(error, 'NotFound') || (isApiError(error, 'Conflict') && error.message.includes('UID'))) {
         return undefined;

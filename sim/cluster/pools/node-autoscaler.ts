@@ -11,8 +11,9 @@ import type { Node } from '../../../src/api/types/node.ts';
 import type { Pod } from '../../../src/api/types/pod.ts';
 import { isPodActive, isPodTerminal } from '../../../src/api/pods/state.ts';
 import { isNodeReady } from '../../../src/api/nodes/node-state.ts';
-import { isApiError } from '../../../src/api/meta/status.ts';
+import { ApiError } from '../../../src/api/meta/status.ts';
 import type { ApiClient } from '../../../src/client/api-client.ts';
+import { evictPod } from '../../../src/client/evict-pod.ts';
 import { daemonSets, namespaces, nodes, pods } from '../../../src/client/resources.ts';
 import type { Platform } from '../../../src/platform/platform.ts';
 import { SchedulingCycle } from '../../../src/scheduler/cycle/cycle.ts';
@@ -233,18 +234,11 @@ export class NodeAutoscaler {
     if (node === undefined) return;
     if (node.spec.unschedulable !== true)
       await client.update({ ...node, spec: { ...node.spec, unschedulable: true } });
-    for (const {
-      metadata: { name, namespace = 'default' },
-    } of this.#podsOn(machine).filter(isPodActive)) {
-      const body = { apiVersion: 'policy/v1', kind: 'Eviction', metadata: { name, namespace } };
-      await this.#api
-        .resource(pods)
-        .subresource('POST', name, 'eviction', { namespace, body })
-        .catch((error: unknown) => {
-          // The next scan tries again if a budget forbids it.
-          if (!isApiError(error, 'TooManyRequests') && !isApiError(error, 'NotFound')) throw error;
-        });
-    }
+    for (const { metadata } of this.#podsOn(machine).filter(isPodActive))
+      await evictPod(this.#api, metadata).catch((error: unknown) => {
+        // The next scan tries again if a budget forbids it.
+        if (!(error instanceof ApiError && [404, 409, 429].includes(error.code))) throw error;
+      });
     if (this.#podsOn(machine).length > 0 && isNodeReady(node)) return;
     await client.delete(machine.name);
     this.#remove(pool, machine);

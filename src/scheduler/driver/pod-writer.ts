@@ -5,6 +5,7 @@ import type { Condition } from '../../api/types/meta.ts';
 import type { Pod } from '../../api/types/pod.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import type { EventRecorder } from '../../client/event-recorder.ts';
+import { evictPod } from '../../client/evict-pod.ts';
 import type { Lister } from '../../client/informer.ts';
 import { pods } from '../../client/resources.ts';
 import { NetworkError } from '../../platform/errors.ts';
@@ -105,17 +106,8 @@ export class PodWriter {
   async deschedule(pod: PodView, policy: string): Promise<void> {
     const { client, logger } = this.#options;
     const { name, uid, key, shape } = pod;
-    const { namespace, owner } = shape;
-    if (owner === undefined)
-      return logger.warn('not evicting a pod that no controller would replace', { pod: key, policy });
-    const body = {
-      apiVersion: 'policy/v1',
-      kind: 'Eviction',
-      metadata: { name, namespace },
-      deleteOptions: { preconditions: { uid } },
-    };
     try {
-      await client.resource(pods).subresource('POST', name, 'eviction', { namespace, body });
+      await evictPod(client, { name, namespace: shape.namespace, uid });
     } catch (error) {
       if (!(error instanceof ApiError) && !(error instanceof NetworkError)) throw error;
       // A budget answers 429, and a pod that has left 404 or 409. The next round decides again.
