@@ -68,12 +68,7 @@ export interface WorkloadResult extends SuiteWorkload {
 }
 
 export function compareWorkload(workload: SuiteWorkload, runs: readonly RunResult[]): WorkloadResult {
-  // The suite sets the cost of a preemption, so a warning that it had no effect is not useful.
-  const own = runs.map((run) => ({
-    ...run,
-    warnings: run.warnings.filter((line) => !line.includes('--preemption')),
-  }));
-  return { ...workload, comparison: comparePolicies(own, selectMetrics(own, workload.metrics)) };
+  return { ...workload, comparison: comparePolicies(runs, selectMetrics(runs, workload.metrics)) };
 }
 
 /** Returns the means of all workloads. An asterisk marks a significant difference from the first policy. */

@@ -44,6 +44,8 @@ export interface ReplayOptions extends RecorderOptions {
   readonly seed: number;
   /** The cost of a preemption for which the policy states none. Defaults to a restart without overhead. */
   readonly preemption?: PreemptionCost | undefined;
+  /** Applies without `preemption`. The user has not stated it, so no warning reports that it had no effect. */
+  readonly defaultPreemption?: PreemptionCost | undefined;
   /** Makes run times depend on the nodes. By default they are those of the trace. */
   readonly speedModel?: SpeedModel | undefined;
   readonly change?: ReplayChange | undefined;
@@ -73,7 +75,11 @@ export function replay(trace: Trace, options: ReplayOptions): ReplayReport {
   const needsLabels = [options.profile, options.change?.profile].some(mayReadPodLabels);
   const labelled = needsLabels ? withPodLabels(trace) : trace;
   const own = trace.services === undefined ? labelled : { ...labelled, jobs: [...labelled.jobs] };
-  const report = { ...new Replay(own, options).run(), ...(trace.services && { traceJobs: own.jobs }) };
+  const preemption = options.preemption ?? options.defaultPreemption;
+  const report = {
+    ...new Replay(own, { ...options, preemption }).run(),
+    ...(trace.services && { traceJobs: own.jobs }),
+  };
   for (const line of findUnusedSettings(trace, options, report)) options.warn?.(line);
   return report;
 }

@@ -16,6 +16,7 @@ export interface RunPlan extends FailurePlan {
   readonly seed: number;
   readonly lateAfterMillis?: number | undefined;
   readonly preemption?: PreemptionCost | undefined;
+  readonly defaultPreemption?: PreemptionCost | undefined;
   readonly speedModel?: SpeedModel | undefined;
   /** Whether the result includes the nodes and the placements, which grow with the trace. */
   readonly withPlacements?: boolean | undefined;
@@ -46,6 +47,7 @@ export async function preparePlan(
     checkpoints,
     lateAfterMillis,
     preemption,
+    defaultPreemption,
     speedModel,
   } = plan;
   const key = JSON.stringify([source, seed]);
@@ -63,7 +65,17 @@ export async function preparePlan(
   const faults = faultsOf(plan);
   return {
     trace,
-    options: { profile, seed, faults, checkpoints, lateAfterMillis, preemption, speedModel, warn },
+    options: {
+      profile,
+      seed,
+      faults,
+      checkpoints,
+      lateAfterMillis,
+      preemption,
+      defaultPreemption,
+      speedModel,
+      warn,
+    },
   };
 }
 

@@ -65,7 +65,7 @@ async function runSuite(options: SuiteOptions): Promise<void> {
   const seeds = suiteSeeds[purpose];
   const plans = suiteWorkloads.flatMap(({ trace }) =>
     policies.flatMap((policy) =>
-      seeds.map((seed) => ({ trace, policy, seed, withFaults: false, preemption: suitePreemption })),
+      seeds.map((seed) => ({ trace, policy, seed, withFaults: false, defaultPreemption: suitePreemption })),
     ),
   );
   const runs = await runAll(createTasks(plans, undefined), options);
