@@ -1,3 +1,4 @@
+import { utilizationOf } from '../../../sim/cluster/pools/decisions.ts';
 import type { Node } from '../../../src/api/types/node.ts';
 import { groupedBy } from '../../../src/base/lists.ts';
 import { UserError } from '../../../src/base/user-error.ts';
@@ -6,7 +7,7 @@ import type { PoolInfo } from '../../../src/scheduler/jobs/queue-policy.ts';
 import type { NodeView } from '../../../src/scheduler/state/node-view.ts';
 import type { RunSeries } from '../series/run-series.ts';
 import type { Steps } from '../series/steps.ts';
-import { budgetsAllow, fitElsewhere, utilizationOf } from './consolidation.ts';
+import { budgetsAllow } from './budgets.ts';
 import { PoolDemand } from './pool-demand.ts';
 import type { JobState } from './run-recorder.ts';
 import { ShadowCluster } from './shadow-cluster.ts';
@@ -94,7 +95,7 @@ export class NodePools {
       return {
         node,
         view: this.#shadow.nodes[slot]!,
-        jobs: this.#shadow.jobsOn(this.#shadow.nodes[slot]!),
+        jobs: this.#shadow.gangsOn(this.#shadow.nodes[slot]!),
         rank: 0,
         pool: node.metadata.labels?.[poolLabels.name] ?? 'default',
         price: prices?.at(nowMillis) ?? numberOf(node, 'price') ?? 0,
@@ -237,16 +238,17 @@ export class NodePools {
   }
 
   #mayDrain(drained: NodeView): boolean {
-    const jobs = [...this.#shadow.jobsOn(drained)].toSorted((a, b) => a.index - b.index);
-    const isAbsent = (view: NodeView): boolean => view === drained || this.#isAbsent(view);
+    const jobs = [...this.#shadow.gangsOn(drained)].toSorted((a, b) => a.index - b.index);
+    if (jobs.some(({ shares, restarts }) => shares === undefined || restarts >= restartsMax)) return false;
     const rankOf = (view: NodeView): number => {
       // A node that is due is either not ready yet, or empty and about to stop.
       const { dueMillis, rank } = this.#members[view.slot]!;
-      return isAbsent(view) || dueMillis < Infinity ? Infinity : rank;
+      return dueMillis < Infinity ? Infinity : rank;
     };
+    const undo = this.#shadow.drain(drained, jobs, { rankOf, isAbsent: this.#isAbsent });
+    undo?.();
     return (
-      jobs.every(({ shares, restarts }) => shares !== undefined && restarts < restartsMax) &&
-      fitElsewhere(this.#shadow, jobs, { rankOf, isAbsent }) &&
+      undo !== undefined &&
       budgetsAllow(this.#trace, jobs, this.#demand.jobs.values(), ({ shares }) => shares !== undefined)
     );
   }

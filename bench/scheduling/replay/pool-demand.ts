@@ -1,8 +1,8 @@
+import type { NodeChoice } from '../../../sim/cluster/pools/decisions.ts';
 import { demandKeyOf, podSetsOf } from '../../../src/scheduler/jobs/pod-sets.ts';
 import type { NodeView } from '../../../src/scheduler/state/node-view.ts';
-import type { PodShape } from '../../../src/scheduler/state/pod-view.ts';
 import type { JobState } from './run-recorder.ts';
-import type { NodeChoice, ShadowCluster } from './shadow-cluster.ts';
+import type { ShadowCluster } from './shadow-cluster.ts';
 
 /**
  * Keeps the running jobs on a shadow cluster, and reserves room there for the pending ones. A reservation lasts
@@ -31,13 +31,13 @@ export class PoolDemand {
     if (job === undefined) return;
     this.jobs.set(index, job);
     if (job.shares === undefined) return this.#enqueue(job);
-    this.#shadow.add(job);
+    this.#shadow.addRunning(job);
     for (const node of new Set(this.#shadow.nodesOf(job))) this.release(node);
   }
 
   /** Cancels the reservations on a node. */
   release(node: NodeView): void {
-    for (const job of this.#shadow.jobsOn(node)) if (this.#reserved.has(job)) this.#enqueue(job);
+    for (const job of this.#shadow.gangsOn(node)) if (this.#reserved.has(job)) this.#enqueue(job);
   }
 
   /** Reserves room in order of submission. `spare` are the nodes that run only if a pending job needs them. */
@@ -50,16 +50,10 @@ export class PoolDemand {
       const [first] = kind;
       return this.#mayUse(first!, spare, choice) ? [...kind] : [];
     });
-    /** By shape: the fewest pods that did not fit. */
-    const tooMany = new Map<PodShape, number>();
-    for (const job of jobs.toSorted((a, b) => a.index - b.index)) {
-      const { shape, claims } = job.pods[0]!;
-      const isPlain = job.pods.length === 1 && claims.length === 0;
-      if (isPlain && job.podCountMin >= (tooMany.get(shape) ?? Infinity)) continue;
-      if (shadow.place(job, choice)) {
-        this.#dequeue(job);
-        this.#reserved.add(job);
-      } else if (isPlain) tooMany.set(shape, job.podCountMin);
+    jobs.sort((a, b) => a.index - b.index);
+    for (const job of shadow.reserve(jobs, choice)) {
+      this.#dequeue(job);
+      this.#reserved.add(job);
     }
   }
 

@@ -12,7 +12,7 @@ import { ServiceControl } from '../services/control.ts';
 import { usageError } from '../traces/options.ts';
 import { hasUsage, NodeLoads } from '../usage/node-loads.ts';
 import { UsageSampler } from '../usage/sampler.ts';
-import { budgetsAllow } from './consolidation.ts';
+import { budgetsAllow } from './budgets.ts';
 import { Dependencies } from './dependencies.ts';
 import { DeschedulingRounds } from './descheduling-rounds.ts';
 import { Infrastructure } from './infrastructure.ts';

@@ -1,120 +1,138 @@
 /**
- * Decides which pools grow and which nodes are not needed, by trying pods with the scheduler's own filters. It is pure,
- * so that a scenario and a replay decide alike. The rules are the defaults of Kubernetes' Cluster Autoscaler.
+ * Decides which nodes pending pods need and which nodes can go, by trying pods with the scheduler's own filters on a
+ * copy of the cluster. It is pure, and the pools of a scenario and of a replay both use it. The caller ranks the nodes.
  *
  * Invariants:
- * - A node is added only for a pod that fits on it, and on no node that exists, boots or was added before it.
- * - The pods of all the nodes that are not needed fit on the other nodes together.
+ * - A gang has at least `podCountMin` pods on nodes, or none.
+ * - A pod gets a node that does not run yet only if it fits on no node of a lower rank.
  */
 
-import type { Node } from '../../../src/api/types/node.ts';
-import type { SchedulingCycle } from '../../../src/scheduler/cycle/cycle.ts';
+import { SchedulingCycle } from '../../../src/scheduler/cycle/cycle.ts';
+import type { Profile } from '../../../src/scheduler/framework.ts';
 import type { SchedulerCache } from '../../../src/scheduler/state/cache.ts';
+import { tightestDevices, totalMilliLeft, wholeGpuMilli } from '../../../src/scheduler/state/gpus.ts';
+import type { NodeView } from '../../../src/scheduler/state/node-view.ts';
 import type { PodShape, PodView } from '../../../src/scheduler/state/pod-view.ts';
 
-/** A pod with a lower priority gets no node of its own. */
-export const priorityMin = -10;
-/** A node is needed if its pods request at least this share of its CPU or memory. */
-const utilizationMin = 0.5;
+/** Pods that need their nodes together. A single pod is a gang of one. */
+export interface Gang {
+  /** One template, or one for each pod if they differ. */
+  readonly pods: readonly PodView[];
+  readonly podCount: number;
+  /** The pods that suffice if there is no room for all. */
+  readonly podCountMin: number;
+}
 
-/** A copy of the cluster. The functions below change it. */
-export interface Trial {
+/** The nodes on which a gang may be placed. */
+export interface NodeChoice {
+  /** The feasible node with the lowest rank is selected. Infinity excludes a node. */
+  rankOf(node: NodeView): number;
+  isAbsent(node: NodeView): boolean;
+}
+
+interface Assumed {
+  readonly pod: PodView;
+  readonly node: NodeView;
+  readonly devices: readonly number[];
+}
+
+/** Returns the largest allocated fraction of the node's CPU, memory and GPUs. */
+export function utilizationOf({ requested, allocatable, gpus }: NodeView): number {
+  return Math.max(
+    requested.milliCpu / (allocatable.milliCpu || 1),
+    requested.memoryBytes / (allocatable.memoryBytes || 1),
+    gpus.milliLeft.length && 1 - totalMilliLeft(gpus) / (gpus.milliLeft.length * wholeGpuMilli),
+  );
+}
+
+export class TrialCluster<G extends Gang> {
+  /** It may also have nodes that do not run, and pods that belong to no gang and never move. */
   readonly cache: SchedulerCache;
-  readonly cycle: SchedulingCycle;
-  /** Returns the pods that DaemonSets would try to run on a node. */
-  daemonsOf(node: string): readonly PodView[];
-}
+  /** By slot. */
+  readonly #gangs: Set<G>[] = [];
+  readonly #assumed = new Map<G, Assumed[]>();
+  #cycle!: SchedulingCycle;
+  #serial = 0;
 
-export interface GrowingPool {
-  /** The number of nodes that it can add. */
-  readonly room: number;
-  nodeNamed(name: string): Node;
-}
-
-export interface Growth {
-  /** The nodes to add, by the index of the pool. */
-  readonly counts: readonly number[];
-  /** The indexes of the pools that would grow further if they had room. */
-  readonly full: ReadonlySet<number>;
-}
-
-/** Adds a node that does not exist yet, with its daemons. */
-export function addNode(trial: Trial, node: Node): readonly PodView[] {
-  const { cache, cycle } = trial;
-  const { name } = node.metadata;
-  cache.setNode(node);
-  return trial.daemonsOf(name).filter((pod) => {
-    const fits = cycle.feasible(pod, cache.snapshot()).some((one) => one.name === name);
-    if (fits) cache.assume(pod, name);
-    return fits;
-  });
-}
-
-function place({ cache, cycle }: Trial, pod: PodView): boolean {
-  const decision = cycle.decide(pod, cache.snapshot());
-  if (decision.type === 'scheduled') cache.assume(pod, decision.node, decision.devices);
-  return decision.type === 'scheduled';
-}
-
-/** Each pod that fits nowhere adds a node to the first pool that has room, and on whose node it fits. */
-export function planGrowth(trial: Trial, pools: readonly GrowingPool[], pending: readonly PodView[]): Growth {
-  const { cache } = trial;
-  const counts = pools.map(() => 0);
-  const full = new Set<number>();
-  const hopeless = new Set<PodShape>();
-  const grow = (pool: GrowingPool, i: number, pod: PodView): boolean => {
-    const name = `new-${i}-${counts[i]}`;
-    const daemons = addNode(trial, pool.nodeNamed(name));
-    const fits = place(trial, pod);
-    if (fits && counts[i]! < pool.room) return ++counts[i]! > 0;
-    if (fits) full.add(i);
-    for (const { uid } of [pod, ...daemons]) cache.remove(uid);
-    cache.removeNode(name);
-    return false;
-  };
-  for (const pod of pending) {
-    const isAlike = pod.claims.length === 0;
-    if ((isAlike && hopeless.has(pod.shape)) || place(trial, pod)) continue;
-    if (!pools.some((pool, i) => grow(pool, i, pod)) && isAlike) hopeless.add(pod.shape);
+  constructor(cache: SchedulerCache) {
+    this.cache = cache;
   }
-  return { counts, full };
-}
 
-export interface Candidate {
-  readonly node: Node;
-  /** Shared by the candidates of one pool: how many of its nodes can go. */
-  readonly surplus: { count: number };
-}
+  /** Sets the filters of the following placements. */
+  useProfile(profile: Profile): void {
+    const plugins = profile.plugins.map(({ plugin }) => ({ plugin, weight: 0 }));
+    this.#cycle = new SchedulingCycle({ ...profile, plugins, sampling: 'all' }, () => 0);
+  }
 
-/** Returns the names of the candidates that can be removed. A daemon stays with its node, and a pinned pod keeps it. */
-export function findUnneeded(
-  trial: Trial,
-  candidates: readonly Candidate[],
-  kindOf: (pod: PodView) => 'daemon' | 'pinned' | 'movable',
-): readonly string[] {
-  const { cache } = trial;
-  return candidates.flatMap(({ node, surplus }) => {
-    const { name } = node.metadata;
-    const view = cache.node(name);
-    if (view === undefined || surplus.count <= 0) return [];
-    const { requested, allocatable } = view;
-    const utilization = Math.max(
-      requested.milliCpu / allocatable.milliCpu,
-      requested.memoryBytes / allocatable.memoryBytes,
-    );
-    const all = [...view.pods.values()];
-    const moved = all.filter((pod) => kindOf(pod) !== 'daemon');
-    if ((moved.length > 0 && utilization >= utilizationMin) || moved.some((pod) => kindOf(pod) === 'pinned'))
-      return [];
-    for (const { uid } of all) cache.remove(uid);
-    cache.removeNode(name);
-    if (moved.every((pod) => place(trial, { ...pod, nodeName: undefined }))) {
-      surplus.count--;
-      return name;
+  gangsOn({ slot }: NodeView): ReadonlySet<G> {
+    return (this.#gangs[slot] ??= new Set());
+  }
+
+  nodesOf(gang: G): readonly NodeView[] {
+    return this.#assumed.get(gang)?.map(({ node }) => node) ?? [];
+  }
+
+  /** Adds a pod of the gang to a node. No filter runs. */
+  add(gang: G, { pod, node, devices }: Assumed): void {
+    const assumed = this.#assumed.get(gang) ?? [];
+    const copy = { ...pod, uid: `trial/${this.#serial++}`, nodeName: undefined };
+    this.cache.assume(copy, node.name, devices);
+    assumed.push({ pod: copy, node, devices });
+    this.#assumed.set(gang, assumed);
+    (this.#gangs[node.slot] ??= new Set()).add(gang);
+  }
+
+  remove(gang: G): void {
+    for (const { pod, node } of this.#assumed.get(gang) ?? []) {
+      this.cache.remove(pod.uid);
+      this.#gangs[node.slot]!.delete(gang);
     }
-    for (const { uid } of moved) cache.remove(uid);
-    cache.setNode(node);
-    for (const pod of all) cache.assume(pod, name, pod.devices);
-    return [];
-  });
+    this.#assumed.delete(gang);
+  }
+
+  /** Adds the gang's pods where the filters accept them. Adds none and returns false if too few fit. */
+  place(gang: G, { rankOf, isAbsent }: NodeChoice): boolean {
+    const snapshot = { ...this.cache.snapshot(), isAbsent };
+    let count = 0;
+    for (; count < gang.podCount; count++) {
+      const pod = gang.pods[count] ?? gang.pods[0]!;
+      if (this.#cycle.preEnqueue(pod) !== undefined) break;
+      let [node, rank]: [NodeView | undefined, number] = [undefined, Infinity];
+      for (const each of this.#cycle.feasible(pod, snapshot))
+        if (rankOf(each) < rank) [node, rank] = [each, rankOf(each)];
+      if (node === undefined) break;
+      const { gpu } = pod.shape;
+      this.add(gang, { pod, node, devices: gpu === undefined ? [] : tightestDevices(gpu, node.gpus) });
+    }
+    if (count < gang.podCountMin) this.remove(gang);
+    return count >= gang.podCountMin;
+  }
+
+  /** Places pending gangs in order, and yields each that fits. An absent node that gets a pod must be started. */
+  *reserve(pending: readonly G[], choice: NodeChoice): Iterable<G> {
+    /** By shape: the fewest pods that did not fit. */
+    const tooMany = new Map<PodShape, number>();
+    for (const gang of pending) {
+      const { shape, claims } = gang.pods[0]!;
+      const isPlain = gang.pods.length === 1 && claims.length === 0;
+      if (isPlain && gang.podCountMin >= (tooMany.get(shape) ?? Infinity)) continue;
+      if (this.place(gang, choice)) yield gang;
+      else if (isPlain) tooMany.set(shape, gang.podCountMin);
+    }
+  }
+
+  /** Moves all of a node's `gangs` to other nodes in order, or none. Returns how to undo that, if they have moved. */
+  drain(node: NodeView, gangs: readonly G[], { rankOf, isAbsent }: NodeChoice): (() => void) | undefined {
+    const before = gangs.map((gang) => this.#assumed.get(gang)!);
+    const undo = (): void => {
+      for (const gang of gangs) this.remove(gang);
+      for (const [i, gang] of gangs.entries()) for (const assumed of before[i]!) this.add(gang, assumed);
+    };
+    const others: NodeChoice = {
+      rankOf: (each) => (each === node || isAbsent(each) ? Infinity : rankOf(each)),
+      isAbsent: (each) => each === node || isAbsent(each),
+    };
+    for (const gang of gangs) this.remove(gang);
+    return gangs.every((gang) => this.place(gang, others)) ? undo : void undo();
+  }
 }

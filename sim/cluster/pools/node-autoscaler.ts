@@ -16,7 +16,6 @@ import type { ApiClient } from '../../../src/client/api-client.ts';
 import { evictPod } from '../../../src/client/evict-pod.ts';
 import { daemonSets, namespaces, nodes, pods } from '../../../src/client/resources.ts';
 import type { Platform } from '../../../src/platform/platform.ts';
-import { SchedulingCycle } from '../../../src/scheduler/cycle/cycle.ts';
 import { loadCache } from '../../../src/scheduler/driver/dry-run.ts';
 import { kubeDefault } from '../../../src/scheduler/policies/kube-default.ts';
 import { PodViews } from '../../../src/scheduler/state/pod-view.ts';
@@ -25,9 +24,10 @@ import { plannedNodeOf } from '../agent-host.ts';
 import type { Cluster } from '../cluster.ts';
 import { sampleMillis } from '../load/usage-log.ts';
 import { isReallyRunning } from '../pod-problems.ts';
-import { addNode, findUnneeded, planGrowth, type Trial } from './decisions.ts';
+import { TrialCluster } from './decisions.ts';
 import { flaggedLimitsOf, isNodeAutoscaler, needsNode, removalKindOf } from './pod-rules.ts';
 import type { Machine, NodePool } from './pool.ts';
+import { addNode, findUnneeded, planGrowth, type Trial } from './scan.ts';
 
 /** The default of the Cluster Autoscaler. */
 export const scanMillis = 10_000;
@@ -111,8 +111,7 @@ export class NodeAutoscaler {
     };
     const views = new PodViews();
     const trial: Trial = {
-      cache: await loadCache(this.#platform, this.#api, known, kubeDefault),
-      cycle: new SchedulingCycle({ ...kubeDefault, sampling: 'all' }, () => 0),
+      cluster: new TrialCluster(await loadCache(this.#platform, this.#api, known, kubeDefault)),
       daemonsOf: (node) =>
         state.list(daemonSets).map(({ metadata, spec: { template } }) =>
           views.of({
@@ -125,6 +124,7 @@ export class NodeAutoscaler {
           } as Pod),
         ),
     };
+    trial.cluster.useProfile(kubeDefault);
     for (const node of booting) addNode(trial, node);
     return trial;
   }
@@ -141,22 +141,19 @@ export class NodeAutoscaler {
   }
 
   async #grow(pending: readonly Pod[]): Promise<void> {
-    const { pools, network } = this.#cluster;
+    const { pools } = this.#cluster;
     const views = new PodViews();
     const growing = pools.map(({ spec, room }) => ({
       room: Math.min(...Object.values(room)),
       nodeNamed: (name: string) => plannedNodeOf(spec.template, name),
     }));
     const ordered = pending.toSorted((a, b) => (b.spec.priority ?? 0) - (a.spec.priority ?? 0));
-    const { counts, full } = planGrowth(
+    const counts = planGrowth(
       await this.#trial(),
       growing,
       ordered.map((pod) => views.of(pod)),
     );
-    for (const [i, pool] of pools.entries()) {
-      this.#order(pool, counts[i]!);
-      if (full.has(i)) pool.blockedAtMillis = network.world.now;
-    }
+    for (const [i, pool] of pools.entries()) this.#order(pool, counts[i]!);
   }
 
   #order(pool: NodePool, wanted: number): void {

@@ -7,8 +7,10 @@ import { parseDurationMillis } from '../../../src/base/duration.ts';
 import { podDisruptionBudgets } from '../../../src/client/resources.ts';
 import { controllerOf } from '../../../src/controllers/ownership.ts';
 import type { ClusterState } from '../cluster-state.ts';
-import { priorityMin } from './decisions.ts';
 import type { PoolLimits } from './pool.ts';
+
+/** A pod with a lower priority gets no node of its own. */
+const priorityMin = -10;
 
 export const nodeAutoscalers = /\b(?:cluster-autoscaler|karpenter)\b/;
 
