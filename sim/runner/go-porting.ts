@@ -39,7 +39,7 @@ function readSource(name: string): string {
 
 /** The names sort first, so that their `init` runs before those of the main package's own files. */
 export function addSupport(go: GoToolchain, directory: string): void {
-  for (const name of ['exec.go', 'support.go'])
+  for (const name of ['exec.go', 'servers.go', 'support.go'])
     go.setFile(join(directory, `0drydock-${name}`), readSource(name));
 }
 

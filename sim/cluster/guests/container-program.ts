@@ -101,7 +101,7 @@ export class ContainerProgram implements ProgramServer, ProbedProgram {
       if (this.refuses(port))
         return Promise.reject(new NetworkError('ECONNREFUSED', `port ${port} is closed`));
       this.#context.state.gaps.add(
-        `the responses of controller ${guest.spec.name} on port ${port} are not simulated, because only a listening node:http or node:https server receives requests`,
+        `the responses of controller ${guest.spec.name} on port ${port} are not simulated, because only a node:http or node:https server, or a net/http server of a Go package, receives requests`,
       );
     } else if (isServing) return this.#deliver(port, request);
     return Promise.resolve({ status: isServing ? 200 : 503, headers: {}, body: emptyBytes });

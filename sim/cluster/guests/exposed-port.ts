@@ -1,21 +1,16 @@
-import { emptyBytes, encodeUtf8 } from '../../../src/base/bytes.ts';
+import { encodeUtf8 } from '../../../src/base/bytes.ts';
 import type { HttpResponse } from '../../../src/platform/http.ts';
 import type { Address } from '../../../src/platform/network.ts';
 import type { Platform } from '../../../src/platform/platform.ts';
-import type { GuestProcess } from './guest.ts';
+import type { GuestServers } from './guest.ts';
 
 /** A port that no component of a node uses. */
 const hostPort = 19_443;
-const notListening: HttpResponse = {
+const unavailable: HttpResponse = {
   status: 503,
   headers: {},
-  body: encodeUtf8('the controller does not listen yet'),
+  body: encodeUtf8('the controller does not listen, or has closed the connection'),
 };
-
-export async function listensOn(guest: GuestProcess, port: number): Promise<boolean> {
-  const probe = { method: 'GET', path: '/', headers: {}, body: emptyBytes };
-  return (await guest.serve?.(port, probe)) !== undefined;
-}
 
 /**
  * Passes the requests for a port of a guest's host to the guest's server on `port`, until the process ends. Unlike
@@ -24,12 +19,15 @@ export async function listensOn(guest: GuestProcess, port: number): Promise<bool
 export async function exposePort(
   { network }: Platform,
   host: string,
-  guest: GuestProcess,
+  servers: GuestServers | undefined,
   port: number,
 ): Promise<Address> {
   const listener = await network.http.serve(
     { host, port: hostPort },
-    async (request) => (await guest.serve?.(port, request)) ?? notListening,
+    async (request) =>
+      servers?.protocolOf(port) === 'http'
+        ? servers.accept(port, request).result.catch(() => unavailable)
+        : unavailable,
     { tls: 'mutual' },
   );
   return listener.address;

@@ -49,10 +49,8 @@ export interface GuestProcess {
   readonly exited: Promise<number>;
   /** Returns the memory in use. The core polls it and fails the run above `memoryLimitBytes`. */
   memoryBytes(): number;
-  /** Passes a request to the program's HTTP server on `port`. Resolves with undefined if it has none there. */
-  serve?(port: number, request: HttpRequest): Promise<GuestResponse | undefined>;
   /** Undefined if the runtime cannot accept the connections of probes and other pods. */
-  readonly servers?: GuestServers;
+  readonly servers?: GuestServers | undefined;
 }
 
 export interface GuestServers {

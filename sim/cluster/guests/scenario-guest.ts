@@ -13,7 +13,7 @@ import type { FactSink } from '../observations.ts';
 import { perturbationsOf } from '../perturbations/perturbations.ts';
 import type { Sender } from '../perturbations/selection.ts';
 import { apiPathOf, ApiRoute, kubeconfigFile, serviceEnvironment } from './api-route.ts';
-import { exposePort, listensOn } from './exposed-port.ts';
+import { exposePort } from './exposed-port.ts';
 import { GuestCaches } from './guest-caches.ts';
 import { GuestError } from './guest-error.ts';
 import { GuestFiles, type FileEntry, type MountPoint } from './guest-files.ts';
@@ -148,7 +148,7 @@ export class Guest {
 
   /** Whether its runtime passes requests to its servers. */
   get canServe(): boolean {
-    return this.#latest?.running.serve !== undefined;
+    return this.#latest?.running.servers !== undefined;
   }
 
   attach(observer: GuestObserver): void {
@@ -166,9 +166,9 @@ export class Guest {
    */
   async expose(port: number): Promise<Address | undefined> {
     const { place, running } = this.#latest ?? {};
-    if (place?.incarnation.alive !== true || !(await listensOn(running!, port))) return undefined;
+    if (place?.incarnation.alive !== true || running!.servers?.protocolOf(port) !== 'http') return undefined;
     this.#exposedPort = port;
-    return exposePort(place.platform, place.host.name, running!, port);
+    return exposePort(place.platform, place.host.name, running!.servers, port);
   }
 
   runsAs(process: object | undefined): boolean {
@@ -195,7 +195,7 @@ export class Guest {
     this.#latest = { place, running, files: environment.files };
     place.program?.started(running.servers);
     if (this.#exposedPort !== undefined)
-      void exposePort(platform, place.host.name, running, this.#exposedPort);
+      void exposePort(platform, place.host.name, running.servers, this.#exposedPort);
     const pollMemory = (): void => {
       if (running.memoryBytes() > this.spec.memoryLimitBytes) environment.exceedMemoryLimit();
       else platform.clock.setTimer(memoryPollMillis, pollMemory);

@@ -106,7 +106,7 @@ export async function connectWebhooks(
   cluster: Pick<TestCluster, 'clock' | 'api'>,
 ): Promise<string | undefined> {
   if (server === undefined)
-    return `the webhooks of ${objects.map(titleOf).join(', ')} are not called, because no server of the controller was found on port ${port}; in the simulator, only a Go package can serve them`;
+    return `the webhooks of ${objects.map(titleOf).join(', ')} are not called, because no server of the controller was found on port ${port}; a .wasm file cannot serve them`;
   const withUrl = (webhook: JsonMap): JsonMap => ({
     ...webhook,
     clientConfig: urlConfig(webhook['clientConfig'], server),

@@ -4,13 +4,13 @@ import { decodeUtf8, encodeUtf8 } from '../../../../src/base/bytes.ts';
 import { deferred } from '../../../../src/base/deferred.ts';
 import { parseIpv4 } from '../../../../src/base/ipv4.ts';
 import type { Timer } from '../../../../src/platform/clock.ts';
-import type { HttpRequest } from '../../../../src/platform/http.ts';
 import type { OutputStream } from '../../../../src/platform/processes.ts';
 import { isClusterHost } from '../cluster-hosts.ts';
-import type { GuestEnvironment, GuestProcess, GuestResponse } from '../guest.ts';
+import type { GuestEnvironment, GuestProcess } from '../guest.ts';
 import { goFetch } from './go-fetch.ts';
 import { goFileSystem } from './go-files.ts';
 import { GoMemory } from './go-memory.ts';
+import { GoServers } from './go-servers.ts';
 import { hookedFunctions, hookImport, type HookedFunction } from './hooks.ts';
 import { isProbablePrime } from './probable-prime.ts';
 import { valueImports, type GoImports } from './value-imports.ts';
@@ -35,17 +35,6 @@ interface Support {
   readonly terminate: () => void;
   /** Calls `abort` when the context of the http.Request at `address` ends, provided that it has this URL. */
   readonly followContext: (address: number, url: string, abort: () => void) => void;
-  /** Passes a request to the server that listens on `port`. The status is 0 if there is none. */
-  readonly serve: (
-    port: number,
-    method: string,
-    path: string,
-    contentType: string,
-    body: string,
-    respond: (status: number, contentType: string, body: string) => void,
-  ) => void;
-  /** The address of an array of `serversMax` entries, each with the arguments of a call of http.Server.Serve. */
-  readonly serversAddress: number;
   /** The offsets of the dialers in an http.Transport. */
   readonly dialerOffsets: readonly number[];
 }
@@ -55,9 +44,6 @@ const argumentArea = { start: 4096, end: 12_288 };
 /** The number of syscall.SIGTERM on js/wasm. */
 const terminateSignal = 6;
 const panicExitCode = 2;
-/** The length of `drydockServers` in the support file, and the size of an entry. */
-const serversMax = 16;
-const serverBytes = 24;
 const panicLengthMax = 2000;
 
 const pageBytes = 2 ** 16;
@@ -92,7 +78,7 @@ export class GoProcess implements GuestProcess {
   #support: Support | undefined;
   /** The address of the http.Request that last entered a transport, until `fetch` is called. */
   #requestAddress: number | undefined;
-  #servers = 0;
+  readonly #servers = new GoServers(() => this.#environment.portsChanged());
   /** Whether the next dial is that of an http.Transport, which uses its own dialer instead of `fetch`. */
   #isTransportDialing = false;
   /** Set from a dial that is being refused until the program is idle. */
@@ -127,18 +113,8 @@ export class GoProcess implements GuestProcess {
     return this.#memory?.view.byteLength ?? 0;
   }
 
-  serve(port: number, { method, path, headers, body }: HttpRequest): Promise<GuestResponse | undefined> {
-    return new Promise((resolve) => {
-      if (this.#support === undefined || this.#exports === undefined) return resolve(undefined);
-      const type = headers['content-type'] ?? '';
-      this.#support.serve(port, method, path, type, decodeUtf8(body), (status, contentType, text) =>
-        resolve(
-          status === 0
-            ? undefined
-            : { status, headers: { 'content-type': contentType }, body: encodeUtf8(text) },
-        ),
-      );
-    });
+  get servers(): GoServers | undefined {
+    return this.#servers.isSupported ? this.#servers : undefined;
   }
 
   /** Runs the program until it is idle. Calls of its functions wait until then, so it is never reentered. */
@@ -238,15 +214,14 @@ export class GoProcess implements GuestProcess {
         umask: () => 0o022,
         getgroups: () => [],
       },
+      ...this.#servers.globals,
       drydockStandIn: (name: string) => environment.calledStandIn(name),
       drydockRegister: (
         terminate: () => void,
         followContext: Support['followContext'],
-        serve: Support['serve'],
-        serversAddress: number,
         ...dialerOffsets: number[]
       ) => {
-        this.#support = { terminate, followContext, serve, serversAddress, dialerOffsets };
+        this.#support = { terminate, followContext, dialerOffsets };
       },
     };
   }
@@ -386,12 +361,11 @@ export class GoProcess implements GuestProcess {
         return;
       case 'net.fakeConnect':
         return this.#isRefusing ? undefined : this.#environment.deny('open a network connection');
+      case 'net.__sysListener_.listenTCPProto':
+        // The address follows the receiver and the context.
+        return this.#servers.listened(m, m.integer(at + 24));
       case 'net_http.__Server_.Serve':
-        if (support === undefined || this.#servers === serversMax) return;
-        m.bytesAt(support.serversAddress + serverBytes * this.#servers++, serverBytes).set(
-          m.bytesAt(at, serverBytes),
-        );
-        return;
+        return this.#servers.served(m, at);
       case 'net_http.__Transport_.dialConn':
         this.#isTransportDialing = true;
         return;

@@ -10,23 +10,25 @@ const certWatcher = 'sigs.k8s.io_controller_runtime_pkg_certwatcher';
 /**
  * The functions that return zero values at once, with the offset and the size in bytes of their results.
  * controller-runtime's certificate watcher needs fsnotify, which fails on js/wasm. No TLS handshake ever asks it for a
- * certificate.
+ * certificate, so the webhook server's readiness check, which is a handshake, is skipped too.
  */
 const skippedFunctions: Readonly<Record<string, readonly [offset: number, size: number]>> = {
   [`${certWatcher}.New`]: [32, 24],
   [`${certWatcher}.__CertWatcher_.Start`]: [24, 16],
   [`${certWatcher}.__CertWatcher_.RegisterCallback`]: [16, 0],
+  'sigs.k8s.io_controller_runtime_pkg_webhook.__DefaultServer_.StartedChecker.func1': [8, 16],
 };
 
 const remoteCommand = 'k8s.io_client_go_tools_remotecommand';
 
-/** The functions that jump to another with the same signature, if the module has it (sim/runner/go-overlay/exec.go). */
+/** The functions that jump to another with the same signature, if the module has it (sim/runner/go-overlay/). */
 const redirectedFunctions: Readonly<Record<string, string>> = {
   [`${remoteCommand}.__spdyStreamExecutor_.StreamWithContext`]: 'main.drydockExecSPDY',
   [`${remoteCommand}.__wsStreamExecutor_.StreamWithContext`]: 'main.drydockExecSocket',
   // Older versions of client-go have only this executor.
   [`${remoteCommand}.__streamExecutor_.StreamWithContext`]: 'main.drydockExecSPDY',
   [`${remoteCommand}.__streamExecutor_.Stream`]: 'main.drydockExecWithoutContext',
+  'net.__TCPListener_.Close': 'main.drydockCloseListener',
   'main.drydockDecodeStatus': `${remoteCommand}.__errorDecoderV4_.decode`,
 };
 
@@ -37,6 +39,7 @@ export const hookedFunctions = [
   'net.__Resolver_.LookupHost',
   'net.__Resolver_.lookupIPAddr',
   'net.__UDPConn_.writeTo',
+  'net.__sysListener_.listenTCPProto',
   'net.fakeConnect',
   'net_http.__Server_.Serve',
   'net_http.__Transport_.RoundTrip',

@@ -10,7 +10,7 @@ import { loadRawScenario, readScenario } from '../../../../sim/runner/source.ts'
 import { requires } from '../../../requirements.ts';
 import { request, testWithWebhook } from '../../search/controller-test/webhook-manifests.ts';
 import { scriptedDatabase } from './scripted-database.ts';
-import { scenarioWith } from './scripted-guest.ts';
+import { account, deployment, scenarioWith } from './scripted-guest.ts';
 
 const goPackage = join(import.meta.dirname, 'go-program');
 const scratch = mkdtempSync(join(tmpdir(), 'drydock-go-'));
@@ -25,7 +25,7 @@ async function run(controller: object, others: object = {}, options = {}) {
   const scenario = readScenario(scenarioWith(controller, others), 'guest.yaml', scratch);
   const log: string[] = [];
   const report = await runTimedSimulation(scenario, { seed: 1, onLog: (line) => log.push(line), ...options });
-  return { ...report, output: log.flatMap((line) => / app +info {2}(.*: .*)/.exec(line)?.[1] ?? []) };
+  return { ...report, log, output: log.flatMap((line) => / app +info {2}(.*: .*)/.exec(line)?.[1] ?? []) };
 }
 
 function writeFiles(files: Record<string, string | Uint8Array>): void {
@@ -171,6 +171,87 @@ describe('a Go guest', requires('go'), () => {
       expect.stringContaining('denied the request: settings at /check'),
       [],
     ]);
+  });
+
+  describe('with a server', () => {
+    const service = (name: string) => ({
+      apiVersion: 'v1',
+      kind: 'Service',
+      metadata: { name },
+      spec: { selector: { app: name }, ports: [{ port: 80, targetPort: 8080 }] },
+    });
+    const db = {
+      apiVersion: 'v1',
+      kind: 'Pod',
+      metadata: { name: 'db', labels: { app: 'db' } },
+      spec: { containers: [{ name: 'db', image: 'db', ports: [{ containerPort: 8080 }] }] },
+    };
+    const probe = (path: string) => ({
+      httpGet: { path, port: 8080, httpHeaders: [{ name: 'X-Own', value: 'own' }] },
+      periodSeconds: 1,
+      failureThreshold: 2,
+    });
+    const probes = { readinessProbe: probe('/ready?a=1'), livenessProbe: probe('/healthz') };
+    const serve = (broken: string, { env = {}, program = goPackage, twice = false, ...others } = {}) =>
+      run(
+        { program, image: 'example/app', args: ['web', broken], env: { ADDRESS: ':8080', ...env } },
+        {
+          objects: [...account, db, service('db'), deployment(probes), service('app')],
+          workload: { service: [{ name: 'app' }] },
+          duration: '10s',
+          ...others,
+        },
+        { twice },
+      );
+
+    it('receives probes and requests, calls a Service, and finishes its requests after SIGTERM', async () => {
+      const timeline = [{ at: '6s', rollout: { restart: { deployment: 'app' } } }];
+      const report = await serve('none', { timeline, twice: true });
+      expect([report.violations, report.untested]).toEqual([[], undefined]);
+      expect(report.services[0].availability).toBeGreaterThan(0.95);
+      expect(JSON.stringify(report.services)).not.toContain('reset the connection');
+      const lines = report.log.flatMap((line) => /(served|closed): .*\S/.exec(line)?.[0] ?? []);
+      expect([...new Set(lines)].toSorted()).toEqual([
+        'closed: <nil>',
+        'served: /',
+        'served: /healthz own',
+        'served: /ready?a=1 own',
+      ]);
+    });
+
+    it.each([
+      ['responds with 500', '/', {}, 'status 500'],
+      ['aborts its handler', '/', { env: { PANIC: '1' } }, 'reset the connection'],
+      ['loses its dependency', 'none', { timeline: [{ at: '5s', delete: { service: 'db' } }] }, 'status 502'],
+    ])('fails requests if it %s', async (_, broken, others, cause) => {
+      const report = await serve(broken, { ...others, expect: { bounds: { availability: '90%' } } });
+      expect(report.violations).toMatchObject([{ checker: 'availability' }]);
+      expect(JSON.stringify(report.services)).toContain(cause);
+    });
+
+    it.each([
+      ['responds with 500', '/ready', ':8080', /statuscode: 500/],
+      ['closes its port', 'close', '0.0.0.0:8080', /refused/i],
+      ['listens only on localhost', 'none', 'localhost:8080', /refused/i],
+    ])('is not ready if it %s', async (_, broken, ADDRESS, problem) => {
+      const objects = [...account, deployment({ readinessProbe: probes.readinessProbe })];
+      const report = await serve(broken, { env: { ADDRESS }, objects, workload: undefined });
+      expect([report.violations, report.controllers[0].starts]).toEqual([[], 1]);
+      expect(JSON.stringify(report.podProblems)).toMatch(problem);
+    });
+
+    it('is restarted if it fails its liveness probe', async () => {
+      const report = await serve('/healthz');
+      expect(report.violations).toEqual([]);
+      expect(report.controllers[0].starts).toBeGreaterThan(1);
+    });
+
+    it('makes the run incomplete if it is a .wasm file', async () => {
+      const { untested } = await serve('/', { program: module });
+      expect(JSON.stringify(untested)).toContain(
+        'responses of controller app on port 8080 are not simulated',
+      );
+    });
   });
 
   it('receives SIGTERM if it is built from its package', async () => {

@@ -70,6 +70,38 @@ func serveWebhook() {
 	}))
 }
 
+// serveWeb passes on the status of the Service db until it is `brokenAfter` old. Its path `broken` then fails.
+func serveWeb(broken string) {
+	const brokenAfter = 3 * time.Second
+	start := time.Now()
+	server := &http.Server{Addr: os.Getenv("ADDRESS"), Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		fmt.Println("served:", r.URL, r.Header.Get("X-Own"))
+		switch {
+		case r.URL.Path == broken && time.Since(start) > brokenAfter:
+			if os.Getenv("PANIC") != "" {
+				panic(http.ErrAbortHandler)
+			}
+			w.WriteHeader(500)
+		case r.URL.Path == "/":
+			time.Sleep(300 * time.Millisecond)
+			response, err := http.Get("http://db/")
+			if err != nil {
+				w.WriteHeader(502)
+				return
+			}
+			w.WriteHeader(response.StatusCode)
+		}
+	})}
+	stop, _ := signal.NotifyContext(context.Background(), syscall.SIGTERM)
+	go server.ListenAndServe()
+	if broken == "close" {
+		time.AfterFunc(brokenAfter, func() { server.Close() })
+	}
+	<-stop.Done()
+	fmt.Println("closed:", server.Shutdown(context.Background()))
+	os.Exit(0)
+}
+
 // report prints the error of a call.
 func report(results ...any) {
 	fmt.Println("result:", results[len(results)-1])
@@ -128,6 +160,8 @@ func main() {
 			fmt.Println("ran:", output.String(), err)
 		}
 		fmt.Println("posted:", must(http.Post("http://db/promote", "", nil)).Status)
+	case "web":
+		serveWeb(os.Args[2])
 	case "webhook":
 		serveWebhook()
 	case "lookup":
