@@ -21,7 +21,7 @@ import { linkText, type ChainLink } from '../scenario/chain/link.ts';
 import { loadText } from '../cluster/load/load-tally.ts';
 import { isGap, type ItemEffect } from '../scenario/effects.ts';
 import type { Paired } from '../scenario/remedy/pair.ts';
-import { acceptedGapsLine, type RunOutcome } from './run-outcome.ts';
+import { passingGapsLine, type RunOutcome } from './run-outcome.ts';
 
 /**
  * A swarm sweep with fewer seeds of a scope may miss its probes at random, so it is not required to hit them.
@@ -38,7 +38,7 @@ export function renderRuns<R extends Pick<TimedReport, 'scenario' | 'seed' | 've
   render: (run: R, title?: string) => string,
 ): string {
   const { remedy, violations, outcome, reason } = report;
-  if (remedy === undefined) return `${render(report)}\n${acceptedGapsLine(report)}`;
+  if (remedy === undefined) return `${render(report)}\n${passingGapsLine(report)}`;
   const verdict = `${pairText(outcome)}  ${report.scenario}, seed ${report.seed}: ${reason}`;
   return [
     render(report, `without the remedy: ${violations.length > 0 ? 'failed' : 'no outage'}`),

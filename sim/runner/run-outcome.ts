@@ -4,7 +4,7 @@ import { isGap } from '../scenario/effects.ts';
 import { pairVerdictOf, type Paired, type PairVerdict } from '../scenario/remedy/pair.ts';
 import type { RunDifference, SimulationReport } from '../scenario/report.ts';
 import {
-  acceptedGapsText,
+  passingGapsText,
   decideOutcome,
   reaches,
   thresholdsOf,
@@ -42,9 +42,9 @@ export function isFailure({ outcome }: RunOutcome): boolean {
   return ['failed', 'not-reproduced', 'not-remedied'].includes(outcome);
 }
 
-/** Returns the last line of a run or a sweep whose gaps were accepted, and otherwise ''. */
-export function acceptedGapsLine({ outcome }: RunOutcome): string {
-  return outcome === 'incomplete' ? `incomplete: ${acceptedGapsText}\n` : '';
+/** Returns the last line of a run or a sweep whose gaps did not fail it, and otherwise ''. */
+export function passingGapsLine({ outcome }: RunOutcome): string {
+  return outcome === 'incomplete' ? `incomplete: ${passingGapsText}\n` : '';
 }
 
 export function withOutcome<T extends Run>(run: T, thresholds: Thresholds): T & RunOutcome {

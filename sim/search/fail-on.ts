@@ -61,4 +61,5 @@ export function decideOutcome(
 }
 
 /** Ends the last line of a report whose gaps did not affect the exit code. */
-export const acceptedGapsText = 'gaps were accepted (--fail-on-gaps all fails for them)';
+export const passingGapsText =
+  'not everything was tested, but the exit code is 0; to fail for gaps, use --fail-on-gaps all';

@@ -3,7 +3,7 @@ import { compareStrings } from '../../../src/base/order.ts';
 import { printable, printableLines } from '../../../src/base/printable.ts';
 import { stdoutColors } from '../../../src/host/terminal/colors.ts';
 import type { Finding } from '../../application/findings/finding.ts';
-import { acceptedGapsText } from '../../search/fail-on.ts';
+import { passingGapsText } from '../../search/fail-on.ts';
 import { openGaps, type TestReport } from '../../application/test-report.ts';
 import {
   counted,
@@ -229,7 +229,7 @@ function acceptedGaps({ verdict, untested }: TestReport): readonly string[] {
   const gaps = untested.filter(({ isGap }) => isGap);
   if (verdict === 'failed' || gaps.length === 0) return [];
   return [
-    gaps.every(({ isAccepted }) => isAccepted) ? 'gaps were accepted by the baseline' : acceptedGapsText,
+    gaps.every(({ isAccepted }) => isAccepted) ? 'gaps were accepted by the baseline' : passingGapsText,
   ];
 }
 

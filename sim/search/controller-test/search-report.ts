@@ -1,5 +1,5 @@
 import { completenessCases, junitOf, type TestCase } from '../junit.ts';
-import { acceptedGapsText, failsForGaps, reaches, type FailLevel, type GapLevel } from '../fail-on.ts';
+import { passingGapsText, failsForGaps, reaches, type FailLevel, type GapLevel } from '../fail-on.ts';
 import type { Strategy } from './generate-plans.ts';
 import type { Plan } from '../../scenario/controller-run/plan.ts';
 import type { Symptom } from '../../scenario/controller-run/state/symptom.ts';
@@ -150,7 +150,7 @@ export function summaryText(report: SearchReport): string {
     .map(([name, count]) => `${count} ${name}`)
     .join(', ');
   const accepted =
-    report.verdict === 'passed' && report.outcome === 'incomplete' ? `; ${acceptedGapsText}` : '';
+    report.verdict === 'passed' && report.outcome === 'incomplete' ? `; ${passingGapsText}` : '';
   return `${counted(findings.length, 'finding')} in ${counted(total, 'run')} on ${counted(nodes, 'node')}; ${counted(injectedFaults, 'fault')} happened${details && ` (${details})`}; compared ${comparedKinds.join(', ') || 'nothing'}${accepted}`;
 }
 

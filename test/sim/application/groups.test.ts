@@ -191,7 +191,9 @@ describe('the verdict', () => {
     const report = await gate(objects, { failOn });
     expect(report).toMatchObject({ verdict, outcome });
     expect(renderTest(report).trim().split('\n').at(-1)).toContain('1 of 2 workloads went through faults');
-    expect(/gaps were accepted.*\n$/.test(renderTest(report))).toBe(verdict === 'passed');
+    expect(/not everything was tested, but the exit code is 0.*\n$/.test(renderTest(report))).toBe(
+      verdict === 'passed',
+    );
     expect((await gate(objects, { failOn, failOnGaps: 'major' })).verdict).toBe('failed');
     expect(junitText(report).includes('<failure')).toBe(verdict === 'failed');
   });

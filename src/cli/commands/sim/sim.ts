@@ -45,7 +45,7 @@ import { sweep } from '../../../../sim/runner/sweep.ts';
 import { addTestCommand } from './test.ts';
 import { addViewCommand } from './view.ts';
 import {
-  acceptedGapsLine,
+  passingGapsLine,
   isFailure,
   published,
   scenarioThresholds,
@@ -153,7 +153,7 @@ Examples:
   drydock sim history --swarm --seed 4711 --format edn
 
 Exit codes:
-  0  no check failed, or an outage with a remedy was reproduced; the last line reports if gaps were accepted
+  0  no check failed, or an outage with a remedy was reproduced; the last line reports if there were gaps
   1  a checker reported a violation, the level of --fail-on was reached, a gap was not accepted,
      an outage was not reproduced or not remedied, or a swarm sweep never reached a situation that it must cover
   2  the scenario or a flag is invalid
@@ -305,7 +305,7 @@ async function runSweep(source: ScenarioSource, options: SimOptions): Promise<vo
     options.json === true
       ? `${JSON.stringify({ ...start, ...report }, null, 2)}\n`
       : renderSweep(source, report, { details: options.details === true, isInterrupted }) +
-          acceptedGapsLine(report),
+          passingGapsLine(report),
     () => void interruption.then(() => process.exit(130)),
   );
   if (isFailure(report)) process.exitCode = 1;
