@@ -24,7 +24,7 @@ import { identityOfUser } from '../cluster/load/load-clients.ts';
 import { equalJson } from '../../src/api/formats/json.ts';
 import type { ChainBuilder } from './chain/chain-builder.ts';
 import { AddedSteps } from './extensions/added-steps.ts';
-import { clusterAccess } from './extensions/cluster-access.ts';
+import type { OpenAccess } from './extensions/cluster-access.ts';
 import type { DumpPlacement } from './dump/dump-placement.ts';
 
 /** The interval at which the operator checks whether the `api-load` steps with a period have ended. */
@@ -44,6 +44,7 @@ interface OperatorOptions {
   readonly haveResponded: () => boolean;
   readonly recorder: Recorder | undefined;
   readonly chain: ChainBuilder | undefined;
+  readonly access: OpenAccess;
 }
 
 /** The host that performs a scenario's timeline and its liveness check, as the cluster's administrator. */
@@ -141,7 +142,6 @@ export class ScenarioOperator {
     const record = this.#record.bind(this);
     const report = this.#report.bind(this);
     const added = new AddedSteps(scenario, state.gaps);
-    const access = clusterAccess(cluster, this.#options.chain);
     const timeline: Timeline<Host> = new Timeline(platform, {
       scenario,
       world,
@@ -167,7 +167,7 @@ export class ScenarioOperator {
           pools: cluster.pools,
           cloud,
           snapshot: this.#options.snapshot,
-          access,
+          access: this.#options.access,
           spares: added.spares,
           perform: (action, value) => timeline.performAdded(added.read(action, value, step.line)),
           record,

@@ -257,6 +257,7 @@ class Simulation {
         this.#application.haveResponded && (scenario.workload.kv === undefined || this.#responses.count > 0),
       recorder: this.recorder,
       chain: this.chain,
+      access: clusterAccess(this.#cluster, this.#application, this.chain),
     });
     // An extension's action can perform any other.
     const perturbing = new Set([...perturbationActions, ...scenario.extensions.actions]);
@@ -461,7 +462,7 @@ class Simulation {
       },
       durationMillis: this.#scenario.durationMillis,
       storeClient: this.#storeClient,
-      access: clusterAccess(this.#cluster, this.chain),
+      access: clusterAccess(this.#cluster, this.#application, this.chain),
       extensionWorkloads: this.#scenario.extensions.workloads,
     });
   }

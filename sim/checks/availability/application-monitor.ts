@@ -144,6 +144,15 @@ export class ApplicationMonitor implements Checker {
     return undefined;
   }
 
+  /** Sends a request as one of the first client that matches it. Returns undefined if none does. */
+  readonly fetch: ServiceClient['fetch'] = (target, request) => {
+    for (const client of this.#clients) {
+      const pending = client.fetch(target, request);
+      if (pending !== undefined) return pending;
+    }
+    return undefined;
+  };
+
   /** Called when the run continues only to wait for the cluster's reaction. */
   extend(): void {
     for (const client of this.#clients) client.extend();

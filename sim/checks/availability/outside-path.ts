@@ -150,8 +150,7 @@ export class OutsidePath {
       );
     const best = bestRules(rules, url);
     const rule = best.find((one) => this.#isOwn(one)) ?? best[0];
-    if (rule === undefined)
-      return closed(this.rule?.route ?? service, `no Ingress or route has a rule for ${urlText(url)}`);
+    if (rule === undefined) return unrouted(this.rule?.route ?? service, url);
     this.rule = rule;
     const { route, namespace, name, port } = rule;
     const title = `${route.kind} ${route.metadata.name}`;
@@ -266,6 +265,16 @@ export class OutsidePath {
         );
   }
 
+  /** Returns `same` if a URL has the client's hops, `other` if another route or backend serves it, and else the failure. */
+  compare(url: Url): 'same' | 'other' | RequestFailure {
+    const { rule } = this;
+    if (rule === undefined) return 'same';
+    const best = bestRules(listRoutes(this.#evidence.state).flatMap(rulesOf), url);
+    if (best.length === 0) return unrouted(rule.route, url);
+    const isSame = best.some(({ route, name }) => route === rule.route && name === rule.name);
+    return isSame ? 'same' : 'other';
+  }
+
   /** Sends a request up to its last hop. `node` is healthy, or one of `slowNodes`. With `retries`, it tries every pod. */
   enter(node: Host, service: Service, retries = false): Entry | RequestFailure {
     const { network } = this.#evidence;
@@ -345,6 +354,10 @@ function closed(culprit: ApiObject, cause: string, remedy?: string): RequestFail
     error: cause,
     diagnosis: blame(culprit, { reason: 'entry-point', cause, ...(remedy && { remedy }) }),
   };
+}
+
+function unrouted(culprit: ApiObject, url: Url): RequestFailure {
+  return closed(culprit, `no Ingress or route has a rule for ${urlText(url)}`);
 }
 
 function isExposed({ spec: { type } }: Service): boolean {

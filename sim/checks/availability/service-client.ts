@@ -1,12 +1,13 @@
 import type { Service, ServicePort } from '../../../src/api/types/service.ts';
 import { services } from '../../../src/client/resources.ts';
+import { withoutQuery, type HttpRequest, type HttpResponse } from '../../../src/platform/http.ts';
 import type { ProxyEndpoint } from '../../../src/proxy/proxy-rule.ts';
 import { durationMillis } from '../../cluster/input/schema.ts';
 import { blame, type Diagnosis, type ServiceReport } from '../../cluster/service-report.ts';
 import type { RequestFailure } from '../../cluster/traffic/request-failures.ts';
 import { policyOf } from '../../cluster/load/request-policy.ts';
 import { whyUnsettled } from '../operations/settled.ts';
-import { plainGet } from '../../cluster/traffic/requests.ts';
+import { plainGet, responseOf } from '../../cluster/traffic/requests.ts';
 import { connectionOf, delayed, type Connect, type FanOut } from '../../cluster/traffic/service-network.ts';
 import type { RandomStream } from '../../engine/core/random-streams.ts';
 import type { Host } from '../../engine/host.ts';
@@ -22,6 +23,7 @@ import { ServiceDiagnosis } from './service-diagnosis.ts';
 import {
   everyMillisOf,
   isOutside,
+  isPort,
   targetLabel,
   testedPort,
   timeoutMillisOf,
@@ -59,6 +61,7 @@ export class ServiceClient {
   /** Undefined for a client inside the cluster. */
   readonly path: OutsidePath | undefined;
   readonly #lag: EndpointLag;
+  readonly #timedSender: TimedSender<Plan | RequestFailure>;
   /** Undefined if every result is computed at once. */
   readonly sender: TimedSender<Plan | RequestFailure> | undefined;
   /** The Service's last version, which outlives its deletion. */
@@ -96,7 +99,8 @@ export class ServiceClient {
       connect: (plan: Plan | RequestFailure) => this.#connect(plan),
       record: (interval: Interval<Plan | RequestFailure>) => this.#record(interval),
     };
-    this.sender = context.requests.areTimed ? new TimedSender(context.requests, client, rate) : undefined;
+    this.#timedSender = new TimedSender(context.requests, client, rate);
+    this.sender = context.requests.areTimed ? this.#timedSender : undefined;
     this.#lag = new EndpointLag(delayMillis);
     if (quorum !== undefined) context.network.quorums.set(`${namespace}/${name}`, quorum);
   }
@@ -111,11 +115,8 @@ export class ServiceClient {
     }
     if (this.#isSteady) return this.tracker.succeeded(nowMillis);
     if (this.#service === undefined) return;
-    if (this.sender !== undefined && this.#isUp(nowMillis)) {
-      const { host = '', path = this.#target.path ?? '/' } = this.path?.url ?? {};
-      const request = { ...plainGet, path, headers: { host: host || this.#target.name } };
-      return this.sender.send(nowMillis, this.everyMillis, request);
-    }
+    if (this.sender !== undefined && this.#isUp(nowMillis))
+      return this.sender.send(nowMillis, this.everyMillis, this.#request);
     const plan = this.#plan(nowMillis);
     const failure = 'published' in plan ? this.#send(plan, plan.tried, false) : plan;
     if (failure !== undefined) return this.#failed(this.#describe(plan, failure, nowMillis), 1);
@@ -123,6 +124,39 @@ export class ServiceClient {
     this.#isSteady =
       this.sender === undefined && this.#successes > steadyRequestsMin + (plan as Plan).published.length;
     this.#succeeded(nowMillis, 1);
+  }
+
+  /**
+   * Sends and counts an extension's request as one of this client's, by default with its URL. Returns undefined if
+   * the request is not for this client's target or route.
+   */
+  fetch(
+    { name, namespace = 'default', via, port }: ServiceTarget,
+    sent: Omit<HttpRequest, 'path'> & { readonly path: string | undefined },
+  ): Promise<HttpResponse> | undefined {
+    const own = { namespace: 'default', via: 'proxy', ...this.#target };
+    if (own.name !== name || own.namespace !== namespace || own.via !== via) return undefined;
+    this.#readService();
+    if (port !== undefined && !(this.#port?.ok ? isPort(this.#port.value, port) : port === own.port))
+      return undefined;
+    if (this.#service === undefined)
+      return responseOf((done) => done({ error: `there is no Service ${name}` }));
+    const usual = this.#request;
+    const request = {
+      ...sent,
+      path: sent.path ?? usual.path,
+      headers: { ...usual.headers, ...sent.headers },
+    };
+    const route =
+      this.path?.compare({ host: request.headers['host']!, path: withoutQuery(request.path) }) ?? 'same';
+    if (route === 'other') return undefined;
+    const plan = () => (route === 'same' ? this.#plan(this.#context.requests.agenda.now) : route);
+    return responseOf((done) => this.#timedSender.sendExtra(request, plan, done));
+  }
+
+  get #request(): HttpRequest {
+    const { host = '', path = this.#target.path ?? '/' } = this.path?.url ?? {};
+    return { ...plainGet, path, headers: { host: host || this.#target.name } };
   }
 
   /** Reports whether the load can begin. Until then, free requests find out when the Service responds. */
@@ -170,7 +204,9 @@ export class ServiceClient {
     return delayed(plan.proxy === undefined ? forward() : { ...plan.proxy, forward }, plan.entryMillis);
   }
 
-  #record({ startMillis, successes, failures }: Interval<Plan | RequestFailure>): void {
+  #record({ startMillis: sentMillis, successes, failures }: Interval<Plan | RequestFailure>): void {
+    // The tracker needs results in order, and has already counted those that were computed at once.
+    const startMillis = this.sender === undefined ? this.#context.requests.agenda.now : sentMillis;
     if (successes > 0) this.#succeeded(startMillis, successes);
     const example = failures.find(([, { diagnosis }]) => diagnosis !== undefined) ?? failures[0];
     if (example === undefined) return;

@@ -40,7 +40,7 @@ export interface Carrier<Attempt> {
 export interface SenderClient<Route, Attempt> {
   readonly policy: RequestPolicy;
   readonly random: RandomStream;
-  plan(): Route;
+  readonly plan: () => Route;
   connect(route: Route): Attempt;
   record(interval: Interval<Route>): void;
 }
@@ -100,6 +100,16 @@ export class TimedSender<Route, Attempt = ReturnType<Connect>> {
     });
   }
 
+  /** Sends one more request now, as an interval of its own. */
+  sendExtra(request: HttpRequest, plan: () => Route, done: Completion): void {
+    const { agenda } = this.#requests;
+    agenda.run(() => {
+      const interval = { startMillis: agenda.now, pending: 1, successes: 0, failures: [] };
+      this.#intervals.push(interval);
+      this.#sendOne(interval, request, plan, done);
+    });
+  }
+
   /** Independent clients arrive as a Poisson process. */
   #arrivals(fromMillis: number, lengthMillis: number): readonly number[] {
     if (this.#rate === undefined) return [0];
@@ -113,16 +123,21 @@ export class TimedSender<Route, Attempt = ReturnType<Connect>> {
     return delays;
   }
 
-  #sendOne(interval: Interval<Route>, request: HttpRequest): void {
+  #sendOne(
+    interval: Interval<Route>,
+    request: HttpRequest,
+    plan = this.#client.plan,
+    done?: Completion,
+  ): void {
     const [client, { agenda }] = [this.#client, this.#requests];
     const sentMillis = agenda.now;
     const origin: Origin = { request, callers: [], totals: { calls: 0, hasCost: false } };
     let route: Route;
     const connect = (): Attempt => {
       this.#attempts++;
-      return client.connect((route = client.plan()));
+      return client.connect((route = plan()));
     };
-    this.#requests.send(client.policy, connect, origin, (failure) => {
+    this.#requests.send(client.policy, connect, origin, (failure, response) => {
       this.#hasCost ||= origin.totals.hasCost;
       interval.pending--;
       if (failure === undefined) {
@@ -133,6 +148,7 @@ export class TimedSender<Route, Attempt = ReturnType<Connect>> {
         if (this.#latencies.count > 0) this.#failures++;
       }
       while (this.#intervals[0]?.pending === 0) client.record(this.#intervals.shift()!);
+      done?.(failure, response);
     });
   }
 

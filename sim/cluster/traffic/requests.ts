@@ -63,6 +63,18 @@ const callsMax = 2000;
 /** About a round trip. Without it, a client that retries at once would stop the time. */
 const refusalMillis = 1;
 
+/** Returns the result of the request that `send` starts, as an HTTP client sees it. Rejects with a NetworkError. */
+export function responseOf(send: (done: Completion) => void): Promise<HttpResponse> {
+  return new Promise((resolve, reject) =>
+    send((failure, response) => {
+      const status = failure === undefined ? 200 : failure.status;
+      if (status !== undefined) resolve(response ?? { status, headers: {}, body: emptyBytes });
+      else if (failure?.isSilent === true) reject(new NetworkError('ETIMEDOUT', failure.error));
+      else reject(new NetworkError(failure?.isOfServer ? 'ECONNRESET' : 'ECONNREFUSED', failure!.error));
+    }),
+  );
+}
+
 export class Requests {
   readonly agenda: Agenda;
   /** Whether a server of the run can take time. Otherwise, clients compute their results at once. */
@@ -94,23 +106,8 @@ export class Requests {
         ? { error: 'no node has power' }
         : this.#calls.connect(sender, to as Call | ProxyEndpoint, untimed.timeoutMillis);
     };
-    return new Promise((resolve, reject) => {
-      const done: Completion = (failure, response) => {
-        const status = failure === undefined ? 200 : failure.status;
-        if (status !== undefined) resolve(response ?? { status, headers: {}, body: emptyBytes });
-        else if (failure?.isSilent === true) reject(new NetworkError('ETIMEDOUT', failure.error));
-        else reject(new NetworkError(failure?.isOfServer ? 'ECONNRESET' : 'ECONNREFUSED', failure!.error));
-      };
-      this.agenda.run(
-        () =>
-          void this.send(
-            untimed,
-            connect,
-            { request, callers: [], totals: { calls: 0, hasCost: false } },
-            done,
-          ),
-      );
-    });
+    const origin = { request, callers: [], totals: { calls: 0, hasCost: false } };
+    return responseOf((done) => this.agenda.run(() => void this.send(untimed, connect, origin, done)));
   }
 
   /** Sends a request to the server that `connect` selects for each attempt. Must be called on the agenda. */

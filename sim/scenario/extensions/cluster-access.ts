@@ -7,6 +7,7 @@
 
 import { decodeUtf8, encodeUtf8, readAllBytes } from '../../../src/base/bytes.ts';
 import type { Clock } from '../../../src/platform/clock.ts';
+import type { ServiceClient } from '../../checks/availability/service-client.ts';
 import type { Cluster } from '../../cluster/cluster.ts';
 import { probeKinds } from '../../cluster/containers/behaviour.ts';
 import type { RunningContainer } from '../../cluster/containers/running-container.ts';
@@ -21,6 +22,7 @@ const requestKeys = [
   'namespace',
   'port',
   'from',
+  'via',
   'method',
   'path',
   'headers',
@@ -30,6 +32,7 @@ const requestKeys = [
 
 export function clusterAccess(
   cluster: Cluster,
+  clients: Pick<ServiceClient, 'fetch'>,
   chain: { explained(subject: string, text: string): void } | undefined,
 ): OpenAccess {
   const find = ({ pod, namespace = 'default', container }: ContainerName): RunningContainer => {
@@ -46,8 +49,9 @@ export function clusterAccess(
     async request(options) {
       const {
         from,
+        via,
         method = 'GET',
-        path = '/',
+        path,
         headers = {},
         body = '',
         timeoutMillis = 1000,
@@ -58,13 +62,28 @@ export function clusterAccess(
         throw new Error(
           `invalid request ${JSON.stringify(options)}: expected a service, a positive timeout, and only the keys ${requestKeys.join(', ')}`,
         );
-      const named = Object.entries({ host: to.service, ...headers }).map(([key, one]) => [
-        key.toLowerCase(),
-        one,
-      ]);
+      if (via !== undefined && (from ?? options.timeoutMillis) !== undefined)
+        throw new Error(
+          `invalid request ${JSON.stringify(options)}: with \`via\`, the client in workload.service is the sender and sets the timeout; remove \`from\` and \`timeoutMillis\``,
+        );
+      const named = Object.entries(headers).map(([key, one]) => [key.toLowerCase(), one] as const);
       const sent = { method, path, headers: Object.fromEntries(named), body: encodeUtf8(body) };
-      const pending = cluster.requests.fetch(from && find(from), to, sent);
-      const response = await awaitResponse(pending, clock, { timeoutMillis });
+      const pending =
+        via === undefined
+          ? cluster.requests.fetch(from && find(from), to, {
+              ...sent,
+              path: path ?? '/',
+              headers: { host: to.service, ...sent.headers },
+            })
+          : clients.fetch({ ...to, name: to.service, via }, sent);
+      if (pending === undefined) {
+        const { service: name, namespace, port } = to;
+        const client = JSON.stringify({ name, namespace, port, via, host: sent.headers['host'], path });
+        throw new Error(
+          `no client has the Service and the route of a request with \`via\`; add ${client} to workload.service`,
+        );
+      }
+      const response = await awaitResponse(pending, clock, via === undefined ? { timeoutMillis } : {});
       return { ...response, body: decodeUtf8(await readAllBytes(response.body, Infinity)) };
     },
     setProbe(name, probe, passes) {

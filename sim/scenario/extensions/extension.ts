@@ -140,6 +140,11 @@ export interface ServiceRequest {
   readonly port?: number | string;
   /** The container that sends it. Without one, it enters the cluster at a node that has power. */
   readonly from?: ContainerName;
+  /**
+   * Sends it as a request of the client in `workload.service` that has this Service and `via`. It takes that client's
+   * hops, timeout and retries, by default its URL, and counts in its availability. Other requests are not measured.
+   */
+  readonly via?: 'proxy' | 'ingress' | 'load-balancer';
   readonly method?: string;
   readonly path?: string;
   readonly headers?: Readonly<Record<string, string>>;

@@ -181,6 +181,64 @@ describe("an extension's action", () => {
     expect([result.violations, seen]).toEqual([[], [200, 200, 'NetworkError', 503, 'NetworkError', 200]]);
   });
 
+  describe('with a client outside', () => {
+    const ingress = (name: string, path: string) => {
+      const paths = [
+        { path, pathType: 'Prefix', backend: { service: { name: 'web', port: { number: 80 } } } },
+      ];
+      const spec = { rules: [{ host: 'shop.example', http: { paths } }] };
+      return { apiVersion: 'networking.k8s.io/v1', kind: 'Ingress', metadata: { name }, spec };
+    };
+    const outside = {
+      objects: [...objects, ingress('web', '/shop')],
+      workload: { service: [{ name: 'web', via: 'ingress' }] },
+    };
+    const via = 'ingress';
+
+    it.each([
+      ['delete', { ingress: 'web' }],
+      ['cut', 'outside'],
+    ])('fails only its requests from outside after %s', async (action, value) => {
+      const seen: unknown[] = [];
+      const result = await run(async (context) => {
+        seen.push(await statusOf(context, { via }), await statusOf(context, { via, path: '/shop/a?b' }));
+        await context.perform(action, value);
+        seen.push(await statusOf(context, { via }), await statusOf(context));
+      }, outside);
+      expect([result.violations, seen]).toEqual([[], [200, 200, 'NetworkError', 200]]);
+    });
+
+    it.each([false, true])('counts its requests in the availability (timed: %s)', async (isTimed) => {
+      const behaviours = isTimed ? [{ image: 'web', serve: { cpu: '1ms' } }] : [];
+      const result = await run(
+        async (context) => {
+          for (const path of ['/none', '/shop', '/none']) await statusOf(context, { via, path });
+          await statusOf(context, { port: 81 });
+        },
+        { ...outside, behaviours, expect: { bounds: { availability: '100%' } } },
+      );
+      expect(result).toMatchObject({
+        violations: [{ checker: 'availability' }],
+        services: [{ failures: 2 }],
+      });
+      expect(result.services[0].outages[0].cause).toContain(
+        'no Ingress or route has a rule for shop.example/none',
+      );
+    });
+
+    it.each([
+      [{ via: 'load-balancer' }, 'add {"name":"web","via":"load-balancer"} to workload.service'],
+      [{ via, path: '/shop/admin' }, 'add {"name":"web","via":"ingress","path":"/shop/admin"} to'],
+      [{ via, timeoutMillis: 5 }, 'remove `from` and `timeoutMillis`'],
+    ])('rejects the request %j', async (options, message) => {
+      const result = await run(({ request }) => request({ service: 'web', ...options }), {
+        ...outside,
+        objects: [...outside.objects, ingress('admin', '/shop/admin')],
+      });
+      expect(result.violations[0]?.message).toContain(message);
+    });
+  });
+
   it('keeps a container alive whose behaviour fails its liveness probe', async () => {
     const pids = new Set();
     await run(
