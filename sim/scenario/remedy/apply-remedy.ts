@@ -11,7 +11,7 @@ import { equalJson, isMap, mapOf } from '../../../src/api/formats/json.ts';
 import type { YamlPath } from '../../../src/api/yaml/node.ts';
 import { suggestion } from '../../../src/base/nearest.ts';
 import { durationMillis, durationPattern } from '../../cluster/input/schema.ts';
-import { childOf, itemsOf, listOf, merge, withKeys } from '../../manifests/merge.ts';
+import { childOf, itemsOf, listOf, merge, withKeys, withoutKeys } from '../../manifests/merge.ts';
 import type { ListRules, Located, MergeLog } from '../../manifests/merge.ts';
 import type { FileReference } from '../../manifests/object-catalog.ts';
 import { isPatchOf, objectIdOf, patchedObject } from '../../manifests/object-patches.ts';
@@ -24,6 +24,8 @@ interface Context {
   readonly log: MergeLog<YamlPath>;
   readonly actionNames: readonly string[];
   readonly objectsIn: (file: FileReference) => readonly object[];
+  /** The objects of `cluster.dump`. */
+  readonly dumped: readonly object[];
 }
 
 /** The keys that define the test. With other values, the second run could pass without any remedy. */
@@ -110,7 +112,7 @@ function timelineRules(actionNames: readonly string[]): ListRules {
 }
 
 /** Applies one item of the remedy's `objects`, also to the versions of the object that steps apply. */
-function withObject(scenario: Part, patch: Part, { log, objectsIn }: Context): Part {
+function withObject(scenario: Part, patch: Part, { log, objectsIn, dumped }: Context): Part {
   const fields = mapOf(patch.value);
   const objects = childOf(scenario, 'objects');
   if ('file' in fields || '$match' in fields)
@@ -141,7 +143,25 @@ function withObject(scenario: Part, patch: Part, { log, objectsIn }: Context): P
       ),
     });
   };
-  const result = patchList(patchList(scenario, 'objects', patchItem), 'timeline', (step) => {
+  let initial = patchList(scenario, 'objects', patchItem);
+  // The dump's pods start where they ran, so its objects are changed afterwards, as on the real cluster.
+  for (const value of namespaces.size > 0 ? [] : dumped.filter((object) => matches(object))) {
+    const patched = patchedObject(
+      withoutKeys({ value, locate: () => patch.locate([]) }, ['status']),
+      patch,
+      log,
+    );
+    if (patched === undefined)
+      log.error(
+        patch.locate([]),
+        `cannot remove ${kind} ${name} from the dump; add a \`delete\` step to the remedy's \`timeline\``,
+      );
+    else
+      initial = withKeys(initial, {
+        objects: listOf([...itemsOf(childOf(initial, 'objects')), patched], patch),
+      });
+  }
+  const result = patchList(initial, 'timeline', (step) => {
     const [apply, deploy] = [childOf(step, 'apply'), childOf(step, 'deploy')];
     if (isMap(deploy.value)) return withKeys(step, { deploy: patchList(deploy, 'objects', patchItem) });
     if (apply.value === undefined) return step;

@@ -12,7 +12,7 @@ import { applyRemedy } from './apply-remedy.ts';
 
 /** `read` validates the patched scenario. */
 export function readRemedy<S extends Scenario & { readonly raw: RawScenario }>(
-  { raw, file, lineAt, extensions, expect }: S,
+  { raw, file, lineAt, extensions, expect, dump, manifests }: S,
   files: ManifestFiles,
   read: (content: Located<YamlPath>) => Result<S, readonly string[]>,
 ): Result<{ readonly scenario: S; readonly changes: readonly string[] }, readonly string[]> {
@@ -29,6 +29,7 @@ export function readRemedy<S extends Scenario & { readonly raw: RawScenario }>(
       error: (path, message) => errors.add(`${file}:${lineAt(path)}: remedy: ${message}`),
     },
     actionNames: [...actions, ...extensions.actions].map(({ name }) => name),
+    dumped: manifests.slice(0, dump?.manifestCount ?? 0).map(({ object, original }) => original ?? object),
     objectsIn: (item: FileReference) => {
       const found = catalog.parse({ item, locate: () => where });
       return found.ok ? found.value.map(({ object }) => object) : [];

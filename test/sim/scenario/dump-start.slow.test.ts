@@ -189,6 +189,19 @@ describe('a scenario with cluster.dump', () => {
     ]);
   });
 
+  it('applies a remedy to an object of the dump, which it cannot remove', async () => {
+    const remedy = (fields) => ({ objects: [{ kind: 'Deployment', metadata: { name: 'web' }, ...fields }] });
+    const { value } = parse(web, {
+      remedy: remedy({ spec: { replicas: 3 } }),
+      expect: { finally: [{ 'pods-running': { count: 3 } }] },
+    });
+    const { violations, untested } = await simulate(value.remedy.scenario, { seed: 1, engine });
+    expect({ violations, untested }).toEqual({ violations: [] });
+    expect(parse(web, { remedy: remedy({ $patch: 'delete' }) }).error).toEqual([
+      expect.stringContaining('cannot remove Deployment web from the dump; add a `delete` step'),
+    ]);
+  });
+
   it('finds the dump after it is saved elsewhere', () => {
     expect(rebaseManifests(parse(web).value.raw, '/a', '/a/b').cluster.dump).toBe('../dump.json');
   });
