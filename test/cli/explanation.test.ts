@@ -76,3 +76,9 @@ it("finds the latest decision for a pod across rotated files and several schedul
   await expect.poll(() => findDecision([first, second], 'default/elsewhere')?.number).toBe(9);
   expect(findDecision([first, second], 'default/we')).toBeUndefined();
 });
+
+it('names the fields that it did not evaluate', () => {
+  expect(formatExplanation({ ...record, unmodelledFields: ['spec.resourceClaims'] })).toContain(
+    'may rule out further nodes: spec.resourceClaims.',
+  );
+});

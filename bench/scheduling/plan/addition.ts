@@ -10,7 +10,7 @@ import { usageError } from '../../../src/host/options.ts';
 import { readClusterDump } from '../traces/dump.ts';
 import { applicationName, findApplication } from '../../../sim/manifests/dumps/applications.ts';
 import type { Arrangement } from './arrange.ts';
-import { groupByApplication, type Inventory, type PlanPod } from './inventory.ts';
+import { groupByApplication, nextViewOf, type Inventory, type PlanPod } from './inventory.ts';
 import type { Placement } from './placement.ts';
 import type { AddedApplication } from './plan-types.ts';
 
@@ -28,7 +28,7 @@ export function readAddition(path: string, cluster: ClusterDump, warn: (line: st
   const manifests = readClusterDump(path);
   for (const notice of manifests.notices) warn(`${path}: ${notice}`);
   const objects = manifests.entries
-    .filter(({ isDecoded, object }) => isDecoded && object.kind !== 'Node')
+    .filter(({ isDecoded, object }) => isDecoded && !['Node', 'CronJob'].includes(object.kind))
     .map(({ object }) => object);
   const unused = [...manifests.kinds].filter(
     (kind) => kind && !objects.some((object) => object.kind === kind),
@@ -107,14 +107,15 @@ export function describeAdded(inventory: Inventory, arrangement: Arrangement): r
 
 /** Returns a pod like this one that does not preempt. */
 export function nextReplica(pod: PlanPod, dump: ClusterDump): PlanPod {
-  const { name, shape } = pod.view;
+  const view = nextViewOf(pod);
+  const { name, shape } = view;
   // A replica of a StatefulSet gets claims of its own. This pod's can stand for them unless they are in use.
-  const claims = pod.view.claims.filter((claim) => {
+  const claims = view.claims.filter((claim) => {
     const { spec } = dump.find<PersistentVolumeClaim>('PersistentVolumeClaim', claim, shape.namespace)!;
     const isInUse = spec.volumeName !== undefined || spec.accessModes?.includes('ReadWriteOncePod');
     return !(claim.endsWith(`-${name}`) && isInUse);
   });
-  return { ...pod, view: { ...pod.view, claims, shape: { ...shape, preempts: false } } };
+  return { ...pod, next: undefined, view: { ...view, claims, shape: { ...shape, preempts: false } } };
 }
 
 export function countMoreReplicas(

@@ -77,7 +77,7 @@ export function arrange(run: Run, nodes: readonly Node[], queue = displacedPods(
 
 /** Returns a placement of `nodes`, with those of `pods` that run on them now. */
 export function placeRunning(run: Run, nodes: readonly Node[], pods: readonly PlanPod[]): Placement {
-  const placement = new Placement(run.createProfile(), run.seed, run.inventory.objects);
+  const placement = new Placement(run.createProfile(), run.seed, run.inventory);
   const byNode = groupedBy(pods, ({ view }) => view.nodeName);
   for (const node of nodes) placement.addNode(node, byNode.get(nameOf(node)) ?? []);
   return placement;

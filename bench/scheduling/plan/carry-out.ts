@@ -126,6 +126,11 @@ class Executor {
       }
       if (this.#removed.length + this.#blocked.size > 0) this.#schedule();
     });
+    const started = [...this.#stopped, ...this.#run.inventory.pods.filter(isPending)];
+    for (const [pod, reason] of placement.findMisplaced(started)) {
+      placement.evict(pod);
+      this.#pending.set(pod, reason);
+    }
     return {
       placement,
       unfit: this.#pending,
@@ -262,7 +267,9 @@ class Executor {
     for (;;) {
       const created = [...waiting].filter((pod) => this.#findUnreadyPredecessor(pod) === undefined);
       if (created.length === 0) break;
-      const { unfit, preempted } = this.#placement.schedule(created, this.#targets);
+      const { unfit, preempted } = this.#placement.blindly(() =>
+        this.#placement.schedule(created, this.#targets),
+      );
       for (const pod of created) {
         if (!this.#origins.has(pod)) this.#origins.set(pod, undefined);
         waiting.delete(pod);

@@ -83,10 +83,6 @@ function listUnused({ hasUsage, dump, pods, nodes }: Inventory): readonly (strin
       'the limits of nodes on',
       allocatable.filter((name) => name.startsWith('attachable-volumes-')),
     ),
-    naming(
-      'the device claims of',
-      applicationsWith(pods, ({ object }) => object.spec.resourceClaims !== undefined),
-    ),
     hasUsage && 'peaks of usage, because each pod counts with one sample',
   ];
 }
@@ -109,6 +105,7 @@ function listAbsent({ dump, pods, nodes }: Inventory): readonly (string | false)
     naming('the volumes of', unbound, lack('claims, volumes or classes', 'pvc,pv,sc')),
     naming('the rollout strategies of', unknown, lack('Deployments', 'deploy')),
     !dump.kinds.has('HorizontalPodAutoscaler') && `autoscalers${lack('HorizontalPodAutoscalers', 'hpa')}`,
+    !dump.kinds.has('CronJob') && `CronJobs that have no Job${lack('CronJobs', 'cj')}`,
     !dump.kinds.has('PodDisruptionBudget') && `budgets${lack('PodDisruptionBudgets', 'pdb')}`,
   ];
 }

@@ -156,7 +156,10 @@ function withAdditions(present: Inventory, paths: readonly string[], warn: Warn)
     dump = addition.dump;
     applications.push(...addition.applications);
   }
-  return new Inventory(dump, present.nodes, warn, new Set(applications));
+  return new Inventory(dump, present.nodes, warn, {
+    added: new Set(applications),
+    isMultiArch: present.traits.isMultiArch,
+  });
 }
 
 function selectWorkers(flag: string, text: string | undefined, nodes: readonly Node[]): readonly Node[] {

@@ -8,22 +8,31 @@ import type { Pod, PodSpec } from '../../../src/api/types/pod.ts';
 import type { PodDisruptionBudget } from '../../../src/api/types/policy.ts';
 import { appended, groupedBy } from '../../../src/base/lists.ts';
 import type { ObjectInput } from '../../../src/scheduler/core.ts';
+import { findUnmodelledFields } from '../../../src/scheduler/state/placement-fields.ts';
 import { PodViews, type PodView } from '../../../src/scheduler/state/pod-view.ts';
 import { findApplication, type Application } from '../../../sim/manifests/dumps/applications.ts';
 import { Disruptions } from '../../../sim/manifests/dumps/disruptions.ts';
 import { readDumpedUsage } from '../usage/inputs.ts';
 import type { PodUsage } from '../usage/model.ts';
+import { NodeTraits, type TraitNeed } from './node-traits.ts';
 import { isNotReady, nameOf, withTaint } from './nodes.ts';
+import { findIdleTemplates, replacementOf } from './templates.ts';
 
 const schedulerName = 'default-scheduler';
 /** By default, the cluster autoscaler keeps no node for a pod of a lower priority. */
 const expendablePriorityCutoff = -10;
 const notReadyTaint = { key: 'node.kubernetes.io/not-ready', effect: 'NoSchedule' } as const;
 
+export interface PlanView extends PodView {
+  readonly needs: readonly TraitNeed[];
+}
+
 export interface PlanPod {
   readonly object: Pod;
   /** Its `nodeName` is the pod's present node. */
-  readonly view: PodView;
+  readonly view: PlanView;
+  /** The pod that its controller creates in its place. Undefined if it has no node or no known template. */
+  readonly next: (Pick<PodView, 'shape' | 'claims'> & { readonly object: Pod }) | undefined;
   readonly usage: PodUsage | undefined;
   readonly application: Application;
   readonly budgets: readonly PodDisruptionBudget[];
@@ -44,6 +53,9 @@ export class Inventory {
   /** The running and pending pods that do not belong to a node. */
   readonly pods: readonly PlanPod[];
   readonly replicas: ReadonlyMap<Application, readonly PlanPod[]>;
+  /** The pods that workloads will run again, but have none for now. Each list is for one workload and platform. */
+  readonly templates: readonly (readonly PlanPod[])[];
+  readonly traits: NodeTraits;
   /** The names of the applications that come from `--add`. */
   readonly added: ReadonlySet<string>;
   readonly disruptions: Disruptions;
@@ -56,6 +68,8 @@ export class Inventory {
   readonly #byNode: ReadonlyMap<string | undefined, readonly PlanPod[]>;
   /** The usage of one pod of each application, which stands for its pods that have no metrics yet. */
   readonly #usages = new Map<string, PodUsage>();
+  /** The nodes on which each application has a pod. */
+  readonly #nodesByApplication: ReadonlyMap<string, readonly Node[]>;
   readonly #podsOfNode = new WeakMap<Node, readonly PlanPod[]>();
   /** The names of the pods to which each remark applies. */
   readonly #remarks = new Map<string, string[]>();
@@ -65,7 +79,10 @@ export class Inventory {
     dump: ClusterDump,
     nodes: readonly Node[],
     warn: (line: string) => void,
-    added: ReadonlySet<string> = new Set(),
+    {
+      added = new Set(),
+      isMultiArch,
+    }: { readonly added?: ReadonlySet<string>; readonly isMultiArch: boolean },
   ) {
     this.dump = dump;
     this.warn = warn;
@@ -78,10 +95,15 @@ export class Inventory {
       const usage = readDumpedUsage(pod, dump, warn);
       if (usage !== undefined) this.#usages.set(findApplication(pod, dump).name, usage);
     }
+    this.traits = new NodeTraits(dump, isMultiArch);
+    this.#nodesByApplication = findProvenNodes(dump, active);
     this.hasUsage = this.#usages.size > 0;
     this.pods = active.filter((pod) => !isNodePod(pod)).flatMap((pod) => this.#admit(pod) ?? []);
     this.#byNode = groupedBy(this.pods, ({ view }) => view.nodeName);
     this.replicas = groupByApplication(this.pods);
+    this.templates = [...findIdleTemplates(dump, active)].flatMap(([name, pods]) =>
+      this.#describeIdle(name, pods),
+    );
     this.objects = schedulerInputsOf(dump, active, warn);
     for (const [remark, [first, ...others]] of this.#remarks)
       warn(`pod ${first}${others.length > 0 ? ` (and ${others.length} more)` : ''}: ${remark}`);
@@ -126,9 +148,10 @@ export class Inventory {
       return remark('it is left out, because the dump lacks its node; add the output of kubectl get nodes');
     if (spec.schedulerName !== schedulerName)
       remark(`the row's policy places it, instead of its scheduler ${spec.schedulerName}`);
+    for (const field of findUnmodelledFields('Pod', given))
+      if (field !== 'spec.schedulerName') remark(`its ${field} is not modelled, and may restrict its nodes`);
     const { pod: object, changes } = admitPod(given, this.dump);
     for (const change of changes) remark(change);
-    if ('schedulingGroup' in spec) remark('its spec.schedulingGroup is left out');
     const pod = this.#describe(object);
     const { kind } = pod.application;
     if (!(kind in dumpedKinds))
@@ -141,29 +164,82 @@ export class Inventory {
     return pod;
   }
 
-  #describe(object: Pod): PlanPod {
+  /** No pod shows which platform such a template needs, so it counts once for each that the cluster has. */
+  #describeIdle(name: string, pods: readonly Pod[]): readonly (readonly PlanPod[])[] {
+    const application = { name, kind: name.split(' ')[0]!, spec: undefined };
+    const proven = this.#nodesByApplication.get(name);
+    const platformOf = (node: Node): string => JSON.stringify(this.traits.platformNeeds(pods[0]!, [node]));
+    const platforms = proven === undefined ? [...groupedBy(this.nodes, platformOf).values()] : [proven];
+    return platforms.map((nodes) =>
+      pods.map(({ spec: { nodeName, ...spec }, ...given }) => {
+        const { pod } = admitPod({ ...given, spec: nodeName ? pinnedTo(nodeName, spec) : spec }, this.dump);
+        return { ...this.#describe(pod, nodes), application };
+      }),
+    );
+  }
+
+  #describe(object: Pod, proven?: readonly Node[]): PlanPod {
     const found = findApplication(object, this.dump);
     const application = this.#applications.get(found.name) ?? found;
     this.#applications.set(application.name, application);
-    // A template that names a node sends every replacement there.
-    const fixedNode = application.spec?.template?.spec.nodeName;
-    const spec = fixedNode === undefined ? object.spec : pinnedTo(fixedNode, object.spec);
+    const template = application.spec?.template;
+    const viewOf = (pod: Pod): PodView => {
+      // A template that names a node sends every replacement there.
+      const spec =
+        template?.spec.nodeName === undefined ? pod.spec : pinnedTo(template.spec.nodeName, pod.spec);
+      return this.#views.of({ ...pod, spec: { ...spec, schedulerName } });
+    };
+    const { spec } = object;
+    const replacement =
+      template === undefined || spec.nodeName === undefined
+        ? undefined
+        : admitPod(replacementOf(object, template), this.dump).pod;
+    const { shape, claims } = viewOf(replacement ?? object);
+    const platforms = proven ?? this.#nodesByApplication.get(application.name) ?? this.nodes;
+    const needs = [
+      ...this.traits.platformNeeds(replacement ?? object, platforms),
+      ...this.traits.softwareNeeds(replacement ?? object),
+    ];
     const node = this.dump.find<Node>('Node', spec.nodeName);
     const isOnWorkingNode = node !== undefined && !isNotReady(node);
-    const isUnready =
-      (readyCondition(object)?.status ?? 'True') !== 'True' || object.status?.phase === 'Pending';
     return {
       object,
-      view: { ...this.#views.of({ ...object, spec: { ...spec, schedulerName } }), terminating: false },
+      view: { ...viewOf(object), terminating: false, needs },
+      next: replacement && { object: replacement, shape, claims },
       usage: readDumpedUsage(object, this.dump, this.warn) ?? this.#usages.get(application.name),
       application,
       budgets: this.disruptions.budgetsOf(object),
       belongsToNode: isNodePod(object),
-      isFailing: isOnWorkingNode && isUnready,
-      isHealthy: isOnWorkingNode && !isUnready,
+      isFailing: isOnWorkingNode && isUnready(object),
+      isHealthy: isOnWorkingNode && !isUnready(object),
       isPlaceholder: isPlaceholder(spec),
     };
   }
+}
+
+/** A pod that fails may do so because of its node, so it counts only if its application has no other. */
+function findProvenNodes(dump: ClusterDump, pods: readonly Pod[]): ReadonlyMap<string, readonly Node[]> {
+  const bound = pods.filter(({ spec }) => dump.find('Node', spec.nodeName) !== undefined);
+  const entries = Array.from(
+    groupedBy(bound, (pod) => findApplication(pod, dump).name),
+    ([name, replicas]) => {
+      const ready = replicas.filter((pod) => !isUnready(pod));
+      const nodes = (ready.length > 0 ? ready : replicas).map(({ spec }) =>
+        dump.find<Node>('Node', spec.nodeName)!,
+      );
+      return [name, [...new Set(nodes)]] as const;
+    },
+  );
+  return new Map(entries);
+}
+
+function isUnready(pod: Pod): boolean {
+  return (readyCondition(pod)?.status ?? 'True') !== 'True' || pod.status?.phase === 'Pending';
+}
+
+/** Returns the view with which the pod is scheduled. */
+export function nextViewOf({ view, next }: PlanPod): PlanView {
+  return next === undefined ? view : { ...view, shape: next.shape, claims: next.claims };
 }
 
 function isPlaceholder({ priority = 0, containers }: PodSpec): boolean {

@@ -4,8 +4,8 @@ import type { Node } from '../../../src/api/types/node.ts';
 import type { CpuAndMemory } from '../../../src/scheduler/state/amounts.ts';
 import { sumOf } from '../../../src/scheduler/state/node-usage.ts';
 import { demandOf } from '../usage/model.ts';
-import type { Inventory, PlanPod } from './inventory.ts';
-import { isVirtual } from './nodes.ts';
+import { nextViewOf, type Inventory, type PlanPod } from './inventory.ts';
+import { isVirtual, nameOf } from './nodes.ts';
 import type { Placement } from './placement.ts';
 
 export const loadResources = [
@@ -32,7 +32,9 @@ export function findOverloads(
 ): readonly { node: Node; resource: string; percent: number; isNew: boolean }[] {
   if (percentMax === 100 && !inventory.hasUsage) return [];
   return [...nodes].flatMap((node) => {
-    const load = loadOf(placement.podsOn(node));
+    const asPlaced = (pod: PlanPod): PlanPod =>
+      pod.view.nodeName === nameOf(node) ? pod : { ...pod, view: nextViewOf(pod) };
+    const load = loadOf(placement.podsOn(node).map(asPlaced));
     return loadResources.flatMap(([resource, key]) => {
       const percent = Math.ceil((100 * load[key]) / Math.max(1, placement.viewOf(node).allocatable[key]));
       if (percent <= percentMax || isVirtual(node)) return [];

@@ -2,14 +2,14 @@ import { isAccessibleFrom } from '../../../src/api/storage/binding.ts';
 import type { Node } from '../../../src/api/types/node.ts';
 import { must } from '../../../src/base/assert.ts';
 import { groupedBy } from '../../../src/base/lists.ts';
-import { SchedulerCore, type Action, type ObjectInput } from '../../../src/scheduler/core.ts';
+import { SchedulerCore, type Action } from '../../../src/scheduler/core.ts';
 import { SchedulingCycle } from '../../../src/scheduler/cycle/cycle.ts';
 import { unresolvable, type Plugin, type Profile } from '../../../src/scheduler/framework.ts';
 import { PolicyError } from '../../../src/scheduler/policies/policy-error.ts';
 import type { NodeView } from '../../../src/scheduler/state/node-view.ts';
 import type { PodView } from '../../../src/scheduler/state/pod-view.ts';
 import { demandOf, measure } from '../usage/model.ts';
-import { identityOf, type PlanPod } from './inventory.ts';
+import { identityOf, nextViewOf, type Inventory, type PlanPod, type PlanView } from './inventory.ts';
 import { csiNodeNameOf, nameOf, withTaint } from './nodes.ts';
 
 /** Only a policy that keeps nominating or holding the same pods needs more cycles than this for each. */
@@ -20,6 +20,7 @@ const roundsMax = 20;
 const cordonTaint = { key: 'node.kubernetes.io/unschedulable', effect: 'NoSchedule' } as const;
 const lostTaint = { key: 'node.kubernetes.io/unreachable', value: 'lost', effect: 'NoSchedule' } as const;
 const lost = unresolvable('node(s) were lost');
+const cannotStart = unresolvable("node(s) lacked the pod's platform, CSI driver or runtime handler");
 
 /** Keeps even the pods that tolerate every taint off a lost node, because they would not run there. */
 const lostNodes: Plugin = {
@@ -50,8 +51,21 @@ export class Placement {
   /** The target of the current `move`. */
   #onlyNode: string | undefined;
   #nowMillis = 0;
+  readonly #traits: Inventory['traits'];
+  /** One node for each combination of traits. */
+  readonly #samples = new Map<string, Node>();
+  #isBlind = false;
 
-  constructor(profile: Profile, seed: number, objects: readonly ObjectInput[]) {
+  constructor(profile: Profile, seed: number, { objects, traits }: Inventory) {
+    const startable: Plugin = {
+      name: 'NodeTraits',
+      preFilter: (view) => {
+        const { needs } = view as PlanView;
+        const isMet = (node: Node): boolean => traits.whyUnmet(needs, node) === undefined;
+        if (this.#isBlind || [...this.#samples.values()].every(isMet)) return undefined;
+        return { filter: ({ name }) => (isMet(this.#nodes.get(name)!) ? undefined : cannotStart) };
+      },
+    };
     const direction: Plugin = {
       name: 'Direction',
       preFilter: ({ nominatedNode }) => {
@@ -60,8 +74,12 @@ export class Placement {
         return nominatedNode === undefined ? undefined : { filter: () => undefined };
       },
     };
-    const plugins = [...[lostNodes, direction].map((plugin) => ({ plugin, weight: 0 })), ...profile.plugins];
+    const plugins = [
+      ...[lostNodes, direction, startable].map((plugin) => ({ plugin, weight: 0 })),
+      ...profile.plugins,
+    ];
     this.#profile = profile;
+    this.#traits = traits;
     this.#core = new SchedulerCore({
       profiles: new Map([['default-scheduler', { ...profile, plugins }]]),
       seed,
@@ -86,12 +104,12 @@ export class Placement {
   }
 
   /** Returns the nodes that accept a pod which is not placed. */
-  feasibleNodes(view: PodView): readonly Node[] {
+  feasibleNodes(view: PlanView): readonly Node[] {
     return this.#filter(view, (cycle, pod) => cycle.feasible(pod, this.#core.snapshot()));
   }
 
   /** For a pod that fits no node, returns those that may accept it without some of their pods. */
-  resolvableNodes(view: PodView): readonly Node[] {
+  resolvableNodes(view: PlanView): readonly Node[] {
     return this.#filter(view, (cycle, pod) => {
       const decision = cycle.decide(pod, this.#core.snapshot());
       return decision.type === 'unschedulable' ? decision.resolvable : [];
@@ -99,17 +117,39 @@ export class Placement {
   }
 
   #filter(
-    view: PodView,
+    view: PlanView,
     select: (cycle: SchedulingCycle, pod: PodView) => readonly NodeView[],
   ): readonly Node[] {
     this.#dryRun ??= new SchedulingCycle({ ...this.#profile, sampling: 'all' }, () => 0);
     const selected = select(this.#dryRun, { ...view, nodeName: undefined, nominatedNode: undefined });
-    return selected.map(({ name }) => must(this.#nodes.get(name)));
+    const nodes = selected.map(({ name }) => must(this.#nodes.get(name)));
+    return nodes.filter((node) => this.#traits.whyUnmet(view.needs, node) === undefined);
+  }
+
+  /** Runs `work` with a scheduler that ignores node traits, as a real one does. `findMisplaced` shows the harm. */
+  blindly<T>(work: () => T): T {
+    this.#isBlind = true;
+    const result = work();
+    this.#isBlind = false;
+    return result;
+  }
+
+  /** Returns those of the pods that have a node on which they cannot start, with the reason. */
+  findMisplaced(pods: Iterable<PlanPod>): ReadonlyMap<PlanPod, string> {
+    const misplaced = new Map<PlanPod, string>();
+    for (const pod of pods) {
+      const node = this.#nodes.get(this.nodeOf(pod) ?? '');
+      const reason = node && this.#traits.whyUnmet(pod.view.needs, node);
+      if (reason !== undefined)
+        misplaced.set(pod, `the scheduler can choose a node where it cannot start: ${reason}`);
+    }
+    return misplaced;
   }
 
   /** Adds a node with pods that already run on it, whether or not they fit. */
   addNode(node: Node, pods: readonly PlanPod[]): void {
     this.#nodes.set(nameOf(node), node);
+    this.#samples.set(this.#traits.describe(node), node);
     this.#setNode(node);
     const [name, source] = [nameOf(node), csiNodeNameOf(node)];
     const value = source === name ? undefined : this.#core.snapshot().objects.volumeLimits.get(source);
@@ -300,9 +340,12 @@ export class Placement {
   }
 
   /** A nominated pod goes ahead of the others of its priority, because its victims leave at once. */
-  #enqueue({ view }: PlanPod, nominatedNode: string | undefined): void {
+  #enqueue(pod: PlanPod, nominatedNode: string | undefined): void {
     const queuedAtMillis = nominatedNode === undefined ? this.#nowMillis : -1;
-    this.#core.updatePod({ ...view, nodeName: undefined, nominatedNode, devices: [] }, queuedAtMillis);
+    this.#core.updatePod(
+      { ...nextViewOf(pod), nodeName: undefined, nominatedNode, devices: [] },
+      queuedAtMillis,
+    );
   }
 
   #setNode(node: Node): void {

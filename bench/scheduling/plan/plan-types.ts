@@ -33,6 +33,8 @@ export interface PlanOptions {
   readonly maxUtilization?: number;
   /** DaemonSets, as `namespace/name`, for which it keeps no nodes. */
   readonly release?: readonly string[];
+  /** States that every image runs on every architecture. By default, a pod keeps those of its application. */
+  readonly multiArch?: boolean;
   /** Labels whose nodes fail together if they have the same value. `LABEL=VALUE` tries only that value. */
   readonly failureDomains?: readonly string[];
   /** The hourly prices of the present nodes, by name, instance type or `LABEL=VALUE`. `*` is for all others. */
@@ -109,6 +111,8 @@ export interface PlanRow {
     /** The seeds with which the row was checked after the search. */
     readonly confirmedSeeds: readonly number[];
     readonly rulePrices: readonly RulePrice[];
+    /** The applications of which the plan cannot tell where else they can run, even after a loss. */
+    readonly unknown: readonly string[];
     /** The nodes that the search may not remove. */
     readonly keptNodes: readonly { readonly node: string; readonly reason: string }[];
   };
@@ -130,8 +134,18 @@ export interface Shortfall {
 }
 
 export interface Obstacle {
-  /** One with a `domain` occurs in its loss. `restart` occurs during or after a restart of all Deployments. */
-  readonly kind: 'blocked' | 'pending' | 'stopped' | 'down' | 'no-room' | 'overload' | 'rollout' | 'restart';
+  /** One with a `domain` occurs in its loss. `restart` occurs during or after a restart of all Deployments. `template` is
+   * about the pods that a workload will run again, such as a CronJob. */
+  readonly kind:
+    | 'blocked'
+    | 'pending'
+    | 'template'
+    | 'stopped'
+    | 'down'
+    | 'no-room'
+    | 'overload'
+    | 'rollout'
+    | 'restart';
   /** For the load of a node, a text such as `memory usage`, and `percent` is set. */
   readonly application: string;
   readonly percent?: number;

@@ -60,6 +60,7 @@ export function checkPlanOptions(options: PlanOptions): void {
     'cheapest',
     'survive',
     'maxUtilization',
+    'multiArch',
   ];
   for (const [name, value] of Object.entries(options).filter(([, given]) => given !== undefined)) {
     if (!names.includes(name)) throw usageError(`unknown option "${name}": expected ${names.join(', ')}`);
@@ -85,7 +86,14 @@ export async function computePlan(options: PlanOptions): Promise<Plan> {
   const warn = (line: string): void => void warnings.add(line);
   const alternatives = [...(await createAlternatives(dump, options, warn))];
   const offer = options.cheapest ? createOffer(alternatives[0]!, options, warn) : undefined;
-  const settings = { level: survive, seeds, utilizationMax, released: release, directsPods: true };
+  const settings = {
+    level: survive,
+    seeds,
+    utilizationMax,
+    released: release,
+    trusted: [],
+    directsPods: true,
+  };
   const request = offer && { ...settings, present: alternatives[0]!, offer };
   if (request) alternatives.push(...findCheapestRows(request));
   // The losses of nodes and zones are in every row.

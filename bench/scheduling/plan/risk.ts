@@ -41,11 +41,11 @@ export function domainsOf(nodes: Iterable<Node>, level: string): ReadonlyMap<str
 }
 
 /** Returns a function that tries the loss of some nodes, calls `inspect`, and then undoes the loss. */
-export function createLossCheck(
+export function createLossCheck<T>(
   run: Run,
   arrangement: Arrangement,
-  inspect: () => void,
-): (domain: string, nodes: readonly Node[]) => Loss {
+  inspect: () => T,
+): (domain: string, nodes: readonly Node[]) => readonly [Loss, T] {
   const countLoss = createLossCounter(run, arrangement);
   return (domain, nodes) => reschedule(run, arrangement, countLoss(domain, nodes), inspect);
 }
@@ -65,7 +65,7 @@ export function assessLosses(
     .map((candidate): Loss => {
       const { domain, down, budgets } = candidate;
       return selected.has(candidate)
-        ? reschedule(run, arrangement, candidate)
+        ? reschedule(run, arrangement, candidate, () => undefined)[0]
         : { domain, down, budgets, unfit: [] };
     })
     .filter(({ down, budgets, unfit }) => down.length + budgets.length + unfit.length > 0)
@@ -92,17 +92,16 @@ export function highestCount(risk: LossRisk | null, harm: keyof typeof harmCount
   return risk?.losses.reduce((most, loss) => Math.max(most, harmCounts[harm](loss)), 0);
 }
 
-function reschedule(
+function reschedule<T>(
   { seed }: Run,
   { placement }: Arrangement,
   { nodes, pods, ...loss }: Candidate,
-  inspect?: () => void,
-): Loss {
-  const isKept = (): boolean => {
-    inspect?.();
-    return false;
-  };
-  const unfit = [...placement.tryWithout(nodes, shuffle(pods, seed), isKept).unfit]
+  inspect: () => T,
+): readonly [Loss, T] {
+  const [scheduled, inspected] = placement.trial(
+    () => [placement.tryWithout(nodes, shuffle(pods, seed), () => true), inspect()] as const,
+  );
+  const unfit = [...scheduled.unfit]
     .filter(([pod]) => !pod.isPlaceholder)
     .map(([pod, reason]) => ({
       pod: pod.view.key,
@@ -110,7 +109,7 @@ function reschedule(
       node: placement.nodeOf(pod) ?? null,
       reason,
     }));
-  return { ...loss, unfit };
+  return [{ ...loss, unfit }, inspected];
 }
 
 /** Returns a function that counts the replicas and budgets at the instant of a loss, before any pod is replaced. */

@@ -1,13 +1,14 @@
 /** Replaces the pods of workloads as `kubectl rollout restart` does, to find the rollouts that stall. */
 
 import { scaleIntOrPercent } from '../../../src/api/formats/int-or-percent.ts';
+import { equalJson } from '../../../src/api/formats/json.ts';
 import type { DaemonSet, Deployment } from '../../../src/api/types/apps.ts';
 import { groupedBy } from '../../../src/base/lists.ts';
 import { boundsOf, type Bounds } from '../../../src/api/pods/rollout-bounds.ts';
 import type { PodShape } from '../../../src/scheduler/state/pod-view.ts';
 import { RandomStream } from '../statistics/random-stream.ts';
 import { shuffle, type Run } from './arrange.ts';
-import { groupByApplication, type PlanPod } from './inventory.ts';
+import { groupByApplication, nextViewOf, type PlanPod } from './inventory.ts';
 import type { Placement } from './placement.ts';
 
 /** The names of the applications that are left with a pending pod, and the reasons. */
@@ -18,7 +19,7 @@ const outdatedShapes = new WeakMap<PodShape, PodShape>();
 /** Tries each rollout on its own, and undoes it. A Deployment that may stop a pod first can reuse that pod's room. */
 export function findStalledRollouts({ seed }: Run, placement: Placement): Stalls {
   const stalls = [...groupByApplication(placedPods(placement))].flatMap(([{ kind }, pods]) => {
-    if (kind === 'DaemonSet') return [...surgeDaemons(placement, pods)];
+    if (kind === 'DaemonSet') return [...rollOutDaemons(placement, pods)];
     const isAtRisk =
       kind === 'StatefulSet' || (kind === 'Deployment' && boundsFor(pods).maxUnavailable === 0);
     return isAtRisk ? [...placement.trial(() => rollOut(placement, pods, seed))] : [];
@@ -29,7 +30,12 @@ export function findStalledRollouts({ seed }: Run, placement: Placement): Stalls
 /** Restarts all Deployments at once, and leaves their pods where the scheduler puts them. */
 export function restartDeployments({ seed }: Run, placement: Placement): Stalls {
   const pods = placedPods(placement).filter(({ application }) => application.kind === 'Deployment');
-  return rollOut(placement, shuffle(pods, seed), seed);
+  const stalls = placement.blindly(() => rollOut(placement, shuffle(pods, seed), seed));
+  const misplaced = [...placement.findMisplaced(pods)];
+  return new Map([
+    ...misplaced.map(([{ application }, reason]) => [application.name, reason] as const),
+    ...stalls,
+  ]);
 }
 
 function placedPods(placement: Placement): readonly PlanPod[] {
@@ -56,7 +62,7 @@ function rollOut(placement: Placement, pods: readonly PlanPod[], seed: number): 
       .map((pod) => ({ pod, rank: byNode.get(placement.nodeOf(pod))!.length + random.integer(1000) / 1000 }))
       .toSorted((a, b) => b.rank - a.rank)
       .map(({ pod }) => pod);
-    const old = waiting.map((pod) => placement.substitute(pod, outdated(pod)));
+    const old = waiting.map((pod) => placement.substitute(pod, outdated(pod, placement)));
     return { replicas, waiting, old, ...boundsFor(replicas) };
   });
   const deleted = new Set<PlanPod>();
@@ -79,20 +85,27 @@ function rollOut(placement: Placement, pods: readonly PlanPod[], seed: number): 
   return new Map(stalled.map(([{ application }, reason]) => [application.name, reason]));
 }
 
-/** With `maxSurge`, a DaemonSet needs room for a second pod on each of its nodes. */
-function surgeDaemons(placement: Placement, pods: readonly PlanPod[]): Stalls {
+/** A DaemonSet needs room for its next pod on each of its nodes, and with `maxSurge` beside the present one. */
+function rollOutDaemons(placement: Placement, pods: readonly PlanPod[]): Stalls {
   const { name, spec } = pods[0]!.application;
   const { maxSurge = 0 } = (spec as DaemonSet['spec'] | undefined)?.updateStrategy?.rollingUpdate ?? {};
-  if (scaleIntOrPercent(maxSurge, pods.length, Math.ceil) === 0) return new Map();
-  const full = pods.find(
-    (pod) => !placement.trial(() => placement.move(outdated(pod), placement.nodeOf(pod)!)),
+  const surges = scaleIntOrPercent(maxSurge, pods.length, Math.ceil) > 0;
+  const grows = (pod: PlanPod): boolean =>
+    !equalJson(nextViewOf(pod).shape.requests, pod.view.shape.requests);
+  const full = (surges ? pods : pods.filter(grows)).find(
+    (pod) =>
+      !placement.trial(() => placement.move(surges ? outdated(pod, placement) : pod, placement.nodeOf(pod)!)),
   );
-  return new Map(full && [[name, `node ${placement.nodeOf(full)} has no room for a second pod`]]);
+  return new Map(
+    full && [
+      [name, `node ${placement.nodeOf(full)} has no room for ${surges ? 'a second' : 'its next'} pod`],
+    ],
+  );
 }
 
 /** The copy has another template hash, also in the selectors into which `matchLabelKeys` has put it. */
-function outdated(pod: PlanPod): PlanPod {
-  const { shape, uid } = pod.view;
+function outdated(pod: PlanPod, placement: Placement): PlanPod {
+  const { shape, uid } = placement.nodeOf(pod) === pod.view.nodeName ? pod.view : nextViewOf(pod);
   const hash = shape.labels['pod-template-hash'];
   if (hash && !outdatedShapes.has(shape)) {
     const text = JSON.stringify({ labels: shape.labels, affinity: shape.affinity });

@@ -2,6 +2,7 @@ import { mapOf, textOf, type JsonMap } from '../../../src/api/formats/json.ts';
 import type { ApiObject } from '../../../src/api/types/meta.ts';
 import type { Node } from '../../../src/api/types/node.ts';
 import type { Pod } from '../../../src/api/types/pod.ts';
+import { unknownFieldsAnnotation } from '../../../src/scheduler/state/placement-fields.ts';
 import { decodeObject, withoutPrivateFields } from './decode-object.ts';
 import { builtinResourceOf, newestVersions, unwrapEvent } from './items.ts';
 
@@ -35,6 +36,7 @@ export const dumpedKinds = {
   StatefulSet: 'sts',
   DaemonSet: 'ds',
   Job: 'jobs',
+  CronJob: 'cj',
   PodDisruptionBudget: 'pdb',
   PriorityClass: 'pc',
   RuntimeClass: 'runtimeclasses',
@@ -117,10 +119,11 @@ export class ClusterDump {
       else if (!decoded.ok) reject(decoded.error);
       else if (lacksContainers(decoded.value.object)) reject('a field is missing: it has no containers');
       else {
-        for (const path of decoded.value.unknownFields)
-          if (this.#unknownFields.size < listedFieldsMax)
-            this.#unknownFields.add(`${kind} ${path.replaceAll(/\[\d+\]/g, '')}`);
-        yield { object: decoded.value.object, ...entry, isDecoded: true };
+        const { object, unknownFields } = decoded.value;
+        const paths = unknownFields.map((path) => path.replaceAll(/\[\d+\]/g, ''));
+        for (const path of paths)
+          if (this.#unknownFields.size < listedFieldsMax) this.#unknownFields.add(`${kind} ${path}`);
+        yield { object: isWhole ? object : notingUnknownFields(object, paths), ...entry, isDecoded: true };
       }
     }
   }
@@ -152,6 +155,17 @@ function reduced(object: JsonMap): JsonMap {
   return opaqueKinds.has(textOf(kind))
     ? { apiVersion, kind, metadata: { name, namespace } }
     : mapOf(withoutPrivateFields(object));
+}
+
+/** Notes the dropped fields of a spec, or of a workload's pod spec. An annotation survives copies of the dump. */
+function notingUnknownFields(object: ApiObject, paths: readonly string[]): ApiObject {
+  const start = ['Pod', 'Node', 'PersistentVolume'].includes(object.kind)
+    ? /^spec\./
+    : /^spec\.(.*\.)?template\.spec\./;
+  const noted = paths.filter((path) => start.test(path)).map((path) => path.replace(start, 'spec.'));
+  if (noted.length === 0) return object;
+  const annotations = { ...object.metadata.annotations, [unknownFieldsAnnotation]: noted.join(' ') };
+  return { ...object, metadata: { ...object.metadata, annotations } };
 }
 
 function lacksContainers(object: ApiObject): boolean {

@@ -9,6 +9,7 @@ import { pods } from '../../client/resources.ts';
 import { NetworkError } from '../../platform/errors.ts';
 import type { DecisionRecord } from '../../scheduler/cycle/decision-record.ts';
 import { dryRunSchedule } from '../../scheduler/driver/dry-run.ts';
+import { findUnmodelledFields } from '../../scheduler/state/placement-fields.ts';
 import { connectCommand } from '../../host/api-connection.ts';
 import { UserError } from '../../base/user-error.ts';
 import { decisionLogName, findDecision, type LoggedDecision } from '../../host/files/decision-log.ts';
@@ -127,7 +128,9 @@ async function computeDecision(
       process.stderr.write(`${name} runs on ${nodeName}. This shows where it would be placed now.\n`);
     // If no profile has the pod's scheduler name, its real behavior is unknown, so use the first profile.
     const profile = profiles.get(schedulerName) ?? [...profiles.values()][0]!;
-    return await dryRunSchedule(platform, client, pod, profile);
+    const record = await dryRunSchedule(platform, client, pod, profile);
+    const unmodelledFields = findUnmodelledFields('Pod', pod);
+    return unmodelledFields.length === 0 ? record : { ...record, unmodelledFields };
   } catch (error) {
     if (!(error instanceof ApiError) && !(error instanceof NetworkError)) throw error;
     throw new UserError(error.message, { cause: error });

@@ -22,6 +22,10 @@ export function formatExplanation(
         ];
   if (unevaluated > 0)
     sentences.push(`${unevaluated} were not evaluated, because enough feasible nodes had been found.`);
+  if (record.unmodelledFields !== undefined)
+    sentences.push(
+      `These fields were not evaluated, and may rule out further nodes: ${record.unmodelledFields.join(', ')}.`,
+    );
   return [
     sentences.join(' '),
     ...(scored.length > 0 ? ['', scoreTable(scored, feasibleCount)] : []),

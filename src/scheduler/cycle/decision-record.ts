@@ -39,6 +39,8 @@ export interface DecisionRecord {
   readonly scored: readonly ScoredNode[];
   /** The rejected nodes grouped by reason, most frequent first. */
   readonly rejected: readonly RejectedNodes[];
+  /** The fields of the pod that may restrict its nodes, but are not modelled. Only `drydock explain` sets it. */
+  readonly unmodelledFields?: readonly string[];
 }
 
 export interface ScoredNode {

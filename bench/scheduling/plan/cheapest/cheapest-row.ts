@@ -43,6 +43,7 @@ export function createCheapestRow(
       obstacles: distinct(obstacles),
       existing: distinct(existing.filter(({ kind }) => kind !== 'down')),
       keptNodes: Array.from(kept.nodes, ([node, reason]) => ({ node: nameOf(node), reason })),
+      unknown: [...kept.unknown],
       confirmedSeeds,
       rulePrices,
     },

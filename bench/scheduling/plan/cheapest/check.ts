@@ -1,16 +1,23 @@
-/** Decides whether a change qualifies, with the steps and the losses that every row of a plan runs. */
+/**
+ * Decides whether a change qualifies, with the steps and the losses that every row of a plan runs.
+ *
+ * Invariants:
+ * - A change qualifies if, with every seed, the tolerance accepts every list of `findObstacles`.
+ * - The findings do not depend on the tolerance, so those of two clusters can be compared.
+ * - Every check but the restart leaves the placement as the steps left it, so the restart comes last.
+ */
 
-import { groupedBy } from '../../../../src/base/lists.ts';
 import type { Run } from '../arrange.ts';
 import type { Execution } from '../carry-out.ts';
 import { findInterruptions } from '../interruptions.ts';
-import type { Inventory } from '../inventory.ts';
+import type { Inventory, PlanPod } from '../inventory.ts';
 import { findOverloads } from '../load.ts';
 import { nameOf } from '../nodes.ts';
-import type { Obstacle } from '../plan-types.ts';
 import { createLossCheck, domainsOf } from '../risk.ts';
 import { findStalledRollouts, restartDeployments } from '../rollouts.ts';
 import type { Kept } from './kept.ts';
+import { createEmptyFit } from './needs.ts';
+import type { Finding, Tolerance } from './tolerance.ts';
 
 /** What a search must achieve. */
 export interface Goal {
@@ -20,132 +27,135 @@ export interface Goal {
   readonly kept: Kept;
   /** A change must qualify with each of them. */
   readonly seeds: readonly number[];
-  /** The highest load of a node after the steps, in percent. Without it, only the steps are checked. */
+  /** The highest load of a node after the steps, in percent. Without it, losses and rollouts are not checked. */
   readonly utilizationMax?: number;
+  /** Whether the steps may direct pods to nodes, or only drain. */
   readonly directsPods: boolean;
-  /** The accepted `extentOf` obstacles, by `keyOf`. The key without a domain has the maximum over the domains. */
-  readonly tolerated: ReadonlyMap<string, number>;
-  /** The only domains in whose loss `no-room` is tolerated, so that no further loss fails. */
-  readonly failingDomains?: ReadonlySet<string>;
+  readonly tolerance: Tolerance;
+  /** Calls `use` with a fresh run, which is valid only during the call. */
   withRun<T>(seed: number, use: (run: Run) => T): T;
 }
 
-type Subject = Omit<Obstacle, 'reason'>;
+/** The findings of one situation: the steps, one loss, the rollouts or the restart. */
+type Findings = readonly Finding[];
 
-function keyOf({ kind, application, domain }: Subject): string {
-  if (kind === 'overload') return `${kind} ${application} in ${domain}`;
-  // After a restart, chance decides which domain has a pod.
-  if (kind === 'restart') return `${kind} ${application} ${domain === undefined ? 'at once' : 'in a loss'}`;
-  return `${kind} ${application}`;
+/** Returns the goal that also accepts each of these lists. */
+export function tolerating(goal: Goal, lists: readonly Findings[]): Goal {
+  return { ...goal, tolerance: goal.tolerance.including(lists) };
 }
 
-function extentOf(group: readonly Subject[]): number {
-  return group.reduce((most, { percent = group.length }) => Math.max(most, percent), 0);
-}
-
-/** Returns the goal that also accepts each of these lists of obstacles. */
-export function tolerating(goal: Goal, lists: readonly (readonly Subject[])[]): Goal {
-  const tolerated = new Map(goal.tolerated);
-  for (const [exact, group] of lists.flatMap((list) => [...groupedBy(list, keyOf)]))
-    for (const key of [exact, `${group[0]!.kind} ${group[0]!.application}`])
-      tolerated.set(key, Math.max(extentOf(group), tolerated.get(key) ?? 0));
-  const failing = lists.flat().flatMap(({ kind, domain }) => (kind === 'no-room' ? domain! : []));
-  return { ...goal, tolerated, failingDomains: new Set([...(goal.failingDomains ?? []), ...failing]) };
-}
-
-export function untolerated(goal: Goal, list: readonly Obstacle[]): readonly Obstacle[] {
-  return [...groupedBy(list, keyOf)].flatMap(([key, group]) => {
-    const isNewLoss = group[0]!.kind === 'no-room' && !goal.failingDomains?.has(group[0]!.domain!);
-    return isNewLoss || extentOf(group) > (goal.tolerated.get(key) ?? 0) ? group : [];
-  });
-}
-
-/** Yields the obstacles in the steps, in each loss and in rollouts, each tried only on demand. It changes the placement. */
-export function* findObstacles(goal: Goal, run: Run, execution: Execution): Generator<readonly Obstacle[]> {
+/** Tries each situation only when its list is requested. It changes the placement. */
+export function* findObstacles(goal: Goal, run: Run, execution: Execution): Generator<Findings> {
+  const { inventory, utilizationMax } = goal;
   const { placement } = execution;
-  yield obstaclesInSteps(goal, execution);
-  if (goal.utilizationMax === undefined) return;
-  yield overloadsIn(goal, execution, goal.utilizationMax);
+  yield obstaclesInSteps(inventory, execution);
+  yield* obstaclesOfTemplates(run, execution);
+  if (utilizationMax === undefined) return;
+  yield overloadsIn(goal, execution, utilizationMax);
   const unplaced = new Set<string>();
   for (const list of obstaclesInLosses(goal, run, execution)) {
-    for (const { kind, application } of list) if (kind === 'no-room') unplaced.add(application);
+    for (const application of applicationsWithoutRoom(list)) unplaced.add(application);
     yield list;
   }
   const stalled = findStalledRollouts(run, placement);
   // A workload that does not run now has no rollout to preserve.
-  const idle = [...goal.inventory.replicas].filter(([, pods]) => pods.every(({ view }) => !view.nodeName));
-  const isRunning = (name: string): boolean => idle.every(([application]) => application.name !== name);
-  yield [...stalled]
-    .filter(([application]) => isRunning(application))
-    .map(([application, reason]) => ({ kind: 'rollout', application, reason }));
-  if (!goal.inventory.pods.some(({ application }) => application.kind === 'Deployment')) return;
+  const idle = [...inventory.replicas].filter(([, pods]) => pods.every(({ view }) => !view.nodeName));
+  const ofRunning = (kind: Finding['kind'], stalls: Iterable<readonly [string, string]>): Findings =>
+    [...stalls]
+      .filter(([name]) => idle.every(([application]) => application.name !== name))
+      .map(([application, reason]) => ({ kind, subject: { application }, reason }));
+  yield ofRunning('rollout', stalled);
+  if (!inventory.pods.some(({ application }) => application.kind === 'Deployment')) return;
 
   // A restart undoes directed moves, so the cluster must also work as the scheduler then arranges it.
-  yield [...restartDeployments(run, placement)]
-    .filter(([application]) => isRunning(application) && !stalled.has(application))
-    .map(([application, reason]) => ({ kind: 'restart', application, reason }));
+  yield ofRunning(
+    'restart',
+    [...restartDeployments(run, placement)].filter(([application]) => !stalled.has(application)),
+  );
   yield overloadsIn(goal, execution).map((each) => ({ ...each, kind: 'restart' }));
   for (const list of obstaclesInLosses(goal, run, execution))
     yield list
-      .filter(({ kind, application }) => kind === 'no-room' && !unplaced.has(application))
+      .filter((each) => applicationsWithoutRoom([each]).some((application) => !unplaced.has(application)))
       .map((each) => ({ ...each, kind: 'restart', reason: `after a loss, ${each.reason}` }));
 }
 
-function* obstaclesInLosses(goal: Goal, run: Run, execution: Execution): Generator<readonly Obstacle[]> {
+function applicationsWithoutRoom(list: Findings): readonly string[] {
+  return list.flatMap(({ kind, subject }) =>
+    kind === 'no-room' && 'application' in subject ? subject.application : [],
+  );
+}
+
+function obstaclesInSteps(inventory: Inventory, execution: Execution): Findings {
+  const stopped = findInterruptions(inventory, execution)
+    .flatMap(({ kind, names }) => (['daemon', 'static', 'no-owner'].includes(kind) ? names : []))
+    .map((application): Finding => ({
+      kind: 'stopped',
+      subject: { application },
+      reason: 'too few of its pods are left',
+    }));
+  return [...ofPods('blocked', execution.blocked), ...ofPods('pending', execution.unfit), ...stopped];
+}
+
+function ofPods(kind: Finding['kind'], pods: ReadonlyMap<PlanPod, string>): Findings {
+  return [...pods]
+    .filter(([pod]) => kind === 'blocked' || !pod.isPlaceholder)
+    .map(([{ application, view }, reason]) => ({
+      kind,
+      subject: { application: application.name },
+      pod: view.key,
+      reason,
+    }));
+}
+
+/**
+ * Tries each template on its own. A pod that has no room counts once, and twice if no node could ever hold it. A
+ * template that only waits for room today must therefore keep a node.
+ */
+function* obstaclesOfTemplates(run: Run, { placement }: Execution): Generator<Findings> {
+  const nodesFor = createEmptyFit(run, [...placement.nodes.values()]);
+  for (const pods of run.inventory.templates) {
+    const { unfit } = placement.trial(() => placement.schedule(pods));
+    const subject = { application: pods[0]!.application.name };
+    const homeless = pods.filter((pod) => unfit.has(pod));
+    const hopeless = homeless.filter((pod) => nodesFor(pod).length === 0);
+    yield [...homeless, ...hopeless].map((pod) => ({ kind: 'template', subject, reason: unfit.get(pod)! }));
+  }
+}
+
+function* obstaclesInLosses(goal: Goal, run: Run, execution: Execution): Generator<Findings> {
   if (goal.level === 'none') return;
-  let overloads: readonly Obstacle[] = [];
-  const tryLoss = createLossCheck(run, execution, () => (overloads = overloadsIn(goal, execution)));
+  const tryLoss = createLossCheck(run, execution, () => overloadsIn(goal, execution));
   for (const [domain, nodes] of domainsOf(execution.placement.nodes.values(), goal.level)) {
-    const { down, unfit } = tryLoss(domain, nodes);
+    const [{ down, unfit }, overloads] = tryLoss(domain, nodes);
     yield [
       ...down
         .filter(({ isSingle }) => !isSingle)
-        .map(({ application }): Obstacle => ({
+        .map(({ application }): Finding => ({
           kind: 'down',
-          application,
+          subject: { application },
           domain,
           reason: 'no replica is left',
         })),
-      ...unfit.map(({ node: _node, ...problem }): Obstacle => ({ kind: 'no-room', domain, ...problem })),
+      ...unfit.map(({ application, pod, reason }): Finding => ({
+        kind: 'no-room',
+        subject: { application },
+        domain,
+        pod,
+        reason,
+      })),
       ...overloads.map((each) => ({ ...each, domain, reason: `${each.reason} if ${domain} is lost` })),
     ];
   }
 }
 
 /** Without `percentMax`, returns only the loads that exceed both the node and what the dump has on it. */
-function overloadsIn(
-  { inventory }: Goal,
-  { placement }: Execution,
-  percentMax?: number,
-): readonly Obstacle[] {
-  const overloads = findOverloads(inventory, placement, percentMax ?? 100);
-  return overloads
+function overloadsIn({ inventory }: Goal, { placement }: Execution, percentMax?: number): Findings {
+  return findOverloads(inventory, placement, percentMax ?? 100)
     .filter(({ isNew }) => isNew || percentMax !== undefined)
     .map(({ node, resource, percent, isNew }) => ({
       kind: 'overload',
-      // A load that the dump already has is tolerated on its own node only.
-      application: `${resource} usage${isNew ? '' : ` of ${nameOf(node)}`}`,
+      subject: isNew ? { resource } : { resource, node: nameOf(node) },
       percent,
       reason: `node ${nameOf(node)} reaches ${percent}%`,
     }));
-}
-
-function obstaclesInSteps({ inventory }: Goal, execution: Execution): readonly Obstacle[] {
-  const ofPods = (kind: Obstacle['kind'], pods: Execution['unfit']): readonly Obstacle[] =>
-    [...pods]
-      .filter(([pod]) => kind === 'blocked' || !pod.isPlaceholder)
-      .map(([{ application, view }, reason]) => ({
-        kind,
-        application: application.name,
-        pod: view.key,
-        reason,
-      }));
-  const stopped = findInterruptions(inventory, execution)
-    .flatMap(({ kind, names }) => (['daemon', 'static', 'no-owner'].includes(kind) ? names : []))
-    .map((application): Obstacle => ({
-      kind: 'stopped',
-      application,
-      reason: 'too few of its pods are left',
-    }));
-  return [...ofPods('blocked', execution.blocked), ...ofPods('pending', execution.unfit), ...stopped];
 }

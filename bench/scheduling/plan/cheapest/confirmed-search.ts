@@ -12,10 +12,11 @@ import type { Obstacle } from '../plan-types.ts';
 import { createEstimator, newNodes, nodesMax } from '../reshape.ts';
 import { domainsOf } from '../risk.ts';
 import type { Shape } from '../shape-nodes.ts';
-import { tolerating, untolerated, type Goal } from './check.ts';
+import { tolerating, type Goal } from './check.ts';
 import { findKept } from './kept.ts';
 import { checkChange, findRoute, type Route } from './route.ts';
 import { Search } from './search.ts';
+import { nameOfSubject, Tolerance, type Finding } from './tolerance.ts';
 
 /** A confirmation uses as many seeds as this number divided by the pods, within the bounds below. */
 const confirmedPods = 4000;
@@ -23,7 +24,7 @@ const confirmationSeeds = { min: 2, max: 20 };
 /** The share of the usual work among neighbours for a search that follows another. */
 const followUpEffort = 0.1;
 /** A search need not cure these where the present cluster has them. */
-const inheritedKinds = new Set<Obstacle['kind']>(['down', 'overload', 'rollout', 'restart']);
+const inheritedKinds = new Set<Obstacle['kind']>(['down', 'overload', 'rollout', 'restart', 'template']);
 
 export interface Request extends Pick<Goal, 'level' | 'seeds' | 'directsPods'> {
   readonly present: Pick<Alternative, 'inventory' | 'policy'>;
@@ -31,6 +32,8 @@ export interface Request extends Pick<Goal, 'level' | 'seeds' | 'directsPods'> {
   readonly utilizationMax: number;
   /** The DaemonSets that keep no nodes, as `namespace/name`. */
   readonly released: readonly string[];
+  /** The applications that may move although the plan cannot tell where they can run. */
+  readonly trusted: readonly string[];
 }
 
 export interface Found extends Pick<Goal, 'kept'> {
@@ -110,24 +113,32 @@ export function searchCheapest(request: Request, earlier?: Found): Found {
   const { change } = route;
   const explain: Found['explain'] = () => {
     const all = { ...strict, seeds: [...seeds, ...confirmedSeeds] };
-    const lists = lenient.tolerated.size === 0 ? [] : checkChange(all, change, 'all').obstacles;
-    const obstacles = new Set(lists.flatMap((list) => untolerated(goal, list)));
-    return { obstacles: [...obstacles], existing: lists.flat().filter((each) => !obstacles.has(each)) };
+    const lists = lenient.tolerance.isEmpty ? [] : checkChange(all, change, 'all').obstacles;
+    const obstacles = new Set(lists.flatMap((list) => goal.tolerance.excessOf(list)));
+    const existing = lists.flat().filter((each) => !obstacles.has(each));
+    return { obstacles: [...obstacles].map(toObstacle), existing: existing.map(toObstacle) };
   };
   const { relaxation, encountered } = search;
   const [cost, lowerBound] = [costOf(change.nodes), relaxation.lowerBound()];
   return { change, cost, lowerBound, confirmedSeeds, encountered, kept: goal.kept, explain };
 }
 
-function createGoal({ present, offer, released, ...settings }: Request, offered: readonly Node[]): Goal {
+function toObstacle({ subject, ...finding }: Finding): Obstacle {
+  return { ...finding, application: nameOfSubject(subject) };
+}
+
+function createGoal(
+  { present, offer, released, trusted, ...settings }: Request,
+  offered: readonly Node[],
+): Goal {
   const source = { inventory: offer.inventory, policy: present.policy };
-  const kept = withRun(source, settings.seeds[0]!, (run) => findKept(run, offered, released));
+  const kept = withRun(source, settings.seeds[0]!, (run) => findKept(run, offered, released, trusted));
   const fixed = offer.fixed.map((node) => [node, 'not selected by --replace'] as const);
   return {
     ...settings,
     inventory: offer.inventory,
     kept: { ...kept, nodes: new Map([...kept.nodes, ...fixed]) },
-    tolerated: new Map(),
+    tolerance: Tolerance.none,
     withRun: (seed, use) => withRun(source, seed, use),
   };
 }

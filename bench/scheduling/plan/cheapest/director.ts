@@ -4,7 +4,7 @@ import type { Node } from '../../../../src/api/types/node.ts';
 import { sum } from '../../../../src/base/lists.ts';
 import { amountNamed, type Amounts } from '../../../../src/scheduler/state/amounts.ts';
 import { moveToFront, placeRunning, type Run } from '../arrange.ts';
-import { identityOf, type PlanPod } from '../inventory.ts';
+import { identityOf, nextViewOf, type PlanPod } from '../inventory.ts';
 import { findOverloads } from '../load.ts';
 import { isVirtual, nameOf, zoneOf } from '../nodes.ts';
 import type { Placement } from '../placement.ts';
@@ -67,7 +67,7 @@ export class Director {
   #place(pod: PlanPod, chainLength: number): boolean {
     return this.#placement.trial(() => {
       this.#placement.evict(pod);
-      const ranked = this.#rank(pod, this.#placement.feasibleNodes(pod.view));
+      const ranked = this.#rank(pod, this.#placement.feasibleNodes(nextViewOf(pod)));
       // Keep a replica in another zone, unless only the cost counts.
       const zones = new Set(this.#nodesOfPeers(pod).map((node) => node && zoneOf(node)));
       const isSpread = (node: Node): boolean =>
@@ -80,7 +80,7 @@ export class Director {
   /** Places a pod where it displaces the fewest others, and places those. */
   #makeRoom(pod: PlanPod, chainLength: number): boolean {
     const placement = this.#placement;
-    const options = this.#rank(pod, placement.resolvableNodes(pod.view))
+    const options = this.#rank(pod, placement.resolvableNodes(nextViewOf(pod)))
       .slice(-clearedNodesMax)
       .flatMap((node) => {
         const others = this.#largestFirst(placement.podsOn(node)).filter(
@@ -122,9 +122,10 @@ export class Director {
 
   /** Sorts nodes by their room, without those on which the pod would join all other replicas in one domain. */
   #rank(pod: PlanPod, nodes: readonly Node[]): readonly Node[] {
-    const { inventory, tolerated } = this.#goal;
+    const { inventory, tolerance } = this.#goal;
     const taken = new Set(this.#nodesOfPeers(pod).map((node) => this.#domains.get(node)));
-    const mustStayUp = canBeDown(inventory, pod) && !tolerated.has(`down ${pod.application.name}`);
+    const mustStayUp =
+      canBeDown(inventory, pod) && tolerance.extentOf('down', { application: pod.application.name }) === 0;
     const [avoided] = mustStayUp && taken.size === 1 ? taken : [];
     return nodes
       .filter(

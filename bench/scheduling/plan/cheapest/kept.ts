@@ -10,6 +10,7 @@ import type { Inventory, PlanPod } from '../inventory.ts';
 import { isControlPlane, isNotReady, isVirtual, nameOf } from '../nodes.ts';
 import { canBeDown } from '../risk.ts';
 import { isGeneralWorker } from '../shape-nodes.ts';
+import { createNodeCheck, findDoubts } from './doubts.ts';
 
 export interface Kept {
   readonly pods: ReadonlySet<PlanPod>;
@@ -17,10 +18,17 @@ export interface Kept {
   readonly nodes: ReadonlyMap<Node, string>;
   /** The DaemonSets that keep nodes, as `namespace/name`. */
   readonly daemonSets: ReadonlySet<string>;
+  /** The applications of which it is unknown where else they can run. */
+  readonly unknown: ReadonlySet<string>;
 }
 
-/** `offered` has the present and the new nodes from which the search can choose. */
-export function findKept(run: Run, offered: readonly Node[], released: readonly string[] = []): Kept {
+/** `offered` has the present and the new nodes from which the search can choose. No doubts apply to `trusted` applications. */
+export function findKept(
+  run: Run,
+  offered: readonly Node[],
+  released: readonly string[] = [],
+  trusted: readonly string[] = [],
+): Kept {
   const { inventory } = run;
   const pods = findUnevictable(run, offered);
   for (const pod of inventory.pods.filter(({ view }) => view.nodeName !== undefined)) {
@@ -28,6 +36,9 @@ export function findKept(run: Run, offered: readonly Node[], released: readonly 
     if (interruptionsOf(pod).includes('no-retry')) pods.set(pod, 'its Job would fail');
   }
   const byNode = groupedBy(pods.keys(), ({ view }) => view.nodeName);
+  const doubts = findDoubts(run).filter(({ pod }) => !trusted.includes(pod.application.name));
+  const doubted = new Map(doubts.flatMap((doubt) => doubt.nodes.map((node) => [node, doubt] as const)));
+  const checkNode = createNodeCheck(inventory);
   const daemons = findServingDaemons(inventory, released);
   const reasonOf = (node: Node): string | undefined => {
     if (isControlPlane(node)) return 'part of the control plane';
@@ -37,7 +48,11 @@ export function findKept(run: Run, offered: readonly Node[], released: readonly 
     if (daemon !== undefined)
       return `needed by ${daemon.application.kind === 'DaemonSet' ? daemon.application.name : daemon.view.key}`;
     const [pod] = byNode.get(nameOf(node)) ?? [];
-    return pod && `${pod.view.key} cannot move: ${pods.get(pod)!}`;
+    if (pod !== undefined) return `${pod.view.key} cannot move: ${pods.get(pod)!}`;
+    const doubt = doubted.get(node);
+    return doubt === undefined
+      ? checkNode(node)
+      : `${doubt.pod.application.name} may need it: ${doubt.reason}`;
   };
   const nodes = new Map<Node, string>();
   for (const node of offered) {
@@ -45,7 +60,13 @@ export function findKept(run: Run, offered: readonly Node[], released: readonly 
     if (reason !== undefined) nodes.set(node, reason);
   }
   const names = Array.from(daemons, ({ application }) => /^DaemonSet (.*)/.exec(application.name)?.[1] ?? []);
-  return { pods: new Set(pods.keys()), nodes, daemonSets: new Set(names.flat()) };
+  const running = doubts.map(({ pod }) => pod).filter(({ view }) => view.nodeName !== undefined);
+  return {
+    pods: new Set([...pods.keys(), ...running]),
+    nodes,
+    daemonSets: new Set(names.flat()),
+    unknown: new Set(doubts.map(({ pod }) => pod.application.name)),
+  };
 }
 
 /**

@@ -2,10 +2,9 @@
 
 import type { Node } from '../../../../src/api/types/node.ts';
 import { groupedBy, sum } from '../../../../src/base/lists.ts';
-import type { PodView } from '../../../../src/scheduler/state/pod-view.ts';
 import { demandOf as usageOf } from '../../usage/model.ts';
 import { placeRunning, type Run } from '../arrange.ts';
-import { groupByApplication, identityOf, type PlanPod } from '../inventory.ts';
+import { groupByApplication, identityOf, nextViewOf, type PlanPod, type PlanView } from '../inventory.ts';
 import { loadOf, loadResources } from '../load.ts';
 import { isVirtual, nameOf, zoneOf } from '../nodes.ts';
 import type { Placement } from '../placement.ts';
@@ -38,7 +37,7 @@ export function findNeeds(goal: Goal, run: Run, offered: readonly Node[]): reado
   const reaches = Array.from(groupedBy(required, identityOf).values(), (pods) => ({
     pods,
     // A pod can stay on a node that would no longer accept it.
-    nodes: [...new Set([...empty.feasibleNodes(withoutPodRules(pods[0]!.view)), ...nodesOf(pods)])],
+    nodes: [...new Set([...empty.feasibleNodes(withoutPodRules(nextViewOf(pods[0]!))), ...nodesOf(pods)])],
   }));
   // If some pods cannot leave their zones, the others compete with them there, so the zones should shrink alike.
   const zonal = (reaches.some(isZonal) ? reaches : []).flatMap(({ pods, nodes }) =>
@@ -65,7 +64,27 @@ export function findNeeds(goal: Goal, run: Run, offered: readonly Node[]): reado
       .filter((reach) => needsNodeEach(empty, reach))
       .map(({ pods, nodes }) => ({ ...oneEach(nodes), ...demandOf(goal, pods, 'pods') })),
     ...running.map(([, pods]) => ({ ...oneEach(nodesOf(pods)), demand: 1, demandAfterLoss: 0 })),
+    ...inventory.templates
+      .flat()
+      .map((pod) => empty.feasibleNodes(withoutPodRules(pod.view)))
+      .filter(
+        (nodes) => nodes.some((node) => inventory.nodes.includes(node)) && nodes.length < offered.length,
+      )
+      .map((nodes) => ({ ...oneEach(nodes), demand: 1, demandAfterLoss: 0 })),
   ].filter(({ demand }) => demand > 0);
+}
+
+/** Returns a function that selects those of `nodes` which would accept a pod if they had only their own pods. */
+export function createEmptyFit(run: Run, nodes: readonly Node[]): (pod: PlanPod) => readonly Node[] {
+  let empty: Placement | undefined;
+  return (pod) => {
+    empty ??= placeRunning(
+      run,
+      nodes,
+      nodes.flatMap((node) => run.inventory.podsOfNode(node)),
+    );
+    return empty.feasibleNodes(withoutPodRules(nextViewOf(pod)));
+  };
 }
 
 /** Each set of nodes needs room for all pods that can run nowhere else. */
@@ -94,12 +113,12 @@ function needsForRoom(goal: Goal, empty: Placement, reaches: readonly Reach[]): 
 
 /** The nodes must hold the usage and the requests within the highest utilization, and the usage after a loss. */
 function needsForLoad(goal: Goal, empty: Placement, pods: readonly PlanPod[]): readonly Need[] {
-  const { inventory, tolerated, utilizationMax = 100 } = goal;
+  const { inventory, tolerance, utilizationMax = 100 } = goal;
   const nodes = [...empty.nodes.values()];
   if ((utilizationMax === 100 && !inventory.hasUsage) || nodes.some(isVirtual)) return [];
   return loadResources.flatMap(([resource, key]) => {
     const need = (percent: number, demand: number, demandAfterLoss: number): Need => {
-      const share = Math.max(percent, tolerated.get(`overload ${resource} usage`) ?? 0) / 100;
+      const share = Math.max(percent, tolerance.extentOf('overload', { resource })) / 100;
       const roomOn = (node: Node): number =>
         Math.max(share * empty.viewOf(node).allocatable[key], loadOf(inventory.presentPodsOn(node))[key]);
       const supply = new Map(nodes.map((node) => [node, roomOn(node)]));
@@ -112,7 +131,7 @@ function needsForLoad(goal: Goal, empty: Placement, pods: readonly PlanPod[]): r
 }
 
 function demandOf(
-  { tolerated, level }: Goal,
+  { tolerance, level }: Goal,
   pods: readonly PlanPod[],
   resource: string | ((pod: PlanPod) => number),
 ): Omit<Need, 'kind' | 'supply'> {
@@ -120,9 +139,10 @@ function demandOf(
   for (const [{ name }, replicas] of groupByApplication(pods)) {
     const placed = (typeof resource === 'string' ? requestsOf(replicas, resource) : replicas.map(resource))
       .toSorted((a, b) => b - a)
-      .slice(tolerated.get(`pending ${name}`));
+      .slice(tolerance.extentOf('pending', { application: name }));
     demand += sum(placed);
-    if (level !== 'none') demandAfterLoss += sum(placed.slice(tolerated.get(`no-room ${name}`)));
+    if (level !== 'none')
+      demandAfterLoss += sum(placed.slice(tolerance.extentOf('no-room', { application: name })));
   }
   return { demand, demandAfterLoss };
 }
@@ -132,7 +152,7 @@ function requestsOf(pods: readonly PlanPod[], resource: string): readonly number
 }
 
 /** Drops the rules about other pods, which an empty cluster cannot meet. */
-function withoutPodRules(view: PodView): PodView {
+function withoutPodRules(view: PlanView): PlanView {
   const { podAffinity: _rules, ...affinity } = view.shape.affinity;
   return { ...view, shape: { ...view.shape, affinity, topologySpreadConstraints: [] } };
 }

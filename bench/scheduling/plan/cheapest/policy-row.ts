@@ -9,7 +9,8 @@ import { groupByApplication, type PlanPod } from '../inventory.ts';
 import { instanceTypeOf, isNotReady, nameOf, priceOf, zoneOf } from '../nodes.ts';
 import { tolerating, type Goal } from './check.ts';
 import { findKept, type Kept } from './kept.ts';
-import { findRoute } from './route.ts';
+import { checkChange, findRoute } from './route.ts';
+import { Tolerance } from './tolerance.ts';
 
 /** How often a policy starts over, with the pods first that found their only nodes taken. */
 const restartsMax = 2;
@@ -23,18 +24,25 @@ export function applyPolicy(run: Run): Execution {
   const unfit = [...packed.unfit.keys()];
   // Do not count a pending pod that fits only by displacing a running one.
   const pending = (unfit.every(isPending) ? unfit : [...unfit, ...inventory.pods]).filter(isPending);
-  const goal = tolerating(
-    {
-      inventory,
-      level: 'none',
-      directsPods: true,
-      kept,
-      seeds: [seed],
-      tolerated: new Map(),
-      withRun: (_, use) => use(run),
-    },
-    [Array.from(new Set(pending), ({ application }) => ({ kind: 'pending', application: application.name }))],
-  );
+  const strict = {
+    inventory,
+    level: 'none',
+    directsPods: true,
+    kept,
+    seeds: [seed],
+    tolerance: Tolerance.none,
+  };
+  const base: Goal = { ...strict, withRun: (_, use) => use(run) };
+  const today =
+    inventory.templates.length === 0 ? [] : checkChange(base, { nodes: inventory.nodes }, 'all').obstacles;
+  const goal = tolerating(base, [
+    ...today.filter(([first]) => first!.kind === 'template'),
+    Array.from(new Set(pending), ({ application }) => ({
+      kind: 'pending',
+      subject: { application: application.name },
+      reason: 'it is pending',
+    })),
+  ]);
   const used = inventory.nodes.filter((node) =>
     packed.placement.podsOn(node).some((pod) => !pod.belongsToNode),
   );

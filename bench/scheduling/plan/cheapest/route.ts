@@ -3,9 +3,9 @@
 import type { Node } from '../../../../src/api/types/node.ts';
 import { displacedPods } from '../arrange.ts';
 import { carryOut, type Change } from '../carry-out.ts';
-import type { Obstacle } from '../plan-types.ts';
-import { findObstacles, untolerated, type Goal } from './check.ts';
+import { findObstacles, type Goal } from './check.ts';
 import { Director } from './director.ts';
+import { nameOfSubject, type Finding } from './tolerance.ts';
 
 /** Each round also directs the applications that failed in the one before. The last directs all displaced pods. */
 const roundsMax = 4;
@@ -17,7 +17,7 @@ export interface Route {
   /** The most pods that move with any seed. */
   readonly moves: number;
   /** The untolerated obstacles in each list of `findObstacles`. There are none if the change qualifies. */
-  readonly obstacles: readonly (readonly Obstacle[])[];
+  readonly obstacles: readonly (readonly Finding[])[];
 }
 
 /** Returns the attempt with the fewest obstacles. */
@@ -35,7 +35,7 @@ export function findRoute(goal: Goal, nodes: readonly Node[], extent: 'first' | 
     // A restart undoes any directions.
     if (last.obstacles.flat().every(({ kind }) => kind === 'restart')) break;
     if (curable.length === 0 && displaced.length > packedPodsMax) break;
-    for (const { application } of curable) failed.add(application);
+    for (const { subject } of curable) failed.add(nameOfSubject(subject));
     const some = displaced.filter(({ application }) => failed.has(application.name));
     const directed = some.length > count && round < roundsMax ? some : displaced;
     count = directed.length;
@@ -54,13 +54,13 @@ function countOf({ obstacles }: Route, isImmediate: boolean): number {
     .length;
 }
 
-function isCurable({ kind, domain }: Obstacle): boolean {
+function isCurable({ kind, domain }: Finding): boolean {
   return kind === 'overload' ? domain === undefined : ['blocked', 'pending', 'down'].includes(kind);
 }
 
 /** With the extent `first`, it stops as soon as it has an obstacle other than an application that is down. */
 export function checkChange(goal: Goal, change: Change, extent: 'first' | 'all'): Route {
-  const obstacles: (readonly Obstacle[])[] = [];
+  const obstacles: (readonly Finding[])[] = [];
   const isDone = (): boolean => extent === 'first' && obstacles.flat().some(({ kind }) => kind !== 'down');
   let moves = 0;
   for (const seed of goal.seeds) {
@@ -68,7 +68,7 @@ export function checkChange(goal: Goal, change: Change, extent: 'first' | 'all')
       const execution = carryOut(run, change);
       moves = Math.max(moves, execution.stopped.size);
       for (const list of findObstacles(goal, run, execution)) {
-        const found = untolerated(goal, list);
+        const found = goal.tolerance.excessOf(list);
         if (found.length > 0) obstacles.push(found.map((each) => ({ ...each, seed })));
         if (isDone()) break;
       }

@@ -20,7 +20,7 @@ interface Lift {
   /** The application, budget or node that has the rule. */
   readonly subject: string;
   readonly remedy: string;
-  /** Returns the fields that change in the subject and in its pods, or undefined to delete them. */
+  /** Returns the fields that change in the subject, its template and its pods, or undefined to delete them. */
   readonly patch?: (object: Pod) => object | undefined;
   readonly adjust?: (request: Request) => Partial<Request>;
 }
@@ -55,6 +55,12 @@ function* findLifts({ offer, utilizationMax }: Request, { kept, encountered }: F
       subject,
       remedy: 'use --release for',
       adjust: ({ released }) => ({ released: [...released, subject] }),
+    };
+  for (const subject of kept.unknown)
+    yield {
+      subject,
+      remedy: 'check where else it can run, and use --combine --drain for the nodes of',
+      adjust: ({ trusted }) => ({ trusted: [...trusted, subject] }),
     };
   if (utilizationMax < 100)
     yield { subject: '--max-utilization', remedy: 'omit', adjust: () => ({ utilizationMax: 100 }) };
@@ -133,9 +139,19 @@ function isPod({ kind }: ApiObject): boolean {
   return kind === 'Pod';
 }
 
+function withPatchedTemplate(object: ApiObject, patch: NonNullable<Lift['patch']>): object {
+  const spec = mapOf(mapOf(object)['spec']);
+  if (spec['template'] === undefined) return object;
+  const template = { metadata: {}, ...mapOf(spec['template']) };
+  return {
+    ...object,
+    spec: { ...spec, template: { ...template, ...patch({ ...template, kind: 'Pod' } as Pod) } },
+  };
+}
+
 function withLifts(request: Request, lifts: readonly Lift[]): Request {
   const { present, offer } = request;
-  const { dump, nodes, added } = offer.inventory;
+  const { dump, nodes, added, traits } = offer.inventory;
   const bySubject = groupedBy(lifts, ({ subject }) => subject);
   const patched = <T extends ApiObject>(given: T, subject: string): readonly T[] => {
     let object: ApiObject = given;
@@ -143,7 +159,7 @@ function withLifts(request: Request, lifts: readonly Lift[]): Request {
       const fields = patch(object as Pod);
       if (fields === undefined) return [];
       // The round trip drops the fields that are now undefined.
-      object = JSON.parse(JSON.stringify({ ...object, ...fields })) as ApiObject;
+      object = JSON.parse(JSON.stringify(withPatchedTemplate({ ...object, ...fields }, patch))) as ApiObject;
     }
     return [object as T];
   };
@@ -157,7 +173,7 @@ function withLifts(request: Request, lifts: readonly Lift[]): Request {
     copy,
     nodes.flatMap((node) => patched(node, nameOf(node))),
     () => {},
-    added,
+    { added, isMultiArch: traits.isMultiArch },
   );
   const copiesOf = (some: typeof nodes): typeof nodes =>
     inventory.nodes.filter((_, i) => some.includes(nodes[i]!));

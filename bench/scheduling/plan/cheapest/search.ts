@@ -10,6 +10,7 @@ import type { Goal } from './check.ts';
 import { findNeeds } from './needs.ts';
 import { Relaxation, type Headroom } from './relaxation.ts';
 import { findRoute, type Route } from './route.ts';
+import { nameOfSubject } from './tolerance.ts';
 
 const headroomFirst = 0.04;
 const headroomPrecision = 0.006;
@@ -170,8 +171,8 @@ export class Search {
     const key = nodes.map(nameOf).join();
     if (!this.#verdicts.has(key)) {
       const route = findRoute(this.#goal, nodes);
-      for (const { kind, application } of route.obstacles.flat())
-        this.encountered.add(`${kind} ${application}`);
+      for (const { kind, subject } of route.obstacles.flat())
+        this.encountered.add(`${kind} ${nameOfSubject(subject)}`);
       this.#verdicts.set(key, route.obstacles.length === 0);
       if (route.obstacles.length === 0 && this.#isBetter(nodes, route.moves)) this.#best = route;
     }

@@ -10,6 +10,7 @@ import { counted } from '../tables.ts';
 const obstacleLabels: Readonly<Record<Obstacle['kind'], string>> = {
   blocked: 'Cannot evict',
   pending: 'No room for',
+  template: 'No room for the next pods of',
   stopped: 'It stops',
   down: 'A loss takes down',
   'no-room': 'No room after a loss for',
@@ -24,20 +25,24 @@ const subjectOf = ({ pod, application }: Obstacle): string => pod ?? application
 export function withCheapestVerdict(row: PlanRow, answer: string): string {
   const { cheapest, metrics } = row;
   if (cheapest === undefined) return answer;
-  const { survive, lowerBound, obstacles } = cheapest;
+  const { survive, lowerBound, obstacles, unknown } = cheapest;
   const cost = metrics.cost!.max;
   const above = lowerBound > 0 ? `${(100 * (cost / lowerBound - 1)).toFixed(1)}% above` : 'above';
   const bound = `${cost > lowerBound ? above : 'at'} the lower bound of ${lowerBound.toFixed(2)}`;
   const loss = survive.includes('=') ? survive : `any one ${survive}`;
   const down = findStillDown(row, survive, obstacles);
+  const doubt =
+    unknown.length === 0
+      ? ''
+      : ` The nodes of ${listOf(unknown, 3)} stay, because the plan cannot tell where else those pods can run${survive === 'none' ? '' : ', even after a loss'}.`;
   const caveat =
     down.length === 0
       ? ''
       : ` The loss of ${survive.includes('=') ? survive : `one ${survive}`} can still take down ${listOf(down, 3)}, as it can now: spread those replicas.`;
   if (obstacles.length === 0)
-    return `${answer} Every pod has room${survive === 'none' ? '' : `, even after the loss of ${loss}`}.${caveat} The cost is ${bound}.`;
+    return `${answer} Every pod has room${survive === 'none' ? '' : `, even after the loss of ${loss}`}.${doubt}${caveat} The cost is ${bound}.`;
   const names = listOf([...new Set(obstacles.map(subjectOf))], 3);
-  return `No cluster was found that qualifies, because of ${names}. This is the cheapest that otherwise does, ${bound}. ${answer}${caveat}`;
+  return `No cluster was found that qualifies, because of ${names}. This is the cheapest that otherwise does, ${bound}. ${answer}${doubt}${caveat}`;
 }
 
 /** Returns the replicated applications that the search did not protect, because the present cluster does not. */

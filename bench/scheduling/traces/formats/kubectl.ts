@@ -142,7 +142,12 @@ function readJobs(
           if (i > 0) ledger.countRow();
           collect(job);
         }
-      } else if (isDecoded || object.kind === 'PodMetrics' || objects.isUsed(object) || used.has(object))
+      } else if (
+        (isDecoded && object.kind !== 'CronJob') ||
+        object.kind === 'PodMetrics' ||
+        objects.isUsed(object) ||
+        used.has(object)
+      )
         ledger.merge();
       else ledger.drop('a replay does not use objects of its kind', `${object.kind} ${origin}`);
     });

@@ -40,6 +40,7 @@ interface PlanFlags extends Pick<
   | 'cheapest'
   | 'survive'
   | 'release'
+  | 'multiArch'
 > {
   readonly shape?: readonly string[];
   readonly drain?: readonly string[];
@@ -115,6 +116,7 @@ export function addPlanCommand(bench: Command): void {
       'NAMESPACE/NAME of a DaemonSet for which --cheapest keeps no nodes (repeatable)',
       collect,
     )
+    .option('--multi-arch', 'let pods move to another architecture, because every image runs on all of them')
     .option(
       '--failure-domain <label>',
       'also test the loss of all nodes with the same value of LABEL, or with LABEL=VALUE (repeatable)',

@@ -1,0 +1,134 @@
+import { describe, expect, it } from 'vitest';
+
+import { database, hostname, node, plan, pods, workload, zone } from './clusters.ts';
+
+/** Only its price speaks against the node `a0`. */
+const cheapest = async (objects, options = {}, special = {}) => {
+  const { row } = await plan([node('a0', special), node('a1'), node('a2'), ...objects], {
+    cheapest: true,
+    survive: 'none',
+    seeds: [1],
+    prices: { a0: 5, '*': 1 },
+    ...options,
+  });
+  expect(row.cheapest.obstacles).toEqual([]);
+  return { ...row.cheapest, row, left: row.nodes.map(({ name }) => name) };
+};
+const web = pods('web', 1, ['a1']);
+const large = { status: { allocatable: { cpu: '16', memory: '16Gi', pods: '110' } } };
+const jobSpec = (cpu, spec) => ({ template: workload('Job', 'report', cpu, 1, spec).spec.template });
+const cronJob = (cpu, spec) => ({
+  kind: 'CronJob',
+  metadata: { name: 'report' },
+  spec: { schedule: '@daily', jobTemplate: { spec: jobSpec(cpu, spec) } },
+});
+const claims = { resourceClaims: [{ name: 'gpu', resourceClaimTemplateName: 'gpu' }] };
+const withClaim = { volumes: [{ name: 'data', persistentVolumeClaim: { claimName: 'data' } }] };
+
+describe('what a plan does not know', () => {
+  it('is absent from a plain cluster', async () => {
+    const { left, unknown } = await cheapest([web, pods('app', 1, ['a0']), cronJob(1)]);
+    expect([left, unknown]).toEqual([['a1'], []]);
+  });
+
+  it.each([
+    ['spec.resourceClaims', { spec: claims }],
+    ['spec.ofNextYear', { spec: { ofNextYear: true } }],
+    ['spec.volumes.hostPath', { spec: { volumes: [{ name: 'data', hostPath: { path: '/data' } }] } }],
+    ['the dump lacks its claims', { spec: withClaim }],
+    ['a Database creates', { kind: 'Database' }],
+  ])('keeps a node because of %s, and has a price', async (reason, options) => {
+    const { left, keptNodes, rulePrices, unknown } = await cheapest([web, pods('app', 1, ['a0'], options)]);
+    expect(left).toEqual(['a0']);
+    expect(keptNodes).toEqual([{ node: 'a0', reason: expect.stringContaining(reason) }]);
+    expect(unknown).toEqual([expect.stringContaining('default/app')]);
+    expect(rulePrices.map(({ cost }) => cost)).toEqual([1]);
+  });
+
+  it('keeps every node that a pod which does not run yet may need', async () => {
+    const spec = { ...claims, nodeSelector: { [hostname]: 'a0' } };
+    expect((await cheapest([web, cronJob(1, spec)])).left).toEqual(['a0']);
+    expect((await cheapest([web, cronJob(1, claims)])).left).toHaveLength(3);
+  });
+});
+
+describe('the pods that controllers create next', () => {
+  const finished = {
+    kind: 'Job',
+    metadata: { name: 'report-1', ownerReferences: [{ kind: 'CronJob', name: 'report', controller: true }] },
+    spec: jobSpec(8),
+    status: { conditions: [{ type: 'Complete', status: 'True' }] },
+  };
+
+  it.each([
+    ['a CronJob', [cronJob(8)]],
+    ['the last Job of a CronJob', [finished]],
+    ['a Deployment without replicas', [workload('Deployment', 'app', 8, 0)]],
+    ['a CronJob that waits for room', [cronJob(14), pods('app', 3, ['a0'])]],
+    ['a pod that was resized', [workload('ReplicaSet', 'app', 8, 1), pods('app', 0.1, ['a0'])]],
+  ])('keep the only node for %s', async (_, objects) => {
+    expect((await cheapest([web, ...objects], {}, large)).left).toContain('a0');
+  });
+
+  it('need no node if they fit none today', async () => {
+    const { left, existing } = await cheapest([web, cronJob(32)], {}, large);
+    expect([left, existing.map(({ kind }) => kind)]).toEqual([['a1'], ['template']]);
+  });
+
+  it('keep the zone of a claim that is scaled down', async () => {
+    const [claim, volume] = database(1, 'a0', zone, 'z');
+    const set = workload('StatefulSet', 'db', 1, 0);
+    set.spec.volumeClaimTemplates = [{ metadata: { name: 'data' } }];
+    const objects = [web, set, volume, { ...claim, metadata: { name: 'data-db-0' } }];
+    expect((await cheapest(objects, {}, { labels: { [zone]: 'z' } })).left).toEqual(['a0']);
+  });
+
+  it('lack a toleration that only the present pod has', async () => {
+    const tolerations = [{ key: 'spot', operator: 'Exists' }];
+    const spot = node('a3', { spec: { taints: [{ key: 'spot', effect: 'NoSchedule' }] } });
+    const objects = [
+      spot,
+      workload('ReplicaSet', 'app', 1, 1),
+      pods('app', 1, ['a0'], { spec: { tolerations } }),
+    ];
+    expect((await cheapest(objects, { prices: { a3: 0.1, a0: 5, '*': 1 } })).left).toEqual(['a1']);
+  });
+});
+
+describe('where a pod can start', () => {
+  it('is beside the data of a local volume, even without a pod', async () => {
+    const { keptNodes } = await cheapest([web, database(1, 'a0', hostname, 'a0').slice(0, 2)]);
+    expect(keptNodes).toEqual([{ node: 'a0', reason: 'it has the data of PersistentVolume disk' }]);
+  });
+
+  it('is beside the other users of its ReadWriteOnce volume', async () => {
+    const db = database(1, 'a0', zone, 'a');
+    expect((await cheapest([web, db])).left).toEqual(['a1']);
+    expect((await cheapest([web, db, pods('backup', 1, ['a0'], { spec: withClaim })])).left).toEqual(['a0']);
+  });
+
+  it('is where its CSI driver runs', async () => {
+    const csiNode = (name, drivers) => ({ kind: 'CSINode', metadata: { name }, spec: { drivers } });
+    const drivers = [csiNode('a0', [{ name: 'vault', nodeID: 'a0' }]), csiNode('a1', []), csiNode('a2', [])];
+    const spec = { volumes: [{ name: 'keys', csi: { driver: 'vault' } }] };
+    expect((await cheapest([drivers, pods('app', 1, ['a0'], { spec })])).left).toEqual(['a0']);
+  });
+
+  const arm = { labels: { 'kubernetes.io/arch': 'arm64' } };
+  it.each([
+    ['stays on Windows', { labels: { 'kubernetes.io/os': 'windows' } }, ['a0'], { multiArch: true }, 'a0'],
+    ['stays on ARM', arm, ['a0'], {}, 'a0'],
+    ['leaves ARM if a replica has', arm, ['a0', 'a1'], {}, 'a1'],
+    ['leaves ARM if the user allows it', arm, ['a0'], { multiArch: true }, 'a1'],
+  ])('%s', async (_, special, nodeNames, options, left) => {
+    expect((await cheapest([pods('app', 1, nodeNames)], options, special)).left).toEqual([left]);
+  });
+
+  it('is not where a drain sends it', async () => {
+    const objects = [node('a0', arm), node('a1'), node('a2'), pods('app', 1, ['a1', 'a2'])];
+    const { row } = await plan(objects, { drains: ['a1'] });
+    expect(row.unfit.map(({ reason }) => reason)).toEqual([
+      expect.stringContaining('a0 lacks its architecture'),
+    ]);
+  });
+});
