@@ -15,6 +15,7 @@ import type {
   QueuePolicy,
   Resources,
   Series,
+  ServiceState,
   Traffic,
 } from '../../src/scheduler/jobs/queue-policy.ts';
 import { builtInPolicyNames, linkPolicyObject } from '../../src/scheduler/loading/link-policy.ts';
@@ -46,6 +47,8 @@ export type {
   Series,
   SeriesStep,
   SeriesSubject,
+  ServiceInfo,
+  ServiceState,
   Size,
   Timeline,
   Traffic,
@@ -142,6 +145,8 @@ export interface PlacementPolicy {
 export interface PlacementExample {
   /** The pod's request. */
   readonly pod: number;
+  /** The labels of all pods of the example. */
+  readonly labels?: Readonly<Record<string, string>>;
   readonly nodes: Readonly<Record<string, readonly [allocatable: number, requested: number]>>;
   /** The node that the policy must choose. */
   readonly best: string;
@@ -234,6 +239,15 @@ export interface JobResult {
 export interface MeasuredRun extends RunPlacements {
   /** In the order of the trace, including the jobs that did not complete. */
   readonly jobs: readonly (JobResult & Pick<JobInfo, 'labels' | 'priority' | 'estimateMillis' | 'traffic'>)[];
+  /** By node: what its pods want from each time on, which may exceed the node. Empty if the trace has no usage. */
+  readonly usage: Readonly<
+    Record<
+      string,
+      readonly { readonly fromMillis: number; readonly cpus: number; readonly memoryBytes: number }[]
+    >
+  >;
+  /** By service: its state from each time on. */
+  readonly services: Readonly<Record<string, readonly (ServiceState & { readonly fromMillis: number })[]>>;
   /** The actual values at all times. The present is the end of the run. */
   readonly series: Series;
   readonly capacity: { readonly cpus: number; readonly gpus: number };

@@ -147,6 +147,14 @@ class Cluster:
         """Sets the size of a pool, in place of the autoscaler."""
         self._request(type="scalePool", pool=pool["name"], nodeCount=node_count)
 
+    def services(self):
+        """The services of a replay, with their replicas, demand and latency."""
+        return self._request(type="services")["services"]
+
+    def scale_service(self, service, replicas):
+        """Sets the replicas of a service, in place of its autoscaler."""
+        self._request(type="scaleService", service=service["name"], replicas=replicas)
+
     def send(self, **message):
         self._writer.write(json.dumps(message, allow_nan=False) + "\n")
         self._writer.flush()

@@ -28,6 +28,7 @@ export const placementMetrics: readonly Metric[] = [
   },
   { ...less('skew', 'pods', 'mean skew of the topology spread constraints'), showsZero: true },
   { ...less('unserved', '% of demand', 'CPU that services wanted and did not get'), showsZero: true },
+  less('latency', 'ms', 'mean time of a request to a service'),
   less('cpu-imbalance', '%', 'standard deviation of the nodes’ allocated CPU'),
   less('memory-imbalance', '%', 'standard deviation of the nodes’ allocated memory'),
   {

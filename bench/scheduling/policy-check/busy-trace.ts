@@ -3,6 +3,9 @@ import type { Job, Trace } from '../replay/trace.ts';
 import { RandomStream } from '../statistics/random-stream.ts';
 import { traceNode, tracePod } from '../traces/objects.ts';
 
+/** Most rules about placement read the label `app`. */
+export const sampleLabels = Array.from({ length: 5 }, (_, i) => ({ app: `app-${i}` }));
+
 const nodeCount = 4;
 const jobCount = 120;
 const meanRunMillis = 300_000;
@@ -34,6 +37,7 @@ export function busyTrace(seed: number): Trace {
     return {
       name: `job-${i}`,
       tenant: `tenant-${random.integer(3)}`,
+      labels: sampleLabels[i % sampleLabels.length]!,
       submitMillis,
       podCount: random.chance(0.2) ? 2 + random.integer(3) : 1,
       pod: { ...pod, spec: { ...pod.spec, priority: random.chance(0.1) ? 100 : 0 } },

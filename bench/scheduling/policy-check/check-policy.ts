@@ -4,6 +4,7 @@ import { loadPolicy, nodePolicyHost } from '../../../src/host/policies/load-poli
 import { readPolicyBundle } from '../../../src/host/policies/read-bundle.ts';
 import { ModuleEvaluator } from '../../../src/scheduler/loading/modules.ts';
 import { PolicyError } from '../../../src/scheduler/policies/policy-error.ts';
+import type { Trace } from '../replay/trace.ts';
 import { checkExamples, checkScores } from './placement.ts';
 import { checkReplays } from './replays.ts';
 
@@ -13,8 +14,12 @@ export interface PolicyFindings {
   readonly warnings: readonly string[];
 }
 
-/** Runs a policy on generated inputs and on its own examples. @throws UserError if it cannot be loaded */
-export async function checkPolicy(text: string, directory = process.cwd()): Promise<PolicyFindings> {
+/** Runs a policy on a trace, by default a generated one, and on its own examples. @throws UserError if it cannot be loaded */
+export async function checkPolicy(
+  text: string,
+  directory = process.cwd(),
+  trace?: Trace,
+): Promise<PolicyFindings> {
   const problems: string[] = [];
   const warnings = new Set<string>();
   const warn = (line: string): void => void warnings.add(line);
@@ -29,8 +34,8 @@ export async function checkPolicy(text: string, directory = process.cwd()): Prom
       ).evaluateAsync();
       problems.push(...checkExamples(source, examples));
     }
-    problems.push(...checkReplays(source, globalsBefore, warn));
-    if (files.length > 0) problems.push(...checkScores(source));
+    problems.push(...checkReplays(source, globalsBefore, warn, trace));
+    if (files.length > 0) problems.push(...checkScores(source, trace));
   } catch (error) {
     if (!(error instanceof PolicyError)) throw error;
     problems.push(error.message);

@@ -1,4 +1,7 @@
 import type { PlacementExample } from '../api.ts';
+import { withPodLabels } from '../replay/pod-labels.ts';
+import type { Trace } from '../replay/trace.ts';
+import { sampleLabels } from './busy-trace.ts';
 import { syntheticDefaults, syntheticTrace } from '../traces/synthetic.ts';
 import { namedPod, traceNode, tracePod } from '../traces/objects.ts';
 import type { Node } from '../../../src/api/types/node.ts';
@@ -15,21 +18,16 @@ const nodesPerCase = 12;
 const podsPerCase = 40;
 
 /** Returns a message if the policy's scores are not pure or depend on the order of the nodes. @throws PolicyError */
-export function checkScores(source: PolicySource): readonly string[] {
+export function checkScores(source: PolicySource, given?: Trace): readonly string[] {
   const profile = placementOf(source);
   const scores = profile.plugins.some(
     ({ plugin }) => isCustomPlugin(plugin) && (plugin.score ?? plugin.preScore) !== undefined,
   );
   if (!scores) return [];
-  const trace = syntheticTrace(
-    { ...syntheticDefaults, nodes: nodesPerCase * caseCount, jobs: podsPerCase * caseCount },
-    1,
-  );
+  const trace = withPodLabels(given ?? labelledTrace());
   for (let i = 0; i < caseCount; i++) {
-    const nodes = trace.nodes.slice(i * nodesPerCase, (i + 1) * nodesPerCase);
-    const pods = trace.jobs
-      .slice(i * podsPerCase, (i + 1) * podsPerCase)
-      .map(({ name, pod }) => namedPod(pod, name));
+    const nodes = sliceOf(trace.nodes, i, nodesPerCase);
+    const pods = sliceOf(trace.jobs, i, podsPerCase).map(({ name, pod }) => namedPod(pod, name));
     const [once, repeated, backwards] = [nodes, nodes, nodes.toReversed()].map((each) =>
       describeOutcome(profile, each, pods),
     );
@@ -38,6 +36,22 @@ export function checkScores(source: PolicySource): readonly string[] {
     if (once !== backwards) return ["the policy's decisions depend on the order of the nodes"];
   }
   return [];
+}
+
+function labelledTrace(): Trace {
+  const trace = syntheticTrace(
+    { ...syntheticDefaults, nodes: nodesPerCase * caseCount, jobs: podsPerCase * caseCount },
+    1,
+  );
+  return {
+    ...trace,
+    jobs: trace.jobs.map((job, i) => ({ ...job, labels: sampleLabels[i % sampleLabels.length]! })),
+  };
+}
+
+/** A short list repeats. */
+function sliceOf<T>(items: readonly T[], index: number, length: number): readonly T[] {
+  return items.slice((index * length) % items.length).slice(0, length);
 }
 
 /** Returns a message for each of a file's `examples` that fails. @throws PolicyError */
@@ -94,13 +108,15 @@ function scheduleLastPod(
   return new SchedulingCycle(profile, () => 0).decide(must(pod), cache.snapshot(), { explain: true });
 }
 
-function chooseNode(profile: Profile, { pod, nodes }: PlacementExample): string | undefined {
+function chooseNode(profile: Profile, { pod, nodes, labels = {} }: PlacementExample): string | undefined {
   const entries = Object.entries(nodes);
   const exampleNodes = entries.map(([name, [cores]]) =>
     traceNode(name, { milliCpu: cores * 1000, memoryMib: 1_048_576 }),
   );
-  const podOf = (name: string, cores: number): Pod =>
-    tracePod(name, { milliCpu: cores * 1000, memoryMib: 1 });
+  const podOf = (name: string, cores: number): Pod => {
+    const plain = tracePod(name, { milliCpu: cores * 1000, memoryMib: 1 });
+    return { ...plain, metadata: { ...plain.metadata, labels } };
+  };
   const allocated = entries.map(([name, [, cores]]) => podOf(`on-${name}`, cores));
   // scheduleLastPod places the pods in reverse order.
   const names = entries.map(([name]) => name).toReversed();

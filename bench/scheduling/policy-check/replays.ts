@@ -2,6 +2,7 @@ import type { PolicySource } from '../../../src/scheduler/framework.ts';
 import { locationOf } from '../../../src/scheduler/loading/modules.ts';
 import { defaultFaults } from '../replay/faults.ts';
 import { replay, type ReplayReport } from '../replay/replay.ts';
+import type { Trace } from '../replay/trace.ts';
 import { busyTrace } from './busy-trace.ts';
 
 /** The functions that make a policy irreproducible. A simulation rejects them too. */
@@ -21,13 +22,14 @@ export function checkReplays(
   source: PolicySource,
   globalsBefore: ReadonlySet<string | symbol>,
   warn: (line: string) => void,
+  trace: Trace | undefined,
 ): readonly string[] {
   const problems = new Set<string>();
   const restore = watchForbiddenCalls((problem) => problems.add(problem));
   try {
-    const first = replayOnce(source, 1, false);
-    replayOnce(source, 2, true);
-    if (replayOnce(source, 1, false).decisionHash !== first.decisionHash && problems.size === 0) {
+    const first = replayOnce(source, 1, false, trace);
+    replayOnce(source, 2, true, trace);
+    if (replayOnce(source, 1, false, trace).decisionHash !== first.decisionHash && problems.size === 0) {
       const added = Reflect.ownKeys(globalThis).filter((name) => !globalsBefore.has(name));
       problems.add(
         added.length > 0
@@ -36,7 +38,7 @@ export function checkReplays(
       );
     }
     const starved = first.jobs.filter(({ endMillis }) => endMillis === null).length;
-    if (starved > 0)
+    if (starved > 0 && trace === undefined)
       warn(`${starved} of ${first.jobs.length} jobs never completed, although each fits the empty cluster`);
   } finally {
     restore();
@@ -44,8 +46,12 @@ export function checkReplays(
   return [...problems];
 }
 
-function replayOnce(source: PolicySource, seed: number, withFaults: boolean): ReplayReport {
-  const trace = busyTrace(seed);
+function replayOnce(
+  source: PolicySource,
+  seed: number,
+  withFaults: boolean,
+  trace = busyTrace(seed),
+): ReplayReport {
   const profile = source.create();
   try {
     // The trace is short, so faults at their usual rates would not occur.

@@ -49,6 +49,8 @@ export interface ReplayOptions extends RecorderOptions {
   /** Makes run times depend on the nodes. By default they are those of the trace. */
   readonly speedModel?: SpeedModel | undefined;
   readonly change?: ReplayChange | undefined;
+  /** Whether the report has the usage of nodes and the states of services, which grow with the run. */
+  readonly keepsHistory?: boolean;
   /** Receives an explanation of each of the first scheduling cycles. With a queue policy, see `onScored`. */
   readonly onDecision?: (record: DecisionRecord) => void;
   /** Called periodically with the number of submitted jobs and the total. */
@@ -65,6 +67,7 @@ export interface ReplayChange {
   readonly profile?: Profile | undefined;
 }
 
+const usedResources = ['milliCpu', 'memoryBytes'] as const;
 const jobsPerProgress = 100;
 /** An explanation lists every node, so only the first attempts get one: 10,000, or fewer above 100 nodes. */
 const explainedNodesMax = 1_000_000;
@@ -119,6 +122,7 @@ class Replay {
   readonly #loads: NodeLoads<ActiveJob> | undefined;
   readonly #sampler: UsageSampler | undefined;
   readonly #services: ServiceControl<ActiveJob> | undefined;
+  readonly #history: { usage: {}; services: {} } | undefined;
   /** The jobs that the trace itself submits. */
   readonly #jobCount: number;
   readonly #guard = new StallGuard();
@@ -168,12 +172,17 @@ class Replay {
     }
     if (this.#sampler !== undefined || hasUsage(trace))
       this.#loads = new NodeLoads(trace, this.#recorder.placement, this.#sampler);
+    // Any name, such as `constructor`, can be a key.
+    if (options.keepsHistory === true)
+      this.#history = { usage: Object.create(null) as {}, services: Object.create(null) as {} };
+    if (this.#loads !== undefined) this.#loads.history = this.#history?.usage;
     this.#jobCount = trace.jobs.length;
     this.#services =
       trace.services &&
       new ServiceControl(trace.services, {
         loads: this.#loads!,
         tracker: this.#recorder.placement,
+        history: this.#history?.services,
         submit: (job) => this.#submit((trace.jobs as Job[]).push(job) - 1),
         delete: (job) => this.#end(job, 'left'),
       });
@@ -187,13 +196,18 @@ class Replay {
         leaderChanged: (hasLeader) => (this.#isLeaderless = !hasLeader),
       },
     );
+    pools.services = this.#services;
     pools.control = this.#infrastructure.poolControl;
     this.#reportSeries();
   }
 
   run(): ReplayReport {
     const { profile, seed, onProgress, change } = this.#options;
-    while (this.#submitted < this.#jobCount || this.#active.size > 0) {
+    while (
+      this.#submitted < this.#jobCount ||
+      this.#active.size > 0 ||
+      Number.isFinite(this.#services?.nextMillis)
+    ) {
       const now = this.#nextInstant();
       if (now === undefined) break;
       const hasNewValues = this.#nextSeriesMillis() <= now;
@@ -217,7 +231,8 @@ class Replay {
     this.#infrastructure.finish(this.#options.warn);
     onProgress?.(this.#jobCount, this.#jobCount);
     const clairvoyant = [profile, change?.profile].some((each) => each?.queue?.clairvoyant === true);
-    return this.#recorder.report({ policy: profile.name, seed, clairvoyant });
+    const report = this.#recorder.report({ policy: profile.name, seed, clairvoyant });
+    return { ...report, ...(this.#history && { history: this.#history }) };
   }
 
   #deschedule(now: number): void {
@@ -337,8 +352,18 @@ class Replay {
   }
 
   #submit(index: number): void {
-    const { name, tenant, podCount, estimateMillis, labels, runMillis, leavesAtMillis, elastic, boundTo } =
-      this.#trace.jobs[index]!;
+    const {
+      name,
+      tenant,
+      podCount,
+      estimateMillis,
+      labels,
+      runMillis,
+      leavesAtMillis,
+      elastic,
+      boundTo,
+      usage,
+    } = this.#trace.jobs[index]!;
     const pods = this.#recorder.podsOf(index)?.map((pod, i) => {
       const key = `${pod.shape.namespace}/${name}-${i}`;
       return { ...pod, name: `${name}-${i}`, key, tenant, estimateMillis: estimateMillis ?? Infinity };
@@ -353,6 +378,7 @@ class Replay {
       labels,
       pods,
       elastic,
+      statedUse: usage && usedResources.filter((each) => usage.every((one) => one?.[each].length)),
       progress: new JobProgress(runMillis, { checkpoints: this.#options.checkpoints, elastic }),
       index,
       sequence: 0,

@@ -4,6 +4,7 @@ import { givesRequests, podCountOf, sizeOf } from '../../../src/scheduler/jobs/j
 import type { Checkpoints, JobProgress } from '../../../src/scheduler/jobs/progress.ts';
 import { typicalPodsOf, type TypicalPod } from '../../../src/scheduler/policies/typical-pods.ts';
 import { PodViews, type PodShape, type PodView } from '../../../src/scheduler/state/pod-view.ts';
+import type { MeasuredRun } from '../api.ts';
 import { PlacementLog } from '../placement/log.ts';
 import type { PodGroup } from '../placement/meter.ts';
 import { PlacementTracker } from '../placement/tracker.ts';
@@ -32,6 +33,8 @@ export interface ReplayReport {
   readonly jobs: readonly JobRecord[];
   /** The jobs of the trace, if the run has added replicas to them. */
   readonly traceJobs?: Trace['jobs'];
+  /** Present with the option `keepsHistory`. */
+  readonly history?: Pick<MeasuredRun, 'usage' | 'services'>;
   readonly samples: readonly Sample[];
   readonly placementLog: PlacementLog;
   readonly series?: RunSeries;
@@ -304,6 +307,8 @@ export class RunRecorder {
   /** Ends the run at the time of its latest event. Every job must have been submitted. */
   report(run: Pick<ReplayReport, 'policy' | 'seed' | 'clairvoyant'>): ReplayReport {
     const { lateAfterMillis = lateAfterMillisDefault } = this.#options;
+    // A policy may have removed the last replica before the services end.
+    this.#advanceTo(this.#trace.services?.[0]!.untilMillis ?? -Infinity);
     const nowMillis = this.#nowMillis;
     const whole = this.#utilization.means(nowMillis);
     const usage = this.#trace.isSnapshot ? this.#utilization.current() : (this.#means ?? whole);

@@ -86,7 +86,11 @@ export async function runPlan(
 ): Promise<{ readonly report: ReplayReport; readonly trace: Trace }> {
   const { trace, options } = await preparePlan(plan, hooks.warn);
   try {
-    const { traceJobs = trace.jobs, ...report } = replay(trace, { ...options, ...hooks });
+    const { traceJobs = trace.jobs, ...report } = replay(trace, {
+      ...options,
+      ...hooks,
+      keepsHistory: (plan.metricFiles?.length ?? 0) > 0,
+    });
     return { report, trace: { ...trace, jobs: traceJobs } };
   } finally {
     options.profile.dispose?.();

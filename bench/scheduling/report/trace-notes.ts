@@ -22,7 +22,7 @@ function describeTrace({ trace: { nodes, jobs, accounting } }: RunResult): strin
   const parts = [
     selected === accepted ? size : `${size}, selected from ${counted(accepted, 'job')}`,
     dropped.length > 0 && `${total(dropped)} of ${counted(rows, 'row')} dropped`,
-    merged > 0 && `${counted(merged, 'row')} merged into the jobs of other rows`,
+    merged > 0 && `${counted(merged, 'further row')} used to describe those jobs`,
     changed.length > 0 && `${counted(total(changed), 'change')} to rows`,
     arrivalScale !== undefined && `times between submissions multiplied by ${arrivalScale.toPrecision(3)}`,
   ];

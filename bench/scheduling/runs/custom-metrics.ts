@@ -78,7 +78,15 @@ export function measure(
     const series = run.series?.forMetric() ?? noSeries;
     try {
       const value = metric.of(
-        run.placementLog.attachTo({ jobs, series, capacity: run.capacity, metrics: run.metrics }),
+        run.placementLog.attachTo({
+          usage: {},
+          services: {},
+          ...run.history,
+          jobs,
+          series,
+          capacity: run.capacity,
+          metrics: run.metrics,
+        }),
       );
       if (value === undefined) continue;
       if (!Number.isFinite(value))

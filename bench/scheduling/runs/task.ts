@@ -69,7 +69,7 @@ export function summarizeRun(
   trace: Trace,
   { detail, outDirectory, plan }: Omit<RunTask, 'plan'> & Partial<RunTask>,
 ): RunResult {
-  const { jobs, samples: _samples, placementLog, series, ...report } = full;
+  const { jobs, samples: _samples, history: _history, placementLog, series, ...report } = full;
   if (outDirectory !== undefined && detail !== 'metrics') writeParts(outDirectory, full);
   const excluded = { started: 0, completed: 0 };
   for (const { startMillis, endMillis, unfinished } of jobs) {

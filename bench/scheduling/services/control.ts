@@ -11,19 +11,28 @@ import { stepAt } from '../../../sim/cluster/load/demand.ts';
 import { mustParseQuantity, quantityMilliValue } from '../../../src/api/formats/quantity.ts';
 import type { Pod } from '../../../src/api/types/pod.ts';
 import { fnv1a32 } from '../../../src/base/hash.ts';
+import type { ServiceScaler } from '../../../src/scheduler/jobs/pool-control.ts';
+import type { ServiceInfo, ServiceState } from '../../../src/scheduler/jobs/queue-policy.ts';
+import type { MeasuredRun } from '../api.ts';
 import type { Gauge } from '../placement/meter.ts';
 import type { PlacementTracker } from '../placement/tracker.ts';
 import { TimeQueue, type Timed } from '../replay/time-queue.ts';
 import type { Job } from '../replay/trace.ts';
 import type { NodeLoads, RunningJob } from '../usage/node-loads.ts';
 import { Autoscaler, syncMillis } from './autoscaler.ts';
+import { responseMillis } from './latency.ts';
 import { firstFreeOrdinal, nextStep } from './rollout.ts';
 import type { Service } from './service.ts';
+
+/** A policy's number of replicas takes this long, so that time advances if the policy keeps undoing it. */
+const scaleMillis = 1000;
 
 /** What the control needs from a replay. */
 export interface ServiceHost<J extends RunningJob> {
   readonly loads: NodeLoads<J>;
   readonly tracker: PlacementTracker;
+  /** If set, it receives the states of each service. */
+  readonly history: Record<string, MeasuredRun['services'][string][number][]> | undefined;
   /** Adds a job to the trace and submits it, which calls `added`. */
   submit(job: Job): void;
   delete(job: J): void;
@@ -43,6 +52,12 @@ interface Replica<J> {
 interface Running<J> {
   readonly service: Service;
   readonly index: number;
+  readonly name: string;
+  /** The replicas that a policy has set. */
+  target?: number;
+  /** As last measured. `latency` is its part of that gauge. */
+  state: ServiceState;
+  latency: Gauge;
   readonly autoscaler: Autoscaler | undefined;
   readonly replicas: Map<J, Replica<J>>;
   readonly limitMilliCpu: number;
@@ -59,7 +74,7 @@ interface Running<J> {
   inputs: string;
 }
 
-export class ServiceControl<J extends RunningJob> {
+export class ServiceControl<J extends RunningJob> implements ServiceScaler {
   readonly #host: ServiceHost<J>;
   readonly #all: readonly Running<J>[];
   readonly #byJob = new Map<J, Running<J>>();
@@ -68,14 +83,20 @@ export class ServiceControl<J extends RunningJob> {
   readonly #due = new Set<Running<J>>();
   readonly #changed = new Set<Running<J>>();
   readonly #unserved: Gauge;
+  readonly #latency: Gauge;
   #sequence = 0;
+  #nowMillis = 0;
 
   constructor(services: readonly Service[], host: ServiceHost<J>) {
     this.#host = host;
     this.#unserved = host.tracker.gauge('unserved');
+    this.#latency = host.tracker.gauge('latency');
     this.#all = services.map((service, index) => ({
       service,
       index,
+      name: service.namespace === 'default' ? service.name : `${service.namespace}/${service.name}`,
+      state: { replicas: 0, readyReplicas: 0, demandCpus: 0, usedCpus: 0, latencyMillis: undefined },
+      latency: { part: 0, whole: 0 },
       autoscaler: service.autoscaler && new Autoscaler(service.autoscaler, service.replicas),
       replicas: new Map(),
       limitMilliCpu: cpuLimitOf(service.revisions[0]!.pod),
@@ -92,6 +113,30 @@ export class ServiceControl<J extends RunningJob> {
 
   get nextMillis(): number {
     return this.#wakes.peek()?.atMillis ?? Infinity;
+  }
+
+  list(): readonly ServiceInfo[] {
+    return this.#all.map(({ name, service, state, replicas, target, wanted }) => ({
+      ...state,
+      name,
+      labels: { ...service.revisions[0]!.pod.metadata.labels },
+      jobs: Array.from(replicas.keys(), (job) => job.name),
+      replicas: target ?? wanted,
+      readyReplicas: [...replicas.values()].filter(({ isReady }) => isReady).length,
+      demandCpus: demandAt(service, this.#nowMillis) / 1000,
+    }));
+  }
+
+  scale(name: string, replicas: number): boolean {
+    const running = this.#all.find((each) => each.name === name);
+    if (running === undefined || running.target === replicas) return running !== undefined;
+    // Without replicas, nothing else would mark the end of the service.
+    if (running.target === undefined && this.#nowMillis < running.service.untilMillis)
+      this.#wakes.push({ atMillis: running.service.untilMillis, sequence: this.#sequence++, running });
+    running.target = replicas;
+    running.syncAtMillis = Math.min(running.syncAtMillis, this.#nowMillis + scaleMillis);
+    this.#wake(running, running.syncAtMillis);
+    return true;
   }
 
   added(job: J, service: number): void {
@@ -146,6 +191,7 @@ export class ServiceControl<J extends RunningJob> {
 
   /** Creates and deletes replicas. */
   reconcile(nowMillis: number): void {
+    this.#nowMillis = nowMillis;
     while (this.nextMillis <= nowMillis) this.#due.add(this.#wakes.pop().running);
     for (const running of this.#due) {
       if (nowMillis < running.service.untilMillis) this.#reconcile(running, nowMillis);
@@ -165,8 +211,8 @@ export class ServiceControl<J extends RunningJob> {
         usedMilliCpu:
           isReady && job.allocations !== undefined ? this.#host.loads.usedMilliCpuOf(job) : undefined,
       }));
-      running.wanted = autoscaler!.sync(running.wanted, measured, nowMillis);
-      if (autoscaler!.isPending) this.#planSync(running, nowMillis);
+      running.wanted = running.target ?? autoscaler!.sync(running.wanted, measured, nowMillis);
+      if (running.target === undefined && autoscaler!.isPending) this.#planSync(running, nowMillis);
     }
     for (const replica of replicas.values()) {
       replica.isReady = replica.readyAtMillis <= nowMillis;
@@ -210,14 +256,9 @@ export class ServiceControl<J extends RunningJob> {
   /** Gives the replicas of the changed services their demand. Call it before the nodes divide their CPU. */
   divideDemand(nowMillis: number): void {
     for (const running of this.#changed) {
-      const {
-        service: { demand, untilMillis },
-        replicas,
-        limitMilliCpu,
-      } = running;
-      if (demand.length === 0) continue;
-      const demanded =
-        nowMillis < untilMillis ? 1000 * demand[demandStepAt(running.service, nowMillis)]!.perSecond : 0;
+      const { service, replicas, limitMilliCpu } = running;
+      if (service.demand.length === 0) continue;
+      const demanded = demandAt(service, nowMillis);
       const ready = [...replicas.values()].filter(({ isReady }) => isReady).length;
       for (const { job, isReady, node } of replicas.values())
         if (node !== undefined)
@@ -238,11 +279,41 @@ export class ServiceControl<J extends RunningJob> {
       const unserved = Math.max(0, Math.round(running.demanded - used));
       this.#unserved.part += 100 * (unserved - running.unserved);
       running.unserved = unserved;
+      this.#record(running, ready, used, nowMillis);
       const inputs = `${running.replicas.size} ${ready.length} ${Math.round(used)}`;
-      if (running.autoscaler !== undefined && inputs !== running.inputs) this.#planSync(running, nowMillis);
+      if (running.autoscaler && running.target === undefined && inputs !== running.inputs)
+        this.#planSync(running, nowMillis);
       running.inputs = inputs;
     }
     this.#changed.clear();
+  }
+
+  #record(running: Running<J>, ready: readonly Replica<J>[], usedMilliCpu: number, nowMillis: number): void {
+    const { loads, history } = this.#host;
+    const { requestCpuMillis: cpuMillis } = running.service;
+    const demandCpus = running.demanded / 1000;
+    let latencyMillis: number | undefined;
+    if (cpuMillis !== undefined) {
+      for (const { job } of ready) {
+        const cpus = Math.max(1, Math.min(running.limitMilliCpu, loads.usableMilliCpuOf(job))) / 1000;
+        latencyMillis =
+          (latencyMillis ?? 0) + responseMillis(cpuMillis, demandCpus / ready.length, cpus) / ready.length;
+      }
+      const requests = latencyMillis === undefined ? 0 : demandCpus / cpuMillis;
+      const latency = { part: requests * (latencyMillis ?? 0), whole: requests };
+      this.#latency.part += latency.part - running.latency.part;
+      this.#latency.whole += latency.whole - running.latency.whole;
+      running.latency = latency;
+    }
+    running.state = {
+      replicas: running.wanted,
+      readyReplicas: ready.length,
+      demandCpus,
+      usedCpus: usedMilliCpu / 1000,
+      latencyMillis,
+    };
+    if (history !== undefined)
+      (history[running.name] ??= []).push({ fromMillis: nowMillis, ...running.state });
   }
 
   #planSync(running: Running<J>, nowMillis: number): void {
@@ -255,6 +326,12 @@ export class ServiceControl<J extends RunningJob> {
     if (atMillis < running.service.untilMillis)
       this.#wakes.push({ atMillis, sequence: this.#sequence++, running });
   }
+}
+
+/** Returns millicores. */
+function demandAt(service: Service, nowMillis: number): number {
+  if (service.demand.length === 0 || nowMillis >= service.untilMillis) return 0;
+  return 1000 * service.demand[demandStepAt(service, nowMillis)]!.perSecond;
 }
 
 /** The microsecond covers the rounding of a start that is not a whole number. */

@@ -2,6 +2,7 @@
 
 import { zoneLabel } from '../../../sim/cluster/node-groups.ts';
 import { hostImage } from '../../../src/api/pods/host-image.ts';
+import { nvidiaGpu } from '../../../src/scheduler/state/gpus.ts';
 import { trafficAnnotations } from '../../../src/scheduler/state/traffic.ts';
 import type { Traffic } from '../../../src/scheduler/jobs/queue-policy.ts';
 import { serviceAnnotations } from './service.ts';
@@ -20,6 +21,10 @@ export interface ServiceDescription {
   readonly replicas: number;
   readonly cpu: string;
   readonly memory: string;
+  readonly gpus?: number;
+  readonly priority?: number | undefined;
+  readonly labels?: Readonly<Record<string, string>>;
+  readonly requestCpu?: string | undefined;
   readonly autoscaler?: { readonly min: number; readonly max: number; readonly percent: number } | undefined;
   readonly demand?: string | undefined;
   readonly rollouts?: string | undefined;
@@ -34,17 +39,24 @@ export interface ServiceDescription {
 }
 
 export function manifestsOf(service: ServiceDescription): readonly object[] {
-  const { name, replicas, autoscaler, demand, rollouts = '', ready, budget } = service;
+  const { name, replicas, autoscaler, demand, rollouts = '', ready, budget, priority } = service;
   const metadata = { name, namespace: 'default' };
   const selector = { matchLabels: { app: name } };
   const annotations = {
     [serviceAnnotations.demand]: demand,
     [serviceAnnotations.rollouts]: rollouts,
     [serviceAnnotations.ready]: ready,
+    [serviceAnnotations.requestCpu]: service.requestCpu,
   };
   const scaleTargetRef = { apiVersion: 'apps/v1', kind: 'Deployment', name };
   const cpu = { name: 'cpu', target: { type: 'Utilization', averageUtilization: autoscaler?.percent } };
   const objects = [
+    priority !== undefined && {
+      apiVersion: 'scheduling.k8s.io/v1',
+      kind: 'PriorityClass',
+      metadata: { name },
+      value: priority,
+    },
     {
       apiVersion: 'apps/v1',
       kind: 'Deployment',
@@ -77,6 +89,9 @@ function templateOf({
   name,
   cpu,
   memory,
+  gpus = 0,
+  priority,
+  labels: others,
   spread,
   antiAffinity,
   affinities = [],
@@ -85,7 +100,7 @@ function templateOf({
   const labels = { app: name };
   return {
     metadata: {
-      labels,
+      labels: { ...labels, ...others },
       annotations: peers.length === 0 ? undefined : trafficAnnotations({ application: name, peers }),
     },
     spec: {
@@ -96,9 +111,13 @@ function templateOf({
           name: 'main',
           image: hostImage,
           command: ['sleep', 'infinity'],
-          resources: { requests: { cpu, memory } },
+          resources: {
+            requests: { cpu, memory },
+            limits: gpus === 0 ? undefined : { [nvidiaGpu]: `${gpus}` },
+          },
         },
       ],
+      priorityClassName: priority === undefined ? undefined : name,
       topologySpreadConstraints: spread && [
         {
           maxSkew: 1,

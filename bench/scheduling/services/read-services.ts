@@ -35,7 +35,7 @@ const durationMillisMax = 366 * 86_400_000;
 /** A service before its replicas are known. */
 export interface StatedService extends Pick<
   Service,
-  'name' | 'namespace' | 'strategy' | 'autoscaler' | 'readyMillis'
+  'name' | 'namespace' | 'strategy' | 'autoscaler' | 'readyMillis' | 'requestCpuMillis'
 > {
   /** As `ownerKeyOf` returns it for its pods. */
   readonly key: string;
@@ -117,7 +117,13 @@ function readService(
       warn(`the autoscaler of ${name} follows only CPU, so its other metrics are left out`);
   }
   const ready = stated[serviceAnnotations.ready];
+  const requestCpu = stated[serviceAnnotations.requestCpu];
+  const requestCpuMillis =
+    requestCpu === undefined ? undefined : durationOf(serviceAnnotations.requestCpu, requestCpu);
+  if (requestCpuMillis === 0 || (requestCpuMillis !== undefined && values.length === 0))
+    throw new RowError('request-cpu needs a time above 0, and a demand');
   return {
+    requestCpuMillis,
     name,
     namespace,
     key: `${kind}/${namespace}/${name}`,

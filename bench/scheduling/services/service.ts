@@ -17,6 +17,8 @@ export const serviceAnnotations = {
   rollouts: 'drydock.dev/rollouts',
   /** The time from the start of a replica until it serves. */
   ready: 'drydock.dev/ready-after',
+  /** The CPU time of one request, from which its latency follows. */
+  requestCpu: 'drydock.dev/request-cpu',
 } as const;
 
 export interface Service {
@@ -30,6 +32,7 @@ export interface Service {
   /** The first is that of the trace's jobs. Each later one begins a rollout, at a time since `fromMillis`. */
   readonly revisions: readonly { readonly atMillis: number; readonly pod: Pod }[];
   readonly readyMillis: number;
+  readonly requestCpuMillis: number | undefined;
   readonly replicas: number;
   readonly fromMillis: number;
   readonly untilMillis: number;

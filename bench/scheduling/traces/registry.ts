@@ -119,6 +119,8 @@ function readTrace(
     ...(hasRecordedStarts && { hasRecordedStarts }),
     accounting: {
       ...counts,
+      // The autoscalers and budgets that drydock has written are no rows of the input.
+      ...(intake.surroundings?.manifests && { rows: counts.rows - counts.merged, merged: 0 }),
       selected: jobs.length,
       ...(isMoved && { originMillis }),
       ...(arrivalScale !== undefined && { arrivalScale }),

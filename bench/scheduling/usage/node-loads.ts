@@ -2,6 +2,7 @@ import type { Node } from '../../../src/api/types/node.ts';
 import type { JobSpec } from '../../../src/scheduler/jobs/job.ts';
 import { listedAmounts, type CpuAndMemory } from '../../../src/scheduler/state/amounts.ts';
 import { sumOf } from '../../../src/scheduler/state/node-usage.ts';
+import type { MeasuredRun } from '../api.ts';
 import type { Gauge } from '../placement/meter.ts';
 import type { PlacementTracker } from '../placement/tracker.ts';
 import type { Placed } from '../replay/replay-scheduler.ts';
@@ -31,6 +32,8 @@ interface LoadedNode<J> {
   readonly residents: readonly Demand[];
   readonly consumers: Set<Consumer<J>>;
   cpuPerShare: number;
+  idleMilliCpu: number;
+  shares: number;
 }
 
 /** Equal pods of one run on one node. */
@@ -49,6 +52,10 @@ export function hasUsage({ jobs, residentUsage, services }: Trace): boolean {
 
 /** Follows the demand on each node during a replay, and measures overload. */
 export class NodeLoads<J extends RunningJob> {
+  /** If set, it receives the demands of each node. */
+  history: Record<string, MeasuredRun['usage'][string][number][]> | undefined;
+  /** Whether a job depends on its neighbors even if its node is not full. */
+  readonly #hasLatency: boolean;
   readonly #trace: Trace;
   readonly #tracker: PlacementTracker;
   readonly #sampler: UsageSampler | undefined;
@@ -61,6 +68,7 @@ export class NodeLoads<J extends RunningJob> {
 
   constructor(trace: Trace, tracker: PlacementTracker, sampler: UsageSampler | undefined) {
     this.#trace = trace;
+    this.#hasLatency = trace.services?.some(({ requestCpuMillis }) => requestCpuMillis) === true;
     this.#tracker = tracker;
     this.#sampler = sampler;
     this.#overloads = [
@@ -76,7 +84,15 @@ export class NodeLoads<J extends RunningJob> {
     const residents = residentViews(this.#trace, node).map(({ key, shape }) =>
       demandOf(this.#trace.residentUsage?.get(key), shape.requests),
     );
-    this.#nodes.set(name, { name, allocatable, residents, consumers: new Set(), cpuPerShare: Infinity });
+    this.#nodes.set(name, {
+      name,
+      allocatable,
+      residents,
+      consumers: new Set(),
+      cpuPerShare: Infinity,
+      idleMilliCpu: 0,
+      shares: 0,
+    });
     this.#sampler?.addNode(name, residents, allocatable);
   }
 
@@ -123,6 +139,13 @@ export class NodeLoads<J extends RunningJob> {
   usedMilliCpuOf(job: J): number {
     const { demand, node } = this.#consumers.get(job)![0]!;
     return Math.min(demand!.milliCpu, sharesOf(demand!) * node.cpuPerShare);
+  }
+
+  /** Returns the CPU that such a job could get for a moment: the idle CPU as well, or its share of the node. */
+  usableMilliCpuOf(job: J): number {
+    const { demand, node } = this.#consumers.get(job)![0]!;
+    const share = (node.allocatable.milliCpu * sharesOf(demand!)) / node.shares;
+    return Math.max(share, this.usedMilliCpuOf(job) + node.idleMilliCpu);
   }
 
   /** Returns the time at which the demand of a running pod changes next. */
@@ -183,6 +206,16 @@ export class NodeLoads<J extends RunningJob> {
     this.#sampler?.setDemands(name, demands, allocatable, nowMillis);
     node.cpuPerShare =
       total.milliCpu > allocatable.milliCpu ? cpuPerShare(demands, allocatable.milliCpu) : Infinity;
-    return Math.min(before, node.cpuPerShare) === Infinity ? [] : Array.from(consumers, ({ job }) => job);
+    node.idleMilliCpu = Math.max(0, allocatable.milliCpu - total.milliCpu);
+    if (this.#hasLatency) node.shares = demands.reduce((sum, demand) => sum + sharesOf(demand), 0);
+    if (this.history !== undefined)
+      (this.history[name] ??= []).push({
+        fromMillis: nowMillis,
+        cpus: total.milliCpu / 1000,
+        memoryBytes: total.memoryBytes,
+      });
+    return !this.#hasLatency && Math.min(before, node.cpuPerShare) === Infinity
+      ? []
+      : Array.from(consumers, ({ job }) => job);
   }
 }

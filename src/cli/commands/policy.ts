@@ -1,6 +1,7 @@
 import { Option, type Command } from 'commander';
 
 import { checkPolicy } from '../../../bench/scheduling/policy-check/check-policy.ts';
+import { readTraceToRun } from '../../../bench/scheduling/traces/registry.ts';
 import { UserError } from '../../base/user-error.ts';
 import { pythonCommand } from '../../host/policies/python.ts';
 import { templateKinds, writeTemplate, type TemplateKind } from '../../host/policies/templates.ts';
@@ -31,8 +32,15 @@ export function addPolicyCommand(program: Command): void {
     .command('check')
     .description('check that a policy returns valid results, is deterministic and passes its examples')
     .argument('<policy>', policySyntaxHelp)
-    .action(async (text: string) => {
-      const { problems, warnings } = await checkPolicy(text);
+    .option(
+      '--trace <trace>',
+      'check it on this trace, as for `bench replay`, if it needs your labels or series',
+    )
+    .option('--cluster <nodes>', 'nodes for --trace, as for `bench replay`')
+    .action(async (text: string, { trace, cluster }: { trace?: string; cluster?: string }) => {
+      const source = (trace ?? cluster) === undefined ? undefined : { text: trace ?? 'synthetic', cluster };
+      const given = source && readTraceToRun(source, 1, (line) => process.stdout.write(`! ${line}\n`));
+      const { problems, warnings } = await checkPolicy(text, process.cwd(), given);
       for (const warning of warnings) process.stdout.write(`! ${warning}\n`);
       for (const problem of problems) process.stdout.write(`✘ ${problem}\n`);
       if (problems.length > 0) throw new UserError(`${text} failed the policy checks`);

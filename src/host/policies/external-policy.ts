@@ -46,6 +46,8 @@ const fieldsOf = {
   series: ['name', 'subject', 'atMillis', 'fromMillis', 'toMillis'],
   pools: [],
   scalePool: ['pool', 'nodeCount'],
+  services: [],
+  scaleService: ['service', 'replicas'],
   beginTrial: [],
   endTrial: ['keep'],
   done: ['wakeAtMillis'],
@@ -164,6 +166,11 @@ class ExternalPolicy {
     if (type === 'nodes') return { nodes: pass.nodes.map(plainNode) };
     if (type === 'series') return this.#readSeries(message, pass.series);
     if (type === 'pools') return { pools: pass.pools, unfit: pass.unfit };
+    if (type === 'services') return { services: pass.services };
+    if (type === 'scaleService') {
+      pass.scaleService(message.service as string, message.replicas as number);
+      return {};
+    }
     if (type === 'scalePool') {
       pass.scalePool(message.pool as string, message.nodeCount as number);
       return {};

@@ -225,6 +225,7 @@ export class JobScheduler {
       timeline: this.#timeline,
       parked: this.#parked,
       pools,
+      services: this.#options.pools?.services,
       speedModel: this.#options.speedModel,
       warn: this.#warnForPolicy,
       ...this.#takeEvents(),

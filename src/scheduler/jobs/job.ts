@@ -24,6 +24,8 @@ export interface JobSpec {
   readonly estimateMillis?: number | undefined;
   /** Labels in addition to the pods' own. */
   readonly labels?: Readonly<Record<string, string>> | undefined;
+  /** The resources of which a trace states the use. Their load on the node sets the speed, and not a given amount. */
+  readonly statedUse?: readonly (keyof GivenRequests)[] | undefined;
   readonly progress: JobProgress;
 }
 

@@ -1,4 +1,4 @@
-import type { PoolInfo } from './queue-policy.ts';
+import type { PoolInfo, ServiceInfo } from './queue-policy.ts';
 
 /** The node pools of a run, for a policy that sets their sizes. */
 export interface PoolControl {
@@ -7,7 +7,15 @@ export interface PoolControl {
   scale(name: string, nodeCount: number): void;
 }
 
-/** Holds the control of a run that has pools, because they are created after its scheduler. */
+/** The services of a run, for a policy that sets their replicas. */
+export interface ServiceScaler {
+  list(): readonly ServiceInfo[];
+  /** Returns false if there is no such service. */
+  scale(name: string, replicas: number): boolean;
+}
+
+/** Holds the controls of a run that has pools or services, because they are created after its scheduler. */
 export interface PoolLink {
   control?: PoolControl | undefined;
+  services?: ServiceScaler | undefined;
 }

@@ -91,6 +91,26 @@ export interface Traffic {
   readonly peers: readonly { readonly application: string; readonly rate: number }[];
 }
 
+/** The state of a service in a replay. */
+export interface ServiceState {
+  /** The replicas that it should have, and those that serve. */
+  readonly replicas: number;
+  readonly readyReplicas: number;
+  /** The CPUs that all replicas together want, and those that they get. */
+  readonly demandCpus: number;
+  readonly usedCpus: number;
+  /** The mean time of a request. Undefined without `request-cpu`, or without a ready replica. */
+  readonly latencyMillis: number | undefined;
+}
+
+export interface ServiceInfo extends ServiceState {
+  /** `NAME`, or `NAMESPACE/NAME` outside the namespace `default`. */
+  readonly name: string;
+  readonly labels: Readonly<Record<string, string>>;
+  /** The names of the jobs that are its replicas. */
+  readonly jobs: readonly string[];
+}
+
 /** What a value of a series describes, by name. Without fields, it is the whole cluster. */
 export interface SeriesSubject {
   readonly node?: string | undefined;
@@ -244,6 +264,8 @@ export interface Pass {
   readonly free: Size;
   /** The node pools of a benchmark's cluster. */
   readonly pools: readonly PoolInfo[];
+  /** The services of a replay. A change of their demand causes no pass. */
+  readonly services: readonly ServiceInfo[];
   /** The jobs that are not in `pending` because the nodes that run now could not hold them. They cannot be started. */
   readonly unfit: readonly Pick<JobInfo, 'name' | 'tenant' | 'submitMillis' | 'podCount' | 'size'>[];
 
@@ -276,7 +298,7 @@ export interface Pass {
   resize(job: JobInfo, placement: Placement | number, cost?: Partial<PreemptionCost>): boolean;
   /**
    * Calls `attempt`, and undoes its actions unless it returns true. Reports whether they were kept. Trials may be
-   * nested, but cannot call `charge`, `setBatchSize` or `scalePool`.
+   * nested, but cannot call `charge`, `setBatchSize`, `scalePool` or `scaleService`.
    */
   trial(attempt: () => boolean | void): boolean;
   /**
@@ -300,6 +322,8 @@ export interface Pass {
    * pass: new nodes join after the start delay, and surplus nodes stop as soon as they are empty.
    */
   scalePool(name: string, nodeCount: number): void;
+  /** Sets the replicas of a service, in place of its autoscaler from then on. It takes effect a second later. */
+  scaleService(name: string, replicas: number): void;
   /**
    * Requests a pass at a later time. A policy has one timer: the earliest time requested in a pass replaces the
    * time from earlier passes. Infinity cancels it.

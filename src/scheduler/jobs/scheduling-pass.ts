@@ -13,7 +13,7 @@ import {
   type JobSpec,
 } from './job.ts';
 import { dependsOnPods } from './pod-sets.ts';
-import type { PoolControl } from './pool-control.ts';
+import type { PoolControl, ServiceScaler } from './pool-control.ts';
 import type {
   Candidate,
   JobInfo,
@@ -29,6 +29,9 @@ import type {
 import { speedOn, type SpeedModel } from './speed-model.ts';
 import type { JobTimeline } from './timeline.ts';
 
+/** Each replica is a job, so a wrong number must not exhaust the memory. */
+const replicasMax = 10_000;
+
 /** The scheduler's state, and its changes since the last pass. */
 export interface PassInput extends Pick<Pass, 'pending' | 'submitted' | 'ended' | 'requeued' | 'nodes'> {
   readonly context: JobContext;
@@ -39,6 +42,7 @@ export interface PassInput extends Pick<Pass, 'pending' | 'submitted' | 'ended' 
   readonly timeline: JobTimeline;
   readonly parked: ReadonlySet<Job>;
   readonly pools: PoolControl | undefined;
+  readonly services: ServiceScaler | undefined;
   readonly speedModel: SpeedModel | undefined;
   readonly warn: (message: string) => void;
 }
@@ -115,6 +119,10 @@ export class SchedulingPass implements Pass {
     return this.#input.pools?.list() ?? [];
   }
 
+  get services(): Pass['services'] {
+    return this.#input.services?.list() ?? [];
+  }
+
   get unfit(): Pass['unfit'] {
     return Array.from(this.#input.parked, ({ name, tenant, submitMillis, podCount, size }) => ({
       name,
@@ -138,6 +146,16 @@ export class SchedulingPass implements Pass {
       pools.find((pool) => pool.name === name) ?? fail(`one of ${pools.map((pool) => pool.name).join(', ')}`);
     if (!Number.isInteger(nodeCount) || nodeCount < min || nodeCount > max) fail(`${min} to ${max} nodes`);
     this.#input.pools?.scale(name, nodeCount);
+  }
+
+  scaleService(name: string, replicas: number): void {
+    this.#checkIsCurrent('scaleService');
+    this.#checkIsNoTrial('scaleService');
+    const isCount = Number.isInteger(replicas) && replicas >= 0 && replicas <= replicasMax;
+    if (isCount && this.#input.services?.scale(name, replicas) === true) return;
+    this.#input.policy.fail(
+      `invalid scaleService(${describe(name)}, ${describe(replicas)}): expected a name from pass.services, and 0 to ${replicasMax} replicas`,
+    );
   }
 
   findPlacement(info: JobInfo, limit?: NodeLimit): Placement | undefined {

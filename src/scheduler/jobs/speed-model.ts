@@ -37,7 +37,7 @@ export interface NodePart {
   readonly requests?: GivenRequests | undefined;
 }
 
-type SpeedFacts = Pick<JobSpec, 'pod' | 'pods' | 'labels' | 'elastic'>;
+type SpeedFacts = Pick<JobSpec, 'pod' | 'pods' | 'labels' | 'elastic' | 'statedUse'>;
 
 export function partOn({ gpus, labels }: NodeView, podCount: number, requests?: GivenRequests): NodePart {
   return { podCount, gpuModel: gpus.model, rack: labels[rackLabel], requests };
@@ -75,15 +75,22 @@ export function speedOn(
   const podsPerNode = parts.map(({ podCount }) => podCount);
   let speed = Infinity;
   const hasGpus = usesGpus(job);
-  const { requests } = job.pod.shape;
+  const speedBy = (
+    name: keyof GivenRequests,
+    { requests }: NodePart,
+    curve: SpeedCurve | undefined,
+  ): number =>
+    curve === undefined && job.statedUse?.includes(name) === true
+      ? 1
+      : speedWith(requests?.[name], job.pod.shape.requests[name], curve);
   const profiled = new Map<string, number>();
   for (const part of parts) {
     const gpuModel = hasGpus ? part.gpuModel : '';
     if (!profiled.has(gpuModel)) profiled.set(gpuModel, profiledSpeed(job, gpuModel, podsPerNode, batchSize));
     const factor =
       (gpuSpeedOf(own, gpuModel) ?? gpuSpeedOf(model, gpuModel) ?? 1) *
-      speedWith(part.requests?.milliCpu, requests.milliCpu, own?.cpuSpeed ?? model?.cpuSpeed) *
-      speedWith(part.requests?.memoryBytes, requests.memoryBytes, own?.memorySpeed ?? model?.memorySpeed);
+      speedBy('milliCpu', part, own?.cpuSpeed ?? model?.cpuSpeed) *
+      speedBy('memoryBytes', part, own?.memorySpeed ?? model?.memorySpeed);
     speed = Math.min(speed, factor * profiled.get(gpuModel)!);
   }
   const nodeSlowdown = own?.nodeSlowdown ?? model?.nodeSlowdown ?? 1;

@@ -7,6 +7,7 @@ import {
   type ServiceDescription,
 } from '../../services/manifests.ts';
 import { serviceOptions } from '../../services/read-services.ts';
+import { valuesIn } from '../../usage/inputs.ts';
 import type { TraceFormat } from '../format.ts';
 import { findHeader } from '../input/layout.ts';
 import { columnKey } from '../input/row.ts';
@@ -28,6 +29,10 @@ const optional = [
   'spread',
   'anti-affinity',
   'affinity',
+  'gpus',
+  'priority',
+  'labels',
+  'request-cpu',
 ];
 
 /** A table with one service in each row. */
@@ -77,6 +82,15 @@ function readService(row: CsvRow): ServiceDescription {
   const budget = text('budget');
   if (budget !== undefined && !/^\d+%?$/.test(budget))
     throw row.invalid('budget', 'the replicas that may be unavailable, such as 1 or 25%');
+  const priority = text('priority') === undefined ? undefined : row.number('priority');
+  if (priority !== undefined && !(Number.isInteger(priority) && Math.abs(priority) <= 1e9))
+    throw row.invalid('priority', 'an integer of at most 1,000,000,000');
+  const labels = valuesIn(text('labels')).map((pair) => {
+    const [, key, value] = /^(\w[\w./-]*)=([\w.-]{0,63})$/.exec(pair) ?? [];
+    if (key === undefined || key === 'app')
+      throw row.invalid('labels', 'labels other than app, such as tier=1|team=web');
+    return [key, value!] as const;
+  });
   const rule = (column: string, words: readonly string[]): PlacementRule => {
     const [domain = '', weight = '50', ...rest] = words;
     const isValid =
@@ -97,6 +111,10 @@ function readService(row: CsvRow): ServiceDescription {
       ? text('cpu')!
       : `${Math.round(1000 * (text('cpu') === undefined ? 1 : row.amount('cpu')))}m`,
     memory: `${text('memory') === undefined ? 1024 : Math.round(row.mebibytes('memory', 1024))}Mi`,
+    gpus: count('gpus', 0),
+    priority,
+    labels: Object.fromEntries(labels),
+    requestCpu: text('request-cpu'),
     autoscaler: max === 0 ? undefined : { min, max, percent },
     demand: text('demand'),
     rollouts: text('rollouts'),
