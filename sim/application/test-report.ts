@@ -45,6 +45,8 @@ import { ServiceSummary, unmeasured, type Limits, type ServiceResult } from './s
 /** Which findings fail the test. */
 export interface Gate extends FailFlags {
   readonly baseline: Baseline;
+  /** Set with `--since`. A change fails only on evidence, so by default not for a gap. */
+  readonly isChange?: boolean;
 }
 
 export type RunReport = Pick<
@@ -104,7 +106,7 @@ export interface TestReport extends Omit<HealthResult, 'notTested'> {
     readonly followUps: readonly Finding[];
     readonly remaining: readonly Pick<Finding, 'id' | 'severity'>[];
   };
-  /** The IDs in the baseline that no finding or gap has. */
+  /** The IDs in the baseline that no finding or gap has, or with `--since` those of other changes. */
   readonly unusedBaseline: readonly string[];
   readonly untested: readonly Untested[];
   readonly seeds: number;
@@ -157,8 +159,8 @@ export function openGaps({
   return untested.filter((one) => one.isGap && one.isAccepted !== true && (isFailOnExplicit || isMajor(one)));
 }
 
-function isMajor({ id, isMinor }: Untested): boolean {
-  return id !== undefined && isMinor !== true;
+function isMajor({ id, isMinor, isFatal }: Untested): boolean {
+  return isFatal ?? (id !== undefined && isMinor !== true);
 }
 
 export function classifyGaps(gaps: readonly Untested[]): Gaps {
@@ -170,11 +172,15 @@ export function withVerdict(
     TestReport,
     'verdict' | 'outcome' | 'failOn' | 'failOnGaps' | 'isFailOnExplicit' | 'unusedBaseline'
   >,
-  { failOn, failOnGaps, baseline }: Gate,
+  { failOn, failOnGaps, baseline, isChange = false }: Gate,
 ): TestReport {
   const { findings, drydockViolations } = report;
   const isFailOnExplicit = (failOn ?? failOnGaps) !== undefined;
-  const thresholds = thresholdsOf({ failOn, failOnGaps }, 'major');
+  const isFatal = failOn !== 'incomplete' && report.untested.some((one) => one.isFatal);
+  const thresholds = thresholdsOf(
+    { failOn, failOnGaps: failOnGaps ?? (isFatal ? 'major' : undefined) },
+    isChange ? 'none' : 'major',
+  );
   const untested = report.untested.map((gap): Untested =>
     baseline.some(({ id }) => id === gap.id) ? { ...gap, isAccepted: true } : gap,
   );

@@ -79,6 +79,8 @@ export interface Unsimulated {
   readonly deploysPods: boolean;
   /** Set for a detail of a release whose workloads are still tested. It fails only the strictest gate. */
   readonly isMinor?: true;
+  /** Set if the real deployer cannot build it either. */
+  readonly isRejected?: boolean;
 }
 
 export interface Owner {

@@ -25,7 +25,7 @@ const additions = new Map(
 
 export const simulatedVersion = 'v1.36.0';
 export const kubeVersionPattern = '^v?1\\.\\d+(\\.\\d+([-+][\\w.+-]+)?)?$';
-const minorOf = (version: string | undefined): number => Number(version?.split('.')[1] ?? Infinity);
+export const minorOf = (version: string | undefined): number => Number(version?.split('.')[1] ?? Infinity);
 
 /** Returns the added kinds that a version serves by default. */
 export function newerKinds(version: string): readonly Pick<Given, 'apiVersion' | 'kind'>[] {

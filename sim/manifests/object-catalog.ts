@@ -30,6 +30,7 @@ import {
 } from './manifest.ts';
 import { mayBeAccepted } from './invalid-objects.ts';
 import { simulatedVersion, withoutNewerApi } from './newer-api.ts';
+import { newerRule, type NewerRule } from './newer-rules.ts';
 import { normalize } from './normalize.ts';
 import { Notices, type ObjectNote } from './notices.ts';
 import { withPatches } from './object-patches.ts';
@@ -427,7 +428,12 @@ export class ObjectCatalog {
     return ok(exported.restore(object));
   }
 
-  #addUnsimulated(part: Unsimulated): void {
+  #addUnsimulated(given: Unsimulated): void {
+    const isError = given.isRejected === true && this.#reportsInvalid;
+    const part = isError ? { ...given, reason: 'its build fails' } : given;
+    const remedy = 'correct it, because it cannot be deployed';
+    if (isError)
+      this.#notices.findings.push({ ...given, cause: 'deploy-failure', message: given.reason, remedy });
     if (
       this.unsimulated.some((one) => releaseKeyOf(one) === releaseKeyOf(part) && one.reason === part.reason)
     )
@@ -445,7 +451,21 @@ export class ObjectCatalog {
     const command = this.#commandFor(objects, namespace);
     const manifests: Manifest[] = [];
     for (const source of objects) {
-      const checked = this.#check(source, namespace, command, { ...batch, kubeVersion });
+      const check = () => this.#check(source, namespace, command, { ...batch, kubeVersion });
+      let checked = check();
+      let rule: NewerRule | undefined;
+      while (!checked.ok && (rule = newerRule(source.object, checked.error, kubeVersion)) !== undefined) {
+        const { location, message } = checked.error;
+        this.#notices.findings.push({
+          ...unsimulated(source.object, namespace, location, ''),
+          cause: 'invalid-object',
+          severity: 'warning',
+          message: `from Kubernetes 1.${rule.minor} on, the API server rejects ${message}`,
+          remedy: `correct the object before you upgrade to 1.${rule.minor}`,
+        });
+        if (!rule.isRepaired) break;
+        checked = check();
+      }
       if (checked.ok) {
         manifests.push(...checked.value);
         continue;
@@ -454,7 +474,11 @@ export class ObjectCatalog {
       if (source.isInRepository !== true && !this.#reportsInvalid) return err(`${location}: ${message}`);
       const reason = `it is invalid: ${message.replace(`${titleOf(source.object)}: `, '')}`;
       const part = unsimulated(source.object, namespace, location, reason);
-      if (this.#reportsInvalid && !mayBeAccepted(source, checked.error, this.notes)) {
+      if (
+        this.#reportsInvalid &&
+        rule?.isRepaired !== false &&
+        !mayBeAccepted(source, checked.error, this.notes)
+      ) {
         const remedy = 'correct the object, because the API server rejects it';
         this.#notices.findings.push({ ...part, cause: 'invalid-object', message, remedy });
         if (part.deploysPods) this.#addUnsimulated({ ...part, reason: 'it is invalid' });

@@ -4,7 +4,7 @@ import { newestVersions } from './dumps/items.ts';
 import type { Unsimulated } from './manifest.ts';
 import { repeatedKey, type Notices } from './notices.ts';
 import { dropUnknownFields, parseDump, valuesIn } from './read-dump.ts';
-import { whyUnreadable } from './reader-report.ts';
+import { hasKind, isTemplate, whyUnreadable } from './reader-report.ts';
 import { renderedObjects, type Rendering, type SourceObject } from './rendering.ts';
 import { UserError } from '../../src/base/user-error.ts';
 import type { ClusterDump } from './dumps/cluster-dump.ts';
@@ -48,13 +48,15 @@ export interface ManifestFiles {
   readonly readFile: ReadFile;
   /** The prefix of relative paths in messages: the scenario's directory with a trailing slash, or ''. */
   readonly directory: string;
+  /** Reports a malformed manifest instead of failing, even if there is no other. */
+  readonly reportsMalformed?: boolean;
 }
 
 /** Parses a file, or all files of a directory. `location` is where the scenario names the path. */
 export function readFiles(
   { file: path, ...options }: RenderOptions & { readonly file: string },
   location: string,
-  { readFile, directory }: ManifestFiles,
+  { readFile, directory, reportsMalformed = false }: ManifestFiles,
   notices: Notices,
   onUnsimulated: (part: Unsimulated) => void,
 ): Result<readonly SourceObject[], string> {
@@ -75,6 +77,8 @@ export function readFiles(
       const reason = unreadable ?? `${parsed.error}${remedyFor(file, content)}`;
       firstError ??= unreadable === undefined ? reason : `${name}: ${reason}`;
       if (options.follows !== true) return err(firstError);
+      // A file without a kind has another purpose, and a template is the input of a tool.
+      const isRejected = unreadable === undefined && hasKind(content) && !isTemplate(content);
       onUnsimulated({
         kind: 'File',
         namespace: 'default',
@@ -82,8 +86,9 @@ export function readFiles(
         location: `${name}:1`,
         reason,
         deploysPods: false,
+        isRejected,
       });
-      hasGaps ||= unreadable !== undefined;
+      hasGaps ||= unreadable !== undefined || (isRejected && reportsMalformed);
       continue;
     }
     for (const text of content.notices) notices.add(shown(text));
@@ -154,7 +159,7 @@ function readContents(
 /** Returns a hint if a file that cannot be parsed is the input of a tool that renders manifests. */
 function remedyFor(file: string, text: string): string {
   const name = file.slice(file.lastIndexOf('/') + 1);
-  return /^values.*\.ya?ml$/.test(name) || /\{\{-? *(\.Values|include|if)\b/.test(text)
+  return /^values.*\.ya?ml$/.test(name) || isTemplate(text)
     ? "; if this is part of a Helm chart, name the chart's directory, or use the output of `helm template`"
     : '';
 }

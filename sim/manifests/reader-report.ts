@@ -7,6 +7,8 @@ export interface ReaderFinding extends Release {
   readonly cause: 'deploy-failure' | 'invalid-object';
   readonly message: string;
   readonly remedy: string;
+  /** Set if only a later version of Kubernetes than the user's would fail. */
+  readonly severity?: 'warning';
 }
 
 export interface ObjectName {
@@ -36,6 +38,16 @@ export function withoutVersion(url: string): string {
   const version =
     /(?<!\/\/)(?<=[-_/])(?:v?\d+(?:\.\d+)+(?:-(?:alpha|beta|rc)\.?\d+)?|[\da-f]{7,40}(?=\/)|v\d+(?=\/))/g;
   return url.replace(/\?.*/, '').replaceAll(version, '*');
+}
+
+/** Reports whether a text that cannot be parsed is meant to be a manifest. */
+export function hasKind(text: string): boolean {
+  return /^(?:kind|\s*"kind"):/m.test(text);
+}
+
+/** Reports whether a text is the input of Helm. */
+export function isTemplate(text: string): boolean {
+  return /\{\{-? *(\.Values|include|if)\b/.test(text);
 }
 
 /** Returns the reason of a gap if the repository has only the ciphertext of a file, or a pointer to it. */

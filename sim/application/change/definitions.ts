@@ -6,29 +6,23 @@ import { culpritLabel } from '../findings/finding.ts';
 import type { StaticEntry } from '../input-checks/reader-findings.ts';
 import { releaseOf, type Comparison, type Item } from './inventory.ts';
 
-/** Without `isRendered`, the chart is unavailable, and only its name suggests that it defines the kind. */
-export function* blockedReleases({ now, before }: Comparison): Iterable<StaticEntry & Item> {
+export function* blockedReleases({ now, before }: Comparison): Iterable<StaticEntry> {
   const known = new Set([...before.values()].map(groupOf));
   const added = [...now.values()].filter((one) => !known.has(groupOf(one)));
   for (const [label, release] of now) {
     const parent = releaseOf(release);
     if (release.kind !== 'HelmRelease' || !parent.startsWith('Kustomization ') || before.has(label)) continue;
-    const chart = textOf(fieldAt(release.object, 'spec', 'chart', 'spec', 'chart')) || release.name;
     const definitions = added.filter((one) => one.kind === 'CustomResourceDefinition');
     const defines = (group: string): boolean => {
       const owners = definitions.filter((one) => groupOf(one) === group).map(releaseOf);
-      if (release.isRendered === true || owners.length > 0)
-        return new Set(owners).size === 1 && owners[0] === label;
-      return (
-        !group.endsWith('.k8s.io') && chart.replace(/-(?:operator|crds)$/, '') === group.split('.').at(-2)
-      );
+      return new Set(owners).size === 1 && owners[0] === label;
     };
     const user = added.find((one) => releaseOf(one) === parent && defines(groupOf(one)));
     if (user !== undefined)
       yield {
         ...release,
         cause: 'deploy-failure',
-        message: `${parent} has both ${culpritLabel(user)} and the new ${label}, which ${release.isRendered === true ? 'defines' : 'seems to define'} its kind; Flux applies neither until the kind exists`,
+        message: `${parent} has both ${culpritLabel(user)} and the new ${label}, which defines its kind; Flux applies neither until the kind exists`,
         remedy: 'move the custom resources to a Kustomization that depends on this one',
       };
   }

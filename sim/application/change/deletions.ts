@@ -101,7 +101,8 @@ export function* deletedData({ now, before, deleted }: Comparison): Iterable<Sta
         ...item,
         cause: 'deleted-data',
         message: `the change deletes ${cause}, so the data of ${item.name} is lost unless the cluster retains its volume`,
-        remedy: 'keep it, or back up the data and accept this finding with --write-baseline and --baseline',
+        remedy:
+          'keep it, or back up the data and accept this finding for this change with --write-baseline and --baseline',
       };
   }
 }

@@ -1,6 +1,6 @@
 /** sim/application/change compares two versions of an input, for `--since` and `--from`. */
 
-import { equalJson, isMap } from '../../../src/api/formats/json.ts';
+import { equalJson, type JsonMap } from '../../../src/api/formats/json.ts';
 import { subjectOf } from '../../checks/operations/damage.ts';
 import type { Culprit } from '../../cluster/service-report.ts';
 import {
@@ -15,13 +15,21 @@ import type { ObjectNote } from '../../manifests/notices.ts';
 import type { ReaderReport } from '../../manifests/reader-report.ts';
 import { culpritLabel } from '../findings/finding.ts';
 import { type Version } from '../groups/parts.ts';
-import { stringsAt } from '../../manifests/fields.ts';
+import type { Baseline } from '../findings/baseline.ts';
 
 export interface LoadedVersion extends Version {
   readonly unsimulated: readonly Unsimulated[];
   readonly notes: readonly ObjectNote[];
   readonly notices: readonly string[];
   readonly report: ReaderReport;
+}
+
+/** What Git shows besides the objects of the two versions. */
+export interface History {
+  /** For each part that cannot be rendered, its files that differ, with the hash of their new content. */
+  readonly changedFiles: ReadonlyMap<Unsimulated, ReadonlyMap<string, string | undefined>>;
+  /** The baseline as it was before the change. */
+  readonly accepted: Baseline;
 }
 
 export interface Item extends Culprit {
@@ -48,13 +56,43 @@ export function compareVersions(
   namespace = 'default',
 ): Comparison {
   const [now, before] = [inventoryOf(current, namespace), inventoryOf(old, namespace)];
-  // An object is not deleted if the new version of it, or of its release, cannot be read.
+  return { now, before, deleted: [...before].flatMap(([label, item]) => (now.has(label) ? [] : item)) };
+}
+
+/** Leaves out the old objects whose new version cannot be read, so that they count as neither deleted nor missing. */
+export function withoutUnread(old: LoadedVersion, current: LoadedVersion, namespace?: string): LoadedVersion {
+  const { now, deleted } = compareVersions(current, old, namespace);
   const unread = new Set([...current.unsimulated, ...current.report.findings].map(releaseKeyOf));
   for (const item of now.values()) unread.delete(releaseOf(item));
+  const known = new Set(old.unsimulated.map(releaseKeyOf));
+  const parts = current.unsimulated.filter((one) => !known.has(releaseKeyOf(one)));
+  // The objects of these parts do not name them as their release.
+  const mayHave = ({ kind, name, deploysPods }: Unsimulated, item: Item): boolean =>
+    kind === 'File'
+      ? item.location.startsWith(`${name}:`)
+      : deploysPods &&
+        /^(?:Chart|Directory)$/.test(kind) &&
+        (/^(?:$|Chart )/.test(releaseOf(item)) || (kind === 'Chart' && item.manifest?.renderedBy === 'helm'));
+  for (const item of deleted) if (parts.some((one) => mayHave(one, item))) unread.add(culpritLabel(item));
   for (const key of unread)
-    for (const [label, item] of before) if (releaseOf(item) === key && !now.has(label)) unread.add(label);
-  const deleted = [...before].flatMap(([label, item]) => (now.has(label) || unread.has(label) ? [] : item));
-  return { now, before, deleted };
+    for (const item of deleted) if (releaseOf(item) === key) unread.add(culpritLabel(item));
+  const hidden = deleted.filter((item) => unread.has(culpritLabel(item)));
+  const objects = new Set(hidden.flatMap(({ object, manifest }) => manifest?.sources ?? object));
+  const isKept = (object: Item['object']): boolean => !objects.has(object);
+  const defined = old.report.defined.filter(
+    (one) =>
+      !hidden.some(
+        ({ kind, name, namespace: own }) =>
+          kind === one.kind && name === one.name && own === (own && (one.namespace ?? own)),
+      ),
+  );
+  return {
+    ...old,
+    manifests: old.manifests.filter(({ sources = [] }) => sources.every(isKept)),
+    sources: old.sources.map((all) => all.filter(isKept)),
+    unapplied: old.unapplied.filter(isKept),
+    report: { ...old.report, defined },
+  };
 }
 
 const noKeys = { stringData: {} };
@@ -102,32 +140,24 @@ export function releaseOf({ object, manifest }: Item): string {
   return (manifest?.translatedFrom ?? object).metadata.annotations?.[releaseAnnotation] ?? '';
 }
 
-/** `version` means that only image tags, and the labels and settings that repeat a version, differ. */
-export function differenceOf(a: Item | undefined, b: Item | undefined): 'none' | 'version' | 'other' {
-  if (a === undefined || b === undefined) return a === b ? 'none' : 'other';
-  const [first, second] = [a, b].map(({ object }) => without(object, [releaseAnnotation, awaitsAnnotation]));
-  if (equalJson(first, second)) return 'none';
-  return equalJson(withoutVersions(first), withoutVersions(second)) ? 'version' : 'other';
+/** A field that differs, with its old and new value. The path has keys, but no positions in lists. */
+type Difference = readonly [path: string, before: unknown, now: unknown];
+
+/** An added or deleted object is one difference with an empty path. */
+export function differencesOf(label: string, { now, before }: Comparison): readonly Difference[] {
+  const own = new Set([releaseAnnotation, awaitsAnnotation].map((key) => `.metadata.annotations.${key}`));
+  const [a, b] = [before.get(label)?.object, now.get(label)?.object];
+  if (a === undefined || b === undefined) return a === b ? [] : [['', a, b]];
+  return [...compare('', a, b)].filter(([path]) => !own.has(path));
 }
 
-/** `latest` is excluded, because it changes the default pull policy. */
-const imageVersion = /(?::(?!latest$)(\w[\w.-]*))?(?:@sha256:[\da-f]{64})?$/;
-
-function withoutVersions(object: unknown): unknown {
-  const images = stringsAt(object, /^image$/);
-  const tags = new Set(images.map((image) => imageVersion.exec(image)![1]));
-  return without(object, ['app.kubernetes.io/version', 'helm.sh/chart', 'chart'], (text) => {
-    if (images.includes(text)) return text.replace(imageVersion, (version) => version && ':');
-    return tags.has(text) ? '' : text;
-  });
-}
-
-/** Removes labels and annotations at any depth, and converts all strings. */
-function without(value: unknown, keys: readonly string[], convert = (text: string) => text): unknown {
-  return JSON.parse(JSON.stringify(value), (field, item: unknown) => {
-    if (typeof item === 'string') return convert(item);
-    if (!isMap(item) || (field !== 'labels' && field !== 'annotations')) return item;
-    const kept = Object.entries(item).filter(([key]) => !keys.includes(key));
-    return kept.length === 0 ? undefined : Object.fromEntries(kept);
-  });
+function* compare(path: string, a: unknown, b: unknown): Iterable<Difference> {
+  if (equalJson(a, b)) return;
+  const [first, second] = [Object(a ?? {}), Object(b ?? {})] as [JsonMap, JsonMap];
+  const keys = [a, b].every((one) => typeof (one ?? {}) === 'object')
+    ? Object.keys({ ...first, ...second })
+    : [];
+  if (keys.length === 0 && !/\.(?:labels|annotations)$/.test(path)) yield [path, a, b];
+  for (const key of keys)
+    yield* compare(Array.isArray(a ?? b) ? path : `${path}.${key}`, first[key], second[key]);
 }

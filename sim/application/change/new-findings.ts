@@ -20,10 +20,13 @@ const rolloutEffects = new Set<CauseName>([
   'load-balancer-registration',
 ]);
 
-/** Returns the results of an upgrade that need no run of the old version, because its workloads are equivalent. */
-export function inheritedResults({ findings, untested }: Results): Results {
+/** Returns the results that need no run of the old version, if the change only replaces pods by equivalent ones. */
+export function inheritedResults({ findings, untested }: Results, isUpgradeOnly: boolean): Results {
   return {
-    findings: findings.filter(({ cause, stall }) => stall === undefined && rolloutEffects.has(cause)),
+    findings: findings.filter(
+      ({ cause, stall }) => isUpgradeOnly && stall === undefined && rolloutEffects.has(cause),
+    ),
+    // The faults that were left out would have reached the other workloads.
     untested,
   };
 }

@@ -4,52 +4,74 @@ import { equalJson } from '../../../src/api/formats/json.ts';
 import { ok } from '../../../src/base/result.ts';
 import type { Behaviour } from '../../cluster/containers/behaviour.ts';
 import type { Cause } from '../../cluster/service-report.ts';
-import { fieldAt } from '../../manifests/fields.ts';
-import { isGatewayObject } from '../../manifests/gateway-api.ts';
+import { stringsAt } from '../../manifests/fields.ts';
+import { releaseKeyOf } from '../../manifests/manifest.ts';
 import { deploysPods } from '../../manifests/translations.ts';
+import { faultKinds } from '../application.ts';
+import type { Baseline } from '../findings/baseline.ts';
 import type { Untested } from '../findings/coverage.ts';
 import { culpritLabel, findingId } from '../findings/finding.ts';
 import type { PlannedGroup } from '../groups/plan-groups.ts';
 import { inputCauses } from '../input-checks/input-causes.ts';
 import { missingObjects } from '../input-checks/missing-objects.ts';
-import { readerFindings, staticFindings } from '../input-checks/reader-findings.ts';
-import type { TestPlan } from '../plan-application.ts';
+import { readerFindings, staticFindings, type StaticEntry } from '../input-checks/reader-findings.ts';
+import { planApplication, type TestPlan } from '../plan-application.ts';
 import type { TestReport } from '../test-report.ts';
+import { digestsOf, entriesFor, type DigestOf } from './acceptance.ts';
+import { affectedFaults } from './affected-faults.ts';
 import { blockedReleases } from './definitions.ts';
 import { callsOfDeletedServices, deletedData, unservedServices } from './deletions.ts';
 import {
   compareVersions,
-  differenceOf,
+  differencesOf,
   type Comparison,
-  type Item,
+  type History,
   type LoadedVersion,
 } from './inventory.ts';
 import { withExisting } from './new-findings.ts';
 import { brokenReferences } from './references.ts';
 import { riskyChanges } from './risks.ts';
+import { changedObjects, changedParts, isUnderstood, routeKinds } from './unjudged.ts';
 
-const routeKinds = /^(?:Ingress|Gateway|VirtualService|HTTPProxy)$|Route(?:TCP|UDP)?$/;
-const policyKinds = /NetworkPolicy$|^(?:AuthorizationPolicy|PeerAuthentication|SecurityPolicy)$/;
+const nothingRendered: Untested = {
+  topic: 'everything',
+  text: 'Nothing could be rendered, so nothing was tested.',
+  isGap: true,
+  isFatal: true,
+};
 
-interface Planned {
+export interface Planned {
   readonly groups: readonly PlannedGroup[];
   readonly rest: TestReport;
+  /** Set with `--since`. */
+  readonly acceptance?: { readonly digestOf: DigestOf; readonly select: (baseline: Baseline) => Baseline };
 }
 
 /** Adds the errors that the two versions show. With `since`, it also leaves out what has not changed. */
 export function withChange(
   { groups: planned, rest }: Planned,
-  [current, old]: readonly [LoadedVersion, LoadedVersion],
+  [current, old, history]: readonly [LoadedVersion, LoadedVersion, History | undefined],
   flags: { readonly since?: string; readonly namespace?: string; readonly complete?: boolean },
   behaviours: readonly Behaviour[],
 ): Planned {
   const { since, namespace, complete: isComplete = false } = flags;
   const change = compareVersions(current, old, namespace);
-  const references = [...brokenReferences(change, since !== undefined)];
-  const blocked = [...blockedReleases(change)];
+  const causes = inputCauses(current.manifests, { foreign: current.unapplied, isComplete });
+  // The input checks report a reference that looks like a mistake.
+  const references = [...brokenReferences(change, since !== undefined)].filter(
+    ({ cause, target, ...item }) =>
+      cause !== 'assumed-object' ||
+      !causes.some(
+        (one) =>
+          one.reason !== cause &&
+          findingId('', one.culprit) === findingId('', item) &&
+          one.cause.includes(`refers to ${target!.kind} ${target!.name},`),
+      ),
+  );
   const broken = staticFindings([
     ...references,
-    ...blocked.filter(({ isRendered }) => isRendered),
+    ...blockedReleases(change),
+    ...lostPaths(change, current),
     ...unservedServices(change, current, old),
     ...callsOfDeletedServices(change, current, behaviours),
     ...(since === undefined ? [] : deletedData(change)),
@@ -59,13 +81,18 @@ export function withChange(
   // An object with an error keeps `assumed-object` only for its other references.
   const revise = (doubt: Cause): readonly Cause[] =>
     doubt.reason === 'assumed-object' && broken.some(({ culprit }) => equalJson(culprit, doubt.culprit))
-      ? remaining.filter((one) => causeKey(one) === causeKey(doubt))
+      ? remaining.filter(
+          (one) =>
+            causeKey(one) === causeKey(doubt) &&
+            !broken.some(({ id }) => id === findingId(one.reason, one.culprit)),
+        )
       : [doubt];
   const groups = planned.map(({ plan, ...group }) => ({
     ...group,
     plan: plan.ok ? ok({ ...plan.value, doubts: plan.value.doubts.flatMap(revise) }) : plan,
   }));
-  if (since === undefined) return { groups, rest: { ...rest, findings: [...broken, ...rest.findings] } };
+  if (since === undefined || history === undefined)
+    return { groups, rest: { ...rest, findings: [...broken, ...rest.findings] } };
   const changed = changedGroups(
     groups,
     change,
@@ -76,6 +103,16 @@ export function withChange(
   const worse = new Set(
     current.report.findings.flatMap((one) => (reasons.has(one.message) ? [] : findingId(one.cause, one))),
   );
+  const referenceKey = ({ from, ...wanted }: (typeof old.report.references)[number]) =>
+    `${releaseKeyOf(from)} ${culpritLabel(wanted)}`;
+  const needed = new Set(old.report.references.map(referenceKey));
+  const added = current.report.references.filter((one) => !needed.has(referenceKey(one)));
+  for (const { id } of readerFindings(
+    { ...current.report, findings: [], references: added },
+    undefined,
+    isComplete,
+  ))
+    worse.add(id);
   const { findings, untested } = withExisting(rest, {
     findings: readerFindings(old.report, undefined, isComplete).filter(({ id }) => !worse.has(id)),
     untested: old.unsimulated.map((one) => ({
@@ -85,19 +122,24 @@ export function withChange(
       isGap: true,
     })),
   });
-  const gaps = untested.filter(({ isGap, isExisting }) => isGap && isExisting !== true);
-  const all = [...gaps, ...untestedChanges(change).filter(({ id }) => !gaps.some((one) => one.id === id))];
-  all.push(...riskyChanges(current.manifests, old.manifests, behaviours));
-  for (const one of blocked.filter(({ isRendered }) => !isRendered))
-    all.push({
-      topic: 'change',
-      id: `${findingId('untested', one)}/kinds`,
-      text: `${one.message}.`,
-      isGap: true,
-    });
+  const fresh = [...broken, ...findings.filter(({ isExisting }) => isExisting !== true)];
+  // An error already names a part whose build fails.
+  const failed = new Set(
+    fresh.flatMap(({ severity, culprit }) => (severity === 'error' ? findingId('untested', culprit) : [])),
+  );
+  const gaps = untested.filter(({ isGap }) => isGap);
+  const unjudged = [
+    ...gaps.filter(({ isExisting }) => isExisting !== true),
+    ...changedParts(change, [current, old], history),
+    ...changedObjects(change),
+  ].filter(({ id }, i, all) => all.findIndex((one) => one.id === id) === i && !failed.has(id!));
+  unjudged.push(...riskyChanges(current.manifests, old.manifests, behaviours));
+  const changeIds = new Set([...fresh, ...unjudged].map(({ id }) => id!));
+  const digestOf = digestsOf(change, current, history, fresh);
   const unchanged = countWorkloads(groups) - countWorkloads(changed);
   return {
     groups: changed,
+    acceptance: { digestOf, select: (baseline) => entriesFor(baseline, digestOf, changeIds) },
     rest: {
       ...rest,
       change: {
@@ -107,12 +149,46 @@ export function withChange(
         unsimulated: rest.coverage.untested.length,
       },
       findings: [...broken, ...findings],
-      untested: all,
+      untested: [
+        ...(isUnrendered(current) && !fresh.some(({ cause }) => cause === 'deploy-failure')
+          ? [nothingRendered]
+          : []),
+        ...unjudged,
+        ...gaps.filter(({ id, isExisting }) => isExisting === true && !changeIds.has(id!)),
+      ],
       assumptions: rest.assumptions.filter(
         ({ topic, text }) => topic === 'input' && !old.notices.includes(text.slice(0, -1)),
       ),
     },
   };
+}
+
+/** Namespaces and sources only prepare for the releases. */
+function isUnrendered({ sources, unsimulated, report }: LoadedVersion): boolean {
+  return (
+    unsimulated.length > 0 &&
+    !report.findings.some(({ cause }) => cause === 'invalid-object') &&
+    sources.flat().every(({ kind }) => /^(?:Namespace|AppProject|\w+Repository|Bucket|HelmChart)$/.test(kind))
+  );
+}
+
+/** Without a Git remote, only the old version shows that the source of a release is this repository. */
+function lostPaths({ now, before }: Comparison, { unsimulated }: LoadedVersion): readonly StaticEntry[] {
+  return unsimulated.flatMap((part) => {
+    const [item, previous] = [now.get(culpritLabel(part)), before.get(culpritLabel(part))];
+    const [source, oldSource] = [item, previous].map((one) =>
+      stringsAt(one?.object, /^(?:repoURL|targetRevision|name)$/),
+    );
+    const path = /^(?:its path (\S+) is in another|the repository has no path (\S+), and)/.exec(part.reason);
+    if (path === null || previous?.isRendered !== true || !equalJson(source, oldSource)) return [];
+    const message = `the repository has no path ${path[1] ?? path[2]}; the old version was built from the same source`;
+    return {
+      ...part,
+      cause: 'deploy-failure',
+      message,
+      remedy: 'correct the path, or restore the directory',
+    };
+  });
 }
 
 function countWorkloads(groups: readonly PlannedGroup[]): number {
@@ -128,43 +204,44 @@ function deletedLabels({ deleted }: Comparison): readonly string[] {
     .map(culpritLabel);
 }
 
-function isUnderstood({ manifest, object, isRendered }: Item): boolean {
-  // The models of containers send no requests to the API server.
-  if (manifest?.resource.group === 'rbac.authorization.k8s.io') return false;
-  return manifest === undefined
-    ? isRendered === true
-    : manifest.resource.isCustom !== true || isGatewayObject(object);
-}
-
 /** `oldCauses` are the results of the input checks for the old version. */
 function changedGroups(
   groups: readonly PlannedGroup[],
-  { now, before }: Comparison,
+  change: Comparison,
   oldCauses: readonly Cause[],
 ): readonly PlannedGroup[] {
+  const { now, before } = change;
   const differences = new Map(
     [...new Map([...before, ...now])]
       .filter(([, item]) => isUnderstood(item))
-      .map(([label]) => [label, differenceOf(now.get(label), before.get(label))]),
+      .map(([label, { kind }]) => [label, differencesOf(label, change).map(([path]) => kind + path)]),
   );
+  const isChanged = (label: string): boolean => (differences.get(label) ?? []).length > 0;
   const known = new Set(oldCauses.map(causeKey));
   return groups.flatMap((group) => {
-    const own = group.objects.filter((label) => (differences.get(label) ?? 'none') !== 'none');
-    const gone = own.filter((label) => !now.has(label)).map((label) => before.get(label)!.object);
-    // A deleted application belongs to the closest group, whose resilience it does not affect.
-    const isAltered =
-      own.some((label) => now.has(label) && differences.get(label) === 'other') ||
-      (!gone.some(deploysPods) && gone.some(({ kind }) => /(?:Budget|Autoscaler)$/.test(kind)));
+    const own = group.objects.filter(isChanged);
     const isAffected =
       own.length > 0 ||
-      [...group.copies].some(
-        (label) => /^(?:Service|NetworkPolicy) /.test(label) && differences.get(label) === 'other',
-      ) ||
+      [...group.copies].some((label) => /^(?:Service|NetworkPolicy) /.test(label) && isChanged(label)) ||
       group.options.inputCauses?.some((one) => !known.has(causeKey(one))) === true;
     if (!isAffected) return [];
+    const { from, ...options } = group.options;
+    const planned =
+      from && planApplication(from.manifests, from.objects, { ...options, inputCauses: oldCauses });
+    const oldPlan = planned?.ok === true ? planned.value : undefined;
+    const gone = own.filter((label) => !now.has(label)).map((label) => before.get(label)!.object);
+    // A deleted application belongs to the closest group, whose resilience it does not affect.
+    const fields = own
+      .filter(
+        (label) => now.has(label) || (!gone.some(deploysPods) && /^\w+(?:Budget|Autoscaler) /.test(label)),
+      )
+      .flatMap((label) => differences.get(label)!);
+    const faults = group.plan.ok
+      ? affectedFaults(fields, group.plan.value, oldPlan, Object.keys(options.cluster.capacity).length > 0)
+      : [];
     const isNew = !group.objects.some((label) => before.has(label) && deploysPods(before.get(label)!.object));
     const plan = isNew && group.plan.ok ? ok(withoutUpgrade(group.plan.value)) : group.plan;
-    return { ...group, plan, change: { isUpgradeOnly: !isAltered, oldCauses } };
+    return { ...group, plan, change: { faults: isNew ? faultKinds : faults, oldPlan } };
   });
 }
 
@@ -175,33 +252,4 @@ export function withoutUpgrade(plan: TestPlan): TestPlan {
 
 function causeKey({ reason, culprit, severity }: Cause): string {
   return `${findingId(reason, culprit)} ${severity}`;
-}
-
-/** A gap is major if the object can cut off traffic that the old version served. */
-function untestedChanges({ now, before, deleted }: Comparison): readonly Untested[] {
-  const namespaces = new Set([undefined, ...[...before.values()].map(({ namespace }) => namespace)]);
-  return [...now.values(), ...deleted].flatMap((item) => {
-    const label = culpritLabel(item);
-    const [current, old] = [now.get(label), before.get(label)];
-    if (isUnderstood(item) || differenceOf(current, old) === 'none') return [];
-    const verb = old === undefined ? 'adds' : current === undefined ? 'deletes' : 'modifies';
-    const remains =
-      current !== undefined || [...now.values()].some((one) => one.namespace === item.namespace);
-    const isMajor =
-      !equalJson(rulesOf(current), rulesOf(old)) &&
-      (policyKinds.test(item.kind)
-        ? remains && namespaces.has(item.namespace)
-        : routeKinds.test(item.kind) && verb === 'modifies');
-    return {
-      topic: 'change',
-      id: findingId('untested', item),
-      ...(!isMajor && { isMinor: true as const }),
-      text: `The change ${verb} ${label}${item.location && ` (${item.location})`}, whose effect is not simulated.`,
-      isGap: true,
-    };
-  });
-}
-
-function rulesOf(item: Item | undefined): unknown {
-  return fieldAt(item?.object, 'spec') ?? fieldAt(item?.object, 'specs');
 }

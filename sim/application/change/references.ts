@@ -31,48 +31,43 @@ const kindsByField = new Map(
 );
 const builtIn = /^ClusterRole (?:system:|(?:view|edit|admin|cluster-admin)$)|^ServiceAccount .*\/default$/;
 
-/** With `checksAdded`, an input that relied on no outside object of a kind must not start to. */
+/** With `listsAdded`, each outside object that an object starts to need is a warning. */
 export function* brokenReferences(
   change: Comparison,
-  checksAdded: boolean,
+  listsAdded: boolean,
 ): Iterable<StaticEntry & { readonly target?: Culprit }> {
   const { now, before } = change;
   const [targets, oldTargets] = [targetsIn(now), targetsIn(before)];
   const deleted = new Set(change.deleted.map(culpritLabel));
-  const used = [...new Set([...oldTargets.values()].flat().map(culpritLabel))].filter(
-    (one) => !builtIn.test(one),
-  );
-  const evidenceOf = (
-    target: Culprit,
-    dropped: readonly string[],
-    { manifest }: Item,
-  ): string | undefined => {
-    if (deleted.has(culpritLabel(target))) return 'the change deletes it';
-    if (used.includes(culpritLabel(target))) return undefined;
-    const peers = used.filter((one) => one.startsWith(`${target.kind} `));
-    const replaced = dropped.find((one) => peers.includes(one));
-    if (replaced !== undefined) return `the old version referred to ${replaced}`;
-    const wasComplete = peers.length > 0 && peers.every((one) => before.has(one));
-    return checksAdded && wasComplete && manifest !== undefined && target.namespace !== undefined
-      ? `the old version had every ${target.kind} that it used`
-      : undefined;
+  const used = new Set([...oldTargets.values()].flat().map(culpritLabel));
+  const evidenceOf = (wanted: string, replaced: string | undefined): string | undefined => {
+    if (deleted.has(wanted)) return 'the change deletes it';
+    return used.has(wanted) ? undefined : replaced && `the old version referred to ${replaced}`;
   };
   for (const [label, own] of targets) {
     const item = now.get(label)!;
-    const dropped = (oldTargets.get(label) ?? [])
-      .map(culpritLabel)
-      .filter((one) => before.has(one) && !own.map(culpritLabel).includes(one));
+    const former = (oldTargets.get(label) ?? []).map(culpritLabel);
+    const dropped = former.filter(
+      (one) => !builtIn.test(one) && before.has(one) && !own.map(culpritLabel).includes(one),
+    );
     for (const target of own) {
       const wanted = culpritLabel(target);
       if (now.has(wanted) || builtIn.test(wanted)) continue;
-      const evidence = evidenceOf(target, dropped, item);
-      if (evidence === undefined || mayBeSupplied(target, item, change)) continue;
+      const evidence = evidenceOf(
+        wanted,
+        dropped.find((one) => one.startsWith(`${target.kind} `)),
+      );
+      const isAdded = listsAdded && !former.includes(wanted);
+      if ((evidence === undefined && !isAdded) || mayBeSupplied(target, item, change)) continue;
       yield {
         ...item,
         target,
-        cause: 'missing-reference',
-        message: `${label} needs ${wanted}, which the input does not have; ${evidence}`,
-        remedy: `correct the reference, or add ${wanted} to the input`,
+        cause: evidence === undefined ? 'assumed-object' : 'missing-reference',
+        message: `${label} needs ${wanted}, which the input does not have; ${evidence ?? 'this reference is new'}`,
+        remedy:
+          evidence === undefined
+            ? 'check that the cluster has it, or add it to the input'
+            : `correct the reference, or add ${wanted} to the input`,
       };
     }
     const known = missingKeys(before.get(label), before);

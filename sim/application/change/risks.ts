@@ -13,7 +13,6 @@ import { containerFactsOf, podOf, servicesIn, type ContainerFacts } from '../con
 import type { Untested } from '../findings/coverage.ts';
 import { findingId } from '../findings/finding.ts';
 import { workloadLabel } from '../findings/workload-coverage.ts';
-import { repeatedNames } from '../input-checks/repeated-names.ts';
 
 type Manifests = readonly Manifest[];
 
@@ -30,16 +29,13 @@ export function* riskyChanges(
   for (const workload of workloadsOf(now).filter(({ replicas }) => replicas > 0)) {
     const label = workloadLabel(workload);
     const old = oldWorkloads.find((one) => workloadLabel(one) === label);
+    if (old === undefined) continue;
     const gap = (detail: string, text: string): Untested => ({
       topic: 'change',
       id: `${findingId('untested', subjectOf(workload.manifest).culprit)}/${detail}`,
-      text: `${text} (${workload.manifest.location}).`,
+      text: `${text} (${workload.manifest.location}); check that this is intended.`,
       isGap: true,
     });
-    const known = new Set(old && [...repeatedNames(old, before)].map(({ reason }) => reason));
-    for (const reason of new Set([...repeatedNames(workload, now)].map((one) => one.reason)))
-      if (!known.has(reason)) yield gap(reason, `No run can show whether the new ${reason} breaks ${label}`);
-    if (old === undefined) continue;
     const peers = clientsOf(workload, now);
     const lost = clientsOf(old, before).find(
       (one) => isOutside(one) && !peers.some((peer) => covers(peer, one)),

@@ -1,4 +1,4 @@
-/** A baseline is a YAML file of accepted findings and gaps: `accepted: [{id, severity, note}]`. */
+/** A baseline is a YAML file of accepted findings and gaps: `accepted: [{id, severity, change, note}]`. */
 
 import { isMap, mapOf } from '../../../src/api/formats/json.ts';
 import { parseYaml } from '../../../src/api/yaml/document.ts';
@@ -14,6 +14,8 @@ export type Baseline = readonly {
   readonly id: string;
   /** The highest severity that is accepted. The default is `error`. */
   readonly severity?: Severity;
+  /** Limits the entry to one change of `--since` (change/acceptance.ts). */
+  readonly change?: string;
   readonly note?: string;
 }[];
 
@@ -30,7 +32,9 @@ export function parseBaseline(text: string): Result<Baseline, string> {
   const index = accepted.findIndex((entry) => !isEntry(entry));
   return index < 0
     ? ok((accepted as Baseline).map((one) => ({ ...one, id: currentId(one.id) })))
-    : err(`accepted[${index}]: expected an id, and optionally a severity (error or warning) and a note`);
+    : err(
+        `accepted[${index}]: expected an id, and optionally a severity (error or warning), a change and a note`,
+      );
 }
 
 /** In 0.4.0, the gap of a remote resource had its whole URL. */
@@ -40,10 +44,11 @@ function currentId(id: string): string {
 
 function isEntry(entry: unknown): boolean {
   if (!isMap(entry)) return false;
-  const { id, severity = 'error', note = '', ...others } = entry;
+  const { id, severity = 'error', note = '', change = '', ...others } = entry;
   return (
     typeof id === 'string' &&
     typeof note === 'string' &&
+    typeof change === 'string' &&
     (severity === 'error' || severity === 'warning') &&
     Object.keys(others).length === 0
   );
@@ -61,24 +66,44 @@ export function accepts(baseline: Baseline, finding: Finding): boolean {
   );
 }
 
-/** Returns a baseline that accepts the findings and the gaps, with the notes that `previous` has for them. */
+/**
+ * Returns a baseline that accepts the findings and the gaps, with the notes that `previous` has for them. With
+ * `digestOf`, it accepts only what is new, only for this change, and keeps the other entries.
+ */
 export function baselineText(
   findings: readonly Finding[],
   previous: Baseline,
-  gaps: readonly { readonly id?: string }[] = [],
-  keepsPrevious = false,
+  gaps: readonly { readonly id?: string; readonly isExisting?: true }[] = [],
+  digestOf?: (id: string) => string,
 ): string {
-  const entries = [
-    ...findings.map((one) => ({
-      ...previous.find(({ id }) => hasId(one, id)),
-      id: one.id,
-      severity: one.severity,
-    })),
-    ...gaps.flatMap(({ id }) => (id === undefined ? [] : { ...previous.find((one) => one.id === id), id })),
-    ...(keepsPrevious ? previous : []),
+  const entryFor = (id: string, { note }: Partial<Baseline[number]> = {}) => ({
+    id,
+    ...(digestOf && { change: digestOf(id) }),
+    ...(note !== undefined && { note }),
+  });
+  const entries: Baseline = [
+    ...findings
+      .filter(({ isExisting }) => isExisting !== true)
+      .map((one) => ({
+        ...entryFor(
+          one.id,
+          previous.find(({ id }) => hasId(one, id)),
+        ),
+        severity: one.severity,
+      })),
+    ...gaps.flatMap(({ id, isExisting }) =>
+      id === undefined || isExisting === true
+        ? []
+        : entryFor(
+            id,
+            previous.find((one) => one.id === id),
+          ),
+    ),
+    ...(digestOf === undefined ? [] : previous),
   ];
+  const keys = entries.map(({ id, change }) => `${id} ${change === undefined}`);
   const accepted = entries
-    .filter(({ id }, i) => entries.findIndex((one) => one.id === id) === i)
+    .filter((_, i) => keys.indexOf(keys[i]!) === i)
     .toSorted((a, b) => compareStrings(a.id, b.id));
   return `# Findings and gaps that do not fail \`drydock sim test --baseline\`.\n${formatYaml({ accepted })}`;
 }

@@ -25,9 +25,11 @@ export interface Untested {
   readonly text: string;
   /** Whether the test set out to cover this, and is therefore incomplete. */
   readonly isGap: boolean;
-  /** A baseline accepts a gap by this ID. Unless it is minor, such a gap fails a test without `--fail-on`. */
+  /** A baseline accepts a gap by this ID. Unless it is minor, such a gap fails a test without `--fail-on` or `--since`. */
   readonly id?: string;
   readonly isMinor?: true;
+  /** Set if it fails the test unless `--fail-on-gaps` is `none`. */
+  readonly isFatal?: true;
   readonly isAccepted?: true;
   /** Set if it is accepted because the version of `--since` has it too. */
   readonly isExisting?: true;

@@ -3,9 +3,9 @@ import { compareStrings } from '../../../src/base/order.ts';
 import { err, type Result } from '../../../src/base/result.ts';
 import { appliedEntries, workloadId, type Behaviour } from '../../cluster/containers/behaviour.ts';
 import { isPodIdentity } from '../../cluster/containers/pod-ports.ts';
-import type { Cause } from '../../cluster/service-report.ts';
 import { titleOf, type Manifest } from '../../manifests/manifest.ts';
 import type { Workload } from '../../manifests/workloads.ts';
+import type { FaultKind } from '../application.ts';
 import { containerFactsOf, podOf, type ContainerFacts } from '../container-facts.ts';
 import { culpritLabel, isCulprit } from '../findings/finding.ts';
 import { isLongRunning } from '../exposure.ts';
@@ -27,8 +27,8 @@ export interface PlannedGroup {
   readonly services: readonly string[];
   /** Its own objects in either version, as `Kind namespace/name`. */
   readonly objects: readonly string[];
-  /** Set with `--since`. `oldCauses` are the results of the input checks for the old version. */
-  readonly change?: { readonly isUpgradeOnly: boolean; readonly oldCauses: readonly Cause[] };
+  /** Set with `--since`. `faults` are those that run besides the upgrade. */
+  readonly change?: { readonly faults: readonly FaultKind[]; readonly oldPlan: TestPlan | undefined };
   /** The objects that other groups test, as `Kind namespace/name`. */
   readonly copies: ReadonlySet<string>;
   /** The objects of all groups. */

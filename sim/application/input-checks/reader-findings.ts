@@ -35,14 +35,15 @@ export function readerFindings(
 export function staticFindings(all: readonly StaticEntry[]): readonly Finding[] {
   const byId = groupedBy(all, (one) => findingId(one.cause, one));
   return [...byId].map(([id, entries]) => {
-    const { cause, kind, namespace, name, location, remedy } = entries[0]!;
+    const { cause, kind, namespace, name, location, remedy } =
+      entries.find((one) => one.severity === undefined) ?? entries[0]!;
     const [, file, line] = /^(.+):(\d+)$/s.exec(location) ?? [];
     const messages = [...new Set(entries.map(({ message }) => message))];
     const more = messages.splice(messagesShownMax).length;
     return {
       id,
       cause,
-      severity: entryOf(cause).severity,
+      severity: entries.every((one) => one.severity === 'warning') ? 'warning' : entryOf(cause).severity,
       basis: 'static',
       message: `${messages.join('; ')}${more > 0 ? `; and ${more} more` : ''}`,
       culprit: { kind, ...(namespace !== undefined && { namespace }), name },

@@ -42,7 +42,7 @@ export const operationCauses = {
   },
   'deploy-failure': {
     ...staticError,
-    text: 'Flux or Argo CD would not deploy a release, for example because a variable is not set or an object has no namespace.',
+    text: 'Helm, kustomize, Flux or Argo CD would not deploy a release, for example because its build fails, a variable is not set or an object has no namespace.',
   },
   'invalid-object': {
     ...staticError,

@@ -77,6 +77,8 @@ export class ApplicationInput {
       kubeVersion,
       pullCharts,
       cache,
+      reportsRejected,
+      since,
     }: RenderOptions & HostOptions,
     options?: ConstructorParameters<typeof ObjectCatalog>[1],
   ): {
@@ -109,7 +111,17 @@ export class ApplicationInput {
       ...(toolFor(file) === 'helm' && chart),
     }));
     const catalog = new ObjectCatalog(
-      { readFile: fileReader(process.cwd(), { sharesRenderings: true, pullCharts, cache }), directory: '' },
+      {
+        readFile: fileReader(process.cwd(), {
+          sharesRenderings: true,
+          pullCharts,
+          cache,
+          reportsRejected,
+          since,
+        }),
+        directory: '',
+        reportsMalformed: since !== undefined,
+      },
       options,
     );
     const added = catalog.add(references.map((item) => ({ item, locate: () => '' })));

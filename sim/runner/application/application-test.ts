@@ -12,7 +12,8 @@ import {
   withExisting,
   withRegressions,
 } from '../../application/change/new-findings.ts';
-import { withoutUpgrade } from '../../application/change/plan-change.ts';
+import { faultKinds } from '../../application/application.ts';
+import { withoutUpgrade, type Planned } from '../../application/change/plan-change.ts';
 import {
   idleFaults,
   isOfCopy,
@@ -39,18 +40,16 @@ import {
   type RunReport,
   type TestReport,
 } from '../../application/test-report.ts';
-import { defaultSeeds, upgradeSeed } from '../../application/trials.ts';
+import { defaultSeeds, trialOf, upgradeSeed } from '../../application/trials.ts';
 import { ApplicationRunner } from './application-runner.ts';
 import type { TestCache } from './test-cache.ts';
 import { seedCount, seedsIn, type Seeds } from '../seeds.ts';
 import { sourceText, type ScenarioSource } from '../source.ts';
 
-export interface ApplicationTest {
-  readonly groups: readonly PlannedGroup[];
+/** `rest` has the notes and gaps that belong to no group. */
+export interface ApplicationTest extends Planned {
   /** Whether the input has several groups, so that a replay command has to name one. */
   readonly isSplit: boolean;
-  /** The notes and gaps that belong to no group. */
-  readonly rest: TestReport;
   readonly source: Omit<Extract<ScenarioSource, { type: 'application' }>, 'application'>;
 }
 
@@ -82,7 +81,12 @@ interface TestResult {
  */
 const mainThreadRunsMax = 100;
 
-export async function runApplicationTest(test: ApplicationTest, options: RunOptions): Promise<TestResult> {
+export async function runApplicationTest(test: ApplicationTest, given: RunOptions): Promise<TestResult> {
+  const { acceptance } = test;
+  const options = {
+    ...given,
+    ...(acceptance && { isChange: true, baseline: acceptance.select(given.baseline) }),
+  };
   const { jobs, seeds, cache, onProgress } = options;
   const runs =
     test.groups.length * (seeds === undefined ? Object.keys(test.rest.faults).length : seedCount(seeds));
@@ -98,8 +102,12 @@ export async function runApplicationTest(test: ApplicationTest, options: RunOpti
   };
   try {
     const results = await Promise.all(test.groups.map((group) => lanes.run(() => testGroup(group))));
+    const report = mergeReports(results, test.rest, options);
+    const isOpen = (id: string): boolean =>
+      [...report.findings, ...report.untested].some((one) => one.id === id && one.isAccepted !== true);
+    const others = given.baseline.filter((one) => !options.baseline.includes(one)).map(({ id }) => id);
     return {
-      report: mergeReports(results, test.rest, options),
+      report: { ...report, unusedBaseline: [...report.unusedBaseline, ...new Set(others.filter(isOpen))] },
       changes: mergeChanges(results.flatMap(({ changes }) => changes)),
     };
   } finally {
@@ -166,13 +174,22 @@ class GroupTest {
     return { group, report, changes: verification?.changes ?? [], isCached: this.#isCached };
   }
 
+  /** Whether the change leaves out some faults. */
+  get #isPartial(): boolean {
+    const { change } = this.#group;
+    return change !== undefined && !faultKinds.every((kind) => change.faults.includes(kind));
+  }
+
   #test(plan: TestPlan): Promise<TestSummary> {
     const { change } = this.#group;
     const { seeds, failFast } = this.#options;
-    const planned =
-      change?.isUpgradeOnly === true
-        ? [upgradeSeed(plan.application)]
-        : defaultSeeds(plan.application, idleFaults(plan));
+    const { application } = plan;
+    const all = defaultSeeds(application, idleFaults(plan));
+    const isAffected = (seed: number) =>
+      change?.faults.includes(trialOf(application.settings, seed).kind) ?? true;
+    const planned = this.#isPartial
+      ? [...new Set([...all.filter(isAffected), upgradeSeed(application)])]
+      : all;
     // An error that the old version has too must not end the runs.
     return this.#runSeeds(plan, seeds ?? planned, failFast && change === undefined);
   }
@@ -184,15 +201,17 @@ class GroupTest {
       options: { from, ...options },
     } = this.#group;
     if (from === undefined || (change === undefined && !found.findings.some(isGuessedFailure))) return found;
-    const planned = planApplication(from.manifests, from.objects, {
-      ...options,
-      inputCauses: change?.oldCauses ?? [],
-    });
-    if (!planned.ok) return found;
-    const plan = planned.value;
+    const planned =
+      change === undefined
+        ? planApplication(from.manifests, from.objects, { ...options, inputCauses: [] })
+        : undefined;
+    const plan = planned?.ok === true ? planned.value : change?.oldPlan;
+    if (plan === undefined) return found;
     const workloads = plan.workloads.filter((one) => this.#group.objects.includes(workloadLabel(one)));
     const summary = new TestSummary(plan, () => '', this.#options, { ...this.#group, workloads });
-    const given = change?.isUpgradeOnly === true ? withExisting(found, inheritedResults(found)) : found;
+    const given = this.#isPartial
+      ? withExisting(found, inheritedResults(found, change?.faults.length === 0))
+      : found;
     const all = [...seedsIn(this.#options.seeds ?? defaultSeeds(plan.application, idleFaults(plan)))];
     for (;;) {
       const old = summary.report();

@@ -60,7 +60,10 @@ export function renderTest(raw: TestReport, details = false): string {
         .filter(({ requests }) => details && requests > 0)
         .map((one) => `${one.service}: ${figuresText(one)}`),
     ),
-    section('In the baseline, but not found:', unusedBaseline),
+    section(
+      `In the baseline, but not ${report.change === undefined ? 'found' : 'for this change'}:`,
+      unusedBaseline,
+    ),
     [
       ...section('Assumed:', noteLines(report.assumptions, details)),
       ...section(
@@ -72,7 +75,9 @@ export function renderTest(raw: TestReport, details = false): string {
       ),
     ],
     section(
-      'Incomplete; fix these, or accept them with --write-baseline:',
+      report.failOnGaps === 'none' && report.change !== undefined
+        ? 'Not judged; review these:'
+        : 'Incomplete; fix these, or accept them with --write-baseline:',
       gaps.filter(({ id }) => id !== undefined).map(({ text }) => text),
     ),
     section(

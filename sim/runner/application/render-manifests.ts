@@ -6,6 +6,7 @@ import { basename, dirname, join, resolve } from 'node:path';
 import { parseLocatedManifests } from '../../../src/api/manifests/manifest.ts';
 import { forbiddenLink, readConfinedInput, realPathOf } from '../../../src/host/files/confined-file.ts';
 import { isDirectory } from '../../../src/host/files/manifest-directory.ts';
+import { UserError } from '../../../src/base/user-error.ts';
 import type { RenderOptions } from '../../manifests/read-files.ts';
 import { withMetadata, type Document, type Rendering } from '../../manifests/rendering.ts';
 import { UnavailableChart } from './repository/chart-store.ts';
@@ -14,7 +15,7 @@ import { entriesBelow } from './repository/checkout.ts';
 import { helmfilesIn, renderDirectory } from './repository/directory.ts';
 import { follow, rendererOf } from './repository/follow.ts';
 import { kustomize } from './repository/kustomize.ts';
-import { SetupError } from './repository/tools.ts';
+import { Rejection, SetupError } from './repository/tools.ts';
 import { partsBelow, toolFiles, toolFor, Workspace, type HostOptions } from './repository/workspace.ts';
 
 export { toolFor };
@@ -66,32 +67,36 @@ export function render(
       throw new Error(`cannot read the values file ${file}: it does not exist; correct its path`);
     return text;
   });
-  let documents: readonly Document[] = [];
   let isRepository = tool === undefined;
+  const build = (): readonly Document[] => {
+    const documents =
+      tool === 'helm' ? renderRelease(workspace, input, values, options) : kustomize(workspace, input);
+    isRepository = follows && documents.some((one) => rendererOf(one) !== undefined);
+    // An Application may render the same chart with other values, which does not replace this rendering.
+    const part = {
+      documents: documents.map((one) => withMetadata(one, { namespace })),
+      ...(tool !== 'helm' && { path: input }),
+    };
+    return isRepository ? follow(workspace, input, [part]) : documents;
+  };
+  let documents: readonly Document[];
   try {
     if (tool === undefined) documents = renderDirectory(workspace, input, namespace, hasDeployers(input));
-    else {
-      documents =
-        tool === 'helm' ? renderRelease(workspace, input, values, options) : kustomize(workspace, input);
-      isRepository = follows && documents.some((one) => rendererOf(one) !== undefined);
-      // An Application may render the same chart with other values, which does not replace this rendering.
-      const part = {
-        documents: documents.map((one) => withMetadata(one, { namespace })),
-        ...(tool !== 'helm' && { path: input }),
-      };
-      if (isRepository) documents = follow(workspace, input, [part]);
-    }
+    else
+      documents = workspace.attempt(
+        workspace.subjectAt(tool === 'helm' ? 'Chart' : 'Directory', input),
+        build,
+        (error) =>
+          // A patch fails if its target belongs to a part that is missing.
+          error instanceof UnavailableChart ||
+          workspace.unsimulated.length > 0 ||
+          (host.reportsRejected === true &&
+            (error instanceof Rejection || (host.since !== undefined && !(error instanceof UserError)))),
+      );
   } catch (error) {
-    const { message } = error as Error;
-    const isSetup = error instanceof SetupError;
-    // A patch fails if its target belongs to a part that is missing.
-    const isGap = error instanceof UnavailableChart || (!isSetup && workspace.unsimulated.length > 0);
     const instead = tool === undefined ? '' : `, or pass the output of \`${commands[tool]}\` instead`;
-    if (!follows || !isGap)
-      throw new Error(`cannot render ${root}: ${message}${isSetup ? '' : '\nCorrect that'}${instead}`, {
-        cause: error,
-      });
-    workspace.gap(workspace.subjectAt(tool === 'helm' ? 'Chart' : 'Directory', input), message);
+    const remedy = error instanceof SetupError ? instead : '\nCorrect that';
+    throw new Error(`cannot render ${root}: ${(error as Error).message}${remedy}`, { cause: error });
   }
   workspace.tools.pruneCache();
   const { sources, notes, notices, unsimulated, findings, references, defined } = workspace;

@@ -13,6 +13,9 @@ import { isDirectory } from './manifest-directory.ts';
 
 const fileBytesMax = 64 * 1024 ** 2;
 
+/** The empty files that stand for others, by real path. `confine` calls the function that fills one in. */
+export const deferredFiles = new Map<string, () => void>();
+
 export function isWithin(directory: string, path: string): boolean {
   const rest = relative(directory, path);
   return !/^\.\.(?:[/\\]|$)/.test(rest) && !isAbsolute(rest);
@@ -63,6 +66,7 @@ export function forbiddenLink(path: string, access: 'read' | 'write' = 'read'): 
 /** Returns the absolute path if it has no forbidden link. @throws UserError (exit code 2) */
 export function confine(path: string, access: 'read' | 'write' = 'read'): string {
   const link = forbiddenLink(path, access);
+  if (link === undefined && deferredFiles.size > 0) deferredFiles.get(realPathOf(path))?.();
   if (link === undefined) return resolve(path);
   const where = access === 'read' ? 'leads outside the repository or into .git' : 'is in the repository';
   throw usageError(

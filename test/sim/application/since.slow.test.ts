@@ -1,10 +1,12 @@
 import { execFileSync } from 'node:child_process';
-import { existsSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeEach, expect, it } from 'vitest';
 
 import { blockedReleases } from '../../../sim/application/change/definitions.ts';
+import { faultKinds } from '../../../sim/application/application.ts';
+import { baselineText, parseBaseline } from '../../../sim/application/findings/baseline.ts';
 import { renderMarkdown } from '../../../sim/runner/application/application-markdown.ts';
 import { runApplicationTest } from '../../../sim/runner/application/application-test.ts';
 import { renderTest } from '../../../sim/runner/application/application-text.ts';
@@ -56,8 +58,9 @@ const write = (changes) =>
   );
 const plan = (flags = { since: 'HEAD' }) =>
   load('app.yaml', { faults: 'rollout', nodes: '1', zones: '1', ...flags }, loadGroups);
-const run = async (test) =>
-  (await runApplicationTest(test, { baseline: [], jobs: 1, verify: 'never', onProgress() {} })).report;
+const run = async (test, gate = {}) =>
+  (await runApplicationTest(test, { baseline: [], ...gate, jobs: 1, verify: 'never', onProgress() {} }))
+    .report;
 const errorsOf = ({ findings }) =>
   findings.filter((one) => one.severity === 'error' && !one.isAccepted).map(({ id }) => id);
 
@@ -66,11 +69,11 @@ function commit() {
   git('commit', '-m', 'old');
 }
 
-function change(before, after) {
+function change(before, after, flags = {}) {
   write(before);
   commit();
   write({ ...before, ...after });
-  return plan();
+  return plan({ since: 'HEAD', ...flags });
 }
 
 beforeEach(() => {
@@ -116,9 +119,21 @@ it.each([
     expect(errorsOf((await plan({ from: fileWith(listOf(before)) })).rest)).toEqual(errors);
 });
 
-it('fails for the first Secret that the input lacks, and for the address of a deleted Service', async () => {
-  const added = await change({}, { web: web({ envFrom: [{ secretRef: { name: 'vault' } }] }) });
-  expect(errorsOf(added.rest)).toEqual(missing);
+it.each([[{}], [{ secret: null }]])(
+  'lists an outside object that a change starts to need in case %#',
+  async (before) => {
+    const { rest } = await change(before, { web: web({ envFrom: [{ secretRef: { name: 'vault' } }] }) });
+    expect(rest.findings).toMatchObject([
+      {
+        cause: 'assumed-object',
+        severity: 'warning',
+        message: expect.stringContaining('Secret default/vault'),
+      },
+    ]);
+  },
+);
+
+it('fails for the address of a deleted Service', async () => {
   const api = object('v1', 'Service', 'api', { spec: { selector: { app: 'api' }, ports: [{ port: 80 }] } });
   const caller = web({ env: [{ name: 'API_URL', value: 'http://api:80' }] });
   expect(errorsOf((await change({ api, web: caller }, { api: null })).rest)).toEqual(missing);
@@ -138,15 +153,15 @@ it.each([
   ['incomplete', 'adds CiliumNetworkPolicy default/deny', { policy }],
 ])('is %s without a run if the change %s', async (outcome, text, after) => {
   const report = await run(await change({ db: release('1.0.0') }, after));
-  expect(report).toMatchObject({ outcome, seeds: 0 });
+  expect(report).toMatchObject({ outcome, verdict: 'passed', seeds: 0 });
   expect(renderTest(report)).toContain(text);
 });
 
 it.each([
-  [1, { image: 'web:2' }],
-  [2, { args: ['--verbose'] }],
-])('accepts old errors in %i runs for %j', async (seeds, container) => {
-  const report = await run(await change({}, { web: web(container) }));
+  [1, undefined],
+  [2, 'rollout'],
+])('accepts old errors in %i runs with --faults %s', async (seeds, faults) => {
+  const report = await run(await change({}, { web: web({ args: ['--verbose'] }) }, { faults }));
   expect(report).toMatchObject({ outcome: 'passed', seeds });
   expect(report.findings[0]).toMatchObject({ severity: 'error', isExisting: true });
 });
@@ -212,10 +227,6 @@ const moved = (container = {}) => ({
 });
 
 it.each([
-  ['repeated-claim', {}, { web: mounting('a', 'b') }],
-  ['', { web: mounting('a', 'b') }, { web: mounting('a', 'c') }],
-  ['repeated-port-name', {}, { web: serving(80, 81), service: service('http') }],
-  ['', {}, { web: serving(80, 81) }],
   ['clients', allowing({ app: 'traefik' }), allowing({ app: 'traefik', team: 'shop' })],
   ['', allowing({ app: 'traefik', team: 'shop' }), allowing({ app: 'traefik' })],
   ['clients', {}, allowing({ app: 'traefik' })],
@@ -226,6 +237,16 @@ it.each([
 ])('plans the major gap "%s" in case %#', async (expected, before, after) => {
   const { untested } = (await change(before, after)).rest;
   expect(untested.flatMap(({ id, isMinor }) => (isMinor ? [] : id.split('/').at(-1))).join()).toBe(expected);
+});
+
+it.each([
+  ['repeated-claim', { web: mounting('a', 'b') }],
+  ['repeated-port-name', { web: serving(80, 81), service: service('http') }],
+])('plans a warning for a new %s', async (reason, after) => {
+  const { groups } = await change({}, after);
+  expect(groups[0].plan.value.doubts).toContainEqual(
+    expect.objectContaining({ reason, severity: 'warning' }),
+  );
 });
 
 it('plans no assumption about an object that an error names', async () => {
@@ -242,9 +263,9 @@ it('plans the old version with the claim that it lacked', async () => {
 
 it.each([
   [1, true, 'Kustomization a/b', 0],
-  [1, false, 'Kustomization a/b', 0],
+  [0, false, 'Kustomization a/b', 0],
   [0, true, 'Kustomization a/c', 0],
-  [0, false, 'Kustomization a/b', 1],
+  [0, true, 'Kustomization a/b', 2],
 ])('plans %i blocked releases in case %#', (count, isRendered, parent, oldCount) => {
   const items = [
     ['helm.toolkit.fluxcd.io/v2', 'HelmRelease', 'Kustomization a/b'],
@@ -270,4 +291,168 @@ it.each([
 ])('plans the errors %j for an object that was already invalid', async (errors, container) => {
   const { rest } = await change({ web: web({ imag: 'a' }) }, { web: web(container) });
   expect(errorsOf(rest)).toEqual(errors);
+});
+
+const withSpec = (fields, container = {}) => ({
+  ...web(container),
+  spec: { ...web(container).spec, ...fields },
+});
+const labelled = (labels) =>
+  withSpec({ template: { ...web().spec.template, metadata: { labels: { app: 'web', ...labels } } } });
+const budget = (matchLabels) =>
+  object('policy/v1', 'PodDisruptionBudget', 'web', {
+    spec: { maxUnavailable: 1, selector: { matchLabels } },
+  });
+const keeping = (container) => ({
+  ...withSpec({ updateStrategy: { type: 'OnDelete' } }, container),
+  kind: 'StatefulSet',
+});
+const requesting = web({ resources: { requests: { cpu: '200m' } } });
+const api = {
+  api: object('v1', 'Service', 'api', { spec: { selector: { app: 'web' }, ports: [{ port: 80 }] } }),
+};
+
+it.each([
+  ['an image', {}, { web: web({ image: 'registry.example/web:2' }) }, []],
+  ['a request', {}, { web: requesting }, []],
+  ['a label', {}, { web: labelled({ team: 'shop' }) }, []],
+  ['a deleted claim', { claim: claim() }, { claim: null }, []],
+  ['a budget', {}, { budget: budget({ app: 'web' }) }, ['drain', 'spot']],
+  ['a deleted budget', { budget: budget({ app: 'web' }) }, { budget: null }, ['drain', 'spot']],
+  [
+    'a grace period',
+    {},
+    { web: withPod({ terminationGracePeriodSeconds: 5 }) },
+    ['rollout', 'drain', 'spot'],
+  ],
+  [
+    'replicas',
+    { web: withSpec({ replicas: 3 }) },
+    { web: withSpec({ replicas: 2 }) },
+    ['node-loss', 'zone-loss', 'drain', 'placement', 'spot', 'chaos'],
+  ],
+  [
+    'a selected label',
+    { budget: budget({ tier: 'a' }), web: labelled({ tier: 'a' }) },
+    { web: labelled({}) },
+    faultKinds,
+  ],
+  ['an image that is always pulled', {}, { web: web({ image: 'web:latest' }) }, faultKinds],
+  [
+    'a dependency',
+    api,
+    { web: web({ env: [...env, { name: 'API_URL', value: 'http://api:80' }] }) },
+    faultKinds,
+  ],
+  ['pods that an upgrade keeps', { web: keeping({}) }, { web: keeping({ args: ['a'] }) }, faultKinds],
+  ['an unlisted field', {}, { web: withPod({ hostPID: true }) }, faultKinds],
+  ['a new workload', { web: null }, { web: web() }, faultKinds],
+])('selects the faults for %s', async (_, before, after, faults) => {
+  const { groups } = await change(before, after, { faults: undefined, nodes: undefined, zones: undefined });
+  expect(new Set(groups[0].change.faults)).toEqual(new Set(faults));
+});
+
+it.each([{ nodes: '2' }, { nodeCapacity: 'cpu=1' }])(
+  'selects all faults for a request with %j',
+  async (flags) => {
+    const { groups } = await change(
+      {},
+      { web: requesting },
+      { faults: undefined, nodes: undefined, ...flags },
+    );
+    expect(new Set(groups[0].change.faults)).toEqual(new Set(faultKinds));
+  },
+);
+
+const route = (host, timeout) =>
+  object('networking.istio.io/v1', 'VirtualService', 'web', {
+    spec: { http: [{ timeout, route: [{ destination: { host } }] }] },
+  });
+
+async function accept(test) {
+  const { findings, untested } = await run(test);
+  const text = baselineText(findings, [], untested, test.acceptance.digestOf);
+  writeFileSync('accepted.yaml', text);
+  return parseBaseline(text).value;
+}
+
+it('fails for a route only on request, and accepts only that change of it', async () => {
+  const test = await change({ route: route('web', '1s') }, { route: route('web', '2s') });
+  expect(await run(test)).toMatchObject({ verdict: 'passed', outcome: 'incomplete' });
+  expect((await run(test, { failOnGaps: 'major' })).verdict).toBe('failed');
+  const gate = { failOnGaps: 'major', baseline: await accept(test) };
+  expect((await run(test, gate)).verdict).toBe('passed');
+  const id = 'untested/VirtualService/default/web';
+  const rejected = { verdict: 'failed', unusedBaseline: [id] };
+  expect(await run(test, { ...gate, baseline: [{ id }] })).toMatchObject(rejected);
+  expect(
+    await run(await change({ route: route('web', '2s') }, { route: route('wbe', '2s') }), gate),
+  ).toMatchObject(rejected);
+});
+
+it('accepts the deletion of a claim once', async () => {
+  const deletion = () =>
+    change({ claim: claim(), web: null, service: null }, { claim: null }, { baseline: 'accepted.yaml' });
+  const baseline = await accept(await deletion());
+  expect(errorsOf(await run(await plan({ since: 'HEAD', baseline: 'accepted.yaml' }), { baseline }))).toEqual(
+    [],
+  );
+  expect(errorsOf(await run(await deletion(), { baseline }))).toEqual([
+    'deleted-data/PersistentVolumeClaim/default/data',
+  ]);
+});
+
+it.each([
+  ['1.35', '192.0.2.7/24', 'Egress', 'warning'],
+  ['1.35', '192.0.002.0/24', 'Egress', 'warning'],
+  ['1.35', '::ffff:192.0.2.0/120', 'Egress', 'warning'],
+  ['1.35', '192.0.2.7/24', 'Outgress', 'error'],
+  ['1.35', '192.0.2.0/33', 'Egress', 'error'],
+  ['1.36', '192.0.2.7/24', 'Egress', 'error'],
+  [undefined, '192.0.2.7/24', 'Egress', 'error'],
+])('validates for Kubernetes %s a policy for %s with %s', async (kubeVersion, cidr, type, severity) => {
+  const spec = { podSelector: {}, policyTypes: [type], egress: [{ to: [{ ipBlock: { cidr } }] }] };
+  const { rest, current } = await change(
+    {},
+    { out: object('networking.k8s.io/v1', 'NetworkPolicy', 'out', { spec }) },
+    { kubeVersion },
+  );
+  expect(rest.findings).toMatchObject([{ cause: 'invalid-object', severity }]);
+  expect(current.manifests.some((one) => one.object.kind === 'NetworkPolicy')).toBe(severity === 'warning');
+  if (severity === 'warning') expect(rest.findings[0].message).toContain('Kubernetes 1.36');
+});
+
+it.each([
+  ['1.24', 'warning'],
+  ['1.25', 'error'],
+])('reports a removed API version for Kubernetes %s as %s', async (kubeVersion, severity) => {
+  const { rest } = await change(
+    {},
+    { budget: { ...budget({ app: 'web' }), apiVersion: 'policy/v1beta1' } },
+    { kubeVersion },
+  );
+  expect(rest.findings).toMatchObject([{ cause: 'invalid-object', severity }]);
+});
+
+it('needs only the files of a partial clone that it reads', async () => {
+  mkdirSync('docs');
+  for (const image of ['web:1', 'web:2']) {
+    for (const file of ['docs/page.md', 'README.md']) writeFileSync(file, image + file);
+    write({ web: web({ image }) });
+    commit();
+  }
+  git('config', 'uploadpack.allowFilter', 'true');
+  git('clone', '--filter=blob:none', '--sparse', `file://${process.cwd()}`, 'clone');
+  process.chdir('clone');
+  expect((await plan()).groups).toEqual([]);
+  const { message } = await plan({ since: 'HEAD^' }).catch((error) => error);
+  expect(message).toContain('lacks that version of app.yaml');
+  execFileSync('sh', ['-c', /`(git .*)`/.exec(message)[1]]);
+  expect((await plan({ since: 'HEAD^' })).groups).toHaveLength(1);
+});
+
+it('reads a large file of the old revision on demand', async () => {
+  const large = object('v1', 'ConfigMap', 'large', { data: { text: 'a'.repeat(300_000) } });
+  const { rest } = await change({ large, claim: claim() }, { claim: null });
+  expect(rest.change.deleted).toEqual(['PersistentVolumeClaim default/data']);
 });

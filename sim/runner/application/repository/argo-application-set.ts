@@ -9,6 +9,7 @@ import { fieldAt } from '../../../manifests/fields.ts';
 import { entriesBelow, matchesGlob } from './checkout.ts';
 import type { Deployed, Deployer } from './deployer.ts';
 import { helmTemplate } from './helm-template.ts';
+import { Rejection } from './tools.ts';
 import { parseMaps } from './workspace.ts';
 
 const setFields = `generators template templatePatch goTemplate goTemplateOptions syncPolicy preservedFields
@@ -44,7 +45,7 @@ export function renderApplicationSet(deployer: Deployer): Deployed {
           parseMaps(textOf(filled['patch']), 'templatePatch')[0] ?? {},
         );
         const name = textOf(fieldAt(application, 'metadata', 'name'));
-        if (name === '') throw new Error('its template has no metadata.name');
+        if (name === '') throw new Rejection('its template has no metadata.name');
         const object = {
           ...mapOf(application),
           apiVersion: document.object.apiVersion,
@@ -55,7 +56,7 @@ export function renderApplicationSet(deployer: Deployer): Deployed {
       },
     );
   };
-  if (listOf(spec['generators']).length === 0) throw new Error('it has no generators');
+  if (listOf(spec['generators']).length === 0) throw new Rejection('it has no generators');
   const documents = listOf(spec['generators']).flatMap((one) =>
     workspace.attempt(subject, () => generate(mapOf(one))),
   );
@@ -134,7 +135,15 @@ function fill({ workspace, spec }: Deployer, template: JsonMap, all: readonly Js
     ],
   ]);
   const options = { release: 'template', namespace: 'default', values: [JSON.stringify({ all })], flags: [] };
-  const rows = listOf(fieldAt(helmTemplate(workspace.tools, chart, options).documents[0]?.object, 'rows'));
+  let rows: readonly unknown[];
+  try {
+    rows = listOf(fieldAt(helmTemplate(workspace.tools, chart, options).documents[0]?.object, 'rows'));
+  } catch (error) {
+    // Argo CD may have a function that Helm lacks.
+    throw error instanceof Rejection && /function "\w+" not defined/.test(error.message)
+      ? new Error(error.message)
+      : error;
+  }
   return rows.map((row) => mapOf(mapTemplates(template, (text) => textOf(listOf(row)[texts.indexOf(text)]))));
 }
 

@@ -13,6 +13,7 @@ import { entriesBelow, matchesGlob, urlKey } from './checkout.ts';
 import type { Deployed, Deployer } from './deployer.ts';
 import { kustomizationIn, kustomize } from './kustomize.ts';
 import { matchesPath } from './path-patterns.ts';
+import { Rejection } from './tools.ts';
 import { toolFor } from './workspace.ts';
 
 const applicationFields =
@@ -86,7 +87,9 @@ function renderSource(deployer: Deployer, source: JsonMap, at: YamlPath, namespa
   const version = String(source['targetRevision'] ?? '');
   const helm = (chart: Chart): Deployed =>
     renderHelm(deployer, chart, mapOf(source['helm']), [...at, 'helm'], namespace);
-  if (url === '') throw new Error('it has no source with a repoURL');
+  if (url === '') throw new Rejection('it has no source with a repoURL');
+  if (name === '' && path.startsWith('/'))
+    throw new Rejection(`Argo CD rejects the absolute path ${path}; remove its leading slash`);
   const plugin = {
     ...subject,
     kind: 'Plugin',
@@ -210,7 +213,7 @@ function valuesPath({ workspace, subject, spec }: Deployer, chart: Chart, name: 
     const source = listOf(spec['sources'])
       .map(mapOf)
       .find((one) => one['ref'] === ref);
-    if (source === undefined) throw new Error(`no source has the ref of ${name}`);
+    if (source === undefined) throw new Rejection(`no source has the ref of ${name}`);
     return workspace.sourcePath(subject, textOf(source['repoURL']), textOf(source['targetRevision']), path);
   }
   if (!chart.isLocal && /[*?[]/.test(name)) throw new Error(`${name} is not expanded in a remote chart`);

@@ -11,7 +11,7 @@ import { chartSources, unpack } from '../chart-sources.ts';
 import { satisfies, chartsBelow, type RemoteChart } from './chart-store.ts';
 import { entriesBelow } from './checkout.ts';
 import { helmTemplate, type TemplateOptions } from './helm-template.ts';
-import type { Files } from './tools.ts';
+import { Rejection, type Files } from './tools.ts';
 import { parseMaps, type Workspace } from './workspace.ts';
 
 const dependenciesMax = 100;
@@ -50,7 +50,7 @@ export function fileOfChart({ path }: Chart, name: string): string {
   const wanted = join('/', name);
   if (isDirectory(path)) return readConfined(inStore(path, `.${wanted}`)).toString();
   const found = [...unpack(readConfined(path))].find(([file]) => file.slice(file.indexOf('/')) === wanted);
-  if (found === undefined) throw new Error(`${name} does not exist in the chart`);
+  if (found === undefined) throw new Rejection(`${name} does not exist in the chart`, true);
   return found[1].toString();
 }
 
@@ -63,6 +63,7 @@ export function renderChart(
 ): readonly Document[] {
   const { files, added } = collect(workspace, chart, location);
   const root = workspace.shown(chart.path);
+  if ([...workspace.placeholders].some((one) => options.values.join().includes(one))) workspace.lacks();
   if (chart.isLocal) Object.assign(workspace.sources, chartSources(root, chart.path));
   const flags = [...options.flags, ...[...workspace.apiVersions].map((one) => `--api-versions=${one}`)];
   const { documents, notice, repeatedKeys } = helmTemplate(workspace.tools, files, { ...options, flags });

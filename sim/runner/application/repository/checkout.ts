@@ -12,17 +12,20 @@ import {
   belongsTo,
   confine,
   forbiddenLink,
+  gitSucceeds,
   isWithin,
   realPathOf,
   repositoryOf,
 } from '../../../../src/host/files/confined-file.ts';
 import { isDirectory } from '../../../../src/host/files/manifest-directory.ts';
 import { patternSecondsMax, withTimeLimit } from './limits.ts';
+import { Rejection } from './tools.ts';
 
 /** How far above the input the root may be, if Git does not mark it. */
 const levelsMax = 4;
 const wildcardsMax = 8;
 const entriesMax = 50_000;
+const indexBytesMax = 256 * 1024 ** 2;
 const toolFile = /^(?:Chart\.yaml|kustomization\.ya?ml|Kustomization)$/;
 
 export { isWithin };
@@ -57,6 +60,7 @@ export class Checkout {
   #boundary: string | undefined;
   #remotes: readonly string[] | undefined;
   #assumedUrl: string | undefined;
+  #omitted: readonly string[] | undefined;
 
   /** `input` is a real path. A scenario is trusted, so its input is not confined. */
   constructor(input: string, isConfined: boolean) {
@@ -95,10 +99,24 @@ export class Checkout {
       this.#readable.add(path);
     const roots = this.#boundary === undefined ? [...this.#readable] : [this.#boundary];
     if (this.#isConfined && !roots.some((root) => belongsTo(root, path)))
-      throw new Error(`${name} is outside the repository or in .git`);
-    if (real === undefined) throw new Error(`${name} does not exist`);
+      throw new (real === undefined ? Rejection : Error)(`${name} is outside the repository or in .git`);
+    if (real === undefined) throw this.missing(path, `${name} does not exist`);
     if (!isDirectory(real) && !statSync(real).isFile()) throw new Error(`${name} is not a regular file`);
     return real;
+  }
+
+  /** Returns the error for a path that does not exist. The deployer may have one that only this checkout lacks. */
+  missing(path: string, message: string): Error {
+    const root = this.#gitRoot;
+    if (root === undefined) return new Rejection(message);
+    this.#omitted ??= omittedPaths(root).map((name) => join(root, name));
+    if (this.#omitted.some((one) => isWithin(path, one) || isWithin(one, path)))
+      return new Error(
+        `${message} in this checkout; add it with \`git sparse-checkout add\` or \`git submodule update --init\``,
+      );
+    return gitSucceeds(root, ['check-ignore', '--quiet', path])
+      ? new Error(`${message}, and Git ignores it; create it before the test`)
+      : new Rejection(message);
   }
 
   /** Returns the root to which the path of a source is relative. The first path that exists decides it. */
@@ -106,7 +124,11 @@ export class Checkout {
     const roots = this.#rootsWith(path);
     const isLikely = (one: string) => one === this.#gitRoot || !isWithin(this.#input, join(one, path));
     const root = roots.find(isLikely) ?? roots[0];
-    if (root === undefined) throw new Error(`the repository has no path ${path}`);
+    const message = `the repository has no path ${path}`;
+    if (root === undefined)
+      throw this.#gitRoot === undefined
+        ? new Error(message)
+        : this.missing(join(this.#gitRoot, path), message);
     this.#roots = [root];
     return (this.#boundary = root);
   }
@@ -137,6 +159,15 @@ export class Checkout {
     const { stdout } = spawnSync('git', words, { encoding: 'utf8' });
     return [...String(stdout).matchAll(/ (?!file:)(\S+:\S+)/g)].map(([, url]) => urlKey(url!));
   }
+}
+
+/** Lists the submodules of a work tree, and the files that its sparse checkout leaves out. */
+export function omittedPaths(root: string): readonly string[] {
+  const env = { ...process.env, GIT_ALLOW_PROTOCOL: '' };
+  const { stdout } = spawnSync('git', ['ls-files', '-tsz'], { cwd: root, env, maxBuffer: indexBytesMax });
+  return String(stdout)
+    .split('\0')
+    .flatMap((line) => /^(?:S|. 160000) [^\t]*\t(.*)/s.exec(line)?.[1] ?? []);
 }
 
 /** Returns the host and path of a URL, which are the same for SSH and HTTPS. */

@@ -15,6 +15,8 @@ import { partsBelow, toolFor, type Workspace } from './workspace.ts';
 
 type Part = ReturnType<typeof renderPart>;
 
+const needsContext = /execution error at|no matches for|no resource matches/;
+
 export function helmfilesIn(input: string): readonly string[] {
   const below = isDirectory(input) ? entriesBelow(input, (path) => !basename(path).startsWith('.')) : [];
   return [input, ...below].filter((path) => /^helmfile\.(?:d|ya?ml(?:\.gotmpl)?)$/.test(basename(path)));
@@ -78,7 +80,10 @@ function renderPart(
     subject,
     documents: documents.map((one) => withMetadata(one, { namespace })),
     includes: documents.length === 0 ? [] : [...workspace.used].filter((one) => one !== path),
-    gaps: workspace.unsimulated.splice(0),
+    // Nothing shows that this part is deployed alone, without further values or objects.
+    gaps: workspace.unsimulated
+      .splice(0)
+      .map((one) => (needsContext.test(one.reason) ? { ...one, isRejected: false } : one)),
   };
 }
 

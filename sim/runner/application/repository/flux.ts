@@ -73,6 +73,8 @@ function pathIn(deployer: Deployer, reference: JsonMap, path: string): string {
   if (include !== undefined)
     workspace.minorGap(subject, 'include', 'drydock does not follow this field of its source');
   const { commit, name, semver, tag, branch } = mapOf(ref);
+  if (reference['name'] !== 'flux-system' && (url ?? endpoint) === undefined && !workspace.checkout.has(path))
+    throw new Error(`the repository has no path ${path}, and its source is not in the input; add the source`);
   // `flux bootstrap` creates the source of this name for the repository itself.
   return reference['name'] === 'flux-system'
     ? workspace.sourcePath(subject, undefined, '', path)
@@ -141,7 +143,7 @@ function substitutionOf(deployer: Deployer): ((text: string) => string) | undefi
     if (value !== undefined) return value.replaceAll('\n', '');
     const isUnknown = variables.has(name) || sources.some(({ size }) => size === 0);
     if (isUnknown)
-      workspace.harmless(
+      workspace.lacks(
         subject,
         `gets ${hasDefault ? 'the default' : 'a placeholder'} for \${${name}}, whose value is encrypted or not in the input`,
       );
@@ -152,7 +154,9 @@ function substitutionOf(deployer: Deployer): ((text: string) => string) | undefi
         'set the variable, give it a default, or write $$ for a literal $',
       );
     else if (!hasDefault) workspace.harmless(subject, `does not set \${${name}}, so it is empty`);
-    return isUnknown && !hasDefault ? placeholderFor(name) : '';
+    if (!isUnknown || hasDefault) return '';
+    workspace.placeholders.add(placeholderFor(name));
+    return placeholderFor(name);
   };
   return (text) =>
     /^ {4}kustomize\.toolkit\.fluxcd\.io\/substitute: disabled$/m.test(text)
@@ -188,7 +192,7 @@ export function renderHelmRelease(deployer: Deployer): Deployed {
         `HelmRelease ${subject.name} needs ${missing}`,
         false,
       );
-    else if (text === undefined) workspace.harmless(subject, `is rendered without ${missing}`);
+    else if (text === undefined) workspace.lacks(subject, `is rendered without ${missing}`);
     if (targetPath === undefined) values.push(text ?? '');
     else if (text !== undefined && literal === true)
       flags.push(`--set-string=${textOf(targetPath)}=${text.replaceAll(/[\\,{]/g, '\\$&')}`);

@@ -12,11 +12,12 @@ import { newerKinds } from '../../../manifests/newer-api.ts';
 import type { Document } from '../../../manifests/rendering.ts';
 import { unpack } from '../chart-sources.ts';
 import { withDiscovery, type ServedKind } from '../helm-discovery.ts';
-import { documentsOf, run, type Files, type Tools } from './tools.ts';
+import { documentsOf, Rejection, run, type Files, type Tools } from './tools.ts';
 
 const archiveDepthMax = 5;
 const unpackedBytesMax = 256 * 1024 ** 2;
 const builtinKinds = builtinResources.map((one) => ({ apiVersion: apiVersionOf(one), kind: one.kind }));
+const readsCluster = /\blookup\s+"|APIVersions\.Has\s+"(?![\w.]+\.k8s\.io\/)[\w-]+\./;
 const servedBy = (kubeVersion: string) => [...builtinKinds, ...newerKinds(kubeVersion)];
 const versionsOf = (kubeVersion: string) =>
   new Set(servedBy(kubeVersion).flatMap(({ apiVersion, kind }) => [apiVersion, `${apiVersion}/${kind}`]));
@@ -66,7 +67,7 @@ export function helmTemplate(tools: Tools, chart: Files, options: TemplateOption
       options.release,
       join(directory, chart.has('chart.tgz') ? 'chart.tgz' : 'chart'),
     ];
-    const first = run('helm', ['template', ...words]);
+    const first = template(words, texts, tools);
     const second = texts.some(([, text]) => randomFunction.test(text))
       ? run('helm', ['template', ...words])
       : first;
@@ -85,6 +86,20 @@ export function helmTemplate(tools: Tools, chart: Files, options: TemplateOption
       notice: notices.flat().join('; '),
     };
   });
+}
+
+/** A template that reads the cluster's objects or custom APIs may fail only because there is no cluster. */
+function template(words: readonly string[], texts: Texts, { isVersionAssumed }: Tools): string {
+  try {
+    return run('helm', ['template', ...words]);
+  } catch (error) {
+    if (!(error instanceof Rejection) || !error.dependsOnInput) throw error;
+    const [file] = /templates\/[^\s:]+(?=:\d)/.exec(error.message) ?? [];
+    const needsCluster =
+      (isVersionAssumed && error.message.includes('requires kubeVersion')) ||
+      (file !== undefined && reachedBy(file, texts).some((text) => readsCluster.test(text)));
+    throw needsCluster ? new Error(error.message, { cause: error }) : error;
+  }
 }
 
 function loadsSchemas(schema: string): boolean {
@@ -118,7 +133,7 @@ function parse(output: string, repeatedKeys: string[]): readonly Document[] {
     // Only the first document of a file in crds/ has this comment.
     file = /^# Source: (?:(?!crds\/)[^/\n]+\/)?(.+)$/m.exec(text)?.[1] ?? file;
     const parsed = parseLocatedManifests(text, `${file} (as rendered)`, (at) => repeatedKeys.push(at));
-    if (!parsed.ok) throw new Error(parsed.error);
+    if (!parsed.ok) throw new Rejection(parsed.error, true);
     return parsed.value.map(({ object }) => ({ object, file, renderedBy: 'helm' as const }));
   });
 }
@@ -142,15 +157,19 @@ function withRandomKeys(document: Document, others: readonly Document[], texts: 
 
 /** Reports whether a template, or a helper that it names, can reuse the values of an installed release. */
 function mayKeepValues(file: string, texts: Texts): boolean {
+  const reached = reachedBy(file, texts);
+  return reached.length === 0 || reached.some((text) => /\blookup\s|\.Release\.Is/.test(text));
+}
+
+/** Returns the texts of a template and of the helpers that it names. */
+function reachedBy(file: string, texts: Texts): readonly string[] {
   const ending = file.slice(file.lastIndexOf('templates/'));
   const helpers = texts.flatMap(([, text]) => text.split(/\bdefine\s+(?=")/).slice(1));
   const reached = new Set(texts.filter(([name]) => name.endsWith(ending)).map(([, text]) => text));
-  for (const text of reached) {
-    if (/\blookup\s|\.Release\.Is/.test(text)) return true;
+  for (const text of reached)
     for (const [, name] of text.matchAll(/\b(?:include|template)\s+("[^"]+")/g))
       for (const helper of helpers) if (helper.startsWith(name!)) reached.add(helper);
-  }
-  return reached.size === 0;
+  return [...reached];
 }
 
 /** Renders the chart again if it has chosen an API version that Kubernetes has removed. */

@@ -14,8 +14,8 @@ import type { Document } from '../../../manifests/rendering.ts';
 import { remoteChart, renderChart } from './chart.ts';
 import { isWithin } from './checkout.ts';
 import { isIgnored } from './path-patterns.ts';
-import { documentsOf, run, type Files } from './tools.ts';
-import { parseMaps, partsBelow, toolFiles, toolFor, type Workspace } from './workspace.ts';
+import { documentsOf, Rejection, run, type Files } from './tools.ts';
+import { parseMaps, partsBelow, toolFiles, toolFor, withoutUser, type Workspace } from './workspace.ts';
 
 const originAnnotation = 'config.kubernetes.io/origin';
 const nestingMax = 5;
@@ -107,7 +107,7 @@ class Build {
     return documentsOf(this.#build()).flatMap((text) => {
       const substituted = substitute !== undefined && text.includes('$') ? substitute(text) : text;
       const parsed = parseLocatedManifests(substituted, `${shown(this.#top)} (as rendered)`);
-      if (!parsed.ok) throw new Error(parsed.error);
+      if (!parsed.ok) throw new Rejection(parsed.error, true);
       return parsed.value.map(({ object: annotated }): Document => {
         const { [originAnnotation]: origin, ...others } = annotated.metadata.annotations ?? {};
         const field = Object.keys(others).length === 0 ? [] : [originAnnotation];
@@ -217,7 +217,8 @@ class Build {
       const text = (workspace.sources[workspace.shown(file)] = workspace.read('/', file).toString());
       return parseMaps(text, workspace.shown(file))[0] ?? {};
     }
-    if (directory !== this.#top) throw new Error(`${workspace.shown(directory)} has no kustomization.yaml`);
+    if (directory !== this.#top)
+      throw workspace.checkout.missing(file, `${workspace.shown(directory)} has no kustomization.yaml`);
     const resources = partsBelow(directory).filter((path) => {
       const main = isDirectory(path) ? (kustomizationIn(path) ?? join(path, 'Chart.yaml')) : path;
       const isExcluded = this.#isIgnored(main);
@@ -265,7 +266,7 @@ class Build {
       if (!workspace.follows) return [name];
       workspace.gap(
         workspace.subjectAt('Resource', directory, withoutVersion(name)),
-        'it is remote; copy it into the repository, or accept the gap for all its versions',
+        `it is remote; copy ${withoutUser(name)} into the repository, or accept the gap for all its versions`,
         !/\bcrds?\b/.test(name),
       );
       return [];
@@ -315,7 +316,7 @@ class Build {
         path ?? directory,
         textOf(fieldAt(plugin, 'metadata', 'name')),
       );
-      if (/sops/i.test(kind)) workspace.harmless(subject, 'does not run, so its Secrets get placeholders');
+      if (/sops/i.test(kind)) workspace.lacks(subject, 'does not run, so its Secrets get placeholders');
       else
         workspace.gap(subject, 'no plugin of kustomize runs; test the output of `kustomize build` instead');
       return [];

@@ -24,6 +24,19 @@ export type Files = Map<string, Buffer | string>;
 /** A fault of the machine or the flags, which is not a gap of one part of the input. */
 export class SetupError extends Error {}
 
+/** The real deployer would fail too. If `dependsOnInput`, that holds only if drydock had all of its input. */
+export class Rejection extends Error {
+  readonly dependsOnInput: boolean;
+
+  constructor(message: string, dependsOnInput = false) {
+    super(message);
+    this.dependsOnInput = dependsOnInput;
+  }
+}
+
+/** No further value or object repairs these. */
+const syntaxErrors = { helm: /parse error at \(/, kubectl: /\byaml: |MalformedYAML|already registered id/ };
+
 export function run(
   program: Program,
   words: readonly string[],
@@ -50,7 +63,10 @@ export function run(
     );
   const cause = error?.message ?? stderr.replace(/^(Use --debug|# Warning).*$/gm, '').trim();
   const hint = cause.includes('requires kubeVersion') ? "; set your cluster's with --kube-version" : '';
-  throw new Error(`\`${program} ${words[0]}\` failed: ${cause}${hint}`);
+  const message = `\`${program} ${words[0]}\` failed: ${cause}${hint}`;
+  throw status === 1 && !cause.includes('unknown flag')
+    ? new Rejection(message, !syntaxErrors[program].test(cause))
+    : new Error(message);
 }
 
 export function documentsOf(output: string): readonly string[] {
@@ -63,9 +79,11 @@ export class Tools {
 
   /** The version of Kubernetes that charts see. */
   readonly kubeVersion: string;
+  readonly isVersionAssumed: boolean;
 
-  constructor(cache: string | undefined, kubeVersion = simulatedVersion) {
-    this.kubeVersion = kubeVersion.replace(/^v?/, 'v').replace(/^v1\.\d+$/, '$&.0');
+  constructor(cache: string | undefined, kubeVersion?: string) {
+    this.isVersionAssumed = kubeVersion === undefined;
+    this.kubeVersion = (kubeVersion ?? simulatedVersion).replace(/^v?/, 'v').replace(/^v1\.\d+$/, '$&.0');
     this.#cache = cache === undefined ? undefined : new TestCache(cache, 'renderings');
   }
 

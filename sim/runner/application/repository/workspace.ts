@@ -3,7 +3,8 @@
  *
  * 1. The tools get copies of checked files, so they cannot change the repository or run its plugins.
  * 2. Only `helm pull` uses the network.
- * 3. A part that cannot be rendered throws an Error, which `attempt` records as a gap.
+ * 3. A part that cannot be rendered throws an Error, which `attempt` records as a gap. It is also an error
+ *    if the real deployer has the same input and rejects it (`Rejection`).
  * 4. Any other difference from the real deployer is a finding (`reject`), a gap (`gap`, `minorGap`) or `harmless`.
  */
 
@@ -20,6 +21,8 @@ import { isDirectory } from '../../../../src/host/files/manifest-directory.ts';
 import type { Release, Unsimulated } from '../../../manifests/manifest.ts';
 import { repeatedKey, type ObjectNote } from '../../../manifests/notices.ts';
 import {
+  hasKind,
+  isTemplate,
   whyUnreadable,
   type ObjectName,
   type ReaderFinding,
@@ -28,7 +31,7 @@ import {
 import { Locator, type Document, type Tool } from '../../../manifests/rendering.ts';
 import { ChartStore } from './chart-store.ts';
 import { Checkout, entriesBelow } from './checkout.ts';
-import { SetupError, Tools } from './tools.ts';
+import { Rejection, SetupError, Tools } from './tools.ts';
 
 const reasonLengthMax = 1000;
 /** Fields of the deployers that are not followed, but do not change the objects of a release that renders. */
@@ -66,7 +69,7 @@ export function partsBelow(directory: string, withNested = false): readonly stri
 /** Parses a file of settings. As in the tools, the last value of a repeated key wins. */
 export function parseMaps(text: string, name: string): readonly JsonMap[] {
   const read = readDocuments(text, 'kubernetes', { onDuplicate: () => undefined });
-  if (!read.ok) throw new Error(`${name}:${read.error.line}: ${read.error.message}`);
+  if (!read.ok) throw new Rejection(`${name}:${read.error.line}: ${read.error.message}`);
   return read.value.map(({ value }) => mapOf(value));
 }
 
@@ -74,6 +77,10 @@ export interface HostOptions {
   readonly pullCharts?: boolean | undefined;
   readonly cache?: string | undefined;
   readonly kubeVersion?: string | undefined;
+  /** Reports a rejected chart or kustomization instead of throwing, even if it is the whole input. */
+  readonly reportsRejected?: boolean | undefined;
+  /** With `reportsRejected`, it extends that to one that drydock cannot render for another reason. */
+  readonly since?: string | undefined;
 }
 
 /** The state of rendering one input. */
@@ -91,11 +98,17 @@ export class Workspace {
   /** The APIs that the definitions so far add to the cluster, as Helm names them. */
   readonly apiVersions = new Set<string>();
   readonly notices = new Set<string>();
+  /** The texts that stand for the unknown values of variables. */
+  readonly placeholders = new Set<string>();
   /** The real paths of the files, charts and kustomizations that have been rendered. */
   used = new Set<string>();
   /** Returns the name of a real path in messages. */
   readonly shown: (path: string) => string;
   readonly #locator = new Locator(this.sources);
+  /** How often an input of the real deployer was unavailable so far. */
+  #lacks = 0;
+  /** How often the real deployer had a way to supply or skip a file, such as a plugin. */
+  #workarounds = 0;
 
   /** `input` is the real path of what the user calls `name`. */
   constructor(
@@ -131,7 +144,8 @@ export class Workspace {
     return this.attempt(this.subjectAt('File', path), () => {
       const text = this.readPlain('/', path).toString();
       const parsed = parseLocatedManifests(text, file, (at) => this.notices.add(repeatedKey(at)));
-      if (!parsed.ok && /^(?:kind|\s*"kind"):/m.test(text)) throw new Error(parsed.error);
+      if (!parsed.ok && hasKind(text))
+        throw new (isTemplate(text) && flux === undefined ? Error : Rejection)(parsed.error);
       if (!parsed.ok && flux !== undefined)
         this.reject(
           flux,
@@ -154,6 +168,10 @@ export class Workspace {
     if (!/^(?:refs\/heads\/)?(?:HEAD|main|master|)$/.test(revision)) {
       if (join('/', path) === '/')
         throw new Error(`it deploys the whole revision ${revision}; check that out and test it`);
+      if (!this.checkout.has(path))
+        throw new Error(
+          `its path ${path} can only be in the revision ${revision}; check that out and test it`,
+        );
       const text = `is read from the files as checked out, instead of the revision ${revision}`;
       // A branch may be the one that is checked out.
       if (/\d\.[\dx*]|^[\da-f]{7,40}$/.test(revision))
@@ -195,12 +213,19 @@ export class Workspace {
     this.notes.push({ type, object: `${kind} ${name}`, location, text });
   }
 
+  /** Records that a release is rendered without a value that its deployer has. Without `subject`, a note exists already. */
+  lacks(subject?: Release, text = ''): void {
+    this.#lacks++;
+    if (subject !== undefined) this.harmless(subject, text);
+  }
+
   /** A field that is not among the words of `known` is harmless, misspelled or a gap. */
   checkFields(subject: Release, prefix: string, fields: unknown, known: string): void {
     const words = known.split(/\s+/);
     for (const key of Object.keys(mapOf(fields)).filter((one) => !words.includes(one))) {
       // kustomize ignores the case of a chart's fields.
       const meant = subject.kind === 'Chart' ? undefined : nearest(key, words, key.length < 8 ? 1 : 2);
+      if (key.startsWith('ignoreMissing')) this.#workarounds++;
       if (harmlessField.test(key)) this.harmless(subject, `is tested without ${prefix}${key}`, 'adapted');
       else if (meant === undefined)
         this.minorGap(subject, prefix + key, 'drydock does not follow this field');
@@ -221,28 +246,42 @@ export class Workspace {
   /** `detail` ends the gap's ID, so that accepting it does not accept the loss of the whole release. */
   minorGap(subject: Release, detail: string, reason: string): void {
     const name = `${subject.name}/${detail}`;
+    if (detail !== 'revision') this.#lacks++;
     this.unsimulated.push({ ...subject, name, reason, deploysPods: false, isMinor: true });
   }
 
-  gap(subject: Release, cause: string, deploysPods = true): void {
+  gap(subject: Release, cause: string, deploysPods = true, isRejected = false): void {
+    this.#lacks++;
+    if (subject.kind === 'Plugin') this.#workarounds++;
     const line = cause.replaceAll(/\s+/g, ' ');
     // The tools print the root cause last.
     const half = reasonLengthMax / 2;
     const reason = line.length > reasonLengthMax ? `${line.slice(0, half)} … ${line.slice(-half)}` : line;
-    this.unsimulated.push({ ...subject, reason, deploysPods });
+    this.unsimulated.push({ ...subject, reason, deploysPods, ...(isRejected && { isRejected }) });
   }
 
-  attempt<T>(subject: Release, render: () => readonly T[]): readonly T[] {
+  attempt<T>(
+    subject: Release,
+    render: () => readonly T[],
+    isGap?: (error: unknown) => boolean,
+  ): readonly T[] {
+    const [lacks, workarounds] = [this.#lacks, this.#workarounds];
     try {
       return render();
     } catch (error) {
-      if (error instanceof SetupError || !this.follows) throw error;
-      this.gap(subject, (error as Error).message);
+      if (error instanceof SetupError || !this.follows || isGap?.(error) === false) throw error;
+      const { message } = error as Error;
+      const isRejected =
+        error instanceof Rejection &&
+        (lacks === this.#lacks || !error.dependsOnInput) &&
+        workarounds === this.#workarounds &&
+        ![...this.placeholders].some((one) => message.includes(one));
+      this.gap(subject, message, true, isRejected);
       return [];
     }
   }
 }
 
-function withoutUser(url: string): string {
+export function withoutUser(url: string): string {
   return url.replace(/\/\/[^/]*@/, '//');
 }

@@ -25,7 +25,8 @@ import { behavioursText } from '../../../../sim/application/guesses/guess-text.t
 import { workloadId } from '../../../../sim/cluster/containers/behaviour.ts';
 import type { Unsimulated } from '../../../../sim/manifests/manifest.ts';
 import { TestCache } from '../../../../sim/runner/application/test-cache.ts';
-import { withChange } from '../../../../sim/application/change/plan-change.ts';
+import { withoutUnread } from '../../../../sim/application/change/inventory.ts';
+import { withChange, type Planned } from '../../../../sim/application/change/plan-change.ts';
 import { inputAssumptions, skippedObjects } from '../../../../sim/application/findings/coverage.ts';
 import { workloadGap } from '../../../../sim/application/findings/workload-coverage.ts';
 import { guessesOf, planGroups, type PlannedGroup } from '../../../../sim/application/groups/plan-groups.ts';
@@ -90,7 +91,7 @@ export async function testApplication(
     onProgress: progress.show,
     cache,
   }).finally(progress.stop);
-  writeOutputs(report, changes, current.sources.flat()[0] ?? {}, options);
+  writeOutputs(report, changes, current.sources.flat()[0] ?? {}, options, test.acceptance?.digestOf);
   const json = printableLines(JSON.stringify(report, null, 2));
   process.stdout.write(options.json === true ? `${json}\n` : renderTest(report, options.details));
   if (report.verdict === 'failed') process.exitCode = 1;
@@ -105,14 +106,15 @@ function loadInput(
   isExport: boolean,
 ) {
   const [settings, cluster] = [parseSettings(options), parseCluster(options)];
-  const [current, from] = loadVersions(input, oldInput, options, isExport);
+  const [current, old, history] = loadVersions(input, oldInput, options, isExport);
+  const from = old && { ...old, ...withoutUnread(old, current, options.namespace) };
   const { catalog, notes } = current;
   const { nodes, experiments, foreign } = catalog;
   const faults = settings.faults.concat(
     options.faults === undefined && experiments.length > 0 ? 'chaos' : [],
   );
   // Behaviours may describe the containers of either version.
-  for (const manifest of from?.manifests ?? []) catalog.record(manifest);
+  for (const manifest of old?.manifests ?? []) catalog.record(manifest);
   const behaviours = options.behaviours === undefined ? [] : loadBehaviours(options.behaviours, catalog);
   const planOptions = {
     settings: { ...settings, faults, behaviours },
@@ -128,7 +130,7 @@ function loadInput(
     words: argumentsText(input.paths, { ...options, ...(from && { from: oldInput.paths[0]! }) }),
     ...parseOverrides(options),
   };
-  return { current, from, planOptions, source, notices };
+  return { current, from, history, planOptions, source, notices };
 }
 
 /** Plans the whole input as one application. */
@@ -158,7 +160,7 @@ function planWhole({ current, planOptions, notices }: ReturnType<typeof loadInpu
 /** Plans the groups that the flags select. */
 export function loadGroups(input: ApplicationInput, oldInput: ApplicationInput, options: TestOptions) {
   const loaded = loadInput(input, oldInput, options, false);
-  const { current, from, planOptions, source, notices } = loaded;
+  const { current, from, history, planOptions, source, notices } = loaded;
   const { settings, services } = planOptions;
   const all = planGroups(from === undefined ? [current] : [current, from], planOptions, options.namespace);
   const isSelection = options.group !== undefined || services.length > 0;
@@ -199,8 +201,8 @@ export function loadGroups(input: ApplicationInput, oldInput: ApplicationInput, 
     notices,
   };
   const whole = { groups: selectGroups(all, options), rest };
-  const changed =
-    from === undefined ? whole : withChange(whole, [current, from], options, settings.behaviours);
+  const changed: Planned =
+    from === undefined ? whole : withChange(whole, [current, from, history], options, settings.behaviours);
   const isSelected = (label: string) => whole.groups.some(({ objects }) => objects.includes(label));
   const selected = {
     findings: changed.rest.findings.filter(
@@ -209,7 +211,7 @@ export function loadGroups(input: ApplicationInput, oldInput: ApplicationInput, 
     untested: [],
   };
   return {
-    groups: changed.groups,
+    ...changed,
     isSplit: all.length + unsimulated.length > 1,
     rest: { ...changed.rest, ...(isSelection && selected) },
     source,

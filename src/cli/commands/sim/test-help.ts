@@ -43,8 +43,8 @@ Examples for CI:
 
 Exit codes:
   0  nothing failed the test; the last line reports if there were gaps
-  1  an error or an untested workload is not in the baseline, or something reached the level of --fail-on
-     or --fail-on-gaps, or drydock violated one of its own checks
+  1  an error or, without --since, an untested workload is not in the baseline, or something reached the
+     level of --fail-on or --fail-on-gaps, or drydock violated one of its own checks
   2  a manifest or a flag is invalid, or helm or kubectl is missing`,
 };
 

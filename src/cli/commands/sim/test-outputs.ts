@@ -84,6 +84,7 @@ export function writeOutputs(
   changes: readonly Change[],
   anyObject: object,
   options: TestOptions,
+  digestOf?: (id: string) => string,
 ): void {
   const { junit, sarif, patch, writeBaseline } = options;
   if (options.markdown !== undefined) writeOutput('--markdown', options.markdown, renderMarkdown(report));
@@ -93,12 +94,7 @@ export function writeOutputs(
     writeOutput(
       '--write-baseline',
       writeBaseline,
-      baselineText(
-        report.findings,
-        previousBaseline(writeBaseline),
-        report.untested,
-        report.change !== undefined,
-      ),
+      baselineText(report.findings, previousBaseline(writeBaseline), report.untested, digestOf),
     );
   if (patch === undefined) return;
   const resources = resourcesPathOf(patch);

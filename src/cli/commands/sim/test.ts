@@ -42,7 +42,7 @@ export function addTestCommand(sim: Command): void {
     .option('-f, --values <file>', 'values file of the charts; can be repeated', collect)
     .option('--set <key=value>', 'value of the charts, as in Helm; can be repeated', collect)
     .option('--release <name>', 'release name of the charts (default: release)')
-    .option('--kube-version <version>', "your cluster's version, for charts (default: 1.36) and newer fields")
+    .option('--kube-version <version>', "your cluster's version, for charts (default: 1.36) and validation")
     .option('--charts <dir>', 'directory that has the remote charts, as archives or directories')
     .option('--pull-charts', 'let Helm download missing remote charts into the directory of --charts')
     .option('--complete', 'the input has every object that it refers to, so a missing one is an error')
@@ -53,7 +53,7 @@ export function addTestCommand(sim: Command): void {
     .addOption(
       new Option(
         '--since <revision>',
-        'test only what differs from this Git revision, as an upgrade from it; only new findings and gaps fail',
+        'test only what differs from this Git revision, as an upgrade from it; only new errors fail',
       ).conflicts('from'),
     )
     .option(
@@ -69,7 +69,10 @@ export function addTestCommand(sim: Command): void {
       '--group <workload>',
       'test only the group of this workload, as NAME, NAMESPACE/NAME or KIND/NAMESPACE/NAME',
     )
-    .option('--faults <list>', 'kinds of fault to inject, such as drain,rollout (default: all)')
+    .option(
+      '--faults <list>',
+      'kinds of fault to inject, such as drain,rollout (default: all, or with --since those that the change can affect)',
+    )
     .addOption(
       new Option(
         '--failover <profile>',
@@ -143,7 +146,7 @@ export function addTestCommand(sim: Command): void {
     .addOption(
       new Option(
         '--fail-on-gaps <level>',
-        'which gaps fail the test; major ones are untested workloads and faults (default: major, unless --fail-on is set)',
+        'which gaps fail the test; major ones are untested workloads and faults (default: major, unless --fail-on or --since is set)',
       ).choices(gapLevels),
     )
     .option(
