@@ -13,7 +13,7 @@ import {
 import type { NodeSnapshot } from '../state/node-snapshot.ts';
 import type { NodeView } from '../state/node-view.ts';
 import type { PodShape, PodView } from '../state/pod-view.ts';
-import { hostname, SpreadCounts } from './spread-counts.ts';
+import { hostname, SpreadCounts, type Spread } from './spread-counts.ts';
 import { SpreadRules } from './spread-rules.ts';
 
 export interface PodTopologySpreadArgs {
@@ -140,19 +140,17 @@ function limitsOf({ spreads }: SpreadCounts, shape: PodShape): readonly number[]
  */
 class SpreadScorer implements NodeScorer {
   readonly #counts: SpreadCounts;
-  readonly #labelsNeeded: readonly string[];
+  /** Whether nodes that lack a topology label score 0. */
+  readonly #needsLabels: boolean;
   /** One weight per constraint. */
   readonly #weights: readonly number[];
 
   constructor(counts: SpreadCounts, labelsNeeded: readonly string[], feasible: readonly NodeView[]) {
     this.#counts = counts;
-    this.#labelsNeeded = labelsNeeded;
-    const scored = feasible.filter((node) => !this.#isIgnored(node));
-    this.#weights = counts.spreads.map(({ constraint, domains }) => {
-      const size =
-        constraint.topologyKey === hostname
-          ? scored.length
-          : new Set(scored.map(({ slot }) => domains[slot])).size;
+    this.#needsLabels = labelsNeeded.length > 0;
+    const scored = this.#needsLabels ? feasible.filter((node) => !this.#isIgnored(node)) : feasible;
+    this.#weights = counts.spreads.map((spread) => {
+      const size = spread.constraint.topologyKey === hostname ? scored.length : countDomains(spread, scored);
       return Math.log(size + 2);
     });
   }
@@ -183,9 +181,21 @@ class SpreadScorer implements NodeScorer {
     }
   }
 
-  #isIgnored(node: NodeView): boolean {
-    return (
-      this.#labelsNeeded.length > 0 && !this.#labelsNeeded.every((key) => Object.hasOwn(node.labels, key))
-    );
+  #isIgnored({ slot }: NodeView): boolean {
+    if (this.#needsLabels)
+      for (const { domains } of this.#counts.spreads) if (domains[slot] === -1) return true;
+    return false;
   }
+}
+
+/** Nodes without the label count as one more domain. */
+function countDomains({ domains, counts }: Spread, nodes: readonly NodeView[]): number {
+  const isSeen = new Uint8Array(counts.length + 1);
+  let count = 0;
+  for (let i = 0; i < nodes.length; i++) {
+    const index = domains[nodes[i]!.slot]! + 1;
+    count += 1 - isSeen[index]!;
+    isSeen[index] = 1;
+  }
+  return count;
 }

@@ -64,6 +64,40 @@ export function spreadOf(
   labelsNeeded: readonly string[],
   snapshot: NodeSnapshot,
 ): Spread {
+  const { topologyKey, whenUnsatisfiable, nodeAffinityPolicy, nodeTaintsPolicy } = constraint;
+  const selection = [shape.nodeSelector, shape.affinity.nodeAffinity, shape.tolerations, labelsNeeded];
+  const key = JSON.stringify([
+    topologyKey,
+    whenUnsatisfiable,
+    nodeAffinityPolicy,
+    nodeTaintsPolicy,
+    selection,
+  ]);
+  const { byKey } = snapshot.index(layouts);
+  const layout = byKey.get(key) ?? layoutOf(shape, constraint, labelsNeeded, snapshot);
+  if (byKey.size < layoutsMax) byKey.set(key, layout);
+  const counts = new Int32Array(layout.eligible.length);
+  return { constraint, matches: createMatcher(constraint, shape), ...layout, counts };
+}
+
+/** The part of a spread that depends only on the nodes. Most workloads have the same, so they share it. */
+type Layout = Pick<Spread, 'domains' | 'counted' | 'eligible'>;
+
+const layoutsMax = 256;
+
+/** It is an index so that it ends with any change of the nodes. */
+const layouts = (): PodIndex & { readonly byKey: Map<string, Layout> } => ({
+  byKey: new Map(),
+  podMoved: () => {},
+  relevantPods: () => [],
+});
+
+function layoutOf(
+  shape: PodShape,
+  constraint: TopologySpreadConstraint,
+  labelsNeeded: readonly string[],
+  snapshot: NodeSnapshot,
+): Layout {
   const topology = snapshot.topology(constraint.topologyKey);
   // For the host name key, scoring counts each node's own pods regardless of eligibility (scoring.go: Score).
   const isPerNode = constraint.topologyKey === hostname && constraint.whenUnsatisfiable === 'ScheduleAnyway';
@@ -82,14 +116,7 @@ export function spreadOf(
     counted[node.slot] = 1;
     eligible[domain] = 1;
   }
-  return {
-    constraint,
-    matches: createMatcher(constraint, shape),
-    domains,
-    counted,
-    eligible,
-    counts: new Int32Array(domainCount),
-  };
+  return { domains, counted, eligible };
 }
 
 /** Returns a function that reports whether a node is eligible for the constraint. */
