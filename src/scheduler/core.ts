@@ -9,6 +9,7 @@ import type { ExtenderResults } from './extenders/extender-results.ts';
 import type { ClusterEvent, Profile, QueuedPod } from './framework.ts';
 import { gangOf, gangScheduling, mayCompleteGang } from './cycle/gang.ts';
 import { Placer, type Attempt, type PlacerOptions } from './cycle/placer.ts';
+import { hasFix } from './cycle/recorded-fixes.ts';
 import { SchedulerState } from './cycle/scheduler-state.ts';
 import { PodViews, type PodShape, type PodView } from './state/pod-view.ts';
 import {
@@ -183,7 +184,7 @@ export class SchedulerCore {
         this.#emit({ type: 'node-changed', node: must(this.#cache.node(input.node.metadata.name)) }, now);
         return [];
       case 'node-gone':
-        if (this.#options.hasVersion4Fixes !== false) this.#wakeWaitersOf(input.name, now);
+        if (hasFix(this.#options, 'wakeups')) this.#wakeWaitersOf(input.name, now);
         this.#wakeIfSuspect(input.name, now);
         this.#cache.removeNode(input.name);
         this.#emit({ type: 'node-gone', name: input.name }, now);
@@ -229,16 +230,16 @@ export class SchedulerCore {
 
   #helps(event: ClusterEvent, shape: PodShape, rejectors: ReadonlySet<string>): boolean {
     const cycle = this.#state.cycleOf(shape);
-    if (this.#options.retriesPreemption !== false && cycle.mayAllowPreemption(event, shape)) return true;
+    if (hasFix(this.#options, 'preemptionRetries') && cycle.mayAllowPreemption(event, shape)) return true;
     // A pod that waits for a suspect node instead of preempting may have lost its room there.
     const filled = event.type === 'pod-placed' ? this.#cache.node(event.pod.nodeName ?? '') : undefined;
     if (shape.preempts && filled?.isSuspect === true) return true;
     if (!rejectors.has(gangScheduling)) return cycle.helps(event, shape, rejectors);
     // A claim that the members cannot share may have stopped the gang's preemption, which names no rejectors.
     const isClaim = event.type === 'object-changed' && event.kind === 'claims';
-    if (isClaim && shape.preempts && this.#options.hasVersion4Fixes !== false) return true;
+    if (isClaim && shape.preempts && hasFix(this.#options, 'wakeups')) return true;
     const others = [...rejectors].filter((name) => name !== gangScheduling);
-    const counts = event.type !== 'pod-placed' || this.#options.hasVersion4Fixes !== false;
+    const counts = event.type !== 'pod-placed' || hasFix(this.#options, 'wakeups');
     return (counts && mayCompleteGang(event, shape)) || cycle.helps(event, shape, new Set(others));
   }
 
@@ -266,7 +267,7 @@ export class SchedulerCore {
   /** Wakes the pods that wait for room which is no longer reserved for a nominated pod. */
   #notifyReleasedNominations(now: number): void {
     const released = this.#cache.takeReleasedNominations();
-    if (this.#options.retriesPreemption === false) return;
+    if (!hasFix(this.#options, 'preemptionRetries')) return;
     for (const { pod, nodeName } of released)
       this.#emit({ type: 'pod-left', pod, node: this.#cache.node(nodeName), wasNominated: true }, now);
   }
@@ -297,7 +298,7 @@ export class SchedulerCore {
 
   /** The rejection clears the pod's nomination in the API, so no room may stay reserved for it. */
   #rejectAfterError(pod: PodView, message: string): Action {
-    if (this.#options.endsNominationOnError !== false) this.#cache.nominate(pod, undefined);
+    if (hasFix(this.#options, 'nominationEndsOnError')) this.#cache.nominate(pod, undefined);
     return { type: 'reject', pod, message, nominatedNode: undefined };
   }
 
@@ -309,7 +310,7 @@ export class SchedulerCore {
       this.#queue.remove(uid);
       this.#failedPreemptors.delete(uid);
       // The response to the binding may have ended the reservation already.
-      const wasPending = this.#pending.delete(uid) && this.#options.hasVersion4Fixes !== false;
+      const wasPending = this.#pending.delete(uid) && hasFix(this.#options, 'wakeups');
       this.#gangs.placed(view);
       const isChange = this.#cache.confirm(view) || this.#placer.reservations.get(uid) !== undefined;
       // Another scheduler bound the pod to a different node, so the assumed resources are free again.
@@ -371,7 +372,7 @@ export class SchedulerCore {
     if (placed === undefined) return;
     this.#placer.reservations.unreserve(placed);
     const pod = this.#pending.get(uid);
-    if (pod !== undefined && this.#options.hasVersion4Fixes !== false) this.#backOffGang(pod, now);
+    if (pod !== undefined && hasFix(this.#options, 'gangBackoff')) this.#backOffGang(pod, now);
     if (pod !== undefined) this.#queue.returnFailed({ ...placed.entry, pod }, now);
     // The assumed resources are free again, which may help other pods.
     this.#state.notifyPodLeft(placed.entry.pod, placed.node, now);
@@ -433,7 +434,7 @@ export class SchedulerCore {
   /** Returns the nodes for the extenders. Placing a gang ends its members' nominations, so those exclude no node. */
   #candidatesOf(pod: PodView, { entries }: Attempt): readonly NodeView[] {
     const cycle = this.#state.cycleOf(pod.shape);
-    if (entries.length === 1 || this.#options.hasVersion7Fixes === false)
+    if (entries.length === 1 || !hasFix(this.#options, 'extenderNominations'))
       return cycle.feasible(pod, this.snapshot());
     return this.#cache.withoutNominations(
       entries.map((each) => each.pod.uid),
@@ -443,10 +444,9 @@ export class SchedulerCore {
 
   #onExtenderResponse(results: ExtenderResults, now: number): readonly Action[] {
     const attempt = must(this.#attempt, 'received an extender response without a pending request');
-    const pod =
-      this.#options.hasVersion7Fixes === false
-        ? must(attempt.entries.find((each) => !attempt.extenderResults.has(each.pod.uid))).pod
-        : must(this.#askedPod);
+    const pod = !hasFix(this.#options, 'extenderNominations')
+      ? must(attempt.entries.find((each) => !attempt.extenderResults.has(each.pod.uid))).pod
+      : must(this.#askedPod);
     attempt.extenderResults.set(pod.uid, results);
     const message = this.#isOutdated(attempt)
       ? 'the pod or its group changed during the attempt'
@@ -462,7 +462,7 @@ export class SchedulerCore {
 
   /** Reports whether a pod has changed, or its gang has lost a placed member, while the extenders were called. */
   #isOutdated({ entries, needed }: Attempt): boolean {
-    if (this.#options.hasVersion4Fixes === false) return false;
+    if (!hasFix(this.#options, 'extenderAttempts')) return false;
     const gang = gangOf(must(entries[0]).pod.shape);
     if (gang !== undefined && this.#gangs.state(gang).needed > needed) return true;
     return entries.some(({ pod }) => !equalJson(pod.shape, (this.#pending.get(pod.uid) ?? pod).shape));

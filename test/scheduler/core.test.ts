@@ -42,8 +42,8 @@ describe('gangs', () => {
   it.each([
     [true, 2],
     [false, 0],
-  ])('offer the extenders the nodes of their own nominations: %s', (hasVersion7Fixes, bindings) => {
-    const world = new CoreDriver({ hasVersion7Fixes, needsExtenders: () => true });
+  ])('offer the extenders the nodes of their own nominations: %s', (isFixed, bindings) => {
+    const world = new CoreDriver({ recordedVersion: isFixed ? 7 : 6, needsExtenders: () => true });
     world.node('a', { allocatable: { cpu: '2' } });
     world.pod('victim', { ...oneCpu, nodeName: 'a' });
     for (const name of ['p', 'q']) world.pod(name, { ...oneCpu, priority: 1 }, member(2));
@@ -56,8 +56,11 @@ describe('gangs', () => {
   it.each([
     [true, ['q asks', 'p → a', 'q → b']],
     [false, ['q asks', 'q asks', expect.stringContaining('only 1 of 2'), expect.anything()]],
-  ])("apply the extenders' response only to the member that needs them: %s", (hasVersion7Fixes, actions) => {
-    const world = new CoreDriver({ hasVersion7Fixes, needsExtenders: ({ name }) => name === 'q' });
+  ])("apply the extenders' response only to the member that needs them: %s", (isFixed, actions) => {
+    const world = new CoreDriver({
+      recordedVersion: isFixed ? 7 : 6,
+      needsExtenders: ({ name }) => name === 'q',
+    });
     for (const name of ['a', 'b']) world.node(name, { labels: { name } });
     world.pod('p', { nodeSelector: { name: 'a' } }, member(2));
     world.pod('q', { nodeSelector: { name: 'b' } }, member(2));
@@ -98,27 +101,27 @@ describe('gangs', () => {
 it.each([
   [true, ['p → a']],
   [false, []],
-])(
-  'a binding whose response precedes its event wakes pods with affinity: %s',
-  (hasVersion4Fixes, actions) => {
-    const world = new CoreDriver({ hasVersion4Fixes });
-    const labels = { app: 'db' };
-    const term = { labelSelector: { matchLabels: labels }, topologyKey: 'zone' };
-    world.node('a', { labels: { zone: 'a' } });
-    world.pod('p', { affinity: { podAffinity: { requiredDuringSchedulingIgnoredDuringExecution: [term] } } });
-    world.pod('q', {}, { labels });
-    world.decide();
-    world.send({ type: 'bound', uid: 'uid-of-q' });
-    world.pod('q', { nodeName: 'a' }, { labels });
-    expect(world.decide()).toEqual(actions);
-  },
-);
+])('a binding whose response precedes its event wakes pods with affinity: %s', (isFixed, actions) => {
+  const world = new CoreDriver({ recordedVersion: isFixed ? 4 : 3 });
+  const labels = { app: 'db' };
+  const term = { labelSelector: { matchLabels: labels }, topologyKey: 'zone' };
+  world.node('a', { labels: { zone: 'a' } });
+  world.pod('p', { affinity: { podAffinity: { requiredDuringSchedulingIgnoredDuringExecution: [term] } } });
+  world.pod('q', {}, { labels });
+  world.decide();
+  world.send({ type: 'bound', uid: 'uid-of-q' });
+  world.pod('q', { nodeName: 'a' }, { labels });
+  expect(world.decide()).toEqual(actions);
+});
 
 it.each([
   [true, 'q → a'],
   [false, `q: ${noCpu(1)}`],
-])("an extender's error frees the room of a nominated pod: %s", (endsNominationOnError, action) => {
-  const world = new CoreDriver({ endsNominationOnError, needsExtenders: ({ name }) => name === 'p' });
+])("an extender's error frees the room of a nominated pod: %s", (isFixed, action) => {
+  const world = new CoreDriver({
+    recordedVersion: isFixed ? 5 : 4,
+    needsExtenders: ({ name }) => name === 'p',
+  });
   world.node('a', small);
   world.pod('victim', { ...oneCpu, nodeName: 'a' });
   world.pod('p', { ...oneCpu, priority: 1 });

@@ -9,32 +9,12 @@ import { gangOf, gangScheduling } from './gang.ts';
 import { confinePod, domainsFor, topologyShapeOf } from './required-topology.ts';
 import { Reservations, type FailedPod, type ReservedPod } from './reservations.ts';
 import type { SchedulerState } from './scheduler-state.ts';
+import { hasFix, type FixOptions } from './recorded-fixes.ts';
 
-export interface PlacerOptions {
+export interface PlacerOptions extends FixOptions {
   readonly onDecision?: (record: DecisionRecord) => void;
   /** The number of decisions after which `onDecision` is no longer called. Defaults to no limit. */
   readonly explainedMax?: number;
-  /** Whether a gang that does not fit may preempt. Defaults to true. Recordings of version 1 need false. */
-  readonly preemptsForGangs?: boolean;
-  /**
-   * Whether a pod is retried after an event that may only let it preempt, or after a nomination is
-   * released. Defaults to true. Recordings before version 3 need false.
-   */
-  readonly retriesPreemption?: boolean;
-  /**
-   * Whether every observed binding wakes the pods that wait for it, the first node and claims wake gangs, and a gang may
-   * preempt on nodes that the extenders have not received. It also makes a whole gang back off after a failed binding,
-   * repeats an attempt whose pods change during a call of the extenders, and retries the pods that wait for a deleted node.
-   * Defaults to true. Recordings before version 4 need false.
-   */
-  readonly hasVersion4Fixes?: boolean;
-  /** Whether an attempt with an error ends the pod's nomination. Defaults to true. Recordings before version 5 need false. */
-  readonly endsNominationOnError?: boolean;
-  /**
-   * Whether the extenders also receive the nodes for which a pod's own gang is nominated, and their response applies to
-   * that pod even if an earlier member needed no call. Defaults to true. Recordings before version 7 need false.
-   */
-  readonly hasVersion7Fixes?: boolean;
   /**
    * Receives an exception from a scheduling cycle or a queueing hint. If it returns, the pods concerned are retried
    * with backoff. By default the exception propagates from `step`.
@@ -125,7 +105,7 @@ export class Placer {
     const nomination =
       decision && this.#state.cycleOf(pod.shape).runPostFilters(pod, snapshot, decision, refusers);
     // A node reports only its first rejection, so the pod must also wait for the filters that prevented preemption.
-    if (nomination === undefined && refusers.size > 0 && this.#options.retriesPreemption !== false) {
+    if (nomination === undefined && refusers.size > 0 && hasFix(this.#options, 'preemptionRetries')) {
       const rejectors = new Set([...failed.rejectors, ...refusers]);
       return this.#requeue(pod, { entry, message: failed.message, rejectors }, undefined, now);
     }
@@ -150,10 +130,10 @@ export class Placer {
     const rejectors = new Set([gangScheduling, ...failed.flatMap((each) => [...each.rejectors])]);
     for (const each of failedInOtherDomains) for (const name of each.rejectors) rejectors.add(name);
     // No plugin has rejected a pod if there are no nodes, so any event may help.
-    if (rejectors.size === 1 && this.#options.hasVersion4Fixes !== false) rejectors.clear();
+    if (rejectors.size === 1 && hasFix(this.#options, 'wakeups')) rejectors.clear();
     const entries = [...placed, ...failed].map(({ entry }) => entry);
     const pods = entries.map((entry) => this.#latestOf(entry)!);
-    const plan = this.#options.preemptsForGangs === false ? undefined : this.#planPreemption(pods, attempt);
+    const plan = hasFix(this.#options, 'gangPreemption') ? this.#planPreemption(pods, attempt) : undefined;
     return entries.flatMap((entry, i) =>
       this.#requeue(pods[i]!, { entry, message, rejectors }, plan?.get(entry.pod.uid), now),
     );
@@ -177,7 +157,7 @@ export class Placer {
   /** The extenders have not received the full nodes, which are the ones where preemption helps. */
   #preemptionOptions(pod: PodView, attempt: Attempt): DecideOptions {
     const results = attempt.extenderResults.get(pod.uid);
-    if (results === undefined || this.#options.hasVersion4Fixes === false)
+    if (results === undefined || !hasFix(this.#options, 'extenderAttempts'))
       return extenderOptions(pod, attempt);
     const nodes = this.#state.cache.snapshot().nodes.map(({ name }) => name);
     return { extraPlugins: pluginsOf({ ...results, nodes }) };

@@ -5,10 +5,8 @@ import type { PolicySource, Profile } from '../framework.ts';
 import type { AdmissionSettings } from '../jobs/admission/job-admission.ts';
 
 /**
- * Version 2 added `version` and `admission` to TermStart, and preemption for gangs. In version 3, a pod is retried
- * when preemption may have become possible or a nomination is released. For version 4, see `hasVersion4Fixes`.
- * Version 5 added the input `eviction-failed`, and ends a nomination after an error. Version 6 added the nodes' usage
- * and storage capacity. For version 7, see `hasVersion7Fixes`.
+ * Version 2 added `version` and `admission` to TermStart, version 5 the input `eviction-failed`, and version 6 the nodes'
+ * usage and storage capacity. ../cycle/recorded-fixes.ts has the differences in behavior.
  */
 export const recordingVersion = 7;
 
@@ -80,11 +78,7 @@ export class RecordingReplayer {
         profiles,
         seed: line.seed,
         onDecision,
-        preemptsForGangs: (line.version ?? 1) > 1,
-        retriesPreemption: (line.version ?? 1) > 2,
-        hasVersion4Fixes: (line.version ?? 1) > 3,
-        endsNominationOnError: (line.version ?? 1) > 4,
-        hasVersion7Fixes: (line.version ?? 1) > 6,
+        recordedVersion: line.version ?? 1,
       });
       return undefined;
     }
