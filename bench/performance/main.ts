@@ -14,8 +14,6 @@ const benchmarks = new Map<string, readonly [summary: string, nodeArguments?: st
   ],
   ['etcd', ['the store, compared with etcd']],
   ['hosts', ['servers and agents on test hosts']],
-  ['proxy', ['the service proxy']],
-  ['runtimes', ['the container runtimes']],
   ['scheduling', ['replays of scheduling traces']],
   ['services', ['policies in a replay, compared with a local cluster']],
   ['sim', ['the simulator', '--max-semi-space-size=64 dist/program/bench/sim.js']],

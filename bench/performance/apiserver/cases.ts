@@ -2,8 +2,6 @@ import { decodeUtf8, encodeUtf8 } from '../../../src/base/bytes.ts';
 import type { Semaphore } from '../../../src/base/semaphore.ts';
 import type { LoadClient } from './client.ts';
 import { callAll, measureCpuMicros, type Case, type Context, type Figure } from './case.ts';
-import { flood } from './flood.ts';
-import { heartbeats } from './heartbeats.ts';
 import type { Server } from './server.ts';
 
 /**
@@ -17,15 +15,13 @@ export const cases: Readonly<Record<string, Case>> = {
   list,
   pages,
   watch,
-  heartbeats,
-  flood,
   memory,
   'go-lists': goLists,
   'create-later': createLater,
 };
 
 /** Cases that set their own pace, and so need exclusive use of the machine while they run. */
-export const pacedCases: ReadonlySet<Case> = new Set([watch, heartbeats, flood]);
+export const pacedCases: ReadonlySet<Case> = new Set([watch]);
 
 const podCount = 5300;
 const watcherCount = 200;

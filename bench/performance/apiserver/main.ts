@@ -88,7 +88,7 @@ async function main(): Promise<void> {
     progress(name);
     const measuring = runCase(run, ours);
     if (pacedCases.has(run)) await measuring;
-    const isAlone = real === undefined || name === 'heartbeats';
+    const isAlone = real === undefined;
     const [own, reference] = await Promise.all([measuring, isAlone ? [] : runCase(run, real)]);
     figures.push(...own.map((figure) => beside(figure, reference)));
   }

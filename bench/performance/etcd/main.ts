@@ -4,10 +4,9 @@ import { delimiter, join, resolve } from 'node:path';
 import { Command, InvalidArgumentError, Option } from 'commander';
 
 import { progress, renderTable, results, runAndExit, saveResults } from '../report.ts';
-import { cases as smallCases, preloadedStore, type Figures, type Fixture } from './cases.ts';
+import { cases, preloadedStore, type Figures, type Fixture } from './cases.ts';
 import { Workspace } from './processes.ts';
 import { cellsOf, measuredRows, savedRowOf, type MeasuredRow } from './report.ts';
-import { scaleCases } from './scale-cases.ts';
 import { Store, type Contestant } from './store.ts';
 
 /**
@@ -37,7 +36,6 @@ interface Options {
   readonly dataDir: string;
 }
 
-const cases = [...smallCases, ...scaleCases];
 const names = cases.map(({ name }) => name);
 
 const program = new Command('npm run bench -- etcd')

@@ -8,13 +8,7 @@ import { method } from './connection.ts';
 
 export const put = method('/etcdserverpb.KV/Put');
 export const range = method('/etcdserverpb.KV/Range');
-export const txn = method('/etcdserverpb.KV/Txn');
-export const deleteRange = method('/etcdserverpb.KV/DeleteRange');
-export const hashKv = method('/etcdserverpb.Maintenance/HashKV');
-export const snapshot = method('/etcdserverpb.Maintenance/Snapshot');
 export const compact = method('/etcdserverpb.KV/Compact');
-export const leaseGrant = method('/etcdserverpb.Lease/LeaseGrant');
-export const leaseLeases = method('/etcdserverpb.Lease/LeaseLeases');
 export const watch = method('/etcdserverpb.Watch/Watch');
 export const status = method('/etcdserverpb.Maintenance/Status');
 
@@ -36,27 +30,6 @@ export function putRequest(key: string, value: Uint8Array): Buffer {
   return message((writer) => {
     writer.string(1, key);
     writer.bytes(2, value);
-  });
-}
-
-/** Encodes a transaction that puts `value` to each key. */
-export function putsRequest(keys: readonly string[], value: Uint8Array): Buffer {
-  return message((writer) => {
-    for (const key of keys) {
-      writer.message(2, () =>
-        writer.message(2, () => {
-          writer.string(1, key);
-          writer.bytes(2, value);
-        }),
-      );
-    }
-  });
-}
-
-export function deletePrefixRequest(prefix: string): Buffer {
-  return message((writer) => {
-    writer.string(1, prefix);
-    writer.string(2, prefixEnd(prefix));
   });
 }
 
@@ -92,10 +65,6 @@ export function compactRequest(revision: number): Buffer {
     writer.int(1, revision);
     writer.bool(2, true);
   });
-}
-
-export function leaseGrantRequest(ttlSeconds: number): Buffer {
-  return message((writer) => writer.int(1, ttlSeconds));
 }
 
 export function watchPrefixRequest(prefix: string, startRevision = 0): Buffer {

@@ -31,7 +31,7 @@ const command = new Command('npm run bench -- hosts')
   .option('--rounds <n>', 'repetitions of the measurements that yield one value', positive, 3)
   .option(
     '--baseline <file>',
-    'also run up, local, idle, pods, crds, limits and the heartbeats and probes of failover with this dist/program/cli/drydock.js',
+    'also run local, idle, pods, limits and the heartbeats and probes of failover with this dist/program/cli/drydock.js',
   )
   .option('--runtime <name>', 'container runtime in pods, idle and failover, as in `drydock agent`')
   .option('--nodes <n>', 'fake nodes (default: 100 in limits, 250 in failover)', positive)

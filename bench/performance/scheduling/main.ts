@@ -6,8 +6,6 @@ import { measureCommand, program as ownProgram, type Usage } from '../command-us
 import { machine } from '../machine.ts';
 import { casesOf } from './cases.ts';
 import { clusterDumpPath, clusterDumpSizes, generateClusterDump } from './cluster-dump.ts';
-import { generateGpuTrace, gpuTracePath } from './gpu-trace.ts';
-import { generatePodDump, podDumpPath, podDumpSizes } from './pod-dump.ts';
 
 /**
  * Measures `drydock bench replay` as users run it: the CPU time and peak memory of the whole process, including
@@ -47,10 +45,7 @@ const names = casesOf(undefined).map(({ name }) => name);
 const program: Command = new Command('npm run bench -- scheduling')
   .description('measure the CPU time and peak memory of trace replays and plans')
   .argument('[cases...]', `cases to run (default: all): ${names.join(', ')}`)
-  .option(
-    '--data <dir>',
-    'directory with queueing/easy-kth/KTH-SP2-filtered.swf.gz, pollux and sia/philly.csv',
-  )
+  .option('--data <dir>', 'directory with queueing/easy-kth/KTH-SP2-filtered.swf.gz and sia/philly.csv')
   .option('--baseline <file>', 'also run the replays with this dist/program/cli/drydock.js')
   .option('--json', 'print JSON instead of the table')
   .addHelpText('after', `\nThe results are also saved in ${resultsPath}.`)
@@ -63,8 +58,6 @@ const program: Command = new Command('npm run bench -- scheduling')
       if (unknown !== undefined)
         program.error(`unknown case ${unknown}: expected one of ${names.join(', ')}`);
       mkdirSync('bench/results', { recursive: true });
-      writeFileSync(gpuTracePath, generateGpuTrace());
-      for (const size of podDumpSizes) writeFileSync(podDumpPath(size), generatePodDump(size));
       for (const size of clusterDumpSizes) writeFileSync(clusterDumpPath(size), generateClusterDump(size));
       const rows: Record<string, Row> = {};
       for (const { name, policy, flags, tenthCase = '' } of casesOf(data)) {

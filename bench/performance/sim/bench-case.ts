@@ -9,8 +9,6 @@ export interface Row {
 export type Figures = Readonly<Record<string, number>>;
 
 export interface CaseOptions {
-  /** The number of seeds of a sweep. */
-  readonly seeds?: number;
   /** The number of Deployments of a tested repository. */
   readonly size?: number;
   /** The drydock.js of a build to compare with. */

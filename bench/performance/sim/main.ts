@@ -3,19 +3,10 @@ import { Command, InvalidArgumentError } from 'commander';
 import { formatFigure, progress, renderTable, runAndExit, saveResults } from '../report.ts';
 import type { CaseOptions, Row } from './bench-case.ts';
 import { cases } from './cases.ts';
-import { seedsDefault, seedsMin } from './cluster-seeds.ts';
 
 /**
- * Measures the simulator's speed in simulated seconds per CPU second, for a store, a full cluster and a large
- * cluster.
- *
- * This file selects cases and saves the results. cases.ts defines the measurements and scenarios.ts the
- * scenarios. The method guarantees that:
- *
- * 1. It measures the CPU time of all threads instead of wall time, because the machine may be busy.
- * 2. Every run uses all applicable checkers. A failed run never improves a result: it aborts the benchmark
- *    or, in the swarm, counts only as CPU time.
- * 3. Short runs have an unmeasured warm-up, because the JIT is warm during a sweep.
+ * Measures the simulator's cost in CPU time of all threads, because the machine may be busy. Every run uses all
+ * applicable checkers, and a failed run aborts the benchmark.
  */
 
 /** A row as saved in bench/results/sim.json. */
@@ -33,16 +24,11 @@ interface Options extends CaseOptions {
 const names = cases.map(({ name }) => name);
 
 const program = new Command('npm run bench -- sim')
-  .description("measure the simulator's speed in simulated seconds per CPU second")
+  .description("measure the simulator's speed")
   .argument('[cases...]', `cases to run (default: all): ${names.join(', ')}`, collectCase, [])
   .option('--only <case>', 'same as naming the case, repeatable', collectCase, [])
-  .option(
-    '--seeds <n>',
-    `number of seeds of the cluster-seeds case (default: ${seedsDefault})`,
-    atLeast(seedsMin),
-  )
   .option('--size <n>', 'number of Deployments of the test-tenfold case (default: 10)', atLeast(10))
-  .option('--baseline <file>', 'also run test-* and controller-replay with this dist/program/cli/drydock.js')
+  .option('--baseline <file>', 'also run test-* with this dist/program/cli/drydock.js')
   .option('--quick', 'run only part of the workload, as a smoke test')
   .option('--json', 'print JSON instead of the table')
   .addHelpText('after', `\nThe results are also saved in bench/results/sim.json.`);

@@ -10,7 +10,3 @@ export function describeFailure({ scenario, seed, violations }: SimulationReport
 export function isStall({ checker }: Violation): boolean {
   return ['no-stalls', 'cluster-converges', 'no-hot-loop'].includes(checker);
 }
-
-export function residentMegabytes(): number {
-  return process.memoryUsage().rss / 1e6;
-}

@@ -1,6 +1,6 @@
 import { afterEach, expect, it, vi } from 'vitest';
 
-import { definitionOf, groupOf } from '../../../bench/performance/hosts/generated-definitions.ts';
+import { definitionOf, groupOf } from './generated-definitions.ts';
 import { DefinitionDeduplicator } from '../../../src/api/custom/deduplicator.ts';
 import { resourceOf } from '../../../src/api/custom/custom-resource.ts';
 import { hasCondition } from '../../../src/api/custom/definition.ts';
