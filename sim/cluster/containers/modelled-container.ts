@@ -24,6 +24,7 @@ const killedExitCode = 137;
 /** What the model needs of a user's program (guests/container-program.ts). */
 export interface ProbedProgram {
   readonly isReady: boolean;
+  readonly killedBy: 'startup' | 'liveness' | undefined;
   refuses(port: number): boolean;
   forward(port: number, request: HttpServerRequest): Promise<HttpResponse> | undefined;
 }
@@ -163,7 +164,8 @@ export class ModelledContainer {
   }
 
   #probeKill(): ContainerKill | undefined {
-    const { container, plan } = this.#context;
+    const { container, plan, program } = this.#context;
+    if (program?.killedBy !== undefined) return { type: 'behaviour', probe: program.killedBy };
     const results = this.#probeResults;
     const hasStarted =
       container.startupProbe === undefined ||

@@ -37,6 +37,10 @@ export class ContainerProgram implements ProgramServer, ProbedProgram {
   readonly #context: ProgramContext;
   /** The probes whose latest request failed. */
   readonly #failing = new Set<ProbeKind>();
+  /** Whether the kubelet has moved on from the startup probe, as far as HTTP probes show. */
+  #hasStarted = false;
+  /** The probe that was failing when the program received SIGTERM. */
+  killedBy: 'startup' | 'liveness' | undefined;
   /** Undefined before the program has started, and if its runtime cannot accept connections. */
   #servers: GuestServers | undefined;
 
@@ -49,6 +53,12 @@ export class ContainerProgram implements ProgramServer, ProbedProgram {
   started(servers: GuestServers | undefined): void {
     this.#servers = servers;
     if (servers !== undefined) this.update();
+  }
+
+  terminating(): void {
+    const probe =
+      this.#hasStarted || this.running.container.startupProbe === undefined ? 'liveness' : 'startup';
+    if (this.#fails(probe)) this.killedBy = probe;
   }
 
   update(): void {
@@ -115,6 +125,7 @@ export class ContainerProgram implements ProgramServer, ProbedProgram {
     const [kind, name] = probe.split(' ') as [ProbeKind, string?];
     const record = (response: HttpResponse): HttpResponse => {
       if (name !== container.name) return response;
+      this.#hasStarted ||= kind !== 'startup' || response.status < 400;
       if (response.status < 400) this.#failing.delete(kind);
       else this.#failing.add(kind);
       this.update();

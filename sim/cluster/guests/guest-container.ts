@@ -49,8 +49,13 @@ export function runInContainer(
     const fixed = subPath || subPathExpr ? read() : undefined;
     return () => fixed ?? read();
   });
+  const onTerminate = (handle: () => void): void =>
+    self.onSignal('SIGTERM', () => {
+      program.terminating();
+      handle();
+    });
   return new Promise((resolve, reject) => {
-    self.onSignal('SIGTERM', () => resolve(terminatedExitCode));
+    onTerminate(() => resolve(terminatedExitCode));
     const kill = (): void => child.kill();
     const running = guest.run({
       host,
@@ -81,7 +86,7 @@ export function runInContainer(
       },
       kill,
       program,
-      onTerminate: (handle) => self.onSignal('SIGTERM', handle),
+      onTerminate,
     });
     running.then(resolve, reject);
   });

@@ -241,9 +241,10 @@ describe('a Go guest', requires('go'), () => {
     });
 
     it('is restarted if it fails its liveness probe', async () => {
-      const report = await serve('/healthz');
+      const report = await serve('/healthz', { workload: { health: true } });
       expect(report.violations).toEqual([]);
       expect(report.controllers[0].starts).toBeGreaterThan(1);
+      expect(JSON.stringify(report.causes)).toContain('the liveness probe killed container main of app');
     });
 
     it('makes the run incomplete if it is a .wasm file', async () => {

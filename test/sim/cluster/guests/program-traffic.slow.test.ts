@@ -4,8 +4,10 @@ import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 import { stringify } from 'yaml';
 
+import { loadTestScenario, simulateRequest } from '../../../../sim/runner/controller-simulation.ts';
 import { runTimedSimulation } from '../../../../sim/runner/scenario-run.ts';
 import { readScenario } from '../../../../sim/runner/source.ts';
+import { request as testRequest, testWithWebhook } from '../../search/controller-test/webhook-manifests.ts';
 import { runScripted } from './scripted-guest.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'drydock-program-traffic-'));
@@ -111,6 +113,24 @@ describe("a program's server", () => {
     const report = await run({ web }, { objects: workload('web', { livenessProbe }) });
     expect(report.violations).toEqual([]);
     expect(report.controllers[0].starts).toBeGreaterThan(1);
+  });
+
+  it('receives the calls of its webhook in a controller test', async () => {
+    const program = join(root, 'webhook.mjs');
+    const handler = `async (request, response) => {
+      let body = '';
+      for await (const chunk of request) body += chunk;
+      const denial = { uid: JSON.parse(body).request.uid, status: { message: 'at ' + request.url } };
+      response.end(JSON.stringify({ apiVersion: 'admission.k8s.io/v1', kind: 'AdmissionReview', response: denial }));
+    }`;
+    writeFileSync(
+      program,
+      `import http from 'node:http'; ${serving(handler)}
+      await fetch('https://kubernetes/api/v1/namespaces/default/configmaps');`,
+    );
+    const test = testWithWebhook(8080, {});
+    const scenario = loadTestScenario({ ...test, controller: { ...test.controller, program } }, 1);
+    expect((await simulateRequest(scenario, testRequest)).error).toContain('denied the request: at /check');
   });
 
   it('fails the requests of a workload with its own status', async () => {
