@@ -39,8 +39,10 @@ export function changeSymptoms(
   state: ClusterState,
 ): readonly Symptom[] {
   const { object, previous } = change;
+  // What a program does to an object is not true of the object's owner.
+  const written = author?.isListed === false && !isKind(object, pods) && { subject: objectLabel(object) };
   return [
-    ...requestedChanges(change, author),
+    ...requestedChanges(change, author).map((finding) => ({ ...written, ...finding })),
     ...(previous && isKind(object, pods) ? podChanges(object, previous as Pod, author) : []),
     ...(previous && isKind(object, nodes) ? nodeChanges(object, previous as Node) : []),
   ].map((finding) => ({ source: 'object', subject: subjectOf(object, state), ...finding }));

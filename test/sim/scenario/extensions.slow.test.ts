@@ -267,6 +267,24 @@ describe("an extension's action", () => {
     expect(pids.size).toBeGreaterThan(1);
   });
 
+  it('names the object that it has written in the chain, and not its owner', async () => {
+    const result = await run(
+      async ({ api, state }) => {
+        const { apiVersion, kind, metadata } = state.get(
+          { group: 'apps', kind: 'Deployment' },
+          'default',
+          'web',
+        );
+        const ownerReferences = [{ apiVersion, kind, name: 'web', uid: metadata.uid, controller: true }];
+        await api
+          .resource({ group: '', version: 'v1', kind: 'ConfigMap', resource: 'configmaps', namespaced: true })
+          .create({ metadata: { name: 'owned', ownerReferences } }, 'default');
+      },
+      { expect: { finally: [{ 'pods-running': { count: 2, labels } }] } },
+    );
+    expect(JSON.stringify(result.chain)).toContain('ConfigMap default/owned: created by');
+  });
+
   it('performs built-in actions, and adds links to the chain', async () => {
     const result = await run(
       async ({ perform, explain }) => {
