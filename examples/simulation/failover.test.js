@@ -13,7 +13,7 @@ test('a scale-up survives the loss of the Raft leader', async () => {
 test('the store stays linearizable while its leader restarts', async () => {
   const scenario = {
     name: 'leader-restart',
-    cluster: { store: 3 },
+    cluster: { store: 3, timing: 'default' },
     workload: { kv: { clients: 3, keys: 2 } },
     timeline: [
       { at: '3s', crash: 'leader', as: 'old-leader' },
