@@ -16,7 +16,7 @@ import { nameOf } from '../nodes.ts';
 import { createLossCheck, domainsOf } from '../risk.ts';
 import { findStalledRollouts, restartDeployments } from '../rollouts.ts';
 import type { Kept } from './kept.ts';
-import { createEmptyFit } from './needs.ts';
+import { createEmptyFit } from './empty-fit.ts';
 import type { Finding, Tolerance } from './tolerance.ts';
 
 /** What a search must achieve. */

@@ -14,7 +14,7 @@ import { controllerOf } from '../../../../src/controllers/ownership.ts';
 import type { Run } from '../arrange.ts';
 import type { Inventory, PlanPod } from '../inventory.ts';
 import { claimedVolumes, isStoredOn, volumesOf } from '../volumes.ts';
-import { createEmptyFit } from './needs.ts';
+import { createEmptyFit } from './empty-fit.ts';
 
 export interface Doubt {
   readonly pod: PlanPod;

@@ -4,12 +4,13 @@ import type { Node } from '../../../../src/api/types/node.ts';
 import { groupedBy, sum } from '../../../../src/base/lists.ts';
 import { demandOf as usageOf } from '../../usage/model.ts';
 import { placeRunning, type Run } from '../arrange.ts';
-import { groupByApplication, identityOf, nextViewOf, type PlanPod, type PlanView } from '../inventory.ts';
+import { groupByApplication, identityOf, nextViewOf, type PlanPod } from '../inventory.ts';
 import { loadOf, loadResources } from '../load.ts';
 import { isVirtual, nameOf, zoneOf } from '../nodes.ts';
 import type { Placement } from '../placement.ts';
 import type { Goal } from './check.ts';
 import { amountOf, resourcesOf } from './director.ts';
+import { withoutPodRules } from './empty-fit.ts';
 
 export interface Need {
   /** `room` is an amount of a resource, and `nodes` a number of nodes. A `hint` is room that is only likely needed. */
@@ -74,19 +75,6 @@ export function findNeeds(goal: Goal, run: Run, offered: readonly Node[]): reado
   ].filter(({ demand }) => demand > 0);
 }
 
-/** Returns a function that selects those of `nodes` which would accept a pod if they had only their own pods. */
-export function createEmptyFit(run: Run, nodes: readonly Node[]): (pod: PlanPod) => readonly Node[] {
-  let empty: Placement | undefined;
-  return (pod) => {
-    empty ??= placeRunning(
-      run,
-      nodes,
-      nodes.flatMap((node) => run.inventory.podsOfNode(node)),
-    );
-    return empty.feasibleNodes(withoutPodRules(nextViewOf(pod)));
-  };
-}
-
 /** Each set of nodes needs room for all pods that can run nowhere else. */
 function needsForRoom(goal: Goal, empty: Placement, reaches: readonly Reach[]): readonly Need[] {
   const present = groupedBy(goal.inventory.pods, ({ view }) => view.nodeName);
@@ -149,12 +137,6 @@ function demandOf(
 
 function requestsOf(pods: readonly PlanPod[], resource: string): readonly number[] {
   return pods.map(({ view }) => (resource === 'pods' ? 1 : amountOf(view.shape.requests, resource)));
-}
-
-/** Drops the rules about other pods, which an empty cluster cannot meet. */
-function withoutPodRules(view: PlanView): PlanView {
-  const { podAffinity: _rules, ...affinity } = view.shape.affinity;
-  return { ...view, shape: { ...view.shape, affinity, topologySpreadConstraints: [] } };
 }
 
 /** A volume can tie a pod to its zone. So can a spread during a drain, because cordoned nodes count as domains. */
