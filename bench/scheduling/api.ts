@@ -12,6 +12,7 @@ import { tieBreaks, type PolicySource } from '../../src/scheduler/framework.ts';
 import type {
   JobInfo,
   NodeUsage,
+  Pull,
   QueuePolicy,
   Resources,
   Series,
@@ -42,6 +43,7 @@ export type {
   PolicyParameters,
   PoolInfo,
   PreemptionCost,
+  Pull,
   QueuePolicy,
   Resources,
   Series,
@@ -64,6 +66,8 @@ export interface PodInfo {
   readonly gpu?: { readonly count: number; readonly milli: number } | undefined;
   /** Absent if no traffic is stated for the pod. */
   readonly traffic?: Traffic;
+  /** What the pod needs on its node. Absent unless it is stated. */
+  readonly pulls?: readonly Pull[];
 }
 
 /** A candidate node. */
@@ -75,6 +79,8 @@ export interface NodeInfo {
   readonly requested: Resources;
   /** Undefined unless the policy `uses` it, and while a cluster has no recent sample of the node. */
   readonly usage?: NodeUsage | undefined;
+  /** The sizes of the images that the node has, by name. */
+  readonly images: ReadonlyMap<string, number>;
   /** The GPU model, or '', and the free share of each GPU in thousandths. */
   readonly gpus: { readonly model: string; readonly milliLeft: readonly number[] };
   /** The pods on the node, by UID. Pods that a queue policy placed together in a replay may be one larger entry. */

@@ -14,6 +14,7 @@ import { RunRecorder, type RecorderOptions, type ReplayReport } from '../replay/
 import type { RunPlan } from '../replay/run.ts';
 import type { Trace } from '../replay/trace.ts';
 import { findUnusedSettings } from '../replay/unused-settings.ts';
+import { hasPulls } from '../replay/node-images.ts';
 import { usageError } from '../traces/options.ts';
 import { hasUsage } from '../usage/node-loads.ts';
 import { median, quantile } from '../statistics/summary.ts';
@@ -68,6 +69,7 @@ export async function runOnCluster(
   const { seed, withFaults, lateAfterMillis, preemption = restartFromZero, speedModel } = plan;
   const warn = (line: string): void => hooks.warn(`${venue.environment}: ${line}`);
   if (hasUsage(trace)) warn("only a replay applies the trace's usage, so no node was overloaded");
+  if (hasPulls(trace)) warn('only a replay pulls images, so no pod waited for one');
   if (trace.series !== undefined)
     warn('only a replay shows series to a policy, so they affected only nodes and metrics');
   const failures = { faults: faultsOf(plan), checkpoints: plan.checkpoints };

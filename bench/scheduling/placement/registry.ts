@@ -17,7 +17,7 @@ export const meterFactories: readonly MeterFactory[] = [
   lossMeter,
 ];
 
-/** Each is the mean of the gauge with its name. */
+/** Each is the mean of the gauge with its name, or one of the tracker's totals. */
 export const placementMetrics: readonly Metric[] = [
   {
     name: 'preferences',
@@ -29,6 +29,9 @@ export const placementMetrics: readonly Metric[] = [
   { ...less('skew', 'pods', 'mean skew of the topology spread constraints'), showsZero: true },
   { ...less('unserved', '% of demand', 'CPU that services wanted and did not get'), showsZero: true },
   less('latency', 'ms', 'mean time of a request to a service'),
+  less('pulled', 'GB', 'images that the nodes pulled'),
+  less('pull-wait', 's', 'mean time for which a start waited for images'),
+  less('cold-starts', '% of starts', 'starts that waited for an image'),
   less('cpu-imbalance', '%', 'standard deviation of the nodes’ allocated CPU'),
   less('memory-imbalance', '%', 'standard deviation of the nodes’ allocated memory'),
   {

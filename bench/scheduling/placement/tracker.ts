@@ -21,6 +21,8 @@ interface IntegratedGauge extends Gauge {
 export class PlacementTracker {
   /** Every node that the run has had, by slot. */
   readonly nodes: MeteredNode[] = [];
+  /** The metrics that are not means over time, by name. */
+  readonly totals = new Map<string, number>();
   readonly #byName = new Map<string, MeteredNode>();
   readonly #trace: Trace;
   readonly #gauges: IntegratedGauge[] = [];
@@ -89,7 +91,7 @@ export class PlacementTracker {
   /** Returns the means that are defined, by name. A snapshot, or a gauge without any time, gives its present value. */
   means(): ReadonlyMap<string, number> {
     for (const meter of this.#meters) meter.settle?.();
-    const means = new Map<string, number>();
+    const means = new Map(this.totals);
     for (const { name, part, whole, partMillis, wholeMillis } of this.#gauges) {
       if (wholeMillis > 0 && this.#trace.isSnapshot !== true) means.set(name, partMillis / wholeMillis);
       else if (whole > 0) means.set(name, part / whole);

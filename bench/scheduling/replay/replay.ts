@@ -8,6 +8,7 @@ import type { PreemptionCost } from '../../../src/scheduler/jobs/queue-policy.ts
 import { atMinorVersion, minorVersionOf } from '../../../src/scheduler/policies/kubernetes-version.ts';
 import { expecting } from '../../../src/scheduler/policies/policy.ts';
 import { hasFactor, type SpeedModel } from '../../../src/scheduler/jobs/speed-model.ts';
+import type { PodView } from '../../../src/scheduler/state/pod-view.ts';
 import { ServiceControl } from '../services/control.ts';
 import { usageError } from '../traces/options.ts';
 import { hasUsage, NodeLoads } from '../usage/node-loads.ts';
@@ -17,6 +18,7 @@ import { Dependencies } from './dependencies.ts';
 import { DeschedulingRounds } from './descheduling-rounds.ts';
 import { Infrastructure } from './infrastructure.ts';
 import { Interference } from './interference.ts';
+import { hasPulls, NodeImages } from './node-images.ts';
 import { isInPool } from './node-pools.ts';
 import { mayReadPodLabels, withPodLabels } from './pod-labels.ts';
 import { PodQueueScheduler } from './pod-queue-scheduler.ts';
@@ -122,6 +124,7 @@ class Replay {
   readonly #loads: NodeLoads<ActiveJob> | undefined;
   readonly #sampler: UsageSampler | undefined;
   readonly #services: ServiceControl<ActiveJob> | undefined;
+  readonly #images: NodeImages | undefined;
   readonly #history: { usage: {}; services: {} } | undefined;
   /** The jobs that the trace itself submits. */
   readonly #jobCount: number;
@@ -129,6 +132,7 @@ class Replay {
   readonly #active = new Set<ActiveJob>();
   readonly #completions = new TimeQueue<Completion>();
   readonly #events = new TimeQueue<TimedEvent>();
+  readonly #nodes = new Map<string, Node>();
   readonly #downNodes = new Set<string>();
   readonly #removedNodes = new Set<string>();
   readonly #lagMillis: number;
@@ -160,8 +164,10 @@ class Replay {
         ? new PodQueueScheduler({ ...common, explainedMax, ...(onDecision && { onDecision }) })
         : new QueuePolicyScheduler({ ...common, warn, pools, explainedMax, onScored: onDecision });
     for (const input of trace.objects ?? []) this.#scheduler.setObject(input, this.#nowMillis);
-    for (const node of trace.nodes)
+    for (const node of trace.nodes) {
+      this.#nodes.set(node.metadata.name, node);
       this.#scheduler.setNode(node, residentViews(trace, node), this.#nowMillis);
+    }
     this.#interference = hasFactor(speedModel, 'neighbors') ? new Interference(speedModel!) : undefined;
     if (profile.readsUsage || options.change?.profile?.readsUsage) {
       this.#sampler = new UsageSampler((name, value) =>
@@ -176,6 +182,13 @@ class Replay {
     if (options.keepsHistory === true)
       this.#history = { usage: Object.create(null) as {}, services: Object.create(null) as {} };
     if (this.#loads !== undefined) this.#loads.history = this.#history?.usage;
+    if (hasPulls(trace))
+      this.#images = new NodeImages({
+        series: this.#recorder.series,
+        tracker: this.#recorder.placement,
+        at: (atMillis, fire) => this.#at(atMillis, fire),
+        changed: (name) => this.#reportNode(this.#nodes.get(name)!, []),
+      });
     this.#jobCount = trace.jobs.length;
     this.#services =
       trace.services &&
@@ -400,6 +413,7 @@ class Replay {
 
   #end(job: ActiveJob, how: JobEnd): void {
     if (!this.#active.delete(job)) return;
+    this.#images?.stop(job, this.#nowMillis);
     this.#loads?.stop(job);
     this.#interference?.count(job, -1);
     job.allocations = job.completion = undefined;
@@ -414,6 +428,7 @@ class Replay {
 
   #takeDown(name: string, reason: Interruption): void {
     this.#downNodes.add(name);
+    this.#images?.clear(name);
     for (const job of this.#active) {
       if (job.allocations?.some(({ node }) => node.name === name) !== true) continue;
       this.#interrupt(job, reason);
@@ -435,10 +450,17 @@ class Replay {
   #restoreNode(node: Node): void {
     if (this.#removedNodes.has(node.metadata.name)) return;
     this.#downNodes.delete(node.metadata.name);
-    this.#notify(() => this.#scheduler.setNode(node, residentViews(this.#trace, node), this.#nowMillis));
+    this.#nodes.set(node.metadata.name, node);
+    this.#reportNode(node, residentViews(this.#trace, node));
+  }
+
+  #reportNode(node: Node, residents: readonly PodView[]): void {
+    const described = this.#images?.describe(node) ?? node;
+    this.#notify(() => this.#scheduler.setNode(described, residents, this.#nowMillis));
   }
 
   #interrupt(job: ActiveJob, reason: Interruption): void {
+    this.#images?.stop(job, this.#nowMillis);
     this.#loads?.stop(job);
     this.#interference?.count(job, -1);
     job.allocations = job.completion = undefined;
@@ -503,7 +525,8 @@ class Replay {
         job.allocations = allocations;
         this.#interference?.count(job, 1);
         this.#loads?.start(job, this.#nowMillis);
-        this.#services?.moved(job, this.#nowMillis);
+        const pullMillis = this.#pullImages(job);
+        this.#services?.moved(job, this.#nowMillis, pullMillis);
         this.#recorder.started(job.index, allocations, this.#nowMillis);
         return this.#planCompletion(job);
       }
@@ -518,6 +541,17 @@ class Replay {
       case 'wait':
         return this.#recorder.waiting(job.index, decision.reason, this.#nowMillis);
     }
+  }
+
+  /** Delays a job that has started until its nodes have its images, and returns that delay. */
+  #pullImages(job: ActiveJob): number {
+    if (this.#images === undefined) return 0;
+    const { boundTo, service, submitMillis } = this.#trace.jobs[job.index]!;
+    const fromMillis =
+      service === undefined ? boundTo && submitMillis : this.#trace.services![service]!.fromMillis;
+    const millis = this.#images.start(job, this.#nowMillis, fromMillis === this.#nowMillis);
+    job.progress.delay(this.#nowMillis, millis);
+    return millis;
   }
 
   #planCompletion(job: ActiveJob): void {

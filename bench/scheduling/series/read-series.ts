@@ -21,9 +21,16 @@ export const calendarMillisMin = Date.UTC(1980, 0);
 /** The greatest value of each series that the replay applies. None of them may be negative. */
 const valueLimits = new Map([
   ['availability', 1],
-  ...['available-nodes', 'carbon', 'power', 'idle-power', 'cpu-power', 'gpu-power'].map(
-    (name) => [name, Infinity] as const,
-  ),
+  ...[
+    'available-nodes',
+    'carbon',
+    'power',
+    'idle-power',
+    'cpu-power',
+    'gpu-power',
+    'image-space',
+    'image-lifetime',
+  ].map((name) => [name, Infinity] as const),
 ]);
 
 /** A file, as in `NAME=PATH#COLUMN`. */

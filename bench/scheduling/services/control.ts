@@ -159,7 +159,7 @@ export class ServiceControl<J extends RunningJob> implements ServiceScaler {
   }
 
   /** Must be called when a job has started, or has lost its node. */
-  moved(job: J, nowMillis: number): void {
+  moved(job: J, nowMillis: number, pullMillis = 0): void {
     const running = this.#byJob.get(job);
     if (running === undefined) return;
     const replica = running.replicas.get(job)!;
@@ -167,7 +167,9 @@ export class ServiceControl<J extends RunningJob> implements ServiceScaler {
     replica.node = job.allocations?.[0]!.node.name;
     // The first replicas stand for an application that is already running.
     replica.readyAtMillis =
-      replica.node === undefined ? Infinity : nowMillis + (nowMillis === fromMillis ? 0 : readyMillis);
+      replica.node === undefined
+        ? Infinity
+        : nowMillis + (nowMillis === fromMillis ? 0 : pullMillis + readyMillis);
     this.#due.add(running);
     if (replica.readyAtMillis > nowMillis) this.#wake(running, replica.readyAtMillis);
   }

@@ -3,6 +3,7 @@
 import { zoneLabel } from '../../../sim/cluster/node-groups.ts';
 import { hostImage } from '../../../src/api/pods/host-image.ts';
 import { nvidiaGpu } from '../../../src/scheduler/state/gpus.ts';
+import { pullsKey } from '../../../src/scheduler/state/pulls.ts';
 import { trafficAnnotations } from '../../../src/scheduler/state/traffic.ts';
 import type { Traffic } from '../../../src/scheduler/jobs/queue-policy.ts';
 import { serviceAnnotations } from './service.ts';
@@ -24,6 +25,7 @@ export interface ServiceDescription {
   readonly gpus?: number;
   readonly priority?: number | undefined;
   readonly labels?: Readonly<Record<string, string>>;
+  readonly pulls?: string | undefined;
   readonly requestCpu?: string | undefined;
   readonly autoscaler?: { readonly min: number; readonly max: number; readonly percent: number } | undefined;
   readonly demand?: string | undefined;
@@ -92,16 +94,21 @@ function templateOf({
   gpus = 0,
   priority,
   labels: others,
+  pulls,
   spread,
   antiAffinity,
   affinities = [],
   peers = [],
 }: ServiceDescription): object {
   const labels = { app: name };
+  const annotations = {
+    ...(peers.length > 0 && trafficAnnotations({ application: name, peers })),
+    ...(pulls && { [pullsKey]: pulls }),
+  };
   return {
     metadata: {
       labels: { ...labels, ...others },
-      annotations: peers.length === 0 ? undefined : trafficAnnotations({ application: name, peers }),
+      annotations: Object.keys(annotations).length === 0 ? undefined : annotations,
     },
     spec: {
       // The container idles on a cluster, and needs no registry. As PID 1, `sleep` ignores SIGTERM.

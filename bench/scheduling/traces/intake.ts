@@ -110,7 +110,7 @@ export class Intake {
     if (last?.priority === priority && isSameSize(last.size, size)) return last.pod;
     const gpus = gpu === undefined ? '' : `${gpu.count} ${gpu.milli} ${gpu.models.join('|')}`;
     const pod = this.sharedPod(
-      `${milliCpu} ${memoryMib} ${priority} ${gpus} ${size.partitions?.join() ?? ''}`,
+      `${milliCpu} ${memoryMib} ${priority} ${gpus} ${size.partitions?.join() ?? ''} ${size.pulls ?? ''}`,
       () => {
         this.site.requested(size);
         if (![milliCpu, memoryMib * 2 ** 20, gpu?.count ?? 0].every(Number.isSafeInteger))
@@ -193,6 +193,7 @@ function isSameSize(a: PodSize, b: PodSize): boolean {
   return (
     a.milliCpu === b.milliCpu &&
     a.partitions === b.partitions &&
+    a.pulls === b.pulls &&
     a.memoryMib === b.memoryMib &&
     a.gpu?.count === b.gpu?.count &&
     a.gpu?.milli === b.gpu?.milli &&

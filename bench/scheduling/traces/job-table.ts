@@ -1,4 +1,5 @@
 import type { GpuRequest } from '../../../src/scheduler/state/gpus.ts';
+import { parsePulls, pullsForm } from '../../../src/scheduler/state/pulls.ts';
 import type { Reading } from './format.ts';
 import { zoneConverter } from './input/dates.ts';
 import { unitMillis, type TimeUnit } from './input/durations.ts';
@@ -186,6 +187,13 @@ export function notationOf(options: Options, defaults: Notation = {}): Notation 
     timeUnit: timeUnit ?? defaults.timeUnit,
     durationUnit: options.choice('duration-unit', units) ?? defaults.durationUnit ?? timeUnit,
   };
+}
+
+/** Returns a cell that lists what a pod pulls, if it has a value. @throws RowError */
+export function readPulls(row: CsvRow, column: string | undefined): string | undefined {
+  if (column === undefined || !row.has(column) || !row.hasValue(column)) return undefined;
+  if (parsePulls(row.text(column)) === undefined) throw row.invalid(column, pullsForm);
+  return row.text(column);
 }
 
 const anyModel: readonly string[] = [];

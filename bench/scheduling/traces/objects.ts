@@ -7,6 +7,7 @@ import {
   wholeGpuMilli,
   type GpuRequest,
 } from '../../../src/scheduler/state/gpus.ts';
+import { pullsKey } from '../../../src/scheduler/state/pulls.ts';
 
 /**
  * Builds minimal API objects from a trace, so that the scheduler reads them as it reads those of a real
@@ -51,9 +52,11 @@ export interface PodSize {
   readonly gpu?: GpuRequest | undefined;
   /** The pod runs only on the nodes of these partitions. */
   readonly partitions?: readonly string[] | undefined;
+  /** The value of the annotation `pullsKey`. */
+  readonly pulls?: string | undefined;
 }
 
-export function tracePod(name: string, { milliCpu, memoryMib, gpu, partitions }: PodSize): Pod {
+export function tracePod(name: string, { milliCpu, memoryMib, gpu, partitions, pulls }: PodSize): Pod {
   const nodeSelectorTerms = partitions?.map((partition) => ({
     matchExpressions: [{ key: partitionLabelPrefix + partition, operator: 'Exists' as const }],
   }));
@@ -66,7 +69,9 @@ export function tracePod(name: string, { milliCpu, memoryMib, gpu, partitions }:
     metadata: {
       ...traceMetadata(name),
       namespace: 'default',
-      ...(gpu === undefined ? {} : { annotations: gpuAnnotations(gpu) }),
+      ...((gpu ?? pulls) !== undefined && {
+        annotations: { ...(gpu && gpuAnnotations(gpu)), ...(pulls && { [pullsKey]: pulls }) },
+      }),
     },
     spec: {
       containers: [{ name: 'main', image: 'main', resources: { requests, ...(limits && { limits }) } }],

@@ -277,11 +277,19 @@ function parseObject(line: string): Readonly<Record<string, unknown>> | undefine
   }
 }
 
-function plainNode({ name, labels, allocatable, requested, gpus, usage }: NodeInfo): NodeInfo {
+function plainNode({ name, labels, allocatable, requested, gpus, usage, images }: NodeInfo): object {
   const { milliCpu, memoryBytes, others } = requested;
-  return { name, labels, allocatable, requested: { milliCpu, memoryBytes, others }, gpus, usage };
+  return {
+    name,
+    labels,
+    allocatable,
+    requested: { milliCpu, memoryBytes, others },
+    gpus,
+    usage,
+    ...(images.size > 0 && { images: Object.fromEntries(images) }),
+  };
 }
 
-function plainCandidate({ node, room }: Candidate): Candidate {
+function plainCandidate({ node, room }: Candidate): object {
   return { node: plainNode(node), room };
 }

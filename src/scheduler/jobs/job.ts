@@ -161,6 +161,10 @@ export class Job implements JobInfo {
     return this.#spec.pod.shape.traffic;
   }
 
+  get pulls(): JobInfo['pulls'] {
+    return this.#spec.pod.shape.pulls;
+  }
+
   get placement(): Placement {
     return (this.#placement ??= placementOf(this.#allocations));
   }
@@ -209,6 +213,7 @@ export class Job implements JobInfo {
       ...sizes,
       labels,
       traffic,
+      pulls: this.pulls,
       placement,
       estimateMillis,
       ...work,

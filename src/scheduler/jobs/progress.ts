@@ -140,9 +140,14 @@ export class JobProgress {
 
   /** Pauses the job. */
   charge(nowMillis: number, millis: number): void {
+    this.delay(nowMillis, millis);
+    this.#chargedMillis += millis;
+  }
+
+  /** Pauses the job. Unlike a charge, it does not carry over to the next run. */
+  delay(nowMillis: number, millis: number): void {
     this.#settle(nowMillis);
     this.#pauseMillis += millis;
-    this.#chargedMillis += millis;
     if (this.#sinceMillis !== undefined) this.#resume(nowMillis);
   }
 

@@ -30,6 +30,8 @@ export interface NodeInfo {
   readonly requested: Resources;
   /** Undefined unless the policy `uses` it, and while a cluster has no recent sample of the node. */
   readonly usage?: NodeUsage | undefined;
+  /** The sizes of the images that the node has, by name. */
+  readonly images: ReadonlyMap<string, number>;
   /** The GPU model, or '', and the free share of each GPU in thousandths. */
   readonly gpus: { readonly model: string; readonly milliLeft: readonly number[] };
 }
@@ -89,6 +91,12 @@ export interface BatchInfo {
 export interface Traffic {
   readonly application: string;
   readonly peers: readonly { readonly application: string; readonly rate: number }[];
+}
+
+/** An image, a layer or another file that a pod needs on its node. A name without a tag gets `:latest`. */
+export interface Pull {
+  readonly name: string;
+  readonly bytes: number;
 }
 
 /** The state of a service in a replay. */
@@ -171,6 +179,8 @@ export interface JobInfo {
   readonly labels: Readonly<Record<string, string>>;
   /** The traffic of the job's first pod, if any is stated. */
   readonly traffic?: Traffic | undefined;
+  /** What the job's first pod needs on its node, if that is stated. */
+  readonly pulls?: readonly Pull[] | undefined;
   /** The run time that the user stated, or Infinity if there is none. */
   readonly estimateMillis: number;
 

@@ -1,4 +1,5 @@
 import { nodeScoreMax, type Plugin } from '../framework.ts';
+import { withTag } from '../state/pulls.ts';
 
 const mebibyte = 1024 * 1024;
 /** Images below this total size earn no preference. */
@@ -32,8 +33,3 @@ export const imageLocality: Plugin = {
     };
   },
 };
-
-/** Normalizes an image name as nodes report it: a name without a tag or digest means `latest`. */
-function withTag(image: string): string {
-  return image.lastIndexOf(':') <= image.lastIndexOf('/') ? `${image}:latest` : image;
-}

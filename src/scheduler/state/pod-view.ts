@@ -9,10 +9,11 @@ import type { Toleration } from '../../api/types/node.ts';
 import type { Affinity, Pod, PodSpec, TopologySpreadConstraint } from '../../api/types/pod.ts';
 import { defineLimit } from '../../base/limits.ts';
 import { jobAnnotations } from '../jobs/annotations.ts';
-import type { Traffic } from '../jobs/queue-policy.ts';
+import type { Pull, Traffic } from '../jobs/queue-policy.ts';
 import { amountsOf, type Amounts, type CpuAndMemory } from './amounts.ts';
 import { disksOf, type Disk } from './disks.ts';
 import { assignedDevices, gpuRequestOf, type GpuRequest } from './gpus.ts';
+import { parsePulls, pullsKey } from './pulls.ts';
 import { parseTraffic } from './traffic.ts';
 
 /**
@@ -42,7 +43,7 @@ export interface PodShape {
   readonly affinity: Affinity;
   readonly topologySpreadConstraints: readonly TopologySpreadConstraint[];
   readonly tolerations: readonly Toleration[];
-  /** The images of all containers, init containers first. */
+  /** The images of all containers, init containers first, or the names of `pulls`. */
   readonly images: readonly string[];
   readonly hostPorts: readonly HostPort[];
   readonly disks: readonly Disk[];
@@ -60,6 +61,7 @@ export interface PodShape {
   readonly scoredOnNode: CpuAndMemory;
   readonly gpu?: GpuRequest;
   readonly traffic?: Traffic;
+  readonly pulls?: readonly Pull[];
   /** The value of `jobAnnotations.topology`. */
   readonly requiredTopology?: string;
 }
@@ -163,6 +165,8 @@ function shapeOf({ metadata, spec }: Pod): PodShape {
   };
   const scoredRequests = scoredWith(scoringDefaults);
   const { traffic } = parseTraffic(metadata);
+  const pullsText = metadata.annotations?.[pullsKey];
+  const pulls = pullsText === undefined ? undefined : parsePulls(pullsText);
   const requiredTopology = metadata.annotations?.[jobAnnotations.topology];
   return {
     namespace: metadata.namespace ?? '',
@@ -175,7 +179,7 @@ function shapeOf({ metadata, spec }: Pod): PodShape {
     affinity: affinityOf({ metadata, spec }),
     topologySpreadConstraints: spec.topologySpreadConstraints ?? [],
     tolerations: spec.tolerations ?? [],
-    images: [...initContainers, ...containers].map(({ image }) => image),
+    images: pulls?.map(({ name }) => name) ?? [...initContainers, ...containers].map(({ image }) => image),
     hostPorts: hostPortsOf(spec),
     disks: disksOf(spec),
     schedulingGates: (spec.schedulingGates ?? []).map(({ name }) => name),
@@ -189,6 +193,7 @@ function shapeOf({ metadata, spec }: Pod): PodShape {
         : scoredWith(new Map([...scoringDefaults].filter(([name]) => !requests.has(name))), spec.resources),
     ...(gpu === undefined ? {} : { gpu }),
     ...(traffic && { traffic }),
+    ...(pulls && { pulls }),
     ...(requiredTopology && { requiredTopology }),
   };
 }

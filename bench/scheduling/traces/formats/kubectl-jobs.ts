@@ -12,6 +12,7 @@ import { demandKeyOf } from '../../../../src/scheduler/jobs/pod-sets.ts';
 import { gpuAnnotations } from '../../../../src/scheduler/state/gpus.ts';
 import { PodViews, type PodShape, type PodView } from '../../../../src/scheduler/state/pod-view.ts';
 import type { PodUsage } from '../../usage/model.ts';
+import { pullsForm, pullsKey } from '../../../../src/scheduler/state/pulls.ts';
 import { parseTraffic, trafficAnnotations } from '../../../../src/scheduler/state/traffic.ts';
 import type { Reading } from '../format.ts';
 import { parseDate } from '../input/dates.ts';
@@ -68,6 +69,7 @@ export function jobOf(given: Pod, origin: string, dump: ClusterDump, objects: Du
     ...(membership.topology && !groupName
       ? ['it is in no gang, so its required topology groups no pods']
       : []),
+    ...(pullsKey in annotations && !shape.pulls ? [`${pullsKey} is left out: expected ${pullsForm}`] : []),
     ...unresolved,
     ...(schedulerName === 'default-scheduler' ? [] : [`the policy schedules it instead of ${schedulerName}`]),
     ...('kueue.x-k8s.io/priority-class' in labels ? ['its priority class of Kueue is left out'] : []),
@@ -263,11 +265,12 @@ const gangKeys = Object.keys(gangLabels('', 0));
 
 /** Returns the pod without its identity and its node, and without what its job states. */
 function templateOf({ pod, view, topology }: DumpedPod, priority: number): Pod {
-  const { namespace, labels, gpu, traffic } = view.shape;
+  const { namespace, labels, gpu, traffic, pulls } = view.shape;
   const { nodeName: _node, schedulingGates: _gates, schedulerName: _scheduler, ...spec } = pod.spec;
   const annotations = {
     ...(gpu !== undefined && gpu.byDevicePlugin !== true && gpuAnnotations(gpu)),
     ...(traffic && trafficAnnotations(traffic)),
+    ...(pulls && { [pullsKey]: pod.metadata.annotations![pullsKey]! }),
     ...(topology && { [jobAnnotations.topology]: topology }),
   };
   return {

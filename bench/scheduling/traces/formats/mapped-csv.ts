@@ -4,7 +4,7 @@ import type { Reading, TraceFormat } from '../format.ts';
 import { findHeader, missingHeader } from '../input/layout.ts';
 import { columnKey, isSpreadsheetDate, spreadsheetRemedy, type CsvRow } from '../input/row.ts';
 import { sampleLines } from '../input/text.ts';
-import { gpuRequest, readJobTable, readOpenEnds, tableOptions } from '../job-table.ts';
+import { gpuRequest, readJobTable, readOpenEnds, readPulls, tableOptions } from '../job-table.ts';
 import { usageError, type Options } from '../options.ts';
 import { isSacct, whyNotAJob } from './sacct.ts';
 
@@ -25,6 +25,7 @@ const fields = [
   'name',
   'after',
   'partition',
+  'pulls',
 ] as const;
 type Field = (typeof fields)[number] | 'tenant' | ElasticField;
 type Mapping = Partial<Record<Field, string>>;
@@ -132,6 +133,7 @@ function read(reading: Reading): void {
         milliCpu: Math.round(coresOf(row, podCount) * 1000),
         memoryMib: Math.round(mibOf(row, podCount)),
         gpu: gpuRequest(gpusOf(row, podCount), ledger, models),
+        pulls: readPulls(row, mapping.pulls),
       },
       runMillis,
       startMillis:

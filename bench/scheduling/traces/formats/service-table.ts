@@ -12,6 +12,7 @@ import type { TraceFormat } from '../format.ts';
 import { findHeader } from '../input/layout.ts';
 import { columnKey } from '../input/row.ts';
 import { sampleLines } from '../input/text.ts';
+import { readPulls } from '../job-table.ts';
 import { readAllRows, type CsvRow } from '../rows.ts';
 import { readManifests } from './kubectl.ts';
 
@@ -32,6 +33,7 @@ const optional = [
   'gpus',
   'priority',
   'labels',
+  'pulls',
   'request-cpu',
 ];
 
@@ -114,6 +116,7 @@ function readService(row: CsvRow): ServiceDescription {
     gpus: count('gpus', 0),
     priority,
     labels: Object.fromEntries(labels),
+    pulls: readPulls(row, 'pulls'),
     requestCpu: text('request-cpu'),
     autoscaler: max === 0 ? undefined : { min, max, percent },
     demand: text('demand'),
