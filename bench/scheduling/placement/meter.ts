@@ -3,6 +3,7 @@
 import type { NodeView } from '../../../src/scheduler/state/node-view.ts';
 import type { PodShape } from '../../../src/scheduler/state/pod-view.ts';
 import type { Trace } from '../replay/trace.ts';
+import type { RunSeries } from '../series/run-series.ts';
 
 /** A node keeps this object and its slot for the whole run, even if its pool stops it. */
 export interface MeteredNode extends Pick<NodeView, 'name' | 'slot' | 'labels' | 'taints' | 'allocatable'> {
@@ -33,12 +34,13 @@ export interface Meter {
   jobMoved(groups: readonly PodGroup[], by: 1 | -1, index: number): void;
   /** A node without jobs has joined (1) or left (-1) the cluster. A failed node does not leave. */
   nodeMoved?(node: MeteredNode, by: 1 | -1): void;
-  /** Called after the changes of one instant, before the gauges are read. */
-  settle?(): void;
+  /** Called after the changes of one instant, before the gauges are read for the period that follows it. */
+  settle?(fromMillis: number, toMillis: number): void;
 }
 
 export interface MeterContext {
   readonly trace: Trace;
+  readonly series: RunSeries | undefined;
   /** The shapes of all jobs' pods. */
   readonly shapes: ReadonlySet<PodShape>;
   /** Returns the gauge of the metric with this name. */

@@ -10,6 +10,7 @@ import { trafficMeter } from './traffic.ts';
 export const meterFactories: readonly MeterFactory[] = [
   (context) => trafficMeter('node', context),
   (context) => trafficMeter('zone', context),
+  (context) => trafficMeter('latency', context),
   preferencesMeter,
   skewMeter,
   balanceMeter,
@@ -29,6 +30,7 @@ export const placementMetrics: readonly Metric[] = [
   { ...less('skew', 'pods', 'mean skew of the topology spread constraints'), showsZero: true },
   { ...less('unserved', '% of demand', 'CPU that services wanted and did not get'), showsZero: true },
   less('latency', 'ms', 'mean time of a request to a service'),
+  less('traffic-latency', 'ms', 'mean latency of the network between applications, by their traffic'),
   less('pulled', 'GB', 'images that the nodes pulled'),
   less('pull-wait', 's', 'mean time for which a start waited for images'),
   less('cold-starts', '% of starts', 'starts that waited for an image'),

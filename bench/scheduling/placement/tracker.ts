@@ -8,6 +8,7 @@ import type { PodShape, PodViews } from '../../../src/scheduler/state/pod-view.t
 import { residentViews } from '../replay/residents.ts';
 import type { Trace } from '../replay/trace.ts';
 import type { NodeShare } from '../replay/utilization.ts';
+import type { RunSeries } from '../series/run-series.ts';
 import type { Gauge, Meter, MeteredNode, PodGroup } from './meter.ts';
 import { meterFactories } from './registry.ts';
 
@@ -29,14 +30,14 @@ export class PlacementTracker {
   readonly #meters: readonly Meter[];
   #nowMillis: number;
 
-  constructor(trace: Trace, views: PodViews, fromMillis: number) {
+  constructor(trace: Trace, views: PodViews, fromMillis: number, series?: RunSeries) {
     this.#trace = trace;
     this.#nowMillis = fromMillis;
     const shapes = new Set<PodShape>();
     for (const { pod, pods = [pod] } of trace.jobs) for (const each of pods) shapes.add(views.of(each).shape);
     for (const { revisions } of trace.services ?? [])
       for (const { pod } of revisions) shapes.add(views.of(pod).shape);
-    const context = { trace, shapes, gauge: (name: string) => this.gauge(name) };
+    const context = { trace, series, shapes, gauge: (name: string) => this.gauge(name) };
     this.#meters = meterFactories.flatMap((create) => create(context) ?? []);
   }
 
@@ -80,8 +81,8 @@ export class PlacementTracker {
   advanceTo(nowMillis: number): void {
     const millis = nowMillis - this.#nowMillis;
     if (millis <= 0) return;
+    for (const meter of this.#meters) meter.settle?.(this.#nowMillis, nowMillis);
     this.#nowMillis = nowMillis;
-    for (const meter of this.#meters) meter.settle?.();
     for (const gauge of this.#gauges) {
       gauge.partMillis += gauge.part * millis;
       gauge.wholeMillis += gauge.whole * millis;
@@ -90,7 +91,7 @@ export class PlacementTracker {
 
   /** Returns the means that are defined, by name. A snapshot, or a gauge without any time, gives its present value. */
   means(): ReadonlyMap<string, number> {
-    for (const meter of this.#meters) meter.settle?.();
+    for (const meter of this.#meters) meter.settle?.(this.#nowMillis, this.#nowMillis);
     const means = new Map(this.totals);
     for (const { name, part, whole, partMillis, wholeMillis } of this.#gauges) {
       if (wholeMillis > 0 && this.#trace.isSnapshot !== true) means.set(name, partMillis / wholeMillis);

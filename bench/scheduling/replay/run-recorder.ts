@@ -147,7 +147,7 @@ export class RunRecorder {
     this.#sampleMillis = Math.max(1, (this.#lastSubmitMillis - this.#firstSubmitMillis) / samplesPerSpan);
     this.#utilization = new UtilizationTracker(() => this.typicalPods(), this.#nowMillis);
     this.#nodeCount = new TimeWeighted(this.#nowMillis);
-    this.placement = new PlacementTracker(trace, this.#views, this.#nowMillis);
+    this.placement = new PlacementTracker(trace, this.#views, this.#nowMillis, this.series);
     this.#placementLog = new PlacementLog(this.placement.nodes, this.#records, trace.jobs.length);
     for (const node of trace.nodes) this.nodeAdded(node, this.#nowMillis);
     this.#capacity = this.#utilization.capacity();

@@ -47,6 +47,16 @@ export class RunSeries {
     return this.#find(name, this.#series.subjects.podKeys(job));
   }
 
+  ofPair(name: string, from: string, to: string): Steps | undefined {
+    return this.#find(name, this.#series.subjects.keysFor({ from, to }));
+  }
+
+  /** Returns the sorted times at which a series changes for any subject. */
+  changeTimes(name: string): readonly number[] {
+    const times = [...this.#series.actual.get(name)!.values()].flatMap((steps) => steps.changeTimes());
+    return [...Float64Array.from(new Set(times)).toSorted()];
+  }
+
   /** Returns the next time at which a series changes that a policy has read. */
   nextChangeMillis(afterMillis: number): number {
     let next = Infinity;
@@ -102,7 +112,7 @@ export class RunSeries {
         this.#missing.add(`${describe(name)}${suggestion(String(name), this.#names)}`);
         return [];
       }
-      if (knownMillis < Infinity) this.#watch(name);
+      if (knownMillis < Infinity && !this.#watched.has(name)) this.#watched.set(name, this.changeTimes(name));
       const { actual, forecasts } = this.#series;
       const untilMillis = forecasts.get(name) === actual.get(name) ? Infinity : knownMillis;
       if (to > untilMillis && !forecasts.has(name))
@@ -125,12 +135,6 @@ export class RunSeries {
         return areas.length === 0 ? undefined : areas.reduce((sum, area) => sum + area) / (to - from);
       },
     };
-  }
-
-  #watch(name: string): void {
-    if (this.#watched.has(name)) return;
-    const times = [...this.#series.actual.get(name)!.values()].flatMap((steps) => steps.changeTimes());
-    this.#watched.set(name, [...Float64Array.from(new Set(times)).toSorted()]);
   }
 }
 

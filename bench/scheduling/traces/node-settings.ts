@@ -4,9 +4,10 @@ import { validateObject } from '../../../src/api/manifests/manifest-check.ts';
 import type { Node, Taint } from '../../../src/api/types/node.ts';
 import { hostname } from '../../../src/scheduler/plugins/spread-counts.ts';
 import { listedAmounts } from '../../../src/scheduler/state/amounts.ts';
+import { actualKey } from '../usage/node-loads.ts';
 import { usageError, type Options } from './options.ts';
 
-export const nodeSettings = ['labels', 'taints', 'reserved', 'resources'];
+export const nodeSettings = ['labels', 'taints', 'reserved', 'resources', 'overcommit'];
 
 /** Returns a function that gives a generated node the labels of a kubelet, and the settings in `options`. */
 export function parseNodeSettings(options: Options, instanceType: string): (node: Node) => Node {
@@ -21,6 +22,12 @@ export function parseNodeSettings(options: Options, instanceType: string): (node
       'cpu=500m:memory=1Gi',
       (key, value) => /^(cpu|memory)$/.test(key) && isAmount(value),
     ),
+  );
+  const { cpu = 1, memory = 1 } = parsePairs(
+    options,
+    'overcommit',
+    'cpu=2:memory=1.2, from 1 to 100',
+    (key, value) => /^(cpu|memory)$/.test(key) && Number(value) >= 1 && Number(value) <= 100,
   );
   const taints = options.list('taints').flatMap((text, i, all) => {
     const [key, value] = text.split(/=(.*)/);
@@ -45,6 +52,14 @@ export function parseNodeSettings(options: Options, instanceType: string): (node
       allocatable['cpu'] = `${milliCpu - reserved.milliCpu}m`;
       allocatable['memory'] = `${memoryBytes - reserved.memoryBytes}`;
     }
+    const annotations = options.has('overcommit') && {
+      [actualKey]: `${allocatable['cpu']} ${allocatable['memory']}`,
+    };
+    if (annotations) {
+      const { milliCpu, memoryBytes } = listedAmounts(allocatable);
+      allocatable['cpu'] = `${Math.round(milliCpu * Number(cpu))}m`;
+      allocatable['memory'] = `${Math.round(memoryBytes * Number(memory))}`;
+    }
     const wellKnown = {
       [hostname]: metadata.name,
       'kubernetes.io/os': 'linux',
@@ -53,7 +68,11 @@ export function parseNodeSettings(options: Options, instanceType: string): (node
     };
     return {
       ...node,
-      metadata: { ...metadata, labels: { ...wellKnown, ...metadata.labels, ...labels } },
+      metadata: {
+        ...metadata,
+        ...(annotations && { annotations }),
+        labels: { ...wellKnown, ...metadata.labels, ...labels },
+      },
       spec: taints.length === 0 ? {} : { taints },
       status: { allocatable },
     };

@@ -46,8 +46,15 @@ interface Consumer<J> {
   demand?: Demand;
 }
 
-export function hasUsage({ jobs, residentUsage, services }: Trace): boolean {
-  return (residentUsage ?? services) !== undefined || jobs.some(({ usage }) => usage !== undefined);
+/** The annotation of an overcommitted node that has its actual CPU and memory, such as `8 32Gi`. */
+export const actualKey = 'drydock.dev/actual-size';
+
+export function hasUsage({ jobs, nodes, residentUsage, services }: Trace): boolean {
+  return (
+    (residentUsage ?? services) !== undefined ||
+    nodes.some(({ metadata }) => metadata.annotations?.[actualKey]) ||
+    jobs.some(({ usage }) => usage !== undefined)
+  );
 }
 
 /** Follows the demand on each node during a replay, and measures overload. */
@@ -80,7 +87,8 @@ export class NodeLoads<J extends RunningJob> {
 
   addNode(node: Node): void {
     const { name } = node.metadata;
-    const allocatable = listedAmounts(node.status?.allocatable ?? {});
+    const [cpu, memory] = node.metadata.annotations?.[actualKey]?.split(' ') ?? [];
+    const allocatable = listedAmounts(cpu && memory ? { cpu, memory } : (node.status?.allocatable ?? {}));
     const residents = residentViews(this.#trace, node).map(({ key, shape }) =>
       demandOf(this.#trace.residentUsage?.get(key), shape.requests),
     );
