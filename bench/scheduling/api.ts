@@ -20,7 +20,7 @@ import type {
   Traffic,
 } from '../../src/scheduler/jobs/queue-policy.ts';
 import { builtInPolicyNames, linkPolicyObject } from '../../src/scheduler/loading/link-policy.ts';
-import type { RunPlacements } from './placement/placement-types.ts';
+import type { RunPlacements, UsageStep } from './placement/placement-types.ts';
 import type { PlanOptions, PlanResult } from './plan/plan-types.ts';
 import { failureSettings, faultsOf, type FailurePlan } from './replay/failure-options.ts';
 import { parseModelOptions } from './replay/model-options.ts';
@@ -245,13 +245,8 @@ export interface JobResult {
 export interface MeasuredRun extends RunPlacements {
   /** In the order of the trace, including the jobs that did not complete. */
   readonly jobs: readonly (JobResult & Pick<JobInfo, 'labels' | 'priority' | 'estimateMillis' | 'traffic'>)[];
-  /** By node: what its pods want from each time on, which may exceed the node. Empty if the trace has no usage. */
-  readonly usage: Readonly<
-    Record<
-      string,
-      readonly { readonly fromMillis: number; readonly cpus: number; readonly memoryBytes: number }[]
-    >
-  >;
+  /** By node. Empty if the trace has no usage. */
+  readonly usage: Readonly<Record<string, readonly UsageStep[]>>;
   /** By service: its state from each time on. */
   readonly services: Readonly<Record<string, readonly (ServiceState & { readonly fromMillis: number })[]>>;
   /** The actual values at all times. The present is the end of the run. */

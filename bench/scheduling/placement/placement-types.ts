@@ -32,3 +32,10 @@ export interface RunPlacements {
   /** `placements[i]` belongs to `jobs[i]`, and is in the order of time. */
   readonly placements: readonly (readonly PodPlacement[])[];
 }
+
+/** What the pods of a node want from a time on, which may exceed the node. */
+export interface UsageStep {
+  readonly fromMillis: number;
+  readonly cpus: number;
+  readonly memoryBytes: number;
+}

@@ -3,9 +3,10 @@ import type { Node } from '../../../src/api/types/node.ts';
 import { givesRequests, podCountOf, sizeOf } from '../../../src/scheduler/jobs/job.ts';
 import type { Checkpoints, JobProgress } from '../../../src/scheduler/jobs/progress.ts';
 import { typicalPodsOf, type TypicalPod } from '../../../src/scheduler/policies/typical-pods.ts';
+import type { ServiceState } from '../../../src/scheduler/jobs/queue-policy.ts';
 import { PodViews, type PodShape, type PodView } from '../../../src/scheduler/state/pod-view.ts';
-import type { MeasuredRun } from '../api.ts';
 import { PlacementLog } from '../placement/log.ts';
+import type { UsageStep } from '../placement/placement-types.ts';
 import type { PodGroup } from '../placement/meter.ts';
 import { PlacementTracker } from '../placement/tracker.ts';
 import { measureEnergy } from '../series/energy.ts';
@@ -34,7 +35,10 @@ export interface ReplayReport {
   /** The jobs of the trace, if the run has added replicas to them. */
   readonly traceJobs?: Trace['jobs'];
   /** Present with the option `keepsHistory`. */
-  readonly history?: Pick<MeasuredRun, 'usage' | 'services'>;
+  readonly history?: {
+    readonly usage: Readonly<Record<string, readonly UsageStep[]>>;
+    readonly services: Readonly<Record<string, readonly (ServiceState & { readonly fromMillis: number })[]>>;
+  };
   readonly samples: readonly Sample[];
   readonly placementLog: PlacementLog;
   readonly series?: RunSeries;

@@ -13,7 +13,6 @@ import type { Pod } from '../../../src/api/types/pod.ts';
 import { fnv1a32 } from '../../../src/base/hash.ts';
 import type { ServiceScaler } from '../../../src/scheduler/jobs/pool-control.ts';
 import type { ServiceInfo, ServiceState } from '../../../src/scheduler/jobs/queue-policy.ts';
-import type { MeasuredRun } from '../api.ts';
 import type { Gauge } from '../placement/meter.ts';
 import type { PlacementTracker } from '../placement/tracker.ts';
 import { TimeQueue, type Timed } from '../replay/time-queue.ts';
@@ -32,7 +31,7 @@ export interface ServiceHost<J extends RunningJob> {
   readonly loads: NodeLoads<J>;
   readonly tracker: PlacementTracker;
   /** If set, it receives the states of each service. */
-  readonly history: Record<string, MeasuredRun['services'][string][number][]> | undefined;
+  readonly history: Record<string, (ServiceState & { readonly fromMillis: number })[]> | undefined;
   /** Adds a job to the trace and submits it, which calls `added`. */
   submit(job: Job): void;
   delete(job: J): void;

@@ -2,8 +2,8 @@ import type { Node } from '../../../src/api/types/node.ts';
 import type { JobSpec } from '../../../src/scheduler/jobs/job.ts';
 import { listedAmounts, type CpuAndMemory } from '../../../src/scheduler/state/amounts.ts';
 import { sumOf } from '../../../src/scheduler/state/node-usage.ts';
-import type { MeasuredRun } from '../api.ts';
 import type { Gauge } from '../placement/meter.ts';
+import type { UsageStep } from '../placement/placement-types.ts';
 import type { PlacementTracker } from '../placement/tracker.ts';
 import type { Placed } from '../replay/replay-scheduler.ts';
 import { residentViews } from '../replay/residents.ts';
@@ -60,7 +60,7 @@ export function hasUsage({ jobs, nodes, residentUsage, services }: Trace): boole
 /** Follows the demand on each node during a replay, and measures overload. */
 export class NodeLoads<J extends RunningJob> {
   /** If set, it receives the demands of each node. */
-  history: Record<string, MeasuredRun['usage'][string][number][]> | undefined;
+  history: Record<string, UsageStep[]> | undefined;
   /** Whether a job depends on its neighbors even if its node is not full. */
   readonly #hasLatency: boolean;
   readonly #trace: Trace;
