@@ -10,7 +10,7 @@ import { strictModeExemptions } from './strict-mode.ts';
 const pathOf = (file: string) => JSON.stringify(join(import.meta.dirname, file));
 
 /** Runs vitest with the reporter on one passing test followed by `tests`. */
-function runVitest(tests: string, { isStrict }: { isStrict: boolean }) {
+function runVitest(tests: string, { isStrict, promised = '' }: { isStrict: boolean; promised?: string }) {
   const directory = mkdtempSync(join(tmpdir(), 'drydock-skips-'));
   onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
   writeFileSync(
@@ -27,7 +27,12 @@ function runVitest(tests: string, { isStrict }: { isStrict: boolean }) {
     ${tests}`,
   );
   const vitest = join(import.meta.dirname, '../node_modules/vitest/vitest.mjs');
-  const env = { PATH: process.env['PATH'], NO_COLOR: '1', ...(isStrict && { DRYDOCK_STRICT_TESTS: '1' }) };
+  const env = {
+    PATH: process.env['PATH'],
+    NO_COLOR: '1',
+    DRYDOCK_REQUIRE: promised,
+    ...(isStrict && { DRYDOCK_STRICT_TESTS: '1' }),
+  };
   return spawnSync(process.execPath, [vitest, 'run', '--globals'], { cwd: directory, env, encoding: 'utf8' });
 }
 
@@ -57,6 +62,15 @@ describe('the skip reporter', () => {
         'Allowed in strict mode: CI does not choose its user.\n',
     );
     expect(status).toBe(0);
+  });
+
+  it.each([
+    ['systemd', 0, 'Allowed in strict mode'],
+    ['systemd root', 1, 'FAIL: strict mode does not allow skipping 2 tests'],
+    ['rooot', 1, 'unknown requirement rooot'],
+  ])('exempts no requirement that a workflow names: %s', (promised, exitCode, text) => {
+    const { status, stdout, stderr } = runVitest(rootSuite, { isStrict: true, promised });
+    expect([status, stdout + stderr]).toEqual([exitCode, expect.stringContaining(text)]);
   });
 
   it('fails the run in strict mode for a missing tool and for every undeclared skip', () => {

@@ -18,6 +18,12 @@ interface SkippedTest {
 const listedItemsMax = 5;
 const isStrict = process.env['DRYDOCK_STRICT_TESTS'] === '1';
 const exemptions = isStrict ? strictModeExemptions(isRoot, isThorough) : {};
+// A workflow names the requirements that its machines must meet.
+for (const name of process.env['DRYDOCK_REQUIRE']?.match(/[\w-]+/g) ?? []) {
+  if (!Object.hasOwn(requirements, name))
+    throw new Error(`DRYDOCK_REQUIRE names the unknown requirement ${name}`);
+  delete exemptions[name as Requirement];
+}
 
 export function isForbidden({ unmet }: SkippedTest): boolean {
   return isStrict && (unmet.length === 0 || !unmet.every((name) => name in exemptions));

@@ -102,6 +102,8 @@ jobs:
       options: --privileged --init --cgroupns=host --volume /dev:/dev --volume /tmp
     env:
       DRYDOCK_TEST_NODE: ${{ matrix.node }}
+      # Strict mode would let a runner skip the tests that need these.
+      DRYDOCK_REQUIRE: root namespaces user-namespaces test-hosts systemd systemd-hosts release-history
     steps:
       - uses: actions/checkout@v4
         with:

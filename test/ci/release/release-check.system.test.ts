@@ -60,7 +60,8 @@ describe('the release check', () => {
     commit({
       '.ci/run': '',
       [a]: "import '../helper.ts';",
-      [b]: "read('docs/guide.md');",
+      [b]: "import '../docs/pages.ts'; read('docs/guide.md');",
+      'docs/guide.md': '',
       'test/helper.ts': '',
     });
   });
@@ -87,6 +88,7 @@ describe('the release check', () => {
     ['test/helper.ts', [a]],
     ['test/b/data.yaml', [b]],
     ['docs/guide.md', [b]],
+    ['docs/other.md', []],
     ['test/vm/guest.yaml', ['build-vm', 'vm']],
     ['.github/workflows/ci.yml', []],
   ])('repeats what a change of %s makes out of date', async (path, repeated) => {
@@ -94,6 +96,13 @@ describe('the release check', () => {
     commit({ [path]: '// changed' });
     expect(status().includes('out of date')).toBe(repeated.length > 0);
     expect(await run()).toEqual(repeated);
+  });
+
+  it('repeats a test that computes the path of a page after any change of the manual', async () => {
+    commit({ [b]: 'read(`docs/${name}.md`);' });
+    await run();
+    commit({ 'docs/other.md': '' });
+    expect(await run()).toEqual([b]);
   });
 
   it('does not run a failed step again until the source changes', async () => {

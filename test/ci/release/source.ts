@@ -9,6 +9,9 @@ export const defaultResultsFile = '.ci/release-results.tsv';
 const manual = /^(docs\/|[^/]+\.md$)/;
 /** Every other file belongs to the product, so that a new directory cannot be overlooked. */
 const checks = /^(test\/|bench\/(?!scheduling\/)|\.|knip\.json$|vitest\.config\.ts$)/;
+/** A whole string that is the path of one page. */
+const namedPage = /'((?:docs\/[\w/-]+|[\w-]+)\.md)'/g;
+/** Any other mention of the manual, such as a computed path. */
 const readsManual = /['`/](docs|[\w-]+\.md)['`/]/;
 
 /** The files of the commit that is checked out. */
@@ -38,7 +41,7 @@ export class Source {
 
   /**
    * Returns the digest of the files whose paths start with one of `prefixes`. It includes the test helpers that they
-   * import, and the manual if any of them names a page.
+   * import, and the pages that any of them names. A path into the manual that is not one page includes all of it.
    */
   digestOf(prefixes: readonly string[]): string {
     const paths = [...this.#blobs.keys()];
@@ -47,7 +50,11 @@ export class Source {
     for (const path of inputs) {
       if (!checks.test(path) || !path.endsWith('.ts')) continue;
       const text = readFileSync(join(this.#root, path), 'utf8');
-      needsManual ||= readsManual.test(text);
+      for (const [, page] of text.matchAll(namedPage)) {
+        if (this.#blobs.has(page!)) inputs.add(page!);
+        else needsManual = true;
+      }
+      needsManual ||= readsManual.test(text.replaceAll(namedPage, '').replaceAll(/'\.[^']+\.ts'/g, ''));
       for (const [, specifier] of text.matchAll(/(?:from |import\(?) ?'(\.[^']+)'/g)) {
         const imported = join(dirname(path), specifier!);
         if (checks.test(imported) && this.#blobs.has(imported)) inputs.add(imported);

@@ -90,7 +90,8 @@ describe('what a container sees', requires('containerd'), () => {
     } finally {
       api.delete('pods', name, 'default', 1);
       while (statusOf() !== undefined) await new Promise((resume) => setTimeout(resume, 20));
-      const group = join('/sys/fs/cgroup/memory', cgroupParentOf(created));
+      const hierarchy = existsSync('/sys/fs/cgroup/cgroup.controllers') ? '' : 'memory';
+      const group = join('/sys/fs/cgroup', hierarchy, cgroupParentOf(created));
       for (let i = 0; i < 500 && existsSync(group); i++)
         await new Promise((resume) => setTimeout(resume, 20));
       expect(existsSync(group)).toBe(false);
