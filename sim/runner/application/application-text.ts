@@ -76,7 +76,7 @@ export function renderTest(raw: TestReport, details = false): string {
     ],
     section(
       report.failOnGaps === 'none' && report.change !== undefined
-        ? 'Not judged; review these:'
+        ? 'Not checked; review these:'
         : 'Incomplete; fix these, or accept them with --write-baseline:',
       gaps.filter(({ id }) => id !== undefined).map(({ text }) => text),
     ),
