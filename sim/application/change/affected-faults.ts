@@ -44,20 +44,18 @@ export function affectedFaults(
   if (old === undefined || !equalJson(modelOf(plan), modelOf(old))) return faultKinds;
   const objects = [...plan.manifests, ...old.manifests].map(({ object }) => object);
   // An upgrade does not replace the pods of such a workload.
-  if (
-    objects.some((one) =>
-      /OnDelete|"partition":[1-9]/.test(JSON.stringify(fieldAt(one, 'spec', 'updateStrategy') ?? '')),
-    )
-  )
-    return faultKinds;
-  const selectors = JSON.stringify(objects.map(selectorsIn));
+  const keepsPods = (one: (typeof objects)[number]): boolean =>
+    fieldAt(one, 'spec', 'updateStrategy', 'type') === 'OnDelete' ||
+    Number(fieldAt(one, 'spec', 'updateStrategy', 'rollingUpdate', 'partition')) > 0;
+  if (objects.some(keepsPods)) return faultKinds;
+  const selected = new Set(objects.flatMap(selectorsIn).flatMap(wordsIn));
   const countsRequests =
     hasFixedNodes ||
     hasNodeCapacity ||
     objects.some(({ kind }) => /^(?:ResourceQuota|LimitRange|HorizontalPodAutoscaler)$/.test(kind));
   return fields.flatMap((path) => {
     const label = /\.metadata\.labels\.(.*)/.exec(path)?.[1];
-    if (label !== undefined && selectors.includes(JSON.stringify(label))) return faultKinds;
+    if (label !== undefined && selected.has(label)) return faultKinds;
     if (countsRequests && path.includes('ontainers.resources')) return faultKinds;
     return faultsByField.find(([field]) => field.test(path))?.[1] ?? faultKinds;
   });
@@ -73,4 +71,10 @@ function selectorsIn(value: unknown): readonly unknown[] {
   return Object.entries(typeof value === 'object' ? (value ?? {}) : {}).flatMap(([key, item]) =>
     /selector$|LabelKeys$/i.test(key) ? [item] : selectorsIn(item),
   );
+}
+
+/** Returns all keys and strings within a value. */
+function wordsIn(value: unknown): readonly string[] {
+  if (typeof value !== 'object' || value === null) return typeof value === 'string' ? [value] : [];
+  return Object.entries(value).flatMap(([key, item]) => [key, ...wordsIn(item)]);
 }
