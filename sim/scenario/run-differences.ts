@@ -7,6 +7,7 @@
  * - A run with `effects: false` reports none, so `sim test` and the swarm pay nothing.
  */
 
+import { requestTimeoutMillisDefault } from '../../src/etcd/member/options.ts';
 import type { ApiObject } from '../../src/api/types/meta.ts';
 import type { Container, Pod } from '../../src/api/types/pod.ts';
 import { networkPolicies, pods } from '../../src/client/resources.ts';
@@ -27,7 +28,6 @@ import type { Scenario, ScenarioCluster } from './scenario.ts';
 
 /** The nodes that get a pod CIDR from the default /16. */
 const realNodesMax = 256;
-const realRequestTimeoutMillis = 7000;
 /** Any change of timing shifts a run's events, so two outages differ only by more than this time and this factor. */
 const tolerance = { millis: 1000, factor: 1.2 };
 
@@ -168,8 +168,8 @@ function omittedKeyOf(
     const leaderElection = given && readLeaderElection(given, timingOf.default.leaderElection, () => {});
     return { key, value: 'default', real: { ...cluster, timing: 'default', leaderElection } };
   }
-  const settings = { ...cluster.settings, requestTimeoutMillis: realRequestTimeoutMillis };
-  return { key, value: `${realRequestTimeoutMillis / 1000}s`, real: { ...cluster, settings } };
+  const settings = { ...cluster.settings, requestTimeoutMillis: requestTimeoutMillisDefault };
+  return { key, value: `${requestTimeoutMillisDefault / 1000}s`, real: { ...cluster, settings } };
 }
 
 /** Adds what an omitted key changed. `run` runs the report's seed. */

@@ -1,3 +1,5 @@
+/** The viewer's chart of use against capacity. */
+
 import { element } from '../../src/page/element.ts';
 import { amountText, type ResourceReport, type UsagePoint } from '../cluster/load/usage-log.ts';
 import { secondsText } from '../engine/core/seconds-text.ts';

@@ -1,3 +1,5 @@
+/** Reports the NetworkPolicies of a node that cannot enforce them, so that none is silently ignored. */
+
 import type { ApiObject } from '../api/types/meta.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import { EventRecorder } from '../client/event-recorder.ts';

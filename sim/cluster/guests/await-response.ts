@@ -1,3 +1,5 @@
+/** Passes a response from one simulated process to another. */
+
 import type { Clock } from '../../../src/platform/clock.ts';
 import { NetworkError } from '../../../src/platform/errors.ts';
 import type { HttpResponse } from '../../../src/platform/http.ts';

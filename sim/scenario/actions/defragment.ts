@@ -1,3 +1,5 @@
+/** The action that stalls a store member as etcd's defragmentation does. */
+
 import { amountOf, quantitySchema } from '../../cluster/input/ranges.ts';
 import { ScenarioError } from '../../cluster/input/scenario-error.ts';
 import { objectSchema } from '../../cluster/input/schema.ts';

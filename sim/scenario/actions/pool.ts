@@ -1,3 +1,5 @@
+/** The action that changes a node pool. */
+
 import { suggestion } from '../../../src/base/nearest.ts';
 import { objectSchema } from '../../cluster/input/schema.ts';
 import { poolLimitKeys, poolLimitsOf, type RawPoolLimits } from '../read-pools.ts';

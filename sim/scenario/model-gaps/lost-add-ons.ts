@@ -1,3 +1,5 @@
+/** Keeps a run from passing after the loss of an add-on whose effect it does not simulate. */
+
 import type { Pod } from '../../../src/api/types/pod.ts';
 import { workloadId } from '../../cluster/containers/behaviour.ts';
 import type { ClusterState } from '../../cluster/cluster-state.ts';

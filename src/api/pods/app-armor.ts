@@ -1,3 +1,5 @@
+/** Converts the deprecated AppArmor annotations to fields. A field that is set always wins. */
+
 import { equalJson, listOf, mapOf, textOf } from '../formats/json.ts';
 import type { JsonMap } from '../formats/json.ts';
 import type { SecurityContext } from '../types/pod.ts';

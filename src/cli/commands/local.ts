@@ -1,3 +1,5 @@
+/** The commands of `drydock local`. The supervisor does the work, so they only parse flags and print. */
+
 import { basename, resolve } from 'node:path';
 
 import { Option, type Command } from 'commander';

@@ -1,3 +1,5 @@
+/** Formats the state of local clusters for a terminal. */
+
 import { missingKubectl } from '../../host/namespaces/support.ts';
 import type { ClusterDescription } from '../../host/supervisor/background-cluster.ts';
 import type { Remarks } from '../../host/supervisor/host-control.ts';

@@ -20,6 +20,7 @@ import { isLinkError } from './probes/probe-link.ts';
 /** A server that stops on purpose serves for up to 1 s after it has left the Service, and then closes its connections. */
 const drainMillis = 2000;
 const pollMillis = 250;
+/** A command that has failed rarely works at once, and each attempt starts a process. */
 const retryMillis = 5000;
 const subject = { component: 'pod network', object: 'connections to lost servers' } as const;
 

@@ -22,6 +22,7 @@ export const apiLeaseName = 'drydock-virtual-ip';
 const serverLeasePrefix = 'drydock-addresses-';
 /** Shorter than other Leases, because clients fail until the address has moved. */
 const leaseDurationSeconds = 2;
+/** Half of a Lease's duration, which leaves time for a second attempt. */
 const requestMillisMax = 1000;
 /** These two name the holder, because a successor of an earlier release leaves annotations in place. */
 const fallbackAnnotation = 'drydock.dev/fallback-holder';

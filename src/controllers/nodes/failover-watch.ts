@@ -1,3 +1,5 @@
+/** Gives controllers the cluster's failover settings from a cache, so that a change needs no restart. */
+
 import {
   failoverConfigMap,
   parseFailoverSettings,

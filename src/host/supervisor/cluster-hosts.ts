@@ -1,3 +1,5 @@
+/** What the supervisor of a local cluster needs of its hosts, in either mode. */
+
 import type { Node } from '../../api/types/node.ts';
 import type { Service } from '../../api/types/service.ts';
 import type { ApiClient } from '../../client/api-client.ts';

@@ -16,6 +16,7 @@ import type { RelayedPort } from './service-relays.ts';
 export const controlSocket = 'control.sock';
 /** Allows for an operation on a host that waits for one other. */
 const changeMillisMax = 120_000;
+/** A description needs no work, so a supervisor that takes longer hangs or is paused. */
 const describeMillisMax = 5000;
 
 export type HostAction = 'start' | 'stop' | 'kill' | 'disconnect' | 'connect';

@@ -10,6 +10,7 @@ import { roleOf, type ClusterHosts } from './cluster-hosts.ts';
 import { hostsOf } from './cluster-plan.ts';
 import type { ControlRequest, HostAction, RunningCluster } from './control.ts';
 
+/** Several times the start of a whole cluster on two cores. */
 const startMillisMax = 30_000;
 const pollMillis = 100;
 

@@ -1,3 +1,5 @@
+/** Coordinates the image pulls of one node. At most `parallelPullsMax` download at once. */
+
 import { deferred, type Deferred } from '../../base/deferred.ts';
 import { RuntimeError } from './runtime.ts';
 

@@ -1,3 +1,5 @@
+/** Creates the directories of a pod's volumes. One that was finished is never set up again. */
+
 import { fnv1a64 } from '../../base/hash.ts';
 import type { Platform } from '../../platform/platform.ts';
 

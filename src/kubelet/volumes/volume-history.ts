@@ -1,3 +1,5 @@
+/** Tells from a pod's containers whether the setup of a volume has ever finished. */
+
 import { allContainers, allContainerStatuses } from '../../api/pods/all-containers.ts';
 import type { Container, Pod, PodStatus } from '../../api/types/pod.ts';
 import type { RuntimeContainer } from '../runtime/runtime.ts';

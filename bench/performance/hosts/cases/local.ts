@@ -1,3 +1,5 @@
+/** Measures the start and the idle memory of a local cluster. */
+
 import { once } from 'node:events';
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

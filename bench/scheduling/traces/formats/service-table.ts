@@ -1,3 +1,5 @@
+/** Reads a table with one service in each row. It becomes manifests, so that both are replayed alike. */
+
 import { UserError } from '../../../../src/base/user-error.ts';
 import {
   domains,

@@ -1,3 +1,5 @@
+/** Checks that the ReplicaSet controller starts and ends extra pods only as the manual promises. */
+
 import { isNodeReady, isNodeSuspect } from '../../../../src/api/nodes/node-state.ts';
 import { isPodActive } from '../../../../src/api/pods/state.ts';
 import type { Deployment } from '../../../../src/api/types/apps.ts';
@@ -17,6 +19,7 @@ import {
   type Write,
 } from '../workloads/workload-checker.ts';
 
+/** The two delays of docs/reference/controllers.md. They are repeated here, so that a wrong constant is found. */
 const lostAfterMillis = 5000;
 const returnMillis = 15_000;
 

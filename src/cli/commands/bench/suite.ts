@@ -1,3 +1,5 @@
+/** The command `drydock bench suite`. */
+
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 

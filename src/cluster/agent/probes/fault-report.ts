@@ -10,6 +10,7 @@ import { NetworkError } from '../../../platform/errors.ts';
 import type { Platform } from '../../../platform/platform.ts';
 import { Wakeup } from '../../../platform/wakeup.ts';
 
+/** Other nodes wait for the report, so a failed write is repeated soon. */
 const retryMillis = 1000;
 const failure = { component: 'pod network', object: 'report of the probes' };
 

@@ -10,6 +10,7 @@ import type { Platform } from '../../../platform/platform.ts';
 import { probePort } from './probe-holder.ts';
 
 const retryMillis = 250;
+/** A healthy server responds within milliseconds, and clients wait for this verdict. */
 const stalledMillisMax = 1000;
 /** The request fills a packet, as the response does, so that a link that carries only small ones fails it. */
 const leasesPath = `/apis/coordination.k8s.io/v1/namespaces/${leaseNamespace}/leases?resourceVersion=0&padding=${'~'.repeat(1500)}`;

@@ -15,6 +15,7 @@ import { connectError } from '../system-errors.ts';
 import { wrapDatagramSocket } from './os-datagrams.ts';
 import { forwardEvents, SocketStream } from './socket-stream.ts';
 
+/** Enough for a connection whose first two packets are lost. */
 const connectMillisDefault = 5000;
 
 /** A paused socket reads nothing, so the child does not take the greeting of a server that speaks first. */
