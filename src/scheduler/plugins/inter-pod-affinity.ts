@@ -61,6 +61,8 @@ export function interPodAffinity({
         if (ignorePreferredTermsOfExistingPods || snapshot.index(termCounts).any === 0) return undefined;
       }
       const { sums } = snapshot.index(indexesFor(shape).weights);
+      // Without a matching pod every score is 0, so nothing needs scaling.
+      if (sums.isZero()) return { score: () => 0, normalize: () => {} };
       return { score: (node) => sums.total(node), normalize: normalizeToRange };
     },
   };

@@ -140,15 +140,16 @@ function limitsOf({ spreads }: SpreadCounts, shape: PodShape): readonly number[]
  */
 class SpreadScorer implements NodeScorer {
   readonly #counts: SpreadCounts;
-  /** Whether nodes that lack a topology label score 0. */
-  readonly #needsLabels: boolean;
+  /** Whether a feasible node lacks a topology label that it needs, and so scores 0. */
+  readonly #ignoresNodes: boolean;
   /** One weight per constraint. */
   readonly #weights: readonly number[];
 
   constructor(counts: SpreadCounts, labelsNeeded: readonly string[], feasible: readonly NodeView[]) {
     this.#counts = counts;
-    this.#needsLabels = labelsNeeded.length > 0;
-    const scored = this.#needsLabels ? feasible.filter((node) => !this.#isIgnored(node)) : feasible;
+    const lacksLabel = (node: NodeView): boolean => !hasAllDomains(counts, node);
+    this.#ignoresNodes = labelsNeeded.length > 0 && feasible.some(lacksLabel);
+    const scored = this.#ignoresNodes ? feasible.filter((node) => !lacksLabel(node)) : feasible;
     this.#weights = counts.spreads.map((spread) => {
       const size = spread.constraint.topologyKey === hostname ? scored.length : countDomains(spread, scored);
       return Math.log(size + 2);
@@ -181,11 +182,14 @@ class SpreadScorer implements NodeScorer {
     }
   }
 
-  #isIgnored({ slot }: NodeView): boolean {
-    if (this.#needsLabels)
-      for (const { domains } of this.#counts.spreads) if (domains[slot] === -1) return true;
-    return false;
+  #isIgnored(node: NodeView): boolean {
+    return this.#ignoresNodes && !hasAllDomains(this.#counts, node);
   }
+}
+
+function hasAllDomains({ spreads }: SpreadCounts, { slot }: NodeView): boolean {
+  for (let i = 0; i < spreads.length; i++) if (spreads[i]!.domains[slot] === -1) return false;
+  return true;
 }
 
 /** Nodes without the label count as one more domain. */
