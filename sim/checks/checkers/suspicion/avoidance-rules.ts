@@ -12,7 +12,9 @@ import type { ClusterState } from '../../../cluster/cluster-state.ts';
 import type { Contacts } from '../../../cluster/contacts.ts';
 import type { Checker, FactType, Observation, Violation } from '../../../cluster/observations.ts';
 
+/** A node is silent after four rounds of 500 ms, and a probe is lost after two more. The rest is for the proxy's sync. */
 const avoidMillis = 5000;
+/** The longest avoidance ends after 24 rounds without a loss, which take 12 s. The rest is as above. */
 const restoreMillis = 15_000;
 /** After this time without faults, an agent has read the setting and has had a response from every node. */
 const calmMillis = 7000;
