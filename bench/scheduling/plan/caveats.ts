@@ -1,6 +1,6 @@
 /** States the limits of a plan's answers. */
 
-import { claimsOf } from '../../../src/api/storage/binding.ts';
+import { claimsOf, ephemeralClaimsOf } from '../../../src/api/storage/binding.ts';
 import type { Node } from '../../../src/api/types/node.ts';
 import type { Pod } from '../../../src/api/types/pod.ts';
 import type { PersistentVolume } from '../../../src/api/types/storage.ts';
@@ -94,11 +94,10 @@ function listAbsent({ dump, pods, nodes }: Inventory): readonly (string | false)
   const unlimited = nodes.filter((node) => hasCsiVolumes && !dump.find('CSINode', csiNodeNameOf(node)));
   const unmeasured = applicationsWith(pods, ({ usage }) => usage === undefined);
   const unknown = applicationsWith(pods, ({ application: { kind, spec } }) => kind === 'Deployment' && !spec);
-  const unbound = applicationsWith(
-    pods,
-    ({ view, object }) =>
-      claimsOf(dump.find<Pod>('Pod', view.name, view.shape.namespace) ?? object).length > view.claims.length,
-  );
+  const unbound = applicationsWith(pods, ({ view, object }) => {
+    const given = dump.find<Pod>('Pod', view.name, view.shape.namespace) ?? object;
+    return claimsOf(given).length - ephemeralClaimsOf(given).length > view.claims.length;
+  });
   return [
     naming('the actual usage of', unmeasured, lack('PodMetrics', 'podmetrics')),
     naming('the volume limits of', unlimited.map(nameOf), lack('CSINodes', 'csinodes')),

@@ -1,7 +1,7 @@
 /** Finds what a change stops or interrupts, even though nothing keeps its steps from finishing. */
 
 import { isNodePod } from '../../../sim/manifests/dumps/node-pods.ts';
-import { mapOf } from '../../../src/api/formats/json.ts';
+import { listOf, mapOf } from '../../../src/api/formats/json.ts';
 import type { ApiObject } from '../../../src/api/types/meta.ts';
 import type { Node } from '../../../src/api/types/node.ts';
 import { groupedBy } from '../../../src/base/lists.ts';
@@ -26,11 +26,7 @@ export const protections = Object.entries({
 
 const podTests: readonly (readonly [Kind, (pod: PlanPod) => boolean | undefined])[] = [
   ['job', ({ application, object }) => application.kind === 'Job' || object.spec.restartPolicy !== 'Always'],
-  [
-    'no-retry',
-    ({ application }) =>
-      mapOf(application.spec)['backoffLimit'] === 0 && !mapOf(application.spec)['podFailurePolicy'],
-  ],
+  ['no-retry', ({ application }) => hasNoRetry(application)],
   ['no-owner', ({ application }) => application.kind === 'Pod'],
   [
     'local-data',
@@ -41,6 +37,15 @@ const podTests: readonly (readonly [Kind, (pod: PlanPod) => boolean | undefined]
   ],
   ['protected', ({ object }) => isProtected(object)],
 ];
+
+/** An eviction counts as a failure, unless a rule of the Job ignores disruptions. */
+function hasNoRetry({ spec, failures = 0 }: PlanPod['application']): boolean {
+  const { backoffLimit, backoffLimitPerIndex, podFailurePolicy } = mapOf(spec);
+  const ignoresDisruptions = listOf(mapOf(podFailurePolicy)['rules'])
+    .map(mapOf)
+    .some(({ action, onPodConditions }) => action === 'Ignore' && onPodConditions !== undefined);
+  return !ignoresDisruptions && (backoffLimitPerIndex === 0 || Number(backoffLimit) <= failures);
+}
 
 export function isProtected({ metadata: { annotations = {} } }: ApiObject): boolean {
   return protections.some(([key, value]) => key in annotations && value.test(annotations[key]!));

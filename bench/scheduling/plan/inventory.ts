@@ -15,7 +15,7 @@ import { Disruptions } from '../../../sim/manifests/dumps/disruptions.ts';
 import { readDumpedUsage } from '../usage/inputs.ts';
 import type { PodUsage } from '../usage/model.ts';
 import { NodeTraits, type TraitNeed } from './node-traits.ts';
-import { isNotReady, nameOf, withTaint } from './nodes.ts';
+import { isNotReady, nameOf, withAddressLimit, withTaint } from './nodes.ts';
 import { findIdleTemplates, replacementOf } from './templates.ts';
 
 const schedulerName = 'default-scheduler';
@@ -86,7 +86,9 @@ export class Inventory {
   ) {
     this.dump = dump;
     this.warn = warn;
-    this.nodes = nodes.map((node) => (isNotReady(node) ? withTaint(node, notReadyTaint) : node));
+    this.nodes = nodes
+      .map(withAddressLimit)
+      .map((node) => (isNotReady(node) ? withTaint(node, notReadyTaint) : node));
     this.added = added;
     this.disruptions = new Disruptions(dump);
     this.#nodePods = nodePodsOf(dump, warn);

@@ -58,6 +58,16 @@ export function isNotReady({ status }: Node): boolean {
   return status?.conditions?.some((each) => each.type === 'Ready' && each.status !== 'True') === true;
 }
 
+/** A network plugin that takes addresses from the node's range can start no more pods than it has. */
+export function withAddressLimit(node: Node): Node {
+  const [, bits] = /^[\d.]+\/(\d+)$/.exec(node.spec.podCIDR ?? '') ?? [];
+  // The range also has the addresses of the network, the gateway and broadcasts.
+  const pods = Math.max(0, 2 ** (32 - Number(bits)) - 3);
+  const { allocatable = {} } = node.status ?? {};
+  if (!(pods < Number(allocatable['pods']))) return node;
+  return { ...node, status: { ...node.status, allocatable: { ...allocatable, pods: `${pods}` } } };
+}
+
 export function withTaint(node: Node, taint: Taint): Node {
   return { ...node, spec: { ...node.spec, taints: [...(node.spec.taints ?? []), taint] } };
 }

@@ -333,7 +333,10 @@ export class Placement {
       const volume = objects.volumes.get(
         objects.claims.get(`${shape.namespace}/${claim}`)?.spec.volumeName ?? '',
       );
-      if (volume && !nodes.some((node) => !node.taints.includes(lostTaint) && isAccessibleFrom(node, volume)))
+      if (
+        volume?.spec.nodeAffinity &&
+        !nodes.some((node) => !node.taints.includes(lostTaint) && isAccessibleFrom(node, volume))
+      )
         return "no remaining node matches the PersistentVolume's node affinity";
     }
     return undefined;

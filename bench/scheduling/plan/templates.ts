@@ -6,20 +6,44 @@ import { podsOfWorkload, type Workload } from '../../../sim/manifests/dumps/pods
 import { mapOf } from '../../../src/api/formats/json.ts';
 import { compareQuantities, mustParseQuantity } from '../../../src/api/formats/quantity.ts';
 import { hasCondition } from '../../../src/api/jobs/status.ts';
+import { pods as podResource } from '../../../src/api/kinds/pods.ts';
+import { policyOf, violationsOf, violationsText } from '../../../src/api/pod-security/policy.ts';
 import type { Container, Pod, PodSpec } from '../../../src/api/types/pod.ts';
 import { controllerOf } from '../../../src/controllers/ownership.ts';
 
 /** Bounds the pods of one template that are tried together. */
 const podsPerTemplateMax = 100;
 
+type Template = NonNullable<Workload['spec']['template']>;
+
+const defaulted = new WeakMap<Template, Pod>();
+
+/** A pod gets defaults that its template lacks, such as requests from limits, and the host ports of `hostNetwork`. */
+function asPod(template: Template): Pod {
+  const pod =
+    defaulted.get(template) ??
+    (podResource.strategy.applyDefaults({ metadata: {}, ...template } as Pod) as Pod);
+  defaulted.set(template, pod);
+  return pod;
+}
+
+/** Returns why the API server would reject a new pod, although it keeps those that exist. */
+export function whyRejected({ metadata, spec }: Pod, dump: ClusterDump): string | undefined {
+  const classes = { PriorityClass: spec.priorityClassName, RuntimeClass: spec.runtimeClassName };
+  for (const [kind, name] of Object.entries(classes))
+    if (name && !name.startsWith('system-') && dump.kinds.has(kind) && !dump.find(kind, name))
+      return `its ${kind} ${name} does not exist`;
+  const { enforce } = policyOf(dump.find('Namespace', metadata.namespace)?.metadata.labels ?? {});
+  const violations = violationsOf(enforce, { annotations: metadata.annotations ?? {}, spec: mapOf(spec) });
+  return violations.length === 0 ? undefined : `it violates Pod Security: ${violationsText(violations)}`;
+}
+
 /**
  * Returns the replacement of a pod. It has what the template states, and what admission or a resize has added to the
  * pod, except for tolerations: one that the template lacks may have been removed from it.
  */
-export function replacementOf(
-  pod: Pod,
-  { metadata, spec: template }: NonNullable<Workload['spec']['template']>,
-): Pod {
+export function replacementOf(pod: Pod, given: Template): Pod {
+  const { metadata, spec: template } = asPod(given);
   const { priority, ...spec } = pod.spec;
   const requested = new Set(
     spec.containers.flatMap(({ resources }) => Object.keys(resources?.requests ?? {})),
@@ -41,7 +65,7 @@ export function replacementOf(
     tolerations: [...(template.tolerations ?? []), ...(added ?? [])],
   };
   const { generation: _stored, ...own } = pod.metadata;
-  return { ...pod, metadata: { ...own, labels: { ...own.labels, ...metadata?.labels } }, spec: merged };
+  return { ...pod, metadata: { ...own, labels: { ...own.labels, ...metadata.labels } }, spec: merged };
 }
 
 function mergeByName<T extends { readonly name: string }>(
@@ -55,9 +79,7 @@ function mergeByName<T extends { readonly name: string }>(
 }
 
 function withLargerRequests(present: Container, wanted: Container): Container {
-  const { requests, limits } = wanted.resources ?? {};
-  // In a pod, a request defaults to the limit.
-  const amounts = [present.resources?.requests, { ...limits, ...requests }]
+  const amounts = [present.resources?.requests, wanted.resources?.requests]
     .flatMap((list) => Object.entries(list ?? {}))
     .toSorted(([, a], [, b]) => compareQuantities(mustParseQuantity(a), mustParseQuantity(b)));
   return { ...wanted, resources: { ...wanted.resources, requests: Object.fromEntries(amounts) } };

@@ -24,6 +24,13 @@ export function claimedVolumes(dump: ClusterDump): readonly PersistentVolume[] {
     .filter(({ metadata, spec }) => spec.claimRef !== undefined || bound.has(metadata.name));
 }
 
+/** Reports whether a volume's source, such as an NFS server or an iSCSI portal, has an address of the node. */
+export function isServedBy(node: Node, source: unknown): boolean {
+  if (typeof source === 'string')
+    return node.status?.addresses?.some(({ address }) => source.split(/[:,/]/).includes(address)) === true;
+  return typeof source === 'object' && Object.values(source ?? {}).some((value) => isServedBy(node, value));
+}
+
 /** A CSI driver of local disks gives its volumes an affinity that has the name of their node. */
 export function isStoredOn({ metadata: { name, labels = {} } }: Node, volume: PersistentVolume): boolean {
   const { local, hostPath, nodeAffinity } = volume.spec;

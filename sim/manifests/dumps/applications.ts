@@ -1,5 +1,6 @@
 import type { ClusterDump } from './cluster-dump.ts';
 import type { Workload } from './pods.ts';
+import { mapOf } from '../../../src/api/formats/json.ts';
 import type { ApiObject } from '../../../src/api/types/meta.ts';
 import type { Pod } from '../../../src/api/types/pod.ts';
 import { controllerOf } from '../../../src/controllers/ownership.ts';
@@ -11,6 +12,8 @@ export interface Application {
   readonly kind: string;
   /** Undefined if the dump lacks the controller. */
   readonly spec: Workload['spec'] | undefined;
+  /** The pods of a Job that have failed. */
+  readonly failures?: number;
 }
 
 export function applicationName({ kind, metadata }: Pick<ApiObject, 'kind' | 'metadata'>): string {
@@ -27,9 +30,11 @@ export function findApplication(pod: Pod, dump: ClusterDump): Application {
   if (kind.startsWith('Replica') && parent !== undefined) ({ kind, name } = parent);
   else if (kind === 'ReplicaSet' && name.endsWith(hashSuffix))
     [kind, name] = ['Deployment', name.slice(0, -hashSuffix.length)];
+  const workload = kind === 'Pod' ? undefined : dump.find<Workload>(kind, name, namespace);
   return {
     name: applicationName({ kind, metadata: { ...pod.metadata, name } }),
     kind,
-    spec: kind === 'Pod' ? undefined : dump.find<Workload>(kind, name, namespace)?.spec,
+    spec: workload?.spec,
+    ...(kind === 'Job' && { failures: Number(mapOf(mapOf(workload)['status'])['failed'] ?? 0) }),
   };
 }

@@ -56,22 +56,22 @@ export const placementFields: Readonly<Record<string, Classes>> = {
     usual: profiles,
   },
   'v1.Volume': {
-    modelled: 'persistentVolumeClaim csi',
-    irrelevant: `name emptyDir gitRepo secret downwardAPI configMap projected image ${networkFileSystems}`,
+    modelled: `persistentVolumeClaim csi ${networkFileSystems}`,
+    irrelevant: 'name emptyDir gitRepo secret downwardAPI configMap projected image',
   },
   'v1.PersistentVolumeSpec': {
-    modelled: 'capacity local csi accessModes claimRef storageClassName nodeAffinity volumeMode',
-    irrelevant: `persistentVolumeReclaimPolicy mountOptions volumeAttributesClassName ${networkFileSystems}`,
+    modelled: `capacity local csi accessModes claimRef storageClassName nodeAffinity volumeMode ${networkFileSystems}`,
+    irrelevant: 'persistentVolumeReclaimPolicy mountOptions volumeAttributesClassName',
   },
   'v1.NodeSpec': {
-    modelled: 'unschedulable taints',
-    irrelevant: 'podCIDR podCIDRs providerID configSource externalID',
+    modelled: 'unschedulable taints podCIDR',
+    irrelevant: 'podCIDRs providerID configSource externalID',
   },
   // Only pods with fields that are not modelled depend on `features` and `declaredFeatures`.
   'v1.NodeStatus': {
-    modelled: 'allocatable conditions nodeInfo images runtimeHandlers',
+    modelled: 'allocatable conditions addresses nodeInfo images runtimeHandlers',
     irrelevant:
-      'capacity phase addresses daemonEndpoints volumesInUse volumesAttached config features declaredFeatures',
+      'capacity phase daemonEndpoints volumesInUse volumesAttached config features declaredFeatures',
   },
 };
 

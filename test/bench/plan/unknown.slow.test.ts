@@ -83,6 +83,33 @@ describe('the pods that controllers create next', () => {
     expect((await cheapest(objects, {}, { labels: { [zone]: 'z' } })).left).toEqual(['a0']);
   });
 
+  it('have the host ports that only a pod gets by default', async () => {
+    const container = (port) => ({ name: 'main', image: 'app', ports: [{ containerPort: 80, ...port }] });
+    const specOf = (port) => ({ hostNetwork: true, containers: [container(port)] });
+    const running = pods('app', 1, ['a0', 'a1'], { spec: specOf({ hostPort: 80 }) });
+    expect((await cheapest([workload('ReplicaSet', 'app', 1, 2, specOf({})), running])).left).toHaveLength(2);
+  });
+
+  const namespace = { name: 'default', labels: { 'pod-security.kubernetes.io/enforce': 'baseline' } };
+  const lastTry = {
+    kind: 'Job',
+    metadata: { name: 'app' },
+    spec: { ...jobSpec(1), backoffLimit: 2 },
+    status: { failed: 2 },
+  };
+  it.each([
+    ['violates Pod Security', { kind: 'Namespace', metadata: namespace }, { spec: { hostPID: true } }],
+    [
+      'gold does not exist',
+      { kind: 'PriorityClass', metadata: { name: 'other' }, value: 1 },
+      { spec: { priorityClassName: 'gold', priority: 5 } },
+    ],
+    ['its Job would fail', lastTry, { kind: 'Job' }],
+  ])('do not come if: %s', async (reason, object, options) => {
+    const { keptNodes } = await cheapest([web, object, pods('app', 1, ['a0'], options)]);
+    expect(keptNodes).toEqual([{ node: 'a0', reason: expect.stringContaining(reason) }]);
+  });
+
   it('lack a toleration that only the present pod has', async () => {
     const tolerations = [{ key: 'spot', operator: 'Exists' }];
     const spot = node('a3', { spec: { taints: [{ key: 'spot', effect: 'NoSchedule' }] } });
@@ -99,6 +126,18 @@ describe('where a pod can start', () => {
   it('is beside the data of a local volume, even without a pod', async () => {
     const { keptNodes } = await cheapest([web, database(1, 'a0', hostname, 'a0').slice(0, 2)]);
     expect(keptNodes).toEqual([{ node: 'a0', reason: 'it has the data of PersistentVolume disk' }]);
+  });
+
+  it('needs the node that serves its volume', async () => {
+    const spec = { volumes: [{ name: 'data', nfs: { server: '10.0.0.1', path: '/' } }] };
+    const status = { addresses: [{ type: 'InternalIP', address: '10.0.0.1' }] };
+    expect((await cheapest([pods('app', 1, ['a1'], { spec })], {}, { status })).left).toEqual(['a0']);
+  });
+
+  it('is where an address is free', async () => {
+    const options = { prices: { a0: 0.5, '*': 1 } };
+    const objects = [pods('app', 0.1, ['a0', 'a1', 'a1', 'a1', 'a1', 'a2'])];
+    expect((await cheapest(objects, options, { spec: { podCIDR: '10.0.0.0/29' } })).left).toEqual(['a1']);
   });
 
   it('is beside the other users of its ReadWriteOnce volume', async () => {

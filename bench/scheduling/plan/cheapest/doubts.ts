@@ -2,7 +2,7 @@
 
 import { applicationName } from '../../../../sim/manifests/dumps/applications.ts';
 import { dumpedKinds } from '../../../../sim/manifests/dumps/cluster-dump.ts';
-import { equalJson } from '../../../../src/api/formats/json.ts';
+import { equalJson, mapOf } from '../../../../src/api/formats/json.ts';
 import { allowsManyNodes, claimsOf } from '../../../../src/api/storage/binding.ts';
 import type { Node } from '../../../../src/api/types/node.ts';
 import type { Pod } from '../../../../src/api/types/pod.ts';
@@ -13,7 +13,7 @@ import { findUnmodelledFields } from '../../../../src/scheduler/state/placement-
 import { controllerOf } from '../../../../src/controllers/ownership.ts';
 import type { Run } from '../arrange.ts';
 import type { Inventory, PlanPod } from '../inventory.ts';
-import { claimedVolumes, isStoredOn, volumesOf } from '../volumes.ts';
+import { claimedVolumes, isServedBy, isStoredOn, volumesOf } from '../volumes.ts';
 import { createEmptyFit } from './empty-fit.ts';
 
 export interface Doubt {
@@ -47,14 +47,29 @@ export function findDoubts(run: Run): readonly Doubt[] {
 }
 
 /** Returns why a node must stay whatever pods it has. */
-export function createNodeCheck({ dump }: Inventory): (node: Node) => string | undefined {
+export function createNodeCheck({ dump, pods, templates }: Inventory): (node: Node) => string | undefined {
   const volumes = claimedVolumes(dump);
+  const remote = [...pods, ...templates.flat()].filter(({ object }) => object.spec.volumes?.some(isRemote));
   return (node) => {
-    const volume = volumes.find((each) => isStoredOn(node, each));
+    const volume = volumes.find(
+      (each) => isStoredOn(node, each) || (isRemote(each.spec) && isServedBy(node, each.spec)),
+    );
     if (volume !== undefined) return `it has the data of PersistentVolume ${volume.metadata.name}`;
+    const client = remote.find(({ object }) => isServedBy(node, object.spec.volumes));
+    if (client !== undefined) return `it serves a volume of ${client.application.name}`;
     const fields = findUnmodelledFields('Node', node);
     return fields.length === 0 ? undefined : `drydock does not model its ${listOf(fields, 3)}`;
   };
+}
+
+/** Reports whether the source of a volume names its server. */
+function isRemote(volume: object): boolean {
+  const { volumeAttributes } = mapOf(mapOf(volume)['csi']);
+  return (
+    ['nfs', 'cephfs', 'quobyte', 'iscsi', 'rbd'].some((key) => key in volume) ||
+    'server' in mapOf(volumeAttributes) ||
+    'source' in mapOf(volumeAttributes)
+  );
 }
 
 function unmodelledFieldsOf(pod: Pod, { dump }: Inventory): readonly string[] {

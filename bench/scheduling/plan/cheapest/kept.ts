@@ -10,6 +10,7 @@ import type { Inventory, PlanPod } from '../inventory.ts';
 import { isControlPlane, isNotReady, isVirtual, nameOf } from '../nodes.ts';
 import { canBeDown } from '../risk.ts';
 import { isGeneralWorker } from '../shape-nodes.ts';
+import { whyRejected } from '../templates.ts';
 import { createNodeCheck, findDoubts } from './doubts.ts';
 
 export interface Kept {
@@ -34,6 +35,8 @@ export function findKept(
   for (const pod of inventory.pods.filter(({ view }) => view.nodeName !== undefined)) {
     if (isProtected(pod.object)) pods.set(pod, 'it is protected from autoscalers');
     if (interruptionsOf(pod).includes('no-retry')) pods.set(pod, 'its Job would fail');
+    const rejection = whyRejected(pod.next?.object ?? pod.object, inventory.dump);
+    if (rejection !== undefined) pods.set(pod, `its replacement would be rejected, because ${rejection}`);
   }
   const byNode = groupedBy(pods.keys(), ({ view }) => view.nodeName);
   const doubts = findDoubts(run).filter(({ pod }) => !trusted.includes(pod.application.name));

@@ -40,7 +40,7 @@ export function withCheapestVerdict(row: PlanRow, answer: string): string {
       ? ''
       : ` The loss of ${survive.includes('=') ? survive : `one ${survive}`} can still take down ${listOf(down, 3)}, as it can now: spread those replicas.`;
   if (obstacles.length === 0)
-    return `${answer} Every pod has room${survive === 'none' ? '' : `, even after the loss of ${loss}`}.${doubt}${caveat} The cost is ${bound}.`;
+    return `${answer} Every pod${unknown.length === 0 ? '' : ' that the plan can judge'} has room${survive === 'none' ? '' : `, even after the loss of ${loss}`}.${doubt}${caveat} The cost is ${bound}.`;
   const names = listOf([...new Set(obstacles.map(subjectOf))], 3);
   return `No cluster was found that qualifies, because of ${names}. This is the cheapest that otherwise does, ${bound}. ${answer}${doubt}${caveat}`;
 }
