@@ -3,6 +3,7 @@
 import type { Node } from '../../../src/api/types/node.ts';
 import { groupedBy } from '../../../src/base/lists.ts';
 import type { PolicySource, Profile } from '../../../src/scheduler/framework.ts';
+import { atMinorVersion, minorVersionOf } from '../../../src/scheduler/policies/kubernetes-version.ts';
 import { expecting } from '../../../src/scheduler/policies/policy.ts';
 import { typicalPodsOf } from '../../../src/scheduler/policies/typical-pods.ts';
 import { RandomStream } from '../statistics/random-stream.ts';
@@ -29,11 +30,12 @@ export function withRun<T>(
   use: (run: Run) => T,
 ): T {
   const typicalPods = typicalPodsOf(inventory.pods.map(({ view }) => view.shape));
+  const minor = minorVersionOf(inventory.nodes);
   const profiles: Profile[] = [];
   const createProfile = (): Profile => {
     const profile = policy.create();
     profiles.push(profile);
-    return expecting(profile, typicalPods);
+    return expecting(atMinorVersion(profile, minor), typicalPods);
   };
   try {
     return use({ inventory, seed, createProfile });

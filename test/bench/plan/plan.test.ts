@@ -376,3 +376,21 @@ describe('an addition', () => {
     expect(row.added).toMatchObject([{ replicas: 2, fitting: 1 }]);
   });
 });
+
+it.each([
+  ['v1.34.3', 'a1'],
+  ['v1.36.0', 'a2'],
+])('balances resources as Kubernetes %s does', async (kubeletVersion, expected) => {
+  const status = { allocatable: { cpu: '8', memory: '8Gi', pods: '110' }, nodeInfo: { kubeletVersion } };
+  const podOf = (app, cpu, memory, nodeName) =>
+    pods(app, cpu, [nodeName], {
+      spec: { containers: [{ name: 'main', image: 'app', resources: { requests: { cpu, memory } } }] },
+    });
+  const { row } = await plan([
+    ['a1', 'a2'].map((name) => node(name, { status })),
+    podOf('even', '2', '2Gi', 'a1'),
+    podOf('uneven', '4', '1Mi', 'a2'),
+    podOf('new', '1m', '1Gi', undefined),
+  ]);
+  expect(row.steps[0].pods).toEqual([{ pod: 'default/new-0', from: null, to: expected }]);
+});
