@@ -5,6 +5,12 @@ import { probeTiming, ProbeResult, runProbe, type ProbedContainer, type ProbeOut
 
 type ProbeKind = 'Startup' | 'Readiness' | 'Liveness';
 
+/**
+ * A probe's duration counts towards its period, as in Kubernetes. It is rounded down to this step, so that the
+ * latency of quick probes does not change the timers of a pinned seed.
+ */
+const durationStepMillis = 100;
+
 /** The number of times that one of a container's probes had a given outcome. */
 export interface ProbeCount {
   readonly container: string;
@@ -127,8 +133,12 @@ export class ContainerProber {
     let hasWarned = false;
     const delayMillis = Math.max(0, this.#startedAtMillis + initialDelayMillis - clock.monotonicMillis());
     if (!(await clock.sleep(delayMillis, signal))) return;
+    let tookMillis: number;
     do {
+      const sentAtMillis = clock.monotonicMillis();
       const { outcome, message, warning } = await this.#probe(kind, probe);
+      tookMillis =
+        Math.floor((clock.monotonicMillis() - sentAtMillis) / durationStepMillis) * durationStepMillis;
       if (signal.aborted) return;
       if (outcome !== 'success' && outcome !== previousOutcome) this.#listener.failed(kind, message);
       previousOutcome = outcome;
@@ -139,6 +149,6 @@ export class ContainerProber {
       if (kind === 'Startup' && this.started) this.#startReadinessAndLiveness();
       if (hasChanged) this.#listener.changed();
       if (kind === 'Startup' && this.started) return;
-    } while (await clock.sleep(periodMillis, signal));
+    } while (await clock.sleep(Math.max(0, periodMillis - tookMillis), signal));
   }
 }

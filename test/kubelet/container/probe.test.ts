@@ -54,3 +54,23 @@ it.each([
     );
   }),
 );
+
+it.each([
+  [1, 3000],
+  [3, 3000],
+  [5, 5000],
+])('a probe with a period of 3 s that times out after %i s is sent every %i ms', (timeoutSeconds, millis) =>
+  withSimulatedKubelet(async ({ world: { platform }, apply }) => {
+    const address = { host: '127.0.0.1', port: 8080 };
+    const times = [];
+    const hang = () => {
+      times.push(platform.clock.monotonicMillis());
+      return new Promise(() => {});
+    };
+    await platform.network.http.serve(address, hang, { tls: 'none' });
+    const readinessProbe = { httpGet: address, periodSeconds: 3, timeoutSeconds };
+    apply('web', { does: 'run' }, { container: { readinessProbe } });
+    await platform.clock.sleep(12_000);
+    expect((times[2] - times[0]) / 2).toBeCloseTo(millis, -2.5);
+  }),
+);
