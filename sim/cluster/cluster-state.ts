@@ -10,6 +10,7 @@ import { FailedWrites } from './failed-writes.ts';
 import { ObjectHistory, type Track } from './object-history.ts';
 import { PodNetworkFaults } from './chaos/pod-network-faults.ts';
 import type { LoadTally } from './load/load-tally.ts';
+import type { ContainerInput } from './containers/behaviour.ts';
 
 /** A container process on a simulated host. */
 export interface ContainerProcess {
@@ -77,6 +78,10 @@ export class ClusterState {
   readonly rejectedAtMillis = new Map<string, number>();
   /** The UIDs of the pods in which a user's program or extension has failed a startup or liveness probe. */
   readonly failedByUser = new Set<string>();
+  /** The UIDs of the pods that an `evict` step has selected. */
+  readonly evictedByStep = new Set<string>();
+  /** What the containers of a pod got at their last start, by its UID, if that can select their behaviours. */
+  readonly containerInputs = new Map<string, ReadonlyMap<string, ContainerInput>>();
   readonly failedWrites = new FailedWrites();
   /** By the UID of an existing controller, why admission last rejected one of its objects. */
   readonly rejections = new Map<string, InspectedRejection['cause']>();

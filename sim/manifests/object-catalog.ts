@@ -108,6 +108,8 @@ export class ObjectCatalog {
   idlePlans: LocatedPlan[] = [];
   /** The objects of each item, as the user gave them. */
   readonly sources: (readonly NewObject<ApiObject>[])[] = [];
+  /** The tags that steps move to the content of another image. */
+  readonly pushes: { readonly image: string; readonly from: string }[] = [];
   readonly #hasStandIns: boolean;
   /** Whether the kinds of the Gateway API are defined on demand. */
   readonly #usesRoutes: boolean;

@@ -46,6 +46,7 @@ import { deploy } from './actions/deploy.ts';
 import { failInTurn } from './actions/fail-in-turn.ts';
 import { pool } from './actions/pool.ts';
 import { imageRegistry } from './actions/image-registry.ts';
+import { pushImage } from './actions/push-image.ts';
 import { reclaim } from './actions/reclaim.ts';
 import { takeDown } from './actions/take-down.ts';
 import { upgradeNodes } from './actions/upgrade-nodes.ts';
@@ -115,6 +116,7 @@ export const actions: readonly Action[] = [
   upgradeNodes,
   reclaim,
   imageRegistry,
+  pushImage,
   pool,
   takeDown,
   chaos,

@@ -78,8 +78,9 @@ function timingProblem(target: ServiceTarget): string | undefined {
     return '.backoff has no effect; add `retries`';
   const reversed = validateRange(target.backoff, millisBounds);
   if (reversed !== undefined) return `.backoff ${reversed}`;
-  if (target.registration !== undefined && (target.via ?? 'proxy') === 'proxy')
-    return '.registration has no effect; add `via: ingress` or `via: load-balancer`';
+  for (const key of ['registration', 'health-check'] as const)
+    if (key in target && !isOutside(target))
+      return `.${key} has no effect; add \`via: ingress\` or \`via: load-balancer\``;
   if (everyMillisOf(target) < everyMillisMin)
     return `.every is ${target.every}; expected at least ${everyMillisMin}ms`;
   const timeoutMillis = timeoutMillisOf(target);

@@ -18,6 +18,7 @@ import { nodes, pods, services } from '../../../src/client/resources.ts';
 import type { ProxyEndpoint } from '../../../src/proxy/proxy-rule.ts';
 import { objectLabel } from '../../cluster/cluster-state.ts';
 import { selects } from '../../cluster/containers/pod-ports.ts';
+import { durationMillis } from '../../cluster/input/schema.ts';
 import { blame } from '../../cluster/service-report.ts';
 import type { Route } from '../../cluster/traffic/network-policies.ts';
 import { isFaultyBetween, roundTripMillis } from '../../cluster/traffic/reachability.ts';
@@ -25,12 +26,14 @@ import { portsOf, type RequestFailure } from '../../cluster/traffic/request-fail
 import { connectionOf, isConnection, type Connection } from '../../cluster/traffic/service-network.ts';
 import type { Host } from '../../engine/host.ts';
 import { fieldAt } from '../../manifests/fields.ts';
+import { stringsIn } from '../../manifests/placeholders.ts';
 import type { Evidence } from './evidence.ts';
 import { isGranted, listRoutes } from './ingress-backends.ts';
 import { controllerKinds, isIngressController, statedClassOf } from './ingress-controllers.ts';
 import {
   bestRules,
   classOf,
+  ingressClassKind,
   requirementsOf,
   rulesOf,
   urlOf,
@@ -70,8 +73,8 @@ export class OutsidePath {
   rule: Rule | undefined;
   /** Why no request can pass, whatever the pods do. */
   failure: RequestFailure | undefined;
-  /** The nodes that the load balancer keeps using, although the network to them is degraded. */
-  slowNodes: readonly Host[] = [];
+  /** The faulty nodes that the load balancer keeps using, with the time at which it stops. */
+  readonly #keptUntil = new Map<Host, number>();
   readonly #target: ServiceTarget;
   readonly #evidence: Evidence;
   /** The client's URL, and then those of the other rules that led to the Service at its first response. */
@@ -83,6 +86,8 @@ export class OutsidePath {
   readonly #workloads = new Map<string, ApiObject>();
   readonly #exposed = new Map<string, Service>();
   #controller: Controller | undefined;
+  /** The `spec.controller` of the route's IngressClass at the first response. */
+  #implementation: string | undefined;
   /** The settings at the first response, as JSON, by the name that a gap gives them. */
   readonly #settings = new Map<string, string>();
   #sent = 0;
@@ -96,16 +101,23 @@ export class OutsidePath {
     return this.#urls[0];
   }
 
+  get keptNodes(): readonly Host[] {
+    const { now } = this.#evidence.network.world;
+    return [...this.#keptUntil].filter(([, untilMillis]) => now < untilMillis).map(([node]) => node);
+  }
+
   /** Must be called when objects have changed. The path is still being deployed until the Service `hasAnswered`. */
   refresh(service: Service, hasAnswered: boolean): void {
     const { state, network } = this.#evidence;
     if (!network.isWritten) return;
     const { via, host, path } = this.#target;
-    const rules = listRoutes(state).flatMap(rulesOf);
+    const all = listRoutes(state).flatMap(rulesOf);
+    const rules = all.filter(({ route }) => this.#isServed(route, hasAnswered));
     this.failure = via === 'load-balancer' ? this.#checkExposure(service) : undefined;
     const isDirect = via === 'load-balancer' && this.#exposed.size > 0;
     if (!isDirect && (!hasAnswered || this.url === undefined)) {
-      const own = rules.filter((rule) => this.#isOwn(rule)).map(urlOf);
+      const isOwn = (rule: Rule): boolean => this.#isOwn(rule);
+      const own = (rules.some(isOwn) ? rules : all).filter(isOwn).map(urlOf);
       const first = own.find((one) => one.host === (host ?? one.host));
       const stated = { host: host ?? first?.host ?? '', path: path ?? first?.path ?? '/' };
       if ((host ?? path) !== undefined) this.#urls = [stated];
@@ -113,24 +125,66 @@ export class OutsidePath {
     }
     if (!isDirect && this.url !== undefined)
       this.failure = this.#route(rules, this.url, service, hasAnswered);
+    if (!hasAnswered) this.#implementation = this.rule && this.#implementationOf(this.rule.route);
     if (via === 'ingress') this.#findController(rules);
     this.#checkSettings(service, hasAnswered);
-    this.#checkCutNodes();
+    this.#checkNodes(service);
   }
 
   /**
-   * Requests avoid a node whose network has a fault, but the load balancer's health check is affected by it. If
-   * requests are timed, a node that passes the check over a degraded path stays in use, so that its delay counts.
+   * Requests avoid a faulty node once the load balancer's health check has noticed the fault. If requests are
+   * timed, a node that passes the check over a degraded path stays in use, so that its delay counts.
    */
-  #checkCutNodes(): void {
+  #checkNodes(service: Service): void {
     const { state, faults, network, requests } = this.#evidence;
     const { world, random } = network;
-    this.slowNodes = state.list(nodes).flatMap(({ metadata: { name } }) => {
-      if (faults.since(name, world.now)?.kind !== 'network') return [];
-      const [outside, node] = [world.host(outsideHost), world.host(name)];
-      const passes = roundTripMillis(world, outside, node, random) <= timeoutMillisOf(this.#target);
-      return requests.areTimed && passes && isFaultyBetween(world, outside, node) ? [node] : [];
-    });
+    const checkMillis = durationMillis(this.#target['health-check'] ?? '0s');
+    this.#keptUntil.clear();
+    for (const { metadata } of state.list(nodes)) {
+      const fault = faults.since(metadata.name, world.now);
+      if (fault === undefined) continue;
+      const [outside, node] = [world.host(outsideHost), world.host(metadata.name)];
+      const passes =
+        fault.kind === 'network' &&
+        roundTripMillis(world, outside, node, random) <= timeoutMillisOf(this.#target);
+      if (requests.areTimed && passes && isFaultyBetween(world, outside, node))
+        this.#keptUntil.set(node, Infinity);
+      else if (this.#usesNodes(service)) this.#keptUntil.set(node, fault.firstMillis + checkMillis);
+      else if (checkMillis > 0)
+        state.gaps.add(
+          `the \`health-check\` of ${targetLabel(this.#target)} has no effect, because its load balancer sends requests only to the nodes of pods; use \`delay\``,
+        );
+    }
+  }
+
+  /** Reports whether any node passes requests on, instead of only those that have a pod. */
+  #usesNodes(service: Service): boolean {
+    const { kind, spec } = this.#controller?.service ?? service;
+    return spec.externalTrafficPolicy !== 'Local' && (this.#controller === undefined || kind === 'Service');
+  }
+
+  #implementationOf(route: ApiObject): string | undefined {
+    const ingressClass = this.#evidence.state.get(ingressClassKind, undefined, classOf(route));
+    return fieldAt(ingressClass, 'spec', 'controller') as string | undefined;
+  }
+
+  /**
+   * A client that names its controller reaches no other. That one serves the class or the implementation that its
+   * arguments name, and otherwise the implementation with which it first responded.
+   */
+  #isServed(route: ApiObject, hasAnswered: boolean): boolean {
+    const [workload] = this.#target.controller === undefined ? [] : this.#workloads.values();
+    const implementation = workload && this.#implementationOf(route);
+    if (workload === undefined || implementation === undefined) return true;
+    const stated = statedClassOf(workload);
+    if (
+      stated === classOf(route) ||
+      stringsIn(fieldAt(workload, 'spec')).some((text) => text.endsWith(implementation))
+    )
+      return true;
+    return (
+      stated === undefined && (!hasAnswered || implementation === (this.#implementation ?? implementation))
+    );
   }
 
   #isOwn({ namespace, name }: Rule): boolean {
@@ -150,7 +204,14 @@ export class OutsidePath {
       );
     const best = bestRules(rules, url);
     const rule = best.find((one) => this.#isOwn(one)) ?? best[0];
-    if (rule === undefined) return unrouted(this.rule?.route ?? service, url);
+    if (rule === undefined) {
+      const other = bestRules(listRoutes(state).flatMap(rulesOf), url)[0]?.route;
+      if (other === undefined) return unrouted(this.rule?.route ?? service, url);
+      return closed(
+        other,
+        `Ingress ${other.metadata.name} has the class ${classOf(other)}, but its clients reach ${this.#target.controller}, which does not serve that class`,
+      );
+    }
     this.rule = rule;
     const { route, namespace, name, port } = rule;
     const title = `${route.kind} ${route.metadata.name}`;
@@ -211,6 +272,8 @@ export class OutsidePath {
     const className = this.rule === undefined ? '' : classOf(this.rule.route);
     const candidates = [...this.#controllersOf(className, true), ...this.#controllersOf(className, false)];
     const [first] = this.#workloads.values();
+    if (this.#target.controller !== undefined && this.#seen.has(`IngressClass ${className}`))
+      candidates.push(...this.#workloads.values());
     const workload = candidates.find((one) => state.byUid(one.metadata.uid)) ?? candidates[0];
     this.#controller = undefined;
     if (workload === undefined) {
@@ -275,7 +338,7 @@ export class OutsidePath {
     return isSame ? 'same' : 'other';
   }
 
-  /** Sends a request up to its last hop. `node` is healthy, or one of `slowNodes`. With `retries`, it tries every pod. */
+  /** Sends a request up to its last hop. `node` is healthy, or one of `keptNodes`. With `retries`, it tries every pod. */
   enter(node: Host, service: Service, retries = false): Entry | RequestFailure {
     const { network } = this.#evidence;
     const { world, random } = network;
@@ -283,12 +346,15 @@ export class OutsidePath {
     const client = this.#target.via!;
     if (this.failure !== undefined) return this.failure;
     const controller = this.#controller;
-    const isLocal = (controller?.service ?? service).spec.externalTrafficPolicy === 'Local';
-    const host =
-      isLocal || (controller !== undefined && controller.service.kind !== 'Service') ? outside : node;
+    const host = this.#usesNodes(service) ? node : outside;
     const nodeMillis = roundTripMillis(world, outside, node, random);
-    if (nodeMillis > timeoutMillis)
-      return { ...closed(service, 'clients outside the cluster could not reach its nodes'), isSilent: true };
+    if (nodeMillis > timeoutMillis) {
+      const cause =
+        this.#keptUntil.has(node) && 'health-check' in this.#target
+          ? `the load balancer kept sending requests to ${node.name}, which did not respond in time`
+          : 'clients outside the cluster could not reach its nodes';
+      return { ...closed(service, cause), isSilent: true };
+    }
     // The next hop has its own round trip from outside if no node passes the request on.
     const entryMillis = host === outside ? 0 : nodeMillis;
     if (controller === undefined) return { host, client, entryMillis };

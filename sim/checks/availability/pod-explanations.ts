@@ -13,7 +13,7 @@ import {
   podDisruptionBudgets,
   statefulSets,
 } from '../../../src/client/resources.ts';
-import { actorOf } from '../../cluster/api-request.ts';
+import { actorOf, controllerUser, type ApiRequest } from '../../cluster/api-request.ts';
 import { isKind, objectLabel } from '../../cluster/cluster-state.ts';
 import { replicasOf, workloadOf } from '../../cluster/pod-owner.ts';
 import { culpritOf, type Explanation } from '../../cluster/service-report.ts';
@@ -119,6 +119,11 @@ function explain({ failure, pods, subject }: Group, evidence: PodEvidence): Expl
     case 'scaled-to-zero':
       return { reason, cause: `${workload.metadata.name} was scaled to 0 replicas` };
     case 'deletion':
+      if (deletionOf(pods[0]!, evidence)?.user === controllerUser('namespace-controller'))
+        return {
+          reason,
+          cause: `namespace ${workload.metadata.namespace} was deleted, and with it ${subject}`,
+        };
       return { reason, cause: `${subject} ${was} deleted${program === undefined ? '' : ` by ${program}`}` };
     case 'dependency':
       return dependencyFailed(workload, failure.service, false);
@@ -152,11 +157,13 @@ function explain({ failure, pods, subject }: Group, evidence: PodEvidence): Expl
   }
 }
 
+function deletionOf({ metadata }: Pod, { state }: PodEvidence): ApiRequest | undefined {
+  return state.history.track(metadata.uid)?.find((one) => one.request?.deletion !== undefined)?.request;
+}
+
 /** Returns the scenario's program that deleted or evicted a pod, if one did. */
-function deletingProgramOf({ metadata }: Pod, { state }: PodEvidence): string | undefined {
-  const request = state.history
-    .track(metadata.uid)
-    ?.find((one) => one.request?.deletion !== undefined)?.request;
+function deletingProgramOf(pod: Pod, evidence: PodEvidence): string | undefined {
+  const request = deletionOf(pod, evidence);
   return request?.guest === undefined ? undefined : actorOf(request);
 }
 
@@ -229,7 +236,9 @@ function explainEviction({ pods, subject }: Group, evidence: PodEvidence): Expla
   const { state } = evidence;
   const { metadata } = pods[0]!;
   const isDrain = pods.some(
-    ({ spec }) => state.get(nodes, undefined, spec.nodeName ?? '')?.spec?.unschedulable === true,
+    ({ metadata: { uid }, spec }) =>
+      !state.evictedByStep.has(uid) &&
+      state.get(nodes, undefined, spec.nodeName ?? '')?.spec?.unschedulable === true,
   );
   const budget = state
     .list(podDisruptionBudgets)

@@ -24,6 +24,8 @@ export interface Requirement {
   readonly name: string;
 }
 
+export const ingressClassKind = { group: 'networking.k8s.io', kind: 'IngressClass' };
+
 export function rulesOf(route: ApiObject): readonly Rule[] {
   return backendsOf(route).map((backend) => ({ ...backend, route }));
 }
@@ -69,7 +71,7 @@ export function requirementsOf(route: ApiObject, { host }: Url): readonly Requir
   const { namespace } = route.metadata;
   const { tls, parentRefs } = mapOf(fieldAt(route, 'spec'));
   return [
-    { group: 'networking.k8s.io', kind: 'IngressClass', name: classOf(route) },
+    { ...ingressClassKind, name: classOf(route) },
     ...listOf(tls)
       .map(mapOf)
       .filter(({ hosts = [host] }) => listOf(hosts).includes(host))

@@ -122,7 +122,9 @@ export class ServiceClient {
     if (failure !== undefined) return this.#failed(this.#describe(plan, failure, nowMillis), 1);
     if (nowMillis >= this.#lag.currentFromMillis) this.#successes++;
     this.#isSteady =
-      this.sender === undefined && this.#successes > steadyRequestsMin + (plan as Plan).published.length;
+      this.sender === undefined &&
+      !this.path?.keptNodes.length &&
+      this.#successes > steadyRequestsMin + (plan as Plan).published.length;
     this.#succeeded(nowMillis, 1);
   }
 
@@ -275,7 +277,7 @@ export class ServiceClient {
     const port = this.#port.value;
     const published = network.endpoints.published(service, port);
     this.#lag.update(published, sentMillis, this.#registrationMillisOf);
-    const node = this.#chooseNode(service, port);
+    const node = this.#chooseNode(service, port, retries);
     if (node === undefined) return unsent(sentMillis);
     const entry: Entry | RequestFailure = this.path?.enter(node, service, retries) ?? {
       host: node,
@@ -341,12 +343,16 @@ export class ServiceClient {
     };
   }
 
-  #chooseNode({ spec: { clusterIP = 'None' } }: Service, { port }: ServicePort): Host | undefined {
-    const [faultless, slow = []] = [this.#context.faults.clientNodes(), this.path?.slowNodes];
-    const healthy = slow.length === 0 ? faultless : [...new Set([...faultless, ...slow])];
+  #chooseNode(
+    { spec: { clusterIP = 'None' } }: Service,
+    { port }: ServicePort,
+    retries: boolean,
+  ): Host | undefined {
+    const [faultless, kept = []] = [this.#context.faults.clientNodes(), this.path?.keptNodes];
+    const healthy = kept.length === 0 || retries ? faultless : [...new Set([...faultless, ...kept])];
     if (healthy.length === 0) return undefined;
     const start = this.#random.integer(healthy.length);
-    if (clusterIP === 'None') return healthy[start];
+    if (clusterIP === 'None' || kept.includes(healthy[start]!)) return healthy[start];
     // A proxy that has just started has no rules yet. With internalTrafficPolicy Local, only the nodes that
     // have an endpoint are meant to use the Service.
     for (let i = 0; i < healthy.length; i++) {

@@ -29,6 +29,8 @@ export interface ServiceTarget extends RawPolicy {
   readonly delay?: string;
   /** How long an ingress or load balancer takes to use a new endpoint. Defaults to `delay`. */
   readonly registration?: string;
+  /** How long the load balancer keeps using a node that has failed. Defaults to 0. */
+  readonly 'health-check'?: string;
   /** The number of pods that must be up for any of them to respond. */
   readonly quorum?: number;
   /** Exempts the Service from the bounds. */
@@ -69,6 +71,7 @@ export const serviceWorkloadSchema: Schema = {
       },
       delay: durationSchema,
       registration: durationSchema,
+      'health-check': durationSchema,
       quorum: { type: 'integer', minimum: 1 },
       role: { enum: serviceRoles },
       'main-port': { type: 'integer', minimum: 1 },

@@ -2,6 +2,7 @@
 
 import type { World } from '../../engine/world.ts';
 import type { ClusterState } from '../cluster-state.ts';
+import { matchesImage } from '../containers/behaviour.ts';
 import { sampleMillis } from '../input/ranges.ts';
 
 /** How long things take with `provider: managed`. These are assumptions, not measurements. */
@@ -26,11 +27,13 @@ export class Cloud {
   isRegistryDown = false;
   /** Called when a node needs an image, even one that it has. */
   onImageNeeded: (() => void) | undefined;
+  /** The moves of tags, oldest first. */
+  readonly pushes: { readonly image: string; readonly from: string; onNeeded(): void }[] = [];
   readonly isManaged: boolean;
   readonly hasDriver: boolean;
   readonly state: ClusterState;
   readonly #world: World;
-  readonly #images = new Map<string, Set<string>>();
+  readonly #images = new Map<string, Map<string, string>>();
 
   constructor(world: World, state: ClusterState, provider: Provider | undefined) {
     this.#world = world;
@@ -39,11 +42,18 @@ export class Cloud {
     this.hasDriver = provider !== undefined;
   }
 
-  /** Returns the images that a node has. They survive its restarts, but not its replacement. */
-  imagesOf(node: string): Set<string> {
-    const images = this.#images.get(node) ?? new Set();
+  /** Returns the content of each image that a node has. They survive its restarts, but not its replacement. */
+  imagesOf(node: string): Map<string, string> {
+    const images = this.#images.get(node) ?? new Map<string, string>();
     this.#images.set(node, images);
     return images;
+  }
+
+  /** Returns the image whose content a pull of this name gets now. A digest always names the same content. */
+  resolve(image: string): string {
+    const pushes = image.includes('@') ? [] : this.pushes.filter((one) => matchesImage(one.image, image));
+    for (const push of pushes) push.onNeeded();
+    return pushes.at(-1)?.from ?? image;
   }
 
   sampleMillis(operation: keyof typeof managedTimes): number {

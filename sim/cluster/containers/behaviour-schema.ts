@@ -101,7 +101,10 @@ function behavioursWith(keys: Schema): Schema {
 }
 
 /** The JSON Schema of a scenario's behaviours. */
-export const behavioursSchema = behavioursWith({ guessed: listOf({ enum: Object.keys(behaviourKeys) }) });
+export const behavioursSchema = behavioursWith({
+  setting: name,
+  guessed: listOf({ enum: Object.keys(behaviourKeys) }),
+});
 
 /** The JSON Schema of the list in the file of `--behaviours`. */
 export const behavioursFileSchema = behavioursWith({

@@ -89,6 +89,8 @@ export interface Behaviour {
   readonly image?: string;
   readonly labels?: Readonly<Record<string, string>>;
   readonly container?: string;
+  /** Text that a line of the container's settings contains when it starts. */
+  readonly setting?: string;
   readonly pull?: string;
   readonly start?: string;
   readonly ready?: string;
@@ -119,12 +121,22 @@ export interface Behaviour {
 /** The keys that describe a whole workload. They affect how a test is planned, so scenarios do not have them. */
 export const workloadKeys = ['quorum', 'singleton', 'metrics'] as const;
 
+/** What a container got at its start, and its pod's spec does not show. */
+export interface ContainerInput {
+  /** The image whose content its tag had on the node. */
+  readonly image: string;
+  /** The values of the selector `setting` that it matched. */
+  readonly settings: readonly string[];
+}
+
 /** A pod, or the template of one. */
 export interface PodLike {
   readonly metadata?: Partial<Pick<ObjectMeta, 'name' | 'namespace' | 'labels' | 'ownerReferences'>>;
   /** For a template, the `workloadId` of its object. */
   readonly workload?: string;
   readonly spec: PodSpec;
+  /** By the name of the container. */
+  readonly inputs?: ReadonlyMap<string, ContainerInput> | undefined;
 }
 
 /** Returns the first matching behaviour without `workload`, with the keys of all matching ones that have it. */
@@ -149,8 +161,14 @@ export function appliedEntries(
   const { containers, initContainers = [] } = pod.spec;
   const isInit = initContainers.includes(container) && !isSidecar(container);
   const selectsContainer = (behaviour: Behaviour): boolean => {
-    const matches = ({ name, image = '' }: Container): boolean =>
-      (behaviour.container ?? name) === name && matchesImage(behaviour.image ?? '*', image);
+    const matches = ({ name, image = '' }: Container): boolean => {
+      const input = pod.inputs?.get(name);
+      return (
+        (behaviour.container ?? name) === name &&
+        matchesImage(behaviour.image ?? '*', input?.image ?? image) &&
+        (behaviour.setting === undefined || input?.settings.includes(behaviour.setting) === true)
+      );
+    };
     return (
       hasLabels(pod, behaviour.labels ?? {}) && matches(container) && !(isInit && containers.some(matches))
     );
@@ -189,6 +207,16 @@ export function hasLabels(
   labels: Readonly<Record<string, string>>,
 ): boolean {
   return Object.entries(labels).every(([key, value]) => metadata?.labels?.[key] === value);
+}
+
+/** Returns a behaviour that matches every container which can get its `setting`. */
+export function withoutSetting(behaviour: Behaviour): Behaviour {
+  const { setting: _, ...rest } = behaviour;
+  return rest;
+}
+
+export function repositoryOf(image = ''): string {
+  return image.replace(/(?::[^/]*)?(?:@.*)?$/, '');
 }
 
 /** A pattern may omit the image's registry and leading directories, and its tag and digest. */

@@ -20,7 +20,7 @@ import type { NodeSize } from '../load/cluster-load.ts';
 import type { Fact } from '../observations.ts';
 import { adaptPersistentVolume, adaptPod, withModelledHandlers } from './adapt-pod.ts';
 import type { BehaviourEvent } from './behaviour-effects.ts';
-import { findBehaviour, type Behaviour } from './behaviour.ts';
+import { findBehaviour, type Behaviour, type PodLike } from './behaviour.ts';
 import { sharedLoadOf, type ClusterContainers } from './cluster-containers.ts';
 import { commandOutcome, programName } from './command-outcome.ts';
 import { ModelledContainer, type ModelContext } from './modelled-container.ts';
@@ -56,6 +56,8 @@ interface NodeContainer {
 /** The containers of one node. Like the host's processes, this state outlives the agent. */
 export class NodeContainers implements ProcessSupervisor {
   readonly random: RandomStream;
+  /** The content that the runtime has last found under the name of each image. */
+  readonly contents = new Map<string, string | undefined>();
   readonly #world: World;
   readonly #host: Host;
   readonly #cluster: ClusterContainers;
@@ -80,6 +82,7 @@ export class NodeContainers implements ProcessSupervisor {
   /** Wraps the kubelet's client, to learn its pods and Services and to adapt them to a simulated node. */
   kubeletClient(client: ApiClient, hasCsiDriver: boolean): ApiClient {
     const withPods = mapReads(client, pods, (pod, isDeleted) => {
+      if (isDeleted) this.#cluster.network.state.containerInputs.delete(pod.metadata.uid);
       if (isDeleted) this.#pods.delete(pod.metadata.uid);
       else this.#pods.set(pod.metadata.uid, pod);
       const hasProgram = pod.spec.containers.some((one) => this.#cluster.guests?.ofContainer(pod, one));
@@ -105,34 +108,47 @@ export class NodeContainers implements ProcessSupervisor {
   }
 
   /** Returns the behaviours of the node's containers that have this image. */
-  behavioursOf(image: string): readonly Behaviour[] {
-    return this.#withImage(image).flatMap(
+  behavioursOf(image: string, content: string): readonly Behaviour[] {
+    return this.#withImage(image, content).flatMap(
       ([pod, container]) => findBehaviour(this.#cluster.behaviours, pod, container) ?? [],
     );
   }
 
   /** Records that a behaviour has failed or delayed a pull of this image. */
-  reportPull(image: string, event?: BehaviourEvent): void {
-    for (const [pod, container] of this.#withImage(image))
+  reportPull(image: string, content: string, event?: BehaviourEvent): void {
+    for (const [pod, container] of this.#withImage(image, content))
       this.#cluster.effects.record(pod, container, event);
   }
 
-  #withImage(image: string): readonly (readonly [Pod, Container])[] {
+  #withImage(image: string, content: string): readonly (readonly [Pod, Container])[] {
     return [...this.#pods.values()].flatMap((pod) =>
       allContainers(pod.spec)
         .filter((container) => container.image === image)
-        .map((container) => [pod, container] as const),
+        .map((container) => [this.#withInput(pod, container, content), container] as const),
     );
+  }
+
+  /** Adds what a container gets if it starts now, where that can select its behaviour. */
+  #withInput(pod: Pod, container: Container, image = container.image): Pod & PodLike {
+    const { behaviours, network } = this.#cluster;
+    const earlier = network.state.containerInputs.get(pod.metadata.uid);
+    const wanted = behaviours.flatMap(({ setting }) => setting ?? []);
+    if (earlier === undefined && wanted.length === 0 && image === container.image) return pod;
+    const lines = this.#settingsOf(pod, container);
+    const settings = wanted.filter((one) => lines.some(({ text }) => text.includes(one)));
+    return { ...pod, inputs: new Map(earlier).set(container.name, { image, settings }) };
   }
 
   /** Registers a container that is about to be launched. @throws RuntimeError if its pod has been deleted */
   prepare(plan: ContainerPlan): void {
-    const pod = this.#pods.get(plan.pod.uid);
-    const container = pod && allContainers(pod.spec).find(({ name }) => name === plan.config.name);
-    if (pod === undefined || container === undefined)
+    const known = this.#pods.get(plan.pod.uid);
+    const container = known && allContainers(known.spec).find(({ name }) => name === plan.config.name);
+    if (known === undefined || container === undefined)
       throw new RuntimeError('NotFound', `pod ${plan.pod.namespace}/${plan.pod.name} has been deleted`);
+    const pod = this.#withInput(known, container, this.contents.get(container.image));
     const behaviour = findBehaviour(this.#cluster.behaviours, pod, container);
-    const { infers, isWritten } = this.#cluster.network;
+    const { infers, isWritten, state } = this.#cluster.network;
+    if (pod.inputs !== undefined) state.containerInputs.set(plan.pod.uid, pod.inputs);
     const isRead = infers || isWritten || (behaviour?.['depends-on'] ?? behaviour?.memory) !== undefined;
     const settings = isRead ? this.#settingsOf(pod, container) : [];
     this.#containers.set(plan.id, {

@@ -13,13 +13,13 @@ export class SimulatedImages {
   readonly #containers: NodeContainers;
   readonly #now: () => number;
   readonly #cloud: Cloud | undefined;
-  readonly #present: Set<string>;
+  readonly #present: Map<string, string>;
   /** The number of failed pulls, by image. */
   readonly #failures = new Map<string, number>();
 
   constructor(containers: NodeContainers, now: () => number, cloud: Cloud | undefined, node: string) {
     this.#cloud = cloud;
-    this.#present = cloud?.imagesOf(node) ?? new Set();
+    this.#present = cloud?.imagesOf(node) ?? new Map();
     this.#containers = containers;
     this.#now = now;
   }
@@ -43,26 +43,30 @@ export class SimulatedImages {
   /** The image of a pod that may not pull counts as preloaded. */
   async #pull(clock: Clock, image: string, { always, never, pulling, signal }: PullOptions): Promise<string> {
     this.#cloud?.onImageNeeded?.();
+    const content = this.#cloud?.resolve(image) ?? image;
     const isPresent = this.#present.has(image);
+    // The runtime looks an image up again when it creates a container.
+    this.#containers.contents.set(image, this.#present.get(image));
     if (never === true || (isPresent && always !== true)) return image;
     await pulling?.();
     if (this.#cloud?.isRegistryDown === true)
       throw new RuntimeError('ImagePull', `failed to pull image "${image}": ${registryDownMessage}`);
-    const behaviours = this.#containers.behavioursOf(image);
+    const behaviours = this.#containers.behavioursOf(image, content);
     if (behaviours.some((behaviour) => this.#fails(image, behaviour))) {
-      this.#containers.reportPull(image, ['fail', 'pull']);
+      this.#containers.reportPull(image, content, ['fail', 'pull']);
       this.#failures.set(image, (this.#failures.get(image) ?? 0) + 1);
       throw new RuntimeError('ImagePull', `failed to pull image "${image}": its behaviour sets fail.pull`);
     }
     const time = behaviours.find(({ pull }) => pull !== undefined)?.pull;
-    if (!isPresent && time !== undefined) {
-      this.#containers.reportPull(image);
+    const isNew = this.#present.get(image) !== content;
+    if (isNew && time !== undefined) {
+      this.#containers.reportPull(image, content);
       await clock.sleep(sampleMillis(time, this.#containers.random), signal);
-    } else if (!isPresent && this.#cloud?.isManaged === true)
+    } else if (isNew && this.#cloud?.isManaged === true)
       await clock.sleep(this.#cloud.sampleMillis('pull'), signal);
     if (signal?.aborted === true)
       throw new RuntimeError('ImagePull', `the pull of image "${image}" was canceled`);
-    this.#present.add(image);
+    this.#present.set(image, content);
     return image;
   }
 

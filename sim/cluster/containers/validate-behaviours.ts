@@ -13,6 +13,9 @@ import { validateLabels, type ScenarioScope } from '../input/scenario-scope.ts';
 import type { Report } from '../input/schema.ts';
 import {
   findBehaviour,
+  matchesImage,
+  repositoryOf,
+  withoutSetting,
   workloadId,
   workloadKeys,
   type Behaviour,
@@ -23,7 +26,7 @@ import { siblingsOf } from './pod-ports.ts';
 
 /** How many of the scenario's containers an error lists. */
 const listedMax = 8;
-const selectorKeys = new Set(['workload', 'container', 'image', 'labels']);
+const selectorKeys = new Set(['workload', 'container', 'image', 'labels', 'setting']);
 const durationKeys = new Set(['pull', 'start', 'ready', 'stop', 'at', 'after', 'for', 'wait', 'backoff']);
 
 interface Candidate {
@@ -41,7 +44,16 @@ export function validateBehaviours(
   report: Report,
 ): void {
   const { objects, catalog } = scope;
-  const candidates = objects === undefined ? [] : catalog.versions.flatMap(containersOf);
+  const written = objects === undefined ? [] : catalog.versions.flatMap(containersOf);
+  const pushed = catalog.pushes.flatMap(({ image, from }) =>
+    written
+      .filter((one) => hasRepository(one, image))
+      .map(({ pod, container }) => ({
+        pod: { ...pod, inputs: new Map([[container.name, { image: from, settings: [] }]]) },
+        container,
+      })),
+  );
+  const candidates = [...written, ...pushed];
   for (const [i, behaviour] of behaviours.entries()) {
     const path = ['behaviours', i];
     validateTimes({ ...behaviour, labels: {}, exec: [], http: [] }, path, report);
@@ -62,7 +74,7 @@ export function validateBehaviours(
     const declared = Object.entries(labels).filter(([key]) =>
       candidates.some(({ pod }) => key in (pod.metadata?.labels ?? {})),
     );
-    const selector = { ...behaviour, labels: Object.fromEntries(declared) };
+    const selector = { ...withoutSetting(behaviour), labels: Object.fromEntries(declared) };
     const matches = candidates.filter(({ pod, container }) => findBehaviour([selector], pod, container));
     const earlier = behaviours.slice(0, i).filter((one) => 'workload' in one === 'workload' in behaviour);
     const winners = matches.map(({ pod, container }) => findBehaviour(earlier, pod, container));
@@ -94,8 +106,8 @@ export function validateBehaviours(
 }
 
 /** A behaviour for all other containers is valid even if there are none. */
-function isFallback({ image = '*', labels = {}, container }: Behaviour): boolean {
-  return image === '*' && container === undefined && Object.keys(labels).length === 0;
+function isFallback({ image = '*', labels = {}, container, setting }: Behaviour): boolean {
+  return image === '*' && (container ?? setting) === undefined && Object.keys(labels).length === 0;
 }
 
 function validateTimes(value: unknown, path: YamlPath, report: Report): void {
@@ -166,7 +178,11 @@ function describe({ image, workload }: Behaviour, candidates: readonly Candidate
   return `all its selectors must hold for one of ${texts.join(', ')}${more}${image === undefined ? '' : suggestion(image, images)}`;
 }
 
-function containersOf(manifest: Manifest): readonly Candidate[] {
+export function hasRepository({ container }: Candidate, image: string): boolean {
+  return matchesImage(repositoryOf(image), container.image ?? '');
+}
+
+export function containersOf(manifest: Manifest): readonly Candidate[] {
   const template = podTemplateOf(manifest);
   if (template === undefined || !Array.isArray(mapOf(template['spec'])['containers'])) return [];
   const metadata = { labels: labelsOf(template), namespace: namespaceOf(manifest.object) };

@@ -45,6 +45,8 @@ export interface TargetContext<H extends TargetHost = TargetHost> {
 export interface OperatorContext<H extends TargetHost = TargetHost> extends TargetContext<H> {
   /** The operator's client. Its calls can fail like those of any other client, so actions retry them. */
   readonly api: ApiClient;
+  /** Only a simulation has the ground truth. */
+  readonly state?: ClusterState;
 }
 
 export interface SimulationContext extends OperatorContext<Host> {

@@ -49,6 +49,7 @@ export interface Symptom {
 }
 
 interface Occurrences {
+  readonly first: Symptom;
   latest: Symptom;
   readonly firstMillis: number;
   lastMillis: number;
@@ -74,7 +75,7 @@ export class Symptoms {
     const { what, error, actor, subject } = symptom;
     const key = actor === undefined ? patternOf(`${what}: ${error}`) : `${what} ${actor}`;
     let group = groups.get(key);
-    const none = { latest: symptom, firstMillis: atMillis, lastMillis: 0, count: 0 };
+    const none = { first: symptom, latest: symptom, firstMillis: atMillis, lastMillis: 0, count: 0 };
     if (group === undefined || this.#isStartUpNoise(group, atMillis))
       group = { ...none, subjects: new Map() };
     const known = group.subjects.get(subject);
@@ -152,18 +153,20 @@ function areTogether(first: Occurrences, other: Occurrences): boolean {
 }
 
 function linkOf(set: readonly Occurrences[]): ChainLink {
-  const { latest, firstMillis } = set[0]!;
+  const { first, latest, firstMillis } = set[0]!;
   const count = set.reduce((sum, one) => sum + one.count, 0);
   const lastMillis = Math.max(...set.map((one) => one.lastMillis));
   // Lasting errors are sampled, so their count has no meaning.
   const isRepeated = count > set.length && latest.source !== 'error';
   const isInTurn = set.some((one) => !areTogether(set[0]!, one));
   const names = namesText(set.map((one) => one.latest.subject)) + (isInTurn ? ', at different times' : '');
-  const what = latest.actor === undefined ? latest.what : `${latest.what} by ${latest.actor}`;
+  // A link has the time of the first change of an object, so it has the figures of that change too.
+  const shown = latest.source === 'object' ? first : latest;
+  const what = shown.actor === undefined ? shown.what : `${shown.what} by ${shown.actor}`;
   return {
     atMillis: firstMillis,
     kind: 'effect',
-    text: [names, what, latest.error].filter(Boolean).join(': '),
+    text: [names, what, shown.error].filter(Boolean).join(': '),
     ...(isRepeated && { count }),
     ...(lastMillis > firstMillis &&
       lastMillis < Infinity &&

@@ -13,6 +13,7 @@ import {
   appliedEntries,
   matchesImage,
   probeKinds,
+  repositoryOf,
   type Behaviour,
   type PodLike,
 } from '../../cluster/containers/behaviour.ts';
@@ -184,7 +185,6 @@ function containerFields(
   }
   const isRead = (field: string): boolean =>
     isTask && /^(?:command|args)$/.test(field) && isFollowed(command);
-  const repositoryOf = ({ image = '' }: Container): string => image.replace(/(?::[^/]*)?(?:@.*)?$/, '');
   const oldMounts = keyedBy('mountPath', before.volumeMounts);
   const mounts = changedKeys(oldMounts, keyedBy('mountPath', container.volumeMounts));
   // Without `port`, a container listens wherever its probes and Services expect it to.
@@ -210,7 +210,7 @@ function containerFields(
     changedKeys(before.lifecycle, container.lifecycle).includes('postStart');
   return [
     ...unlistedChanges('Container', before, container).filter((field) => !isRead(field)),
-    ...(repositoryOf(before) === repositoryOf(container) ? [] : ['image name']),
+    ...(repositoryOf(before.image) === repositoryOf(container.image) ? [] : ['image name']),
     ...mounts.filter((path) => path in oldMounts).map((path) => `mount ${path}`),
     ...(!statesPorts && (closesPort || probesOtherPort) ? ['port'] : []),
     ...(lowersMemory(before, container) && !entries.some((one) => 'memory' in one) ? ['memory limit'] : []),

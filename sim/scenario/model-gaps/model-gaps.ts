@@ -1,7 +1,13 @@
 import { equalJson } from '../../../src/api/formats/json.ts';
 import type { Pod } from '../../../src/api/types/pod.ts';
 import { manifestOf } from '../../cluster/admin/object-reference.ts';
-import { appliedEntries, hasLabels, workloadId, type Behaviour } from '../../cluster/containers/behaviour.ts';
+import {
+  appliedEntries,
+  hasLabels,
+  withoutSetting,
+  workloadId,
+  type Behaviour,
+} from '../../cluster/containers/behaviour.ts';
 import type { ScenarioScope } from '../../cluster/input/scenario-scope.ts';
 import { identityOf, titleOf, type Manifest } from '../../manifests/manifest.ts';
 import { mayCreatePod } from '../../manifests/pod-templates.ts';
@@ -28,7 +34,8 @@ export class ModelGaps {
   #versionCount: number;
 
   constructor(raw: RawScenario, scope: ScenarioScope, file: string) {
-    this.#model = { raw, catalog: scope.catalog };
+    const behaviours = (raw.behaviours ?? []).map(withoutSetting);
+    this.#model = { raw: { ...raw, behaviours }, catalog: scope.catalog };
     this.#scope = scope;
     this.#file = file;
     this.#sourceCount = scope.catalog.sources.length;
@@ -57,7 +64,9 @@ export class ModelGaps {
     if (!isFaulty(behaviour)) return;
     const affected = this.#scope.catalog.versions.filter((manifest) => {
       const pod = podOf(manifest);
-      return pod?.spec.containers.some((container) => appliedEntries([behaviour], pod, container).length > 0);
+      return pod?.spec.containers.some(
+        (container) => appliedEntries([withoutSetting(behaviour)], pod, container).length > 0,
+      );
     });
     this.#checkPods(line, affected);
   }

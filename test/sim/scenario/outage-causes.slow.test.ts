@@ -6,7 +6,7 @@ import type { SimulationReport } from '../../../sim/scenario/report.ts';
 import { simulate } from '../../../sim/scenario/simulation.ts';
 import { service, workload, type WorkloadOptions } from '../application/application-manifests.ts';
 import { engine } from '../engine/engine.ts';
-import { run, served } from './application-objects.ts';
+import { object, run, served } from './application-objects.ts';
 
 const on = (node: string) => ({ nodeSelector: { 'kubernetes.io/hostname': node } });
 const claim = {
@@ -183,5 +183,48 @@ describe('the service workload', () => {
     expect(report.violations).toMatchObject([
       { checker: 'longest-outage', objects: expect.arrayContaining(['Service default/front']) },
     ]);
+  });
+});
+
+describe('the text of a cause', () => {
+  const causeOf = async (fields, client = {}) => {
+    const report = await run({
+      objects: served('web'),
+      workload: { service: [{ name: 'web', ...client }] },
+      ...fields,
+    });
+    return report.services[0].outages[0].cause;
+  };
+
+  it('does not attribute an eviction on a cordoned node to a drain', async () => {
+    const timeline = [
+      { at: '6s', cordon: 'agents' },
+      { at: '7s', evict: { pods: { app: 'web' } } },
+    ];
+    expect(await causeOf({ timeline })).toMatch(/^a client of the Eviction API evicted the only replica/);
+  });
+
+  it('names the deletion of a namespace', async () => {
+    const objects = [
+      object('v1', 'Namespace', 'shop'),
+      ...served('web').map((one) => ({ ...one, metadata: { name: 'web', namespace: 'shop' } })),
+    ];
+    const timeline = [{ at: '7s', delete: { namespace: 'shop' } }];
+    expect(await causeOf({ objects, timeline }, { namespace: 'shop' })).toMatch(
+      /^namespace shop was deleted, and with it the only/,
+    );
+  });
+
+  it('has the same memory figure as the first OOM kill in the chain', async () => {
+    const memory = [{ use: '10Mi' }, { at: '7s', use: '300Mi' }, { at: '9s', use: '200Mi' }];
+    const { violations, chain } = await run({
+      objects: served('web', { resources: { limits: { memory: '100Mi' } } }),
+      behaviours: [{ memory }],
+      workload: { service: [{ name: 'web' }] },
+      expect: { bounds: { 'longest-outage': '15s' } },
+      duration: '25s',
+    });
+    expect(violations[0].message).toContain('it used 300Mi');
+    expect(JSON.stringify(chain)).toContain('OOMKilled: 300Mi exceeds');
   });
 });

@@ -127,6 +127,7 @@ const tables = {
       [{ 'api-load': { name: 'a', list: 'pods', every: '1s', for: '1s', 'per-pod': labels } }, 'no pod'],
       [{ pool: { name: 'spare', max: 1 } }, 'already had these limits'],
       [{ registry: 'down' }, 'needed an image'],
+      [{ 'push-image': { image: 'web', from: 'web:2' } }, 'needed the image'],
       [{ 'flush-network': { host: 'agent-1', what: 'routes' } }, 'only on real hosts'],
       [{ reset: { between } }, 'no connection'],
       [{ 'half-open': { between } }, 'no connection'],

@@ -58,6 +58,46 @@ describe('a request from outside', () => {
   });
 
   it.each([
+    [{ cut: ['outside', 'agent-2'] }],
+    [{ crash: 'agent-2' }],
+    [{ network: { between: ['outside', 'agent-2'], latency: '2s' } }],
+  ])('uses a failed node until the health check notices it: %j', async (step) => {
+    const objects = [deployment('web', {}, { nodeName: 'agent-1' }), balanced[1]];
+    const fields = { cluster: { agents: 2 }, duration: '16s' };
+    const { services, violations } = await runStep(
+      objects,
+      step,
+      { ...direct, 'health-check': '4s' },
+      fields,
+    );
+    expect(violations).toEqual([]);
+    // Half of the 40 requests in those four seconds go to the node.
+    expect(services[0].failures).toBeGreaterThan(10);
+    expect(services[0].failures).toBeLessThan(30);
+    expect(services[0].outages[0].cause).toContain('kept sending requests to agent-2');
+  });
+
+  const classed = (controller, args) => [
+    ...web,
+    deployment('edge', { args }),
+    ingressClass,
+    { ...ingressClass, metadata: { name: 'b' }, spec: { controller } },
+    ingress('web', { ingressClassName: 'a' }),
+  ];
+  const toClassB = patch('ingress', 'web', { spec: { ingressClassName: 'b' } });
+  const edge = { controller: 'Deployment/default/edge' };
+
+  it.each([[[]], [['--ingress-class=a', '--controller-class=example.com/a']]])(
+    'is served with another class of the same implementation: %j',
+    async (args) => {
+      const report = await runStep(classed('example.com/a', args), toClassB, edge);
+      expect(report).toMatchObject({ verdict: 'passed', services: [{ failures: 0 }] });
+    },
+  );
+
+  it.each([
+    ['does not serve that class', classed('example.com/b'), toClassB, edge],
+    ['does not serve that class', classed('example.com/a', ['--ingress-class=a']), toClassB, edge],
     ['has a rule for shop.example/', routed, { delete: { ingress: 'web' } }],
     [
       'has a rule for shop.example/',

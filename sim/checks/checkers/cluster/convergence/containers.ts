@@ -11,7 +11,7 @@ import {
 } from '../../../../../src/client/resources.ts';
 import { millisBounds } from '../../../../cluster/input/ranges.ts';
 import type { ContainerProcess } from '../../../../cluster/cluster-state.ts';
-import { findBehaviour } from '../../../../cluster/containers/behaviour.ts';
+import { findBehaviour, type Behaviour } from '../../../../cluster/containers/behaviour.ts';
 import { servedPorts } from '../../../../cluster/containers/pod-ports.ts';
 import { isTerminating } from '../../workloads/objects.ts';
 import { graceMillisOf, localUidOf, outcomeOf, restartAfter, statusOf } from '../pod-policies.ts';
@@ -95,7 +95,7 @@ function* running(
   snapshot: Snapshot,
 ): Iterable<Discrepancy> {
   const { name, image, readinessProbe, startupProbe, lifecycle } = container;
-  const behaviour = findBehaviour(snapshot.model.behaviours, pod, container);
+  const behaviour = behaviourOf(pod, container, snapshot);
   const isInit = pod.spec.initContainers?.includes(container) === true && !isSidecar(container);
   const completes = isInit || (pod.spec.restartPolicy ?? 'Always') !== 'Always';
   const startMillis =
@@ -150,7 +150,7 @@ function* notRunning(
     if (restartAfter(pod, container, terminated.exitCode) !== undefined)
       yield discrepancy(pod, `has not restarted its container ${name}`);
   } else if (reason === 'CrashLoopBackOff') {
-    const { exit } = findBehaviour(snapshot.model.behaviours, pod, container) ?? {};
+    const { exit } = behaviourOf(pod, container, snapshot) ?? {};
     const recovers =
       !mayExit(pod, container, snapshot) ||
       (typeof exit === 'object' && (exit.times ?? exit.at) !== undefined);
@@ -234,10 +234,10 @@ function lacksClaim({ metadata, spec }: Pod, { state }: Snapshot): boolean {
 }
 
 /** Reports whether a container can exit, or be killed by a probe, without a fault. */
-export function mayExit(pod: Pod, container: Container, { model, state }: Snapshot): boolean {
-  if (state.failedByUser.has(pod.metadata.uid)) return true;
+export function mayExit(pod: Pod, container: Container, snapshot: Snapshot): boolean {
+  if (snapshot.state.failedByUser.has(pod.metadata.uid)) return true;
   const { image, command = [], livenessProbe, startupProbe } = container;
-  const behaviour = findBehaviour(model.behaviours, pod, container);
+  const behaviour = behaviourOf(pod, container, snapshot);
   const { exit, fail, memory, uses, start, port } = behaviour ?? {};
   if (typeof exit === 'object' || (fail ?? memory ?? uses) !== undefined) return true;
   const isProgram = image === 'host' && behaviour === undefined;
@@ -250,6 +250,15 @@ export function mayExit(pod: Pod, container: Container, { model, state }: Snapsh
   // A container exits with code 1 if its port is in use.
   const { exitCode, reason } = statusOf(pod, container.name)?.lastState?.terminated ?? {};
   return exitCode === 1 || reason === 'OOMKilled';
+}
+
+export function behaviourOf(
+  pod: Pod,
+  container: Container,
+  { model, state }: Snapshot,
+): Behaviour | undefined {
+  const inputs = state.containerInputs.get(pod.metadata.uid);
+  return findBehaviour(model.behaviours, { ...pod, inputs }, container);
 }
 
 function upperMillis(range = '0s'): number {

@@ -2,8 +2,7 @@ import { tolerates } from '../../../../../src/api/nodes/toleration.ts';
 import { allContainers, allContainerStatuses } from '../../../../../src/api/pods/all-containers.ts';
 import type { Pod } from '../../../../../src/api/types/pod.ts';
 import { cronJobs, horizontalPodAutoscalers, jobs } from '../../../../../src/client/resources.ts';
-import { findBehaviour } from '../../../../cluster/containers/behaviour.ts';
-import { mayExit } from './containers.ts';
+import { behaviourOf, mayExit } from './containers.ts';
 import { isFinished } from './jobs.ts';
 import type { Snapshot } from './snapshot.ts';
 
@@ -31,7 +30,7 @@ function keepsFailing(pod: Pod, snapshot: Snapshot): boolean {
   if (pod.status?.phase === 'Failed' && pod.status.reason !== undefined) return true;
   return allContainers(pod.spec).some((container) => {
     const status = statuses.find(({ name }) => name === container.name);
-    const { memory, fail } = findBehaviour(snapshot.model.behaviours, pod, container) ?? {};
+    const { memory, fail } = behaviourOf(pod, container, snapshot) ?? {};
     if (memory !== undefined || fail?.pull !== undefined || status?.state?.waiting?.message !== undefined)
       return true;
     return (status?.restartCount ?? 0) > 0 && mayExit(pod, container, snapshot);
