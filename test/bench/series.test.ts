@@ -31,6 +31,9 @@ describe('energy and carbon', () => {
     ['time,carbon,power\n0,100,1000\n1h,200,\n3h,,2000', 5, 0.9],
     ['time,carbon,idle-power,cpu-power\n0,100,10,40', 0.2, 0.02],
     ['time,pod,carbon,power\n0,,100,\n0,a,,50\n2h,a,,150', 1.2, 0.12],
+    ['carbon\n100', 1.6, 0.16],
+    ['carbon,power\n100,1000\n', 4, 0.4],
+    ['# constants\n"Carbon Intensity";power\n100;1000', 4, 0.4],
     ['Time,Carbon Intensity\n2020-01-01 01:00,500\n2020-01-01 00:00,100', 1.6, 0.64],
     ['from,to,carbon\n2020-01-01T00:00Z,2020-01-01T01:00Z,100', 1.6, 0.16],
   ])('follow %j', async (table, energy, carbon) => {

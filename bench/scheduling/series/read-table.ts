@@ -6,8 +6,10 @@
 import type { SeriesSubject } from '../../../src/scheduler/jobs/queue-policy.ts';
 import { parseDate } from '../traces/input/dates.ts';
 import { parseDuration } from '../traces/input/durations.ts';
+import { findHeader } from '../traces/input/layout.ts';
 import { columnKey, isSpreadsheetDate, RowError, type CsvRow, type Notation } from '../traces/input/row.ts';
 import { scanTable } from '../traces/input/table.ts';
+import { sampleLines } from '../traces/input/text.ts';
 import { Ledger } from '../traces/ledger.ts';
 import { usageError } from '../traces/options.ts';
 import { keyOf, subjectFields } from './subjects.ts';
@@ -47,7 +49,10 @@ export function readSeriesTable(
   let layout: { roles: Roles; columns: readonly string[] } | undefined;
   let valueCount = 0;
   const ledger = new Ledger();
-  const required = [Object.values(columnNames).flat(), ...(wanted === undefined ? [] : [wanted])];
+  const sample = sampleLines(path);
+  const roleColumns = Object.values(columnNames).flat();
+  const marker = (findHeader(sample, [roleColumns]) ? undefined : constantColumnOf(sample)) ?? roleColumns;
+  const required = [marker, ...(wanted === undefined ? [] : [wanted])];
   scanTable(path, { required, notation }, ledger, (row) => {
     const { roles, columns } = (layout ??= layoutOf(row, wanted, fail));
     const millis = roles.time === undefined ? -Infinity : timeOf(row, roles.time);
@@ -77,6 +82,13 @@ export function readSeriesTable(
   for (const { column } of tracks.values()) if (problems.has(column)) throw fail(problems.get(column)!);
   for (const problem of problems.values()) warn(`${path}: ignored a column without numbers: ${problem}`);
   return [...tracks.values()];
+}
+
+/** Returns a column of a file that is a header and one row of numbers, and so needs neither a time nor a subject. */
+function constantColumnOf(sample: readonly string[]): string | undefined {
+  const lines = sample.filter((line) => !/^\s*(?:#|$)/.test(line));
+  const first = lines.findIndex((line) => /^[\s",;|]*(?:[-+.]?\d|true|false)/i.test(line));
+  return first === lines.length - 1 ? /[^\s",;|][^\t",;|]*/.exec(lines[first - 1] ?? '')?.[0] : undefined;
 }
 
 function layoutOf(
