@@ -190,6 +190,27 @@ serve(schedule)`,
     expect(metrics['cost']).toBe(3 * 30);
   });
 
+  it('scales a service', async () => {
+    const scale = (replicas: string) => {
+      const directory = directoryWith({
+        'drydock_policy.py': readFileSync('examples/policies/drydock_policy.py', 'utf8'),
+        'web.csv': 'service,replicas,demand\nweb,2,5\n',
+        'scale.py': `from drydock_policy import serve
+def schedule(cluster):
+    for job in cluster.submitted:
+        cluster.start(job)
+    for service in cluster.services():
+        cluster.scale_service(service, ${replicas})
+serve(schedule)`,
+      });
+      const [policy, table] = [join(directory, 'scale.py'), join(directory, 'web.csv')];
+      return runReplay({ policy, trace: table, cluster: '4x4c16g', onWarning: () => {} });
+    };
+    const { jobs } = await scale('service["demandCpus"] or 2');
+    expect(jobs.map(({ startMillis }) => startMillis)).toEqual([0, 0, 1000, 1000, 1000]);
+    await expect(scale('"3"')).rejects.toThrow('invalid scaleService("web", "3")');
+  });
+
   it('preempts, places and sets timers as the same policy does in TypeScript', async () => {
     const directory = directoryWith({
       'drydock_policy.py': readFileSync('examples/policies/drydock_policy.py', 'utf8'),
