@@ -83,7 +83,7 @@ export interface NodeInfo {
   readonly images: ReadonlyMap<string, number>;
   /** The GPU model, or '', and the free share of each GPU in thousandths. */
   readonly gpus: { readonly model: string; readonly milliLeft: readonly number[] };
-  /** The pods on the node, by UID. Pods that a queue policy placed together in a replay may be one larger entry. */
+  /** The pods on the node, by UID. */
   readonly pods: ReadonlyMap<string, PendingPod>;
 }
 
@@ -93,6 +93,10 @@ export interface PendingPod {
   readonly tenant: string;
   /** The run time that the user stated, or Infinity if there is none. */
   readonly estimateMillis: number;
+  readonly createdAtMillis: number;
+  readonly startedAtMillis: number | undefined;
+  /** The indexes of its GPUs, once it has a node. */
+  readonly devices: readonly number[];
   readonly shape: PodInfo;
 }
 

@@ -160,7 +160,7 @@ export class JobCluster {
     if (!this.#emptyNodes.has(node)) {
       const empty = NodeInfo.copyOf(node);
       empty.usage &&= idleUsage;
-      for (const pod of node.pods.values())
+      for (const pod of node.entries.values())
         if (!this.#foreign.has(pod.uid)) empty.removePod(pod, pod.devices);
       this.#emptyNodes.set(node, empty);
     }

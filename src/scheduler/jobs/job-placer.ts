@@ -11,6 +11,7 @@ import { tightestDevices, wholeGpuMilli } from '../state/gpus.ts';
 import type { NodeView } from '../state/node-view.ts';
 import type { PodShape, PodView } from '../state/pod-view.ts';
 import type { JobCluster } from './job-cluster.ts';
+import { listPods, podOf } from './job-pods.ts';
 import { givesRequests, Job, type Allocation, type JobSpec } from './job.ts';
 import { countByNode, packPods, podOrders, podsDiffer, podSetsOf, type PodOrder } from './pod-sets.ts';
 import type { Candidate, Placement } from './queue-policy.ts';
@@ -133,9 +134,10 @@ export class JobPlacer {
       // Counting the room first spares scoring for a job that does not fit.
       const firstFit = this.#firstFit(job, limit);
       if (firstFit === undefined) return undefined;
+      let placed = 0;
       if (this.#batches && this.#isFirstFit)
         return firstFit.map(({ node, podCount }, i) =>
-          this.#allocateBatch(job, `${id}/${i}`, node, podCount),
+          this.#allocateBatch(job, `${id}/${i}`, node, (placed += podCount) - podCount, podCount),
         );
     }
     if (!podsDiffer(job.pods)) return this.#allocateByScore(job, id, limit);
@@ -175,10 +177,10 @@ export class JobPlacer {
     if (limit === undefined) return this.#allocatePods(job, id, order);
     // The limits are read before any pod is allocated, so that the policy sees the nodes unchanged.
     const sizesMax = new Map(
-      this.#cluster.snapshot().nodes.map((node) => [node, node.pods.size + limit(node)]),
+      this.#cluster.snapshot().nodes.map((node) => [node, node.entries.size + limit(node)]),
     );
     return this.#allocatePods(job, id, order, () => ({
-      filter: (node) => (node.pods.size + 1 <= must(sizesMax.get(node)) ? undefined : limitReached),
+      filter: (node) => (node.entries.size + 1 <= must(sizesMax.get(node)) ? undefined : limitReached),
     }));
   }
 
@@ -376,23 +378,29 @@ export class JobPlacer {
 
   #allocateBatches(job: JobSpec, id: number, placement: Placement): readonly Allocation[] | undefined {
     const allocations: Allocation[] = [];
+    let placed = 0;
     for (const { node: name, podCount } of placement) {
       const node = this.#cluster.snapshot().node(name);
       if (node === undefined || this.#room(node, job.pod.shape) < podCount) {
         this.undo(allocations);
         return undefined;
       }
-      allocations.push(this.#allocateBatch(job, `${id}/${allocations.length}`, node, podCount));
+      allocations.push(this.#allocateBatch(job, `${id}/${allocations.length}`, node, placed, podCount));
+      placed += podCount;
     }
     return allocations;
   }
 
-  #allocateBatch({ pod }: JobSpec, uid: string, node: NodeView, podCount: number): Allocation {
+  #allocateBatch(job: JobSpec, uid: string, node: NodeView, first: number, podCount: number): Allocation {
+    const { pod } = job;
     let shapes = this.#batchShapes.get(pod.shape);
     if (shapes === undefined) this.#batchShapes.set(pod.shape, (shapes = []));
     const shape = (shapes[podCount] ??= multipliedShape(pod.shape, podCount));
     const devices = shape.gpu === undefined ? [] : tightestDevices(shape.gpu, node.gpus);
-    return this.#cluster.allocate({ ...pod, uid, shape }, node, podCount, devices);
+    const { nowMillis } = this.#cluster.snapshot();
+    const list = (): readonly PodView[] =>
+      listPods(job, { ...pod, uid }, [first, podCount], devices, nowMillis);
+    return this.#cluster.allocate({ ...pod, uid, shape, listPods: list }, node, podCount, devices);
   }
 
   /** Runs a scheduling cycle for each pod, which sees the pods before it. The result is in the job's own order. */
@@ -407,7 +415,7 @@ export class JobPlacer {
     const placeNext = (stack: number[]): boolean => {
       const i = stack.at(-1);
       if (i === undefined) return false;
-      const allocation = this.#allocatePod(podOf(job, i, `${id}/${i}`), filterFor?.(i));
+      const allocation = this.#allocatePod(job, id, i, filterFor?.(i));
       if (allocation !== undefined) allocations[stack.pop()!] = allocation;
       return allocation !== undefined;
     };
@@ -419,7 +427,20 @@ export class JobPlacer {
     return allocations;
   }
 
-  #allocatePod(pod: PodView, filter: NodeFilter | undefined): Allocation | undefined {
+  /** Allocates one pod without any check. */
+  assign(job: JobSpec, index: number, pod: PodView, node: NodeView, devices: readonly number[]): Allocation {
+    const { nowMillis } = this.#cluster.snapshot();
+    const list = (): readonly PodView[] => listPods(job, pod, [index, 1], devices, nowMillis);
+    return this.#cluster.allocate({ ...pod, listPods: list }, node, 1, devices);
+  }
+
+  #allocatePod(
+    job: JobSpec,
+    id: number,
+    index: number,
+    filter: NodeFilter | undefined,
+  ): Allocation | undefined {
+    const pod = podOf(job, index, `${id}/${index}`);
     const snapshot = this.#cluster.snapshot();
     const extraPlugins = filter && [{ plugin: { name: 'QueuePolicy', preFilter: () => filter }, weight: 0 }];
     const explain = this.#explainedCount < this.#explainedMax && filter?.nodeNames === undefined;
@@ -435,19 +456,11 @@ export class JobPlacer {
       this.#records.set(pod.uid, buildDecisionRecord(pod, decision, context));
     }
     const node = must(snapshot.node(decision.node));
-    const allocation = this.#cluster.allocate(pod, node, 1, decision.devices);
+    const allocation = this.assign(job, index, pod, node, decision.devices);
     if (this.#reservers.every((plugin) => plugin.reserve?.(pod, node) === undefined)) return allocation;
     this.undo([allocation]);
     return undefined;
   }
-}
-
-/** Returns the job's pod with this index, as an unbound pod with the given uid. */
-export function podOf(spec: JobSpec, index: number, uid: string): PodView {
-  const { name: job, pod, pods, podCount, tenant, estimateMillis = Infinity } = spec;
-  if (pods !== undefined) return { ...pods[index]!, uid, nodeName: undefined, nominatedNode: undefined };
-  const name = podCount === 1 ? job : `${job}-${index}`;
-  return { ...pod, uid, name, key: `${pod.shape.namespace}/${name}`, tenant, estimateMillis };
 }
 
 function shapesOf({ pod, pods }: JobSpec): readonly PodShape[] {

@@ -6,7 +6,8 @@ import type { NodeSnapshot } from '../state/node-snapshot.ts';
 import type { PodShape, PodView } from '../state/pod-view.ts';
 import { CheckedPolicy } from './checked-policy.ts';
 import { JobCluster } from './job-cluster.ts';
-import { JobPlacer, podOf, type JobPlacerOptions } from './job-placer.ts';
+import { JobPlacer, type JobPlacerOptions } from './job-placer.ts';
+import { podOf } from './job-pods.ts';
 import { Job, type Allocation, type JobSpec } from './job.ts';
 import { PendingJobs } from './pending-jobs.ts';
 import type { PoolLink } from './pool-control.ts';
@@ -138,7 +139,7 @@ export class JobScheduler {
     const job = new Job(spec, this.#sequence++, this.#context);
     const allocations = pods.map(({ nodeName, devices }, i) => {
       const node = must(this.snapshot().node(must(nodeName)));
-      return this.cluster.allocate(podOf(spec, i, `${job.sequence}/${i}`), node, 1, devices);
+      return this.#placer.assign(spec, i, podOf(spec, i, `${job.sequence}/${i}`), node, devices);
     });
     Job.setAllocations(job, allocations);
     job.state = 'running';

@@ -35,6 +35,9 @@ export class JobProgress {
   futileRestarts = 0;
   /** The batch size that a policy has set. During a run, `setSpeed` must follow a change. */
   batchSize: number | undefined;
+  /** The start of the current run, and the end of the previous one. */
+  startMillis: number | undefined;
+  stopMillis: number | undefined;
   /** The work that was left at `#sinceMillis`. */
   #workMillis: number;
   #attainedMillis: number;
@@ -95,6 +98,7 @@ export class JobProgress {
 
   /** Starts a run. At speed 2, the job takes half its run time. */
   start(nowMillis: number, speed = 1, podCount = this.#podCount): void {
+    this.startMillis = nowMillis;
     this.#speed = this.#speedAlone = speed;
     this.#podCount = podCount;
     this.#pauseMillis += this.#elastic?.startupMillis ?? 0;
@@ -104,7 +108,8 @@ export class JobProgress {
   /** Ends the current run. `cost` is absent if the job completed or was cancelled. */
   stop(nowMillis: number, cost?: PreemptionCost): void {
     this.#settle(nowMillis);
-    this.#sinceMillis = undefined;
+    this.stopMillis = nowMillis;
+    this.startMillis = this.#sinceMillis = undefined;
     this.#phasedRun = undefined;
     this.endMillis = Infinity;
     if (cost === undefined) return;

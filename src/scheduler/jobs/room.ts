@@ -9,7 +9,7 @@ import type { GivenRequests } from './queue-policy.ts';
  */
 export function roomOn(node: NodeView, { requests, gpu }: PodShape): number {
   const { allocatable, requested } = node;
-  let room = node.podCountMax - node.pods.size;
+  let room = node.podCountMax - node.entries.size;
   if (requests.milliCpu > 0)
     room = Math.min(room, (allocatable.milliCpu - requested.milliCpu) / requests.milliCpu);
   if (requests.memoryBytes > 0)

@@ -9,7 +9,7 @@ export const nodePorts: Plugin = {
   reads: 'resources',
   filter({ hostPorts }, node) {
     if (hostPorts.length === 0) return undefined;
-    for (const { shape } of node.pods.values()) {
+    for (const { shape } of node.entries.values()) {
       for (const used of shape.hostPorts) {
         if (hostPorts.some((requested) => hostPortsConflict(requested, used))) return portConflict;
       }

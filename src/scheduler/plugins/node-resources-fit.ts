@@ -86,7 +86,7 @@ const commonVerdicts: readonly Verdict[] = Array.from({ length: 8 }, (_, mask) =
 function checkFit({ requests }: PodShape, node: NodeView, ignored: (name: string) => boolean): Verdict {
   const { allocatable, requested } = node;
   let exceedsCapacity = false;
-  let mask = node.pods.size >= node.podCountMax ? 1 : 0;
+  let mask = node.entries.size >= node.podCountMax ? 1 : 0;
   // A zero request fits even on an overcommitted node.
   if (requests.milliCpu > 0 && requests.milliCpu > allocatable.milliCpu - requested.milliCpu) {
     mask |= 2;

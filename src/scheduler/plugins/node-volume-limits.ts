@@ -17,7 +17,7 @@ export const nodeVolumeLimits: Plugin = {
         const limits = objects.volumeLimits.get(node.name);
         if (limits === undefined) return undefined;
         const all = new Map<string, string>();
-        for (const other of node.pods.values())
+        for (const other of node.entries.values())
           for (const [volume, driver] of volumesOf(other, objects)) all.set(volume, driver);
         for (const [volume, driver] of podVolumes) {
           // A volume that the node already has needs no room, even if the node is above its limit.

@@ -17,7 +17,7 @@ export const volumeRestrictions: Plugin = {
   uses: ['claims'],
   filter({ disks }, node) {
     if (disks.length === 0) return undefined;
-    for (const { shape } of node.pods.values()) if (disksConflict(disks, shape.disks)) return noDisk;
+    for (const { shape } of node.entries.values()) if (disksConflict(disks, shape.disks)) return noDisk;
     return undefined;
   },
   preFilter(pod, { nodes, objects }) {
@@ -31,7 +31,8 @@ export const volumeRestrictions: Plugin = {
       shape.namespace === namespace &&
       claims.some((name) => exclusiveClaims.includes(name));
     let users = 0;
-    for (const node of nodes) for (const other of node.pods.values()) if (usesExclusiveClaim(other)) users++;
+    for (const node of nodes)
+      for (const other of node.entries.values()) if (usesExclusiveClaim(other)) users++;
     return {
       filter: () => (users > 0 ? inUse : undefined),
       podMoved(other, _node, by) {

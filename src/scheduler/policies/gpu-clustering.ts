@@ -25,7 +25,7 @@ export const gpuClustering = scoredBy('gpu-clustering', plugin);
  * Returns 3 if the node has only pods of this kind, 2 if it also has others, 1 if it has none and 0 if it has
  * only others. Pods without GPUs are ignored.
  */
-function rankOf({ pods }: NodeView, kind: string): number {
+function rankOf({ entries: pods }: NodeView, kind: string): number {
   let same = false;
   let others = false;
   for (const { shape } of pods.values()) {

@@ -194,7 +194,7 @@ export class SchedulerCache {
       // Most pod updates change only the status, so the node's cached results stay valid.
       this.#pods.set(pod.uid, { ...known, pod, assumed: false });
       const info = this.#infoOf(nodeName);
-      info.pods.set(pod.uid, pod);
+      info.entries.set(pod.uid, pod);
       // The start time affects the choice of preemption victims.
       if (known.pod.startedAtMillis !== pod.startedAtMillis) this.#bumpGeneration(info);
       return false;
@@ -308,7 +308,7 @@ export class SchedulerCache {
   }
 
   #dropIfUnused(info: NodeInfo): void {
-    if (info.known || info.pods.size > 0) return;
+    if (info.known || info.entries.size > 0) return;
     this.#nodes.delete(info.name);
     this.#freeSlots.push(info.slot);
   }

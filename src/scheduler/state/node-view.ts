@@ -21,6 +21,8 @@ export interface NodeView {
   readonly podCountMax: number;
   /** Bound and assumed pods, by uid. */
   readonly pods: ReadonlyMap<string, PodView>;
+  /** The same as `pods`, except that under a queue policy one entry may stand for several pods of a job. */
+  readonly entries: ReadonlyMap<string, PodView>;
   /** Sum of the requests of its pods. */
   readonly requested: Amounts;
   /** The sum of requests with the scoring defaults applied. */
@@ -57,7 +59,10 @@ export class NodeInfo implements NodeView {
   specGeneration = 0;
   /** False if the node is only referenced by pods and its Node object is not known. */
   known = false;
-  readonly pods = new Map<string, PodView>();
+  declare readonly pods: ReadonlyMap<string, PodView>;
+  readonly entries = new Map<string, PodView>();
+  /** Undefined from a change of the entries of jobs until `pods` is read, which most policies never do. */
+  #pods: ReadonlyMap<string, PodView> | undefined = this.entries;
   /** Usage by device. A pod may be observed before the node reports that device. */
   readonly #gpuMilliUsed: number[] = [];
   /** The number of whole GPUs that pods use without an assignment of devices. */
@@ -68,6 +73,14 @@ export class NodeInfo implements NodeView {
   constructor(name: string, slot: number) {
     this.name = name;
     this.slot = slot;
+    // It is an own property, so that a policy's `{ ...node }` has it too.
+    Object.defineProperty(this, 'pods', { enumerable: true, get: this.#listPods });
+  }
+
+  #listPods(): ReadonlyMap<string, PodView> {
+    return (this.#pods ??= new Map(
+      [...this.entries.values()].flatMap((entry) => entry.listPods?.() ?? entry).map((pod) => [pod.uid, pod]),
+    ));
   }
 
   /** Returns a copy of `view` for simulating changes. */
@@ -86,7 +99,8 @@ export class NodeInfo implements NodeView {
     copy.#unassignedGpus = view.#unassignedGpus;
     copy.usage = view.usage;
     copy.known = true;
-    for (const [uid, pod] of view.pods) copy.pods.set(uid, pod);
+    for (const [uid, pod] of view.entries) copy.entries.set(uid, pod);
+    if (view.#pods !== view.entries) copy.#pods = undefined;
     copy.requested.add(view.requested);
     copy.scoredRequested.milliCpu = view.scoredRequested.milliCpu;
     copy.scoredRequested.memoryBytes = view.scoredRequested.memoryBytes;
@@ -114,17 +128,18 @@ export class NodeInfo implements NodeView {
   }
 
   addPod(pod: PodView, devices: readonly number[]): void {
-    this.pods.set(pod.uid, pod);
+    this.entries.set(pod.uid, pod);
     this.#count(pod, devices, 1);
   }
 
   /** Removes a pod. `pod` and `devices` must match the values that were added. */
   removePod(pod: PodView, devices: readonly number[]): void {
-    this.pods.delete(pod.uid);
+    this.entries.delete(pod.uid);
     this.#count(pod, devices, -1);
   }
 
-  #count({ shape }: PodView, devices: readonly number[], sign: 1 | -1): void {
+  #count({ shape, listPods }: PodView, devices: readonly number[], sign: 1 | -1): void {
+    if (listPods !== undefined || this.#pods !== this.entries) this.#pods = undefined;
     const { gpu } = shape;
     if (gpu !== undefined) {
       for (const device of devices) {
@@ -152,6 +167,6 @@ export class NodeInfo implements NodeView {
 /** Returns the other pods that are nominated for the node and have at least this pod's priority. */
 export function competingNominees(pod: PodView, node: NodeView): readonly PodView[] {
   return node.nominated.filter(
-    ({ uid, shape }) => uid !== pod.uid && shape.priority >= pod.shape.priority && !node.pods.has(uid),
+    ({ uid, shape }) => uid !== pod.uid && shape.priority >= pod.shape.priority && !node.entries.has(uid),
   );
 }

@@ -72,7 +72,7 @@ export class PodIndexes {
 
 function populate(index: PodIndex, snapshot: NodeSnapshot): void {
   if (index.relevantPods === undefined) {
-    for (const node of snapshot.nodes) for (const pod of node.pods.values()) index.podMoved(pod, node, 1);
+    for (const node of snapshot.nodes) for (const pod of node.entries.values()) index.podMoved(pod, node, 1);
   } else {
     for (const { pod, node } of index.relevantPods(snapshot)) index.podMoved(pod, node, 1);
   }

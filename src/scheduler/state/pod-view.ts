@@ -92,6 +92,8 @@ export interface PodView {
   /** Those of `claims` that belong to generic ephemeral volumes. Absent if there are none. */
   readonly ephemeralClaims?: readonly string[];
   readonly shape: PodShape;
+  /** Set on the cache's entry for pods of a job. Returns those pods as policies see them. */
+  readonly listPods?: (() => readonly PodView[]) | undefined;
 }
 
 /** Creates pod views and interns their shapes. */
@@ -128,6 +130,8 @@ export class PodViews {
       claims: claimsOf(pod),
       ...(ephemeralClaims.length > 0 && { ephemeralClaims }),
       shape: this.intern(shapeOf(pod)),
+      // V8 copies an object much faster if the copy gets no new field.
+      listPods: undefined,
     };
   }
 
