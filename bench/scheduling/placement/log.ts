@@ -52,7 +52,7 @@ export class PlacementLog {
       this.#write(end - first);
       this.#write(group.node.slot);
       this.#write(group.podCount);
-      const sizeIndex = this.#sizeIndexOf(group);
+      const sizeIndex = this.#sizeIndexOf(group, shares[first]!);
       this.#write(sizeIndex);
       if (this.#sizes[sizeIndex]!.gpus === 0) continue;
       this.#write(devices.length);
@@ -122,9 +122,11 @@ export class PlacementLog {
     };
   }
 
-  #sizeIndexOf({ shape, requests }: PodGroup): number {
+  #sizeIndexOf({ shape, requests }: PodGroup, share: NodeShare): number {
     const { milliCpu, memoryBytes } = requests;
-    const gpus = shape.gpu === undefined ? 0 : (shape.gpu.count * shape.gpu.milli) / wholeGpuMilli;
+    const { gpu } = shape;
+    const gpus =
+      gpu === undefined ? 0 : (gpu.count * (share.requests?.gpuMilli ?? gpu.milli)) / wholeGpuMilli;
     const key = requests === shape.requests ? shape : `${milliCpu} ${memoryBytes} ${gpus}`;
     if (!this.#sizeIndexes.has(key))
       this.#sizeIndexes.set(key, this.#sizes.push({ cpus: milliCpu / 1000, memoryBytes, gpus }) - 1);

@@ -1,7 +1,9 @@
 import { equalJson, isMap } from '../../api/formats/json.ts';
 import { PolicyError } from '../policies/policy-error.ts';
+import { wholeGpuMilli, type GpuRequest } from '../state/gpus.ts';
+import type { NodeView } from '../state/node-view.ts';
 import type { JobCluster } from './job-cluster.ts';
-import { givesRequests, podCountOf } from './job.ts';
+import { givesRequests, Job, namesDevices, podCountOf } from './job.ts';
 import type {
   Candidate,
   GivenRequests,
@@ -17,7 +19,6 @@ import { partOn, type NodePart } from './speed-model.ts';
 interface PolicyContext {
   readonly cluster: JobCluster;
   readonly mayGiveRequests: boolean;
-  readonly warn: (message: string) => void;
 }
 
 /** A queue policy whose exceptions and invalid results become a PolicyError. */
@@ -89,27 +90,32 @@ export class CheckedPolicy {
       fail(`expected an array of { node, podCount }, got ${describe(placement)}`);
     const parts = (placement as readonly (Partial<Placement[number]> | undefined)[]).map(
       (part): Placement[number] => {
-        const { node, podCount } = part ?? {};
+        const { node, podCount, requests: given, devices: named, ...rest } = part ?? {};
         if (typeof node !== 'string' || this.#context.cluster.lastSeen(node) === undefined)
           return fail(
             `expected the name of a node, got ${describe(node)}${isMap(node) ? ': use node.name' : ''}`,
           );
         if (podCount === undefined || !Number.isInteger(podCount) || podCount < 1)
           return fail(`expected a positive integer as podCount, got ${describe(podCount)}`);
-        for (const field in part)
-          if (field !== 'node' && field !== 'podCount' && field !== 'requests')
-            this.#context.warn(`the field ${describe(field)} of a placement has no effect`);
-        const requests = checkRequests(job, part?.requests, fail);
-        return requests === undefined ? { node, podCount } : { node, podCount, requests };
+        for (const field in rest)
+          fail(`unknown field ${describe(field)}: expected node, podCount, requests or devices`);
+        const requests = checkRequests(job, given, fail);
+        const devices = checkDevices(job, named, podCount, this.#context.cluster.lastSeen(node)!, fail);
+        return { node, podCount, ...(requests && { requests }), ...(devices && { devices }) };
       },
     );
     this.checkPodCount(job, podCountOf(parts));
-    if (!givesRequests(parts)) return parts;
+    if (!givesRequests(parts) && !namesDevices(parts)) return parts;
     if (!this.#context.mayGiveRequests)
-      fail("a cluster's scheduler cannot change the requests of pods: omit requests, or run a replay");
-    const byNode = new Map(parts.map(({ node, requests }) => [node, requests]));
-    if (parts.some(({ node, requests }) => !equalJson(requests, byNode.get(node))))
-      fail('expected equal requests for its pods on one node');
+      fail(
+        "a cluster's scheduler cannot change the requests of pods or name their GPUs: omit requests and devices, or run a replay",
+      );
+    const byNode = new Map(parts.map((part) => [part.node, part]));
+    for (const { node, requests, devices } of parts) {
+      const last = byNode.get(node)!;
+      if (!equalJson(requests, last.requests)) fail('expected equal requests for its pods on one node');
+      if (!devices !== !last.devices) fail('expected devices for all or none of its pods on one node');
+    }
     return parts;
   }
 
@@ -139,7 +145,8 @@ export class CheckedPolicy {
     const parts = new Map<string | number, NodePart>();
     for (const [i, part] of (layout as readonly (Layout[number] | undefined)[]).entries()) {
       const { podCount, node, gpuModel = '', requests: given, ...rest } = part ?? { podCount: NaN };
-      const [unknown] = Object.keys(rest);
+      // A placement is also a layout, and the GPUs of a node are equally fast.
+      const unknown = Object.keys(rest).find((field) => field !== 'devices');
       if (!Number.isInteger(podCount) || podCount < 1)
         fail(`expected a positive integer as podCount, got ${describe(podCount)}`);
       if (unknown !== undefined)
@@ -206,7 +213,33 @@ export class CheckedPolicy {
   }
 }
 
-/** Returns both amounts, or undefined if they are the job's own. */
+function gpuOf(job: JobInfo): GpuRequest | undefined {
+  return Job.specOf(job as Job).pod.shape.gpu;
+}
+
+/** Returns a copy of the indexes, or undefined if there are none. */
+function checkDevices(
+  job: JobInfo,
+  named: unknown,
+  podCount: number,
+  { name, gpus }: NodeView,
+  fail: (problem: string) => never,
+): readonly number[] | undefined {
+  if (named === undefined || named === null) return undefined;
+  if (job.podSets.length > 1) fail('its pods differ, so their devices cannot be named');
+  const { count = 0 } = gpuOf(job) ?? {};
+  if (!Array.isArray(named) || named.length !== podCount * count)
+    fail(`expected an array of ${podCount * count} indexes as devices, one for each GPU of each pod`);
+  const devices = [...(named as readonly number[])];
+  for (const [i, device] of devices.entries()) {
+    if (!Number.isInteger(device) || gpus.milliLeft[device] === undefined)
+      fail(`${name} has no GPU ${describe(device)}: expected an index below ${gpus.milliLeft.length}`);
+    if (devices.indexOf(device, i - (i % count)) < i) fail(`devices has GPU ${device} twice for one pod`);
+  }
+  return count === 0 ? undefined : devices;
+}
+
+/** Returns the CPU, the memory and any other share of GPUs, or undefined if they are the job's own. */
 function checkRequests(
   job: JobInfo,
   given: unknown,
@@ -214,14 +247,17 @@ function checkRequests(
 ): GivenRequests | undefined {
   if (given === undefined || given === null) return undefined;
   if (!isMap(given)) fail(`expected { milliCpu, memoryBytes } as requests, got ${describe(given)}`);
+  const own = { ...job.requests, gpuMilli: gpuOf(job)?.milli };
   const changed = Object.entries(given).filter(
-    ([field, amount]) => !equalJson(amount, Reflect.get(job.requests, field)),
+    ([field, amount]) => !equalJson(amount, Reflect.get(own, field)),
   );
   if (changed.length === 0) return undefined;
   if (job.podSets.length > 1) fail('its pods differ, so their requests cannot be changed');
   for (const [field, amount] of changed) {
-    if (field !== 'milliCpu' && field !== 'memoryBytes')
-      fail(`cannot change requests.${field}: expected milliCpu or memoryBytes`);
+    if (field !== 'milliCpu' && field !== 'memoryBytes' && field !== 'gpuMilli')
+      fail(`cannot change requests.${field}: expected milliCpu, memoryBytes or gpuMilli`);
+    if (field === 'gpuMilli' && (own.gpuMilli === undefined || (amount as number) > wholeGpuMilli))
+      fail(`expected a job with GPUs, and at most ${wholeGpuMilli} as requests.gpuMilli`);
     if (!Number.isSafeInteger(amount) || (amount as number) < 1)
       fail(`expected a positive integer as requests.${field}, got ${describe(amount)}`);
   }

@@ -1,4 +1,5 @@
 import { must } from '../../base/assert.ts';
+import { groupedBy } from '../../base/lists.ts';
 import { SchedulingCycle } from '../cycle/cycle.ts';
 import { buildDecisionRecord, type DecisionRecord } from '../cycle/decision-record.ts';
 import { findInDomains, requiresTopology } from '../cycle/required-topology.ts';
@@ -12,7 +13,7 @@ import type { NodeView } from '../state/node-view.ts';
 import type { PodShape, PodView } from '../state/pod-view.ts';
 import type { JobCluster } from './job-cluster.ts';
 import { listPods, podOf } from './job-pods.ts';
-import { givesRequests, Job, type Allocation, type JobSpec } from './job.ts';
+import { givesRequests, Job, namesDevices, type Allocation, type JobSpec } from './job.ts';
 import { countByNode, packPods, podOrders, podsDiffer, podSetsOf, type PodOrder } from './pod-sets.ts';
 import type { Candidate, Placement } from './queue-policy.ts';
 import { multipliedShape, roomOn, shapeWith } from './room.ts';
@@ -50,6 +51,10 @@ interface EmptyRoom {
   eligible?: readonly Candidate[];
 }
 
+/** A queue policy's restriction of one pod. */
+type PodFilter = NodeFilter & { readonly devices?: readonly number[] | undefined };
+
+const devicesInUse = unresolvable('the GPUs that the queue policy named are in use');
 const limitReached = unresolvable('node(s) reached the limit of the queue policy');
 
 /** Reports whether the plugin comes from a user's file or a placement policy, and not from kube-scheduler. */
@@ -110,7 +115,7 @@ export class JobPlacer {
       const nodes = placement.flatMap(({ node }) => this.#cluster.snapshot().node(node) ?? []);
       return findInDomains(job, nodes, (confined) => this.allocateOn(confined, id, placement));
     }
-    if (givesRequests(placement)) return this.#allocateGiven(job, id, placement);
+    if (givesRequests(placement) || namesDevices(placement)) return this.#allocateGiven(job, id, placement);
     if (this.#batches && this.#isPlain(job)) return this.#allocateBatches(job, id, placement);
     const names = placement.flatMap(({ node, podCount }) => Array.from({ length: podCount }, () => node));
     if (!podsDiffer(job.pods)) return this.#allocateNamed(job, id, names);
@@ -295,10 +300,22 @@ export class JobPlacer {
       const pod = podOf(job, i, '');
       return { ...pod, shape: shapeWith(pod.shape, requests) };
     });
-    const names = parts.map(({ node }) => node);
-    return this.#allocateNamed({ ...job, pods }, id, names)?.map((allocation, i) => ({
+    const byNode = groupedBy(placement, ({ node }) => node);
+    const left = new Map(
+      Array.from(byNode, ([node, own]) => [node, own.flatMap(({ devices = [] }) => devices)]),
+    );
+    const filterFor = (i: number): PodFilter => {
+      const { node, devices: named } = parts[i]!;
+      const { count = 0, milli = 0 } = pods[i]!.shape.gpu ?? {};
+      const devices = named && left.get(node)!.splice(0, count);
+      const filter: PodFilter['filter'] = ({ gpus }) =>
+        devices?.some((device) => gpus.milliLeft[device]! < milli) === true ? devicesInUse : undefined;
+      return { nodeNames: new Set([node]), devices, filter };
+    };
+    return this.#allocatePods({ ...job, pods }, id, undefined, filterFor)?.map((allocation, i) => ({
       ...allocation,
       requests: parts[i]!.requests,
+      isPinned: parts[i]!.devices !== undefined,
     }));
   }
 
@@ -408,7 +425,7 @@ export class JobPlacer {
     job: JobSpec,
     id: number,
     order: PodOrder = [Array.from({ length: job.podCount }, (_, i) => i)],
-    filterFor?: (index: number) => NodeFilter,
+    filterFor?: (index: number) => PodFilter,
   ): readonly Allocation[] | undefined {
     const allocations: Allocation[] = [];
     const stacks = order.map((indexes) => indexes.toReversed());
@@ -438,7 +455,7 @@ export class JobPlacer {
     job: JobSpec,
     id: number,
     index: number,
-    filter: NodeFilter | undefined,
+    filter: PodFilter | undefined,
   ): Allocation | undefined {
     const pod = podOf(job, index, `${id}/${index}`);
     const snapshot = this.#cluster.snapshot();
@@ -456,7 +473,7 @@ export class JobPlacer {
       this.#records.set(pod.uid, buildDecisionRecord(pod, decision, context));
     }
     const node = must(snapshot.node(decision.node));
-    const allocation = this.assign(job, index, pod, node, decision.devices);
+    const allocation = this.assign(job, index, pod, node, filter?.devices ?? decision.devices);
     if (this.#reservers.every((plugin) => plugin.reserve?.(pod, node) === undefined)) return allocation;
     this.undo([allocation]);
     return undefined;

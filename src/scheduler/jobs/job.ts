@@ -25,7 +25,7 @@ export interface JobSpec {
   /** Labels in addition to the pods' own. */
   readonly labels?: Readonly<Record<string, string>> | undefined;
   /** The resources of which a trace states the use. Their load on the node sets the speed, and not a given amount. */
-  readonly statedUse?: readonly (keyof GivenRequests)[] | undefined;
+  readonly statedUse?: readonly ('milliCpu' | 'memoryBytes')[] | undefined;
   readonly progress: JobProgress;
 }
 
@@ -37,6 +37,8 @@ export interface Allocation {
   readonly devices: readonly number[];
   /** Set if the policy gave each pod other amounts than it requests. */
   readonly requests?: GivenRequests | undefined;
+  /** Set if the policy named the devices. */
+  readonly isPinned?: boolean;
   /** The entry for these pods in the scheduler's cache. */
   readonly entry: PodView;
 }
@@ -240,8 +242,10 @@ export class Job implements JobInfo {
 /** Sums allocations by node, in the order in which the nodes first appear. */
 export function placementOf(allocations: readonly Allocation[]): Placement {
   const parts = new Map<string, Placement[number]>();
-  for (const { node, podCount, requests } of allocations) {
-    const part = { node: node.name, podCount: podCount + (parts.get(node.name)?.podCount ?? 0) };
+  for (const { node, podCount, requests, devices, isPinned } of allocations) {
+    const earlier = parts.get(node.name);
+    let part: Placement[number] = { node: node.name, podCount: podCount + (earlier?.podCount ?? 0) };
+    if (isPinned === true) part = { ...part, devices: [...(earlier?.devices ?? []), ...devices] };
     parts.set(node.name, requests === undefined ? part : { ...part, requests });
   }
   return [...parts.values()];
@@ -249,6 +253,10 @@ export function placementOf(allocations: readonly Allocation[]): Placement {
 
 export function givesRequests(parts: readonly Pick<Allocation, 'requests'>[]): boolean {
   return parts.some(({ requests }) => requests !== undefined);
+}
+
+export function namesDevices(placement: Placement): boolean {
+  return placement.some(({ devices }) => devices !== undefined);
 }
 
 export function podCountOf(parts: readonly { readonly podCount: number }[]): number {

@@ -57,14 +57,19 @@ export interface PoolInfo {
   readonly startDelayMillis: number;
 }
 
-/** The CPU and memory that each pod gets in place of its requests. Only a replay supports other amounts. */
-export type GivenRequests = Partial<Pick<Resources, 'milliCpu' | 'memoryBytes'>>;
+/** What each pod gets in place of its requests. Only a replay supports other amounts. */
+export interface GivenRequests extends Partial<CpuAndMemory> {
+  /** The share of each of its GPUs, in thousandths. */
+  readonly gpuMilli?: number;
+}
 
 /** The names of a job's nodes, each with the number of the job's pods on it. */
 export type Placement = readonly {
   readonly node: string;
   readonly podCount: number;
   readonly requests?: GivenRequests;
+  /** The indexes of the GPUs of the first pod, then those of the second, and so on. Only a replay supports them. */
+  readonly devices?: readonly number[];
 }[];
 
 /** The pods of a job on each of its nodes. A part names a node, or stands for any node with a GPU model. */

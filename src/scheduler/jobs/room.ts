@@ -1,4 +1,6 @@
+import { must } from '../../base/assert.ts';
 import { amountNamed } from '../state/amounts.ts';
+import { nvidiaGpu } from '../state/gpus.ts';
 import type { NodeView } from '../state/node-view.ts';
 import type { PodShape } from '../state/pod-view.ts';
 import type { GivenRequests } from './queue-policy.ts';
@@ -31,8 +33,14 @@ export function roomOn(node: NodeView, { requests, gpu }: PodShape): number {
 
 export function shapeWith(shape: PodShape, given: GivenRequests | undefined): PodShape {
   if (given === undefined) return shape;
-  const { requests, scoredOnNode } = shape;
-  return { ...shape, requests: { ...requests, ...given }, scoredOnNode: { ...scoredOnNode, ...given } };
+  const { gpuMilli, ...amounts } = given;
+  const requests = { ...shape.requests, ...amounts };
+  const changed = { ...shape, requests, scoredOnNode: { ...shape.scoredOnNode, ...amounts } };
+  if (gpuMilli === undefined) return changed;
+  // The device plugin cannot share a GPU, so the pod no longer requests its resource.
+  const { [nvidiaGpu]: _whole, ...others } = requests.others;
+  const { count, models } = must(shape.gpu);
+  return { ...changed, requests: { ...requests, others }, gpu: { count, milli: gpuMilli, models } };
 }
 
 /** Returns the shape of one pod that requests as much as `count` pods of this shape. */

@@ -76,7 +76,7 @@ export function speedOn(
   let speed = Infinity;
   const hasGpus = usesGpus(job);
   const speedBy = (
-    name: keyof GivenRequests,
+    name: 'milliCpu' | 'memoryBytes',
     { requests }: NodePart,
     curve: SpeedCurve | undefined,
   ): number =>
@@ -89,6 +89,10 @@ export function speedOn(
     if (!profiled.has(gpuModel)) profiled.set(gpuModel, profiledSpeed(job, gpuModel, podsPerNode, batchSize));
     const factor =
       (gpuSpeedOf(own, gpuModel) ?? gpuSpeedOf(model, gpuModel) ?? 1) *
+      // Where the model states what sharing a GPU costs, the share only reserves room.
+      ((own?.neighbors ?? model?.neighbors) === undefined
+        ? speedWith(part.requests?.gpuMilli, job.pod.shape.gpu?.milli ?? 0)
+        : 1) *
       speedBy('milliCpu', part, own?.cpuSpeed ?? model?.cpuSpeed) *
       speedBy('memoryBytes', part, own?.memorySpeed ?? model?.memorySpeed);
     speed = Math.min(speed, factor * profiled.get(gpuModel)!);
