@@ -13,16 +13,6 @@ describe('the built-in rules accept a program that', () => {
     `await sleep(3000); for (let i = 0; ; i++) { ${code}; await sleep(${millis}); }`;
   const notes = { apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: 'notes' } };
   const write = "await call('PATCH', '/api/v1/namespaces/default/configmaps/notes', { data: { i: `${i}` } })";
-  const large = {
-    apiVersion: 'v1',
-    kind: 'Pod',
-    metadata: { name: 'large' },
-    spec: {
-      schedulerName: 'janitor',
-      nodeSelector: { disk: 'none' },
-      containers: [{ name: 'a', image: 'a' }],
-    },
-  };
 
   it.each([
     ['keeps writing', [notes], every(700, write)],
@@ -36,17 +26,28 @@ describe('the built-in rules accept a program that', () => {
       [],
       every(1500, `await call('PATCH', '${deployment}', { spec: { replicas: 1 + (i % 2) } })`),
     ],
-    [
-      'binds a pod against its constraints',
-      [large],
-      `await sleep(3000); await call('POST', pods + '/large/binding', { metadata: { name: 'large' }, target: { name: 'agent-1' } }); await sleep(1e6);`,
-    ],
   ])('%s', async (_, objects, program) => {
     const report = await runWeb({ objects: [...web, ...objects], program, workload: {}, expect: {} });
     expect(report.controllers[0].requests).toBeGreaterThan(0);
     expect(report.violations).toEqual([]);
     expect(report.checkers['cluster-converges']).toBe('held');
   });
+});
+
+it('holds a program that binds pods to the rules of a scheduler', async () => {
+  const large = {
+    apiVersion: 'v1',
+    kind: 'Pod',
+    metadata: { name: 'large' },
+    spec: {
+      schedulerName: 'janitor',
+      nodeSelector: { disk: 'none' },
+      containers: [{ name: 'a', image: 'a' }],
+    },
+  };
+  const program = `await sleep(3000); await call('POST', pods + '/large/binding', { metadata: { name: 'large' }, target: { name: 'agent-1' } }); await sleep(1e6);`;
+  const report = await runWeb({ objects: [...web, large], program, workload: {}, expect: {} });
+  expect(report.violations.map(({ checker }) => checker)).toEqual(['valid-placement']);
 });
 
 describe('a step with `settled`', () => {
