@@ -1,7 +1,7 @@
 /** Finds what a change stops or interrupts, even though nothing keeps its steps from finishing. */
 
 import { isNodePod } from '../../../sim/manifests/dumps/node-pods.ts';
-import { listOf, mapOf } from '../../../src/api/formats/json.ts';
+import { listOf, mapOf, textOf } from '../../../src/api/formats/json.ts';
 import type { ApiObject } from '../../../src/api/types/meta.ts';
 import type { Node } from '../../../src/api/types/node.ts';
 import { groupedBy } from '../../../src/base/lists.ts';
@@ -41,10 +41,15 @@ const podTests: readonly (readonly [Kind, (pod: PlanPod) => boolean | undefined]
 /** An eviction counts as a failure, unless a rule of the Job ignores disruptions. */
 function hasNoRetry({ spec, failures = 0 }: PlanPod['application']): boolean {
   const { backoffLimit, backoffLimitPerIndex, podFailurePolicy } = mapOf(spec);
-  const ignoresDisruptions = listOf(mapOf(podFailurePolicy)['rules'])
+  // The first rule that matches decides, and a rule about exit codes may match that of a killed container.
+  const rule = listOf(mapOf(podFailurePolicy)['rules'])
     .map(mapOf)
-    .some(({ action, onPodConditions }) => action === 'Ignore' && onPodConditions !== undefined);
-  return !ignoresDisruptions && (backoffLimitPerIndex === 0 || Number(backoffLimit) <= failures);
+    .find(
+      ({ action, onPodConditions }) =>
+        textOf(action).startsWith('Fail') || (action === 'Ignore' && onPodConditions !== undefined),
+    );
+  if (rule !== undefined) return rule['action'] !== 'Ignore';
+  return backoffLimitPerIndex === 0 || Number(backoffLimit) <= failures;
 }
 
 export function isProtected({ metadata: { annotations = {} } }: ApiObject): boolean {

@@ -2,7 +2,7 @@ import { dumpedKinds, type ClusterDump } from '../../../sim/manifests/dumps/clus
 import { isNodePod, nodePodsOf, podsOnNode, type NodePods } from '../../../sim/manifests/dumps/node-pods.ts';
 import { admitPod } from '../../../sim/manifests/dumps/pods.ts';
 import { schedulerInputsOf } from '../../../sim/manifests/dumps/scheduler-inputs.ts';
-import { isPodTerminal, isPodTerminating, readyCondition } from '../../../src/api/pods/state.ts';
+import { isPodTerminal, isPodTerminating } from '../../../src/api/pods/state.ts';
 import type { Node } from '../../../src/api/types/node.ts';
 import type { Pod, PodSpec } from '../../../src/api/types/pod.ts';
 import type { PodDisruptionBudget } from '../../../src/api/types/policy.ts';
@@ -14,7 +14,7 @@ import { findApplication, type Application } from '../../../sim/manifests/dumps/
 import { Disruptions } from '../../../sim/manifests/dumps/disruptions.ts';
 import { readDumpedUsage } from '../usage/inputs.ts';
 import type { PodUsage } from '../usage/model.ts';
-import { NodeTraits, type TraitNeed } from './node-traits.ts';
+import { isUnready, NodeTraits, type TraitNeed } from './node-traits.ts';
 import { isNotReady, nameOf, withAddressLimit, withTaint } from './nodes.ts';
 import { findIdleTemplates, replacementOf } from './templates.ts';
 
@@ -233,10 +233,6 @@ function findProvenNodes(dump: ClusterDump, pods: readonly Pod[]): ReadonlyMap<s
     },
   );
   return new Map(entries);
-}
-
-function isUnready(pod: Pod): boolean {
-  return (readyCondition(pod)?.status ?? 'True') !== 'True' || pod.status?.phase === 'Pending';
 }
 
 /** Returns the view with which the pod is scheduled. */

@@ -20,7 +20,7 @@ const roundsMax = 20;
 const cordonTaint = { key: 'node.kubernetes.io/unschedulable', effect: 'NoSchedule' } as const;
 const lostTaint = { key: 'node.kubernetes.io/unreachable', value: 'lost', effect: 'NoSchedule' } as const;
 const lost = unresolvable('node(s) were lost');
-const cannotStart = unresolvable("node(s) lacked the pod's platform, CSI driver or runtime handler");
+const cannotStart = unresolvable('node(s) lacked the platform or the software that the pod needs');
 
 /** Keeps even the pods that tolerate every taint off a lost node, because they would not run there. */
 const lostNodes: Plugin = {

@@ -98,7 +98,11 @@ export function findIdleTemplates(
       ({ metadata }) =>
         workload.kind !== 'StatefulSet' || !dump.find('Pod', metadata.name, metadata.namespace),
     );
-    if (pods.length > 0) templates.set(name, pods);
+    if (pods.length > 0)
+      templates.set(
+        name,
+        pods.map((pod) => withNamespaceSelector(pod, dump)),
+      );
   };
   const parallelismOf = ({ spec }: Workload): number =>
     Math.min(spec.parallelism ?? 1, spec.completions ?? Infinity);
@@ -128,6 +132,15 @@ export function findIdleTemplates(
     add(applicationName(cronJob), job, parallelismOf(job));
   }
   return templates;
+}
+
+/** The admission plugin PodNodeSelector adds this to each new pod. */
+function withNamespaceSelector(pod: Pod, dump: ClusterDump): Pod {
+  const { annotations } = dump.find('Namespace', pod.metadata.namespace)?.metadata ?? {};
+  const terms =
+    annotations?.['scheduler.alpha.kubernetes.io/node-selector']?.matchAll(/([^\s,=]+)=([^\s,]*)/g) ?? [];
+  const added = Object.fromEntries(Array.from(terms, ([, key, value]) => [key!, value!]));
+  return { ...pod, spec: { ...pod.spec, nodeSelector: { ...added, ...pod.spec.nodeSelector } } };
 }
 
 /** A StatefulSet keeps the claims of the replicas that it has scaled down. */

@@ -63,6 +63,19 @@ describe('the pods that controllers create next', () => {
   it.each([
     ['a CronJob', [cronJob(8)]],
     ['the last Job of a CronJob', [finished]],
+    [
+      'a namespace that selects it',
+      [
+        cronJob(1),
+        {
+          kind: 'Namespace',
+          metadata: {
+            name: 'default',
+            annotations: { 'scheduler.alpha.kubernetes.io/node-selector': `${hostname}=a0` },
+          },
+        },
+      ],
+    ],
     ['a Deployment without replicas', [workload('Deployment', 'app', 8, 0)]],
     ['a CronJob that waits for room', [cronJob(14), pods('app', 3, ['a0'])]],
     ['a pod that was resized', [workload('ReplicaSet', 'app', 8, 1), pods('app', 0.1, ['a0'])]],
@@ -105,6 +118,19 @@ describe('the pods that controllers create next', () => {
       { spec: { priorityClassName: 'gold', priority: 5 } },
     ],
     ['its Job would fail', lastTry, { kind: 'Job' }],
+    [
+      'Job would fail',
+      {
+        ...lastTry,
+        spec: {
+          ...jobSpec(1),
+          podFailurePolicy: {
+            rules: [{ action: 'FailJob', onExitCodes: { operator: 'NotIn', values: [75] } }],
+          },
+        },
+      },
+      { kind: 'Job' },
+    ],
   ])('do not come if: %s', async (reason, object, options) => {
     const { keptNodes } = await cheapest([web, object, pods('app', 1, ['a0'], options)]);
     expect(keptNodes).toEqual([{ node: 'a0', reason: expect.stringContaining(reason) }]);
@@ -161,6 +187,26 @@ describe('where a pod can start', () => {
     ['leaves ARM if the user allows it', arm, ['a0'], { multiArch: true }, 'a1'],
   ])('%s', async (_, special, nodeNames, options, left) => {
     expect((await cheapest([pods('app', 1, nodeNames)], options, special)).left).toEqual([left]);
+  });
+
+  it.each([
+    ['v1.30.1', 'v1.27.4', 'a0'],
+    ['v1.27.4', 'v1.30.1', 'a1'],
+  ])('is on a kubelet of %s or later, beside one of %s', async (own, other, left) => {
+    const nodeOf = (name, kubeletVersion) => node(name, { status: { nodeInfo: { kubeletVersion } } });
+    const objects = [nodeOf('a0', own), nodeOf('a1', other), pods('app', 1, ['a0'])];
+    const { row } = await plan(objects, { cheapest: true, survive: 'none', prices: { a0: 5, a1: 1 } });
+    expect(row.nodes.map(({ name }) => name)).toEqual([left]);
+  });
+
+  it('is not beside a daemon that fails only there', async () => {
+    const status = { conditions: [{ type: 'Ready', status: 'False' }] };
+    const daemons = pods('network', 0.1, ['a0', 'a1', 'a2'], { kind: 'DaemonSet' });
+    const objects = [{ ...daemons[0], status }, daemons.slice(1), web];
+    expect((await cheapest(objects.flat(), { prices: { a0: 0.1, '*': 1 }, survive: 'node' })).left).toEqual([
+      'a1',
+      'a2',
+    ]);
   });
 
   it('is not where a drain sends it', async () => {
