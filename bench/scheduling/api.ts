@@ -245,6 +245,15 @@ export interface JobResult {
   readonly unfinished?: 'fits-no-node' | 'held' | 'left' | 'running' | 'failed' | 'dependency';
 }
 
+/** A module for `--speed-model` exports `slowdowns`, which maps all running jobs to factors on their run times. */
+export interface RunningJob extends Pick<JobInfo, 'name' | 'labels'> {
+  readonly startMillis: number;
+  readonly pods: readonly {
+    readonly node: Pick<NodeInfo, 'name' | 'labels'>;
+    readonly devices: readonly number[];
+  }[];
+}
+
 /** One run, as a custom metric sees it. */
 export interface MeasuredRun extends RunPlacements {
   /** In the order of the trace, including the jobs that did not complete. */

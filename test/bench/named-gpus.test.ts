@@ -79,3 +79,20 @@ describe('a share of a GPU', () => {
     expect(endSeconds(result)).toEqual([150, 250]);
   });
 });
+
+describe('a speed model in code', () => {
+  it.each(['fcfs', 'kube-default'])('sees all running jobs under %s', async (policy) => {
+    const code = `export const slowdowns = (jobs) => jobs.map(({ startMillis }) =>
+      startMillis > 0 ? 1 : jobs.flatMap(({ pods }) => pods).filter((pod) => pod.node.name === '${node}' && pod.devices.length === 1).length);`;
+    expect(endSeconds(await run('0,100,1,1\n10,30,2,1', policy, model('m.js', code)))).toEqual([120, 40]);
+  });
+
+  it.each([
+    ['export const other = 1;', 'expected `export function slowdowns'],
+    ['export const slowdowns = () => [];', 'one factor for each job'],
+    ['export const slowdowns = (jobs) => jobs.map(() => 0);', 'returned 0 for job'],
+    ['export const slowdowns = (jobs) => jobs.reverse().map(() => 1);', 'read only'],
+  ])('rejects %s', async (code, message) => {
+    await expect(run(twoJobs, 'fcfs', model('m.js', code))).rejects.toThrow(message);
+  });
+});

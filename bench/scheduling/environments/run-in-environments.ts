@@ -74,8 +74,11 @@ export async function runInEnvironments(
   settings: EnvironmentSettings,
 ): Promise<readonly EnvironmentRun[]> {
   const hasCluster = settings.environments.some((environment) => environment !== 'replay');
-  if (hasCluster && tasks.some(({ plan }) => hasFactor(plan.speedModel, 'neighbors')))
-    throw usageError('only a replay supports the neighbors of --speed-model: remove them, or --on');
+  if (
+    hasCluster &&
+    tasks.some(({ plan }) => plan.speedModel?.module ?? hasFactor(plan.speedModel, 'neighbors'))
+  )
+    throw usageError('only a replay supports the neighbors of --speed-model, or code: remove them, or --on');
   const bySeed = groupedBy(tasks, ({ plan }) => plan.seed);
   const runs: EnvironmentRun[] = [];
   for (const [seed, ofSeed] of bySeed) {

@@ -2,8 +2,10 @@ import type { JobSpec } from '../../../src/scheduler/jobs/job.ts';
 import { hasLabels, type SpeedModel } from '../../../src/scheduler/jobs/speed-model.ts';
 import type { Placed } from './replay-scheduler.ts';
 
+export type PlacedJob = JobSpec & { readonly allocations: readonly Placed[] | undefined };
+
 /** Applies the `neighbors` of a speed model. */
-export class Interference<J extends JobSpec & { readonly allocations: readonly Placed[] | undefined }> {
+export class Interference<J extends PlacedJob> {
   readonly #model: SpeedModel;
   readonly #byNode = new Map<string, Map<Placed, J>>();
   readonly #affected = new Set<J>();

@@ -7,7 +7,7 @@ export interface ModelOptions {
   readonly preemption?: string | undefined;
   /** In seconds. */
   readonly preemptionOverhead?: string | number | undefined;
-  /** The path of a YAML file. */
+  /** The path of a YAML file or a module. */
   readonly speedModel?: string | undefined;
 }
 
@@ -20,7 +20,7 @@ export const modelFlags = [
   ['--preemption-overhead <seconds>', 'pause of a preempted job at its next start (default: 0)'],
   [
     '--speed-model <file>',
-    'YAML file that makes the speed of jobs depend on their GPU model, nodes, CPU, memory and neighbors',
+    'YAML file or module that makes the speed of jobs depend on their GPU model, nodes, CPU, memory and neighbors',
   ],
 ] as const;
 

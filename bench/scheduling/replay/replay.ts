@@ -14,6 +14,7 @@ import { usageError } from '../traces/options.ts';
 import { hasUsage, NodeLoads } from '../usage/node-loads.ts';
 import { UsageSampler } from '../usage/sampler.ts';
 import { budgetsAllow } from './budgets.ts';
+import { CustomSlowdowns } from './custom-slowdowns.ts';
 import { Dependencies } from './dependencies.ts';
 import { DeschedulingRounds } from './descheduling-rounds.ts';
 import { Infrastructure } from './infrastructure.ts';
@@ -120,7 +121,7 @@ class Replay {
   readonly #scheduler: ReplayScheduler;
   readonly #infrastructure: Infrastructure;
   readonly #dependencies: Dependencies;
-  readonly #interference: Interference<ActiveJob> | undefined;
+  readonly #interference: Interference<ActiveJob> | CustomSlowdowns<ActiveJob> | undefined;
   readonly #loads: NodeLoads<ActiveJob> | undefined;
   readonly #sampler: UsageSampler | undefined;
   readonly #services: ServiceControl<ActiveJob> | undefined;
@@ -168,7 +169,8 @@ class Replay {
       this.#nodes.set(node.metadata.name, node);
       this.#scheduler.setNode(node, residentViews(trace, node), this.#nowMillis);
     }
-    this.#interference = hasFactor(speedModel, 'neighbors') ? new Interference(speedModel!) : undefined;
+    if (speedModel?.module !== undefined) this.#interference = new CustomSlowdowns(speedModel.module);
+    else if (hasFactor(speedModel, 'neighbors')) this.#interference = new Interference(speedModel!);
     if (profile.readsUsage || options.change?.profile?.readsUsage) {
       this.#sampler = new UsageSampler((name, value) =>
         this.#scheduler.setObject({ type: 'object', kind: 'usage', name, value }, this.#nowMillis),

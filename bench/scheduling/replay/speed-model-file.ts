@@ -1,12 +1,14 @@
 import { readFileSync } from 'node:fs';
+import { resolve } from 'node:path';
 
 import { UserError } from '../../../src/base/user-error.ts';
 import { YamlField } from '../../../src/host/files/yaml-field.ts';
+import { readModuleGraph } from '../../../src/host/policies/read-bundle.ts';
 import { fields, list, text, type Decoder } from '../../../src/scheduler/config/decoders.ts';
 import { ConfigurationError } from '../../../src/scheduler/framework.ts';
 import type { SpeedCurve, SpeedModel } from '../../../src/scheduler/jobs/speed-model.ts';
 
-const factorMax = 1000;
+export const factorMax = 1000;
 
 const factor: Decoder<number> = (value, field) => {
   if (typeof value === 'number' && value >= 1 / factorMax && value <= factorMax) return value;
@@ -51,11 +53,12 @@ const jobFactors: Decoder<NonNullable<SpeedModel['jobs']>[number]> = (value, fie
 
 const speedModel: Decoder<SpeedModel> = fields({ ...factors, jobs: list(jobFactors) });
 
-/** Reads a speed model from a YAML file. @throws UserError (exit code 2) */
+/** Reads a speed model from a YAML file or a module. @throws UserError (exit code 2) */
 export function readSpeedModel(path: string): SpeedModel {
   const label = `invalid speed model ${path}`;
   let root: YamlField | undefined;
   try {
+    if (/\.m?[jt]s$/i.test(path)) return { module: readModuleGraph(resolve(path)) };
     root = YamlField.parse(label, readFileSync(path, 'utf8'));
     return speedModel(root.plain() ?? null, '');
   } catch (error) {

@@ -1,3 +1,4 @@
+import type { ModuleGraph } from '../loading/bundle.ts';
 import type { NodeView } from '../state/node-view.ts';
 import { givesRequests, type Allocation, type JobSpec } from './job.ts';
 import type { GivenRequests } from './queue-policy.ts';
@@ -25,6 +26,8 @@ export interface SpeedFactors {
 
 /** Makes a job's run time depend on its nodes. */
 export interface SpeedModel extends SpeedFactors {
+  /** A user's file that computes the slowdowns of all running jobs. */
+  readonly module?: ModuleGraph;
   /** Factors for the jobs that have all the given labels. The first entry that matches applies. */
   readonly jobs?: readonly (SpeedFactors & { readonly labels: Labels })[];
 }
@@ -90,7 +93,7 @@ export function speedOn(
     const factor =
       (gpuSpeedOf(own, gpuModel) ?? gpuSpeedOf(model, gpuModel) ?? 1) *
       // Where the model states what sharing a GPU costs, the share only reserves room.
-      ((own?.neighbors ?? model?.neighbors) === undefined
+      ((own?.neighbors ?? model?.neighbors ?? model?.module) === undefined
         ? speedWith(part.requests?.gpuMilli, job.pod.shape.gpu?.milli ?? 0)
         : 1) *
       speedBy('milliCpu', part, own?.cpuSpeed ?? model?.cpuSpeed) *
