@@ -27,7 +27,7 @@ import { parseModelOptions } from './replay/model-options.ts';
 import { replay } from './replay/replay.ts';
 import { readTraceToRun } from './traces/registry.ts';
 
-export type { NodeResult, PodPlacement, RunPlacements } from './placement/placement-types.ts';
+export type { NodeResult, PodPlacement, RunningJob, RunPlacements } from './placement/placement-types.ts';
 export type { PlanOptions, PlanResult, PlanRow } from './plan/plan-types.ts';
 export type {
   BatchInfo,
@@ -243,15 +243,6 @@ export interface JobResult {
   }[];
   /** Why the job did not complete. */
   readonly unfinished?: 'fits-no-node' | 'held' | 'left' | 'running' | 'failed' | 'dependency';
-}
-
-/** A module for `--speed-model` exports `slowdowns`, which maps all running jobs to factors on their run times. */
-export interface RunningJob extends Pick<JobInfo, 'name' | 'labels'> {
-  readonly startMillis: number;
-  readonly pods: readonly {
-    readonly node: Pick<NodeInfo, 'name' | 'labels'>;
-    readonly devices: readonly number[];
-  }[];
 }
 
 /** One run, as a custom metric sees it. */

@@ -31,6 +31,12 @@ describe('the devices of a placement', () => {
       expect((await run(row, policy)).placements[0][0].devices).toEqual(devices);
   });
 
+  it('are reported as unused under another name', async () => {
+    const warnings = [];
+    await run(twoJobs, startWith({ device: 1 }), { onWarning: (line) => warnings.push(line) });
+    expect(warnings.join()).toContain('the field "device" of a placement has no effect');
+  });
+
   it('make a job wait while they are in use', async () => {
     expect(endSeconds(await run(twoJobs, startWith({ devices: [1] })))).toEqual([100, 200]);
   });
@@ -56,7 +62,6 @@ describe('the devices of a placement', () => {
     [{ devices: [1, 4] }, 'has no GPU 4'],
     [{ devices: [1, '2'] }, 'has no GPU "2"'],
     [{ devices: [1, 1] }, 'GPU 1 twice'],
-    [{ device: 1 }, 'unknown field "device"'],
     [{ requests: { gpuMilli: 1001 } }, 'at most 1000'],
     [{ requests: { gpuMilli: 0.5 } }, 'a positive integer'],
   ])('reject %j', async (part, message) => {

@@ -39,3 +39,14 @@ export interface UsageStep {
   readonly cpus: number;
   readonly memoryBytes: number;
 }
+
+/** A module for `--speed-model` exports `slowdowns`, which maps all running jobs to factors on their run times. */
+export interface RunningJob {
+  readonly name: string;
+  readonly labels: Readonly<Record<string, string>>;
+  readonly startMillis: number;
+  readonly pods: readonly {
+    readonly node: Pick<NodeResult, 'name' | 'labels'>;
+    readonly devices: readonly number[];
+  }[];
+}

@@ -8,7 +8,7 @@ import { nodePolicyHost } from '../../../src/host/policies/load-policy.ts';
 import { describe } from '../../../src/scheduler/jobs/checked-policy.ts';
 import type { ModuleGraph } from '../../../src/scheduler/loading/bundle.ts';
 import { describeThrown, ModuleEvaluator } from '../../../src/scheduler/loading/modules.ts';
-import type { RunningJob } from '../api.ts';
+import type { RunningJob } from '../placement/placement-types.ts';
 import type { PlacedJob } from './interference.ts';
 import { factorMax } from './speed-model-file.ts';
 

@@ -19,6 +19,7 @@ import { partOn, type NodePart } from './speed-model.ts';
 interface PolicyContext {
   readonly cluster: JobCluster;
   readonly mayGiveRequests: boolean;
+  readonly warn: (message: string) => void;
 }
 
 /** A queue policy whose exceptions and invalid results become a PolicyError. */
@@ -98,7 +99,7 @@ export class CheckedPolicy {
         if (podCount === undefined || !Number.isInteger(podCount) || podCount < 1)
           return fail(`expected a positive integer as podCount, got ${describe(podCount)}`);
         for (const field in rest)
-          fail(`unknown field ${describe(field)}: expected node, podCount, requests or devices`);
+          this.#context.warn(`the field ${describe(field)} of a placement has no effect`);
         const requests = checkRequests(job, given, fail);
         const devices = checkDevices(job, named, podCount, this.#context.cluster.lastSeen(node)!, fail);
         return { node, podCount, ...(requests && { requests }), ...(devices && { devices }) };

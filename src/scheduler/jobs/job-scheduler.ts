@@ -88,7 +88,7 @@ export class JobScheduler {
   useProfile(profile: Profile): void {
     const queue = must(profile.queue, 'a job scheduler needs a queue policy');
     const { preemption = restartFromZero, mayGiveRequests = false } = this.#options;
-    const context = { cluster: this.cluster, mayGiveRequests };
+    const context = { cluster: this.cluster, mayGiveRequests, warn: this.#warnForPolicy };
     const policy = new CheckedPolicy(profile.name, queue, preemption, context);
     this.#policy = policy;
     this.#context.policyName = policy.name;
