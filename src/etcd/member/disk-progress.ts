@@ -1,6 +1,6 @@
 /**
  * Finds out whether a member is stalled: whether it waits for its disk much longer than a quorum does
- * (docs/design/stalls.md). Time is counted in Raft ticks, so that a pause of the process is not a wait.
+ * (docs/design/storage.md). Time is counted in Raft ticks, so that a pause of the process is not a wait.
  */
 
 import type { Message } from '../../raft/messages.ts';
