@@ -29,6 +29,14 @@ describe('docs/reference/cli', () => {
     expect(controller).not.toContain('| `--release');
   });
 
+  it('describes a flag or a long list once, and links to it from other commands', () => {
+    expect(pages['agent.md']).toContain('| `--max-pods <n>` |');
+    expect(pages['server.md']).toMatch(/^As in \[`agent`\]\(agent.md#drydock-agent\): .*`--max-pods`/m);
+    expect(pages['server.md']).not.toContain('| `--max-pods');
+    expect(pages['bench.md'].match(/^Generated trace:$/gm)).toHaveLength(1);
+    expect(pages['bench.md']).toContain('the lists of [`bench replay`](#drydock-bench-replay)');
+  });
+
   it('lists flags that are not implemented by name only', () => {
     expect(pages['etcd.md']).toMatch(/no effect:\*\* .*`--max-wals`/);
     expect(pages['etcd.md']).not.toContain('| `--max-wals');

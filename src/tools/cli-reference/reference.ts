@@ -1,5 +1,6 @@
 import { execFileSync } from 'node:child_process';
 
+import { groupedBy } from '../../base/lists.ts';
 import { scriptPath } from '../../host/program.ts';
 
 /** The output of `drydock describe-commands`. */
@@ -27,8 +28,17 @@ const unimplementedFlags = [
   { marker: '(unsupported:', title: 'Flags of unsupported features' },
 ];
 
+/** The variable of a flag of `drydock etcd`. The command's notes have the rule for all these names. */
+const etcdVariable = / \(env: ETCD_\w+\)|, env: ETCD_\w+/;
+
 /** A description with fewer characters is repeated, because a link to it would be no shorter. */
 const linkedLengthMin = 30;
+
+/** These commands are described first, so that their pages have the flags that they share with others. */
+const firstCommands = ['drydock agent', 'drydock server'];
+
+/** A paragraph of the notes with at least this many lines is printed only once. */
+const linkedLinesMin = 10;
 
 /** Returns the Markdown reference of the built program by file name: an index, and a page for each command. */
 export function generateCliReference(): Record<string, string> {
@@ -48,23 +58,29 @@ export function generateCliReference(): Record<string, string> {
       'Exit codes: 0 success, 1 failure, 2 incorrect usage, 130 interrupted.',
     table(['Command', 'Purpose'], index),
   ];
+  const described = new Map<string, string>();
+  const commands = new Set([
+    ...firstCommands.flatMap((first) => root.commands.filter(({ path }) => path === first)),
+    ...root.commands,
+  ]);
   return Object.fromEntries([
     ['README.md', page(blocks)],
-    ...root.commands.map(
-      (command) => [fileNameOf(command.path), page(section(command, '#', new Map()))] as const,
+    ...[...commands].map(
+      (command) => [fileNameOf(command.path), page(section(command, '#', described))] as const,
     ),
   ]);
 }
 
+/** Returns the page of a command, which is that of its top-level command. */
 function fileNameOf(path: string): string {
-  return `${path.replace('drydock ', '')}.md`;
+  return `${path.split(' ')[1]}.md`;
 }
 
 function page(blocks: readonly string[]): string {
   return `${blocks.join('\n\n')}\n`;
 }
 
-/** `described` has the command that first described each flag on this page. */
+/** `described` has the command that first described each flag or long paragraph, on any page. */
 function section(command: CommandDescription, heading: string, described: Map<string, string>): string[] {
   const { path, aliases, usage } = command;
   const [description = '', ...examples] = command.description.split('\n\n');
@@ -72,49 +88,75 @@ function section(command: CommandDescription, heading: string, described: Map<st
   const options = command.options.filter(
     (option) => !unimplementedFlags.some(({ marker }) => option.description.includes(marker)),
   );
-  const groups = [...new Set(options.flatMap(({ group }) => group ?? []))];
-  const hidden = options.filter(({ group }) => group === undefined);
+  const byFirstPath = groupedBy(
+    options.filter(({ group }) => group !== undefined),
+    (flag) => firstPathOf(flag, path, described),
+  );
+  const own = byFirstPath.get(path) ?? [];
+  const groups = [...new Set(own.flatMap(({ group }) => group ?? []))];
+  const hidden = options.filter((option) => option.group === undefined && !isAlias(option));
   return [
     `${heading} ${path}`,
     `${escapeText(description.charAt(0).toUpperCase() + description.slice(1)).replace(/\.?$/, '.')}`,
-    codeBlock(`${path} ${usage}`),
+    ...(/^\[options\]( \[command\])?$/.test(usage) ? [] : [codeBlock(`${path} ${usage}`)]),
     ...aliases.map((alias) => `Alias: \`${alias}\`.`),
-    ...itemTable('Argument', command.arguments),
+    ...itemTable(
+      'Argument',
+      command.arguments.filter((one) => one.description !== ''),
+    ),
     ...groups.flatMap((title) => [
       ...(groups.length > 1 ? [`**${title.replace(/:$/, '')}**`] : []),
-      ...flagBlocks(
-        options.filter(({ group }) => group === title),
-        path,
-        described,
+      ...itemTable(
+        'Flag',
+        own.filter(({ group }) => group === title),
       ),
     ]),
-    ...(hidden.length > 0 ? ['**Flags that `--help` omits**', ...itemTable('Flag', hidden)] : []),
+    ...[...byFirstPath]
+      .filter(([first]) => first !== path)
+      .map(([first, flags]) => `As in ${linkTo(first, path)}: ${namesOf(flags)}.`),
+    ...nameList('Flags that `--help` omits', hidden),
     ...unimplementedFlags.flatMap(({ marker, title }) =>
       nameList(
         title,
         command.options.filter((option) => option.description.includes(marker)),
       ),
     ),
-    ...(notes === '' ? [] : [codeBlock(notes)]),
+    ...(notes === '' ? [] : noteBlocks(notes, path, described)),
     ...command.commands.flatMap((subcommand) => section(subcommand, `${heading}#`, described)),
   ];
 }
 
-/** Returns a table of the flags, but only a link for those that the page has already described in the same words. */
-function flagBlocks(flags: readonly Item[], path: string, described: Map<string, string>): string[] {
-  const firstPaths = flags.map(({ term, description }) => {
-    const key = `${term} ${description}`;
-    if (!described.has(key) && description.length >= linkedLengthMin) described.set(key, path);
-    return described.get(key) ?? path;
-  });
-  const flagsOf = (first: string): Item[] => flags.filter((_, i) => firstPaths[i] === first);
-  const links = [...new Set(firstPaths)]
-    .filter((first) => first !== path)
-    .map((first) => {
-      const link = `[\`${first.replace('drydock ', '')}\`](#${first.replaceAll(' ', '-')})`;
-      return `As in ${link}: ${namesOf(flagsOf(first))}.`;
-    });
-  return [...itemTable('Flag', flagsOf(path)), ...links];
+/** An alias has the description of its flag, which names the alias. */
+function isAlias({ term, description }: Item): boolean {
+  return description.includes(`alias: ${term.split(' ')[0]})`);
+}
+
+/** Returns the first command that has this flag with the same description. The others only link to it. */
+function firstPathOf({ term, description }: Item, path: string, described: Map<string, string>): string {
+  // Commands differ in the placeholder of a value, and in the order and the quotes of its choices and default.
+  const words = description.match(/[^\s(),;"]+/g) ?? [];
+  const key = [nameOf(term), ...words.toSorted()].join(' ');
+  if (!described.has(key) && description.length >= linkedLengthMin) described.set(key, path);
+  return described.get(key) ?? path;
+}
+
+/** Returns the notes, but only a link for a long paragraph that the reference already has. */
+function noteBlocks(notes: string, path: string, described: Map<string, string>): string[] {
+  const own: string[] = [];
+  const links: string[] = [];
+  for (const paragraph of notes.split('\n\n')) {
+    const first = described.get(paragraph);
+    if (first === undefined) {
+      own.push(paragraph);
+      if (paragraph.split('\n').length >= linkedLinesMin) described.set(paragraph, path);
+    } else links.push(`The help also has the lists of ${linkTo(first, path)}.`);
+  }
+  return [...links, codeBlock(own.join('\n\n'))];
+}
+
+function linkTo(target: string, from: string): string {
+  const file = fileNameOf(target) === fileNameOf(from) ? '' : fileNameOf(target);
+  return `[\`${target.replace('drydock ', '')}\`](${file}#${target.replaceAll(' ', '-')})`;
 }
 
 function nameList(title: string, flags: readonly Item[]): string[] {
@@ -122,11 +164,18 @@ function nameList(title: string, flags: readonly Item[]): string[] {
 }
 
 function namesOf(flags: readonly Item[]): string {
-  return flags.map(({ term }) => `\`${term.replace(/ [<[].*/, '')}\``).join(', ');
+  return flags.map(({ term }) => `\`${nameOf(term)}\``).join(', ');
+}
+
+function nameOf(term: string): string {
+  return term.replace(/ [<[].*/, '');
 }
 
 function itemTable(title: string, items: readonly Item[]): string[] {
-  const rows = items.map(({ term, description }) => [`\`${term}\``, escapeText(description)]);
+  const rows = items.map(({ term, description }) => [
+    `\`${term}\``,
+    escapeText(description.replace(etcdVariable, '')),
+  ]);
   return rows.length === 0 ? [] : [table([title, 'Description'], rows)];
 }
 
