@@ -29,28 +29,19 @@ Each [finding](findings.md) of \`drydock sim test\`, and each [outage](availabil
 causes. Most causes show in a simulated run, but a static check needs only the manifests. Unless a cause is always a
 warning, the [severity](findings.md#severities) of its finding depends on the effect, and on whether it rests on a guess.
 
-- **Field** is the field of the manifest to which the report points. \`pod\` stands for the spec of the pod template, and
-  \`container\` for the affected container. If the cell is empty, the report points to the object.
-- **Patch** shows whether drydock tries to fix the cause with a [remedy](findings.md#remedies).
-- **Details** lists the keys that \`details\` always has in the JSON report.
+**Details** lists the keys that \`details\` always has in the JSON report.
 `;
 const basisTexts = { static: 'This is a static check.', inferred: 'It rests on a guess.' };
 const code = (text) => text && `\`${text}\``;
 
-function rowOf([name, { text, severity, basis, formerly, field, patch, details }]) {
+function rowOf([name, { text, severity, basis, formerly, details }]) {
   const sentences = [
     text,
     basisTexts[basis],
     severity === 'warning' && 'It is always a warning.',
     formerly && `A baseline also accepts it as ${code(formerly)}.`,
   ];
-  const cells = [
-    code(name),
-    sentences.filter(Boolean).join(' '),
-    code(field),
-    patch === 'none' ? 'no' : 'yes',
-    details.map(code).join(', '),
-  ];
+  const cells = [code(name), sentences.filter(Boolean).join(' '), details.map(code).join(', ')];
   return `| ${cells.join(' | ')} |\n`;
 }
 
@@ -59,7 +50,7 @@ it('has each cause in exactly one section', () => {
 });
 
 it('has a current reference page', () => {
-  const header = '| Cause | Explanation | Field | Patch | Details |\n|---|---|---|---|---|\n';
+  const header = '| Cause | Explanation | Details |\n|---|---|---|\n';
   const tables = Object.entries(sections).map(
     ([title, causes]) => `## ${title}\n\n${header}${Object.entries(causes).map(rowOf).join('')}`,
   );
