@@ -111,7 +111,7 @@ export interface PlanRow {
     /** The seeds with which the row was checked after the search. */
     readonly confirmedSeeds: readonly number[];
     readonly rulePrices: readonly RulePrice[];
-    /** The applications of which the plan cannot tell where else they can run, even after a loss. */
+    /** The applications of which the plan does not know where else they can run, even after a loss. */
     readonly unknown: readonly string[];
     /** The nodes that the search may not remove. */
     readonly keptNodes: readonly { readonly node: string; readonly reason: string }[];

@@ -1,4 +1,4 @@
-/** Tells from a pod's containers whether the setup of a volume has ever finished. */
+/** Derives from a pod's containers whether the setup of a volume has ever finished. */
 
 import { allContainers, allContainerStatuses } from '../../api/pods/all-containers.ts';
 import type { Container, Pod, PodStatus } from '../../api/types/pod.ts';

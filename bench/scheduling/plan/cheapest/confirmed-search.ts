@@ -32,7 +32,7 @@ export interface Request extends Pick<Goal, 'level' | 'seeds' | 'directsPods'> {
   readonly utilizationMax: number;
   /** The DaemonSets that keep no nodes, as `namespace/name`. */
   readonly released: readonly string[];
-  /** The applications that may move although the plan cannot tell where they can run. */
+  /** The applications that may move although the plan does not know where they can run. */
   readonly trusted: readonly string[];
 }
 

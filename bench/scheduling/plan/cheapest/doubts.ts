@@ -1,4 +1,4 @@
-/** Finds the pods of which a plan cannot tell where else they can run. What is unknown stays. */
+/** Finds the pods of which a plan does not know where else they can run. What is unknown stays. */
 
 import { applicationName } from '../../../../sim/manifests/dumps/applications.ts';
 import { dumpedKinds } from '../../../../sim/manifests/dumps/cluster-dump.ts';

@@ -34,13 +34,13 @@ export function withCheapestVerdict(row: PlanRow, answer: string): string {
   const doubt =
     unknown.length === 0
       ? ''
-      : ` The nodes of ${listOf(unknown, 3)} stay, because the plan cannot tell where else those pods can run${survive === 'none' ? '' : ', even after a loss'}.`;
+      : ` The nodes of ${listOf(unknown, 3)} stay, because the plan does not know where else those pods can run${survive === 'none' ? '' : ', even after a loss'}.`;
   const caveat =
     down.length === 0
       ? ''
       : ` The loss of ${survive.includes('=') ? survive : `one ${survive}`} can still take down ${listOf(down, 3)}, as it can now: spread those replicas.`;
   if (obstacles.length === 0)
-    return `${answer} Every pod${unknown.length === 0 ? '' : ' that the plan can judge'} has room${survive === 'none' ? '' : `, even after the loss of ${loss}`}.${doubt}${caveat} The cost is ${bound}.`;
+    return `${answer} Every pod${unknown.length === 0 ? '' : ' that the plan can check'} has room${survive === 'none' ? '' : `, even after the loss of ${loss}`}.${doubt}${caveat} The cost is ${bound}.`;
   const names = listOf([...new Set(obstacles.map(subjectOf))], 3);
   return `No cluster was found that qualifies, because of ${names}. This is the cheapest that otherwise does, ${bound}. ${answer}${doubt}${caveat}`;
 }
