@@ -202,7 +202,7 @@ export const raftMutants: readonly Mutant[] = [
         replace: 'emptyBytes }]);\n    this.#pendingConfIndex = 0;',
       },
     ],
-    witnesses: ['scenarios/membership-across-terms.yaml'],
+    witnesses: ['bench/mutants/witnesses/store/early-membership-change.yaml'],
     witnessSeeds: 40,
   },
   {
