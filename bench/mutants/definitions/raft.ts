@@ -202,7 +202,7 @@ export const raftMutants: readonly Mutant[] = [
         replace: 'emptyBytes }]);\n    this.#pendingConfIndex = 0;',
       },
     ],
-    witnesses: ['bench/mutants/witnesses/store/early-membership-change.yaml'],
+    witnesses: ['scenarios/membership-across-terms.yaml'],
     witnessSeeds: 40,
   },
   {
