@@ -11,13 +11,14 @@ timeline:
   - {at: 7s, cut: leader, as: second, else: skip}
   - {at: +2s, heal: all}
   - {at: 11s, crash-point: {host: servers, point: apply.conf-change, nth: 1, restart-after: 10ms..1s}}
+  # The bug needs a change of leader between a request's read and its proposal. That is rare, so this phase is long.
   - {at: 12s, disk: {host: servers, slow-sync: 40ms}}
-  - {at: 12s, at-point: {host: servers, point: raft.read-index-sent, fault: stall, after: 0ms..50ms, for: 50ms..200ms, times: 200}}
+  - {at: 12s, at-point: {host: servers, point: raft.read-index-sent, fault: stall, after: 0ms..50ms, for: 50ms..200ms, times: 1000}}
   - {at: 12s, rare-paths: {host: servers, branch: leader.transfer, fires: 25%}}
-  - {at: 16s, partition: {kind: halves}}
+  - {at: 34s, partition: {kind: halves}}
   - {at: +2s, heal: all}
 expect:
   always: [election-safety, log-matching, state-machine-safety, leader-completeness, durable-before-ack, vote-rules, commit-rules, monotonic, hash-kv-equal, no-lost-ack, linearizable, no-time-travel, watch-guarantees]
   liveness: 30s
   finally: [{converged: true}]
-duration: 22s
+duration: 40s
