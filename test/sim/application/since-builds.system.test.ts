@@ -2,7 +2,8 @@
 
 import { execFileSync } from 'node:child_process';
 import { cpSync, rmSync } from 'node:fs';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { dirname, resolve } from 'node:path';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 
 import { junitText } from '../../../sim/application/junit.ts';
 import { sarifText } from '../../../sim/application/sarif.ts';
@@ -11,6 +12,7 @@ import { runApplicationTest } from '../../../sim/runner/application/application-
 import { renderTest } from '../../../sim/runner/application/application-text.ts';
 import { loadGroups } from '../../../src/cli/commands/sim/test-application.ts';
 import { requires } from '../../requirements.ts';
+import { findTool } from '../../tools.ts';
 import { application, object, repoURL, repository, settings } from '../runner/repository-files.ts';
 import { load } from '../scenario/outage-examples.ts';
 
@@ -20,6 +22,9 @@ async function test(before, after, gate = {}) {
     execFileSync('git', ['-c', 'user.name=test', '-c', 'user.email=test@example.com', ...words], {
       stdio: 'pipe',
     });
+  const tools = ['helm', 'kubectl'].map((tool) => dirname(resolve(findTool(tool))));
+  vi.stubEnv('PATH', [...tools, process.env['PATH']].join(':'));
+  onTestFinished(() => void vi.unstubAllEnvs());
   const previous = process.cwd();
   process.chdir(repository(before));
   onTestFinished(() => process.chdir(previous));
