@@ -32,6 +32,7 @@ export type { PlanOptions, PlanResult, PlanRow } from './plan/plan-types.ts';
 export type {
   BatchInfo,
   Candidate,
+  GivenAmounts,
   GivenRequests,
   JobInfo,
   Layout,

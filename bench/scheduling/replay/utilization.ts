@@ -1,7 +1,7 @@
 import { ownerKinds } from '../../../sim/manifests/dumps/scheduler-inputs.ts';
 import { must } from '../../../src/base/assert.ts';
 import type { Node } from '../../../src/api/types/node.ts';
-import type { GivenRequests } from '../../../src/scheduler/jobs/queue-policy.ts';
+import type { GivenAmounts } from '../../../src/scheduler/jobs/queue-policy.ts';
 import { shapeWith } from '../../../src/scheduler/jobs/room.ts';
 import { fragmentation } from '../../../src/scheduler/policies/fragmentation.ts';
 import type { TypicalPod } from '../../../src/scheduler/policies/typical-pods.ts';
@@ -49,7 +49,7 @@ export interface NodeShare {
   readonly podCount: number;
   /** Indexes of the node's GPUs that the pods use. If empty, the tightest fit is assumed. */
   readonly devices: readonly number[];
-  readonly requests?: GivenRequests | undefined;
+  readonly requests?: GivenAmounts | undefined;
 }
 
 interface NodeUsage {

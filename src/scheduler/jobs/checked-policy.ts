@@ -6,7 +6,7 @@ import type { JobCluster } from './job-cluster.ts';
 import { givesRequests, Job, namesDevices, podCountOf } from './job.ts';
 import type {
   Candidate,
-  GivenRequests,
+  GivenAmounts,
   JobInfo,
   Layout,
   Pass,
@@ -245,7 +245,7 @@ function checkRequests(
   job: JobInfo,
   given: unknown,
   fail: (problem: string) => never,
-): GivenRequests | undefined {
+): GivenAmounts | undefined {
   if (given === undefined || given === null) return undefined;
   if (!isMap(given)) fail(`expected { milliCpu, memoryBytes } as requests, got ${describe(given)}`);
   const own = { ...job.requests, gpuMilli: gpuOf(job)?.milli };

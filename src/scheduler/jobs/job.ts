@@ -7,7 +7,7 @@ import type { Elasticity } from './elastic/elasticity.ts';
 import { phaseAt } from './elastic/phases.ts';
 import { podsDiffer, podSetsOf } from './pod-sets.ts';
 import type { JobProgress } from './progress.ts';
-import type { BatchInfo, GivenRequests, JobInfo, Placement, Resources, Size } from './queue-policy.ts';
+import type { BatchInfo, GivenAmounts, JobInfo, Placement, Resources, Size } from './queue-policy.ts';
 
 /** A job as a driver submits it. Its identity is the job's identity. */
 export interface JobSpec {
@@ -36,7 +36,7 @@ export interface Allocation {
   /** Indexes of the node's GPUs that these pods use. */
   readonly devices: readonly number[];
   /** Set if the policy gave each pod other amounts than it requests. */
-  readonly requests?: GivenRequests | undefined;
+  readonly requests?: GivenAmounts | undefined;
   /** Set if the policy named the devices. */
   readonly isPinned?: boolean;
   /** The entry for these pods in the scheduler's cache. */

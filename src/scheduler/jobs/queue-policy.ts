@@ -58,7 +58,10 @@ export interface PoolInfo {
 }
 
 /** What each pod gets in place of its requests. Only a replay supports other amounts. */
-export interface GivenRequests extends Partial<CpuAndMemory> {
+export interface GivenRequests extends Partial<CpuAndMemory> {}
+
+/** The requests that a placement can give, including a share of GPUs. */
+export interface GivenAmounts extends GivenRequests {
   /** The share of each of its GPUs, in thousandths. */
   readonly gpuMilli?: number;
 }
@@ -67,7 +70,7 @@ export interface GivenRequests extends Partial<CpuAndMemory> {
 export type Placement = readonly {
   readonly node: string;
   readonly podCount: number;
-  readonly requests?: GivenRequests;
+  readonly requests?: GivenAmounts;
   /** The indexes of the GPUs of the first pod, then those of the second, and so on. Only a replay supports them. */
   readonly devices?: readonly number[];
 }[];
@@ -77,7 +80,7 @@ export type Layout = readonly {
   readonly podCount: number;
   readonly node?: string;
   readonly gpuModel?: string;
-  readonly requests?: GivenRequests;
+  readonly requests?: GivenAmounts;
 }[];
 
 /** The samples that a training job processes in one iteration, on all its pods together. */

@@ -3,7 +3,7 @@ import { amountNamed } from '../state/amounts.ts';
 import { nvidiaGpu } from '../state/gpus.ts';
 import type { NodeView } from '../state/node-view.ts';
 import type { PodShape } from '../state/pod-view.ts';
-import type { GivenRequests } from './queue-policy.ts';
+import type { GivenAmounts } from './queue-policy.ts';
 
 /**
  * Returns how many pods of the shape fit into the node's free resources. A resource that the node lacks is left to
@@ -31,7 +31,7 @@ export function roomOn(node: NodeView, { requests, gpu }: PodShape): number {
   return Math.max(0, Math.floor(room));
 }
 
-export function shapeWith(shape: PodShape, given: GivenRequests | undefined): PodShape {
+export function shapeWith(shape: PodShape, given: GivenAmounts | undefined): PodShape {
   if (given === undefined) return shape;
   const { gpuMilli, ...amounts } = given;
   const requests = { ...shape.requests, ...amounts };

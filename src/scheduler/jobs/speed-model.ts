@@ -1,7 +1,7 @@
 import type { ModuleGraph } from '../loading/bundle.ts';
 import type { NodeView } from '../state/node-view.ts';
 import { givesRequests, type Allocation, type JobSpec } from './job.ts';
-import type { GivenRequests } from './queue-policy.ts';
+import type { GivenAmounts } from './queue-policy.ts';
 
 export const rackLabel = 'drydock.dev/rack';
 
@@ -37,12 +37,12 @@ export interface NodePart {
   readonly podCount: number;
   readonly gpuModel: string;
   readonly rack?: string | undefined;
-  readonly requests?: GivenRequests | undefined;
+  readonly requests?: GivenAmounts | undefined;
 }
 
 type SpeedFacts = Pick<JobSpec, 'pod' | 'pods' | 'labels' | 'elastic' | 'statedUse'>;
 
-export function partOn({ gpus, labels }: NodeView, podCount: number, requests?: GivenRequests): NodePart {
+export function partOn({ gpus, labels }: NodeView, podCount: number, requests?: GivenAmounts): NodePart {
   return { podCount, gpuModel: gpus.model, rack: labels[rackLabel], requests };
 }
 
