@@ -1,4 +1,9 @@
-/** Chooses between test hosts of root and test hosts in a user namespace, and rejects the steps that the latter lack. */
+/**
+ * Chooses between test hosts of root and test hosts in a user namespace, and rejects the steps that the
+ * latter lack.
+ *
+ * Invariant: a step that the hosts cannot perform is rejected before any host exists, and is never skipped.
+ */
 
 import { UserError } from '../../src/base/user-error.ts';
 import { failureOf, outputOf } from '../../src/host/namespaces/commands.ts';

@@ -1,4 +1,9 @@
-/** Applies patches to the objects that they name by kind, name and namespace, with the rules of merge.ts. */
+/**
+ * Applies patches to the objects that they name by kind, name and namespace, with the rules of merge.ts.
+ *
+ * Invariant: patches apply in order, each to the result of the earlier ones. One that matches no object is an
+ * error.
+ */
 
 import { mapOf, textOf } from '../../src/api/formats/json.ts';
 import type { YamlPath } from '../../src/api/yaml/node.ts';

@@ -1,4 +1,8 @@
-/** Formats test cases as JUnit XML. */
+/**
+ * Formats test cases as JUnit XML.
+ *
+ * Invariant: the output is well-formed XML 1.0, whatever characters the names and messages have.
+ */
 
 export interface TestCase {
   readonly name: string;

@@ -1,4 +1,9 @@
-/** Derives the pods that the controllers of a dump create next, which can differ from those that run. */
+/**
+ * Derives the pods that the controllers of a dump create next, which can differ from those that run.
+ *
+ * Invariant: for each container and resource, a replacement requests the larger amount of the pod and its
+ * template.
+ */
 
 import { applicationName, findApplication } from '../../../sim/manifests/dumps/applications.ts';
 import type { ClusterDump } from '../../../sim/manifests/dumps/cluster-dump.ts';

@@ -1,6 +1,10 @@
 /**
- * A speed model that is code, for effects that depend on all placements, such as contention on links. It is evaluated
- * again for each run, and called after each instant at which a job has started or stopped. No policy can read it.
+ * A speed model that is code, for effects that depend on all placements, such as contention on links. It is
+ * evaluated again for each run, and called after each instant at which a job has started or stopped. No
+ * policy can read it.
+ *
+ * Invariant: `slowdownOf` has a factor only for the jobs that ran at the last `takeAffected`, so call that
+ * first.
  */
 
 import { UserError } from '../../../src/base/user-error.ts';

@@ -1,4 +1,8 @@
-/** Times the rounds of a policy's `deschedule` hooks in a replay. The first is one interval after the start. */
+/**
+ * Times the rounds of a policy's `deschedule` hooks in a replay. The first is one interval after the start.
+ *
+ * Invariant: a late round is not made up for. The next one is a whole interval after it.
+ */
 
 import { deschedulersOf, type Descheduler } from '../../../src/scheduler/descheduling.ts';
 import type { Profile } from '../../../src/scheduler/framework.ts';

@@ -1,6 +1,11 @@
 /**
- * bench/scheduling/series attaches named quantities over time to a trace. This file turns the trace options `series`,
- * `forecast` and `series-start` into step functions in the time of the run, and reports what matches nothing.
+ * bench/scheduling/series attaches named quantities over time to a trace. This file turns the trace options
+ * `series`, `forecast` and `series-start` into step functions in the time of the run, and reports what
+ * matches nothing.
+ *
+ * Invariants:
+ * - A series has one value for each subject and time. Files that disagree are rejected.
+ * - A series without a forecast is not in `forecasts`. One that has only a forecast is also in `actual`.
  */
 
 import { groupedBy } from '../../../src/base/lists.ts';

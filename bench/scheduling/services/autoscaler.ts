@@ -1,4 +1,8 @@
-/** Evaluates one HorizontalPodAutoscaler with the decisions of the real controller. */
+/**
+ * Evaluates one HorizontalPodAutoscaler with the decisions of the real controller.
+ *
+ * Invariant: `sync` returns a number from `minReplicas` to `maxReplicas`, whatever the present one is.
+ */
 
 import { mustParseQuantity, quantityMilliValue } from '../../../src/api/formats/quantity.ts';
 import type { HorizontalPodAutoscaler, MetricTarget } from '../../../src/api/types/autoscaling.ts';

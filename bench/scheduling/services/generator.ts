@@ -1,4 +1,9 @@
-/** Generates services with autoscalers, rollouts, placement rules and traffic. The shares are assumptions. */
+/**
+ * Generates services with autoscalers, rollouts, placement rules and traffic. The shares are assumptions.
+ *
+ * Invariant: the same settings, nodes and seed give the same services. They have a random stream of their
+ * own, so they take no numbers from that of the jobs.
+ */
 
 import type { Node } from '../../../src/api/types/node.ts';
 import { listedAmounts } from '../../../src/scheduler/state/amounts.ts';

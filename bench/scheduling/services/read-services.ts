@@ -25,9 +25,16 @@ import { serviceAnnotations, type Service } from './service.ts';
 export const serviceOptions = ['duration', 'use-interval'];
 
 const hashLabel = 'pod-template-hash';
+/** An assumption. It is above 0, so that a rollout or a move takes time. */
 const readyMillisDefault = 5000;
-/** Without `duration`, services run this long after their last rollout has begun. */
+/**
+ * Without `duration`, services run this long after their last rollout has begun. It is a Deployment's default
+ * progress deadline.
+ */
 const lastRolloutMillis = 600_000;
+/**
+ * For services from which no length follows. It spans many syncs and stabilization windows of an autoscaler.
+ */
 const durationMillisDefault = 3_600_000;
 /** A longer run would take hours. */
 const durationMillisMax = 366 * 86_400_000;

@@ -1,4 +1,9 @@
-/** Decides which replicas a Deployment and its ReplicaSets create and delete next. It is pure. */
+/**
+ * Decides which replicas a Deployment and its ReplicaSets create and delete next. It is pure.
+ *
+ * Invariant: a step either creates or deletes. No creation takes the replicas beyond `wanted` plus
+ * `maxSurge`.
+ */
 
 import { boundsOf } from '../../../src/api/pods/rollout-bounds.ts';
 import type { Deployment } from '../../../src/api/types/apps.ts';

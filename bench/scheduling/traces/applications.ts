@@ -1,6 +1,9 @@
 /**
- * Makes the pods of a table's application look like the replicas of a Deployment. They get its label, which metrics
- * read, and an owner, by which kube-scheduler spreads them.
+ * Makes the pods of a table's application look like the replicas of a Deployment. They get its label, which
+ * metrics read, and an owner, by which kube-scheduler spreads them.
+ *
+ * Invariant: a template is copied and never changed. Replicas of one application that shared a template share
+ * its copy.
  */
 
 import type { Node } from '../../../src/api/types/node.ts';

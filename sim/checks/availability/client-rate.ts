@@ -1,4 +1,9 @@
-/** Reads the `rate` of a `service` client: a number, steps, or a file. */
+/**
+ * Reads the `rate` of a `service` client: a number, steps, or a file.
+ *
+ * Invariant: an accepted rate is above 0 at some time, and stays within `perSecondMax`, `requestsMax` and
+ * `inFlightMax`.
+ */
 
 import { CsvError, parse } from 'csv-parse/browser/esm/sync';
 

@@ -1,4 +1,10 @@
-/** Counts latencies in buckets that are at most 1% wide, so that its size does not grow with the number of requests. */
+/**
+ * Counts latencies in buckets that are at most 1% wide, so that its size does not grow with the number of
+ * requests.
+ *
+ * Invariant: a result is the lower end of its bucket, so it is at most 1% below the latency in whole
+ * microseconds. A latency above `microsMax` counts as that.
+ */
 
 /** Each doubling of the latency has 2 to this power buckets. */
 const precisionBits = 7;

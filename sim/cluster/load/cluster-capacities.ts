@@ -1,4 +1,10 @@
-/** Finds the capacity that a container means by a name: its node's disk, its claim's volume, or a counter. */
+/**
+ * Finds the capacity that a container means by a name: its node's disk, its claim's volume, or a counter.
+ *
+ * Invariants:
+ * - All containers of a node or of the cluster get the same capacity for a name, unless it is per container.
+ * - A volume has one holding, which outlives its containers, so its data remains after a restart.
+ */
 
 import { persistentVolumeClaims, persistentVolumes } from '../../../src/client/resources.ts';
 import { objectLabel } from '../cluster-state.ts';

@@ -1,6 +1,11 @@
 /**
- * The processors and capacities of all nodes, and the containers that use them. It samples their use, and reports
- * demand that has no effect. A run whose behaviours state no use has no such container, and no events for it.
+ * The processors and capacities of all nodes, and the containers that use them. It samples their use, and
+ * reports demand that has no effect. A run whose behaviours state no use has no such container, and no events
+ * for it.
+ *
+ * Invariants:
+ * - A node has one processor, from its first container with a load until the end of the run.
+ * - Samples are taken on the agenda, at the multiples of `sampleMillis`.
  */
 
 import { objectLabel } from '../cluster-state.ts';

@@ -1,6 +1,12 @@
 /**
  * The use of resources by one container whose behaviour states any: its threads on the node's processor, its
  * workers and its holdings. The container's model and the requests share it.
+ *
+ * Invariants:
+ * - `configure`, `probe`, `stop` and `lostMillis` enter the agenda themselves. The caller of `holdFor` or
+ *   `sample` must be on it.
+ * - `stop` records a last sample before it gives anything back, so the use that ended a container is
+ *   reported.
  */
 
 import type { ContainerResources } from '../../../src/kubelet/runtime/runtime.ts';

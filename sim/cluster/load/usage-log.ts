@@ -27,14 +27,16 @@ export interface ResourceReport extends Resource {
   readonly saturated: readonly { readonly fromMillis: number; readonly untilMillis: number }[];
 }
 
-/** How often the resources are recorded. */
+/** How often the resources are recorded. Rates and the growth of a use are stated per second. */
 export const sampleMillis = 1000;
 const pointsMax = 240;
 const resourcesMax = 500;
 const periodsMax = 20;
 /** An average over a second does not quite reach the capacity, although requests wait all the time. */
 const saturatedShare = 0.97;
-/** Periods of saturation that are at most this far apart are one. */
+/**
+ * Periods of saturation that are at most this far apart are one, so that a short dip does not split a period.
+ */
 const gapMillisMax = 3 * sampleMillis;
 
 interface Series extends Resource {

@@ -14,6 +14,7 @@ import type { World } from '../../engine/world.ts';
 
 /** Far below the shortest timeout of a probe, which is one second. */
 const batchMillis = 5;
+/** Timers of this length or more go to `#far`. It affects only the speed, not the order. */
 const nearMillisMax = 100;
 
 /** The time and timers of a model. */

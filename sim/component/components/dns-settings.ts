@@ -48,6 +48,7 @@ export const dnsSettingsComponent: Component<void> = {
   calls: ['configmaps', 'services', 'endpointslices'],
   watches: ['configmaps'],
   limits: ['client.'],
+  // The settings only follow the ConfigMap, so a long run would find nothing more.
   durationsMillis: [10_000],
   generate(plan) {
     const { random } = plan;
@@ -75,6 +76,7 @@ export const dnsSettingsComponent: Component<void> = {
         records?.isReady() === true
           ? findProblems(records, api.find(configMaps, key)?.data)
           : ['it is not ready'],
+      // An informer may be in its longest backoff, and must then list again.
       settleMillis: () => reflectorBackoff.maxMillis + 5000,
       backoffMillisMax: 60_000,
       quietMillis: 1000,

@@ -40,6 +40,7 @@ type Outcome = 'clean' | 'lossy' | 'silent';
 const lagRounds = 3;
 /** A longer gap between two rounds is a stall, after which the prober discards its open rounds. */
 const gapMillisMax = 900;
+/** Ten rounds. Each of the at most twelve nodes has its turn in every second round. */
 const probeIntervalMillisMax = 5000;
 const nameOf = (ip: string): string => `node-${ip.split('.')[2]}`;
 const addressOf = (name: string): string => `10.42.${name.slice('node-'.length)}.2`;
@@ -140,6 +141,7 @@ class ProbedNetwork {
   }
 
   async #useLink(): Promise<void> {
+    // Other events can happen during an operation on a real link.
     await this.#instance.platform.clock.sleep(20);
     if (this.#has('link-fails')) throw new NetworkError('ECONNREFUSED', 'injected failure of the link');
   }
@@ -190,6 +192,7 @@ export const proberComponent: Component<void> = {
   calls: ['nodes', 'endpointslices', 'configmaps'],
   watches: ['nodes', 'endpointslices', 'configmaps'],
   limits: ['client.'],
+  // Long enough for an avoidance to begin and to end, which takes up to 24 clean rounds.
   durationsMillis: [30_000, 60_000],
   actions: { trouble: keysSchema({ kind: { enum: troubles }, node: countSchema, for: durationSchema }) },
   generate,

@@ -58,12 +58,19 @@ const lostStoreTroubles = [
 const storeTroubles = [...lostStoreTroubles, 'store-full'] as const;
 const lifetimeSeconds = 5;
 const sampleMillis = 250;
-/** How long a server may still avoid an address after another cluster has left it. */
+/**
+ * How long a server may still avoid an address after another cluster has left it: the guard's 20 s and a
+ * margin.
+ */
 const foreignQuietMillis = 25_000;
 const virtualAddress = { address: '192.0.2.100', leaseName: apiLeaseName, lifetimeSeconds };
 const thirdServer = 'third';
-/** The second server notices a change of the common gateway this much later than the first. */
+/**
+ * The second server notices a change of the common gateway this much later than the first. It is within the 4
+ * s for which an impaired holder keeps the address.
+ */
 const gatewayLagMillis = 1500;
+/** Far above the minute that the servers tolerate. */
 const clockErrorMillis = 3_600_000;
 
 class Subnet {
@@ -148,6 +155,7 @@ class Subnet {
     if (stored === undefined)
       api.create(leases, { apiVersion: 'coordination.k8s.io/v1', kind: 'Lease', metadata, spec });
     else api.update(leases, { ...stored, spec });
+    // Well within the 30 s for which the others use a sample of its clock.
     this.#run.after(2000, () => this.renewThirdServer());
   }
 
@@ -189,6 +197,8 @@ class Subnet {
         // A holder declares the faults that leave it in the cluster through the store.
         const canYield = healthy.includes(host) || kind === 'no-carrier' || kind === 'small-packets';
         const isHolding = hasFitRival && canYield && this.#has(host, kind);
+        // An impaired holder yields after 4 s, and a cut-off one after a survey of up to 4 s. The rest is a
+        // margin.
         this.#limit('unfit-holder-yields', `${host.name} held despite ${kind}`, isHolding, 10_000);
       }
     }
@@ -248,6 +258,7 @@ class Subnet {
       configure: ({ held }) => {
         if (held.length === 0) this.#assignedUntilMillis.delete(host);
         else {
+          // The guard waits 20 s after a stranger's last response, so a correct server is well beyond this.
           const isFree = this.holders.includes(host) || world.now > foreignAtMillis + 15_000;
           this.#run.check(rules['address-is-free'], isFree, () => `${host.name} took the address`);
           this.#assignedUntilMillis.set(host, world.now + lifetimeSeconds * 1000);

@@ -1,4 +1,9 @@
-/** The request of the `service` workload in a real run. */
+/**
+ * The request of the `service` workload in a real run.
+ *
+ * Invariant: the connection is closed when the call ends. A failure of the network is a result, and not a
+ * rejection.
+ */
 
 import { encodeUtf8 } from '../../../src/base/bytes.ts';
 import { NetworkError } from '../../../src/platform/errors.ts';

@@ -1,6 +1,11 @@
 /**
- * Runs the `service` workload on test hosts. It gives the simulator's diagnosis the evidence that a real run has: the
- * store's history, and the faults that the run has injected. The state of a container is what its pod's status reports.
+ * Runs the `service` workload on test hosts. It gives the simulator's diagnosis the evidence that a real run
+ * has: the store's history, and the faults that the run has injected. The state of a container is what its
+ * pod's status reports.
+ *
+ * Invariants:
+ * - `stop` waits for every request that was sent, so the reports lack no result.
+ * - A pod's ended containers are emitted before its started ones, so a restart never shows both runs at once.
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';

@@ -24,6 +24,7 @@ const group = 'admissionregistration.k8s.io';
 const name = 'drydock-stand-ins';
 /** A server applies a policy once its informer has seen it, which takes milliseconds on an idle machine. */
 const activationMillisMax = 30_000;
+/** Only a dry run shows that a server applies the policy, and the start of the run waits for it. */
 const pollMillis = 50;
 const [nodePath, scriptPath, traefikPath] = ['/drydock-node', '/drydock-stand-in.mjs', '/drydock-traefik'];
 const ordersPath = '/drydock-orders';

@@ -7,6 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Order } from './protocol.ts';
 import { StandIn } from './server.ts';
 
+/** Short, because the wait adds to the container's start time, which a run measures. */
 const pollMillis = 20;
 
 process.on('SIGTERM', () => process.exit(0));

@@ -23,7 +23,7 @@ import { checkHeader, sendWithRetries, timeoutHeader, type Order } from './proto
 
 /** The use of `cpu` is spread over periods of this length, which is that of a CPU quota. */
 const periodMillis = 100;
-/** The interval and the timeout of the checks of dependencies. */
+/** The interval and the timeout of the checks of dependencies. It is also a client's default timeout. */
 const checkMillis = 1000;
 /** A check fails only if no endpoint responds, but the proxy chooses one at random. */
 const checkPolicy = policyOf({ retries: 2 }, checkMillis);
@@ -70,6 +70,7 @@ export class StandIn {
     for (const port of ports)
       createServer((request, response) => this.#accept(request, response)).listen(port);
     const { completion } = this.#plan;
+    // A timer of more than 2^31 ms would fire at once.
     if (completion === undefined) for (;;) await sleep(1e9);
     while (!this.#isReady) await sleep(periodMillis);
     await sleep(completion.millis);

@@ -1,3 +1,5 @@
+/** The action that gives a tag of an image new content. */
+
 import { err, ok } from '../../../src/base/result.ts';
 import { containersOf, hasRepository } from '../../cluster/containers/validate-behaviours.ts';
 import { objectSchema } from '../../cluster/input/schema.ts';

@@ -23,7 +23,10 @@ const effectsMax = 12;
 export const groupsPerSourceMax = 200;
 /** As many as a scenario can have agents. */
 const subjectsPerGroupMax = 1000;
-/** Subjects share a link if a symptom began for all of them within this time. */
+/**
+ * Subjects share a link if a symptom began for all of them within this time. A link shows only one time, so
+ * it must not join the effects of separate faults.
+ */
 const togetherMillis = 250;
 /** A group gets at most this many links. The last one then spans all remaining subjects. */
 const linksPerGroupMax = 5;

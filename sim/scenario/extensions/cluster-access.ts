@@ -54,6 +54,7 @@ export function clusterAccess(
         path,
         headers = {},
         body = '',
+        // The default of a `service` client.
         timeoutMillis = 1000,
         ...to
       } = options;

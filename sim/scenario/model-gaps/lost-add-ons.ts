@@ -1,4 +1,9 @@
-/** Keeps a run from passing after the loss of an add-on whose effect it does not simulate. */
+/**
+ * Keeps a run from passing after the loss of an add-on whose effect it does not simulate.
+ *
+ * Invariant: only the first container of a pod counts, so a sidecar that keeps running hides no loss. A gap
+ * stays when the add-on returns.
+ */
 
 import type { Pod } from '../../../src/api/types/pod.ts';
 import { workloadId } from '../../cluster/containers/behaviour.ts';

@@ -1,4 +1,8 @@
-/** Validates a scenario's `remedy`, and returns the second run. Every error names a line of the remedy. */
+/**
+ * Validates a scenario's `remedy`, and returns the second run. Every error names a line of the remedy.
+ *
+ * Invariant: a remedy that changes nothing is an error, and the patched scenario is validated like any other.
+ */
 
 import type { YamlPath } from '../../../src/api/yaml/node.ts';
 import { err, ok, type Result } from '../../../src/base/result.ts';

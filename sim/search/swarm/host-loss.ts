@@ -147,6 +147,7 @@ function generateLongLoss(seed: number, hosts: readonly string[], afterMillis: n
   const steps = [];
   let atMillis = afterMillis + random.between(0, 6000);
   for (let i = count(random, 1, 2); i > 0; i--) {
+    // A suspicion begins after about 2 s, and an extra pod 5 s later.
     const millis = random.between(8000, 14_000);
     const actions = random.pick(losses)({ random, host, as: `loss-${i}`, server: host, agent: host, millis });
     const data = {

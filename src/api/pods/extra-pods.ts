@@ -1,6 +1,8 @@
 /**
  * An extra pod runs beside a pod whose node is suspect (docs/design/suspicion.md#extra-pods). The two are one
  * replica, so whatever counts replicas must count only one of them.
+ *
+ * Invariant: `groupReplicas` puts each pod in exactly one replica, even if the annotations form a cycle.
  */
 
 import type { Pod } from '../types/pod.ts';

@@ -1,4 +1,9 @@
-/** Runs a local cluster in the foreground, for `drydock local run` and `drydock up`. */
+/**
+ * Runs a local cluster in the foreground, for `drydock local run` and `drydock up`.
+ *
+ * Invariant: standard output has only the summary, so that `--json` can be parsed. Steps and remarks go to
+ * standard error.
+ */
 
 import { join, relative, resolve } from 'node:path';
 

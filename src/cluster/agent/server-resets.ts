@@ -19,6 +19,7 @@ import { isLinkError } from './probes/probe-link.ts';
 
 /** A server that stops on purpose serves for up to 1 s after it has left the Service, and then closes its connections. */
 const drainMillis = 2000;
+/** The proxy sends no event when it has caught up. This applies only while a reset is pending. */
 const pollMillis = 250;
 /** A command that has failed rarely works at once, and each attempt starts a process. */
 const retryMillis = 5000;

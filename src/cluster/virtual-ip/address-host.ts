@@ -4,7 +4,10 @@ import type { Lease } from '../../api/types/coordination.ts';
 import type { Holder } from './address-guard.ts';
 import type { Fault } from './fitness.ts';
 
-/** A peer that accepts connections, but sends no response for this long, is as good as silent. */
+/**
+ * A peer that accepts connections, but sends no response for this long, is as good as silent. It responds
+ * from its cache, so a slow store does not delay it.
+ */
 export const peerResponseMillisMax = 4000;
 
 /** The Leases in another server's cache. A server that is stopped or stalled has none. */

@@ -27,23 +27,38 @@ import { AddressLeases, leaseNamespace, type AddressRecord } from './address-lea
 import { ranks, type Rank } from './fitness.ts';
 
 const component = 'virtual IPs';
-/** The interval of a holder's renewals, and of the inspections of the host. */
+/**
+ * The interval of a holder's renewals, and of the inspections of the host. It is half of a Lease's duration.
+ */
 const passMillis = 1000;
-/** The interval while an address is about to move. */
+/** The interval while an address is about to move. It is short, because clients fail until then. */
 const hurriedMillis = 200;
 /** A server without addresses renews only to show its clock and its hardware addresses. */
 const standbyRenewMillis = 5000;
-/** The head start of a server over those of the next rank, when an address has no holder. */
+/**
+ * The head start of a server over those of the next rank, when an address has no holder. It covers two
+ * hurried passes, so that the address moves only once.
+ */
 const headStartMillis = 500;
 /** Servers notice a common fault, and its end, up to this far apart. The address must not move in between. */
 const impairedMillisMin = 4000;
-/** A holder that still responds loses its addresses once it has not renewed for this long, while the store works. */
+/**
+ * A holder that still responds loses its addresses once it has not renewed for this long, while the store
+ * works. It is five times a Lease's duration, because a late renewal may only show a busy host.
+ */
 const overdueMillisMax = 10_000;
-/** How long a server that failed to configure its addresses leaves them to the others. */
+/**
+ * How long a server that failed to configure its addresses leaves them to the others. Only another attempt
+ * shows whether the fault has ended, and one that fails interrupts the clients again.
+ */
 const failurePauseMillis = 10_000;
 /** A server without the Lease drops the address this often, because only then can it detect a second holder. */
 const standInMillis = 30_000;
+/**
+ * An address is assigned again this often within its lifetime, so that a few late passes do not remove it.
+ */
 const refreshesPerLifetime = 5;
+/** A host without addresses is configured this often too, because that tests its gateways. */
 const refreshMillisMax = 2000;
 /** Announcements back off from the move on, because only an overlap or a lost packet makes another one necessary. */
 const announceMillisMin = 1000;

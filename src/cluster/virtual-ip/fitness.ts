@@ -1,4 +1,10 @@
-/** How well a server can serve an address. An address moves only to a better rank, so it stays if all are equally unfit. */
+/**
+ * How well a server can serve an address. An address moves only to a better rank, so it stays if all are
+ * equally unfit.
+ *
+ * Invariant: a sample ages by the monotonic clock, so a step of this server's wall clock shows at once.
+ * Without samples, there is no fault.
+ */
 
 import type { Clock } from '../../platform/clock.ts';
 import { clockRemedy } from '../../platform/errors.ts';
@@ -9,7 +15,10 @@ export type Rank = (typeof ranks)[keyof typeof ranks];
 
 /** Well below the time by which certificates are backdated, and well above the delays of a busy store. */
 const clockToleranceMillis = 60_000;
-/** The clock of a server that has stopped renewing its Lease no longer counts. */
+/**
+ * The clock of a server that has stopped renewing its Lease no longer counts. This is six renewals of a
+ * server without addresses.
+ */
 const sampleMillisMax = 30_000;
 
 export interface Fault {

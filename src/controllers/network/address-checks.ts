@@ -1,10 +1,20 @@
-/** Makes the load balancer controller probe an address before it grants it, so that no Service shows another machine's. */
+/**
+ * Makes the load balancer controller probe an address before it grants it, so that no Service shows another
+ * machine's.
+ *
+ * Invariants:
+ * - An address that a Service already has is not probed here, and neither is that of the API.
+ * - One call probes an address at most once. Only "occupied" is remembered between calls, never "free".
+ */
 
 import { grantedIpOf } from '../../api/services/virtual-ips.ts';
 import type { Clock } from '../../platform/clock.ts';
 import { assignAddresses, type Assignment, type ServiceLbInputs } from './service-lb-decision.ts';
 
-/** An occupied address is probed again after this time, if a Service could use it. */
+/**
+ * An occupied address is probed again after this time, if a Service could use it. Each probe delays the sync
+ * of all load balancers, so not every sync repeats it.
+ */
 const occupiedMillis = 30_000;
 /** Once a probe has found a machine, this many of the pool's next addresses are probed at once. */
 const lookAheadCount = 32;

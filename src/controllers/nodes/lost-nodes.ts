@@ -18,7 +18,10 @@ import { byNode } from '../indexes.ts';
 const lostAfterMillis = 5000;
 /** How long extra pods outlast a node's return, so that its own pods can become ready again. */
 const returnMillis = 15_000;
-/** That time for a node that is suspect again within this long of its return from a loss. */
+/**
+ * That time for a node that is suspect again within this long of its return from a loss. Suspicion counts
+ * relapses over the same five minutes.
+ */
 const flappingMillis = 300_000;
 
 interface NodeRecord {

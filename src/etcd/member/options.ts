@@ -163,6 +163,7 @@ export function truncationBytesOf(options: ResolvedOptions, confState: ConfState
  */
 export const serverCommitMillis = 5_000;
 
+/** As in etcd with its default timing: 5 s for the disk and the computation, and two election timeouts. */
 export const requestTimeoutMillisDefault = 7000;
 
 /** The default of `requestBytesMax`, as in etcd. */

@@ -15,6 +15,7 @@ import { failureOf, runCommand } from './commands.ts';
 const releaseMillisMax = 30_000;
 /** systemd moves a process into a new scope after it has responded to the request. */
 const scopeMillisMax = 2000;
+/** Both waits are usually short, and the start or the stop of a host waits for them. */
 const pollMillis = 10;
 /** The mount options of cgroup v1 that name no controller. */
 const genericOption = /^(r[wo]|relatime|no.*|xattr|seclabel|favordynmods|release_agent=.*)$/;

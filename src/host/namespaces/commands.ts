@@ -1,4 +1,9 @@
-/** Runs the short commands that set up namespaces. */
+/**
+ * Runs the short commands that set up namespaces.
+ *
+ * Invariant: a command that fails or cannot start is an `Output`, not a rejection. No function here has a
+ * deadline.
+ */
 
 import { spawn, type ChildProcess } from 'node:child_process';
 import { accessSync, constants } from 'node:fs';

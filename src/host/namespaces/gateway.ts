@@ -1,6 +1,10 @@
 /**
- * Connects a switch to the outside through slirp4netns or pasta. Both turn the packets of a tap device into sockets of
- * the machine, which needs no permission. Neither opens a port, and neither exposes the machine's loopback services.
+ * Connects a switch to the outside through slirp4netns or pasta. Both turn the packets of a tap device into
+ * sockets of the machine, which needs no permission. Neither opens a port, and neither exposes the machine's
+ * loopback services.
+ *
+ * Invariant: the program stops when this process exits, however it does, because its standard input then
+ * closes.
  */
 
 import { spawn, type ChildProcess } from 'node:child_process';

@@ -1,4 +1,10 @@
-/** The shell scripts that boot a host in namespaces, and that enter its cgroups. */
+/**
+ * The shell scripts that boot a host in namespaces, and that enter its cgroups.
+ *
+ * Invariants:
+ * - A host's mounts are private, so the machine sees none of them.
+ * - A host keeps its machine ID and gets a new boot ID at each boot, as a real one does.
+ */
 
 import { join } from 'node:path';
 

@@ -1,8 +1,9 @@
 /**
- * To its programs, it is a machine with its own network, PIDs, mounts, cgroups and host name. It shares the
- * kernel, the clock and most files.
+ * One host in namespaces. To its programs, it is a machine with its own network, PIDs, mounts, cgroups and
+ * host name. It shares the kernel, the clock and most files.
  *
- * When its init process exits, the kernel kills all of its processes, and its mounts and interfaces go with them.
+ * When its init process exits, the kernel kills all of its processes, and its mounts and interfaces go with
+ * them.
  */
 
 import { spawn, type ChildProcess } from 'node:child_process';

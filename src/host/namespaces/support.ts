@@ -1,4 +1,9 @@
-/** Finds out whether this machine can run hosts in namespaces, and names what it lacks. */
+/**
+ * Finds out whether this machine can run hosts in namespaces, and names what it lacks.
+ *
+ * Invariant: `ids` is a mapping with which the namespaces have just been created. Without one, `missing` has
+ * the cause.
+ */
 
 import { UserError } from '../../base/user-error.ts';
 import { findUserNamespaceRemedies } from '../../kubelet/runtime/isolation/choose-isolation.ts';

@@ -26,7 +26,10 @@ import { caBundleOf, trustedSetsOf } from '../../cluster/ca-rotation/root-keys.t
 
 /** Maximum size of the decision log and of its one backup, which `drydock explain` reads. */
 const decisionLogMegabytesMax = 16;
-/** The components start after this time even if a step of the bootstrap keeps failing. */
+/**
+ * The components start after this time even if a step of the bootstrap keeps failing, because the wait only
+ * spares them a backoff.
+ */
 const bootstrapMillisMax = 3000;
 
 interface ControlPlaneHost extends Pick<

@@ -1,4 +1,9 @@
-/** Reports that a server's host no longer has the address at which the other hosts know the server. */
+/**
+ * Reports that a server's host no longer has the address at which the other hosts know the server.
+ *
+ * Invariant: an address that the host has never had is reported only while the server reaches no quorum. A
+ * host name is never reported.
+ */
 
 import { isIP } from 'node:net';
 
@@ -7,6 +12,10 @@ import type { StoreMembership } from '../../cluster/server/store.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { isOwnAddress } from '../machine-address.ts';
 
+/**
+ * Node has no event for a change of addresses. Only `drydock status` uses the result, so it can be seconds
+ * old.
+ */
 const pollMillis = 5000;
 const subject = { component: 'server', object: 'advertised address' } as const;
 

@@ -1,4 +1,11 @@
-/** Relays the API of a cluster in namespaces to 127.0.0.1: one port for each server, and one for whichever works. */
+/**
+ * Relays the API of a cluster in namespaces to 127.0.0.1: one port for each server, and one for whichever
+ * works.
+ *
+ * Invariants:
+ * - A server's own port never leads to another server.
+ * - Failed checks reset only connections of the shared port, and only while another server is ready.
+ */
 
 import type { Address } from '../../platform/network.ts';
 import type { Platform } from '../../platform/platform.ts';
@@ -6,6 +13,7 @@ import { apiAddressesOf, type ClusterPlan } from './cluster-plan.ts';
 import type { PortRelay } from './port-relay.ts';
 import { isReady } from './verify.ts';
 
+/** The pause between two checks of a server. New connections avoid it from its first failed check on. */
 const checkMillis = 1000;
 /** A server's connections are reset after this many failed checks, because one may fail on a busy machine. */
 const failedChecksMax = 3;

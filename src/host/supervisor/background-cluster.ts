@@ -1,4 +1,12 @@
-/** Manages local clusters from outside their supervisor: by name or directory, running or not. */
+/**
+ * Manages local clusters from outside their supervisor: by name or directory, running or not.
+ *
+ * Invariants:
+ * - Leftovers and files are removed only under the cluster's lock, which a running supervisor holds.
+ * - A plan is chosen and saved under the lock of all named clusters, so concurrent calls of `createCluster`
+ *   see each other's.
+ * - Only the entries that a cluster creates are deleted.
+ */
 
 import { closeSync, existsSync, fstatSync, openSync, readdirSync, realpathSync, rmdirSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
@@ -25,6 +33,7 @@ import { apiAddressesOf, hostsOf, planCluster, planDefaults, type SavedPlan } fr
 import { requestControl, type RunningCluster } from './control.ts';
 import { identify, Leftovers, signalAndWait } from './leftovers.ts';
 
+/** Neither a lock nor the state of a supervisor can be awaited, and the user waits for both. */
 const pollMillis = 50;
 /** A supervisor gives up its own shutdown after a minute. */
 const stopMillisMax = 65_000;

@@ -5,7 +5,10 @@ import { makeDirectory } from '../files/atomic-file.ts';
 import { ManagedProcess } from '../managed-process.ts';
 import { scriptPath } from '../program.ts';
 
-/** Time that a process has to exit after SIGTERM before it is killed. */
+/**
+ * Time that a process has to exit after SIGTERM before it is killed. The agents and then the servers get it,
+ * within the minute that the supervisor has for its own shutdown.
+ */
 export const stopMillisMax = 8000;
 
 /** These are killed however this process exits, including after a bug or a second Ctrl-C. */

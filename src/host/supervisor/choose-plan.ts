@@ -1,4 +1,12 @@
-/** Completes the flags of a local cluster from its saved plan, from what the machine supports, and from free ports. */
+/**
+ * Completes the flags of a local cluster from its saved plan, from what the machine supports, and from free
+ * ports.
+ *
+ * Invariants:
+ * - A cluster keeps the mode in which it was created. If its namespaces or IDs are unavailable, that is an
+ *   error.
+ * - A free port is only observed, not reserved, so a later bind can still fail.
+ */
 
 import { must } from '../../base/assert.ts';
 import { UserError } from '../../base/user-error.ts';

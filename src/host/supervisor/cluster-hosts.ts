@@ -10,7 +10,10 @@ import type { AgentConfig, ClusterPlan } from './cluster-plan.ts';
 import type { Leftovers } from './leftovers.ts';
 import type { ClusterAccess, RelayedPort } from './service-relays.ts';
 
-/** The termination grace period of pods when their host stops. */
+/**
+ * The termination grace period of pods when their host stops. It is short, because the user waits for all of
+ * it if a container ignores SIGTERM.
+ */
 export const podGraceMillis = 2000;
 
 /** `exited` means that the server or agent has exited by itself, or was killed. Its pods may still run. */

@@ -1,4 +1,10 @@
-/** Carries out the requests of `drydock local` in the supervisor, one at a time. */
+/**
+ * Carries out the requests of `drydock local` in the supervisor, one at a time.
+ *
+ * Invariants:
+ * - Changes and `stopAll` run in the order of their arrival, and one that fails does not block the next.
+ * - A change is rejected unless the cluster is running when its turn comes. A description never waits.
+ */
 
 import { setTimeout as sleep } from 'node:timers/promises';
 
@@ -12,6 +18,7 @@ import type { ControlRequest, HostAction, RunningCluster } from './control.ts';
 
 /** Several times the start of a whole cluster on two cores. */
 const startMillisMax = 30_000;
+/** Only a connection shows that a host listens, and the user waits for that. */
 const pollMillis = 100;
 
 export type Remarks = Pick<RunningCluster, 'missing' | 'notices'>;

@@ -1,6 +1,10 @@
 /**
- * Records the processes and cgroups of a running local cluster, so that a later command can remove them if the
- * supervisor was killed. Only the holder of the cluster's lock uses this.
+ * Records the processes and cgroups of a running local cluster, so that a later command can remove them if
+ * the supervisor was killed. Only the holder of the cluster's lock uses this.
+ *
+ * Invariants:
+ * - A recorded process is killed only if its PID, its start and the boot all match.
+ * - The file is replaced atomically and removed last, so an interrupted `remove` can be repeated.
  */
 
 import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
@@ -16,6 +20,7 @@ export const leftoversFile = 'running';
 
 /** The kernel needs time to remove the namespaces and mounts of a killed host. */
 const exitMillisMax = 30_000;
+/** Node reports only the exits of its own children, so others are polled. */
 const pollMillis = 20;
 
 export interface ProcessIdentity {

@@ -1,4 +1,9 @@
-/** The loopback mode: servers, agents and pods share this machine's network, and so its ports. */
+/**
+ * The loopback mode: servers, agents and pods share this machine's network, and so its ports.
+ *
+ * Invariant: an agent's pods are stopped after the agent and under the lock of its directory, so no agent
+ * restarts them meanwhile.
+ */
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';

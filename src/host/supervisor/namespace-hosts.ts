@@ -1,6 +1,12 @@
 /**
- * Runs each server and agent of a local cluster on a host of its own, inside one user namespace. The switch is also
- * their router, and the place from which this process relays connections to them.
+ * Runs each server and agent of a local cluster on a host of its own, inside one user namespace. The switch
+ * is also their router, and the place from which this process relays connections to them.
+ *
+ * Invariants:
+ * - A host counts as stopped from the start of `stop`, so it gets no new connection, and its exit is not
+ *   reported.
+ * - A forced stop disconnects the host first, so its peers see silence as after a power cut, and no reset.
+ * - The relayed connections to a host are reset when it has stopped or is disconnected.
  */
 
 import { existsSync, realpathSync } from 'node:fs';

@@ -1,4 +1,8 @@
-/** Relays a port of this machine to hosts in namespaces, with the relays of the userspace proxy. */
+/**
+ * Relays a port of this machine to hosts in namespaces, with the relays of the userspace proxy.
+ *
+ * Invariant: a TCP client gets at most `attemptsMax` attempts, and stays with the first host that accepts it.
+ */
 
 import { NetworkError } from '../../platform/errors.ts';
 import type { Address, Listener } from '../../platform/network.ts';

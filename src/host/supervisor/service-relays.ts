@@ -2,6 +2,7 @@
  * Relays the node ports and load balancers of a cluster in namespaces to this machine.
  *
  * A port keeps its number on 127.0.0.1 if possible. It is bound to another address only if `--publish` names one.
+ * A bound port keeps its address for as long as its Service has it, even if the preferred one becomes free.
  */
 
 import { isIPv4 } from 'node:net';
@@ -23,7 +24,7 @@ const loopback = '127.0.0.1';
 /** Added to a port that needs root, so that 80 becomes 18080. Browsers refuse 10080, and Services often have 8080. */
 const privilegedPortOffset = 18_000;
 const privilegedPortMax = 1023;
-/** How often a port that could not be bound is tried again. */
+/** How often a port that could not be bound is tried again, because no event reports that it is free. */
 const retryMillis = 5000;
 
 /** What the background tasks of a cluster use. */

@@ -191,6 +191,7 @@ export async function waitForServices(
         const { spec }: Service = await client
           .resource(resources.services)
           .get(metadata.name!, metadata.namespace ?? 'default');
+        // The timeout is short, so that a request which a new proxy loses is repeated within the deadline.
         const response = await hosts.withService(agent, spec, (address) =>
           httpGet(platform, address, '/', { tls: 'none', timeoutMillis: 2000 }),
         );

@@ -1,4 +1,11 @@
-/** Coordinates the image pulls of one node. At most `parallelPullsMax` download at once. */
+/**
+ * Coordinates the image pulls of one node. At most `parallelPullsMax` download at once.
+ *
+ * Invariants:
+ * - A lock is released however its work ends. Waiters have no guaranteed order.
+ * - A download takes its image's lock before a slot, so a pull that waits for the same image holds no slot.
+ * - No removal of a path begins while it is claimed.
+ */
 
 import { deferred, type Deferred } from '../../base/deferred.ts';
 import { RuntimeError } from './runtime.ts';

@@ -1,4 +1,10 @@
-/** Creates the directories of a pod's volumes. One that was finished is never set up again. */
+/**
+ * Creates the directories of a pod's volumes, and finishes those that a crash has interrupted.
+ *
+ * Invariants:
+ * - The marker is created before `create` runs, and removed only after that has succeeded.
+ * - `create` never runs for a directory that has content.
+ */
 
 import { fnv1a64 } from '../../base/hash.ts';
 import type { Platform } from '../../platform/platform.ts';

@@ -34,6 +34,9 @@ export function tuneForService(): void {
  * is therefore marked after every 4 MB of growth, or every 13,000 puts, which takes a tenth of their CPU time.
  */
 const smallStoreHeap = { bytesMax: 96 * 1024 ** 2, growthPercent: 200 };
+/**
+ * The size of the heap is polled. A late check only leaves the previous rate of growth in place for longer.
+ */
 const storeHeapCheckMillis = 1000;
 
 /** Like `tuneForService`, but lets a small heap triple. The store must be the only large thread. */

@@ -41,7 +41,9 @@ export const queueMembers = [...queueHooks, ...queueSettings];
 export type QueueMember = (typeof queueMembers)[number];
 
 const intervalSetting = 'descheduleIntervalMillis' satisfies keyof Plugin;
+/** Each round examines the whole cluster, so shorter intervals would keep the scheduler busy. */
 const intervalMillisMin = 1000;
+/** A week, which is well within the 24 days that a timer of Node.js can wait. */
 const intervalMillisMax = 7 * 24 * 3_600_000;
 
 export const hookNames: readonly string[] = [...queueHooks, ...pluginHooks];

@@ -58,6 +58,7 @@ async function run(command: readonly string[], idleMillis: number): Promise<Run>
     const megabytes = treeOf(supervisor.pid).reduce((sum, pid) => sum + anonymousMegabytes(pid), 0);
     return { readySeconds: clusterReadyMillis / 1000, megabytes };
   } finally {
+    // A supervisor gives up its own shutdown after a minute.
     await supervisor.stop(60_000);
     rmSync(directory, { recursive: true, force: true });
   }

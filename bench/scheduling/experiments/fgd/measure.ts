@@ -12,6 +12,7 @@ export interface Arrival {
   readonly share: NodeShare | undefined;
 }
 
+/** The experiment has only an order of arrivals, but the metrics need times. */
 const arrivalMillis = 1000;
 
 /** Returns the built-in metrics among `selected`, and those of its files. @throws UserError */

@@ -1,4 +1,8 @@
-/** Finds the pods of which a plan does not know where else they can run. What is unknown stays. */
+/**
+ * Finds the pods of which a plan does not know where else they can run. What is unknown stays.
+ *
+ * Invariant: a pod has at most one doubt, and that of a running pod always includes its own node.
+ */
 
 import { applicationName } from '../../../../sim/manifests/dumps/applications.ts';
 import { dumpedKinds } from '../../../../sim/manifests/dumps/cluster-dump.ts';

@@ -22,6 +22,7 @@ import { awaitProgress, healAllMembers, pickCore } from '../liveness.ts';
 const recoveryMillis = 20_000;
 /** Covers the detection of a stall, a handover and a few elections. */
 const writeGapMillisMax = 10_000;
+/** The time between two writes of all writers together, which is small against `writeGapMillisMax`. */
 const pauseMillis = 100;
 /** Long enough to break the links, so that the entries in them are lost and a short log no longer has them. */
 const outageMillis = 7000;

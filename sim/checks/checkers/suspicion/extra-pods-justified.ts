@@ -1,4 +1,10 @@
-/** Checks that the ReplicaSet controller starts and ends extra pods only as the manual promises. */
+/**
+ * Checks that the ReplicaSet controller starts and ends extra pods only as the manual promises.
+ *
+ * Invariants:
+ * - A write is a violation only if no version that the controller's caches could have had justifies it.
+ * - Writes from a host with an earlier release are not checked.
+ */
 
 import { isNodeReady, isNodeSuspect } from '../../../../src/api/nodes/node-state.ts';
 import { isPodActive } from '../../../../src/api/pods/state.ts';

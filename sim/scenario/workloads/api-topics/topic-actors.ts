@@ -18,6 +18,9 @@ import { tenantNamespace, tenantTopic, topics, type TopicName } from './topics.t
 /** By this time the scenario's objects usually exist, so the clients cannot take the addresses that they need. */
 const startMillis = 3500;
 const requestsPerRound = 3;
+/**
+ * Time for a new definition to become established. If that takes longer, its first objects are only rejected.
+ */
 const establishMillis = 200;
 const retryMillis = 1000;
 const cleanupAttemptsMax = 30;

@@ -1,4 +1,12 @@
-/** Keeps the Node's annotation in line with the prober, so that a server on this host gives up its virtual IPs. */
+/**
+ * Keeps the Node's annotation in line with the prober, so that a server on this host gives up its virtual
+ * IPs.
+ *
+ * Invariants:
+ * - The cause is compared with the cached Node, not with the last write, so an annotation that an earlier
+ *   process has left is corrected too.
+ * - `set` never waits for the API. A failed write is repeated with the latest cause.
+ */
 
 import { ApiError } from '../../../api/meta/status.ts';
 import { podPathFaultAnnotation, podPathFaultOf } from '../../../api/nodes/node-state.ts';

@@ -1,9 +1,14 @@
 /**
  * Assigns, announces and removes this host's virtual IPs.
  *
- * Node has no raw sockets, so the kernel sends the announcement: an ARP request for the address itself. It names the
- * address as the sender only if that has link scope. Such an address also becomes the source of multicast and of routes
- * without a gateway, so it has that scope only during the announcement.
+ * Node has no raw sockets, so the kernel sends the announcement: an ARP request for the address itself. It
+ * names the address as the sender only if that has link scope. Such an address also becomes the source of
+ * multicast and of routes without a gateway, so it has that scope only during the announcement.
+ *
+ * Invariants:
+ * - Every assignment has a lifetime, so the kernel removes the addresses of a server that was killed or
+ *   hangs.
+ * - Removals run before assignments, and a failed removal prevents none.
  */
 
 import type { AddressChanges, VirtualAddress } from '../../../cluster/virtual-ip/address-host.ts';

@@ -1,4 +1,9 @@
-/** The requests with which a server that cannot use the store finds out about the others. */
+/**
+ * The requests with which a server that cannot use the store finds out about the others.
+ *
+ * Invariant: a peer is `silent` only if it may be part of a quorum that this server cannot see. A stopped one
+ * reports no Leases.
+ */
 
 import { stalledHeader } from '../../../api/meta/store-members.ts';
 import type { Lease } from '../../../api/types/coordination.ts';
@@ -9,6 +14,9 @@ import type { Address } from '../../../platform/network.ts';
 import type { Platform } from '../../../platform/platform.ts';
 import { probePort } from './probe-holder.ts';
 
+/**
+ * Allows many attempts within `peerResponseMillisMax`, so that one failed request is not taken for silence.
+ */
 const retryMillis = 250;
 /** A healthy server responds within milliseconds, and clients wait for this verdict. */
 const stalledMillisMax = 1000;

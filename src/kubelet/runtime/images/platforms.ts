@@ -1,4 +1,9 @@
-/** Selects the image for this machine from an index, like containerd's package `platforms`. */
+/**
+ * Selects the image for this machine from an index, like containerd's package `platforms`.
+ *
+ * Invariant: each manifest that is read is verified against its digest, and a search reads at most
+ * `manifestReadsMax`.
+ */
 import { mapOf, textOf } from '../../../api/formats/json.ts';
 import { readAllBytes } from '../../../base/bytes.ts';
 import { RuntimeError } from '../runtime.ts';

@@ -1,4 +1,10 @@
-/** Lists the images that a tool has saved as an OCI layout, as Docker's archive, or as skopeo's directory. */
+/**
+ * Lists the images that a tool has saved as an OCI layout, as Docker's archive, or as skopeo's directory.
+ *
+ * Invariants:
+ * - `list` must come first, because it creates the manifests that Docker's archive lacks.
+ * - `manifest` and `blob` do not verify digests. The caller does, as for a registry.
+ */
 import { listOf, mapOf, textOf } from '../../../api/formats/json.ts';
 import { encodeUtf8, readAllBytes } from '../../../base/bytes.ts';
 import { RuntimeError } from '../runtime.ts';

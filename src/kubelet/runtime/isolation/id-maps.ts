@@ -1,4 +1,8 @@
-/** The user and group IDs that exist in the agent's user namespace. See user_namespaces(7). */
+/**
+ * The user and group IDs that exist in the agent's user namespace. See user_namespaces(7).
+ *
+ * Invariant: the ranges are sorted, and adjacent ones are merged.
+ */
 
 import type { Disk } from '../../../platform/disk.ts';
 import { readKernelFile } from './host-access.ts';

@@ -1,4 +1,10 @@
-/** Represents file names that are not UTF-8 as strings, with a lone surrogate for each byte above 0x7f (as in PEP 383). */
+/**
+ * Represents file names that are not UTF-8 as strings, with a lone surrogate for each byte above 0x7f (as in
+ * PEP 383).
+ *
+ * Invariant: `encodePath` returns exactly the bytes that `decodeName` was given, so every listed file can be
+ * opened.
+ */
 
 import { isUtf8 } from 'node:buffer';
 

@@ -1,7 +1,9 @@
 /**
- * Opens outgoing sockets in another network namespace. Node cannot enter one, but a socket stays in the namespace in
- * which it was created. So a child there creates each socket and passes it to this process. No data passes through the
- * child, which exits when this process does.
+ * Opens outgoing sockets in another network namespace. Node cannot enter one, but a socket stays in the
+ * namespace in which it was created. So a child there creates each socket and passes it to this process. No
+ * data passes through the child, which exits when this process does.
+ *
+ * Invariant: each request settles once, at the latest when the child exits.
  */
 
 import { spawn, type ChildProcess } from 'node:child_process';
