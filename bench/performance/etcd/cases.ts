@@ -55,8 +55,6 @@ export interface BenchCase {
   readonly once?: boolean;
   /** Whether the case runs only if `--only` names it. */
   readonly onRequest?: boolean;
-  /** Whether the case compares drydock with itself, so that etcd is not run. */
-  readonly withoutEtcd?: boolean;
   readonly measure: (context: CaseContext, store: Store | undefined) => Promise<Figures>;
 }
 

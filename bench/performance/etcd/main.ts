@@ -150,13 +150,12 @@ async function main(): Promise<void> {
   for (const benchCase of chosen) {
     const stores = await fixtures.use(benchCase.fixture, [reference, drydock]);
     const rounds: { reference: Figures[]; drydock: Figures[] } = { reference: [], drydock: [] };
-    const isAlone = benchCase.withoutEtcd === true && reference.name === 'etcd';
     const count = quick || benchCase.once === true ? 1 : options.rounds;
     // Round 0 is the warm-up. Cases that start a new store in every round skip it, because they are always
     // cold.
     for (let round = stores.size > 0 ? 0 : 1; round <= count; round++) {
       let referenceFigures: Figures | undefined;
-      for (const contestant of isAlone ? [drydock] : [reference, drydock]) {
+      for (const contestant of [reference, drydock]) {
         progress(
           `${benchCase.name}: ${contestant.name}, ${round === 0 ? 'warm-up' : `round ${round} of ${count}`}`,
         );

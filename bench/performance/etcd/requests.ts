@@ -67,12 +67,11 @@ export function compactRequest(revision: number): Buffer {
   });
 }
 
-export function watchPrefixRequest(prefix: string, startRevision = 0): Buffer {
+export function watchPrefixRequest(prefix: string): Buffer {
   return message((writer) => {
     writer.message(1, () => {
       writer.string(1, prefix);
       writer.string(2, prefixEnd(prefix));
-      writer.int(3, startRevision);
     });
   });
 }

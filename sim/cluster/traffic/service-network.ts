@@ -85,15 +85,12 @@ export function delayed(route: ReturnType<Connect>, millis = 0): ReturnType<Conn
     : { ...route, delayMillis: (route.delayMillis ?? 0) + millis };
 }
 
-/** Returns the container that a request reaches, instead of serving it. `retries` tries every endpoint. */
-export function connectionOf(
-  send: (fanOut: FanOut) => RequestFailure | undefined,
-  retries = false,
-): ReturnType<Connect> {
+/** Returns the container that a request reaches, instead of serving it. */
+export function connectionOf(send: (fanOut: FanOut) => RequestFailure | undefined): ReturnType<Connect> {
   let connection: Connection | undefined;
   const serve: FanOut['serve'] = (server, port, delayMillis) =>
     void (connection = { server, port, delayMillis });
-  return send({ retries, serve }) ?? connection;
+  return send({ retries: false, serve }) ?? connection;
 }
 
 /** The number of a headless Service's addresses that one request tries, as resolvers' callers do. */

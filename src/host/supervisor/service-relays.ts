@@ -7,6 +7,7 @@
 
 import { isIPv4 } from 'node:net';
 
+import { byService } from '../../api/services/endpoint-slices.ts';
 import type { Service } from '../../api/types/service.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import { EventRecorder } from '../../client/event-recorder.ts';
@@ -124,7 +125,7 @@ export class ServiceRelays {
       // The other nodes drop the traffic of such a Service.
       const endpoints = slices.lister
         .list()
-        .filter(({ metadata }) => `${metadata.namespace}/${metadata.labels?.[serviceNameLabel]}` === service)
+        .filter((slice) => byService(slice).includes(service))
         .flatMap((slice) => slice.endpoints ?? [])
         .filter(({ conditions }) => conditions?.ready !== false);
       return reachable.filter((name) => endpoints.some(({ nodeName }) => nodeName === name));
@@ -205,5 +206,3 @@ export class ServiceRelays {
 }
 
 type Report = (service: Service, type: 'Normal' | 'Warning', message: string) => void;
-
-const serviceNameLabel = 'kubernetes.io/service-name';

@@ -21,6 +21,8 @@ interface Classes {
 }
 
 const networkFileSystems = 'nfs cephfs glusterfs azureFile quobyte';
+/** The sources of a volume that have the address of their server, which may be a node. */
+const sourcesWithServer = ['nfs', 'cephfs', 'quobyte', 'iscsi', 'rbd'];
 const securityFields = 'seLinuxOptions windowsOptions runAsUser runAsGroup runAsNonRoot';
 /** A profile of this type is a file on the node. */
 const isBuiltInProfile = (profile: unknown): boolean => mapOf(profile)['type'] !== 'Localhost';
@@ -103,6 +105,16 @@ export function findUnmodelledFields(
     path.split('.').every((name) => !irrelevantNames.has(name)),
   );
   return [...new Set([...unlistedIn(spec, `v1.${kind}Spec`, 'spec'), ...unknown])];
+}
+
+/** Reports whether the source of a volume names its server. */
+export function isRemote(volume: object): boolean {
+  const { volumeAttributes } = mapOf(mapOf(volume)['csi']);
+  return (
+    sourcesWithServer.some((key) => key in volume) ||
+    'server' in mapOf(volumeAttributes) ||
+    'source' in mapOf(volumeAttributes)
+  );
 }
 
 function* unlistedIn(value: unknown, type: string, path: string): Generator<string> {

@@ -6,14 +6,14 @@
 
 import { applicationName } from '../../../../sim/manifests/dumps/applications.ts';
 import { dumpedKinds } from '../../../../sim/manifests/dumps/cluster-dump.ts';
-import { equalJson, mapOf } from '../../../../src/api/formats/json.ts';
+import { equalJson } from '../../../../src/api/formats/json.ts';
 import { allowsManyNodes, claimsOf } from '../../../../src/api/storage/binding.ts';
 import type { Node } from '../../../../src/api/types/node.ts';
 import type { Pod } from '../../../../src/api/types/pod.ts';
 import type { PersistentVolumeClaim } from '../../../../src/api/types/storage.ts';
 import { groupedBy } from '../../../../src/base/lists.ts';
 import { listOf } from '../../../../src/base/text.ts';
-import { findUnmodelledFields } from '../../../../src/scheduler/state/placement-fields.ts';
+import { findUnmodelledFields, isRemote } from '../../../../src/scheduler/state/placement-fields.ts';
 import { controllerOf } from '../../../../src/controllers/ownership.ts';
 import type { Run } from '../arrange.ts';
 import type { Inventory, PlanPod } from '../inventory.ts';
@@ -33,8 +33,6 @@ export function findDoubts(run: Run): readonly Doubt[] {
   const byName = new Map(nodes.map((node) => [node.metadata.name, node]));
   const nodesFor = createEmptyFit(run, nodes);
   const sharers = findSharedDisks(inventory);
-  const notModelled = (fields: readonly string[]): string =>
-    `drydock does not model its ${listOf(fields, 3)}`;
   return [...pods, ...templates.flat()].flatMap((pod) => {
     const node = byName.get(pod.view.nodeName ?? '');
     // The inventory's copy may lack volumes.
@@ -62,18 +60,12 @@ export function createNodeCheck({ dump, pods, templates }: Inventory): (node: No
     const client = remote.find(({ object }) => isServedBy(node, object.spec.volumes));
     if (client !== undefined) return `it serves a volume of ${client.application.name}`;
     const fields = findUnmodelledFields('Node', node);
-    return fields.length === 0 ? undefined : `drydock does not model its ${listOf(fields, 3)}`;
+    return fields.length === 0 ? undefined : notModelled(fields);
   };
 }
 
-/** Reports whether the source of a volume names its server. */
-function isRemote(volume: object): boolean {
-  const { volumeAttributes } = mapOf(mapOf(volume)['csi']);
-  return (
-    ['nfs', 'cephfs', 'quobyte', 'iscsi', 'rbd'].some((key) => key in volume) ||
-    'server' in mapOf(volumeAttributes) ||
-    'source' in mapOf(volumeAttributes)
-  );
+function notModelled(fields: readonly string[]): string {
+  return `drydock does not model its ${listOf(fields, 3)}`;
 }
 
 function unmodelledFieldsOf(pod: Pod, { dump }: Inventory): readonly string[] {

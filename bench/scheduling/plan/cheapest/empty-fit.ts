@@ -9,13 +9,15 @@ import type { Placement } from '../placement.ts';
 export function createEmptyFit(run: Run, nodes: readonly Node[]): (pod: PlanPod) => readonly Node[] {
   let empty: Placement | undefined;
   return (pod) => {
-    empty ??= placeRunning(
-      run,
-      nodes,
-      nodes.flatMap((node) => run.inventory.podsOfNode(node)),
-    );
+    empty ??= placeEmpty(run, nodes);
     return empty.feasibleNodes(withoutPodRules(nextViewOf(pod)));
   };
+}
+
+/** Returns the nodes with only their own pods. */
+export function placeEmpty(run: Run, nodes: readonly Node[]): Placement {
+  const daemons = nodes.flatMap((node) => run.inventory.podsOfNode(node));
+  return placeRunning(run, nodes, daemons);
 }
 
 /** Drops the rules about other pods, which an empty cluster cannot meet. */

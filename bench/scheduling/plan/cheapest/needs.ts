@@ -3,14 +3,14 @@
 import type { Node } from '../../../../src/api/types/node.ts';
 import { groupedBy, sum } from '../../../../src/base/lists.ts';
 import { demandOf as usageOf } from '../../usage/model.ts';
-import { placeRunning, type Run } from '../arrange.ts';
+import type { Run } from '../arrange.ts';
 import { groupByApplication, identityOf, nextViewOf, type PlanPod } from '../inventory.ts';
 import { loadOf, loadResources } from '../load.ts';
 import { isVirtual, nameOf, zoneOf } from '../nodes.ts';
 import type { Placement } from '../placement.ts';
 import type { Goal } from './check.ts';
 import { amountOf, resourcesOf } from './director.ts';
-import { withoutPodRules } from './empty-fit.ts';
+import { placeEmpty, withoutPodRules } from './empty-fit.ts';
 
 export interface Need {
   /** `room` is an amount of a resource, and `nodes` a number of nodes. A `hint` is room that is only likely needed. */
@@ -30,8 +30,7 @@ interface Reach {
 
 export function findNeeds(goal: Goal, run: Run, offered: readonly Node[]): readonly Need[] {
   const { inventory } = goal;
-  const daemons = offered.flatMap((node) => inventory.podsOfNode(node));
-  const empty = placeRunning(run, offered, daemons);
+  const empty = placeEmpty(run, offered);
   const nodesOf = (pods: readonly PlanPod[]): readonly Node[] =>
     pods.flatMap(({ view }) => empty.nodes.get(view.nodeName ?? '') ?? []);
   const required = inventory.pods.filter((pod) => !pod.isPlaceholder);
@@ -54,6 +53,7 @@ export function findNeeds(goal: Goal, run: Run, offered: readonly Node[]): reado
     kind: 'nodes',
     supply: new Map(nodes.map((node) => [node, 1])),
   });
+  const daemons = offered.flatMap((node) => inventory.podsOfNode(node));
   const running = [...groupByApplication(daemons)].filter(
     ([{ kind }, pods]) => kind === 'DaemonSet' && pods.some(({ isHealthy }) => isHealthy),
   );
