@@ -81,6 +81,8 @@ export interface Unsimulated {
   readonly isMinor?: true;
   /** Set if the real deployer cannot build it either. */
   readonly isRejected?: boolean;
+  /** The path of its source, if that is not known to be in this repository. */
+  readonly absentPath?: string;
 }
 
 export interface Owner {

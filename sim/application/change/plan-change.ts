@@ -179,9 +179,9 @@ function lostPaths({ now, before }: Comparison, { unsimulated }: LoadedVersion):
     const [source, oldSource] = [item, previous].map((one) =>
       stringsAt(one?.object, /^(?:repoURL|targetRevision|name)$/),
     );
-    const path = /^(?:its path (\S+) is in another|the repository has no path (\S+), and)/.exec(part.reason);
-    if (path === null || previous?.isRendered !== true || !equalJson(source, oldSource)) return [];
-    const message = `the repository has no path ${path[1] ?? path[2]}; the old version was built from the same source`;
+    const { absentPath } = part;
+    if (absentPath === undefined || previous?.isRendered !== true || !equalJson(source, oldSource)) return [];
+    const message = `the repository has no path ${absentPath}; the old version was built from the same source`;
     return {
       ...part,
       cause: 'deploy-failure',

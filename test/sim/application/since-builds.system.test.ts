@@ -110,6 +110,7 @@ describe('a change', requires('helm', 'kubectl'), () => {
     ],
     ['Application/default/default', { ...kustomization('shop'), ...argo('shop') }, argo('/shop')],
     ['Application/default/default', { ...kustomization('shop'), ...argo('shop') }, argo('shpo')],
+    ['Application/default/default', { ...kustomization('shop'), ...argo('shop') }, argo('my shop')],
   ])(
     'that breaks the build of %s is the only error in every format, in case %#',
     async (subject, before, after) => {

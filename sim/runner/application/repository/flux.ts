@@ -14,6 +14,7 @@ import type { Deployer, Deployed } from './deployer.ts';
 import { fluxOf } from './flux-installation.ts';
 import { kustomize, postRender } from './kustomize.ts';
 import { placeholderFor, substitute } from './substitute.ts';
+import { AbsentPath } from './tools.ts';
 
 const releaseNameLengthMax = 53;
 /** The fields of both kinds that are followed, or that do not change what is deployed. */
@@ -74,7 +75,10 @@ function pathIn(deployer: Deployer, reference: JsonMap, path: string): string {
     workspace.minorGap(subject, 'include', 'drydock does not follow this field of its source');
   const { commit, name, semver, tag, branch } = mapOf(ref);
   if (reference['name'] !== 'flux-system' && (url ?? endpoint) === undefined && !workspace.checkout.has(path))
-    throw new Error(`the repository has no path ${path}, and its source is not in the input; add the source`);
+    throw new AbsentPath(
+      path,
+      `the repository has no path ${path}, and its source is not in the input; add the source`,
+    );
   // `flux bootstrap` creates the source of this name for the repository itself.
   return reference['name'] === 'flux-system'
     ? workspace.sourcePath(subject, undefined, '', path)

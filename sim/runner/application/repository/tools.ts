@@ -34,6 +34,16 @@ export class Rejection extends Error {
   }
 }
 
+/** A source names a path that is not here. It may be in another repository, or be a mistake. */
+export class AbsentPath extends Error {
+  readonly path: string;
+
+  constructor(path: string, message: string) {
+    super(message);
+    this.path = path;
+  }
+}
+
 /** No further value or object repairs these. */
 const syntaxErrors = { helm: /parse error at \(/, kubectl: /\byaml: |MalformedYAML|already registered id/ };
 

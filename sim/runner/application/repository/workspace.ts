@@ -31,7 +31,7 @@ import {
 import { Locator, type Document, type Tool } from '../../../manifests/rendering.ts';
 import { ChartStore } from './chart-store.ts';
 import { Checkout, entriesBelow } from './checkout.ts';
-import { Rejection, SetupError, Tools } from './tools.ts';
+import { AbsentPath, Rejection, SetupError, Tools } from './tools.ts';
 
 const reasonLengthMax = 1000;
 /** Fields of the deployers that are not followed, but do not change the objects of a release that renders. */
@@ -162,7 +162,8 @@ export class Workspace {
   /** Returns the directory or file that a source names. Without `url`, the source is this repository. */
   sourcePath(subject: Release, url: string | undefined, revision: string, path: string): string {
     if (url !== undefined && !this.isOwn(subject, url, path))
-      throw new Error(
+      throw new AbsentPath(
+        path || '.',
         `its path ${path || '.'} is in another repository or branch, ${withoutUser(url)}; test it there, or add that URL as a Git remote if it is this one`,
       );
     if (!/^(?:refs\/heads\/)?(?:HEAD|main|master|)$/.test(revision)) {
@@ -250,14 +251,14 @@ export class Workspace {
     this.unsimulated.push({ ...subject, name, reason, deploysPods: false, isMinor: true });
   }
 
-  gap(subject: Release, cause: string, deploysPods = true, isRejected = false): void {
+  gap(subject: Release, cause: string, deploysPods = true, details: Partial<Unsimulated> = {}): void {
     this.#lacks++;
     if (subject.kind === 'Plugin') this.#workarounds++;
     const line = cause.replaceAll(/\s+/g, ' ');
     // The tools print the root cause last.
     const half = reasonLengthMax / 2;
     const reason = line.length > reasonLengthMax ? `${line.slice(0, half)} … ${line.slice(-half)}` : line;
-    this.unsimulated.push({ ...subject, reason, deploysPods, ...(isRejected && { isRejected }) });
+    this.unsimulated.push({ ...subject, reason, deploysPods, ...details });
   }
 
   attempt<T>(
@@ -276,7 +277,10 @@ export class Workspace {
         (lacks === this.#lacks || !error.dependsOnInput) &&
         workarounds === this.#workarounds &&
         ![...this.placeholders].some((one) => message.includes(one));
-      this.gap(subject, message, true, isRejected);
+      this.gap(subject, message, true, {
+        ...(isRejected && { isRejected }),
+        ...(error instanceof AbsentPath && { absentPath: error.path }),
+      });
       return [];
     }
   }
