@@ -72,12 +72,16 @@ it.each([
   ['keeps it while nothing commits', { leftMillis: 0, commits: false }, /^$/],
   ['continues from a checkpoint', { leftMillis: 2500 }, /^$/],
   ['ignores a checkpoint', { leftMillis: 9000 }, 'the log leaves it 2 s'],
+  ['keeps a checkpoint after a rejected grant', { leftMillis: 9000, later: ['grant'] }, 'leaves it 2 s'],
+  ['gives a new lease with the same ID its TTL', { leftMillis: 9000, later: ['revoke', 'grant'] }, /^$/],
   ['does not compact', { leftMillis: 1, retentionMillis: 1000, termSamples: 99 }, 'has not compacted'],
 ])('store-deadlines checks a leader that %s', (_, given, expected) => {
-  const { leftMillis, retentionMillis, commits = true, termSamples = 4 } = given;
+  const { leftMillis, retentionMillis, commits = true, termSamples = 4, later = [] } = given;
   const checker = new StoreDeadlines();
   const request = { type: 'lease-checkpoint', checkpoints: [{ id: 1n, remainingTtlSeconds: 2 }] };
-  checker.observe({ type: 'request-applied', index: 0, request });
+  const requestOf = (verb) => ({ type: `lease-${verb}`, id: 1n });
+  for (const one of [requestOf('grant'), request, ...later.map(requestOf)])
+    checker.observe({ type: 'request-applied', index: 0, request: one });
   const messages = Array.from({ length: 40 }, (_none, i) => {
     const [term, applied] = [Math.ceil(i / termSamples), commits ? i : 0];
     const leader = {

@@ -18,6 +18,8 @@ export class StoreDeadlines extends FactChecker {
   readonly #deadlines = new Deadlines<Due>();
   /** The checkpoints in the log, which a member may have lost. */
   readonly #checkpoints = new Map<LeaseId, { readonly index: number; readonly seconds: number }>();
+  /** The leases that have been granted and not revoked. The store rejects another grant of one of them. */
+  readonly #granted = new Set<LeaseId>();
   /** Revocations and checkpoints go in batches, so each one starts the wait for the next. */
   readonly #lastIndex = { revocation: 0, checkpoint: 0 };
   #previous = { raftTerm: 0, raftIndex: 0, raftAppliedIndex: 0 };
@@ -27,8 +29,14 @@ export class StoreDeadlines extends FactChecker {
     if (fact.type === 'leader-sampled') return this.#checkRemainders(fact.leader) ?? this.#checkDuties(fact);
     if (fact.type !== 'request-applied') return undefined;
     const { request, index } = fact;
-    if (request.type === 'lease-revoke') this.#lastIndex.revocation = index;
-    if (request.type === 'lease-grant') this.#checkpoints.delete(request.id);
+    if (request.type === 'lease-revoke') {
+      this.#lastIndex.revocation = index;
+      this.#granted.delete(request.id);
+    }
+    if (request.type === 'lease-grant' && !this.#granted.has(request.id)) {
+      this.#granted.add(request.id);
+      this.#checkpoints.delete(request.id);
+    }
     if (request.type !== 'lease-checkpoint') return undefined;
     this.#lastIndex.checkpoint = index;
     for (const { id, remainingTtlSeconds: seconds } of request.checkpoints)
