@@ -39,6 +39,9 @@ unit basic.target 'Wants=systemd-journald.service\\nAfter=systemd-journald.servi
 unit multi-user.target 'Requires=basic.target\\nAfter=basic.target\\nAllowIsolate=yes'
 unit systemd-journald.socket '[Socket]\\nListenDatagram=/run/systemd/journal/socket\\nListenStream=/run/systemd/journal/stdout\\nPassCredentials=yes'
 unit systemd-journald.service 'Requires=systemd-journald.socket\\nAfter=systemd-journald.socket\\n[Service]\\nType=notify\\nExecStart=/lib/systemd/systemd-journald\\nStandardOutput=null'
+# With cgroup v2, all commands on the host run in init.scope. By default, an OOM kill of one would stop the others.
+mkdir /run/units/init.scope.d
+printf '[Scope]\\nOOMPolicy=continue\\n' >/run/units/init.scope.d/oom.conf
 
 echo ready
 # Enabled units expect the network, which is connected after the line above.

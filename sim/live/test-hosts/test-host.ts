@@ -87,12 +87,21 @@ export class TestHost {
     return this.#options.cgroups.map(({ directory }) => directory);
   }
 
-  /** Limits the memory of the whole host until its next power cut. */
+  /** Limits the memory of the whole host until its next power cut. It then gets none of the machine's swap. */
   limitMemory(bytes: number): void {
-    const file = this.cgroupDirectories()
-      .flatMap((directory) => [join(directory, 'memory.limit_in_bytes'), join(directory, 'memory.max')])
-      .find((path) => existsSync(path));
-    writeFileSync(must(file, `the cgroup of ${this.name} has no memory controller`), String(bytes));
+    const find = (name: string): string | undefined =>
+      this.cgroupDirectories()
+        .map((directory) => join(directory, name))
+        .find((path) => existsSync(path));
+    const limit = find('memory.limit_in_bytes') ?? find('memory.max');
+    assert(limit !== undefined, `the cgroup of ${this.name} has no memory controller`);
+    // A kernel without swap accounting has neither of these files.
+    const [withSwapV1, swapV2] = [find('memory.memsw.limit_in_bytes'), find('memory.swap.max')];
+    if (swapV2 !== undefined) writeFileSync(swapV2, '0');
+    // cgroup v1 rejects a memory limit above the limit for memory plus swap, so that limit is lifted first.
+    if (withSwapV1 !== undefined) writeFileSync(withSwapV1, '-1');
+    writeFileSync(limit, String(bytes));
+    if (withSwapV1 !== undefined) writeFileSync(withSwapV1, String(bytes));
   }
 
   /** Boots the host, and resolves when its network works. */
