@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { mkdir, mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 
@@ -94,7 +94,8 @@ describe('what a container sees', requires('containerd'), () => {
       const group = join('/sys/fs/cgroup', hierarchy, cgroupParentOf(created));
       for (let i = 0; i < 500 && existsSync(group); i++)
         await new Promise((resume) => setTimeout(resume, 20));
-      expect(existsSync(group)).toBe(false);
+      // The cgroup of the QoS class stays, which shows that this is the right hierarchy.
+      expect([group, dirname(group)].map((path) => existsSync(path))).toEqual([false, true]);
     }
   }
 
