@@ -19,6 +19,9 @@ export const releaseCommits = readFileSync(resolve(import.meta.dirname, '../.ci/
   .trim()
   .split('\n');
 
+/** The commit of the last release. */
+export const lastReleaseCommit = releaseCommits.at(-1)!;
+
 /** The directories in the tool cache that .ci/build-release builds `releaseCommits` into. */
 export const releaseDirectories = releaseCommits.map((commit) => `release-${commit}`);
 

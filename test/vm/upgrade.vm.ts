@@ -1,19 +1,20 @@
-/** Upgrades a whole Debian system from 0.4.0, which kept the memory volumes of pods where a logout deletes them. */
+/** Upgrades a whole Debian system from the last release. */
 import { execSync } from 'node:child_process';
 import { cpSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 
 import { archiveOf } from '../package/release-archive.ts';
-import { releaseCommits } from '../tools.ts';
+import { lastReleaseCommit } from '../tools.ts';
 import { addRelease } from './release.ts';
 import { VirtualMachine } from './virtual-machine.ts';
 import { addWorkloadFiles, checkWorkload, deployWorkload, logInAndOut, waitForWorkload } from './workload.ts';
 
 let vm: VirtualMachine;
+let container: string;
 
 beforeAll(async () => {
-  const earlier = await archiveOf(releaseCommits.find((commit) => commit.startsWith('7f718515')));
+  const earlier = await archiveOf(lastReleaseCommit);
   vm = new VirtualMachine('upgrade', (directory) => {
     cpSync(earlier, join(directory, 'earlier'), { recursive: true });
     addRelease(join(directory, 'release'));
@@ -30,16 +31,23 @@ beforeAll(async () => {
 afterAll(() => vm?.remove());
 
 it('keeps a pod running with its volumes', async () => {
-  const container = await checkWorkload(vm);
+  container = await checkWorkload(vm);
   await vm.run('sh /mnt/release/install.sh; retry kubectl exec web-0 -c web -- true');
   expect(await checkWorkload(vm)).toBe(container);
 });
 
-it('names the pod that needs a restart, which then survives a logout', async () => {
-  const isNamed = 'is_named() { { drydock status || :; } | grep default/web-0; }';
-  await vm.run(`${isNamed}; retry is_named; kubectl delete pods --all`);
-  await waitForWorkload(vm);
+it('keeps that pod through a logout', async () => {
   await logInAndOut(vm);
-  await checkWorkload(vm);
+  expect(await checkWorkload(vm)).toBe(container);
+});
+
+it('is healthy without a restart of its pods', async () => {
+  // The exit status ignores warnings, so the output must not name the pod either.
   expect(await vm.run('retry drydock status >&2; drydock status')).not.toContain('web-0');
+});
+
+it('runs new pods, on the volume of the old one', async () => {
+  await vm.run('kubectl delete pods --all');
+  await waitForWorkload(vm);
+  expect(await checkWorkload(vm)).not.toBe(container);
 });

@@ -3,7 +3,8 @@ import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 
 import { areMet, requirements, type Requirement } from '../../requirements.ts';
-import { releaseCommits, toolCache } from '../../tools.ts';
+import { lastReleaseCommit, toolCache } from '../../tools.ts';
+import { guestTestInputs } from '../../vm/guest-tests.ts';
 import { listTestFiles } from '../projects.ts';
 import { swarmSeedsOf } from './swarm-seeds.ts';
 
@@ -36,13 +37,14 @@ function findMissing(...names: readonly Requirement[]): string[] {
 const words = (command: string): string[] => command.split(' ');
 const installTools = ['.ci/install-tools'];
 const build = words('npm run build');
+const machineInputs = ['test/vm/', '.ci/build-vm'];
 
 function machineStep(name: string, arch: string, about: string, setup: Command[], ...files: string[]): Step {
   const vitest = words(`env DRYDOCK_VM_ARCH=${arch} npx vitest run --config test/vm/vitest.config.ts`);
   return {
     name,
     about,
-    inputs: ['test/vm/', '.ci/build-vm'],
+    inputs: machineInputs,
     findMissing: () => findMissing('root'),
     setup: [...setup, ['.ci/build-vm', arch], build],
     commands: [[...vitest, ...files]],
@@ -78,7 +80,6 @@ function conformanceStep(): Step {
 /** @param archiveFlags further flags of `npm run release` */
 export function listSteps(version: string, archiveFlags: readonly string[]): Step[] {
   const runc = join(toolCache, 'runc/bin/runc');
-  const lastRelease = ['.ci/build-release', releaseCommits.find((one) => one.startsWith('7f718515'))!];
   const seeds = swarmSeedsOf(version);
   return [
     {
@@ -94,7 +95,7 @@ export function listSteps(version: string, archiveFlags: readonly string[]): Ste
       findMissing: () => findMissing('release-history'),
       commands: [
         words(
-          `npm run swarm:coverage -- --minutes 20 --first-seed ${seeds[1]!.split('..')[0]} --since ${releaseCommits.at(-1)}`,
+          `npm run swarm:coverage -- --minutes 20 --first-seed ${seeds[1]!.split('..')[0]} --since ${lastReleaseCommit}`,
         ),
       ],
     },
@@ -128,10 +129,15 @@ export function listSteps(version: string, archiveFlags: readonly string[]): Ste
       commands: [words(`npm run mutants -- --witnesses-only --jobs ${availableParallelism()}`)],
     },
     conformanceStep(),
-    machineStep('vm', 'x64', 'install, operate and upgrade Debian 13 in a virtual machine', [
-      ['.ci/fetch-runc'],
-      lastRelease,
-    ]),
+    {
+      ...machineStep(
+        'vm',
+        'x64',
+        'install, operate and upgrade Debian 13 in a virtual machine, and run test hosts on its cgroup v2',
+        [['.ci/fetch-runc'], ['.ci/build-release', lastReleaseCommit]],
+      ),
+      inputs: [...machineInputs, '.ci/released-commits', ...guestTestInputs],
+    },
     {
       name: 'unit',
       about: 'run the unit test files with all their cases, the type checks and the linters',
@@ -152,7 +158,7 @@ export function listSteps(version: string, archiveFlags: readonly string[]): Ste
       ...machineStep(
         'vm-arm64',
         'arm64',
-        'as vm, on ARM64 and without the upgrade',
+        'install and operate Debian 13 in a virtual machine with ARM64',
         [['.ci/fetch-arm64']],
         'one-host',
       ),
