@@ -50,7 +50,8 @@ export function volumeOn(node: string, name: string, claimRef?: object) {
 export function startSurroundings(run: Run): { runner: PodRunner; actions: Actions } {
   const { api } = run;
   const random = run.world.random.stream('surroundings');
-  const runner = new PodRunner(run, { nodesFor: () => [] });
+  // Only the scheduler binds pods, also those that are pinned to a node.
+  const runner = new PodRunner(run, { fits: () => false });
   const soon = (act: () => void): void => run.after(random.between(0, random.pick([10, 2000])), act);
   run.onChange(claims, () => soon(() => bindClaims(api)));
   run.onChange(volumes, () => soon(() => bindClaims(api)));
