@@ -138,6 +138,8 @@ function setUp(run: Run, { extender }: Settings): Contract {
       for (const { pod } of term.placed()) {
         const isPreempted = term.preempted.has(pod.metadata.uid);
         if ((pod.spec.nodeName !== undefined && !isPreempted) || (hasTimer && held.excuses(pod))) continue;
+        // The scheduler waits until its watch of the claim times out, which the API's model does not simulate.
+        if (!isPreempted && lacksVolume(run, pod)) continue;
         yield `${keyOf(pod)} is ${isPreempted ? 'preempted, but not deleted' : 'assumed, but not bound'}`;
       }
       for (const unit of term.fittingUnits(traits.hasQueue))
@@ -202,4 +204,13 @@ function finishPods(run: Run, runner: PodRunner, isPreempted: (uid: string) => b
     run.after(runMillis, finish);
   };
   run.after(durationMillis(run.scenario.duration) + runMillis, finish);
+}
+
+/** Reports whether a claim of the pod names a volume that does not exist. */
+function lacksVolume({ api }: Run, pod: Pod): boolean {
+  return claimsOf(pod).some((name) => {
+    const claim = api.find(persistentVolumeClaims, `${pod.metadata.namespace}/${name}`);
+    const volumeName = claim?.spec.volumeName;
+    return volumeName !== undefined && api.find(persistentVolumes, volumeName) === undefined;
+  });
 }

@@ -105,7 +105,8 @@ export function hasKnownRules({ metadata, spec }: Pod): boolean {
 
 /** Returns the node on which the scheduler keeps room for an unbound pod: for preemption, or for its volumes. */
 function reservedNodeOf(pod: Pod, snapshot: Snapshot): string | undefined {
-  const unbound = claimObjectsOf(snapshot.state, pod).filter((claim) => claim.spec.volumeName === undefined);
+  // As kube-scheduler does, it also waits for a claim that names a volume but is not bound to it yet.
+  const unbound = claimObjectsOf(snapshot.state, pod).filter((claim) => !isBound(claim));
   return (
     pod.status?.nominatedNodeName ??
     unbound.map((claim) => claim.metadata.annotations?.[selectedNodeAnnotation]).find(Boolean)
