@@ -13,12 +13,23 @@ const polling = { timeout: 90_000, interval: 200 };
 const apply = { type: 'apply', fieldManager: 'test', namespace } as const;
 const serverCount = isThorough ? 3 : 1;
 
+const volumes = [
+  { name: 'disk', emptyDir: {} },
+  { name: 'memory', emptyDir: { medium: 'Memory' } },
+  { name: 'config', configMap: { name: 'saved' } },
+  { name: 'secret', secret: { secretName: 'saved', defaultMode: 0o400 } },
+];
+
 /** Runs a pod behind a Service, and returns its URL. The response differs for each start of the container. */
 async function serve(client, name: string): Promise<string> {
-  const script = 'date +%s%N > /tmp/index.html && exec busybox httpd -f -p 8080 -h /tmp';
-  const containers = [{ name: 'main', image: 'host', command: ['sh', '-c', script] }];
+  // An agent that applied `fsGroup` again would give these files another mode and group.
+  const script = `for volume in disk memory; do install -m 600 -g 5 /dev/null /mnt/$volume/private; done
+date +%s%N > /tmp/index.html && exec busybox httpd -f -p 8080 -h /tmp`;
+  const volumeMounts = volumes.map((volume) => ({ name: volume.name, mountPath: `/mnt/${volume.name}` }));
+  const containers = [{ name: 'main', image: 'host', command: ['sh', '-c', script], volumeMounts }];
   const metadata = { name, labels: { name } };
-  const pod = { apiVersion: 'v1', kind: 'Pod', metadata, spec: { containers } };
+  const podSpec = { containers, volumes, securityContext: { fsGroup: 2000 } };
+  const pod = { apiVersion: 'v1', kind: 'Pod', metadata, spec: podSpec };
   const spec = { selector: { name }, ports: [{ port: 8080 }] };
   const service = { apiVersion: 'v1', kind: 'Service', metadata, spec };
   return await vi.waitFor(async () => {
@@ -36,11 +47,19 @@ function fetchFrom(host, url: string): Promise<string> {
   }, polling);
 }
 
+/** Lists the files in the volumes of the host's oldest pod, with their inodes, modes, owners and contents' times. */
+async function listPodFiles(host): Promise<string> {
+  const script = `cd /proc/$(pgrep -of '^busybox httpd')/root/mnt && find . -printf '%p %i %m %U:%G %s %T@\\n' | sort`;
+  const { code, stdout, stderr } = await host.run('sh', ['-c', script]);
+  expect(code, stderr).toBe(0);
+  return stdout;
+}
+
 // cluster.test.ts covers the directories that `drydock init` writes. Those of real hosts come from bootstrapping
 // and joining instead, and configure a pod network.
 // In CI, test/multi-host/acceptance.test.ts upgrades the hosts of the newest release.
 it.for(isThorough ? releases : oneOf(releases.slice(0, -1)))(
-  'the hosts of $commit are upgraded in turn under writes, keep their pod, and restore its snapshot',
+  'the hosts of $commit are upgraded in turn under writes, keep their pod and its files, and restore its snapshot',
   { ...requires('release', 'test-hosts'), timeout: 600_000 },
   async (release) => {
     const hosts = await TestHosts.create(serverCount + 1);
@@ -66,13 +85,15 @@ it.for(isThorough ? releases : oneOf(releases.slice(0, -1)))(
     expect(await agent.run('ip', ['route', 'add', 'default', 'via', server.address])).toMatchObject({
       code: 0,
     });
-    const url = await serve(client, 'old');
-    const response = await fetchFrom(agent, url);
 
     const create = (kind, name: string) =>
       client.resource(kind).create({ metadata: { name }, data: { name: btoa(name) } }, namespace);
     const read = (kind, name: string) => client.resource(kind).get(name, namespace);
     const saved = [await create(configMaps, 'saved'), await create(secrets, 'saved')];
+    const url = await serve(client, 'old');
+    const response = await fetchFrom(agent, url);
+    const files = await listPodFiles(agent);
+    expect(files).toMatch(/disk\/private \d+ 600 0:5 .*memory\/private .*secret\/name /s);
     await run('snapshot', 'save', '/var/lib/snapshot');
     const unsaved = await create(configMaps, 'unsaved');
 
@@ -93,6 +114,7 @@ it.for(isThorough ? releases : oneOf(releases.slice(0, -1)))(
     // Once a new Service responds, the upgraded agent has synced its pods and its rules.
     await fetchFrom(agent, await serve(client, 'new'));
     expect(await fetchFrom(agent, url)).toBe(response);
+    expect(await listPodFiles(agent)).toBe(files);
 
     const restore = async (...flags) => {
       await run('snapshot', 'restore', '/var/lib/snapshot', ...flags);
