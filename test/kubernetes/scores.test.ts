@@ -35,7 +35,7 @@ interface Findings {
 /** The relevant fields of a line in kube-scheduler's log. */
 interface Line {
   readonly msg?: string;
-  readonly pod?: { readonly name: string };
+  readonly pod?: { readonly name: string; readonly namespace: string };
   readonly node?: string | { readonly name: string };
   readonly plugin?: string;
   readonly score?: number;
@@ -88,10 +88,16 @@ describe('the real kube-scheduler', requires('kubernetes'), () => {
       const server = await startServer();
       const lines = startScheduler(
         server,
-        /Plugin scored|Successfully bound|Unable to schedule|"AssumePodVolumes"/,
+        /Plugin scored|Successfully bound|Unable to schedule|"AssumePodVolumes"|Add event for scheduled pod/,
       );
       const files = workspace();
       let [attempts, scoreCount] = [0, 0];
+      // kube-scheduler handles bound and pending pods in separate goroutines, so an attempt could overtake these.
+      const untilCached = (bound) => {
+        const isCached = ({ metadata: { name, namespace } }) =>
+          lines.some(({ pod }) => pod?.name === name && pod.namespace === namespace);
+        return vi.waitUntil(() => bound.every(isCached), { timeout: 60_000, interval: 5 });
+      };
       const decide = async (manifest, hasUnboundClaim: boolean): Promise<Findings> => {
         const pod = { ...manifest, metadata: { ...manifest.metadata, name: `attempt-${attempts++}` } };
         const own = () => lines.filter((line) => line.pod?.name === pod.metadata.name);
@@ -106,6 +112,7 @@ describe('the real kube-scheduler', requires('kubernetes'), () => {
       };
       for (const seed of dumpSeeds) {
         const { items, pending } = await generateDump(server, seed);
+        await untilCached(items.filter(({ kind, spec }) => kind === 'Pod' && spec.nodeName !== undefined));
         files.write(
           `${seed}.json`,
           JSON.stringify({
@@ -132,8 +139,9 @@ describe('the real kube-scheduler', requires('kubernetes'), () => {
           scoreCount += findings.scores.size;
           if (isLast) break;
           // The two break ties differently, so the cluster follows the replay.
-          if (nodeName !== null)
-            await server.requestOk('POST', collectionOf(pod), { ...pod, spec: { ...pod.spec, nodeName } });
+          if (nodeName === null) continue;
+          await server.requestOk('POST', collectionOf(pod), { ...pod, spec: { ...pod.spec, nodeName } });
+          await untilCached([pod]);
         }
         for (const { metadata } of items.filter(({ kind }) => kind === 'Namespace'))
           await server.requestOk('DELETE', `/api/v1/namespaces/${metadata.name}/pods?gracePeriodSeconds=0`);
