@@ -137,10 +137,10 @@ function featuresOf({ cluster, workload, timeline }: Scenario): readonly string[
 }
 
 it.each([
-  ['scenarios', directory],
-  ['managed-clusters', '.'],
-])('the example in %s.md passes and is complete', async (page, base) => {
-  const [, text] = /```yaml\n(name: .*?)```/s.exec(readFileSync(`docs/reference/${page}.md`, 'utf8'))!;
+  ['docs/reference/scenarios.md', directory],
+  ['docs/reference/managed-clusters.md', '.'],
+])('the example in %s passes and is complete', async (page, base) => {
+  const [, text] = /```yaml\n(name: .*?)```/s.exec(readFileSync(page, 'utf8'))!;
   const { violations, untested } = await simulate(readScenario(text, page, base), { seed: 1, engine });
   expect([violations, untested]).toEqual([[], undefined]);
 });
