@@ -29,6 +29,8 @@ const intended: Readonly<Record<string, RegExp>> = {
   'empty-slice-ports': /^EndpointSlice\.ports.* -> absent$/,
   gangs: /^\S+ of \w+ \w+\/gang/,
   'namespace-delay': /^Namespace of /,
+  // Kubernetes' controller watches only the deletion of Endpoints, so it misses a client's copy of deleted ones.
+  'leftover-endpoints': /^Endpoints \S+ has outlived its Service/,
 };
 
 /** Returns the names of the known differences that have this symptom, or undefined if there is none. */
