@@ -128,6 +128,7 @@ describe.each(['leases', 'users'] as const)('a store with many %s', (objects) =>
 
     const copy = new MemoryBackend();
     countCalls(copy, 'setValue');
+    const writes = { started: 0, finished: 0 };
     const [drained, link] = [vi.spyOn(copy, 'drained'), { send() {}, pause: vi.fn(), resume: vi.fn() }];
     await expectSliced(
       () =>
@@ -135,12 +136,13 @@ describe.each(['leases', 'users'] as const)('a store with many %s', (objects) =>
           const events = receiveSnapshot(
             platform,
             link as never,
-            { hasApplied: () => false, open: async () => copy, received } as never,
+            { hasApplied: () => false, open: async () => copy, received, writes } as never,
           );
           for (const part of parts) events.message(part);
         }),
     );
     expect(copy.liveBytes).toBe(backend.liveBytes);
+    expect(writes.started).toBe(parts.length);
     expect(drained.mock.calls.length).toBeGreaterThanOrEqual(5);
     expect([link.pause.mock.calls.length, link.resume.mock.calls.length]).toEqual([1, 1]);
   });
