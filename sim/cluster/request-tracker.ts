@@ -73,6 +73,9 @@ const serverStatusKinds: ReadonlySet<string> = new Set([
   'FlowSchema',
 ]);
 
+/** The fields of `metadata` that a write changes, whatever the client has sent. */
+const serverFields: ReadonlySet<string> = new Set(['resourceVersion', 'managedFields', 'generation']);
+
 /** Heartbeats and events are not attributed, because checkers do not observe them. */
 const untrackedPath = /\/(?:events|kube-node-lease\/leases)(?:[/?]|$)/;
 const tokenPath = /^\/api\/v1\/namespaces\/kube-system\/serviceaccounts\/([^/]+)\/token/;
@@ -326,21 +329,25 @@ function tieBreakOf(exchange: Exchange, txn: TxnRequest, { type, prevKv }: Event
   const isMeant =
     ['', object.metadata.uid].includes(textOf(uid)) &&
     (type === 'delete' || [0, prevKv?.modRevision].includes(Number(textOf(resourceVersion))));
-  const differences = ['metadata', 'spec', 'status'].flatMap((part) =>
-    Object.entries(mapOf(sent[part])).filter(
-      ([field, value]) =>
-        field !== 'resourceVersion' &&
-        field !== 'managedFields' &&
-        !equalJson(value, mapOf(mapOf(object)[part])[field] ?? 0),
-    ),
-  );
+  const differences = countDifferences(sent, mapOf(object));
   const unapplied = request.verb === 'patch' && type === 'put' ? countUnapplied(body, object) : 0;
   return (
     (hasSameFence(http, txn) ? 8 : 0) +
     (isMeant ? 4 : 0) +
-    0.4 / (1 + differences.length + unapplied) -
+    0.4 / (1 + differences + unapplied) -
     (failedAtMillis === undefined ? 0 : 0.001)
   );
+}
+
+/** Counts the fields of a body, and of its maps, that were stored with another value. */
+function countDifferences(sent: JsonMap, stored: JsonMap): number {
+  let count = 0;
+  for (const [part, content] of Object.entries(sent)) {
+    if (!isMap(content)) count += Number(!equalJson(content, stored[part] ?? 0));
+    for (const [field, value] of Object.entries(mapOf(content)))
+      if (!serverFields.has(field) && !equalJson(value, mapOf(stored[part])[field] ?? 0)) count++;
+  }
+  return count;
 }
 
 /** Counts the values of a merge patch that `stored` lacks. An item of a list is compared with its closest match. */

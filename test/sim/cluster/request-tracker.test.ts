@@ -209,3 +209,29 @@ it.each([
   );
   expect(cause?.host).toBe('delayed');
 });
+
+it.each([
+  ['spec', (value) => ({ spec: { value } })],
+  ['endpoints', (value) => ({ endpoints: [{ hostname: value }] })],
+  ['data', (value) => ({ data: { value } })],
+])('attributes a change of %s to the update that sent it, and not to one that failed', (_, content) => {
+  const { tracker, etcd, world } = createTracker();
+  const update = (body: object) => {
+    const http = { method: 'PUT', path: '/apis/example.com/v1/things/a', headers: {}, body: encoded(body) };
+    tracker.sent('client', undefined, http);
+    return tracker.received('server', http);
+  };
+  // Without a resourceVersion, it could still replace any later version.
+  update({ metadata: { name: 'a' }, ...content('old') })(504);
+  world.now = 1000;
+  update({ metadata: { ...metadata, resourceVersion: '5' }, ...content('new') });
+  const sentAtMillisOf = (value: string) => {
+    const object = { metadata: { ...metadata, generation: 2 }, ...content(value) };
+    const kv = { key: '/registry/example.com/things/a', value: encoded(object) };
+    void etcd.txn({ compare: [], success: [{ type: 'put', request: kv }] } as never);
+    const event = { type: 'put', kv, prevKv: { modRevision: 5 } };
+    const previous = { metadata };
+    return tracker.causeOf(event as never, object as never, previous as never, () => undefined)?.sentAtMillis;
+  };
+  expect([sentAtMillisOf('new'), sentAtMillisOf('old')]).toEqual([1000, 0]);
+});
