@@ -27,7 +27,7 @@ import { Containerd } from '../kubelet/runtime/containerd.ts';
 import { archiveOf, currentArchive } from '../package/release-archive.ts';
 import { requires } from '../requirements.ts';
 import { shareOf } from '../thorough.ts';
-import { findTool, releaseCommits, toolCache } from '../tools.ts';
+import { findTool, lastReleaseCommit, toolCache } from '../tools.ts';
 import { faults } from './acceptance-faults.ts';
 import { callerPod, setUpOrdinaryHost, waitForFiveCalls } from './acceptance-host.ts';
 import { confinedLog, createScratchDevice, tenantPod, tenantSetup, tenantUser } from './acceptance-tenant.ts';
@@ -220,7 +220,7 @@ export function testAcceptance(runtime: 'OCI' | 'containerd') {
         hosts = await TestHosts.create(4, { init: 'systemd' });
         [h1, h2, h3, outside] = hosts.all;
         nodeHosts = runtime === 'OCI' ? [h1, h2, h3] : [h2, h3];
-        const release = await (runtime === 'OCI' ? archiveOf(releaseCommits.at(-1)) : currentArchive());
+        const release = await (runtime === 'OCI' ? archiveOf(lastReleaseCommit) : currentArchive());
         for (const host of [h1, h2, h3]) {
           copyRelease(host, release);
           await runScript(host, setUpOrdinaryHost);

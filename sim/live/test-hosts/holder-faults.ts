@@ -5,7 +5,7 @@ import type { TestHost } from './test-host.ts';
 import type { TestHosts } from './test-hosts.ts';
 
 /** Injects a fault, and returns the function that clears it. */
-type HolderFault = (hosts: TestHosts, host: TestHost) => Promise<() => Promise<void>>;
+type HolderFault = (hosts: TestHosts, host: TestHost) => Promise<() => Promise<unknown>>;
 
 export const holderFaults = {
   async cable(hosts, host) {
@@ -25,9 +25,10 @@ export const holderFaults = {
   },
 } satisfies Record<string, HolderFault>;
 
-export async function runNft(host: TestHost, script: string): Promise<void> {
-  const { code, stderr } = await host.run('nft', [script]);
+export async function runNft(host: TestHost, script: string): Promise<string> {
+  const { code, stdout, stderr } = await host.run('nft', [script]);
   assert(code === 0, stderr);
+  return stdout;
 }
 
 /** Returns the hosts whose interface has `address`. */

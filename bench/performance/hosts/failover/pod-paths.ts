@@ -3,6 +3,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 
 import type { Caller } from '../../../../sim/live/test-hosts/service-calls.ts';
+import { runNft } from '../../../../sim/live/test-hosts/holder-faults.ts';
 import type { TestHost } from '../../../../sim/live/test-hosts/test-host.ts';
 import { TestHosts } from '../../../../sim/live/test-hosts/test-hosts.ts';
 import { assert, must } from '../../../../src/base/assert.ts';
@@ -83,10 +84,4 @@ async function measureOutage(callers: readonly Caller[], since: number): Promise
 
 async function usesAllPods(host: TestHost): Promise<boolean> {
   return /random mod 3 .*:8080/.test(await runNft(host, 'list table ip kube-proxy'));
-}
-
-async function runNft(host: TestHost, script: string): Promise<string> {
-  const { code, stdout, stderr } = await host.run('nft', [script]);
-  assert(code === 0, stderr);
-  return stdout;
 }
