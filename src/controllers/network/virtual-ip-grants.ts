@@ -46,10 +46,8 @@ export function grantVirtualIps(
   };
   const rivalOf = (service: Service, ip: string): Service | undefined =>
     ip === apiIp ? undefined : users.get(ip)?.find((user) => !mayShare(user, service));
-  const problemOf = (service: Service, ip: string): string | undefined => {
+  const obstacleOf = (service: Service, ip: string): string | undefined => {
     if (!hasIpv4(service)) return 'virtual IPs need a Service with the family IPv4';
-    if (occupiedIps.includes(ip))
-      return `another machine has it, which \`ip neighbor show ${ip}\` identifies`;
     if (ip === apiIp) return undefined;
     const rival = rivalOf(service, ip);
     if (rival !== undefined) return `Service ${keyOf(rival)} of another namespace has it`;
@@ -59,6 +57,12 @@ export function grantVirtualIps(
     const usedCount = [...users.keys()].filter((each) => each !== apiIp).length;
     return usedCount < poolAddressesMax ? undefined : `at most ${poolAddressesMax} addresses can be in use`;
   };
+  // Only an address without an obstacle is probed again, so for others `occupiedIps` may be out of date.
+  const problemOf = (service: Service, ip: string): string | undefined =>
+    obstacleOf(service, ip) ??
+    (occupiedIps.includes(ip)
+      ? `another machine has it, which \`ip neighbor show ${ip}\` identifies`
+      : undefined);
 
   for (const service of services) {
     const ip = grantedIpOf(service);

@@ -177,6 +177,15 @@ it('skips the addresses of other machines, and takes back one that its holder fi
   expect(['web', 'pinned'].map(ips)).toEqual([['10.0.0.10'], ['10.0.0.8']]);
 });
 
+it('stops blaming another machine as soon as the requested address has left the pool', async () => {
+  startWithVirtualIps().strangers = ['10.0.0.8'];
+  await putPool('10.0.0.8');
+  await putService('pinned', [80], { loadBalancerIP: '10.0.0.8' });
+  expect(messageOf('pinned')).toContain('another machine has it');
+  await putPool('10.0.0.9');
+  expect(messageOf('pinned')).toContain('neither the --virtual-ip nor a usable address');
+});
+
 it.each([
   [{ 'metallb.io/loadBalancerIPs': '10.0.0.53' }, '10.0.0.53', /^Normal/],
   [{ 'kube-vip.io/loadbalancerIPs': 'fd00::1, 10.0.0.53' }, '10.0.0.53', /^Warning: ignoring "fd00::1"/],
