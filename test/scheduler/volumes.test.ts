@@ -1,7 +1,8 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 
 import type { PersistentVolume, PersistentVolumeClaim, StorageClass } from '../../src/api/types/storage.ts';
 import type { ObjectInput } from '../../src/scheduler/core.ts';
+import { defaultPolicy } from '../../src/scheduler/policies/registry.ts';
 import { CoreDriver } from './core-driver.ts';
 
 /** Tests the placement of pods with volumes, on three nodes in separate zones. */
@@ -14,8 +15,8 @@ const metadata = (name: string) => ({
 });
 const zone = 'topology.kubernetes.io/zone';
 
-function world(): CoreDriver {
-  const host = new CoreDriver();
+function world(...plugins): CoreDriver {
+  const host = new CoreDriver({}, ...plugins);
   for (const name of ['a', 'b', 'c']) host.node(name, { labels: { [zone]: `zone-${name}` } });
   return host;
 }
@@ -113,6 +114,23 @@ describe('a pod with volumes', () => {
     claim(host, 'data', '', { storageClassName: 'late' }, undefined, 'c');
     host.pod('p', using('data'));
     expect(host.decide()).toEqual(['p → c']);
+  });
+
+  it('stops waiting for its claim after ten minutes', async () => {
+    let reserved;
+    const host = world({ name: 'Spy', reserve: (pod) => void (reserved = pod) });
+    storageClass(host, 'late');
+    claim(host, 'data', '', { storageClassName: 'late' }, undefined, 'c');
+    host.pod('p', using('data'));
+    host.decide();
+    const annotations = { 'volume.kubernetes.io/selected-node': 'c' };
+    const waiting = { metadata: { ...metadata('data'), annotations }, spec: { volumeName: 'missing' } };
+    const claims = { patch() {}, get: () => waiting, watch: vi.fn(() => []) };
+    const { plugin } = defaultPolicy.plugins.find((each) => each.plugin.name === 'VolumeBinding');
+    await expect(plugin.preBind(reserved, 'c')({ resource: () => claims })).rejects.toThrow(
+      'timed out waiting for claim default/data',
+    );
+    expect(claims.watch.mock.calls).toMatchObject([[{ timeoutSeconds: 600 }]]);
   });
 
   const report = {
