@@ -1,5 +1,5 @@
 import { rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { availableParallelism, tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 import { defineConfig } from 'vitest/config';
@@ -40,6 +40,10 @@ export default defineConfig({
           exclude: [...system, slow],
           // The default of Node.js 24. With the 16 MiB of earlier versions, short-lived objects get promoted.
           execArgv: ['--max-semi-space-size=64'],
+          // Some files wait for timers or processes, so a further worker keeps the cores busy. vitest requires a
+          // separate group for a project with its own number of workers.
+          maxWorkers: availableParallelism() + 1,
+          sequence: { groupOrder: 1 },
           // Lets the API servers of test/apiserver/harness.ts share one bootstrap.
           provide: { reusesBootstrap: true },
         },
