@@ -209,7 +209,8 @@ export class Transport {
       self: id,
       members: () => this.#discovery.members(),
       announcedUrlOf: (member) =>
-        member === id ? options.announcedPeerUrl : this.peers.announcedUrlOf(member),
+        member === id ? options.announcedPeerUrl : this.peers.urlOf(member, 'peerUrl'),
+      recordedUrlOf: (member) => this.peers.urlOf(member, 'recordedUrl'),
       update: handler.updatePeerUrl,
       changed: () => this.updatePeers(),
       isStopped: () => lifecycle.stopped,
@@ -244,6 +245,10 @@ export class Transport {
         must(options.cluster.members.find(({ name }) => name === options.name)).peerAddress,
       ],
       peerUrl: options.announcedPeerUrl,
+      recordedUrl:
+        options.announcedPeerUrl === undefined
+          ? () => this.#discovery.members().find((member) => member.id === id)?.peerUrls[0]
+          : undefined,
       peer: (member) => this.#peer(member),
       isRemoved: (member) => state.machine.membership.isRemoved(member),
       hasReplaced: (other) => state.machine.replacedClusters.has(other),

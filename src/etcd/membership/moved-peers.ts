@@ -5,9 +5,14 @@
  * change the membership itself. It therefore announces its peer URL in every handshake. A peer that has another URL on
  * record dials the announced one, and proposes it for the membership.
  *
+ * A member that is not told its URL is moved with MemberUpdate instead. A peer that has missed the update could not
+ * respond to it as the leader, and so would never receive the update. Such a member therefore sends the URL that it
+ * has on record, and the peer dials that one until its own log has caught up.
+ *
  * Invariants:
  * - A1: An announced URL is used only after this cluster has responded there, so a wrong one changes nothing.
  * - A2: Following a member needs no quorum, so several members can move at the same time.
+ * - A3: A recorded URL is never proposed, because its sender may be the one that lags.
  */
 
 import type { Platform } from '../../platform/platform.ts';
@@ -27,6 +32,8 @@ export interface MovedPeersOptions {
   readonly members: () => readonly ClusterMember[];
   /** Returns the URL that a member announces on its newest open link. For this member, it is its own URL. */
   readonly announcedUrlOf: (member: MemberId) => string | undefined;
+  /** Returns the URL that a member which announces none has for itself, by its newest open link. */
+  readonly recordedUrlOf: (member: MemberId) => string | undefined;
   /** Changes a member's peer URL in the membership. Rejects with an EtcdError. */
   readonly update: (member: MemberId, peerUrl: string) => Promise<void>;
   /** Called when the result of `withCurrentUrl` has changed for a member. */
@@ -64,12 +71,14 @@ export class MovedPeers {
   }
 
   #newUrlOf(id: MemberId): string | undefined {
-    const { self, members, announcedUrlOf } = this.#options;
+    const { self, members, announcedUrlOf, recordedUrlOf } = this.#options;
     // Only another member can verify this member's URL, unless there is none.
     if (id === self && members().length > 1) return undefined;
-    const url = announcedUrlOf(id);
     const member = members().find((each) => each.id === id);
-    return url === undefined || member?.peerUrls.includes(url) !== false ? undefined : url;
+    if (member === undefined) return undefined;
+    const url = announcedUrlOf(id);
+    if (url !== undefined) return member.peerUrls.includes(url) ? undefined : url;
+    return recordedUrlOf(id) === member.peerUrls[0] ? undefined : recordedUrlOf(id);
   }
 
   #holderOf(url: string): ClusterMember | undefined {
@@ -77,10 +86,15 @@ export class MovedPeers {
   }
 
   async #follow(id: MemberId): Promise<void> {
-    const { platform, changed, isStopped } = this.#options;
+    const { platform, announcedUrlOf, changed, isStopped } = this.#options;
     const object = `new address of the member ${id}`;
     let loggedProblem: string | undefined;
     for (let url = this.#newUrlOf(id); url !== undefined && !isStopped(); url = this.#newUrlOf(id)) {
+      if (announcedUrlOf(id) === undefined) {
+        await this.#verifyRecorded(id, url);
+        await platform.clock.sleep(retryMillis);
+        continue;
+      }
       const problem = (await this.#verify(id, url)) ?? (await this.#record(id, url));
       if (problem === undefined) continue;
       platform.lastingErrors?.publish({ component: 'store', object, cause: problem });
@@ -115,6 +129,23 @@ export class MovedPeers {
     this.#verified.set(id, url);
     if (!isStopped()) changed();
     return undefined;
+  }
+
+  /** Starts to dial `url` if the member that responds there has the same record. It fails if the sender lags. */
+  async #verifyRecorded(id: MemberId, url: string): Promise<void> {
+    const { platform, clusterId, changed, isStopped } = this.#options;
+    const address = addressOf(url);
+    if (address === undefined || this.#verified.get(id) === url) return;
+    try {
+      const listing = await queryMembers(platform, address);
+      const listedUrl = listing.members.find((member) => member.id === id)?.peerUrls[0];
+      if (listing.clusterId !== clusterId || listedUrl !== url) return;
+    } catch (error) {
+      platform.logger.debug('failed to verify the URL of a member', { member: id, error: String(error) });
+      return;
+    }
+    this.#verified.set(id, url);
+    if (!isStopped()) changed();
   }
 
   /** Proposes the URL. Returns the problem if the membership does not have it afterwards. */

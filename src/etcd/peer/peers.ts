@@ -42,6 +42,8 @@ export interface PeersOptions {
   readonly listen: readonly Address[];
   /** The peer URL that this member announces, if any. */
   readonly peerUrl?: string | undefined;
+  /** Without `peerUrl`, returns this member's URL in its membership. Call `setMembers` when it changes. */
+  readonly recordedUrl?: (() => string | undefined) | undefined;
   /** Returns the peer if it is currently allowed to connect. */
   readonly peer: (member: MemberId) => Peer | undefined;
   readonly isRemoved: (member: MemberId) => boolean;
@@ -68,6 +70,7 @@ interface InboundLink {
   readonly memberId: MemberId;
   readonly release: string | undefined;
   readonly peerUrl: string | undefined;
+  readonly recordedUrl: string | undefined;
 }
 
 /**
@@ -83,6 +86,8 @@ export class Peers {
   /** The open inbound links, in the order in which they were accepted. */
   readonly #accepted = new Map<Link, InboundLink>();
   #listeners: Listener[] = [];
+  /** The `recordedUrl` in the handshakes of the outbound links. */
+  #recordedUrl: string | undefined;
   #stopped = false;
 
   constructor(platform: Platform, options: PeersOptions) {
@@ -104,12 +109,18 @@ export class Peers {
     }
   }
 
-  /** Connects to exactly these members from now on. Reconnects to a member whose address has changed. */
+  /**
+   * Connects to exactly these members from now on. Reconnects to a member whose address has changed, and to all if
+   * the handshake has.
+   */
   setMembers(members: ReadonlyMap<MemberId, Peer>): void {
     if (this.#stopped) return;
+    const previousUrl = this.#recordedUrl;
+    this.#recordedUrl = this.#options.recordedUrl?.() ?? previousUrl;
+    const isHelloCurrent = this.#recordedUrl === previousUrl;
     for (const [id, dialled] of this.#dialled) {
       const peer = members.get(id);
-      if (peer !== undefined && sameAddress(peer.address, dialled.address)) continue;
+      if (isHelloCurrent && peer !== undefined && sameAddress(peer.address, dialled.address)) continue;
       dialled.stop();
       this.#dialled.delete(id);
     }
@@ -134,11 +145,11 @@ export class Peers {
     return newest;
   }
 
-  /** Returns the peer URL that a member announced on its newest open inbound link that has one. */
-  announcedUrlOf(member: MemberId): string | undefined {
+  /** Returns a URL from a member's handshake, on its newest open inbound link that has one. */
+  urlOf(member: MemberId, field: 'peerUrl' | 'recordedUrl'): string | undefined {
     return [...this.#accepted.values()].findLast(
-      ({ memberId, peerUrl }) => memberId === member && peerUrl !== undefined,
-    )?.peerUrl;
+      (link) => link.memberId === member && link[field] !== undefined,
+    )?.[field];
   }
 
   /**
@@ -215,13 +226,14 @@ export class Peers {
             reject(rejection);
             return;
           }
-          const { memberId, release, peerUrl } = hello as Hello;
+          const { memberId, release, peerUrl, recordedUrl } = hello as Hello;
           from = memberId;
           version = peerVersionOf(hello.protocol);
           this.#accepted.set(link, {
             memberId,
             release: isRelease(release) ? release : undefined,
             peerUrl: typeof peerUrl === 'string' ? peerUrl : undefined,
+            recordedUrl: typeof recordedUrl === 'string' ? recordedUrl : undefined,
           });
           if (hello.purpose === 'snapshot') snapshot = this.#options.receiveSnapshot(from, link);
           this.#dialled.get(memberId)?.dialBack();
@@ -387,7 +399,9 @@ class DialledPeer {
   }
 }
 
-function helloOf({ clusterId, self: memberId, release, peerUrl }: PeersOptions): Hello {
+function helloOf(options: PeersOptions): Hello {
+  const { clusterId, self: memberId, release, peerUrl } = options;
+  const recordedUrl = options.recordedUrl?.();
   return {
     type: 'hello',
     protocol: peerProtocol,
@@ -396,6 +410,7 @@ function helloOf({ clusterId, self: memberId, release, peerUrl }: PeersOptions):
     release,
     purpose: 'messages',
     ...(peerUrl !== undefined && { peerUrl }),
+    ...(recordedUrl !== undefined && { recordedUrl }),
   };
 }
 

@@ -61,6 +61,8 @@ export interface Hello {
   readonly purpose: 'messages' | 'snapshot';
   /** The URL at which the sender accepts peers now. See membership/moved-peers.ts. */
   readonly peerUrl?: string;
+  /** Sent in place of `peerUrl`: the sender's URL in its own copy of the membership. */
+  readonly recordedUrl?: string;
 }
 
 /**
@@ -84,6 +86,8 @@ export const peerFormat = new Format<unknown>('peer protocol', 2, [
   // Version 3 adds the optional `peerUrl` to the handshake.
   unchanged,
   // Version 4 adds the optional `canWin` to disk reports.
+  unchanged,
+  // Version 5 adds the optional `recordedUrl` to the handshake.
   unchanged,
 ]);
 

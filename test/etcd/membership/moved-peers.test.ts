@@ -8,8 +8,8 @@ import { engine } from '../../sim/engine/engine.ts';
 
 const urlOf = (address) => `http://${address}:2380`;
 
-/** Starts members that announce their address. Each starts at `NAME-old`. */
-async function startMembers(names) {
+/** Starts members that by default announce their address. Each starts at `NAME-old`. */
+async function startMembers(names, { announces = true } = {}) {
   const world = new World({ seed: 1, engine });
   const settings = new Map(names.map((name) => [name, { address: `${name}-old`, hints: [] }]));
   const members = new Map();
@@ -28,7 +28,7 @@ async function startMembers(names) {
         dataDirectory: '/data',
         backends: new JournalBackends(platform),
         listenPeer: [{ host: '0.0.0.0', port: 2380 }],
-        announcedPeerUrl: urlOf(announced),
+        announcedPeerUrl: announces ? urlOf(announced) : undefined,
         peerHints: hints.map((hint) => ({ host: hint, port: 2380 })),
       });
       members.set(name, member);
@@ -51,6 +51,14 @@ async function startMembers(names) {
     world,
     run,
     recordedBy,
+    /** Waits for a call to one member, which receives a function from names to IDs. */
+    async call(name, operation) {
+      let isDone = false;
+      const idOf = (other) => members.get(other).id;
+      world.schedule(0, 'call', () => void operation(members.get(name), idOf).then(() => (isDone = true)));
+      expect(await run({ until: () => isDone })).toBe('until');
+    },
+    leader: () => names.find((name) => members.get(name).id === members.get(name).leader),
     /** Restarts members with other settings, all at the same time. */
     move(changes) {
       for (const name of Object.keys(changes)) {
@@ -124,6 +132,34 @@ describe('a member that restarts at another address', () => {
     const cluster = await startMembers(three);
     cluster.move({ a: { address: 'a-old', announced } });
     await cluster.run({ forMillis: 10_000 });
+    await cluster.expectSettled();
+  });
+});
+
+describe('a member that announces no address, and is moved with MemberUpdate', () => {
+  it('is followed as the leader by a member that has missed the update', async () => {
+    const cluster = await startMembers(['a', 'b', 'c'], { announces: false });
+    const leader = cluster.leader();
+    const [lagging, other] = ['a', 'b', 'c'].filter((name) => name !== leader);
+    cluster.world.host(lagging).crash();
+    await cluster.call(leader, (member) => member.memberUpdate(member.id, [urlOf('new')]));
+    await cluster.run({ forMillis: 1000 });
+    cluster.move({ [leader]: { address: 'new' } });
+    await cluster.expectSettled([leader, other]);
+    if (cluster.leader() !== leader)
+      await cluster.call(other, (member, idOf) => member.moveLeader(idOf(leader)));
+    cluster.move({ [lagging]: { address: `${lagging}-old` } });
+    await cluster.expectSettled();
+  });
+
+  it('keeps its new address if it has missed the update itself', async () => {
+    const cluster = await startMembers(['a', 'b', 'c'], { announces: false });
+    const lagging = cluster.leader() === 'a' ? 'b' : 'a';
+    cluster.world.host(lagging).crash();
+    await cluster.call(cluster.leader(), (member, idOf) =>
+      member.memberUpdate(idOf(lagging), [urlOf('new')]),
+    );
+    cluster.move({ [lagging]: { address: 'new' } });
     await cluster.expectSettled();
   });
 });

@@ -5,20 +5,15 @@ import { Peers } from '../../../src/etcd/peer/peers.ts';
 import type { MemberId } from '../../../src/raft/types.ts';
 import { engine } from '../../sim/engine/engine.ts';
 
-/**
- * Returns the removals that a member reports when the peer that it dials responds to its hello with
- * `response`.
- */
-async function removalsAfter(response: unknown): Promise<unknown[]> {
+const address = { host: 'b', port: 2380 };
+const members = new Map([['b' as MemberId, { address, user: 'b' }]]);
+
+/** Runs a member that dials a peer for one second. */
+async function dial(onHello, options, afterStart = async (_peers, _clock) => {}): Promise<void> {
   const world = new World({ seed: 1, engine });
-  const address = { host: 'b', port: 2380 };
-  const [onHello, removed] = [vi.fn(), vi.fn<(reason: string) => void>()];
   world.addHost('b', { identity: { user: 'b', groups: [] } }).boot(async ({ network }) => {
     await network.links.listen(address, (link) => ({
-      message() {
-        onHello();
-        link.send(response);
-      },
+      message: (hello) => onHello(hello, link),
       closed() {},
     }));
   });
@@ -37,15 +32,40 @@ async function removalsAfter(response: unknown): Promise<unknown[]> {
       reachable() {},
       unknownPeer() {},
       identified() {},
-      removed,
+      removed() {},
+      ...options,
     });
     await peers.start();
-    peers.setMembers(new Map([['b' as MemberId, { address, user: 'b' }]]));
+    peers.setMembers(members);
+    await afterStart(peers, platform.clock);
   });
   await world.run({ forMillis: 1000 });
+}
+
+/**
+ * Returns the removals that a member reports when the peer that it dials responds to its hello with
+ * `response`.
+ */
+async function removalsAfter(response: unknown): Promise<unknown[]> {
+  const onHello = vi.fn((_hello, link) => link.send(response));
+  const removed = vi.fn<(reason: string) => void>();
+  await dial(onHello, { removed });
   expect(onHello).toHaveBeenCalled();
   return [...new Set(removed.mock.calls.flat())];
 }
+
+it('repeats its handshake only when its own recorded URL has changed', async () => {
+  const sent: string[] = [];
+  let url: string | undefined = 'http://old:2380';
+  const onHello = ({ recordedUrl }) => sent.push(recordedUrl);
+  await dial(onHello, { recordedUrl: () => url }, async (peers, clock) => {
+    for (url of ['http://old:2380', 'http://new:2380', 'http://new:2380', undefined]) {
+      peers.setMembers(members);
+      await clock.sleep(100);
+    }
+  });
+  expect(sent).toEqual(['http://old:2380', 'http://new:2380']);
+});
 
 it.each<[string, unknown, unknown[]]>([
   ['a removal', { type: 'refused', removed: true, reason: 'gone' }, ['gone']],
