@@ -85,10 +85,12 @@ class JobReconciler {
     if (job === undefined || (job.spec.managedBy ?? controllerName) !== controllerName) return;
     // Check expectations before reading the cache, so that an event in between is not missed.
     const expectationsSatisfied = this.#pods.expectationsSatisfied(key);
-    const isOver = isJobFinished(job) || job.metadata.deletionTimestamp !== undefined;
+    const isDeleted = job.metadata.deletionTimestamp !== undefined;
+    const isOver = isJobFinished(job) || isDeleted;
     const pods = isOver ? this.#pods.controlledBy(job) : await this.#pods.claim(job);
-    // A pod that reached the cache only after its Job had finished would otherwise keep running.
-    const late = isJobFinished(job) ? pods.filter((pod) => isTracked(pod) && isPodActive(pod)) : [];
+    // A pod that reached the cache only after its Job had finished would otherwise keep running. The pods of
+    // a deleted Job are left to the garbage collector, because the deletion may orphan them.
+    const late = isOver && !isDeleted ? pods.filter((pod) => isTracked(pod) && isPodActive(pod)) : [];
     if (late.length > 0) return this.#podControl.delete(job, late);
     if (isOver) return this.#setTracked(pods.filter(isTracked), false);
     if (!expectationsSatisfied) return;
