@@ -236,12 +236,13 @@ function checkRecorded({ object: pod, previous, isRemoval, state }: Write<Pod>):
 }
 
 /** With `backoffLimitPerIndex`, the last failed pod of an open index holds its failure count. */
-function checkReplaced({ object: pod, view, state }: Write<Pod>): Problem {
+function checkReplaced({ object: pod, previous, view, state }: Write<Pod>): Problem {
   const job = jobOf(pod, state);
   if (
     job?.spec.backoffLimitPerIndex === undefined ||
     pod.status?.phase !== 'Failed' ||
-    hasFinalizer(pod, trackingFinalizer)
+    hasFinalizer(pod, trackingFinalizer) ||
+    !hasFinalizer(previous!, trackingFinalizer)
   )
     return undefined;
   const isOpen = (one: Job) =>
