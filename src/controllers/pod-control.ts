@@ -3,7 +3,7 @@ import type { ApiObject, NewObject, ObjectMeta } from '../api/types/meta.ts';
 import type { Pod, PodTemplateSpec } from '../api/types/pod.ts';
 import type { ResourceClient } from '../client/api-client.ts';
 import type { EventRecorder } from '../client/event-recorder.ts';
-import { keyOf } from '../client/informer.ts';
+import { keyOf, type Lister } from '../client/informer.ts';
 import { pods } from '../client/resources.ts';
 import type { WorkQueue } from '../client/work-queue.ts';
 import type { ControllerContext } from './controller.ts';
@@ -40,12 +40,18 @@ export function podFromTemplate(
 /** Creates and deletes pods for an owner, and records expectations and events (kube: RealPodControl). */
 export class PodControl {
   readonly #pods: ResourceClient<Pod>;
+  readonly #cache: Lister<Pod>;
   readonly #recorder: EventRecorder;
   readonly #queue: WorkQueue;
   readonly #expectations: Expectations;
 
-  constructor({ client, recorder }: ControllerContext, queue: WorkQueue, expectations: Expectations) {
+  constructor(
+    { client, informers, recorder }: ControllerContext,
+    queue: WorkQueue,
+    expectations: Expectations,
+  ) {
     this.#pods = client.resource(pods);
+    this.#cache = informers.get(pods).lister;
     this.#recorder = recorder;
     this.#queue = queue;
     this.#expectations = expectations;
@@ -92,9 +98,14 @@ export class PodControl {
 
   async delete(owner: ApiObject, victims: readonly Pod[]): Promise<void> {
     const key = owner.metadata.uid;
+    // A deletion may have reached the cache since the reconcile read it. No further event would report that one.
+    const unobserved = victims.filter((pod) => {
+      const cached = this.#cache.get(keyOf(pod))?.metadata;
+      return cached?.uid !== pod.metadata.uid || cached.deletionTimestamp === undefined;
+    });
     this.#expectations.expectDeletions(
       key,
-      victims.map(({ metadata }) => metadata.uid),
+      unobserved.map(({ metadata }) => metadata.uid),
     );
     await forEachParallel(victims, async (pod) => {
       const { name, namespace = '', uid } = pod.metadata;
