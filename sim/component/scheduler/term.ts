@@ -111,12 +111,16 @@ export class Term {
     // Extenders receive the nodes that are feasible before any member of a gang is placed.
     const fits: Term['fits'] = (pod, node, others) =>
       this.fits(pod, node, others) && (!this.#hasExtenders || this.fits(pod, node, placed));
+    // A queue policy may place a pod on a cordoned node, but does not count that node as free capacity.
+    const fitsUncordoned: Term['fits'] = (pod, node, others) =>
+      node.spec.unschedulable !== true && fits(pod, node, others);
     return [...new Set(pending.map(unitOf))].flatMap((unit) => {
       const members = pending.filter((pod) => unitOf(pod) === unit);
       const count = all.filter((pod) => unitOf(pod) === unit).length;
       const isComplete = members.every((pod) => count >= (gangOfPod(pod)?.podCountMin ?? 1));
       // Without a queue policy, an attempt begins with the member that leaves the queue first.
       const orders = hasQueue ? [members] : members.map((first, i) => [first, ...members.toSpliced(i, 1)]);
+      if (hasQueue && !this.allFit(members, placed, fitsUncordoned)) return [];
       return isComplete && orders.every((order) => this.allFit(order, placed, fits)) ? [members] : [];
     });
   }
