@@ -5,7 +5,7 @@
  * change the membership itself. It therefore announces its peer URL in every handshake. A peer that has another URL on
  * record dials the announced one, and proposes it for the membership.
  *
- * A member that is not told its URL is moved with MemberUpdate instead. A peer that has missed the update could not
+ * A member that announces no URL is moved with MemberUpdate instead. A peer that has missed the update could not
  * respond to it as the leader, and so would never receive the update. Such a member therefore sends the URL that it
  * has on record, and the peer dials that one until its own log has caught up.
  *
