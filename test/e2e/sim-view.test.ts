@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { chromium, type Browser, type Page } from 'playwright-core';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 
 import { requires } from '../requirements.ts';
 import { findChromium } from '../tools.ts';
@@ -66,7 +66,14 @@ duration: 30s
 remedy: {cluster: {agents: [{capacity: {memory: 16Gi}}]}}
 `);
 
-describe('the simulation viewer', requires('chromium'), () => {
+/**
+ * These limits only end a hang. A cluster's rerun needs 10 s of CPU time, and in CI the whole browser may get a
+ * tenth of a core.
+ */
+const rerunMillisMax = 300_000;
+const testMillisMax = 600_000;
+
+describe('the simulation viewer', { ...requires('chromium'), timeout: testMillisMax }, () => {
   const directory = mkdtempSync(join(tmpdir(), 'drydock-view-'));
   let browser: Browser;
 
@@ -91,6 +98,8 @@ describe('the simulation viewer', requires('chromium'), () => {
   /** Opens a page. Fails the test if the page throws or makes a network request. */
   async function open(path: string, hash = ''): Promise<Page> {
     const page = await browser.newPage({ viewport: { width: 1500, height: 1000 } });
+    // An open page keeps requesting frames. On a busy machine, that starves the pages of later tests.
+    onTestFinished(() => page.close());
     page.on('pageerror', (error) => expect.unreachable(String(error)));
     page.on('request', (request) => expect(request.url()).toMatch(/^(file|blob|data):/));
     await page.goto(`file://${path}${hash}`);
@@ -98,134 +107,125 @@ describe('the simulation viewer', requires('chromium'), () => {
     return page;
   }
 
-  it(
-    'shows an outage in the top bar and on its Node, and both runs of a pair',
-    { timeout: 120_000 },
-    async () => {
-      const page = await open(view(outgrown, 1));
-      const isBarRedAtEnd = () =>
-        page.evaluate(`(() => {
+  /** A page draws the result of an input in its next frame. */
+  async function nextFrame(page: Page): Promise<void> {
+    await page.evaluate('new Promise(requestAnimationFrame)');
+  }
+
+  it('shows an outage in the top bar and on its Node, and both runs of a pair', async () => {
+    const page = await open(view(outgrown, 1));
+    const isBarRedAtEnd = () =>
+      page.evaluate(`(() => {
         const canvas = document.querySelector('header canvas');
         const [red, green] = canvas.getContext('2d').getImageData(0.95 * canvas.width, 22, 1, 1).data;
         return red > green;
       })()`);
-      const pressures = page.locator('#health .failed[title*=MemoryPressure]');
-      expect(await page.textContent('#verdict')).toBe('reproduced');
-      expect(await page.textContent('#pair')).toContain('sets cluster.agents');
-      expect(await isBarRedAtEnd()).toBe(true);
-      expect(await pressures.count()).toBeGreaterThan(0);
-      await page.click('#show-remedy');
-      await page.waitForSelector('#show-remedy[aria-pressed=true]');
-      await page.waitForFunction(`document.querySelector('#clock').textContent !== ''`);
-      expect(await isBarRedAtEnd()).toBe(false);
-      expect(await pressures.count()).toBe(0);
-    },
-  );
+    const pressures = page.locator('#health .failed[title*=MemoryPressure]');
+    expect(await page.textContent('#verdict')).toBe('reproduced');
+    expect(await page.textContent('#pair')).toContain('sets cluster.agents');
+    expect(await isBarRedAtEnd()).toBe(true);
+    expect(await pressures.count()).toBeGreaterThan(0);
+    await page.click('#show-remedy');
+    await page.waitForSelector('#show-remedy[aria-pressed=true]');
+    await page.waitForFunction(`document.querySelector('#clock').textContent !== ''`);
+    expect(await isBarRedAtEnd()).toBe(false);
+    expect(await pressures.count()).toBe(0);
+  });
 
-  it('navigates through time, and stores the position in its URL', { timeout: 120_000 }, async () => {
+  it('navigates through time, and stores the position in its URL', async () => {
     const page = await open(view(scenario, 2), '#t=0&from=0&to=1000');
     expect(await page.textContent('#verdict')).toBe('passed');
     const members = page.locator('table', { hasText: 'server-1' }).first();
     const before = await members.textContent();
     for (let i = 0; i < 30; i++) await page.keyboard.press('ArrowRight');
+    await nextFrame(page);
     const after = await page.textContent('#clock');
     expect(Number.parseFloat(after!)).toBeGreaterThan(0);
     await page.mouse.click(1200, 70);
-    await page.waitForTimeout(100);
+    await nextFrame(page);
     expect(await members.textContent()).not.toBe(before);
     expect(await members.textContent()).toContain('leader');
     expect(page.url()).toMatch(/#scenario=viewed&seed=2&t=\d/);
     const again = await open(join(directory, 'viewed.html'), new URL(page.url()).hash);
     expect(await again.textContent('#clock')).toBe(await page.textContent('#clock'));
     await again.keyboard.press('Space');
-    await again.waitForTimeout(300);
-    expect(await again.textContent('#clock')).not.toBe(await page.textContent('#clock'));
+    await expect.poll(() => again.textContent('#clock')).not.toBe(await page.textContent('#clock'));
     await saveScreenshot(page, 'sim-view');
   });
 
-  it(
-    'reruns the simulation with the same seed, another seed, a reseeded continuation, and without a step',
-    { timeout: 240_000 },
-    async () => {
-      const page = await open(view(scenario, 5));
-      const traceOf = async (): Promise<string> => {
-        await page.waitForFunction(
-          `!document.querySelector('#status').textContent.startsWith('running')`,
-          null,
-          {
-            timeout: 60_000,
-          },
-        );
-        return (await page.getAttribute('section[data-trace]', 'data-trace'))!;
-      };
-      const { report } = JSON.parse(
-        execFileSync(
-          process.execPath,
-          [drydock, 'sim', 'view', join(directory, 'viewed.yaml'), '--seed', '6', '--json'],
-          {
-            maxBuffer: 1 << 30,
-          },
-        ).toString(),
-      ) as { report: { traceHash: string } };
-      await page.click('#run');
-      await page.waitForSelector('section[data-trace]', { timeout: 60_000 });
-      expect(await page.textContent('#status')).toContain('the same history, to the last packet');
-      await page.fill('#seed', '6');
-      await page.click('#run');
-      expect(await traceOf()).toBe(report.traceHash);
-      expect(await page.textContent('#status')).toContain('The two histories part at');
-      await page.click('#fork');
-      expect(await traceOf()).not.toBe(report.traceHash);
-      await page.uncheck('input[aria-label="keep step 3"]');
-      await page.click('#without');
-      await traceOf();
-      expect(await page.textContent('#status')).toMatch(/seed 5 without 1 of the steps: passed/);
-      await saveScreenshot(page, 'sim-view-futures');
-    },
-  );
+  it('reruns the simulation with the same seed, another seed, a reseeded continuation, and without a step', async () => {
+    const page = await open(view(scenario, 5));
+    const traceOf = async (): Promise<string> => {
+      await page.waitForFunction(
+        `!document.querySelector('#status').textContent.startsWith('running')`,
+        null,
+        { timeout: rerunMillisMax },
+      );
+      return (await page.getAttribute('section[data-trace]', 'data-trace'))!;
+    };
+    const { report } = JSON.parse(
+      execFileSync(
+        process.execPath,
+        [drydock, 'sim', 'view', join(directory, 'viewed.yaml'), '--seed', '6', '--json'],
+        {
+          maxBuffer: 1 << 30,
+        },
+      ).toString(),
+    ) as { report: { traceHash: string } };
+    await page.click('#run');
+    await page.waitForSelector('section[data-trace]', { timeout: rerunMillisMax });
+    expect(await page.textContent('#status')).toContain('the same history, to the last packet');
+    await page.fill('#seed', '6');
+    await page.click('#run');
+    expect(await traceOf()).toBe(report.traceHash);
+    expect(await page.textContent('#status')).toContain('The two histories part at');
+    await page.click('#fork');
+    expect(await traceOf()).not.toBe(report.traceHash);
+    await page.uncheck('input[aria-label="keep step 3"]');
+    await page.click('#without');
+    await traceOf();
+    expect(await page.textContent('#status')).toMatch(/seed 5 without 1 of the steps: passed/);
+    await saveScreenshot(page, 'sim-view-futures');
+  });
 
-  it(
-    "opens at a cluster's violation, with its objects and the outage before it",
-    { timeout: 120_000 },
-    async () => {
-      const page = await open(view(lostReplica, 1));
-      const violation = page.locator('.violation');
-      expect(await page.textContent('#clock')).toBe(await violation.locator('.time').first().textContent());
-      expect(await violation.textContent()).toContain("'<img>' != ''` is false");
-      const replacement = await violation.locator('.involved li').textContent();
-      expect(replacement).toMatch(/^Pod default\/web-/);
-      expect(await page.getAttribute('#objects .marked', 'data-name')).toBe(replacement);
-      expect(`Pod default/${await page.textContent('.pod.marked')}`).toBe(replacement);
-      expect(await page.textContent('#availability .outage')).toMatch(/^full outage.*only replica of web/);
-      const titles = await page
-        .locator('#availability .requests')
-        .evaluateAll((bars) => bars.map(({ title }) => title));
-      expect(titles[0]).toMatch(/: (\d+) of \1 requests succeeded$/);
-      expect(titles.at(-1)).toMatch(/: 0 of \d+ requests succeeded$/);
-      expect((await page.locator('ol.steps').boundingBox())!.y).toBeLessThan(300);
-      expect(await page.locator('.caches').isVisible()).toBe(false);
-      expect(await page.textContent('#chain')).toMatch(/step.*crash.*lost power.*violation.*'<img>'/);
-      expect(await page.locator('#chain img').count()).toBe(0);
-      expect(await page.locator('#health .state').allTextContents()).toContain('no power');
-      // The lost pod's phase is still Running.
-      expect(await page.locator('.pod.healthy').count()).toBe(0);
-      await saveScreenshot(page, 'sim-view-objects');
+  it("opens at a cluster's violation, with its objects and the outage before it", async () => {
+    const page = await open(view(lostReplica, 1));
+    const violation = page.locator('.violation');
+    expect(await page.textContent('#clock')).toBe(await violation.locator('.time').first().textContent());
+    expect(await violation.textContent()).toContain("'<img>' != ''` is false");
+    const replacement = await violation.locator('.involved li').textContent();
+    expect(replacement).toMatch(/^Pod default\/web-/);
+    expect(await page.getAttribute('#objects .marked', 'data-name')).toBe(replacement);
+    expect(`Pod default/${await page.textContent('.pod.marked')}`).toBe(replacement);
+    expect(await page.textContent('#availability .outage')).toMatch(/^full outage.*only replica of web/);
+    const titles = await page
+      .locator('#availability .requests')
+      .evaluateAll((bars) => bars.map(({ title }) => title));
+    expect(titles[0]).toMatch(/: (\d+) of \1 requests succeeded$/);
+    expect(titles.at(-1)).toMatch(/: 0 of \d+ requests succeeded$/);
+    expect((await page.locator('ol.steps').boundingBox())!.y).toBeLessThan(300);
+    expect(await page.locator('.caches').isVisible()).toBe(false);
+    expect(await page.textContent('#chain')).toMatch(/step.*crash.*lost power.*violation.*'<img>'/);
+    expect(await page.locator('#chain img').count()).toBe(0);
+    expect(await page.locator('#health .state').allTextContents()).toContain('no power');
+    // The lost pod's phase is still Running.
+    expect(await page.locator('.pod.healthy').count()).toBe(0);
+    await saveScreenshot(page, 'sim-view-objects');
 
-      const deployment = page.locator('[data-name="Deployment default/web"]');
-      expect(await deployment.locator('.state').textContent()).toMatch(/^0 of 1 ready/);
-      // The Deployment's status outlasts its pod, so only the start of this period has a ready pod.
-      await deployment.locator('.healthy').click({ position: { x: 5, y: 5 } });
-      await deployment.locator('.state', { hasText: '1 of 1 ready' }).waitFor();
-      expect(await page.locator('.pod.healthy').count()).toBe(1);
-      expect(await page.textContent('#objects .marked .state')).toBe('');
+    const deployment = page.locator('[data-name="Deployment default/web"]');
+    expect(await deployment.locator('.state').textContent()).toMatch(/^0 of 1 ready/);
+    // The Deployment's status outlasts its pod, so only the start of this period has a ready pod.
+    await deployment.locator('.healthy').click({ position: { x: 5, y: 5 } });
+    await deployment.locator('.state', { hasText: '1 of 1 ready' }).waitFor();
+    expect(await page.locator('.pod.healthy').count()).toBe(1);
+    expect(await page.textContent('#objects .marked .state')).toBe('');
 
-      await page.click('#run');
-      await page.waitForSelector('section[data-trace]', { timeout: 60_000 });
-      expect(await page.textContent('#status')).toContain('the same history, to the last packet');
-    },
-  );
+    await page.click('#run');
+    await page.waitForSelector('section[data-trace]', { timeout: rerunMillisMax });
+    expect(await page.textContent('#status')).toContain('the same history, to the last packet');
+  });
 
-  it('highlights a violation', { timeout: 120_000 }, async () => {
+  it('highlights a violation', async () => {
     const page = await open(view(hopeless, 1));
     expect(await page.textContent('#verdict')).toBe('failed');
     expect(await page.textContent('.violation')).toMatch(
