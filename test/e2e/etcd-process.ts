@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 
 import { assert, must } from '../../src/base/assert.ts';
-import { tryBind, portMax, portMin } from '../../src/host/ports.ts';
+import { freePort } from '../free-port.ts';
 import { findTool } from '../tools.ts';
 
 const root = resolve(import.meta.dirname, '../..');
@@ -189,24 +189,6 @@ export async function startCluster(
   return members;
 }
 
-/** Test files run in parallel, so each worker has its own port range. */
-const portsEach = 500;
-const workers = (portMax - portMin) / portsEach;
-const worker = Number(process.env['DRYDOCK_TEST_PORT_RANGE'] ?? process.env['VITEST_POOL_ID'] ?? 0) % workers;
-let portsTaken = 0;
-
-/**
- * Returns two free ports on 127.0.0.1. They are not handed out again soon, because a member may be down for a
- * while.
- */
 export async function freePorts(): Promise<Ports> {
   return { client: await freePort(), peer: await freePort() };
-}
-
-async function freePort(): Promise<number> {
-  for (let attempt = 0; attempt < portsEach; attempt++) {
-    const port = portMin + worker * portsEach + (portsTaken++ % portsEach);
-    if ((await tryBind({ host: '127.0.0.1', port })) === undefined) return port;
-  }
-  throw new Error(`all ${portsEach} ports of worker ${worker} are busy`);
 }

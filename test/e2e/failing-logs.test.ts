@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { expect, it, onTestFinished } from 'vitest';
 
-import { freePorts } from '../../src/host/ports.ts';
+import { freePort } from '../free-port.ts';
 import { drydock } from './live-cluster.ts';
 
 const eventually = (read) => expect.poll(read, { timeout: 120_000, interval: 250 });
@@ -17,7 +17,7 @@ it('serves, restarts and stops while its logs are full, closed or not being read
   onTestFinished(() => rmSync(directory, { recursive: true, maxRetries: 5 }));
   const [data, policy, log] = ['server', 'policy.yaml', 'audit.log'].map((name) => join(directory, name));
   writeFileSync(policy, 'apiVersion: audit.k8s.io/v1\nkind: Policy\nrules:\n- level: Metadata\n');
-  const [port, peerPort] = await freePorts(2);
+  const [port, peerPort] = [await freePort(), await freePort()];
   const host = '127.0.0.1';
   function start(auditPath, output) {
     const flags = {

@@ -8,7 +8,7 @@ import { installObjects, prepareTest } from '../../../sim/scenario/controller-ru
 import { runPlan } from '../../../sim/scenario/controller-run/run-plan.ts';
 import { openNativeExecutor } from '../../../sim/live/native/native-executor.ts';
 import { serviceAccounts } from '../../../src/client/resources.ts';
-import { freePorts } from '../../../src/host/ports.ts';
+import { freePort } from '../../free-port.ts';
 import { packageDirectory } from '../../../src/host/program.ts';
 import { NetworkError } from '../../../src/platform/errors.ts';
 import { request, testWithWebhook } from '../search/controller-test/webhook-manifests.ts';
@@ -132,7 +132,7 @@ describe('the native executor', () => {
         response.end(JSON.stringify({ ...review, response: { uid: review.request?.uid, status: { message } } }));
       }).listen(process.env.PORT, '127.0.0.1', () => require('https').get(server + '/api/v1/namespaces/default/configmaps', options));`,
     );
-    const [port] = await freePorts(1);
+    const port = await freePort();
     const own = testWithWebhook(
       port,
       {
