@@ -91,7 +91,7 @@ export interface TestReport extends Omit<HealthResult, 'notTested'> {
   readonly outcome: Outcome;
   readonly failOn: FailLevel;
   readonly failOnGaps: GapLevel;
-  /** Whether one of the two flags was given. Otherwise only major gaps make the outcome `incomplete`. */
+  /** Whether one of the two flags was given. Otherwise most minor gaps leave the outcome `passed`. */
   readonly isFailOnExplicit: boolean;
   /** Set with `--since`. */
   readonly change?: ChangeSummary;
@@ -156,7 +156,9 @@ export function openGaps({
   untested,
   isFailOnExplicit,
 }: Pick<TestReport, 'untested' | 'isFailOnExplicit'>): readonly Untested[] {
-  return untested.filter((one) => one.isGap && one.isAccepted !== true && (isFailOnExplicit || isMajor(one)));
+  return untested
+    .filter(({ isGap, isAccepted }) => isGap && isAccepted !== true)
+    .filter((one) => isFailOnExplicit || isMajor(one) || one.mayAffectRequests === true);
 }
 
 function isMajor({ id, isMinor, isFatal }: Untested): boolean {

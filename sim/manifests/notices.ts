@@ -1,3 +1,4 @@
+import { inactiveObject, type InactiveObject } from './inactive-objects.ts';
 import { titleOf, type Manifest } from './manifest.ts';
 import type { ObjectName, ReaderFinding, ReaderReport, ReleaseReference } from './reader-report.ts';
 
@@ -13,6 +14,8 @@ export interface ObjectNote {
   readonly location: string;
   /** Continues a sentence whose subject is the object. */
   readonly text: string;
+  /** Set for a `skipped` object that would act on a real cluster. */
+  readonly inactive?: InactiveObject;
 }
 
 export function repeatedKey(location: string): string {
@@ -53,6 +56,16 @@ export class Notices implements ReaderReport {
     type: ObjectNote['type'],
   ): void {
     this.addNote({ type, object: titleOf(object), location, text });
+  }
+
+  /** Records an object that has no effect only in simulation. `namespace` applies if it has none. */
+  addInactive(
+    { object, location }: Pick<Manifest, 'object' | 'location'>,
+    text: string,
+    namespace: string | undefined,
+  ): void {
+    const inactive = inactiveObject(object, namespace);
+    this.addNote({ type: 'skipped', object: titleOf(object), location, text, inactive });
   }
 
   addNote(note: ObjectNote): void {

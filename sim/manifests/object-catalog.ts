@@ -18,6 +18,7 @@ import {
   type Translated,
 } from './translations.ts';
 import { inInstallOrder, type HelmCommand } from './helm.ts';
+import { isFluxSource, isReplaced } from './inactive-objects.ts';
 import { isDefinition, Kinds } from './kinds.ts';
 import {
   annotatedRelease,
@@ -417,8 +418,10 @@ export class ObjectCatalog {
         addOn === undefined
           ? `no CustomResourceDefinition defines it in ${object.apiVersion}`
           : `the cluster does not run ${addOn}`;
-      const isFluxSource = /^source\.\w+\.fluxcd\.io\//.test(object.apiVersion);
-      return skip(`is skipped, because ${cause}`, isFluxSource ? 'info' : 'skipped');
+      const text = `is skipped, because ${cause}`;
+      if (isFluxSource(object)) return skip(text, 'info');
+      this.#notices.addInactive({ object, location: locate([]) }, text, namespace);
+      return ok(undefined);
     }
     if (exported === undefined || isExportedNode(object)) return ok(object);
     const reason = exported.whySkipped(object);
@@ -503,6 +506,8 @@ export class ObjectCatalog {
     const location = origin.locate([]);
     const notice = (text: string, type: ObjectNote['type'] = 'skipped'): void =>
       this.#notices.addFor({ object: given, location }, text, type);
+    const noticeInactive = (text: string): void =>
+      this.#notices.addInactive({ object: given, location }, text, namespace);
     const release = origin.release ?? annotatedRelease(given, location);
     const schedule = (object: NewObject<ApiObject>) =>
       scheduleOf(object, release, command, this.#hookTimeoutMillis);
@@ -534,7 +539,7 @@ export class ObjectCatalog {
     if (!known.ok) return reject(known.error);
     const { object: supported, fields, values } = known.value;
     if (supported === undefined) {
-      notice(`is skipped, because ${fields[0]}`);
+      noticeInactive(`is skipped, because ${fields[0]}`);
       return ok([]);
     }
     if (!resource.ok) return reject(resource.error);
@@ -613,8 +618,11 @@ export class ObjectCatalog {
       : adapt(manifest, located, { hasDriver: this.#hasDriver, hasControllers: this.#hasControllers });
     const isReconciled = this.#hasControllers && resource.value.isCustom === true;
     const isRestored = this.#callsWebhooks && webhooksOf(normalized).length > 0;
-    if (difference !== undefined && !isReconciled && !isRestored)
-      notice(difference, object === undefined ? 'skipped' : 'adapted');
+    if (difference !== undefined && !isReconciled && !isRestored) {
+      if (object === undefined || (resource.value.isCustom === true && !isReplaced(object)))
+        noticeInactive(difference);
+      else notice(difference, 'adapted');
+    }
     if (object === undefined) return ok([]);
     // Deleting a definition or a namespace, as for other hooks, would delete the objects in it. An exported
     // hook has already run.

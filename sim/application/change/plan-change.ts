@@ -127,7 +127,8 @@ export function withChange(
   const failed = new Set(
     fresh.flatMap(({ severity, culprit }) => (severity === 'error' ? findingId('untested', culprit) : [])),
   );
-  const gaps = untested.filter(({ isGap }) => isGap);
+  // An inactive object is a gap only if it has changed, which `changedObjects` decides.
+  const gaps = untested.filter(({ isGap, topic }) => isGap && topic !== 'object');
   const unjudged = [
     ...gaps.filter(({ isExisting }) => isExisting !== true),
     ...changedParts(change, [current, old], history),

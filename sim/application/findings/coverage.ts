@@ -1,13 +1,16 @@
 /** Lists what a test assumed and what it did not test. */
 
 import { durationMillis } from '../../cluster/input/schema.ts';
+import { releaseKeyOf, type Unsimulated } from '../../manifests/manifest.ts';
 import type { ObjectNote } from '../../manifests/notices.ts';
 import { secondsText } from '../../engine/core/seconds-text.ts';
 import { startDefault } from '../application-scenario.ts';
 import type { FaultKind } from '../application.ts';
 import type { Assumption } from '../assumptions.ts';
+import { nameIn } from '../change/inventory.ts';
 import type { TestPlan } from '../plan-application.ts';
 import { downtimes } from '../trial-steps.ts';
+import { findingId } from './finding.ts';
 
 export interface Untested {
   readonly topic:
@@ -28,6 +31,8 @@ export interface Untested {
   /** A baseline accepts a gap by this ID. Unless it is minor, such a gap fails a test without `--fail-on` or `--since`. */
   readonly id?: string;
   readonly isMinor?: true;
+  /** Set for a minor gap that makes the outcome `incomplete` even without a flag. */
+  readonly mayAffectRequests?: true;
   /** Set if it fails the test unless `--fail-on-gaps` is `none`. */
   readonly isFatal?: true;
   readonly isAccepted?: true;
@@ -136,10 +141,31 @@ export function untestedOf(
   ];
 }
 
-export function skippedObjects(notes: readonly ObjectNote[]): readonly Untested[] {
+function skippedObjects(notes: readonly ObjectNote[]): readonly Untested[] {
   return notes
     .filter(({ type }) => type === 'skipped')
     .map((note) => ({ topic: 'object', text: noteText(note), isGap: false }));
+}
+
+/** Returns a gap for each inactive object that is not among the `unsimulated` ones, and a note for other skipped ones. */
+export function objectGaps(
+  notes: readonly ObjectNote[],
+  unsimulated: readonly Unsimulated[],
+): readonly Untested[] {
+  const reported = new Set(unsimulated.map(releaseKeyOf));
+  return notes.flatMap((note) => {
+    const { inactive } = note;
+    if (inactive === undefined || reported.has(releaseKeyOf(inactive))) return skippedObjects([note]);
+    const { namespace, kind, name, mayAffectRequests } = inactive;
+    return {
+      topic: 'object',
+      id: findingId('untested', nameIn(namespace, kind, name)),
+      text: noteText(note),
+      isGap: true,
+      isMinor: true,
+      ...(mayAffectRequests && { mayAffectRequests }),
+    };
+  });
 }
 
 function noteText({ object, text, location }: ObjectNote): string {

@@ -54,10 +54,14 @@ export function mergeReports(groups: readonly GroupReport[], rest: TestReport, g
     jobs: all((one) => one.coverage.jobs),
     idle: all((one) => one.coverage.idle),
   };
-  const untested = all((one) => one.untested).filter(
-    ({ topic, text }) =>
-      !generalTopics.has(topic) || ran.every((report) => report.untested.some((one) => one.text === text)),
-  );
+  // A group only notes its skipped objects, and `rest` has their gaps.
+  const gapTexts = new Set(rest.untested.flatMap(({ isGap, text }) => (isGap ? text : [])));
+  const untested = all((one) => one.untested)
+    .filter(({ isGap, text }) => isGap || !gapTexts.has(text))
+    .filter(
+      ({ topic, text }) =>
+        !generalTopics.has(topic) || ran.every((report) => report.untested.some((one) => one.text === text)),
+    );
   return withVerdict(
     {
       findings,

@@ -78,7 +78,13 @@ export function renderTest(raw: TestReport, details = false): string {
       report.failOnGaps === 'none' && report.change !== undefined
         ? 'Not checked; review these:'
         : 'Incomplete; fix these, or accept them with --write-baseline:',
-      gaps.filter(({ id }) => id !== undefined).map(({ text }) => text),
+      [
+        ...gaps.filter(({ id, topic }) => id !== undefined && topic !== 'object').map(({ text }) => text),
+        ...noteLines(
+          gaps.filter(({ topic }) => topic === 'object'),
+          details,
+        ),
+      ],
     ),
     section(
       'Incomplete; a baseline cannot accept these:',

@@ -1,15 +1,13 @@
 /** Debian's docker-registry and tinyproxy. Each runs until `stop`. */
 import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { mkdirSync, writeFileSync } from 'node:fs';
-import { createServer } from 'node:net';
-import type { AddressInfo } from 'node:net';
 import { dirname, join } from 'node:path';
 
 import { hashSync } from 'bcryptjs';
 import { vi } from 'vitest';
 import { stringify } from 'yaml';
 
+import { freePort } from '../../free-port.ts';
 import { toolCache } from '../../tools.ts';
 import { imageLayout } from './image-archive.ts';
 
@@ -74,10 +72,7 @@ export function proxyConfig(directory: string, host: string, port: number, ...mo
 
 /** Starts a server on a free port of the loopback, and waits until it prints `ready`. */
 export async function startOnFreePort(program: string, argsFor: (port: number) => string[], ready: string) {
-  const probe = createServer().listen(0, '127.0.0.1');
-  await once(probe, 'listening');
-  const { port } = probe.address() as AddressInfo;
-  await once(probe.close(), 'close');
+  const port = await freePort();
   const child = spawn(program, argsFor(port), { env: {} });
   let output = '';
   for (const stream of [child.stdout, child.stderr]) stream.on('data', (text) => (output += text));

@@ -158,14 +158,15 @@ describe('groups', () => {
 });
 
 /** Tests with a simulator in which the name of a group's workload decides what happens. */
-async function gate(objects, options = {}) {
+async function gate(objects, options = {}, flags = {}) {
   const spy = vi
     .spyOn(ApplicationRunner.prototype, 'run')
     .mockImplementation(async ({ application }, seed) => {
       const names = application.restartable.map(({ deployment }) => deployment);
       if (names.includes('crashes')) throw new Error('its thread exited');
       const disrupted = names.filter((name) => name !== 'missed').map((name) => `Deployment default/${name}`);
-      const run = { seed, violations: [], podProblems: [], steps: { heal: 1 }, disrupted };
+      const workloads = disrupted.map((label) => ({ workload: label, longestOutageMillis: 0, outages: [] }));
+      const run = { seed, violations: [], podProblems: [], steps: { heal: 1 }, disrupted, workloads };
       if (!names.includes('stuck')) return run;
       const culprit = { kind: 'Deployment', namespace: 'default', name: 'stuck' };
       const causes = [
@@ -175,8 +176,9 @@ async function gate(objects, options = {}) {
     });
   onTestFinished(() => spy.mockRestore());
   const defaults = { baseline: [], jobs: 2, verify: 'never', onProgress() {} };
-  return (await runApplicationTest(await split(objects, { faults: 'drain' }), { ...defaults, ...options }))
-    .report;
+  return (
+    await runApplicationTest(await split(objects, { faults: 'drain', ...flags }), { ...defaults, ...options })
+  ).report;
 }
 
 describe('the verdict', () => {
@@ -229,6 +231,80 @@ describe('the verdict', () => {
       outcome: 'incomplete',
       coverage: { untested: ['Cluster/default/shared'] },
     });
+    expect(gapsOf(report)).toEqual(['untested/Cluster/default/shared']);
+  });
+});
+
+const gapsOf = ({ untested }) => untested.flatMap(({ id }) => id ?? []);
+
+describe('an object that has no effect in the runs', () => {
+  const route = object('networking.istio.io/v1', 'VirtualService');
+  const source = object('source.toolkit.fluxcd.io/v1', 'GitRepository');
+  const gateway = 'gateway.networking.k8s.io/v1';
+  const defined = (one) => {
+    const [group, version] = one.apiVersion.split('/');
+    const plural = `${one.kind.toLowerCase()}s`;
+    const versions = [
+      { name: version, served: true, storage: true, schema: { openAPIV3Schema: { type: 'object' } } },
+    ];
+    const definition = object('apiextensions.k8s.io/v1', 'CustomResourceDefinition', {
+      metadata: { name: `${plural}.${group}` },
+      spec: { group, scope: 'Namespaced', names: { kind: one.kind, plural }, versions },
+    });
+    return [one, definition];
+  };
+  const aggregated = object('apiregistration.k8s.io/v1', 'APIService', {
+    metadata: { name: 'v1.example.com' },
+    spec: {
+      group: 'example.com',
+      version: 'v1',
+      groupPriorityMinimum: 1,
+      versionPriority: 1,
+      service: { namespace: 'default', name: 'api' },
+    },
+  });
+  const workloads = [workload('a'), workload('b')];
+
+  it.each([
+    ['without a definition', [route], 'incomplete'],
+    ['with a definition', defined(route), 'incomplete'],
+    ['of the Gateway API', [object(gateway, 'BackendTLSPolicy')], 'incomplete'],
+    ['of a later Kubernetes', [object('resource.k8s.io/v1', 'DeviceTaintRule')], 'incomplete'],
+    ['of an aggregated API', [aggregated], 'incomplete'],
+    ['of the Prometheus operator', [object('monitoring.coreos.com/v1', 'ServiceMonitor')], 'passed'],
+    ['of Flux', [object('notification.toolkit.fluxcd.io/v1beta3', 'Alert')], 'passed'],
+  ])('is a minor gap: %s', async (_, objects, outcome) => {
+    const title = `${objects[0].kind} ${objects[0].metadata.name} is`;
+    const input = [...workloads, ...objects];
+    const report = await gate(input);
+    expect(report).toMatchObject({ verdict: 'passed', outcome });
+    expect(renderTest(report).split(title)).toHaveLength(2);
+    expect((await gate(input, { failOnGaps: 'major' })).verdict).toBe('passed');
+    expect((await gate(input, { failOnGaps: 'all' })).verdict).toBe('failed');
+    const baseline = parseBaseline(baselineText([], [], report.untested)).value;
+    expect(baseline).toHaveLength(1);
+    expect((await gate(input, { failOnGaps: 'all', baseline })).outcome).toBe('passed');
+  });
+
+  it.each([
+    ['a source of Flux', [source]],
+    ['a source of Flux with its definition', defined(source)],
+    ['a Gateway', [object(gateway, 'Gateway')]],
+    [
+      'a test hook',
+      [object('v1', 'ConfigMap', { metadata: { name: 't', annotations: { 'helm.sh/hook': 'test' } } })],
+    ],
+  ])('is no gap: %s', async (_, objects) => {
+    expect((await gate([...workloads, ...objects], { failOnGaps: 'all' })).outcome).toBe('passed');
+  });
+
+  it('concerns the selected groups of its namespace or cluster', async () => {
+    const elsewhere = { ...route, metadata: { name: 'other', namespace: 'other' } };
+    const policy = { ...elsewhere, apiVersion: 'kyverno.io/v1', kind: 'ClusterPolicy' };
+    expect(gapsOf(await gate([...workloads, route, elsewhere, policy], {}, { group: 'b' }))).toEqual([
+      'untested/VirtualService/default/shared',
+      'untested/ClusterPolicy/other',
+    ]);
   });
 });
 

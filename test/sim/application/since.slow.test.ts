@@ -390,6 +390,19 @@ it('fails for a route only on request, and accepts only that change of it', asyn
   ).toMatchObject(rejected);
 });
 
+it.each([{}, { group: 'web' }])('has a gap for a route only if it has changed (%j)', async (flags) => {
+  const before = { route: route('web', '1s') };
+  const after = { web: web({ image: 'web:2' }) };
+  const gate = { failOnGaps: 'all' };
+  expect((await run(await change(before, after, flags), gate)).outcome).toBe('passed');
+  write({ ...after, route: route('web', '2s') });
+  const { verdict, untested } = await run(await plan({ since: 'HEAD', ...flags }), gate);
+  expect([verdict, ...untested.flatMap(({ id }) => id ?? [])]).toEqual([
+    'failed',
+    'untested/VirtualService/default/web',
+  ]);
+});
+
 it('accepts the deletion of a claim once', async () => {
   const deletion = () =>
     change({ claim: claim(), web: null, service: null }, { claim: null }, { baseline: 'accepted.yaml' });

@@ -30,7 +30,7 @@ describe('what a later Kubernetes has added', () => {
   it.each([
     ['httpGet.protocol needs Kubernetes 1.37', '', [probe('HTTP2')]],
     ['limits.swap needs Kubernetes 1.38', '', [web({ resources: { limits: { swap: '1Gi' } } })]],
-    ['resource.k8s.io/v1 needs Kubernetes 1.37', '', [web(), taintRule({ taint: { key: 'a' } })]],
+    ['resource.k8s.io/v1 needs Kubernetes 1.37', 'untested a', [web(), taintRule({ taint: { key: 'a' } })]],
     [
       'OCI needs',
       'untested web',

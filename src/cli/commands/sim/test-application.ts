@@ -24,10 +24,11 @@ import {
 import { behavioursText } from '../../../../sim/application/guesses/guess-text.ts';
 import { workloadId } from '../../../../sim/cluster/containers/behaviour.ts';
 import type { Unsimulated } from '../../../../sim/manifests/manifest.ts';
+import type { ObjectNote } from '../../../../sim/manifests/notices.ts';
 import { TestCache } from '../../../../sim/runner/application/test-cache.ts';
-import { withoutUnread } from '../../../../sim/application/change/inventory.ts';
+import { nameIn, withoutUnread } from '../../../../sim/application/change/inventory.ts';
 import { withChange, type Planned } from '../../../../sim/application/change/plan-change.ts';
-import { inputAssumptions, skippedObjects } from '../../../../sim/application/findings/coverage.ts';
+import { inputAssumptions, objectGaps } from '../../../../sim/application/findings/coverage.ts';
 import { workloadGap } from '../../../../sim/application/findings/workload-coverage.ts';
 import { guessesOf, planGroups, type PlannedGroup } from '../../../../sim/application/groups/plan-groups.ts';
 import { readerFindings } from '../../../../sim/application/input-checks/reader-findings.ts';
@@ -179,6 +180,8 @@ export function loadGroups(input: ApplicationInput, oldInput: ApplicationInput, 
       planned.length + unsimulated.length + findings.filter((one) => one.severity === 'error').length === 0)
   )
     planWhole(loaded);
+  const groups = selectGroups(all, options);
+  const notes = isSelection ? notesAround(groups, current.notes) : current.notes;
   const rest = {
     ...emptyReport(settings),
     findings,
@@ -193,22 +196,24 @@ export function loadGroups(input: ApplicationInput, oldInput: ApplicationInput, 
         ...workloadGap(idOf(one), one.location, `it is not simulated, because ${one.reason}`),
         ...(one.isMinor && { isMinor: one.isMinor }),
       })),
-      ...(isSelection ? [] : skippedObjects(current.notes)),
+      ...objectGaps(notes, unsimulated),
     ],
     assumptions: inputAssumptions(current.notes, notices).filter(
       ({ topic }) => !isSelection || topic === 'input',
     ),
     notices,
   };
-  const whole = { groups: selectGroups(all, options), rest };
+  const whole = { groups, rest };
   const changed: Planned =
     from === undefined ? whole : withChange(whole, [current, from, history], options, settings.behaviours);
-  const isSelected = (label: string) => whole.groups.some(({ objects }) => objects.includes(label));
+  const isSelected = (label: string) => groups.some(({ objects }) => objects.includes(label));
   const selected = {
     findings: changed.rest.findings.filter(
       ({ cause, objects }) => cause === 'invalid-object' || objects.some(isSelected),
     ),
-    untested: [],
+    untested: changed.rest.untested.filter(({ id }) =>
+      rest.untested.some((one) => one.id === id && one.isGap),
+    ),
   };
   return {
     ...changed,
@@ -222,6 +227,16 @@ export function loadGroups(input: ApplicationInput, oldInput: ApplicationInput, 
 
 function idOf({ kind, namespace, name }: Unsimulated): string {
   return `${kind}/${namespace}/${name}`;
+}
+
+/** Which workloads an inactive object affects is unknown, so it may be any in its namespace or cluster. */
+function notesAround(groups: readonly PlannedGroup[], notes: readonly ObjectNote[]): readonly ObjectNote[] {
+  const namespaces = new Set(groups.flatMap(({ workloads }) => workloads.map((one) => one.namespace)));
+  return notes.filter(({ inactive }) => {
+    if (inactive === undefined) return false;
+    const { namespace } = nameIn(inactive.namespace, inactive.kind, inactive.name);
+    return namespace === undefined || namespaces.has(namespace);
+  });
 }
 
 function selectGroups(
