@@ -131,7 +131,7 @@ function inventoryOf(version: LoadedVersion, namespace: string): Inventory {
 
 /** The scope of a kind whose definition is unknown is guessed from its name. */
 export function nameIn(namespace: string | undefined, kind: string, name: string): Culprit {
-  return namespace === undefined || /^Cluster.|Class$|^PersistentVolume$/.test(kind)
+  return namespace === undefined || /^Cluster.|Class$|^(?:PersistentVolume|APIService)$/.test(kind)
     ? { kind, name }
     : { kind, namespace, name };
 }

@@ -294,16 +294,19 @@ describe('an object that has no effect in the runs', () => {
       'a test hook',
       [object('v1', 'ConfigMap', { metadata: { name: 't', annotations: { 'helm.sh/hook': 'test' } } })],
     ],
-  ])('is no gap: %s', async (_, objects) => {
+  ])('is not a gap: %s', async (_, objects) => {
     expect((await gate([...workloads, ...objects], { failOnGaps: 'all' })).outcome).toBe('passed');
   });
 
   it('concerns the selected groups of its namespace or cluster', async () => {
     const elsewhere = { ...route, metadata: { name: 'other', namespace: 'other' } };
     const policy = { ...elsewhere, apiVersion: 'kyverno.io/v1', kind: 'ClusterPolicy' };
-    expect(gapsOf(await gate([...workloads, route, elsewhere, policy], {}, { group: 'b' }))).toEqual([
+    expect(
+      gapsOf(await gate([...workloads, route, elsewhere, policy, aggregated], {}, { group: 'b' })),
+    ).toEqual([
       'untested/VirtualService/default/shared',
       'untested/ClusterPolicy/other',
+      'untested/APIService/v1.example.com',
     ]);
   });
 });
