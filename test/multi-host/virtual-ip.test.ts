@@ -36,6 +36,16 @@ describe('the kubeconfig', { ...requires('test-hosts', 'kubectl'), timeout: 600_
       const outputs = await Promise.all(up.map((host) => succeed(host.run('ip', ['address']))));
       return up.filter((_, i) => outputs[i].includes(virtualIp));
     };
+    // A busy holder can lose the address, which then has no holder for a moment. It must never have two.
+    async function soleHolder() {
+      const [holder, ...others] = await eventually(async () => {
+        const found = await holders();
+        expect(found).not.toEqual([]);
+        return found;
+      });
+      expect(others).toEqual([]);
+      return holder;
+    }
     // A server's own snapshots do not follow the address.
     for (const host of servers.slice(1)) {
       const [path] = (await succeed(cluster.run(host, 'snapshot', 'save'))).split(':');
@@ -58,8 +68,7 @@ describe('the kubeconfig', { ...requires('test-hosts', 'kubectl'), timeout: 600_
     // Each round loses another server, so one of them lacks the flag.
     for (let round = 0; round < 2; round++) {
       await eventually(() => succeed(write('--request-timeout=5s')));
-      const [holder, ...others] = await holders();
-      expect(others).toEqual([]);
+      const holder = await soleHolder();
       await holder.crash({ silently: true });
       await eventually(() => succeed(write('--request-timeout=5s')));
       await holder.boot();
@@ -68,7 +77,7 @@ describe('the kubeconfig', { ...requires('test-hosts', 'kubectl'), timeout: 600_
     }
 
     // A server that is stopped hands the address over, so that clients need not wait for its lease to expire.
-    const [stopped] = await holders();
+    const stopped = await soleHolder();
     await processes.get(stopped).stop();
     expect(processes.get(stopped).output).toContain('released the virtual IP');
     expect(processes.get(stopped).output).not.toContain(
@@ -78,7 +87,7 @@ describe('the kubeconfig', { ...requires('test-hosts', 'kubectl'), timeout: 600_
     await eventually(() => succeed(write('--request-timeout=5s')));
 
     // The kernel takes the address from a server that was killed, and its successor waits for that.
-    const [holder] = await holders();
+    const holder = await soleHolder();
     const pid = readFileSync(holder.pathOf(`${serverData}/pid`), 'utf8').trim();
     await succeed(holder.run('kill', ['-KILL', pid]));
     const successors = servers.filter((host) => host !== holder);
@@ -96,7 +105,7 @@ describe('the kubeconfig', { ...requires('test-hosts', 'kubectl'), timeout: 600_
     });
     const logs = () => servers.map((host) => processes.get(host).output).join('');
     // The holder keeps the address, and the store's leader replaces it without the lease.
-    const [last] = await holders();
+    const last = await soleHolder();
     await processes.get(last).stop();
     await eventually(() => expect(logs()).toContain('assigning the virtual IP while the store is full'));
     await eventually(async () => expect(await holders()).toHaveLength(1));

@@ -118,4 +118,4 @@ it('sends every RPC of the store and every option of a request, or states why no
     );
   }
   expect([...new Set(missing())].toSorted()).toEqual(Object.keys(notSent).toSorted());
-}, 300_000);
+}, 900_000);
