@@ -491,7 +491,10 @@ describe('a port with TLS', { timeout: 120_000 }, () => {
       flavour: 'drydock',
       scheme: 'https',
       peerScheme: 'https',
-      flags: own.flatMap(([name, path]) => [`--${name}=${path}`, `--peer-${name}=${path}`]),
+      flags: [
+        ...own.slice(0, 2).map(([name, path]) => `--${name}=${path}`),
+        ...own.map(([name, path]) => `--peer-${name}=${path}`),
+      ],
     });
   });
 

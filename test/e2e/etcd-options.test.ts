@@ -298,9 +298,9 @@ describe('TLS', () => {
   it('uses only the allowed versions and cipher suites', async () => {
     const flags = ['--tls-max-version=TLS1.2', '--cipher-suites=TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384'];
     const member = await startMember({ scheme: 'https', flags: [...flagsOf('server'), ...flags] });
-    const { ca } = pemOf('server');
+    const tls = pemOf('member');
     const socket = await new Promise<TLSSocket>((resolve, reject) => {
-      const each = tlsConnect({ port: member.ports.client, host: '127.0.0.1', ca }, () => resolve(each));
+      const each = tlsConnect({ port: member.ports.client, host: '127.0.0.1', ...tls }, () => resolve(each));
       each.once('error', reject);
     });
     expect([socket.getProtocol(), socket.getCipher().name]).toEqual([

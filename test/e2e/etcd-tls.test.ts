@@ -136,8 +136,8 @@ describe('clients over TLS', () => {
     expect(mistrusted.code).not.toBe(0);
   });
 
-  it('are rejected without a certificate from the trusted CA if one is required', async () => {
-    const flags = [...serverFlags(), `--trusted-ca-file=${server.files.ca}`, '--client-cert-auth'];
+  it('are rejected without a certificate from the trusted CA if one is named', async () => {
+    const flags = [...serverFlags(), `--trusted-ca-file=${server.files.ca}`];
     const member = await startMember({ scheme: 'https', flags });
     const { ca } = server.pem;
     expect((await call(`${member.clientUrl}/health`, tlsOf(client))).status).toBe(200);
@@ -152,7 +152,7 @@ describe('clients over TLS', () => {
   });
 
   it('include etcdctl only if it presents a required certificate', requires('etcdctl'), async () => {
-    const flags = [...serverFlags(), `--trusted-ca-file=${server.files.ca}`, '--client-cert-auth'];
+    const flags = [...serverFlags(), `--trusted-ca-file=${server.files.ca}`];
     const member = await startMember({ scheme: 'https', flags });
     const own = [`--cacert=${server.files.ca}`, `--cert=${client.files.cert}`, `--key=${client.files.key}`];
     expect(await etcdctlOk(member, ...own, 'put', 'k', 'v')).toBe('OK\n');

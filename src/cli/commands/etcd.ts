@@ -97,10 +97,6 @@ async function runEtcd(command: Command, signal: AbortSignal): Promise<void> {
   const clientTls = servedUrls.some(({ secure }) => secure)
     ? await readClientTls(flags, dataDirectory, hostsOf(servedUrls))
     : undefined;
-  if (clientTls?.clientCertificates === 'asked')
-    warn(
-      'unlike in etcd, --trusted-ca-file alone admits clients without a certificate: add --client-cert-auth',
-    );
   const peerTls = peerUrls.some(({ secure }) => secure)
     ? await readPeerTls(flags, dataDirectory, hostsOf(peerUrls))
     : undefined;

@@ -20,7 +20,7 @@ export interface CallCredentials {
 
 /**
  * Identifies the caller of a request (etcd's AuthInfoFromCtx). Uses the token in the `token` metadata, or in
- * `authorization` as the JSON gateway forwards it. Without a token, and if client certificates are required,
+ * `authorization` as the JSON gateway forwards it. Without a token, and with `--client-cert-auth`,
  * uses the certificate's common name. Gateway requests are never identified by certificate, because in etcd
  * it would be the gateway's own.
  */
@@ -29,7 +29,7 @@ export class Authenticator {
   readonly #tokens: TokenProvider;
   readonly #byCertificate: boolean;
 
-  /** @param byCertificate whether clients must present certificates (`--client-cert-auth`) */
+  /** @param byCertificate whether certificates identify clients (`--client-cert-auth`) */
   constructor(member: { readonly auth: AuthStore }, tokens: TokenProvider, byCertificate: boolean) {
     this.#member = member;
     this.#tokens = tokens;

@@ -62,6 +62,8 @@ export interface ClientServingOptions {
   readonly streamsMax?: number;
   /** TLS settings for the client addresses. If absent, they serve plain text. */
   readonly clientTls?: ServerTls;
+  /** Whether the common name of a client's certificate identifies its user. Defaults to false. */
+  readonly clientCertAuth?: boolean;
   readonly authToken: string;
   readonly authTokenTtlSeconds: number;
   readonly bcrypt: Bcrypt;
@@ -132,7 +134,7 @@ export class EtcdService {
         ...(options.openSigner !== undefined && { openSigner: options.openSigner }),
       });
       const passwords = new Passwords(options.bcrypt, platform.random, options.bcryptCost);
-      const byCertificate = options.clientTls?.clientCertificates === 'required';
+      const byCertificate = options.clientCertAuth === true;
       const authenticator = new Authenticator(member, tokens, byCertificate);
       const context: ServiceContext = {
         member,

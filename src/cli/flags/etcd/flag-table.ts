@@ -187,7 +187,11 @@ const clustering = [
 const security = [
   text('cert-file', undefined, 'TLS certificate file presented to clients'),
   text('key-file', undefined, 'private key file for --cert-file'),
-  toggle('client-cert-auth', false, 'require clients to present a certificate signed by --trusted-ca-file'),
+  toggle(
+    'client-cert-auth',
+    false,
+    'identify a client without a token as the user that the common name of its certificate names; requires --trusted-ca-file',
+  ),
   text('client-cert-file', undefined, 'client certificate file that the gateway presents to the member', {
     ignored: 'the gateway runs inside the member and does not connect to it',
   }),
@@ -200,7 +204,11 @@ const security = [
     undefined,
     'comma-separated host names; a client certificate must be valid for one of them',
   ),
-  text('trusted-ca-file', undefined, 'CA file used to verify client certificates'),
+  text(
+    'trusted-ca-file',
+    undefined,
+    'CA file for client certificates; every client of an https URL must then present one',
+  ),
   toggle(
     'auto-tls',
     false,

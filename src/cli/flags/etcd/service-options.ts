@@ -93,6 +93,7 @@ export function readServiceOptions(flags: EtcdFlags, setup: MemberSetup): EtcdSe
     access: { origins: parseAllowList(flags.cors), hosts: parseAllowList(flags['host-whitelist']) },
     extensiveMetrics: flags.metrics === 'extensive',
     streamsMax: count('max-concurrent-streams', 0, streamsMax) || streamsMax,
+    clientCertAuth: flags['client-cert-auth'] === true,
     authToken: String(flags['auth-token']),
     authTokenTtlSeconds: count('auth-token-ttl', 0, 1_000_000_000) || defaults.tokenTtlSeconds,
     bcrypt: createBcrypt(),

@@ -28,11 +28,11 @@ export async function readClientTls(
   hosts: readonly string[],
 ): Promise<ServerTls> {
   const allowedHosts = parseAllowList(flags['client-cert-allowed-hostname']);
-  const requiresClientCert = flags['client-cert-auth'] === true;
-  if (allowedHosts !== undefined && !requiresClientCert) {
-    throw usageError('--client-cert-allowed-hostname requires --client-cert-auth');
-  }
-  if (requiresClientCert && flags['trusted-ca-file'] === undefined)
+  // As in etcd, naming a CA requires certificates. --client-cert-auth also makes them identify users.
+  const hasCa = flags['trusted-ca-file'] !== undefined;
+  if (allowedHosts !== undefined && !hasCa)
+    throw usageError('--client-cert-allowed-hostname requires --trusted-ca-file');
+  if (flags['client-cert-auth'] === true && !hasCa)
     throw usageError('--client-cert-auth requires --trusted-ca-file');
   const policy = readPolicy(flags, 'client-crl-file', {
     ...(allowedHosts !== undefined && { allowedHosts }),
@@ -41,17 +41,12 @@ export async function readClientTls(
     flags['auto-tls'] === true && flags['cert-file'] === undefined && flags['key-file'] === undefined
       ? await loadSelfSigned(flags, 'auto-tls', join(dataDirectory, 'fixtures', 'client'), hosts)
       : loadRequiredPair(flags, 'cert-file', 'key-file');
-  const clientCertificates = requiresClientCert
-    ? 'required'
-    : flags['trusted-ca-file'] === undefined
-      ? 'none'
-      : 'asked';
-  const trust = clientCertificates === 'none' ? { ca: '' } : loadCa(requiredFile(flags, 'trusted-ca-file'));
+  const trust = hasCa ? loadCa(requiredFile(flags, 'trusted-ca-file')) : { ca: '' };
   return deriveReloadable<ServerTls>([keyPair, trust, policy], () => ({
     ...latestOf(keyPair),
     ...latestOf(trust),
     policy: latestOf(policy),
-    clientCertificates,
+    clientCertificates: hasCa ? 'required' : 'none',
   }));
 }
 
