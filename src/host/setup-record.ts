@@ -7,6 +7,8 @@ import { existsSync, readdirSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join, resolve } from 'node:path';
 
+import type { JSONSchemaType } from 'ajv';
+
 import { fnv1a64 } from '../base/hash.ts';
 import { UserError } from '../base/user-error.ts';
 import { DiskError } from '../platform/errors.ts';
@@ -15,9 +17,25 @@ import { agentDirectoryOf, holds, isOfLocalCluster, type HostRole } from './data
 import { isEnvironmentError } from './environment-error.ts';
 import { removeDurably } from './files/atomic-file.ts';
 import { writeConfig } from './files/config-file.ts';
+import { readConfig } from './files/read-config.ts';
 
 const directoryVariable = 'DRYDOCK_RECORD_DIR';
 const recordPattern = /^(server|agent)-[0-9a-f]+\.json$/;
+
+interface SetupRecord {
+  readonly directory: string;
+  /** The files and directories that settings have named, which no pod may see without a hostPath volume. */
+  readonly privatePaths?: readonly string[];
+}
+
+const recordSchema: JSONSchemaType<SetupRecord> = {
+  type: 'object',
+  properties: {
+    directory: { type: 'string' },
+    privatePaths: { type: 'array', items: { type: 'string' }, nullable: true },
+  },
+  required: ['directory'],
+};
 
 function recordDirectory(): string {
   const configured = process.env[directoryVariable];
@@ -32,12 +50,28 @@ export function setupRecordPath(role: HostRole, directory: string): string {
   return join(recordDirectory(), `${role}-${fnv1a64(resolve(directory)).toString(16)}.json`);
 }
 
-/** Writes the record unless it exists. A failure is only reported, so that a host with a read-only /etc still starts. */
-export function recordSetup(role: HostRole, directory: string, name: string): void {
+/**
+ * Writes the record, or adds to its `privatePaths`. Paths of earlier starts stay, because their files may still exist.
+ * A failure is only reported, so that a host with a read-only /etc still starts.
+ */
+export function recordSetup(
+  role: HostRole,
+  directory: string,
+  name: string,
+  privatePaths: readonly string[] = [],
+): void {
   const path = setupRecordPath(role, directory);
-  if (existsSync(path) || isOfLocalCluster(directory)) return;
+  if (isOfLocalCluster(directory)) return;
   try {
-    writeConfig(path, { version: 1, name, directory: resolve(directory) });
+    const stored = readRecord(path);
+    const known = stored?.privatePaths ?? [];
+    if (stored !== undefined && privatePaths.every((each) => known.includes(each))) return;
+    writeConfig(path, {
+      version: 2,
+      name,
+      directory: resolve(directory),
+      privatePaths: [...new Set([...known, ...privatePaths])],
+    });
   } catch (error) {
     const failure = error instanceof UserError ? (error.cause ?? error) : error;
     if (!(failure instanceof DiskError || failure instanceof UserError || isSystemError(failure)))
@@ -48,6 +82,19 @@ export function recordSetup(role: HostRole, directory: string, name: string): vo
     logger.warn('failed to record the data directory', { problem: cause, remedy });
     lastingErrors?.publish({ component: 'setup-record', object: path, cause, remedy, isImmediate: true });
   }
+}
+
+/** Returns the data directories of this host's servers and agents, and the paths that their settings name. @throws UserError */
+export function recordedPrivatePaths(): readonly string[] {
+  const parent = recordDirectory();
+  return (existsSync(parent) ? readdirSync(parent) : [])
+    .filter((name) => recordPattern.test(name))
+    .flatMap((name) => readRecord(join(parent, name)) ?? [])
+    .flatMap(({ directory, privatePaths = [] }) => [directory, ...privatePaths]);
+}
+
+function readRecord(path: string): SetupRecord | undefined {
+  return readConfig(path, recordSchema, 'remove it, and restart the server or agent');
 }
 
 function isSystemError(error: unknown): error is Error {

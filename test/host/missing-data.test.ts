@@ -7,6 +7,7 @@ import { UserError } from '../../src/base/user-error.ts';
 import { serverTable } from '../../src/cli/settings/server-table.ts';
 import { DiskProbe } from '../../src/host/disk-probe.ts';
 import { isRunning } from '../../src/host/process-record.ts';
+import { hostImagePaths } from '../../src/host/runtime/host-image-paths.ts';
 import {
   explainingMissingData,
   forgetMissingAgent,
@@ -49,6 +50,36 @@ it('lets the cluster decide whether a server may join again', async () => {
   );
   const joining = explainingMissingData('server', root, () => Promise.reject(new UserError('name in use')));
   await expect(joining).rejects.toThrow(/its data is missing.*name in use/);
+});
+
+it("keeps the paths of a server's present and earlier settings out of its host's pods", () => {
+  const pathsOf = (flags) =>
+    serverTable.privatePaths(
+      new Map(Object.entries(flags).map(([name, text]) => [name, [{ text, directory: '/usr/local' }]])),
+    );
+  const { privatePaths } = hostImagePaths('/usr/agent');
+  recordSetup(
+    'server',
+    root,
+    'h1',
+    pathsOf({ 'etcd-snapshot-dir': 'old', 'resolv-conf': '/etc/resolv.conf' }),
+  );
+  recordSetup('server', root, 'h1', pathsOf({ 'etcd-snapshot-dir': 'new', 'token-file': '/etc/token' }));
+  expect(privatePaths()).toEqual(
+    expect.arrayContaining([
+      root,
+      '/usr/agent',
+      '/usr/local/old',
+      '/usr/local/new',
+      '/etc/token',
+      '/etc/drydock',
+    ]),
+  );
+  expect(privatePaths()).not.toContain('/etc/resolv.conf');
+  const record = setupRecordPath('server', root);
+  writeFileSync(record, '{');
+  expect(privatePaths).toThrow(`${record} is corrupt`);
+  rmSync(record);
 });
 
 it('finds the record of a role in a shared data directory', () => {

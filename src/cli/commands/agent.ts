@@ -31,7 +31,7 @@ Examples:
   configureHostCommand(
     command,
     agentTable,
-    async (settings, { given, unit, willListen }) => {
+    async (settings, { given, privatePaths, unit, willListen }) => {
       const directory = settings.dataDir;
       // A token in the configuration file is there at every boot, so it does not show the intent to join again.
       const hasTokenFlag = ['token', 'token-file'].some((name) =>
@@ -39,7 +39,7 @@ Examples:
       );
       if (!hasTokenFlag && unit === undefined) rejectMissingData('agent', directory);
       const config = await explainingMissingData('agent', directory, () => openAgent(directory, settings));
-      recordSetup('agent', directory, config.nodeName);
+      recordSetup('agent', directory, config.nodeName, privatePaths);
       if (unit !== undefined) {
         process.stdout.write(await installService(unit, directory));
         return;

@@ -58,7 +58,7 @@ Examples:
   configureHostCommand(
     command,
     serverTable,
-    async (settings, { given, unit, willListen }) => {
+    async (settings, { given, privatePaths, unit, willListen }) => {
       const directory = settings.dataDir;
       const hasAgent = runsAgent(directory, settings.agent);
       if (!holds('server', directory)) await checkNewServerPorts(directory, settings);
@@ -66,7 +66,7 @@ Examples:
         openServer(directory, { ...settings, node: hasAgent ? settings : undefined }),
       );
       if (isNew) forgetMissingAgent(directory);
-      recordSetup('server', directory, config.name);
+      recordSetup('server', directory, config.name, privatePaths);
       recordRunsAgent(directory, hasAgent);
       if (unit !== undefined) {
         const { installServerService } = await import('../../host/server/server-service.ts');

@@ -38,6 +38,8 @@ import { boolean } from './value-types.ts';
 interface Invocation {
   /** The values of the flags and the file. */
   readonly given: GivenSettings;
+  /** The configuration file, and the files and directories that the settings name. */
+  readonly privatePaths: readonly string[];
   /** Set with `--systemd`. */
   readonly unit: UnitRequest | undefined;
   /** Records the address at which `drydock status` can see that the start has succeeded. */
@@ -115,7 +117,8 @@ export function configureHostCommand<Settings extends { readonly logging: Loggin
       return;
     }
     if (unit !== undefined) checkSystemd(role, starts);
-    await withLocation(given, () => run(settings, { given, unit, willListen }));
+    const privatePaths = [...(file === undefined ? [] : [resolve(file.path)]), ...table.privatePaths(given)];
+    await withLocation(given, () => run(settings, { given, privatePaths, unit, willListen }));
   };
   command.action((options: HostFlags) => {
     const flags = parsedFlags();

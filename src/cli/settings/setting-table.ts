@@ -19,6 +19,9 @@ type ResultOf<Groups> = Groups extends readonly [SettingGroup<infer Result>, ...
   ? Result & ResultOf<Rest>
   : unknown;
 
+/** The settings that may name the system's own resolver, programs or CA bundle. */
+const publicPathSettings = /^resolv-conf$|-bin-dir$|-ca(-file)?$/;
+
 /** All settings of one command. */
 export class SettingTable<const Groups extends readonly SettingGroup[]> {
   readonly #groups: Groups;
@@ -118,6 +121,17 @@ export class SettingTable<const Groups extends readonly SettingGroup[]> {
       );
     }
     return result as ResultOf<Groups>;
+  }
+
+  /** Returns the absolute paths that `given` names, except those that pods need too. */
+  privatePaths(given: GivenSettings): readonly string[] {
+    return [...given].flatMap(([name, values]) => {
+      const setting = this.settings.get(name)!;
+      if (setting.type.resolvePaths === undefined || publicPathSettings.test(name)) return [];
+      return itemsOf(setting, values)
+        .map((item) => absoluteText(setting, item))
+        .filter((text) => text.startsWith('/'));
+    });
   }
 
   /**

@@ -21,6 +21,7 @@ import type { Platform } from '../../platform/platform.ts';
 import { writeFileAtomically } from '../files/atomic-file.ts';
 import { readTextIfExists } from '../files/config-file.ts';
 import { nodejsAnnotation, packageVersion } from '../program.ts';
+import { hostImagePaths } from './host-image-paths.ts';
 import { checkOciRuntime } from './oci-check.ts';
 import type { RuntimeName } from './runtime-name.ts';
 import { UserError } from '../../base/user-error.ts';
@@ -74,6 +75,7 @@ export function chooseNodeIsolation(
     directory: join(directory, 'isolation'),
     toolPath: hostToolPath(),
     bundledRuntime,
+    ...hostImagePaths(directory),
     ...(level !== undefined && { level }),
   });
 }

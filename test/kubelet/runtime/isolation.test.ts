@@ -1,12 +1,12 @@
 import { execFileSync } from 'node:child_process';
-import { mkdtemp, readFile, rm, stat, writeFile } from 'node:fs/promises';
+import { mkdir, mkdtemp, readFile, rm, stat, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 
-import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 
 import { chooseIsolation } from '../../../src/kubelet/runtime/isolation/choose-isolation.ts';
-import type { Runtime, ContainerConfig } from '../../../src/kubelet/runtime/runtime.ts';
+import { RuntimeError, type Runtime, type ContainerConfig } from '../../../src/kubelet/runtime/runtime.ts';
 import { createOsPlatform } from '../../../src/platform/os/os-platform.ts';
 import { requires } from '../../requirements.ts';
 import { openEmbedded } from './embedded.ts';
@@ -22,14 +22,21 @@ for (const level of ['oci', 'namespaces', 'user-namespaces'] as const)
     let runtime: Runtime;
     let sandbox: string;
     let attempt = 0;
+    /** Unlike /tmp, this is normally on the root file system, as a host's /var/lib is. */
+    let files: string;
+    let privatePaths = (): readonly string[] => [];
 
     beforeAll(async () => {
       directory = await mkdtemp(join(tmpdir(), 'drydock-isolation-'));
+      files = await mkdtemp('/var/tmp/drydock-isolation-');
+      await mkdir(`${files}/programs`);
       const { isolation } = await chooseIsolation(platform, {
         directory: `${directory}/base`,
         toolPath,
         level,
         profileDirectory: directory,
+        programDirectories: [`${files}/programs`, dirname(process.execPath)],
+        privatePaths: () => privatePaths(),
       });
       runtime = await openEmbedded({ platform, directory, programPath: toolPath }, 1 << 20, isolation);
       sandbox = await runtime.runPodSandbox({
@@ -43,7 +50,7 @@ for (const level of ['oci', 'namespaces', 'user-namespaces'] as const)
     afterAll(async () => {
       await runtime?.removePodSandbox(sandbox);
       await runtime?.shutdown();
-      await rm(directory, { recursive: true, force: true });
+      for (const each of [directory, files]) await rm(each, { recursive: true, force: true });
     });
 
     async function start(script: string, config: Partial<ContainerConfig> = {}): Promise<string> {
@@ -81,6 +88,34 @@ for (const level of ['oci', 'namespaces', 'user-namespaces'] as const)
       expect(exitCode).toBe(0);
       await expect(readFile(name)).rejects.toThrow('ENOENT');
       expect((await run('cat there')).log).toBe('there\n');
+    });
+
+    it("shows the host's programs, and none of its data or private files", async () => {
+      const secrets = ['data/key', 'programs/server/key', 'programs/server.old/key', 'programs/a token'];
+      for (const name of [...secrets, 'programs/linked/key', 'programs/servers']) {
+        await mkdir(dirname(`${files}/${name}`), { recursive: true });
+        await writeFile(`${files}/${name}`, `${name}\n`);
+      }
+      await symlink(`${files}/programs/linked`, `${files}/link`);
+      const hidden = ['programs/server', 'programs/a token', 'link', 'programs/later'];
+      privatePaths = () => hidden.map((name) => `${files}/${name}`);
+      const id = await start(
+        `until ls ${files}/programs | grep -q go; do sleep 0.05; done
+        grep -rh . ${files} /etc/shadow; ls -A /var/lib; node -p 6*7`,
+      );
+      await mkdir(`${files}/programs/later`);
+      await writeFile(`${files}/programs/later/key`, 'created while the container runs\n');
+      await writeFile(`${files}/programs/go`, '');
+      while ((await runtime.containerStatus(id)).state !== 'Exited') await platform.clock.sleep(20);
+      expect(await logOf(runtime, id, { follow: false, timestamps: false })).toBe('programs/servers\n42\n');
+    });
+
+    it('starts no container of the image "host" if the private paths are unknown', async () => {
+      privatePaths = () => {
+        throw new RuntimeError('StartFailed', 'a record is corrupt');
+      };
+      onTestFinished(() => void (privatePaths = () => []));
+      await expect(start('true')).rejects.toThrow('a record is corrupt');
     });
 
     it('mounts volumes at paths that do not exist yet', async () => {

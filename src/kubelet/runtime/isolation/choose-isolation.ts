@@ -5,6 +5,7 @@ import { findOciPrograms, isAddOnRuntime } from '../oci/oci-program.ts';
 import { Seccomp } from '../seccomp/seccomp.ts';
 import { Cgroups } from './cgroups.ts';
 import { readKernelFile } from './host-access.ts';
+import type { HostImageOptions } from './host-image.ts';
 import { prepareBase } from './isolation-base.ts';
 import { probeIsolation, probeLayerCount } from './isolation-probe.ts';
 import type { Isolation, IsolationLevel } from './isolation.ts';
@@ -24,7 +25,7 @@ export interface IsolationChoice {
   readonly problems: IsolationProblems;
 }
 
-export interface IsolationRequest {
+export interface IsolationRequest extends HostImageOptions {
   /** The absolute path of a directory reserved for the isolation's files. */
   readonly directory: string;
   /** The PATH of the host's tools. */
@@ -156,7 +157,7 @@ async function probeOciPrograms(
  */
 async function probeLevel(
   platform: Platform,
-  { directory, toolPath }: IsolationRequest,
+  { directory, toolPath, programDirectories, privatePaths }: IsolationRequest,
   { seccompProblem, ...host }: Host,
   level: NamespaceIsolationOptions['level'],
 ): Promise<ProbedLevel> {
@@ -167,7 +168,15 @@ async function probeLevel(
     throw new ProcessError('EOTHER', 'the agent does not run as root');
   const features = level === 'oci' ? await prepareOciFeatures(platform, { ...host, toolPath }) : undefined;
   const create = (cgroups: Cgroups | undefined): Isolation =>
-    new NamespaceIsolation(platform, { ...host, level, cgroups, features, toolPath });
+    new NamespaceIsolation(platform, {
+      ...host,
+      level,
+      cgroups,
+      features,
+      toolPath,
+      programDirectories,
+      privatePaths,
+    });
   const probe = (isolation: Isolation, layerCount: number) =>
     probeIsolation(platform, isolation, { directory: `${directory}/probe`, toolPath, layerCount });
 

@@ -11,7 +11,7 @@
  */
 
 import { cgroupRoot } from './cgroups.ts';
-import { isFileVolume, stagePath, toolsPath } from './container-spec.ts';
+import { isFileVolume, maskFile, stagePath, toolsPath } from './container-spec.ts';
 import type { ContainerSpec, HostVolume, Volume } from './container-spec.ts';
 import { devices } from './isolation-base.ts';
 import type { ImageMount } from './isolation.ts';
@@ -108,24 +108,30 @@ function rootEntries(
   lowerOption: LowerOption,
   flags: readonly string[],
 ): readonly string[] {
-  const { base, root, layers, privileges } = spec;
-  const overlay = (target: string, lower: readonly string[], upper: string): string =>
+  const { base, root, layers, hostImage } = spec;
+  const overlay = (target: string, lower: readonly string[], upper: string, ...options: string[]): string =>
     entry(
       target === root ? spec.rootSource : 'overlay',
       target,
       'overlay',
       ...flags,
+      ...options,
       ...lowerOption(lower),
       `upperdir=../${upper}`,
       `workdir=../${upper}.work`,
     );
   return [
     overlay(root, [...(layers ?? [base.hostLayer]), base.bottomLayer], 'up'),
-    ...(layers === undefined ? base.hostDirectories : []).map(({ name, hasMounts }, i) =>
-      // A user namespace may not uncover what is below a mount, so such a directory is not copy-on-write.
-      (privileges.hasUserNamespace || !base.ids.isInitial) && hasMounts
-        ? entry(`/${name}`, `${root}/${name}`, 'none', 'rbind', 'rprivate')
-        : overlay(`${root}/${name}`, [`/${name}`], `host/${i}`),
+    ...(hostImage?.directories ?? []).map(({ path, isCopyOnWrite }, i) =>
+      isCopyOnWrite
+        ? overlay(`${root}${path}`, [path], `host/${i}`, 'X-mount.mkdir')
+        : entry(path, `${root}${path}`, 'none', 'rbind', 'rprivate', 'X-mount.mkdir'),
+    ),
+    // A masked directory is writable, so that a volume can have its mount point there.
+    ...(hostImage?.masks ?? []).map(({ path, isDirectory }) =>
+      isDirectory
+        ? entry('mask', `${root}${path}`, 'tmpfs', ...restricted, 'mode=755', 'size=1m', 'X-mount.mkdir')
+        : bind(`${spec.runDirectory}/${maskFile}`, `${root}${path}`),
     ),
   ];
 }

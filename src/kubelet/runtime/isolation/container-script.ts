@@ -100,15 +100,12 @@ export function outsideScript(spec: ContainerSpec): string {
 }
 
 /** Returns the upper and work directories of the root's overlays, relative to the run directory. */
-export function upperDirectories({ base, layers }: ContainerSpec): readonly string[] {
+export function upperDirectories({ hostImage }: ContainerSpec): readonly string[] {
   return [
     'up.work',
     // A directory in the upper layer hides a symbolic link of the same name in the image.
     ...['/dev', '/proc', '/sys'].map((path) => `up${path}`),
-    ...(layers === undefined ? base.hostDirectories : []).flatMap((_each, i) => [
-      `host/${i}`,
-      `host/${i}.work`,
-    ]),
+    ...(hostImage?.directories ?? []).flatMap((_each, i) => [`host/${i}`, `host/${i}.work`]),
   ];
 }
 

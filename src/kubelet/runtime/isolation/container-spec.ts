@@ -1,5 +1,6 @@
 import type { Mount } from '../runtime.ts';
 import type { CgroupView, CgroupWrite } from './cgroups.ts';
+import type { HostImage } from './host-image.ts';
 import type { IsolationBase } from './isolation-base.ts';
 import type { ImageMount } from './isolation.ts';
 import type { PodResources } from './pod-namespaces.ts';
@@ -19,6 +20,8 @@ export interface ContainerSpec {
   readonly rootSource: string;
   /** The layer directories, top layer first. Undefined for the image "host". */
   readonly layers: readonly string[] | undefined;
+  /** Set for the image "host". */
+  readonly hostImage: HostImage | undefined;
   readonly hostname: string;
   /** The namespaces that the container shares with the host. */
   readonly shares: { readonly pid: boolean; readonly ipc: boolean };
@@ -82,6 +85,9 @@ export type Volume = HostVolume | ImageMount;
 export const toolsPath = '/.drydock';
 /** Where volumes are mounted before `pivot_root`. They are bound to their final places afterwards. */
 export const stagePath = `${toolsPath}/stage`;
+
+/** The empty file, in the run directory, that covers the masked files of the image "host". */
+export const maskFile = 'host/mask';
 
 export function isFileVolume(volume: Volume): boolean {
   return 'isDirectory' in volume && !volume.isDirectory;

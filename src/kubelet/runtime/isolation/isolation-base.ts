@@ -23,8 +23,6 @@ export interface IsolationBase {
   readonly deviceNodes: string | undefined;
   /** The root of image "host": the links and empty directories of the host's root. */
   readonly hostLayer: string;
-  /** The top-level directories of the host that image "host" shows. */
-  readonly hostDirectories: readonly { readonly name: string; readonly hasMounts: boolean }[];
   /** The entries of `kernelPaths` that exist on this host. */
   readonly readOnlyPaths: readonly string[];
   readonly maskedPaths: readonly { readonly path: string; readonly isDirectory: boolean }[];
@@ -46,12 +44,9 @@ export const devices = { null: '1 3', zero: '1 5', full: '1 7', random: '1 8', u
  * changed layout gets a new directory.
  */
 const layoutVersion = 'v2';
-/** Image "host" does not show these directories of the host. */
-const privateDirectories = new Set(['dev', 'proc', 'run', 'sys', 'tmp', 'lost+found']);
 
 /**
- * Creates the files on its first run. Every run prints the host's top-level directories. Without -d, the sync of the
- * Rust coreutils would flush every file system.
+ * Creates the files that are missing. Without -d, the sync of the Rust coreutils would flush every file system.
  */
 const script = `
 set -e
@@ -105,12 +100,12 @@ if ! [ -s tools/perl ] && command -v perl >/dev/null; then keep perl; fi
 for tool in ${toolNames.join(' ')}; do
   [ -e "tools/loaders/$tool" ] || ln -sf ../ld.so "tools/loaders/$tool"
 done
-mounts=$(cat /proc/self/mountinfo)
-for entry in host/*; do
-  name=\${entry#host/}
-  if [ -L "$entry" ] || ! [ -d "/$name" ] || ! [ -r "/$name" ]; then continue; fi
-  case $mounts in *" /$name/"*) echo "$name/" ;; *) echo "$name" ;; esac
-done
+# The image has nothing of the host's /var, but programs expect these.
+if ! [ -L host/var ]; then
+  mkdir -p host/var/cache host/var/lib host/var/log host/var/tmp
+  chmod 1777 host/var/tmp
+  [ -L host/var/run ] || ln -s ../run host/var/run
+fi
 `;
 
 /**
@@ -128,13 +123,7 @@ export async function prepareBase(
   if ((lastTool?.length ?? 0) === 0 || !(await disk.exists(`${directory}/ready`)))
     await disk.removeTree(directory);
   await disk.makeDirectory(directory);
-  const { exitCode, stdout, stderr } = await runScript(
-    processes,
-    toolPath,
-    script,
-    directory,
-    lastStepProgram,
-  );
+  const { exitCode, stderr } = await runScript(processes, toolPath, script, directory, lastStepProgram);
   if (exitCode !== 0) throw new ProcessError('EOTHER', stderr);
   const findExisting = async (paths: readonly string[]) => {
     const found = await Promise.all(paths.map((path) => files.describe(path)));
@@ -153,10 +142,6 @@ export async function prepareBase(
     deviceLinks: `${directory}/links`,
     deviceNodes: (await disk.exists(`${directory}/nodes`)) ? `${directory}/nodes` : undefined,
     hostLayer: `${directory}/host`,
-    hostDirectories: stdout
-      .split('\n')
-      .map((name) => ({ name: name.replace(/\/$/, ''), hasMounts: name.endsWith('/') }))
-      .filter(({ name }) => name !== '' && !privateDirectories.has(name)),
     readOnlyPaths: (await findExisting(kernelPaths.readonlyPaths)).map(({ path }) => path),
     maskedPaths: await findExisting(kernelPaths.maskedPaths),
     hasMessageQueues: /\bmqueue$/m.test((await readKernelFile(disk, '/proc/filesystems')) ?? ''),

@@ -62,7 +62,7 @@ export async function listMountPoints(disk: Disk, directory: string): Promise<re
   return (await readMountTable(disk)).map(({ path }) => path).filter((path) => isWithin(path, directory));
 }
 
-function isWithin(path: string, directory: string): boolean {
+export function isWithin(path: string, directory: string): boolean {
   return `${path}/`.startsWith(`${directory}/`);
 }
 

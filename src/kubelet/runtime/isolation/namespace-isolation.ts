@@ -18,9 +18,11 @@ import type {
 import { inTerminal, quoteAll, signalWord } from '../../../base/shell.ts';
 import { boundingSet, hasCapability } from './capabilities.ts';
 import type { ContainerDriver, StartFiles } from './container-driver.ts';
+import { maskFile } from './container-spec.ts';
 import type { ContainerSpec } from './container-spec.ts';
 import { cleanPath, isReservedPath, prepareVolumes } from './container-volumes.ts';
 import { runScript, writeText } from './host-access.ts';
+import { inspectHostImage, type HostImageOptions } from './host-image.ts';
 import { explainMissingId, hasId } from './id-maps.ts';
 import type {
   ContainerHandle,
@@ -48,7 +50,8 @@ done`;
 const failedIdChange =
   /(chown|chgrp|ownership|set(e|re|res)?[ug]id|(set|init) ?groups|switching to).*(invalid argument|not permitted)/i;
 
-export interface NamespaceIsolationOptions extends OciDriverOptions, Pick<ScriptDriverOptions, 'cgroups'> {
+export interface NamespaceIsolationOptions
+  extends OciDriverOptions, HostImageOptions, Pick<ScriptDriverOptions, 'cgroups'> {
   readonly level: Exclude<IsolationLevel, 'process'>;
 }
 
@@ -272,12 +275,17 @@ export class NamespaceIsolation implements Isolation {
     const runDirectory = await this.#platform.files.resolve(plan.runDirectory);
     const shared = await this.#pods?.prepare(pod, networkPath);
     const cgroup = cgroupOf(plan);
+    const isInUserNamespace = this.level === 'user-namespaces' || !base.ids.isInitial;
     return {
       base,
       runDirectory,
       root: shared?.rootMountPoint ?? `${runDirectory}/root`,
       rootSource: this.#needsRootSource(plan) ? `drydock-${fnv1a64(runDirectory).toString(16)}` : 'overlay',
       layers: plan.layers,
+      hostImage:
+        plan.layers === undefined
+          ? await inspectHostImage(this.#platform, this.#options, isInUserNamespace)
+          : undefined,
       hostname: pod.hostname ?? pod.name,
       shares: { pid: pod.host?.pid === true, ipc: pod.host?.ipc === true },
       networkPath,
@@ -338,9 +346,11 @@ export class NamespaceIsolation implements Isolation {
     const contents = {
       ...start.files,
       'outside.sh': start.script,
+      ...(spec.hostImage !== undefined && { [maskFile]: '' }),
       ...(spec.hasTerminal && { 'terminal.sh': `exec ${quoteAll(inTerminal(outside))}\n` }),
     };
     await disk.makeDirectory(`${directory}/layers`);
+    if (spec.hostImage !== undefined) await disk.makeDirectory(`${directory}/host`);
     await Promise.all(start.layerLinks.map((layer, i) => files.makeLink(`${directory}/layers/${i}`, layer)));
     for (const [name, text] of Object.entries(contents)) await writeText(disk, `${directory}/${name}`, text);
     return spec.hasTerminal ? ['sh', `${directory}/terminal.sh`] : outside;
