@@ -106,7 +106,7 @@ export function connect({
   const name = rest.context || undefined;
   const selection = kubeconfig === '' ? selectFromEnvironment(name) : { files: [kubeconfig], context: name };
   if (selection === undefined && name !== undefined) throw usageError('--context requires --kubeconfig');
-  const options = { server, logger, allowsSoleEntry: server === undefined };
+  const options = { server, allowsSoleEntry: server === undefined };
   const context = selection === undefined ? inClusterContext(server) : loadKubeconfig(selection, options);
   if (context === undefined) throw usageError('--kubeconfig is required when running outside a cluster');
   const { platform, transport, servers } = open(context, logger);

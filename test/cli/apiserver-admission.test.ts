@@ -10,20 +10,17 @@ import type { ApiServerFlags } from '../../src/cli/flags/apiserver/flag-table.ts
 const directory = mkdtempSync(join(tmpdir(), 'drydock-test-'));
 afterAll(() => rmSync(directory, { recursive: true }));
 
-const read = (more: Partial<ApiServerFlags>, warn: (warning: string) => void = expect.unreachable) =>
-  readAdmission(
-    {
-      'default-not-ready-toleration-seconds': '300',
-      'default-unreachable-toleration-seconds': '60',
-      ...more,
-    } as ApiServerFlags,
-    warn,
-  );
+const read = (more: Partial<ApiServerFlags>) =>
+  readAdmission({
+    'default-not-ready-toleration-seconds': '300',
+    'default-unreachable-toleration-seconds': '60',
+    ...more,
+  } as ApiServerFlags);
 
-const podSecurityOf = (text: string, warn?: (warning: string) => void) => {
+const podSecurityOf = (text: string) => {
   const path = join(directory, 'admission.yaml');
   writeFileSync(path, text);
-  return read({ 'admission-control-config-file': path }, warn).podSecurity;
+  return read({ 'admission-control-config-file': path }).podSecurity;
 };
 
 it('reads the PodSecurity configuration inline or from a relative path', () => {
@@ -63,6 +60,19 @@ it('treats the deprecated --admission-control as the complete list of plugins', 
   expect(toleratedSeconds).toEqual({ notReady: 300, unreachable: 60 });
 });
 
+it.each([
+  [{ 'disable-admission-plugins': 'ServiceAcount' }, 'did you mean ServiceAccount'],
+  [{ 'enable-admission-plugins': 'AlwaysPullImages' }, 'unknown admission plugin'],
+  [{ 'enable-admission-plugins': 'PodSecurity', 'disable-admission-plugins': 'PodSecurity' }, 'remove it'],
+  [{ 'admission-control': 'Priority', 'enable-admission-plugins': 'NodeRestriction' }, 'cannot be combined'],
+])('rejects the flags %o', (flags, message) => {
+  expect(() => read(flags)).toThrow(message);
+});
+
+it('accepts disabling a plugin that only kube-apiserver has', () => {
+  expect(read({ 'disable-admission-plugins': 'AlwaysPullImages' }).disable).toEqual(['AlwaysPullImages']);
+});
+
 const podSecurity = (fields) =>
   `{ name: PodSecurity, configuration: { kind: PodSecurityConfiguration, ${fields} } }`;
 const quota = (scope) =>
@@ -82,19 +92,10 @@ it.each([
   [podSecurity(`${baseline}, exemptions: { namespaces: ["team-*"] }`), /invalid namespaces "team-\*"/],
   [podSecurity(`${baseline}, apiVersion: v1`), 'invalid apiVersion "v1"'],
   [`${podSecurity('')}, ${podSecurity(baseline)}`, 'configured twice'],
-  ['{ name: PodSecurity, path: baseline.yaml, configuration: {} }', 'its configuration is ignored'],
+  ['{ name: PodSecurity, path: baseline.yaml, configuration: {} }', 'exactly one of configuration and path'],
   ['{ name: PodSecurity, path: baseline.yaml, note: a }', 'unknown key "note"'],
-])('reads the plugins %s as earlier releases did, with a warning', (plugins, message) => {
-  writeFileSync(join(directory, 'baseline.yaml'), `kind: PodSecurityConfiguration\n${baseline}`);
-  const warnings: string[] = [];
-  const text = `kind: AdmissionConfiguration\nplugins: [${plugins}]`;
-  expect(podSecurityOf(text, (warning) => warnings.push(warning))).toEqual(
-    podSecurityOf(`kind: AdmissionConfiguration\nplugins: [${podSecurity(baseline)}]`),
-  );
-  expect(warnings).toEqual([expect.stringMatching(message)]);
-});
-
-it.each([
+  [podSecurity('defaults: { enforce: restricted, enforce: privileged }'), /admission.yaml:2: .*remove one/],
+  ['{ name: PodSecurty, path: baseline.yaml }', 'did you mean PodSecurity'],
   [podSecurity('defaults: { enforce: }'), 'enforce must be one of'],
   ['{ name: PodSecurity }', 'exactly one of configuration and path'],
   ['{ name: PodSecurity, path: missing.yaml }', /admission.yaml:2: .*missing.yaml/],

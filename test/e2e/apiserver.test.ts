@@ -37,6 +37,7 @@ describe('a program named kube-apiserver', () => {
     ];
     flags.push(
       `--cert-dir=${directory}`,
+      `--data-dir=${join(directory, 'store')}`,
       '--disable-admission-plugins=ServiceAccount',
       '--service-cluster-ip-range=10.0.0.0/24',
       '-v=2',

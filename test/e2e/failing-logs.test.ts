@@ -1,12 +1,22 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { closeSync, mkdtempSync, openSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  closeSync,
+  mkdtempSync,
+  openSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { get } from 'node:https';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { expect, it, onTestFinished } from 'vitest';
 
+import { tokenKeyFile } from '../../src/host/supervisor/cluster-plan.ts';
 import { freePort } from '../free-port.ts';
 import { drydock } from './live-cluster.ts';
 
@@ -19,7 +29,7 @@ it('serves, restarts and stops while its logs are full, closed or not being read
   writeFileSync(policy, 'apiVersion: audit.k8s.io/v1\nkind: Policy\nrules:\n- level: Metadata\n');
   const [port, peerPort] = [await freePort(), await freePort()];
   const host = '127.0.0.1';
-  function start(auditPath, output) {
+  function start(auditPath, output, ...more) {
     const flags = {
       'data-dir': data,
       'advertise-address': host,
@@ -30,7 +40,7 @@ it('serves, restarts and stops while its logs are full, closed or not being read
       'audit-log-path': auditPath,
     };
     const args = Object.entries(flags).map(([name, value]) => `--${name}=${value}`);
-    const server = spawn(process.execPath, [drydock, 'server', ...args], {
+    const server = spawn(process.execPath, [drydock, 'server', ...args, ...more], {
       stdio: ['ignore', output, output],
     });
     onTestFinished(() => server.kill('SIGKILL'));
@@ -56,6 +66,14 @@ it('serves, restarts and stops while its logs are full, closed or not being read
   rmSync(log);
   await read('/version?resumed');
   await eventually(() => readFileSync(log, 'utf8')).toContain('/version?resumed');
+
+  // The check of a running server covers the files in its directory.
+  const check = async () => (await once(start(log, 'ignore', '--check-config'), 'exit'))[0];
+  expect(await check()).toBe(0);
+  const tokenKey = join(data, 'pki', tokenKeyFile);
+  renameSync(tokenKey, `${tokenKey}.away`);
+  expect(await check()).toBe(1);
+  renameSync(`${tokenKey}.away`, tokenKey);
   expect(await stop(first)).toBe(0);
 
   writeFileSync(join(data, 'api-access.json'), '');

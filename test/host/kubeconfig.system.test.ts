@@ -376,25 +376,22 @@ describe('the choice of a cluster', () => {
   });
 });
 
+it('a component reads a file without a context', async () => {
+  const options = file({ ...config({ token: 't' }), 'current-context': '', contexts: [] });
+  await connect({ ...options, userAgent: 'test', logger: silent }).client.read('/version');
+  expect(seen).toEqual([{ path: '/version', ...bearer('t') }]);
+});
+
 it.each([
-  ['no context', () => file({ ...config({ token: 't' }), 'current-context': '', contexts: [] }), []],
-  [
-    'a CA and no verification',
-    () => withCluster({ 'insecure-skip-tls-verify': true }),
-    ['certificate-authority-data'],
-  ],
-  ['two CAs', () => withCluster({ 'certificate-authority': 'missing' }), ['certificate-authority-data']],
-  ['a token and a password', () => withUser({ token: 't', username: 'a', password: 'b' }), ['token']],
+  ['a CA and no verification', () => withCluster({ 'insecure-skip-tls-verify': true })],
+  ['two CAs', () => withCluster({ 'certificate-authority': 'missing' })],
+  ['a token and a password', () => withUser({ token: 't', username: 'a', password: 'b' })],
   [
     'a duplicate name',
     () => file({ ...config({}), users: [{ name: 'u', user: { token: 't' } }, { name: 'u' }] }),
-    ['the first'],
   ],
-])('a component reads a file with %s, which the first release accepted', async (_name, prepare, used) => {
-  const warn = vi.fn();
-  await connect({ ...prepare(), userAgent: 'test', logger: { ...silent, warn } }).client.read('/version');
-  expect(seen).toEqual([{ path: '/version', ...bearer('t') }]);
-  expect(warn.mock.calls.map(([, fields]) => fields.used)).toEqual(used);
+])('a component rejects a file with %s', (_name, prepare) => {
+  expect(() => connect({ ...prepare(), userAgent: 'test', logger: silent })).toThrow('remove one');
 });
 
 describe('a connection', () => {

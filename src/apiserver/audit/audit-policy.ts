@@ -1,4 +1,5 @@
 import { isMap, listOf, mapOf, textOf } from '../../api/formats/json.ts';
+import { dnsSubdomainProblems } from '../../api/validation/names.ts';
 import type { Attributes } from '../authorization/authorizer.ts';
 
 /** The audit levels, from least to most detailed. */
@@ -68,12 +69,32 @@ export class AuditPolicy {
           })),
       };
     });
+    for (const [index, rule] of this.#rules.entries()) {
+      const problem = problemOf(rule);
+      if (problem !== undefined) throw new Error(`invalid rules[${index}]: ${problem}`);
+    }
   }
 
   decide(attributes: Attributes): AuditDecision | undefined {
     const rule = this.#rules.find((one) => ruleMatches(one, attributes));
     return rule === undefined || rule.level === 'None' ? undefined : rule;
   }
+}
+
+/** Returns why a rule would not match the requests that it names. kube-apiserver rejects the same rules. */
+function problemOf({ nonResourceURLs, resources, namespaces }: Rule): string | undefined {
+  if (nonResourceURLs.length > 0 && resources.length + namespaces.length > 0)
+    return 'rules cannot apply to both regular resources and non-resource URLs';
+  const url = nonResourceURLs.find((one) => !/^(\*|\/[^*]*\*?)$/.test(one));
+  if (url !== undefined)
+    return `the non-resource URL "${url}" must begin with "/", and may have "*" only at its end`;
+  for (const { group, resources: names, resourceNames } of resources) {
+    if (group !== '' && dnsSubdomainProblems(group).length > 0)
+      return `"${group}" is not an API group: expected a name such as apps, without a version or a wildcard`;
+    if (resourceNames.length > 0 && names.length === 0)
+      return 'using resourceNames requires at least one resource';
+  }
+  return undefined;
 }
 
 function stagesOf(value: unknown): readonly AuditStage[] {

@@ -21,7 +21,7 @@ import { readAuthorization } from '../flags/apiserver/authorization.ts';
 import { readAudit } from '../flags/apiserver/audit.ts';
 import { readServedApis } from '../flags/apiserver/served-apis.ts';
 import { readServiceAccounts, readTokenTable } from '../flags/apiserver/tokens.ts';
-import { openStore } from '../flags/apiserver/store.ts';
+import { openStore, readStoreLocation } from '../flags/apiserver/store.ts';
 import {
   readKubeletTls,
   readProxyClient,
@@ -108,6 +108,7 @@ async function runApiServer(
   const flags = flagSet.values(flagSet.explicitFlags(command), (warning) => warnings.push(warning));
   const logger = componentLogger(flags);
   for (const warning of warnings) logger.warn(warning);
+  const storeLocation = readStoreLocation(flags);
   const port = integerOption('--secure-port', String(flags['secure-port']), 1, 65_535);
   const bindAddress = String(flags['bind-address']);
   const advertiseAddress = String(flags['advertise-address'] ?? defaultAdvertiseAddress(bindAddress));
@@ -132,16 +133,16 @@ async function runApiServer(
   const proxyClient = readProxyClient(flags);
   const serviceAccounts = await readServiceAccounts(flags);
   const { anonymousAuth, ...authentication } = readAuthentication(flags, serviceAccounts.issuers);
-  await checkLogPath('audit-log-path', flags['audit-log-path']);
-  const store = await openStore(platform, flags);
-  const server = create(platform, {
-    etcd: store.client,
+  const logProblem = await checkLogPath('audit-log-path', flags['audit-log-path']);
+  if (logProblem !== undefined) logger.warn(logProblem);
+  // Every setting is validated before the store opens, so that an invalid one leaves no data behind.
+  const options = {
     listen: { host: bindAddress, port },
     advertise,
     tls,
     serviceCidrs,
     nodePorts: parseNodePortRange(String(flags['service-node-port-range'])),
-    admission: readAdmission(flags, (warning) => logger.warn(warning)),
+    admission: readAdmission(flags),
     ...readTuning(flags),
     version: version === false ? defaultVersion : version,
     serviceAccounts,
@@ -162,7 +163,9 @@ async function runApiServer(
     compress: gzipIfLarge,
     memoryBytes: physicalMemoryBytes(),
     ...(proxyClient !== undefined && { proxyClient }),
-  });
+  };
+  const store = await openStore(platform, storeLocation, flags);
+  const server = create(platform, { ...options, etcd: store.client });
   let failure: string | undefined;
   try {
     await server.start();

@@ -16,7 +16,7 @@ import {
   readServerConfig,
   type ServerOptions,
 } from '../../host/server/open-server.ts';
-import { runServer } from '../../host/server/run-server.ts';
+import { checkServerFiles, runServer } from '../../host/server/run-server.ts';
 import { extendStopTimeout, notifyWhenListening } from '../../host/service.ts';
 import { explainingMissingData, forgetMissingAgent, recordSetup } from '../../host/setup-record.ts';
 import { shutdownMillisOf } from '../../kubelet/kubelet-options.ts';
@@ -98,7 +98,12 @@ Examples:
         await (hasAgent ? runWithAgent(agent, run, stop) : run(stop));
       });
     },
-    checkHost,
+    async (settings, given, warn) => {
+      await checkHost(settings, given, warn);
+      // A start checks these files itself, after it has completed the changes that a crash interrupted.
+      const stored = command.getOptionValue('checkConfig') === true && readServerConfig(settings.dataDir);
+      if (stored) await checkServerFiles(settings.dataDir, stored, settings);
+    },
   );
   command.enablePositionalOptions();
   addServerRemoveCommand(command);

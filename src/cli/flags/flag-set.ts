@@ -59,7 +59,6 @@ export class FlagSet<Name extends string> {
     const option = new Option(`--${name}${placeholder}`, helpOf(flag));
     if (this.#variableOf !== undefined) option.env(this.#variableOf(name));
     if (flag.choices !== undefined) option.choices([...flag.choices]);
-    if (flag.isLenient === true) option.argParser((value: string) => value);
     if (flag.kind === 'list') {
       const parts: string[] = [];
       option.argParser((value: string) => {
@@ -102,12 +101,6 @@ export class FlagSet<Name extends string> {
       if (flag.unsupported !== undefined)
         throw usageError(`--${flag.name} ${String(value)}: ${flag.unsupported}`);
       if (flag.ignored !== undefined) warn(`--${flag.name} has no effect: ${flag.ignored}`);
-      if (flag.isLenient === true && flag.choices?.includes(String(value)) === false) {
-        warn(
-          `ignoring invalid --${flag.name} "${String(value)}": expected one of ${flag.choices.join(', ')}`,
-        );
-        values[flag.name] = flag.default;
-      }
     }
     return values as FlagValues<Name>;
   }

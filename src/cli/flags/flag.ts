@@ -16,8 +16,6 @@ export interface Flag<Name extends string = string> {
   readonly help: string;
   readonly default?: string | boolean;
   readonly choices?: readonly string[];
-  /** Replaces a value outside `choices` with the default and warns, because an earlier release accepted any. */
-  readonly isLenient?: boolean;
   /** A former name that is still accepted. */
   readonly alias?: string;
   /** Why the flag has no effect. */
@@ -30,7 +28,7 @@ export interface Flag<Name extends string = string> {
   readonly acceptedValue?: string;
 }
 
-type FlagExtras = Pick<Flag, 'choices' | 'isLenient' | 'alias' | 'ignored' | 'unsupported' | 'acceptedValue'>;
+type FlagExtras = Pick<Flag, 'choices' | 'alias' | 'ignored' | 'unsupported' | 'acceptedValue'>;
 
 /** Returns the function that defines flags of one kind. */
 function flagsOfKind<Default extends Flag['default'] = string | undefined>(kind: FlagKind) {

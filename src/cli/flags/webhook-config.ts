@@ -7,7 +7,6 @@ import {
 } from '../../host/kubeconfig/cluster-transport.ts';
 import { CredentialCache } from '../../host/kubeconfig/credential-cache.ts';
 import { usageError } from '../../host/options.ts';
-import { ConsoleLogger } from '../../platform/os/console-logger.ts';
 
 /**
  * Reads a webhook kubeconfig: the cluster entry is the webhook, and the user entry is this server.
@@ -15,7 +14,7 @@ import { ConsoleLogger } from '../../platform/os/console-logger.ts';
  * @throws UserError
  */
 export function readWebhook(flag: string, path: string): Webhook {
-  const context = readKubeconfig(flag, path, { allowsSoleEntry: true, logger: new ConsoleLogger() });
+  const context = readKubeconfig(flag, path, { allowsSoleEntry: true, isStrict: true });
   if (context.server.protocol !== 'https:')
     throw usageError(`invalid --${flag}: the server in ${path} must be an https URL`);
   const cache = new CredentialCache(context);

@@ -77,7 +77,10 @@ function textsOf(setting: Setting, value: YamlField): { text: string; location: 
   const invalid = `invalid ${name}: expected ${type.expected}, but found`;
   if (kind !== 'list') throw value.error(`${invalid} ${isSet ? `a ${node.shape}` : 'no value'}`);
   if (value.isList) return value.items().flatMap((item) => textsOf(setting, item));
-  return value.entries().map((pair) => {
+  return value.entries().map((pair, index, pairs) => {
+    const first = pairs.findIndex((other) => other.name === pair.name);
+    if (first < index)
+      throw pair.error(`this key of ${name} is already set at ${pairs[first]!.location}: remove one of them`);
     if (pairSeparator === undefined || pair.node.shape !== 'scalar') throw pair.error(`${invalid} a mapping`);
     return { text: pair.name + pairSeparator + pair.text().trim(), location: pair.location };
   });

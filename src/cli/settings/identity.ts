@@ -13,7 +13,7 @@ import {
   standardDataDirectory,
   type HostRole,
 } from '../../host/data-directory.ts';
-import { decodeText } from '../../host/files/yaml-field.ts';
+import { decodeText } from '../../host/files/decode-text.ts';
 import { usageError } from '../../host/options.ts';
 import { validateToken } from '../../host/pki/shared-secret.ts';
 import { systemCode } from '../../platform/os/system-errors.ts';

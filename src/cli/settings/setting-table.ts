@@ -99,6 +99,9 @@ export class SettingTable<const Groups extends readonly SettingGroup[]> {
           );
         }
         const target = forwards[key]!;
+        const earlier = result.get(target)?.[0]?.location;
+        if (earlier !== undefined && this.settings.get(target)!.kind !== 'list')
+          throw usageError(`${value.location}: ${target} is already set at ${earlier}: remove one of them`);
         result.set(target, [...(result.get(target) ?? []), { ...value, key, text }]);
       }
     }

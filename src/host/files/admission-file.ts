@@ -1,17 +1,11 @@
-/**
- * Reads an AdmissionConfiguration. What earlier releases ignored, such as an unknown key, causes a warning
- * instead of an error, so that a server still starts after an upgrade.
- */
+/** Reads an AdmissionConfiguration. Every unknown key is an error, because it could leave pods unrestricted. */
 
 import { defaultPolicyOf } from '../../api/pod-security/policy.ts';
 import { dnsLabelProblems, dnsSubdomainProblems } from '../../api/validation/names.ts';
 import type { AdmissionConfiguration } from '../../apiserver/admission/configuration.ts';
 import type { LimitedResource } from '../../apiserver/admission/limited-resources.ts';
 import { suggestion } from '../../base/nearest.ts';
-import { UserError } from '../../base/user-error.ts';
 import { YamlField } from './yaml-field.ts';
-
-type Warn = (warning: string) => void;
 
 const serverVersion = 'apiserver.config.k8s.io/v1';
 const classScopes = ['PriorityClass', 'VolumeAttributesClass'];
@@ -29,14 +23,14 @@ const readers = new Map([
 ]);
 
 /** @throws UserError with the file and the line */
-export function readAdmissionFile(path: string, warn: Warn): AdmissionConfiguration {
+export function readAdmissionFile(path: string): AdmissionConfiguration {
   const file = YamlField.read(path);
   if (file.field('kind').text() !== 'AdmissionConfiguration')
     throw file.error(`the file is not an AdmissionConfiguration of ${serverVersion}`);
-  checkDocument(file, [serverVersion, 'apiserver.k8s.io/v1alpha1'], ['plugins'], warn);
+  checkDocument(file, [serverVersion, 'apiserver.k8s.io/v1alpha1'], ['plugins']);
   const parts = new Map<string, AdmissionConfiguration>();
-  for (const plugin of readOrIgnore(() => file.field('plugins').items(), warn)) {
-    knownFields(plugin, ['name', 'path', 'configuration'], warn);
+  for (const plugin of file.field('plugins').items()) {
+    plugin.fields(['name', 'path', 'configuration']);
     const name = plugin.field('name').text();
     const read = readers.get(name);
     if (read === undefined) {
@@ -45,70 +39,34 @@ export function readAdmissionFile(path: string, warn: Warn): AdmissionConfigurat
         `plugin ${name || 'without a name'} is not configurable, only ${known.join(' and ')} are${suggestion(name, known) || ': remove the entry'}`,
       );
     }
-    if (parts.has(name))
-      warn(
-        `${plugin.location}: plugin ${name} is configured twice, and only the last entry applies: merge them`,
-      );
+    if (parts.has(name)) throw plugin.error(`plugin ${name} is configured twice: merge the entries`);
     const [inline, other] = [plugin.field('configuration'), plugin.field('path')];
     const hasPath = other.text() !== '';
-    if (!inline.isSet && !hasPath)
+    if (inline.isSet === hasPath)
       throw plugin.error(`plugin ${name} requires exactly one of configuration and path`);
-    if (inline.isSet && hasPath)
-      warn(
-        `${inline.location}: plugin ${name} has a path, so its configuration is ignored: remove one of them`,
-      );
     const configuration = hasPath ? other.check(() => YamlField.read(other.path())) : inline;
     readChoice(configuration.field('kind'), [`${name}Configuration`]);
-    parts.set(name, read(configuration, warn));
+    parts.set(name, read(configuration));
   }
   return Object.assign({}, ...parts.values()) as AdmissionConfiguration;
 }
 
-/** Returns the result of `read`. If that throws a UserError, warns and returns nothing. */
-function readOrIgnore<T>(read: () => readonly T[], warn: Warn): readonly T[] {
-  try {
-    return read();
-  } catch (error) {
-    if (!(error instanceof UserError)) throw error;
-    warn(`${error.message} (ignored)`);
-    return [];
-  }
-}
-
-/** Returns the fields of a map that have one of `keys`, and warns about each other one. */
-function knownFields(map: YamlField, keys: readonly string[], warn: Warn): readonly YamlField[] {
-  const fields = readOrIgnore(() => map.fields(), warn);
-  for (const { name, location } of fields.filter((field) => !keys.includes(field.name))) {
-    const expected = `expected ${keys.join(', ')}${suggestion(name, keys)}`;
-    warn(`${location}: unknown key "${name}" in ${map.name} is ignored: ${expected}`);
-  }
-  return fields.filter(({ name }) => keys.includes(name));
-}
-
-function checkDocument(
-  document: YamlField,
-  versions: readonly string[],
-  keys: readonly string[],
-  warn: Warn,
-): void {
-  knownFields(document, ['apiVersion', 'kind', ...keys], warn);
+function checkDocument(document: YamlField, versions: readonly string[], keys: readonly string[]): void {
+  document.fields(['apiVersion', 'kind', ...keys]);
   const version = document.field('apiVersion');
-  if (version.isSet) readOrIgnore(() => [readChoice(version, versions)], warn);
+  if (version.isSet) readChoice(version, versions);
 }
 
-function readPodSecurity(configuration: YamlField, warn: Warn): AdmissionConfiguration {
+function readPodSecurity(configuration: YamlField): AdmissionConfiguration {
   const versions = ['v1', 'v1beta1', 'v1alpha1'].map((one) => `pod-security.admission.config.k8s.io/${one}`);
-  checkDocument(configuration, versions, ['defaults', 'exemptions'], warn);
+  checkDocument(configuration, versions, ['defaults', 'exemptions']);
   const [defaults, exemptions] = [configuration.field('defaults'), configuration.field('exemptions')];
   const keys = ['enforce', 'audit', 'warn'].flatMap((mode) => [mode, `${mode}-version`]);
-  const given = knownFields(defaults, keys, warn);
+  const given = defaults.fields(keys);
   const policy = defaultPolicyOf(Object.fromEntries(given.map((field) => [field.name, field.text()])));
   if (!policy.ok) throw defaults.error(`invalid defaults: ${policy.error}`);
-  const lists = knownFields(exemptions, ['usernames', 'runtimeClasses', 'namespaces'], warn);
-  const exempted = (key: string, check?: NameCheck): readonly string[] => {
-    const items = readOrIgnore(() => lists.find(({ name }) => name === key)?.items() ?? [], warn);
-    return normalize(items.flatMap((item) => readOrIgnore(() => [readName(item, check)], warn)));
-  };
+  exemptions.fields(['usernames', 'runtimeClasses', 'namespaces']);
+  const exempted = (key: string, check?: NameCheck) => readNames(exemptions.field(key), check);
   return {
     podSecurity: {
       defaults: policy.value,
@@ -121,27 +79,24 @@ function readPodSecurity(configuration: YamlField, warn: Warn): AdmissionConfigu
   };
 }
 
-function readResourceQuota(configuration: YamlField, warn: Warn): AdmissionConfiguration {
-  checkDocument(configuration, [serverVersion], ['limitedResources'], warn);
+function readResourceQuota(configuration: YamlField): AdmissionConfiguration {
+  checkDocument(configuration, [serverVersion], ['limitedResources']);
   const items = configuration.field('limitedResources').items();
-  return { limitedResources: items.map((item) => readLimitedResource(item, warn)) };
+  return { limitedResources: items.map(readLimitedResource) };
 }
 
-function readLimitedResource(item: YamlField, warn: Warn): LimitedResource {
-  knownFields(item, ['apiGroup', 'resource', 'matchContains', 'matchScopes'], warn);
+function readLimitedResource(item: YamlField): LimitedResource {
+  item.fields(['apiGroup', 'resource', 'matchContains', 'matchScopes']);
   return {
     apiGroup: item.field('apiGroup').text(),
     resource: readName(item.field('resource'), dnsLabelProblems),
     matchContains: readNames(item.field('matchContains')),
-    matchScopes: item
-      .field('matchScopes')
-      .items()
-      .map((scope) => readScope(scope, warn)),
+    matchScopes: item.field('matchScopes').items().map(readScope),
   };
 }
 
-function readScope(scope: YamlField, warn: Warn): LimitedResource['matchScopes'][number] {
-  knownFields(scope, ['scopeName', 'operator', 'values'], warn);
+function readScope(scope: YamlField): LimitedResource['matchScopes'][number] {
+  scope.fields(['scopeName', 'operator', 'values']);
   const scopeName = readChoice(scope.field('scopeName'), [...classScopes, ...otherScopes]);
   const operators = classScopes.includes(scopeName) ? ['In', 'NotIn', 'Exists', 'DoesNotExist'] : ['Exists'];
   const operator = readChoice(scope.field('operator'), operators);

@@ -10,7 +10,8 @@ import { isNullNode, YamlError, type YamlTree } from '../../api/yaml/node.ts';
 import { parseStandardSyntax } from '../../api/yaml/standard-parser.ts';
 import { systemCode } from '../../platform/os/system-errors.ts';
 import { usageError } from '../options.ts';
-import { decodeText, YamlField } from './yaml-field.ts';
+import { decodeText } from './decode-text.ts';
+import { YamlField } from './yaml-field.ts';
 
 export const configurationFileDefault = '/etc/drydock/config.yaml';
 export const configurationFileVariable = 'DRYDOCK_CONFIG_FILE';

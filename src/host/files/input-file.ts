@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 
 import { readTextIfExists } from './config-file.ts';
+import { decodeText } from './decode-text.ts';
 import { UserError } from '../../base/user-error.ts';
 import { isEnvironmentError } from '../environment-error.ts';
 
@@ -19,9 +20,9 @@ export function readInput(path: string): string | undefined {
 }
 
 /** Reads the text file given as the value of `flag`. @throws UserError */
-export function readTextFile(flag: string, path: string, encoding: BufferEncoding = 'utf8'): string {
+export function readTextFile(flag: string, path: string, encoding?: BufferEncoding): string {
   try {
-    return readFileSync(path, encoding);
+    return encoding === undefined ? decodeText(readFileSync(path)) : readFileSync(path, encoding);
   } catch (error) {
     throw new UserError(`failed to read --${flag} ${path}: ${(error as Error).message}`, { cause: error });
   }

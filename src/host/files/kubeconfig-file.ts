@@ -7,7 +7,6 @@ import { urlComponent } from '../../base/percent.ts';
 import type { Reloadable } from '../../base/reloadable.ts';
 import { UserError } from '../../base/user-error.ts';
 import { NetworkError } from '../../platform/errors.ts';
-import type { Logger } from '../../platform/logger.ts';
 import { loadReloadable } from '../../platform/os/disk/reloaded-files.ts';
 import { parseProxyUrl } from '../../platform/os/http/proxy-selection.ts';
 import { readExecPlugin, type ExecPlugin } from '../kubeconfig/exec-plugin.ts';
@@ -56,15 +55,35 @@ interface LoadOptions {
   readonly server?: URL | undefined;
   /** Selects the only cluster and the only user if no context names one. The only context is always selected. */
   readonly allowsSoleEntry?: boolean;
-  /**
-   * If set, conflicting fields are logged instead of rejected, so that a component still starts with a file that
-   * an earlier release accepted.
-   */
-  readonly logger?: Logger;
+  /** Rejects unknown and repeated keys, which kubectl ignores. */
+  readonly isStrict?: boolean;
 }
 
-/** Handles conflicting fields. `used` names the one that applies if this does not throw. */
-type OnConflict = (error: UserError, used: string) => void;
+const pem = (key: string): readonly string[] => [key, `${key}-data`];
+/** The keys that client-go knows. */
+const knownKeys = {
+  root: ['apiVersion', 'kind', 'preferences', 'clusters', 'users', 'contexts', 'current-context'],
+  context: ['cluster', 'user', 'namespace'],
+  cluster: [
+    ...pem('certificate-authority'),
+    ...'server tls-server-name insecure-skip-tls-verify proxy-url disable-compression'.split(' '),
+  ],
+  user: [
+    ...pem('client-certificate'),
+    ...pem('client-key'),
+    ...'token tokenFile as as-uid as-groups as-user-extra username password auth-provider exec'.split(' '),
+  ],
+};
+
+function rejectUnknownKeys(root: YamlField): void {
+  root.fields([...knownKeys.root, 'extensions']);
+  for (const kind of ['context', 'cluster', 'user'] as const) {
+    for (const item of root.field(`${kind}s`).items()) {
+      item.fields(['name', kind]);
+      item.field(kind).fields([...knownKeys[kind], 'extensions']);
+    }
+  }
+}
 
 /** Reads the current context of the file that `flag` names. @throws UserError */
 export function readKubeconfig(flag: string, path: string, options: LoadOptions = {}): KubeconfigContext {
@@ -74,21 +93,13 @@ export function readKubeconfig(flag: string, path: string, options: LoadOptions 
 
 /** Merges the selected files and returns the selected context. @throws UserError */
 export function loadKubeconfig(selection: KubeconfigSelection, options: LoadOptions = {}): KubeconfigContext {
-  const onConflict: OnConflict = (error, used) => {
-    if (options.logger === undefined) throw error;
-    options.logger.warn('kubeconfig has conflicting fields', { problem: error.message, used });
-  };
-  const { context, cluster, user } = findEntries(selection, options, onConflict);
+  const { context, cluster, user } = findEntries(selection, options);
   const serverField = cluster.field('server');
   const server = options.server ?? serverUrlOf(serverField);
-  const ca = readPem(cluster, 'certificate-authority', onConflict);
-  const skipsVerification = cluster.field('insecure-skip-tls-verify').flag();
-  const isUnchecked = skipsVerification && ca.text === '';
-  if (skipsVerification && ca.text !== '')
-    onConflict(
-      ca.field.error('a CA cannot be combined with insecure-skip-tls-verify: remove one of them'),
-      ca.field.name,
-    );
+  const ca = readPem(cluster, 'certificate-authority');
+  const isUnchecked = cluster.field('insecure-skip-tls-verify').flag();
+  if (isUnchecked && ca.text !== '')
+    throw ca.field.error('a CA cannot be combined with insecure-skip-tls-verify: remove one of them');
   const proxy = proxyOf(cluster.field('proxy-url'), selection);
   const access = {
     server,
@@ -115,7 +126,7 @@ export function loadKubeconfig(selection: KubeconfigSelection, options: LoadOpti
       `auth-provider "${provider.field('name').text()}" is not supported: use an exec plugin, a token or a client certificate`,
     );
   }
-  const { authorization, client } = credentialsOf(user, onConflict);
+  const { authorization, client } = credentialsOf(user);
   // Credentials in the file take precedence over a plugin.
   const hasOwn = authorization !== '' || client.cert !== '';
   const exec = user.field('exec').isSet ? readExecPlugin(user.field('exec'), cluster, access) : undefined;
@@ -137,15 +148,14 @@ export function parseClusterUrl(text: string): URL | undefined {
 
 function findEntries(
   { files, context: chosen }: KubeconfigSelection,
-  { server, allowsSoleEntry = false }: LoadOptions,
-  onConflict: OnConflict,
+  { server, allowsSoleEntry = false, isStrict = false }: LoadOptions,
 ): Record<'context' | 'cluster' | 'user', YamlField> {
-  const roots = files.map(readRoot);
+  const roots = files.map((file) => readRoot(file, isStrict));
   const where = files.join(', ');
   const entries = {
-    context: merge(roots, 'context', onConflict),
-    cluster: merge(roots, 'cluster', onConflict),
-    user: merge(roots, 'user', onConflict),
+    context: merge(roots, 'context'),
+    cluster: merge(roots, 'cluster'),
+    user: merge(roots, 'user'),
   };
   const absent = roots[0]!.field('');
   const known = (kind: keyof typeof entries): string =>
@@ -171,29 +181,25 @@ function findEntries(
   return { context, cluster, user: find('user', context.field('user')) };
 }
 
-function readRoot(path: string): YamlField {
-  const root = YamlField.read(path, { allowsDuplicates: true });
+function readRoot(path: string, isStrict: boolean): YamlField {
+  const root = YamlField.read(path, { allowsDuplicates: !isStrict });
   for (const [key, expected] of Object.entries({ kind: 'Config', apiVersion: 'v1' })) {
     const field = root.field(key);
     if (field.text() !== '' && field.text() !== expected)
       throw field.error(`not a kubeconfig: ${key} is "${field.text()}", expected ${expected}`);
   }
+  if (isStrict) rejectUnknownKeys(root);
   return root;
 }
 
 /** Returns the entries of one kind by name. The first file that has a name supplies the whole entry. */
-function merge(
-  roots: readonly YamlField[],
-  kind: string,
-  onConflict: OnConflict,
-): ReadonlyMap<string, YamlField> {
+function merge(roots: readonly YamlField[], kind: string): ReadonlyMap<string, YamlField> {
   const merged = new Map<string, YamlField>();
   for (const root of roots) {
     const names = new Set<string>();
     for (const item of root.field(`${kind}s`).items()) {
       const name = item.field('name').text();
-      if (names.has(name))
-        onConflict(item.error(`duplicate ${kind} "${name}": rename or remove one`), 'the first');
+      if (names.has(name)) throw item.error(`duplicate ${kind} "${name}": rename or remove one`);
       names.add(name);
       if (!merged.has(name)) merged.set(name, item.field(kind));
     }
@@ -228,24 +234,18 @@ function proxyOf(field: YamlField, { files, localCluster }: KubeconfigSelection)
 }
 
 /** Returns the inline `KEY-data` value, or else the contents of the file `KEY`, and the field that supplied it. */
-function readPem(
-  entry: YamlField,
-  key: string,
-  onConflict?: OnConflict,
-): { readonly field: YamlField; readonly text: string } {
+function readPem(entry: YamlField, key: string): { readonly field: YamlField; readonly text: string } {
   const [inline, file] = [entry.field(`${key}-data`), entry.field(key)];
   if (inline.text() === '') return { field: file, text: file.fileText() };
-  if (file.text() !== '')
-    onConflict?.(file.error(`${key} cannot be combined with ${key}-data: remove one of them`), inline.name);
+  if (file.text() !== '') throw file.error(`${key} cannot be combined with ${key}-data: remove one of them`);
   const bytes = decodeBase64(inline.text().replaceAll(/\s/g, ''));
   if (bytes === undefined) throw inline.error(`invalid ${key}-data: expected base64`);
   return { field: inline, text: decodeUtf8(bytes) };
 }
 
-/** A reload omits `onConflict`, because the first read has reported the conflicts. */
-function credentialsOf(user: YamlField, onConflict?: OnConflict): Credentials {
-  const cert = readPem(user, 'client-certificate', onConflict);
-  const key = cert.text === '' ? undefined : readPem(user, 'client-key', onConflict);
+function credentialsOf(user: YamlField): Credentials {
+  const cert = readPem(user, 'client-certificate');
+  const key = cert.text === '' ? undefined : readPem(user, 'client-key');
   const client = { cert: requireCertificates(cert.field, cert.text), key: key?.text ?? '' };
   if (key !== undefined && !isKeyPair(client))
     throw key.field.error(
@@ -257,10 +257,7 @@ function credentialsOf(user: YamlField, onConflict?: OnConflict): Credentials {
     throw tokenField.error(`invalid ${tokenField.name}: expected a token of printable ASCII characters`);
   const login = `${user.field('username').text()}:${user.field('password').text()}`;
   if (token !== '' && login !== ':')
-    onConflict?.(
-      tokenField.error('a token cannot be combined with a username and password: remove one of them'),
-      tokenField.name,
-    );
+    throw tokenField.error('a token cannot be combined with a username and password: remove one of them');
   const basic = login === ':' ? '' : `Basic ${Buffer.from(login).toString('base64')}`;
   return { authorization: token === '' ? basic : `Bearer ${token}`, client };
 }

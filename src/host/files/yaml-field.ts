@@ -15,6 +15,7 @@ import { suggestion } from '../../base/nearest.ts';
 import { UserError } from '../../base/user-error.ts';
 import { diskError } from '../../platform/os/system-errors.ts';
 import { usageError } from '../options.ts';
+import { decodeText } from './decode-text.ts';
 
 const needsQuotes = 'not valid YAML (unknown alias or tag): put text that starts with * or ! in quotes';
 
@@ -25,6 +26,9 @@ const messages: Readonly<Record<string, string>> = {
   TAG_RESOLVE_FAILED: needsQuotes,
   MULTIPLE_DOCS: 'expected one YAML document, but a second begins here',
 };
+
+/** The type of a value: a scalar, anything, a list of one shape, or a map that has no other keys than these. */
+export type Shape = 'text' | 'flag' | 'any' | readonly [Shape] | { readonly [key: string]: Shape };
 
 /**
  * A value in a YAML or JSON file that a user wrote. A missing or null value reads as empty. Every accessor
@@ -147,6 +151,16 @@ export class YamlField {
     throw this.error(`invalid ${this.name}: expected true or false`);
   }
 
+  /** Returns the value as plain data without its null fields, and rejects every key and type that `shape` lacks. */
+  decode(shape: Shape): unknown {
+    if (shape === 'text') return this.text();
+    if (shape === 'flag') return this.flag();
+    if (shape === 'any') return this.plain();
+    if (isListShape(shape)) return this.items().map((item) => item.decode(shape[0]));
+    const fields = this.fields(Object.keys(shape)).filter(({ isSet }) => isSet);
+    return Object.fromEntries(fields.map((field) => [field.name, field.decode(shape[field.name]!)]));
+  }
+
   /** Returns the value as plain data. */
   plain(): unknown {
     const builder = new ValueBuilder({
@@ -177,6 +191,10 @@ export class YamlField {
   }
 }
 
+function isListShape(shape: Shape): shape is readonly [Shape] {
+  return Array.isArray(shape);
+}
+
 /** Names the causes of syntax errors that text from a web page brings, and that the parser's message hides. */
 function pasteProblem(text: string): string | undefined {
   if (/^```/m.test(text)) return 'not valid YAML (a Markdown fence): remove the lines that start with ```';
@@ -191,11 +209,4 @@ function readUserText(path: string, fail: (message: string) => UserError): strin
   } catch (error) {
     throw fail(diskError(error, 'read', path).message);
   }
-}
-
-/** Decodes UTF-8, or UTF-16 with a byte order mark as PowerShell writes it, and normalizes line ends. */
-export function decodeText(bytes: Buffer): string {
-  const start = bytes.toString('hex', 0, 2);
-  const encoding = start === 'fffe' ? 'utf-16le' : start === 'feff' ? 'utf-16be' : 'utf-8';
-  return new TextDecoder(encoding).decode(bytes).replaceAll(/\r\n?/g, '\n');
 }

@@ -94,15 +94,22 @@ export function loadKeyPair(certFile: FlagFile, keyFile: FlagFile): Reloadable<K
   });
 }
 
-/** Loads a CA bundle, which is empty if the flag is not set. @throws UserError */
-export function loadCa({ flag, path }: FlagFile): Reloadable<{ readonly ca: string }> {
-  if (path === '') return { ca: '' };
-  return loadReloadable([path], () => {
-    const ca = readTextFile(flag, path);
-    if (ca !== '' && ![ca, ...certificateBlocks(ca)].every(isCertificate))
-      throw new UserError(`invalid --${flag} ${path}: expected certificates in PEM format`);
-    return { ca };
-  });
+/**
+ * Reads a CA bundle, which is empty only if the flag is not set. An empty file is an error, because callers would
+ * then trust the system's CAs or skip verification.
+ *
+ * @throws UserError
+ */
+export function readCa({ flag, path }: FlagFile): string {
+  if (path === '') return '';
+  const ca = readTextFile(flag, path);
+  if ([ca, ...certificateBlocks(ca)].every(isCertificate)) return ca;
+  throw new UserError(`invalid --${flag} ${path}: expected certificates in PEM format`);
+}
+
+/** Like `readCa`, and follows changes of the file. */
+export function loadCa(file: FlagFile): Reloadable<{ readonly ca: string }> {
+  return file.path === '' ? { ca: '' } : loadReloadable([file.path], () => ({ ca: readCa(file) }));
 }
 
 /** Combines a key pair and a CA, which are reloaded independently, with settings that never change. */

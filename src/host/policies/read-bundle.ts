@@ -17,7 +17,7 @@ import type {
 } from '../../scheduler/loading/bundle.ts';
 import { whileLoading } from '../../scheduler/loading/link-policy.ts';
 import { isFile } from '../files/is-file.ts';
-import { decodeText } from '../files/yaml-field.ts';
+import { decodeText } from '../files/decode-text.ts';
 import { readClusterQueues } from './cluster-queues.ts';
 import {
   isFileArgument,

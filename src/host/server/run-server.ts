@@ -15,6 +15,7 @@ import type { ConfiguredApiServer, ConfiguredScheduler } from '../../cluster/ser
 import { listenAddressesOf, startServer, type ServerAdapters } from '../../cluster/server/server.ts';
 import { serverComponents } from '../../cluster/settings.ts';
 import { runContained } from '../../platform/containment.ts';
+import { ConsoleLogger } from '../../platform/os/console-logger.ts';
 import { excludeFromProxy } from '../../platform/os/http/proxy-selection.ts';
 import {
   collectBuffersWithLargeHeap,
@@ -156,16 +157,44 @@ export async function runServer(
   await runTogether(tasks, signal);
 }
 
+/**
+ * Validates the files that `runServer` reads before it opens the store. It neither writes nor listens, so the server
+ * may be running.
+ *
+ * @throws UserError
+ */
+export async function checkServerFiles(
+  directory: string,
+  config: ServerConfig,
+  options: ApiAccessOptions & Pick<ServerStartOptions, 'scheduler'>,
+): Promise<void> {
+  const { name, pkiDirectory, policy } = config;
+  rejectReplacedStore(join(directory, 'etcd'));
+  rejectAccessOfLocalServer(config, options);
+  const tokenKeyPath = join(pkiDirectory, tokenKeyFile);
+  await openTokenKeyRing(tokenKeyPath, requireTokenKey(tokenKeyPath));
+  rejectLostLog(directory, name);
+  requireKeyOfStore(directory, pkiDirectory, readRootKeys(pkiDirectory));
+  if (options.scheduler === undefined && policy !== undefined)
+    await loadStoredPolicy(policy, { logger: new ConsoleLogger() });
+}
+
+function rejectAccessOfLocalServer(
+  { bindHost }: ServerConfig,
+  { tlsSan, virtualIp }: ApiAccessOptions,
+): void {
+  if (bindHost === undefined && (tlsSan.length > 0 || virtualIp !== undefined))
+    throw new UserError('--tls-san and --virtual-ip cannot be used with a server of `drydock up`');
+}
+
 /** Brings the certificates up to date. Returns undefined for a server of `drydock up`, which issues them itself. */
 async function prepareAccess(
   directory: string,
   config: ServerConfig,
   options: ApiAccessOptions,
 ): Promise<AccessSync | undefined> {
-  if (config.bindHost === undefined) {
-    if (options.tlsSan.length === 0 && options.virtualIp === undefined) return undefined;
-    throw new UserError('--tls-san and --virtual-ip cannot be used with a server of `drydock up`');
-  }
+  rejectAccessOfLocalServer(config, options);
+  if (config.bindHost === undefined) return undefined;
   const access = new AccessSync(directory, config, options);
   await access.prepare();
   return access;
@@ -265,7 +294,7 @@ async function prepareServer(
   };
 }
 
-async function loadStoredPolicy(text: string, { logger }: Platform): Promise<PolicySource> {
+async function loadStoredPolicy(text: string, { logger }: Pick<Platform, 'logger'>): Promise<PolicySource> {
   const { loadPolicy } = await import('../policies/load-policy.ts');
   try {
     return await loadPolicy(text, { warn: (line) => logger.warn(line) });

@@ -185,15 +185,6 @@ describe('an AuthenticationConfiguration', () => {
   });
 });
 
-it('rejects a configuration with a misspelled field', async () => {
-  await expect(withConfiguration({ claimMappings: bySubject, claimValidationRule: [] })).rejects.toThrow(
-    'strict decoding error: unknown field "jwt[0].claimValidationRule"',
-  );
-  await expect(
-    withConfiguration({ claimMappings: bySubject }, { enabled: true, condition: [] }),
-  ).rejects.toThrow('unknown field "anonymous.condition"');
-});
-
 it('rejects a token whose username expression returns ""', async () => {
   const username = { expression: 'claims.sub == "bob" ? claims.sub : ""' };
   const { issuer, h } = await withConfiguration({ claimMappings: { username } });

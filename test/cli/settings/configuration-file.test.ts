@@ -162,7 +162,12 @@ describe('the configuration file', () => {
     ['shutdown-grace-period-critical-pods: 1m', '1: --shutdown-grace-period-critical-pods must not exceed'],
     ['kubelet-config: config.yaml', '1: expected apiVersion: kubelet.config.k8s.io/v1beta1'],
     ['audit-log-path: a.log', '1: --audit-log-path requires --audit-policy-file'],
-    ['audit-log-path: a.log\naudit-policy-file: config.yaml', '2: invalid --audit-policy-file config.yaml: '],
+    [
+      'audit-log-path: a.log\naudit-policy-file: config.yaml',
+      '2: invalid --audit-policy-file config.yaml:1: unknown key "audit-log-path"',
+    ],
+    ['audit-log-path: a\nkube-apiserver-arg: audit-log-path=b', '2: audit-log-path is already set at'],
+    ['oidc-required-claim:\n  a: x\n  a: y', '3: this key of oidc-required-claim is already set at'],
     ['audit-log-path: .\naudit-policy-file: a', '1: invalid --audit-log-path '],
     [
       'oidc-issuer-url: https://a.test',

@@ -7,7 +7,6 @@ import { parseUrl } from '../../../api/formats/url.ts';
 import { compileClaimExpression } from './claim-expressions.ts';
 import type { ClaimExpression, ClaimRule } from './claim-expressions.ts';
 import type { ClaimMapping } from './claim-mappings.ts';
-import { unknownFields } from './known-fields.ts';
 import type { OpenIdIssuer } from './issuer.ts';
 
 /** A parsed AuthenticationConfiguration: JWT issuers and anonymous access. */
@@ -25,7 +24,7 @@ const group = 'apiserver.config.k8s.io';
 const algorithms = ['RS256', 'RS384', 'RS512', 'ES256', 'ES384', 'ES512', 'PS256', 'PS384', 'PS512'];
 
 /**
- * Parses the `--authentication-config` file. `ownIssuers` are the issuers of service account tokens.
+ * Validates the decoded `--authentication-config` file. `ownIssuers` are the issuers of service account tokens.
  *
  * @throws Error whose message lists each invalid field
  */
@@ -40,8 +39,6 @@ export function readAuthenticationConfiguration(
   ) {
     throw new Error(`expected kind AuthenticationConfiguration and apiVersion ${group}/v1`);
   }
-  const unknown = unknownFields(file).map((path) => `unknown field "${path}"`);
-  if (unknown.length > 0) throw new Error(`strict decoding error: ${unknown.join(', ')}`);
   const errors = new FieldErrors();
   const issuers: OpenIdIssuer[] = [];
   eachAt(jwt, 'jwt', (one, at) => {
@@ -69,7 +66,8 @@ function issuerIn(
   ownIssuers: readonly string[],
   errors: FieldErrors,
 ): OpenIdIssuer {
-  const { url, discoveryURL, certificateAuthority, audiences, audienceMatchPolicy } = mapOf(one['issuer']);
+  const { url, discoveryURL, certificateAuthority, audiences, audienceMatchPolicy, egressSelectorType } =
+    mapOf(one['issuer']);
   checkUrl(textOf(url), `${at}.issuer.url`, errors);
   if (ownIssuers.includes(textOf(url))) {
     errors.invalid(
@@ -86,6 +84,17 @@ function issuerIn(
     const message = 'audienceMatchPolicy must be MatchAny for multiple audiences';
     errors.invalid(`${at}.issuer.audienceMatchPolicy`, message, textOf(audienceMatchPolicy));
   }
+  if (accepted.includes('')) errors.required(`${at}.issuer.audiences`, "audience can't be empty");
+  if (accepted.length === 1 && !['', 'MatchAny'].includes(textOf(audienceMatchPolicy))) {
+    const message = 'audienceMatchPolicy must be empty or MatchAny for single audience';
+    errors.invalid(`${at}.issuer.audienceMatchPolicy`, message, textOf(audienceMatchPolicy));
+  }
+  if (textOf(egressSelectorType) !== '')
+    errors.invalid(
+      `${at}.issuer.egressSelectorType`,
+      'egress selectors are not supported',
+      egressSelectorType,
+    );
   const mappings = mapOf(one['claimMappings']);
   const place = `${at}.claimMappings`;
   const username = mappingIn(mappings['username'], `${place}.username`, errors);
@@ -142,6 +151,8 @@ function mappingIn(value: unknown, at: string, errors: FieldErrors): ClaimMappin
   const { claim, prefix, expression } = mapOf(value);
   if (expression !== undefined) {
     if (claim !== undefined) errors.invalid(at, "claim and expression can't both be set", '');
+    if (textOf(prefix) !== '')
+      errors.invalid(`${at}.prefix`, "prefix can't be set when expression is set", prefix);
     return compiled(textOf(expression), `${at}.expression`, 'claims', errors);
   }
   if (claim === undefined) return undefined;
@@ -180,8 +191,13 @@ function claimRulesIn(
 ): Pick<OpenIdIssuer, 'requiredClaims' | 'claimRules'> {
   const rules = listOf(value).map(mapOf);
   const required = rules.filter(({ claim }) => textOf(claim) !== '');
-  for (const { claim, expression } of required) {
+  for (const [index, { claim, expression }] of required.entries()) {
     if (expression !== undefined) errors.invalid(path, "claim and expression can't both be set", claim);
+    if (required.findIndex((other) => other['claim'] === claim) < index) errors.duplicate(path, claim);
+  }
+  for (const { claim, requiredValue } of rules) {
+    if (textOf(claim) === '' && textOf(requiredValue) !== '')
+      errors.invalid(path, "requiredValue can't be set when expression is set", requiredValue);
   }
   return {
     requiredClaims: Object.fromEntries(

@@ -1,36 +1,40 @@
-import { parseYaml } from '../../../api/yaml/document.ts';
-import { AuditPolicy } from '../../../apiserver/audit/audit-policy.ts';
 import type { ApiServerOptions } from '../../../apiserver/api-server.ts';
 import type { AuditWebhookOptions } from '../../../apiserver/audit/audit-webhook.ts';
 import type { AuditMode } from '../../../apiserver/audit/audit-mode.ts';
 import { writeLines } from '../../../platform/os/standard-streams.ts';
 import type { FlagName } from './flag-table.ts';
-import { UserError } from '../../../base/user-error.ts';
 import { durationMillis } from '../flag-set.ts';
 import { usageError, integerOption } from '../../../host/options.ts';
 import { RotatingFile } from '../../../host/files/rotating-file.ts';
 import type { Rotation } from '../../../host/files/rotating-file.ts';
 import { readWebhook } from '../webhook-config.ts';
 import type { ApiServerFlags } from './flag-table.ts';
-import { readTextFile } from '../../../host/files/input-file.ts';
+import { readAuditPolicyFile } from '../../../host/files/policy-files.ts';
 
 type WebhookFlag =
   Extract<FlagName, `audit-webhook-${string}`> extends `audit-webhook-${infer Name}` ? Name : never;
 
 /**
- * Reads the audit flags. As in kube-apiserver, auditing requires both a policy and at least one backend (log
- * or webhook).
+ * Reads the audit flags. Auditing requires both a policy and a backend (log or webhook). With only one of them,
+ * kube-apiserver starts without auditing, which an operator would notice too late.
  *
  * @throws UserError
  */
 export function readAudit(flags: ApiServerFlags): Pick<ApiServerOptions, 'audit'> {
   const [policyFile, path, webhook] = (
     ['audit-policy-file', 'audit-log-path', 'audit-webhook-config-file'] as const
-  ).map((flag) => flags[flag]?.toString());
-  if (policyFile === undefined || (path === undefined && webhook === undefined)) return {};
+  ).map((flag) => flags[flag]?.toString() || undefined);
+  const hasBackend = path !== undefined || webhook !== undefined;
+  if (policyFile === undefined) {
+    if (!hasBackend) return {};
+    const flag = path === undefined ? 'audit-webhook-config-file' : 'audit-log-path';
+    throw usageError(`--${flag} requires --audit-policy-file, which selects the events to record`);
+  }
+  if (!hasBackend)
+    throw usageError('--audit-policy-file requires --audit-log-path or --audit-webhook-config-file');
   return {
     audit: {
-      policy: readPolicy(policyFile),
+      policy: readAuditPolicyFile(policyFile),
       ...(path !== undefined && {
         write: openLogWriter(path, flags),
         writeMode: flags['audit-log-mode'] as AuditMode,
@@ -46,15 +50,6 @@ export function readAudit(flags: ApiServerFlags): Pick<ApiServerOptions, 'audit'
       ...(webhook !== undefined && { webhook: readAuditWebhook(webhook, flags) }),
     },
   };
-}
-
-function readPolicy(path: string): AuditPolicy {
-  try {
-    return new AuditPolicy(parseYaml(readTextFile('audit-policy-file', path)));
-  } catch (error) {
-    if (error instanceof UserError) throw error;
-    throw new UserError(`invalid --audit-policy-file ${path}: ${(error as Error).message}`, { cause: error });
-  }
 }
 
 function openLogWriter(path: string, flags: ApiServerFlags): (line: string) => Promise<boolean> {

@@ -1,8 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 
-import { parseYaml } from '../../../api/yaml/document.ts';
 import type { ApiServerOptions } from '../../../apiserver/api-server.ts';
-import { readAuthenticationConfiguration } from '../../../apiserver/authentication/openid/configuration.ts';
 import type { AuthenticationConfiguration } from '../../../apiserver/authentication/openid/configuration.ts';
 import { deriveReloadable, latestOf } from '../../../base/reloadable.ts';
 import { verifyToken } from '../../../platform/os/crypto/token-verifier.ts';
@@ -11,20 +9,16 @@ import { loadReloadable } from '../../../platform/os/disk/reloaded-files.ts';
 import { durationMillis, listValue } from '../flag-set.ts';
 import { readWebhook } from '../webhook-config.ts';
 import { usageError } from '../../../host/options.ts';
-import type { ApiServerFlags } from './flag-table.ts';
+import type { Flag } from '../flag.ts';
+import { flagGroups, type ApiServerFlags, type FlagName } from './flag-table.ts';
 import type { OpenIdIssuer } from '../../../apiserver/authentication/openid/issuer.ts';
-import { readTextFile } from '../../../host/files/input-file.ts';
+import { readAuthenticationFile } from '../../../host/files/policy-files.ts';
+import { flagFile, readCa } from '../../../host/pki/tls-files.ts';
 
 const algorithms = /^(RS|ES|PS)(256|384|512)$/;
-const oidcFlags = [
-  'oidc-issuer-url',
-  'oidc-client-id',
-  'oidc-ca-file',
-  'oidc-groups-claim',
-  'oidc-groups-prefix',
-  'oidc-required-claim',
-  'oidc-username-prefix',
-] as const;
+const oidcFlags = flagGroups
+  .flatMap(({ flags }): readonly Flag<FlagName>[] => flags)
+  .filter(({ name }) => name.startsWith('oidc-'));
 
 /**
  * Reads the options for external token authenticators (OpenID Connect and the token webhook) and for
@@ -77,24 +71,16 @@ function readConfiguration(
   serviceAccountIssuers: readonly string[],
 ): AuthenticationConfiguration {
   const path = flags['authentication-config']?.toString();
-  const explicitFlags = oidcFlags.filter((flag) => flags[flag] !== undefined);
+  const explicitFlags = oidcFlags.filter((flag) => (flags[flag.name] ?? flag.default) !== flag.default);
   if (path === undefined) return { issuers: explicitFlags.length === 0 ? [] : [readOidcIssuer(flags)] };
   if (explicitFlags.length > 0)
     throw usageError('--authentication-config and the --oidc-* flags are mutually exclusive');
-  const text = readTextFile('authentication-config', path);
-  try {
-    return readAuthenticationConfiguration(parseYaml(text), serviceAccountIssuers);
-  } catch (error) {
-    throw new UserError(`invalid --authentication-config ${path}: ${(error as Error).message}`, {
-      cause: error,
-    });
-  }
+  return readAuthenticationFile(path, serviceAccountIssuers);
 }
 
 function readOidcIssuer(flags: ApiServerFlags): OpenIdIssuer {
-  const textOf = (flag: (typeof oidcFlags)[number] | 'oidc-username-claim'): string =>
-    flags[flag]?.toString() ?? '';
-  const [url, client, ca] = [textOf('oidc-issuer-url'), textOf('oidc-client-id'), textOf('oidc-ca-file')];
+  const textOf = (flag: FlagName): string => flags[flag]?.toString() ?? '';
+  const [url, client] = [textOf('oidc-issuer-url'), textOf('oidc-client-id')];
   if (url === '' || client === '')
     throw usageError('--oidc-issuer-url and --oidc-client-id must be specified together');
   if (!url.startsWith('https://'))
@@ -109,14 +95,19 @@ function readOidcIssuer(flags: ApiServerFlags): OpenIdIssuer {
   // already.
   const prefix = textOf('oidc-username-prefix') || (claim === 'email' ? '-' : `${url}#`);
   const groups = textOf('oidc-groups-claim');
+  const required = listValue(flags['oidc-required-claim']).map(parseRequiredClaim);
+  const requiredClaims = Object.fromEntries(required);
+  const [repeated] = required.find(([name, value]) => requiredClaims[name] !== value) ?? [];
+  if (repeated !== undefined)
+    throw usageError(`invalid --oidc-required-claim: "${repeated}" has two values: remove one of them`);
   return {
     url,
-    ca: ca === '' ? '' : readTextFile('oidc-ca-file', ca),
+    ca: readCa(flagFile(flags, 'oidc-ca-file')),
     audiences: [client],
     algorithms: listValue(flags['oidc-signing-algs']),
     username: { claim, prefix: prefix === '-' ? '' : prefix },
     ...(groups !== '' && { groups: { claim: groups, prefix: textOf('oidc-groups-prefix') } }),
-    requiredClaims: Object.fromEntries(listValue(flags['oidc-required-claim']).map(parseRequiredClaim)),
+    requiredClaims,
     extra: [],
     claimRules: [],
     userRules: [],

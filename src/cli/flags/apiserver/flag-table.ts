@@ -98,7 +98,7 @@ const etcd = [
   list(
     'etcd-servers',
     undefined,
-    'etcd endpoints, as http(s)://HOST:PORT; if unset, an embedded store runs in --data-dir',
+    'etcd endpoints, as http(s)://HOST:PORT; required unless --data-dir is set',
   ),
   text('etcd-cafile', undefined, 'CA file used to verify the etcd servers'),
   text('etcd-certfile', undefined, 'client certificate file presented to etcd'),
@@ -107,7 +107,7 @@ const etcd = [
   text(
     'data-dir',
     undefined,
-    'data directory of the embedded store, used without --etcd-servers; if unset, a temporary directory is used (drydock only)',
+    'data directory of an embedded store, in place of --etcd-servers (drydock only)',
   ),
   list('etcd-servers-overrides', undefined, 'per-resource etcd endpoints', {
     unsupported: 'all resources are kept in one store',
@@ -193,9 +193,11 @@ const serving = [
   text('tls-min-version', 'VersionTLS12', 'minimum TLS version; versions below 1.2 are treated as 1.2', {
     choices: ['VersionTLS10', 'VersionTLS11', 'VersionTLS12', 'VersionTLS13'],
   }),
-  list('tls-curve-preferences', undefined, 'preferred curves for key exchange', { ignored: notConfigurable }),
+  list('tls-curve-preferences', undefined, 'preferred curves for key exchange', {
+    unsupported: notConfigurable,
+  }),
   text('tls-sni-cert-key', undefined, 'additional serving certificates, selected by SNI', {
-    ignored: notImplemented,
+    unsupported: 'only one certificate is served; put all names in --tls-cert-file',
   }),
   toggle('disable-http2-serving', false, 'disable HTTP/2 and serve only HTTP/1.1'),
   count(
@@ -408,7 +410,7 @@ const audit = [
     'audit-log-mode',
     'blocking',
     'whether requests wait for the audit log; blocking-strict also fails those that cannot be logged',
-    { choices: auditModes, isLenient: true },
+    { choices: auditModes },
   ),
   text('audit-log-version', 'audit.k8s.io/v1', 'API version of events written to the audit log', {
     choices: ['audit.k8s.io/v1'],

@@ -1,6 +1,4 @@
-import { mkdtempSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
+import { resolve } from 'node:path';
 
 import { withEncryption } from '../../../apiserver/encryption/encrypting-client.ts';
 import { registryPrefix } from '../../../apiserver/encryption/stored-resources.ts';
@@ -14,7 +12,6 @@ import { startStoreWorker } from '../../../host/store/store-worker.ts';
 import { usageError } from '../../../host/options.ts';
 import { loadEncryption } from './encryption.ts';
 import type { ApiServerFlags } from './flag-table.ts';
-import { removeTreeSync } from '../../../platform/os/disk/remove-tree.ts';
 
 /** The store behind an API server: an external etcd or an embedded member. */
 export interface BackingStore {
@@ -27,12 +24,16 @@ export interface BackingStore {
   stop(): Promise<void>;
 }
 
-export async function openStore(platform: Platform, flags: ApiServerFlags): Promise<BackingStore> {
+export async function openStore(
+  platform: Platform,
+  location: StoreLocation,
+  flags: ApiServerFlags,
+): Promise<BackingStore> {
   // Normalize the prefix as kube-apiserver does: one leading slash and no trailing slash.
   const prefix = `/${String(flags['etcd-prefix']).replace(/^\/+|\/+$/g, '')}`;
   if (prefix === '/') throw usageError('invalid --etcd-prefix: the prefix must not be empty');
   const encryption = loadEncryption(platform, flags);
-  const store = await openUnprefixedStore(platform, flags);
+  const store = await openUnprefixedStore(platform, location);
   // Encryption sees the keys as they are stored, because AES-GCM authenticates them.
   const client = withEncryption(store.client, encryption, prefix);
   return {
@@ -42,40 +43,39 @@ export async function openStore(platform: Platform, flags: ApiServerFlags): Prom
   };
 }
 
-async function openUnprefixedStore(platform: Platform, flags: ApiServerFlags): Promise<BackingStore> {
+/** The store that the flags select: the directory of an embedded one, or the options of a client of etcd. */
+export type StoreLocation = string | ConstructorParameters<typeof GrpcEtcdClient>[1];
+
+/** @throws UserError */
+export function readStoreLocation(flags: ApiServerFlags): StoreLocation {
   const urls = readUrls('etcd-servers', String(flags['etcd-servers'] ?? ''));
-  if (urls.length === 0) return startEmbeddedStore(platform, flags['data-dir']);
-  if (flags['data-dir'] !== undefined)
+  const directory = String(flags['data-dir'] ?? '');
+  if (urls.length === 0 && directory === '')
+    throw usageError('the API server needs a store: set --etcd-servers, or --data-dir for an embedded one');
+  if (urls.length > 0 && directory !== '')
     throw usageError('--data-dir and --etcd-servers are mutually exclusive');
-  if (urls.some(({ secure }) => secure !== urls[0]!.secure)) {
+  const isSecure = urls[0]?.secure === true;
+  if (urls.some(({ secure }) => secure !== isSecure))
     throw usageError('invalid --etcd-servers: all URLs must use the same scheme, http or https');
-  }
-  const client = new GrpcEtcdClient(platform, {
-    endpoints: urls.map(({ address }) => address),
-    tls: urls[0]!.secure ? readStoreTls(flags) : 'none',
-  });
+  const unused = (['etcd-cafile', 'etcd-certfile', 'etcd-keyfile'] as const).find((flag) => flags[flag]);
+  if (!isSecure && unused !== undefined)
+    throw usageError(`--${unused} requires https URLs in --etcd-servers: use them, or remove the flag`);
+  if (urls.length === 0) return resolve(directory);
+  return { endpoints: urls.map(({ address }) => address), tls: isSecure ? readStoreTls(flags) : 'none' };
+}
+
+async function openUnprefixedStore(platform: Platform, location: StoreLocation): Promise<BackingStore> {
+  if (typeof location === 'string') return startEmbeddedStore(platform, location);
+  const client = new GrpcEtcdClient(platform, location);
   return { client, failed: new Promise(() => {}), stop: async () => client.close() };
 }
 
-/**
- * Starts a single member on a worker thread. Without `dataDirectory`, it uses a temporary directory that
- * `stop` removes.
- */
-async function startEmbeddedStore(
-  platform: Platform,
-  dataDirectory: string | boolean | undefined,
-): Promise<BackingStore> {
-  const { logger } = platform;
-  const temporary =
-    dataDirectory === undefined ? mkdtempSync(join(tmpdir(), 'drydock-apiserver-')) : undefined;
-  const directory = temporary ?? resolve(String(dataDirectory));
-  if (temporary === undefined)
-    logger.info('--etcd-servers is not set, using an embedded store', { directory });
-  else
-    logger.warn('neither --etcd-servers nor --data-dir is set, all data will be lost on exit', { directory });
+/** Starts a single member on a worker thread. */
+function startEmbeddedStore({ logger }: Platform, directory: string): Promise<BackingStore> {
+  logger.info('using an embedded store', { directory });
   const name = 'apiserver';
   const peerAddress = { host: '127.0.0.1', port: 0 };
-  const store = await startStoreWorker({
+  return startStoreWorker({
     hostname: name,
     member: {
       name,
@@ -84,12 +84,4 @@ async function startEmbeddedStore(
       reclaimsSpace: true,
     },
   });
-  return {
-    client: store.client,
-    failed: store.failed,
-    async stop() {
-      await store.stop();
-      if (temporary !== undefined) removeTreeSync(temporary);
-    },
-  };
 }

@@ -98,12 +98,10 @@ function servingPolicy(flags: ApiServerFlags): TlsPolicy {
   };
 }
 
-/** As in client-go, a certificate is presented only if both flags are set. */
 function loadClientPair(
   flags: ApiServerFlags,
   cert: keyof ApiServerFlags,
   key: keyof ApiServerFlags,
 ): Reloadable<KeyPair> {
-  const [certFile, keyFile] = [flagFile(flags, cert), flagFile(flags, key)];
-  return certFile.path === '' || keyFile.path === '' ? { cert: '', key: '' } : loadKeyPair(certFile, keyFile);
+  return loadKeyPair(flagFile(flags, cert), flagFile(flags, key));
 }

@@ -17,7 +17,7 @@ export const admission = group(
   ): Promise<{ readonly admission?: AdmissionConfiguration }> => {
     if (file === undefined) return {};
     const { readAdmissionFile } = await import('../../../host/files/admission-file.ts');
-    const configuration = readAdmissionFile(file, warn);
+    const configuration = readAdmissionFile(file);
     const { podSecurity } = configuration;
     if (
       podSecurity !== undefined &&

@@ -8,7 +8,6 @@ import { flagGroups, type ApiServerFlags } from '../../flags/apiserver/flag-tabl
 import type { Flag } from '../../flags/flag.ts';
 import { camelCase, group, list, optional, type Setting } from '../setting.ts';
 import { boolean, choice, duration, integer, path, text, type ValueType } from '../value-types.ts';
-import { isCertificate } from '../../../host/pki/key-pair.ts';
 import { admission } from './admission.ts';
 
 const allFlags = flagGroups.flatMap(({ flags }): readonly Flag[] => flags);
@@ -78,32 +77,22 @@ async function readOptions(
 ): Promise<{ readonly openApiServerOptions: () => ConfiguredApiServer }> {
   const { readAudit } = await import('../../flags/apiserver/audit.ts');
   const { readAuthentication } = await import('../../flags/apiserver/authentication.ts');
-  rejectIncompleteAudit(values, given);
+  const auditFlag = given.find((name) => name.startsWith('audit-'));
+  if (auditFlag !== undefined && values['audit-policy-file'] === undefined)
+    throw usageError(`--${auditFlag} requires --audit-policy-file, which selects the events to record`);
   const log = values['audit-log-path']?.toString();
   const warning = await checkLogPath('audit-log-path', log);
   if (warning !== undefined) warn(warning);
   // Validate with standard output in place of the log, because opening the log creates it.
   readAudit({ ...values, 'audit-log-path': log && '-' });
   const authentication = readAuthentication(values, [tokenIssuerOf()]);
-  const { anonymousAuth, openId } = authentication;
+  const { anonymousAuth } = authentication;
   if (anonymousAuth !== true && (anonymousAuth === false || !anonymousAuth.has(clusterInfoPath))) {
     throw usageError(
       `invalid --authentication-config: hosts could not join: enable anonymous requests, at least for the path ${clusterInfoPath}`,
     );
   }
-  if (values['oidc-ca-file'] !== undefined && !isCertificate(openId!.issuers[0]!.ca))
-    throw usageError(`invalid --oidc-ca-file ${values['oidc-ca-file']}: expected certificates in PEM format`);
   return { openApiServerOptions: () => ({ ...authentication, ...readAudit(values) }) };
 }
 
 const clusterInfoPath = '/api/v1/namespaces/kube-public/configmaps/cluster-info';
-
-/** kube-apiserver starts without auditing in these cases, which an operator would notice too late. */
-function rejectIncompleteAudit(values: ApiServerFlags, given: readonly string[]): void {
-  const first = given.find((name) => name.startsWith('audit-'));
-  if (first === undefined) return;
-  if (values['audit-policy-file'] === undefined)
-    throw usageError(`--${first} requires --audit-policy-file, which selects the events to record`);
-  if (values['audit-log-path'] === undefined && values['audit-webhook-config-file'] === undefined)
-    throw usageError('--audit-policy-file requires --audit-log-path or --audit-webhook-config-file');
-}

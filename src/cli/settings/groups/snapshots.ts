@@ -6,7 +6,7 @@ import { parseSchedule } from '../../../api/jobs/schedule.ts';
 import { parseIp } from '../../../base/ip.ts';
 import { UserError } from '../../../base/user-error.ts';
 import type { S3Settings, SnapshotSettings } from '../../../host/backup/snapshot-settings.ts';
-import { decodeText } from '../../../host/files/yaml-field.ts';
+import { decodeText } from '../../../host/files/decode-text.ts';
 import { usageError } from '../../../host/options.ts';
 import { messageOf } from '../../../platform/os/system-errors.ts';
 import { group, optional, toggle, withDefault, type SettingGroup } from '../setting.ts';
