@@ -115,6 +115,7 @@ export class TestHostCluster extends RealTimeTarget<HostPath> implements LiveClu
       drydock,
       first: must(machines.all[0]),
       failover: timing,
+      isLocal: true,
       serverFlags: ['--etcd-socket', storeSocket, ...policyFlags(settings, folder)],
       onOutput: ({ name }, text) => {
         appendFileSync(join(folder, `${name}.log`), text);

@@ -91,7 +91,7 @@ export function holds(role: HostRole, directory: string): boolean {
 /** The subdirectory of a cluster's data directory that has each host's /var/lib and /var/log. */
 export const disksDirectory = 'hosts';
 
-/** Set to the name of a local cluster's host in namespaces, for the server or agent that runs there. */
+/** Set to the name of a local cluster's host in namespaces, for the server or agent that runs there, and for the servers of `sim --real`. */
 export const localHostVariable = 'DRYDOCK_LOCAL_HOST';
 
 /** Reports whether `directory` is that of a server or an agent of a local cluster, which does not belong to the host. */

@@ -77,7 +77,7 @@ describe('the settings of a whole cluster', { ...requires('test-hosts', 'contain
   async function expectEnforced(host, level) {
     const resource = (await connect(host)).resource(pods);
     await until(() =>
-      expect(resource.create(podOf('p', 'true', { hostPID: true }), 'default')).rejects.toThrow(
+      expect(resource.create(podOf('p', 'true', { hostPID: true }), 'kube-public')).rejects.toThrow(
         `violates PodSecurity "${level}:latest"`,
       ),
     );

@@ -164,6 +164,11 @@ describe('a cluster of five hosts', requires('test-hosts'), () => {
     await logs.waitForOutput(`word ${Number(first) + 20}\n`);
     const command = ['exec', '-i', 'talker', '--', 'sh', '-c', 'cat; exit 7'];
     expect(await run(command, 'said and done')).toMatchObject({ code: 7, stdout: 'said and done' });
+    const search = ['exec', 'talker', '--', 'find', '/var', '-type', 'f'];
+    expect(await run(search)).toMatchObject({ code: 0, stdout: '' });
+    expect((await run(['run', '-n', 'kube-public', 'reader', '--image', 'host'])).stderr).toContain(
+      'outside a privileged namespace',
+    );
     const forward = h1.start(kubectl!, [...flags, 'port-forward', 'talker', '9080:8080']);
     await forward.waitForOutput('Forwarding from 127.0.0.1:9080');
     const fetchScript = `fetch('http://127.0.0.1:9080').then((response) => response.text()).then(console.log)`;

@@ -3,6 +3,7 @@ import { exportJWK, generateKeyPair, SignJWT } from 'jose';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
 import type { HostProcess } from '../../sim/live/test-hosts/host-process.ts';
+import { admitHostImage } from '../../sim/live/test-hosts/hosted-cluster.ts';
 import type { TestHost } from '../../sim/live/test-hosts/test-host.ts';
 import { TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
 import { isPodReady } from '../../src/api/pods/state.ts';
@@ -112,6 +113,7 @@ ${more}
     write(h3, 'config.yaml', fileWith('eviction-hard: memory.available<99.9%\nlog-level: debug'));
     await Promise.all([start(h1, 'server'), start(h2, 'server', '--agent'), start(h3, 'server', '--agent')]);
     client = cluster.clientAt([{ host: '127.0.0.1', port: await h1.forwardPort(6443) }], 20_000);
+    await admitHostImage(client);
   }, 3 * millisMax);
 
   afterAll(() => hosts?.close());

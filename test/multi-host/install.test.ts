@@ -157,6 +157,10 @@ describe('the install script', { ...requires('systemd-hosts', 'archive', 'kubect
     });
 
     it('keeps pods running through an upgrade, a restart and a stop', async () => {
+      await succeed(
+        h1,
+        'kubectl label --overwrite namespace default pod-security.kubernetes.io/enforce=privileged',
+      );
       for (const { name } of hosts.all) {
         const overrides = JSON.stringify({ spec: { nodeName: name } });
         await succeed(

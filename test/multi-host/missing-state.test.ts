@@ -1,7 +1,7 @@
 /** Hosts with systemd boot without their disks. Each disk is a bind mount, which a reboot removes. */
 import { expect, it, vi } from 'vitest';
 
-import { HostedCluster } from '../../sim/live/test-hosts/hosted-cluster.ts';
+import { admitHostImage, HostedCluster } from '../../sim/live/test-hosts/hosted-cluster.ts';
 import { TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
 import { events, persistentVolumeClaims, persistentVolumes, pods } from '../../src/client/resources.ts';
 import { drydock } from '../e2e/live-cluster.ts';
@@ -76,6 +76,7 @@ it(
       eventually(async () =>
         expect(await succeed(agent, 'cat /var/lib/disk/*/table')).toBe('row\n'.repeat(count)),
       );
+    await admitHostImage(client);
     await createDatabase(client, 'old', agent.name);
     await expectRows(1);
     await eventually(async () => {

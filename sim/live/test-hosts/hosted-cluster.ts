@@ -1,12 +1,16 @@
 import { readFileSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
 
+import { privilegedLabels } from '../../../src/api/pods/host-image.ts';
 import { must } from '../../../src/base/assert.ts';
 import type { ApiClient } from '../../../src/client/api-client.ts';
 import { createApiClient } from '../../../src/client/http-api-client.ts';
+import { namespaces } from '../../../src/client/resources.ts';
 import type { Address } from '../../../src/platform/network.ts';
 import { ConsoleLogger } from '../../../src/platform/os/console-logger.ts';
 import { createOsPlatform } from '../../../src/platform/os/os-platform.ts';
 import type { FailoverProfile } from '../../../src/cluster/timing.ts';
+import { localHostVariable } from '../../../src/host/data-directory.ts';
 import { readKubeconfig } from '../../../src/host/files/kubeconfig-file.ts';
 import type { HostProcess } from './host-process.ts';
 import type { Output, TestHost } from './test-host.ts';
@@ -26,6 +30,8 @@ export interface HostedClusterOptions {
   readonly failover?: FailoverProfile;
   /** Flags for every start of a server. */
   readonly serverFlags?: readonly string[];
+  /** Runs the servers as those of a local cluster, which admit the image `host` in every namespace. */
+  readonly isLocal?: boolean;
   /** Receives the output of servers and agents. */
   readonly onOutput?: (host: TestHost, text: string) => void;
 }
@@ -35,6 +41,21 @@ export interface Launched {
   readonly process: HostProcess;
   /** Rejects with the program's output if it exits first or times out. */
   readonly ready: Promise<void>;
+}
+
+/** Labels the namespace `default` as privileged, because test hosts have no image but `host`. */
+export async function admitHostImage(client: ApiClient): Promise<void> {
+  const patch = { metadata: { labels: privilegedLabels } };
+  const until = performance.now() + startMillisMax;
+  for (;;) {
+    try {
+      return void (await client.resource(namespaces).patch('default', patch, { type: 'merge' }));
+    } catch (error) {
+      // A new server creates the namespace after it has begun to listen.
+      if (performance.now() > until) throw error;
+      await sleep(100);
+    }
+  }
 }
 
 /** Starts `drydock server` and `drydock agent` on test hosts, as an operator would. */
@@ -67,7 +88,9 @@ export class HostedCluster {
     ]);
     const ready = async (): Promise<void> => {
       await process.waitForOutput('ready to serve client requests', startMillisMax);
-      if (host === first && isNew) await process.waitForOutput('The cluster runs', startMillisMax);
+      if (host !== first || !isNew) return;
+      await process.waitForOutput('The cluster runs', startMillisMax);
+      await this.#prepareDefaultNamespace();
     };
     return { process, ready: ready() };
   }
@@ -77,6 +100,7 @@ export class HostedCluster {
     const flags = [...this.#firstFlags(host), ...(this.#options.serverFlags ?? [])];
     const { code, stderr } = await this.run(host, 'server', ...flags, '--systemd', '--now');
     if (code !== 0) throw new Error(`failed to install a server on ${host.name}: ${stderr}`);
+    if (host === this.#options.first) await this.#prepareDefaultNamespace();
   }
 
   /** Starts an agent, which is ready once its kubelet has started. */
@@ -112,9 +136,19 @@ export class HostedCluster {
     });
   }
 
+  async #prepareDefaultNamespace(): Promise<void> {
+    const { first, isLocal = false } = this.#options;
+    if (!isLocal)
+      await admitHostImage(
+        this.clientAt([{ host: '127.0.0.1', port: await first.forwardPort(apiPort) }], startMillisMax),
+      );
+  }
+
   #start(host: TestHost, args: readonly string[]): HostProcess {
-    const { drydock, onOutput } = this.#options;
-    const [program, ...first] = drydock;
+    const { drydock, isLocal, onOutput } = this.#options;
+    const prefix =
+      isLocal === true && args[0] === 'server' ? ['env', `${localHostVariable}=${host.name}`] : [];
+    const [program, ...first] = [...prefix, ...drydock];
     const started = host.start(must(program), [...first, ...args], (text) => onOutput?.(host, text));
     this.#processes.set(host, started);
     return started;

@@ -1,3 +1,4 @@
+import { mapOf } from '../formats/json.ts';
 import type { Resource } from '../meta/resource.ts';
 
 /** The path of the pod template in each kind that has one. */
@@ -18,4 +19,9 @@ export function templatePath({
   resource,
 }: Pick<Resource, 'group' | 'resource'>): readonly string[] | undefined {
   return templatePaths[group === '' ? resource : `${resource}.${group}`];
+}
+
+/** Returns the spec of a pod, or that of the pod template in an object of another resource. */
+export function podSpecOf(resource: Pick<Resource, 'group' | 'resource'>, object: unknown): unknown {
+  return [...(templatePath(resource) ?? []), 'spec'].reduce((holder, name) => mapOf(holder)[name], object);
 }

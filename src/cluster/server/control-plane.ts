@@ -123,6 +123,8 @@ export interface ControlPlaneAdapters
   readonly suspectsHosts?: boolean;
   /** Whether a cluster that this server creates starts extra pods without the setting. Defaults to false. */
   readonly defaultsToExtraPods?: boolean;
+  /** Admits the image `host` only in privileged namespaces. Defaults to false, for clusters without real hosts. */
+  readonly restrictsHostImage?: boolean;
   /** Omits the default StorageClass. Defaults to false. */
   readonly disablesLocalStorage?: boolean;
   /** Wraps a component's API client, so that the caller can observe it. */
@@ -295,7 +297,14 @@ async function startApiServer(
     serviceAccounts: { keys: adapters.tokenKeys, issuers: [tokenIssuerOf(settings.network)] },
     enableBootstrapTokenAuth: true,
     // Without NodeRestriction, the Node authorizer lets any node create any pod.
-    admission: { ...settings.admission, enable: ['NodeRestriction', 'UnsupportedFields'] },
+    admission: {
+      ...settings.admission,
+      enable: [
+        'NodeRestriction',
+        'UnsupportedFields',
+        ...(adapters.restrictsHostImage === true ? ['HostImage'] : []),
+      ],
+    },
     bootstrapObjects: [
       ...clusterBootstrapObjects(settings, adapters.rootCa, adapters),
       ...(adapters.scheduler?.policy === undefined ? [] : policyPermissions),

@@ -16,6 +16,7 @@ import { authorityKeyFile, tlsFiles } from '../../platform/os/net/tls.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { deferred } from '../../base/deferred.ts';
 import { consoleFiles } from '../console-files.ts';
+import { isOfLocalCluster, localHostVariable } from '../data-directory.ts';
 import { writeFileAtomically } from '../files/atomic-file.ts';
 import { decisionLogName, openDecisionLog } from '../files/decision-log.ts';
 import type { ClusterCa } from '../pki/derived-cas.ts';
@@ -68,6 +69,9 @@ export function prepareControlPlane(host: ControlPlaneHost): {
   const fixedKeys =
     rootKeys !== undefined || clusterCa === undefined ? [] : [deriveKeyEncryptionKey(clusterCa.key)];
   const readPkiFile = (name: string): string => readFileSync(join(config.pkiDirectory, name), 'utf8');
+  // The user of a local cluster owns its hosts.
+  const isLocal =
+    localHostVariable in process.env || (config.mode === 'single-host' && isOfLocalCluster(directory));
   const bootstrapped = deferred<void>();
   const adapters: ControlPlaneAdapters = {
     identities: host.identities,
@@ -80,6 +84,7 @@ export function prepareControlPlane(host: ControlPlaneHost): {
     disablesLocalStorage: host.disablesLocalStorage ?? false,
     suspectsHosts: true,
     defaultsToExtraPods: true,
+    restrictsHostImage: !isLocal,
     rootCa: readPkiFile(tlsFiles.ca),
     openTrust: (client, listServers) =>
       openServerTrust(platform, { config, clusterCa: currentCa, client, listServers }),

@@ -2,6 +2,7 @@
 
 import { isApiError } from '../../../../src/api/meta/status.ts';
 import { apiVersionOf } from '../../../../src/api/meta/resource.ts';
+import { privilegedLabels } from '../../../../src/api/pods/host-image.ts';
 import type { ApiObject, NewObject } from '../../../../src/api/types/meta.ts';
 import type { ApiClient, ResourceRef } from '../../../../src/client/api-client.ts';
 import {
@@ -22,7 +23,8 @@ const rolloutsInFlight = 10;
 
 /** Creates the applications, and resolves once all their pods are ready. */
 export async function createWorkloads(client: ApiClient, nodeCount: number): Promise<void> {
-  for (const name of namespaceNames) await create(client, namespaces, { metadata: { name } });
+  for (const name of namespaceNames)
+    await create(client, namespaces, { metadata: { name, labels: privilegedLabels } });
   const daemon = { name: 'daemon', namespace: 'default' };
   await create(client, daemonSets, { metadata: daemon, spec: specOf(daemon.name) });
   await waitUntil('the DaemonSet is ready', async () => {
