@@ -12,7 +12,7 @@ import type { Authentication } from './authentication/authentication.ts';
 import type { AuthenticationOptions } from './authentication/authenticators.ts';
 import { Impersonation } from './authentication/impersonation.ts';
 import { withProtocolToken } from './authentication/tokens/protocol-token.ts';
-import { anonymous, credentialOf, userOf } from './authentication/user.ts';
+import { anonymous, credentialOf, streamGuard, userOf } from './authentication/user.ts';
 import { attributesOf, forbiddenError } from './authorization/authorization.ts';
 import type { Authorization } from './authorization/authorization.ts';
 import type { Admitted, FlowControl } from './flow-control/flow-control.ts';
@@ -196,12 +196,14 @@ export class HandlerChain {
       this.#parts.stall?.check(given, info.isResource, headers);
       const request = withProtocolToken(given);
       const caller = await this.#parts.authentication.authenticate(request);
+      const guardToken = caller[streamGuard] ?? guard;
+      guard = guardToken;
       const { revocations } = this.#options;
       if (revocations !== undefined && caller !== anonymous) {
         const credential = credentialOf(caller);
         if (revocations.catchingUp !== undefined) await revocations.catchingUp;
         if (revocations.isRevoked(credential)) throw unauthorized(revokedMessage);
-        guard = (response) => revocations.guardResponse(credential, given, response);
+        guard = (response) => revocations.guardResponse(credential, given, guardToken(response));
       }
       isAuthenticated = true;
       const callerAttributes = attributesOf(caller, info);

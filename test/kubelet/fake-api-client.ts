@@ -20,6 +20,8 @@ export class FakeApiClient implements ApiClient {
   down = false;
   /** The users for whom SubjectAccessReviews are allowed. */
   readonly trusted = new Set<string>();
+  /** The users whose tokens fail a TokenReview. */
+  readonly revokedUsers = new Set<string>();
   /** Every successful write, such as `PATCH(status) pods/web`. */
   readonly writes: string[] = [];
   /** Called when a patch arrives, and with its result. */
@@ -35,7 +37,13 @@ export class FakeApiClient implements ApiClient {
       .set('subjectaccessreviews', ({ spec }) => ({ spec, status: { allowed: this.trusted.has(spec.user) } }))
       .set('tokenreviews', ({ spec }) => {
         const username = /^token-of-(.+)$/.exec(spec.token)?.[1];
-        return { spec, status: { authenticated: username !== undefined, user: { username } } };
+        return {
+          spec,
+          status: {
+            authenticated: username !== undefined && !this.revokedUsers.has(username),
+            user: { username },
+          },
+        };
       });
   }
 

@@ -135,6 +135,21 @@ it('authorizes requests under mutual TLS, serves its endpoints, and lets a log f
     const [good, bad] = [await run(0), await run(1)];
     expect([good.status, decodeUtf8(good.body as Uint8Array), bad.status]).toEqual([200, 'ahoy', 500]);
 
+    const followed = await server.handle({
+      method: 'GET',
+      path: '/containerLogs/default/web/main?follow=true&tailLines=0',
+      headers: { authorization: 'Bearer token-of-mary' },
+      body: new Uint8Array(0),
+      remoteHost: '127.0.0.1',
+    });
+    const ended = vi.fn();
+    void followed.body[Symbol.asyncIterator]().next().then(ended);
+    await platform.clock.sleep(10_000);
+    expect(ended, 'while the token is valid').not.toHaveBeenCalled();
+    client.revokedUsers.add('mary');
+    await platform.clock.sleep(2500);
+    expect(ended).toHaveBeenCalledWith({ done: true, value: undefined });
+
     const waiting = reader.next();
     await reader.return?.();
     expect(await waiting).toEqual({ done: true, value: undefined });

@@ -59,18 +59,17 @@ export function createAuthenticators(
   trust: 'mutual' | 'none',
   options: AuthenticationOptions,
 ): Authenticators {
-  const tokens = new ServiceAccountTokens(platform, objects, options.serviceAccounts);
+  const tokens = new ServiceAccountTokens(platform, options.serviceAccounts);
   const { tokenAuthFile, enableBootstrapTokenAuth = false, openId, tokenWebhook } = options;
   const bearerTokens = new BearerTokens(
-    platform.clock,
+    platform,
+    objects,
     [
       tokens,
       ...(tokenAuthFile === undefined
         ? []
         : [plainTokens(tokens.audiences, (token) => tokenAuthFile.get(token))]),
-      ...(enableBootstrapTokenAuth
-        ? [plainTokens(tokens.audiences, bootstrapTokens(platform.clock, objects))]
-        : []),
+      ...(enableBootstrapTokenAuth ? [plainTokens(tokens.audiences, bootstrapTokens(platform.clock))] : []),
       ...(openId === undefined ? [] : [plainTokens(tokens.audiences, openIdUsers(platform, openId))]),
       ...(tokenWebhook === undefined ? [] : [new WebhookTokens(platform, tokenWebhook, tokens.audiences)]),
     ],

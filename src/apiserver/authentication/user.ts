@@ -1,7 +1,10 @@
+import type { HttpResponse } from '../../platform/http.ts';
 import type { Credential, CredentialOrigin } from '../../platform/network.ts';
 
 /** A symbol, so that reviews and audit events, which serialize users, leave the origin out. */
 export const origin = Symbol('origin');
+
+export const streamGuard = Symbol('streamGuard');
 
 /** An authenticated user, like Kubernetes' user.Info. */
 export interface User {
@@ -13,6 +16,8 @@ export interface User {
   readonly extra: Readonly<Record<string, readonly string[]>>;
   /** Describes the certificate or token with which the user authenticated. */
   readonly [origin]?: CredentialOrigin;
+  /** Set if the request has a token. Returns a response whose stream ends when that token is revoked. */
+  readonly [streamGuard]?: (response: HttpResponse) => HttpResponse;
 }
 
 export function credentialOf(user: User): Credential {

@@ -174,7 +174,7 @@ class BufferedCall implements CallEvents {
   }
 }
 
-function tokenOf({ metadata }: CallCredentials): string | undefined {
+export function tokenOf({ metadata }: CallCredentials): string | undefined {
   return (metadata.get('token') ?? metadata.get('authorization'))?.replace(/^Bearer /, '');
 }
 

@@ -72,9 +72,11 @@ export class LocalState {
 
   /** Switches to the state of an installed snapshot. Watches resume from their current revisions. */
   replace(machine: StateMachine, metadata: SnapshotMetadata): void {
+    const { auth } = this.#machine;
     this.#machine = machine;
     this.confState = metadata.confState;
     this.snapshotIndex = metadata.index;
+    machine.auth.adoptListeners(auth);
     this.watches.move(this.#machine.store);
     this.reads.resume();
     this.history.resume();

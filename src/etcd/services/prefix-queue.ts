@@ -15,11 +15,12 @@ import {
   type TxnResponse,
 } from '../../mvcc/types.ts';
 import type { MessageType } from '../../grpc/message-type.ts';
-import { canceledError, EtcdError, fromAuthError, fromMvccError, throwIfDenied } from '../errors.ts';
+import { canceledError, EtcdError, fromMvccError, throwIfDenied } from '../errors.ts';
 import { awaitRead } from '../member/sliced-reads.ts';
 import type { HeaderFields } from '../wire/responses.ts';
 import { type MethodResult, tableMethod, currentHeader } from './unary-method.ts';
 import { grantLease } from './lease.ts';
+import { holdReadAccess } from './read-access.ts';
 import type { ServiceContext } from './service.ts';
 
 /**
@@ -114,7 +115,7 @@ export class PrefixQueue {
   /**
    * Watches `range` after `revision`, and resolves once `predicate` returns true. It is called once per
    * event, in order. Also resolves if the events were compacted, in which case the caller must read again.
-   * Rejects if `signal` aborts or the member stops.
+   * Rejects if `signal` aborts, the member stops or the caller loses its access.
    */
   until(
     range: KeyRange,
@@ -123,10 +124,11 @@ export class PrefixQueue {
     predicate: (event: Event) => boolean,
   ): Promise<void> {
     const { member } = this.#context;
-    const denied = member.auth.checkRead(range, this.#auth());
-    if (denied !== undefined) return Promise.reject(fromAuthError(denied));
     if (signal.aborted) return Promise.reject(canceledError());
     return new Promise((resolve, reject) => {
+      const releaseAccess = holdReadAccess(this.#context, this.#call, range, (error) =>
+        end(() => reject(error)),
+      );
       const watch = member.watch(
         { ...range, startRevision: revision + 1 },
         {
@@ -142,6 +144,7 @@ export class PrefixQueue {
       const aborted = (): void => end(() => reject(canceledError()));
       const end = (settle: () => void): void => {
         signal.removeEventListener('abort', aborted);
+        releaseAccess();
         watch.cancel();
         settle();
       };

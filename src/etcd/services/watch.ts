@@ -5,21 +5,14 @@ import { endOf, isSingleKey } from '../../mvcc/key-range.ts';
 import type { StoreEvent } from '../../mvcc/store-event.ts';
 import { noMember } from '../../raft/types.ts';
 import type { Event } from '../client/client.ts';
-import {
-  EtcdError,
-  grpcCodes,
-  noLeaderError,
-  notSupportedForLearnerError,
-  timeoutError,
-  throwIfDenied,
-} from '../errors.ts';
+import { EtcdError, grpcCodes, noLeaderError, notSupportedForLearnerError, timeoutError } from '../errors.ts';
 import type { MemberWatch } from '../member/watch.ts';
-import type { RequestAuth } from '../member/request.ts';
 import type { WatchId } from '../wire/ids.ts';
 import { decodeWatchRequest, type WatchCall } from '../wire/requests.ts';
 import { encodeWatchHead, encodeWatchNotice, type WatchResponseHead } from '../wire/responses.ts';
 import { requiresLeader } from './leader.ts';
 import { costPerIterationMax, PacedTasks } from './paced-tasks.ts';
+import { holdReadAccess } from './read-access.ts';
 import { streamStatusOf, type ServiceContext } from './service.ts';
 import { SharedEncoding, WatchBatch } from './watch-batch.ts';
 
@@ -50,6 +43,7 @@ export function watchService(context: ServiceContext): GrpcMethods {
 
 interface StreamWatch {
   readonly watch: MemberWatch;
+  readonly releaseAccess: () => void;
   readonly startRevision: number;
   readonly fragment: boolean;
   /** The parts of the delivery in progress. */
@@ -152,7 +146,7 @@ class WatchStream implements CallEvents {
 
   #create(request: WatchCall & { readonly type: 'create' }): void {
     const { member } = this.#context;
-    let auth: RequestAuth | undefined;
+    let releaseAccess: () => void;
     const reject = (cancelReason: string): void =>
       this.#notify(member.store.revision, { watchId: -1, created: true, canceled: true, cancelReason });
     if (request.startRevision < 0) {
@@ -162,8 +156,7 @@ class WatchStream implements CallEvents {
     // etcd treats an empty key as the smallest key.
     const range = { key: request.key === '' ? '\0' : request.key, rangeEnd: request.rangeEnd };
     try {
-      auth = this.#context.authenticate(this.#call);
-      throwIfDenied(member.auth.checkRead(range, auth));
+      releaseAccess = holdReadAccess(this.#context, this.#call, range, (error) => this.#end(error));
     } catch (error) {
       if (!(error instanceof EtcdError)) throw error;
       const code = goCodes[error.code] ?? 'Unknown';
@@ -171,10 +164,12 @@ class WatchStream implements CallEvents {
       return;
     }
     if (!isSingleKey(range) && endOf(range) <= range.key) {
+      releaseAccess();
       reject('mvcc: watcher range is empty');
       return;
     }
     if (request.watchId !== 0 && this.#watches.has(request.watchId)) {
+      releaseAccess();
       reject('mvcc: duplicate watch ID provided on the WatchStream');
       return;
     }
@@ -195,6 +190,7 @@ class WatchStream implements CallEvents {
     ) as MemberWatch;
     const entry: StreamWatch = {
       watch,
+      releaseAccess,
       startRevision,
       fragment,
       batch: undefined,
@@ -239,6 +235,7 @@ class WatchStream implements CallEvents {
     this.#watches.delete(id);
     this.#paused.delete(entry);
     entry.progressTimer?.cancel();
+    entry.releaseAccess();
     entry.watch.cancel();
   }
 

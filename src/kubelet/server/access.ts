@@ -1,11 +1,14 @@
+import { ApiError } from '../../api/meta/status.ts';
 import { dictionary } from '../../base/dictionary.ts';
 import { defineLimit } from '../../base/limits.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import { subjectAccessReviews, tokenReviews } from '../../client/resources.ts';
 import { revokedMessage, type CredentialGate } from '../../platform/credential-gate.ts';
+import { NetworkError } from '../../platform/errors.ts';
 import type { HttpResponse, HttpServerRequest } from '../../platform/http.ts';
 import type { Identity } from '../../platform/network.ts';
 import type { Platform } from '../../platform/platform.ts';
+import { TokenGate } from '../../platform/token-gate.ts';
 import { problemOf } from '../failures.ts';
 import { textResponse } from './responses.ts';
 
@@ -60,6 +63,7 @@ export class KubeletAccess {
   readonly #client: ApiClient;
   readonly #nodeName: string;
   readonly #gate: CredentialGate | undefined;
+  readonly #tokens: TokenGate;
   readonly #decisions = new Map<string, { readonly isAllowed: boolean; readonly untilMillis: number }>();
 
   constructor(platform: Platform, client: ApiClient, nodeName: string, gate?: CredentialGate) {
@@ -67,6 +71,7 @@ export class KubeletAccess {
     this.#platform = platform;
     this.#client = client;
     this.#nodeName = nodeName;
+    this.#tokens = new TokenGate(platform, (token) => this.#isRevoked(token));
   }
 
   /** Returns the error response for a request that is not allowed, or else its caller. */
@@ -74,7 +79,8 @@ export class KubeletAccess {
     const verb = verbs[request.method] ?? 'get';
     const subresource = subresources[root] ?? 'proxy';
     try {
-      const caller = await this.#identify(request);
+      const token = tokenOf(request);
+      const caller = token === undefined ? request.identity : await this.#review(token);
       if (caller === undefined)
         return textResponse(
           401,
@@ -105,10 +111,23 @@ export class KubeletAccess {
     }
   }
 
-  async #identify({ identity, headers }: HttpServerRequest): Promise<Identity | undefined> {
-    if (identity !== undefined) return identity;
-    const token = /^Bearer (\S+)$/i.exec(headers['authorization'] ?? '')?.[1];
-    if (token === undefined) return undefined;
+  /** Returns a response whose stream ends when the certificate or the token of `caller` is revoked. */
+  guard(caller: Identity, request: HttpServerRequest, response: HttpResponse): HttpResponse {
+    const token = tokenOf(request);
+    const guarded = token === undefined ? response : this.#tokens.guardResponse(token, request, response);
+    return this.#gate?.guardResponse(caller, request, guarded) ?? guarded;
+  }
+
+  async #isRevoked(token: string): Promise<boolean> {
+    try {
+      return (await this.#review(token)) === undefined;
+    } catch (error) {
+      if (error instanceof ApiError || error instanceof NetworkError) return false;
+      throw error;
+    }
+  }
+
+  async #review(token: string): Promise<Identity | undefined> {
     const { status } = await this.#client.resource(tokenReviews).create({
       apiVersion: 'authentication.k8s.io/v1',
       kind: 'TokenReview',
@@ -142,4 +161,9 @@ export class KubeletAccess {
     this.#decisions.set(key, { isAllowed, untilMillis });
     return isAllowed;
   }
+}
+
+/** Returns the bearer token of a request, unless a client certificate identifies its caller. */
+function tokenOf({ identity, headers }: HttpServerRequest): string | undefined {
+  return identity === undefined ? /^Bearer (\S+)$/i.exec(headers['authorization'] ?? '')?.[1] : undefined;
 }

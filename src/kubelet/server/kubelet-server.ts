@@ -137,11 +137,10 @@ export class KubeletServer {
     const segments = rest.at(-1) === '' ? rest.slice(0, -1) : rest;
     const query = new URLSearchParams(text);
     if (root === 'healthz') return textResponse(200, 'ok');
-    const { tls, revocations } = this.#options;
-    const caller = tls === 'mutual' ? await this.#access.authorize(request, root) : undefined;
+    const caller = this.#options.tls === 'mutual' ? await this.#access.authorize(request, root) : undefined;
     if (caller !== undefined && 'status' in caller) return caller;
     const response = await this.#serve(root, { request, segments, query });
-    return (caller && revocations?.gate.guardResponse(caller, request, response)) ?? response;
+    return caller === undefined ? response : this.#access.guard(caller, request, response);
   }
 
   async #serve(root: string, { request, segments, query }: RouteRequest): Promise<HttpResponse> {

@@ -85,6 +85,7 @@ export class AuthStore {
   #workUnits = 0;
   /** The holder of simple tokens, if any. */
   observer: TokenObserver | undefined;
+  #listeners = new Set<() => void>();
 
   /** Without `tables`, it loads the users and roles from `backend` in one step. */
   constructor(backend: Backend, tables = finish(loadAuthTables(backend, unlimited))) {
@@ -143,7 +144,22 @@ export class AuthStore {
   apply(request: AuthRequest, index: number): Result<AuthResponse, AuthErrorCode> {
     if (request.type === 'authenticate') return this.#authenticate(request.name, request.tokenPrefix, index);
     const denied = this.#change(request);
-    return denied === undefined ? ok(noToken) : err(denied);
+    if (denied !== undefined) return err(denied);
+    for (const listener of this.#listeners) listener();
+    return ok(noToken);
+  }
+
+  /** Calls `listener` after each change, until the returned function is called. It must only read the store. */
+  onChange(listener: () => void): () => void {
+    const listeners = this.#listeners;
+    listeners.add(listener);
+    return () => void listeners.delete(listener);
+  }
+
+  /** Takes over the listeners of the store that this one replaces, and calls them, because anything may have changed. */
+  adoptListeners(replaced: AuthStore): void {
+    this.#listeners = replaced.#listeners;
+    for (const listener of this.#listeners) listener();
   }
 
   /**

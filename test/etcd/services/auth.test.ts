@@ -256,3 +256,39 @@ describe('Lease', () => {
     );
   });
 });
+
+describe('an open watch', () => {
+  const key = encodeUtf8('k');
+  const watch = (services: TestServices, caller?: Caller) =>
+    services.open('/etcdserverpb.Watch/Watch', pb.WatchRequest, [{ createRequest: { key } }], caller);
+  const change = (services: TestServices, request: object) =>
+    services.member.propose({ type: 'auth', request }, { auth: services.member.auth.rootInfo() });
+  const invalid = 'etcdserver: invalid auth token';
+  const denied = 'etcdserver: permission denied';
+
+  test.each([
+    [{ type: 'user-delete', name: 'u' }, invalid, denied],
+    [{ type: 'user-change-password', name: 'u', passwordHash: 'other' }, invalid, undefined],
+    [{ type: 'user-revoke-role', name: 'u', role: 'r' }, denied, denied],
+    [{ type: 'role-delete', name: 'r' }, denied, denied],
+    [{ type: 'role-revoke-permission', name: 'r', key: 'k', rangeEnd: '' }, denied, denied],
+    [{ type: 'role-add', name: 'other' }, undefined, undefined],
+    [{ type: 'disable' }, undefined, undefined],
+  ])('ends if %j removes its access', async (request, ofToken, ofCertificate) => {
+    const services = await servicesWithAuth();
+    const callers = [await logIn(services, 'u', 'p'), { certificate: 'u' }, { certificate: 'root' }];
+    const calls = callers.map((caller) => watch(services, caller));
+    await settled();
+    await change(services, request);
+    expect(calls.map(({ status }) => status?.message)).toEqual([ofToken, ofCertificate, undefined]);
+  });
+
+  test('of an anonymous client ends when auth is enabled', async () => {
+    const services = await servicesWithAuth();
+    await change(services, { type: 'disable' });
+    const calls = [watch(services), watch(services, { certificate: 'u' })];
+    await settled();
+    await change(services, { type: 'enable' });
+    expect(calls.map(({ status }) => status?.message)).toEqual(['etcdserver: user name is empty', undefined]);
+  });
+});

@@ -84,7 +84,9 @@ export class OpenIdTokens {
     } catch (error) {
       if (!(error instanceof NetworkError || error instanceof InvalidToken)) throw error;
       logger.warn('failed to fetch OIDC groups, rejecting the token', { issuer, error: error.message });
-      throw new InvalidToken(`oidc: could not expand distributed claims: ${error.message}`);
+      throw new InvalidToken(`oidc: could not expand distributed claims: ${error.message}`, {
+        keepsStreams: true,
+      });
     }
   }
 
@@ -107,7 +109,8 @@ export class OpenIdTokens {
       );
     }
     const now = this.#platform.clock.wallMillis() / 1000;
-    if (typeof exp !== 'number' || exp < now) throw verificationError('token is expired');
+    if (typeof exp !== 'number' || exp < now)
+      throw verificationError('token is expired', { keepsStreams: true });
     if (typeof nbf === 'number' && nbf - notBeforeLeewaySeconds > now) {
       throw verificationError('current time before the nbf (not before) time');
     }
@@ -119,11 +122,11 @@ export class OpenIdTokens {
     const claims =
       (await this.#verify(token, keys.current(), algorithms)) ??
       (await this.#verify(token, await keys.refresh(), algorithms));
-    if (claims === undefined) throw verificationError('failed to verify signature');
+    if (claims === undefined) throw verificationError('failed to verify signature', { keepsStreams: true });
     return claims;
   }
 }
 
-function verificationError(cause: string): InvalidToken {
-  return new InvalidToken(`oidc: verify token: oidc: ${cause}`);
+function verificationError(cause: string, options?: { readonly keepsStreams: boolean }): InvalidToken {
+  return new InvalidToken(`oidc: verify token: oidc: ${cause}`, options);
 }

@@ -4,8 +4,8 @@ import {
   readBootstrapToken,
 } from '../../../api/tokens/bootstrap-token.ts';
 import type { Clock } from '../../../platform/clock.ts';
-import type { CachedObjects } from '../../admission/cached-objects.ts';
 import { origin, type User } from '../user.ts';
+import type { TokenSources } from './token-sources.ts';
 
 const secrets = { group: '', version: 'v1', resource: 'secrets' } as const;
 const baseGroup = 'system:bootstrappers';
@@ -16,12 +16,11 @@ const baseGroup = 'system:bootstrappers';
  */
 export function bootstrapTokens(
   clock: Clock,
-  objects: CachedObjects,
-): (token: string) => Promise<User | undefined> {
-  return async (token) => {
+): (token: string, sources: TokenSources) => Promise<User | undefined> {
+  return async (token, sources) => {
     const [, id, secret] = /^([a-z0-9]{6})\.([a-z0-9]{16})$/.exec(token) ?? [];
     if (id === undefined) return undefined;
-    const object = await objects.find(secrets, bootstrapTokenNamespace, bootstrapTokenPrefix + id);
+    const object = await sources.find(secrets, bootstrapTokenNamespace, bootstrapTokenPrefix + id);
     if (object === undefined || object.metadata.deletionTimestamp !== undefined) return undefined;
     const kept = readBootstrapToken(object);
     if (kept === undefined || kept.secret !== secret || !kept.authenticates) return undefined;

@@ -11,7 +11,6 @@ import { decodeBase64 } from '../../../base/base64.ts';
 import { decodeUtf8 } from '../../../base/bytes.ts';
 import type { KeyRing } from '../../../platform/credentials.ts';
 import type { Platform } from '../../../platform/platform.ts';
-import type { CachedObjects } from '../../admission/cached-objects.ts';
 import { quotedList } from '../../authorization/rbac/policy-rule.ts';
 import { uuid } from '../../registry/uuid.ts';
 import { origin, type User } from '../user.ts';
@@ -19,6 +18,7 @@ import { nodeUser, serviceAccountGroups, serviceAccountUser } from '../well-know
 import { issuerOf, originOfClaims } from './json-web-token.ts';
 import { InvalidToken } from './token-authenticator.ts';
 import type { TokenAuthenticator, TokenHolder } from './token-authenticator.ts';
+import type { TokenSources } from './token-sources.ts';
 
 /** Corresponds to the `--service-account-*` and `--api-audiences` flags. */
 export interface ServiceAccountOptions {
@@ -59,12 +59,10 @@ export class ServiceAccountTokens implements TokenAuthenticator {
   readonly issuer: string;
   readonly keys: KeyRing;
   readonly #platform: Platform;
-  readonly #objects: CachedObjects;
   readonly #options: ServiceAccountOptions;
 
-  constructor(platform: Platform, objects: CachedObjects, options: ServiceAccountOptions) {
+  constructor(platform: Platform, options: ServiceAccountOptions) {
     this.#platform = platform;
-    this.#objects = objects;
     this.#options = options;
     this.keys = options.keys;
     this.issuer = options.issuers[0] ?? '';
@@ -115,8 +113,10 @@ export class ServiceAccountTokens implements TokenAuthenticator {
 
   async authenticate(
     token: string,
-    audiences: readonly string[] = this.audiences,
+    requested: readonly string[] | undefined,
+    sources: TokenSources,
   ): Promise<TokenHolder | undefined> {
+    const audiences = requested ?? this.audiences;
     const issuer = issuerOf(token);
     if (issuer !== secretTokenIssuer && !this.#options.issuers.includes(issuer)) return undefined;
     const claims = await this.keys.verify(token);
@@ -131,11 +131,13 @@ export class ServiceAccountTokens implements TokenAuthenticator {
       );
     }
     const user =
-      issuer === secretTokenIssuer ? await this.#legacyUser(claims, token) : await this.#userOf(claims);
+      issuer === secretTokenIssuer
+        ? await this.#legacyUser(sources, claims, token)
+        : await this.#userOf(sources, claims);
     return { user, audiences: common };
   }
 
-  async #userOf(claims: JsonMap): Promise<User> {
+  async #userOf(sources: TokenSources, claims: JsonMap): Promise<User> {
     const now = this.#nowSeconds();
     if (Number(claims['exp'] ?? Infinity) + leewaySeconds < now) {
       throw new InvalidToken('service account token has expired');
@@ -144,11 +146,11 @@ export class ServiceAccountTokens implements TokenAuthenticator {
       throw new InvalidToken('service account token is not valid yet');
     }
     const { namespace, serviceaccount, pod, secret, node } = mapOf(claims['kubernetes.io']);
-    const account = await this.#account(textOf(namespace), mapOf(serviceaccount));
+    const account = await this.#account(sources, textOf(namespace), mapOf(serviceaccount));
     let nodeName = textOf(mapOf(node)['name']);
     for (const [kind, ref] of Object.entries({ secret, pod, ...(!isMap(pod) && { node }) })) {
       if (!isMap(ref)) continue;
-      const object = await this.#checkBoundObject(kind as Bound['kind'], textOf(namespace), ref);
+      const object = await this.#checkBoundObject(sources, kind as Bound['kind'], textOf(namespace), ref);
       // A token lacks the claim if the pod's Node did not exist when it was issued.
       if (kind === 'pod') nodeName ||= (object as Pod).spec.nodeName ?? '';
     }
@@ -169,10 +171,10 @@ export class ServiceAccountTokens implements TokenAuthenticator {
   }
 
   /** Validates a legacy token, which never expires but is valid only while its secret contains it. */
-  async #legacyUser(claims: JsonMap, token: string): Promise<User> {
+  async #legacyUser(sources: TokenSources, claims: JsonMap, token: string): Promise<User> {
     const of = (claim: SecretTokenClaim): string => textOf(claims[secretTokenClaim(claim)]);
     const namespace = of('namespace');
-    const secret = await this.#objects.find(resourceOf.secret, namespace, of('secret.name'));
+    const secret = await sources.find(resourceOf.secret, namespace, of('secret.name'));
     if (secret === undefined || secret.metadata.deletionTimestamp !== undefined) {
       throw new InvalidToken('service account token has been invalidated');
     }
@@ -182,11 +184,11 @@ export class ServiceAccountTokens implements TokenAuthenticator {
     }
     const ref = { name: of('service-account.name'), uid: of('service-account.uid') };
     const issuedAtMillis = Date.parse(secret.metadata.creationTimestamp);
-    return { ...userOfAccount(await this.#account(namespace, ref)), [origin]: { issuedAtMillis } };
+    return { ...userOfAccount(await this.#account(sources, namespace, ref)), [origin]: { issuedAtMillis } };
   }
 
-  async #account(namespace: string, { name, uid }: JsonMap): Promise<ApiObject> {
-    const account = await this.#objects.find(core('serviceaccounts'), namespace, textOf(name));
+  async #account(sources: TokenSources, namespace: string, { name, uid }: JsonMap): Promise<ApiObject> {
+    const account = await sources.find(core('serviceaccounts'), namespace, textOf(name));
     if (account === undefined) throw new InvalidToken(`serviceaccounts "${textOf(name)}" not found`);
     if (this.#isGone(account)) {
       throw new InvalidToken(`service account ${namespace}/${textOf(name)} has been deleted`);
@@ -199,12 +201,13 @@ export class ServiceAccountTokens implements TokenAuthenticator {
   }
 
   async #checkBoundObject(
+    sources: TokenSources,
     kind: Bound['kind'],
     namespace: string,
     { name, uid }: JsonMap,
   ): Promise<ApiObject> {
     const place = kind === 'node' ? undefined : namespace;
-    const object = await this.#objects.find(resourceOf[kind], place, textOf(name));
+    const object = await sources.find(resourceOf[kind], place, textOf(name));
     if (object === undefined || this.#isGone(object)) {
       throw new InvalidToken('service account token has been invalidated');
     }

@@ -59,7 +59,7 @@ export class WebhookTokens implements TokenAuthenticator {
     } catch (error) {
       if (!(error instanceof NetworkError)) throw error;
       this.#platform.logger.warn('failed to call token authentication webhook', { error: error.message });
-      throw new InvalidToken(error.message);
+      throw new InvalidToken(error.message, { keepsStreams: true });
     }
   }
 }
