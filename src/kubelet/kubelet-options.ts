@@ -10,6 +10,7 @@ import type { EvictionPolicy } from './eviction/eviction.ts';
 import type { ImageCollection } from './node/image-collector.ts';
 import type { MachineUsage } from './node/usage.ts';
 import type { DnsHealth } from './node/dns-health.ts';
+import type { PodNetworkPolicies } from './pod/network-policies.ts';
 import type { ClusterDns } from './pod/sandbox-config.ts';
 import { defaultRestartBackoff } from './container/restart-backoff.ts';
 import type { BackoffLimits } from './container/restart-backoff.ts';
@@ -84,6 +85,8 @@ export interface KubeletOptions {
   readonly clusterDns?: ClusterDns | undefined;
   /** The state of the node's own DNS server, if it has one. */
   readonly dnsHealth?: DnsHealth | undefined;
+  /** If unset, the node enforces no NetworkPolicies, and no container waits for them. */
+  readonly networkPolicies?: PodNetworkPolicies | undefined;
   /** The file that replaces the node's /etc/resolv.conf for pods. */
   readonly resolvConf?: string | undefined;
   /** Whether the operator's CNI plugin, instead of drydock's, connects the pods of an external runtime. */

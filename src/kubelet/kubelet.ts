@@ -226,6 +226,7 @@ export class Kubelet {
       hostIP: this.#options.advertise.host,
       clusterDns: this.#options.clusterDns,
       dnsHealth: this.#options.dnsHealth,
+      networkPolicies: this.#options.networkPolicies,
       resolvConf: this.#options.resolvConf,
       serviceAddress: this.#options.serviceAddress,
       directories: this.#directories,

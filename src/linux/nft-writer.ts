@@ -75,6 +75,11 @@ export class NftWriter {
     });
   }
 
+  /** False from a rejected change, or another program's, until the tables have been rewritten. */
+  get isSynced(): boolean {
+    return this.#isSynced;
+  }
+
   /**
    * Applies an incremental change. If the kernel rejects it, the error is logged and the change is retried,
    * so this does not reject.

@@ -46,6 +46,11 @@ export class PolicyTable {
     });
   }
 
+  /** Whether the kernel has accepted the rules of the last completed `apply`. */
+  get isInForce(): boolean {
+    return this.#writer.isSynced;
+  }
+
   /**
    * Call this before `apply` if pods have outlived the previous process. Checks every packet if that process did, or
    * if the table was deleted in between.

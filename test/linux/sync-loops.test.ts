@@ -1,13 +1,15 @@
 /** The loops that configure a node's network survive invalid objects and unexpected exceptions. */
 
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 
 import { nodes } from '../../src/client/resources.ts';
 import { createInformer } from '../../src/client/shared-informer.ts';
 import { NodeRoutes } from '../../src/kubelet/network/node-routes.ts';
 import { PolicyEnforcer } from '../../src/network-policy/policy-enforcer.ts';
+import { NetworkError, ProcessError } from '../../src/platform/errors.ts';
 import { ServiceProxy } from '../../src/proxy/service-proxy.ts';
 import { FakeApiClient } from '../kubelet/fake-api-client.ts';
+import { withSimulatedKubelet } from '../kubelet/kubelet-fixture.ts';
 import { silent, simWorld } from '../kubelet/worlds.ts';
 import { serviceOf, sliceOf } from '../proxy/objects.ts';
 
@@ -110,6 +112,123 @@ it('the policy loop continues after exceptions in computing and in writing its r
   });
   expect(scripts[1]).toContain('ingress/default/web tcp dport 80 accept');
   expect(seen.contained).toEqual(['network-policy', 'nftables']);
+});
+
+describe('the policies of a new pod', () => {
+  const namespace = 'default';
+  const denyAll = {
+    kind: 'NetworkPolicy',
+    metadata: { name: 'deny', namespace },
+    spec: { podSelector: {}, policyTypes: ['Ingress', 'Egress'] },
+  };
+  const podOf = (name, status = {}) => ({
+    kind: 'Pod',
+    metadata: { name, namespace, labels: { name } },
+    spec: { nodeName: 'a', containers: [] },
+    status,
+  });
+  const offline = () => Promise.reject(new NetworkError('ETIMEDOUT', 'cut off'));
+  /** Returns an enforcer, and what it has written. `list` replaces its reads of a namespace's policies. */
+  function enforcerOf({ platform, api }, { list, nft = async () => {}, ...options } = {}) {
+    const scripts = [];
+    const client = {
+      resource: (ref) => api.resource(ref),
+      withTimeout: () => (list === undefined ? api : { resource: () => ({ list }) }),
+    };
+    const commands = { nft: (script) => nft().then(() => scripts.push(script)) };
+    const enforcer = new PolicyEnforcer(platform, { client, nodeName: 'a', commands, ...options });
+    return { enforcer, written: () => scripts.join('\n') };
+  }
+
+  it("hold without its address in the API, and an earlier pod's do not apply to that address", () =>
+    simulate(async (world) => {
+      const { api, start, sleep } = world;
+      const open = { podSelector: { matchLabels: { name: 'old' } }, ingress: [{}] };
+      api.put('networkpolicies', denyAll);
+      api.put('networkpolicies', { ...denyAll, metadata: { name: 'open', namespace }, spec: open });
+      api.put('pods', podOf('old', { podIP: '10.0.0.1' }));
+      api.put('pods', podOf('new'));
+      const { enforcer, written } = enforcerOf(world, { list: offline });
+      start(enforcer);
+      await sleep(1000);
+      const before = written().length;
+      const pod = api.get('pods', 'new', namespace);
+      enforcer.track(pod, ['10.0.0.1']);
+      expect(await enforcer.enforce(pod, true)).toBeUndefined();
+      expect(written().slice(before)).toContain('ingress-of/10.0.0.1 jump ingress/default/deny');
+      expect(written().slice(before)).not.toContain('jump ingress/default/open');
+      const isStatic = { ...podOf('static'), metadata: { name: 'static', namespace, uid: 'file' } };
+      enforcer.track(isStatic, ['10.0.0.2']);
+      expect(await enforcer.enforce(isStatic, true)).toBeUndefined();
+      expect(written()).toContain('egress-pods { 10.0.0.2');
+    }));
+
+  it('stay in the first rules after a restart', () =>
+    simulate(async (world) => {
+      const { api, start, sleep } = world;
+      api.put('networkpolicies', denyAll);
+      api.put('pods', podOf('new'));
+      const { enforcer, written } = enforcerOf(world);
+      const { uid } = api.get('pods', 'new', namespace).metadata;
+      start({ run: (signal) => enforcer.run(signal, [{ uid, ip: '10.0.0.1' }]) });
+      await sleep(1000);
+      expect(written()).toContain('egress-pods { 10.0.0.1');
+    }));
+
+  it.each([
+    [
+      'the watch lacks a policy',
+      { list: async () => ({ items: [{ metadata: { name: 'late', namespace, resourceVersion: '9' } }] }) },
+      'not received them',
+    ],
+    [
+      'nftables fails',
+      { nft: () => Promise.reject(new ProcessError('EOTHER', 'no memory')) },
+      'nftables has not accepted',
+    ],
+  ])('delay its start while %s', (_name, options, problem) =>
+    simulate(async (world) => {
+      const { api, start } = world;
+      api.put('networkpolicies', denyAll);
+      api.put('pods', podOf('new'));
+      const { enforcer } = enforcerOf(world, options);
+      start(enforcer);
+      const pod = api.get('pods', 'new', namespace);
+      enforcer.track(pod, ['10.0.0.1']);
+      expect(await enforcer.enforce(pod, true)).toContain(problem);
+    }),
+  );
+
+  it.each([false, true])(
+    'are taken from the last start while the API is down (there were some: %s)',
+    (hadPolicies) =>
+      simulate(async (world) => {
+        if (hadPolicies) world.api.put('networkpolicies', denyAll);
+        const options = { list: offline, stateDirectory: '/network' };
+        world.start(enforcerOf(world, options).enforcer);
+        await world.sleep(1000);
+        const problem = await enforcerOf(world, options).enforcer.enforce(podOf('static'), true);
+        expect(problem).toEqual(hadPolicies ? expect.stringContaining('not received them') : undefined);
+      }),
+  );
+
+  it('are in force before the kubelet starts its first container', async () => {
+    const policies = { ips: [], problem: 'not yet' };
+    const networkPolicies = {
+      track: (_pod, ips) => void (policies.ips = ips),
+      enforce: async () => policies.problem,
+    };
+    await withSimulatedKubelet(
+      async ({ apply, until, container }) => {
+        apply('web', { does: 'run' });
+        const message = await until('the wait', () => container('web')?.state?.waiting?.message);
+        expect([message, policies.ips]).toEqual([expect.stringContaining('not yet'), ['127.20.0.2']]);
+        policies.problem = undefined;
+        await until('the start', () => container('web')?.state?.running);
+      },
+      { networkPolicies },
+    );
+  });
 });
 
 it('the policy loop reads pods only once a policy exists', async () => {

@@ -129,6 +129,28 @@ describe('a cluster of five hosts', requires('test-hosts'), () => {
     await measure('pods on two hosts communicate', () => waitForResults('welcome', 'welcome'));
     await client.resource(networkPolicies).create(policy, namespace);
     await measure('a NetworkPolicy takes effect', () => waitForResults('welcome', 'silence'));
+    // Without its policy, this pod's first packet would be refused at once, and `timeout` would not exit with 124.
+    const egress = { podSelector: { matchLabels: { app: 'first' } }, policyTypes: ['Egress'] };
+    await client
+      .resource(networkPolicies)
+      .create({ ...policy, metadata: { name: 'first' }, spec: egress }, namespace);
+    const { podIP } = (await client.resource(pods).get('guest', namespace)).status;
+    const connect = ['bash', '-c', `timeout 1 bash -c ': </dev/tcp/${podIP}/1' 2>/dev/null; echo $?`];
+    const first = {
+      nodeName: 'h4',
+      restartPolicy: 'Never',
+      containers: [{ name: 'first', image: 'host', command: connect }],
+    };
+    await client
+      .resource(pods)
+      .create({ metadata: { name: 'first', labels: { app: 'first' } }, spec: first }, namespace);
+    await eventually(
+      'the first packet is dropped',
+      15_000,
+      async () => Number(await readLastResult('first')) === 124,
+    );
+    await client.resource(pods).delete('first', { namespace, gracePeriodSeconds: 0 });
+    await client.resource(networkPolicies).delete('first', { namespace });
     for (const agent of [a1, a2])
       await cluster.processOf(agent).waitForOutput('switching to the watch of all objects');
     await client.resource(networkPolicies).delete(policy.metadata.name, { namespace });

@@ -283,6 +283,9 @@ async function runNode(
   );
   const thresholds = settings.mode === 'single-host' ? sharedEvictionThresholds : defaultEvictionThresholds;
   const runtime = containerd ?? (await adapters.openEmbeddedRuntime?.(podCidr, network.pods));
+  const sandboxes = (network.policies && (await runtime?.runtime?.listPodSandbox()))
+    ?.filter(({ state, config }) => state === 'Ready' && config.host?.network !== true)
+    .map(({ config, ip }) => ({ uid: config.uid, ip }));
   const proxyMetrics = proxyMetricsOf(platform);
   const { probes: link } = network;
   const annotations = {
@@ -330,6 +333,7 @@ async function runNode(
     serviceAddress: network.isRelayed ? relayAddress : (clusterIP) => clusterIP,
     clusterDns: network.dns,
     dnsHealth: network.dnsHealth,
+    networkPolicies: network.policies,
   });
   const proxyPlatform = { ...platform, metrics: proxyMetrics };
   tracker.follow(slices);
@@ -377,7 +381,7 @@ async function runNode(
     (each) => kubelet.run(each),
     [
       (each) => informers.run(each),
-      async (each) => network.policies?.run(each),
+      async (each) => network.policies?.run(each, sandboxes),
       async (each) => watcher?.(node, each),
       runProxy,
       repair,

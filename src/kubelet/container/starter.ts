@@ -120,6 +120,9 @@ export class ContainerStarter {
     if (problem !== undefined) return this.#holdForDevices(name, problem);
     const config = await this.#configOf(pod, container, attempt, placement, imageRefs);
     if (typeof config === 'string') return this.#failAndHold(name, 'CreateContainerConfigError', config);
+    const policies = pod.spec.hostNetwork === true ? undefined : this.#context.networkPolicies;
+    const unenforced = policies && (await policies.enforce(pod, before.length === 0));
+    if (unenforced !== undefined) return this.#holdForPolicies(name, unenforced);
     if (this.#dependencies.isWithdrawn()) return;
     let id: string;
     try {
@@ -190,6 +193,13 @@ export class ContainerStarter {
       if (this.#inPostStart.has(id)) this.#failedHooks.add(id);
     }
     this.#dependencies.changed();
+  }
+
+  #holdForPolicies(name: string, problem: string): void {
+    const { events, starts } = this.#dependencies;
+    const message = `Container ${name} waits for the NetworkPolicies: ${problem}`;
+    events.record('Warning', 'NetworkNotReady', message);
+    starts.hold(name, 'ContainerCreating', message, this.#context.timing.podSyncRetryMillis);
   }
 
   #holdForDevices(name: string, problem: string): void {

@@ -191,7 +191,7 @@ export class PodStatusWriter {
     while (this.#desired.phase === 'Pending' && !this.#final && !signal.aborted) {
       const remainingMillis = untilMillis - clock.monotonicMillis();
       if (remainingMillis <= 0) {
-        // The next status has the pod's address. That is not held back, because network policies need it.
+        // The next status has the pod's address. That is not held back, because other nodes' policies need it.
         if (this.#isQueued()) await this.#wakeup.wait(queuedMillisMax, signal);
         return;
       }

@@ -13,6 +13,7 @@ import type { Runtime, RuntimeVersion } from '../runtime/runtime.ts';
 import type { LazyCsi } from '../volumes/csi/lazy-csi.ts';
 import type { PodLayout } from '../volumes/pod-layout.ts';
 import type { PodAdmission } from './admission.ts';
+import type { PodNetworkPolicies } from './network-policies.ts';
 import type { NodeObjects } from './objects.ts';
 import type { DnsHealth } from '../node/dns-health.ts';
 import type { ClusterDns } from './sandbox-config.ts';
@@ -47,6 +48,7 @@ export interface PodWorkerContext {
   readonly hostIP: string;
   readonly clusterDns: ClusterDns | undefined;
   readonly dnsHealth: DnsHealth | undefined;
+  readonly networkPolicies: PodNetworkPolicies | undefined;
   readonly resolvConf: string | undefined;
   readonly serviceAddress: (clusterIP: string) => string;
   /**

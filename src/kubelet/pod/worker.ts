@@ -272,6 +272,11 @@ export class PodWorker {
     return this.#context.runtimeName === 'drydock';
   }
 
+  /** Policies do not apply to a pod on the host's network. */
+  get #policies(): PodWorkerContext['networkPolicies'] {
+    return this.#pod.spec.hostNetwork === true ? undefined : this.#context.networkPolicies;
+  }
+
   get #isDeleted(): boolean {
     return this.#pod.metadata.deletionTimestamp !== undefined;
   }
@@ -381,6 +386,7 @@ export class PodWorker {
       // The pod can be deleted while its volumes are set up.
       if ((finished || plan.terminated) && !isRunning) await this.#tearDown();
       if (plan.gone) {
+        this.#policies?.track(this.#pod, []);
         await removePodCgroups(this.#context, cgroupParentOf(this.#pod));
         return 'gone';
       }
@@ -525,6 +531,7 @@ export class PodWorker {
     const ip = this.#pod.spec.hostNetwork === true ? hostIP : sandbox?.ip;
     // A sandbox that is not Ready may have no IP.
     const podIPs = sandbox === undefined || ip === undefined || ip === '' ? [] : [ip];
+    this.#policies?.track(this.#pod, sandbox?.state === 'Ready' ? podIPs : []);
     const running = containers.filter(
       ({ id, state }) => state === 'Running' && !this.#starter.inPostStart.has(id),
     );
