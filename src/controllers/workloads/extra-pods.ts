@@ -2,17 +2,17 @@
  * Decides which pods of a Deployment's ReplicaSet get an extra pod (docs/design/suspicion.md#extra-pods).
  *
  * - An extra pod starts only within the part of `maxSurge` that neither a rollout nor another extra pod uses.
+ * - It adds no writer to a workload that has only one, and uses no other node's directory, unless the user allows that.
  * - A pod and its extra pod are one replica until the pod ends or its node has returned. The replica count, which
  *   autoscalers and rollouts write, never changes.
  */
 
-import { mapOf } from '../../api/formats/json.ts';
 import { extraPodsDefault, startsExtraPods } from '../../api/nodes/failover-settings.ts';
 import type { Replica } from '../../api/pods/extra-pods.ts';
 import { boundsOf } from '../../api/pods/rollout-bounds.ts';
 import { isPodActive, isPodReady } from '../../api/pods/state.ts';
 import type { Deployment, ReplicaSet } from '../../api/types/apps.ts';
-import type { PersistentVolumeClaim } from '../../api/types/storage.ts';
+import type { PersistentVolume, PersistentVolumeClaim } from '../../api/types/storage.ts';
 import type { ApiObject } from '../../api/types/meta.ts';
 import type { Pod } from '../../api/types/pod.ts';
 import { sum } from '../../base/lists.ts';
@@ -24,27 +24,17 @@ import { findControlled } from '../indexes.ts';
 import { watchConfigMap, watchFailoverSettings } from '../nodes/failover-watch.ts';
 import { LostNodes } from '../nodes/lost-nodes.ts';
 import { controllerOf } from '../ownership.ts';
+import { allowsExtraPod } from './extra-pod-volumes.ts';
 import { replicasOf } from './rollout.ts';
 
 /** How often a pod that lacks its extra pod is checked again, because other objects decide whether it may have one. */
 const recheckMillis = 5000;
-
-/** The volume types of which each pod has its own instance, or which several nodes can mount. */
-const nonExclusiveVolumes = [
-  'configMap',
-  'csi',
-  'downwardAPI',
-  'emptyDir',
-  'ephemeral',
-  'hostPath',
-  'image',
-  'nfs',
-  'projected',
-  'secret',
-];
+/** With `true` on a Deployment or its template, pods get an extra pod despite the second rule above. */
+const allowAnnotation = 'drydock.dev/allow-extra-pods';
 
 export class ExtraPods {
   readonly #queue: WorkQueue;
+  readonly #informers: ControllerContext['informers'];
   readonly #lost: LostNodes;
   readonly #isEnabled: () => boolean;
   readonly #deployments: Indexer<Deployment>;
@@ -57,6 +47,7 @@ export class ExtraPods {
   constructor(context: ControllerContext, queue: WorkQueue, isCreating: (set: ReplicaSet) => boolean) {
     const { informers } = context;
     this.#queue = queue;
+    this.#informers = informers;
     this.#isCreating = isCreating;
     this.#deployments = informers.get(resources.deployments).lister;
     this.#sets = informers.get(resources.replicaSets).lister;
@@ -98,17 +89,16 @@ export class ExtraPods {
     const suspect = replicas.filter((replica) => waitOf(replica) < Infinity);
     if (suspect.length === 0 || !this.#isEnabled()) return [];
     for (const replica of suspect) this.#queue.addAfter(keyOf(set), waitOf(replica) || recheckMillis);
-    if (this.#lost.areMostAway() || !this.#canRunElsewhere(set)) return [];
+    if (this.#lost.areMostAway()) return [];
     return suspect
-      .filter((replica) => waitOf(replica) === 0)
+      .filter((replica) => waitOf(replica) === 0 && this.#canRunElsewhere(set, replica.pods.at(-1)!, replicas))
       .slice(0, this.#unusedSurge(set))
       .map(({ pods }) => pods.at(-1)!);
   }
 
   #unusedSurge(set: ReplicaSet): number {
-    const owner = controllerOf(set);
-    const deployment = this.#deployments.get(`${set.metadata.namespace}/${owner?.name}`);
-    if (deployment === undefined || deployment.metadata.uid !== owner?.uid) return 0;
+    const deployment = this.#deploymentOf(set);
+    if (deployment === undefined) return 0;
     const sets = findControlled(this.#sets, deployment);
     if (sets.some(this.#isCreating)) return 0;
     const sizes = sets.map((each) =>
@@ -118,19 +108,25 @@ export class ExtraPods {
     return Math.max(0, Math.min(maxSurge, (deployment.spec.replicas ?? 1) + maxSurge - sum(sizes)));
   }
 
-  #canRunElsewhere({ metadata, spec }: ReplicaSet): boolean {
-    const { nodeName, volumes = [] } = spec.template?.spec ?? {};
-    const isSharable = (claimName: unknown): boolean => {
-      const modes = this.#claims.get(`${metadata.namespace}/${String(claimName)}`)?.spec.accessModes;
-      return modes?.every((mode) => mode === 'ReadWriteMany' || mode === 'ReadOnlyMany') === true;
-    };
+  #deploymentOf(set: ReplicaSet): Deployment | undefined {
+    const owner = controllerOf(set);
+    const deployment = this.#deployments.get(`${set.metadata.namespace}/${owner?.name}`);
+    return deployment?.metadata.uid === owner?.uid ? deployment : undefined;
+  }
+
+  /** Checks the pod instead of the template, because admission can add volumes. */
+  #canRunElsewhere(set: ReplicaSet, pod: Pod, replicas: readonly Replica[]): boolean {
+    const { template } = set.spec;
+    const scheduled = replicas.filter(({ pods }) => pods[0]!.spec.nodeName).length;
     return (
-      !nodeName &&
-      volumes.every((volume) =>
-        'persistentVolumeClaim' in volume
-          ? isSharable(mapOf(volume['persistentVolumeClaim'])['claimName'])
-          : nonExclusiveVolumes.some((type) => type in volume),
-      )
+      !template?.spec?.nodeName &&
+      allowsExtraPod(pod.spec, {
+        hasSeveralPods: Math.min(replicasOf(set), scheduled) > 1,
+        acceptsRisks: [this.#deploymentOf(set), template].some((each) => each?.metadata?.annotations?.[allowAnnotation] === 'true'),
+        claimOf: (name) => this.#claims.get(`${set.metadata.namespace}/${name}`),
+        // The volume controllers request this informer. Without them, no bound claim is known to be shared.
+        volumeOf: (name) => this.#informers.find(resources.persistentVolumes)?.lister.get(name) as PersistentVolume | undefined,
+      })
     );
   }
 }

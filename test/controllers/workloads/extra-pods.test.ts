@@ -2,6 +2,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 
 import { extraPodAnnotation, originalUidOf } from '../../../src/api/pods/extra-pods.ts';
 import { replicasForPods, replicasForValue } from '../../../src/controllers/autoscaling/replicas-decision.ts';
+import { volumeProtection } from '../../../src/controllers/storage/protection.ts';
 import { deployment } from '../../../src/controllers/workloads/deployment.ts';
 import { disruptionStatus } from '../../../src/controllers/workloads/disruption-decision.ts';
 import { replicaSet } from '../../../src/controllers/workloads/replicaset.ts';
@@ -13,16 +14,18 @@ const deploymentPath = '/apis/apps/v1/namespaces/default/deployments/web';
 const rolling = (maxSurge) => ({ type: 'RollingUpdate', rollingUpdate: { maxSurge, maxUnavailable: 1 } });
 const claiming = (claimName) => ({ volumes: [{ name: 'data', persistentVolumeClaim: { claimName } }] });
 
-/** Three pods run on the nodes `placement`, and later ones on n1. */
+/** One pod runs on each of the nodes `placement`, and later ones on n1. */
 async function setup({
   strategy = rolling(1),
   spec = {},
   isNew = true,
+  annotations: own = {},
+  source = { nfs: {} },
   isKubernetes = false,
   placement = ['n1', 'n2', 'n3'],
 } = {}) {
   const findMovablePods = isKubernetes ? undefined : async () => new Set();
-  const harness = new ControllerHarness(deployment, withContext(replicaSet, { findMovablePods }));
+  const harness = new ControllerHarness(deployment, withContext(replicaSet, { findMovablePods }), volumeProtection);
   onTestFinished(() => harness.stop());
   const { server } = harness;
   const setSuspect = (name, isSuspect) => {
@@ -37,12 +40,13 @@ async function setup({
     server.put('/api/v1/configmaps', { kind: 'ConfigMap', metadata, data });
   const annotations = isNew ? { 'drydock.dev/extra-pods-default': 'on' } : {};
   configure(meta('cluster-info', { namespace: 'kube-public', annotations }));
-  for (const mode of ['ReadWriteOnce', 'ReadWriteMany'])
+  for (const mode of ['ReadWriteOnce', 'ReadWriteMany', 'ReadOnlyMany'])
     server.put('/api/v1/persistentvolumeclaims', {
       kind: 'PersistentVolumeClaim',
       metadata: meta(mode),
-      spec: { accessModes: [mode] },
+      spec: { accessModes: [mode], volumeName: 'share' },
     });
+  server.put('/api/v1/persistentvolumes', { kind: 'PersistentVolume', metadata: { name: 'share' }, spec: source });
   const labels = { app: 'web' };
   const templateOf = (image) => ({
     metadata: { labels },
@@ -51,8 +55,8 @@ async function setup({
   server.put('/apis/apps/v1/deployments', {
     apiVersion: 'apps/v1',
     kind: 'Deployment',
-    metadata: meta('web'),
-    spec: { replicas: 3, selector: { matchLabels: labels }, template: templateOf('v1'), strategy },
+    metadata: meta('web', { annotations: own }),
+    spec: { replicas: placement.length, selector: { matchLabels: labels }, template: templateOf('v1'), strategy },
   });
   await harness.advanceSeconds(3);
   for (const [i, each] of harness.pods().entries())
@@ -107,6 +111,40 @@ describe('an extra pod', () => {
     if (setting !== undefined) set({ 'extra-pods': setting });
     setSuspect('n3', true);
     expect(await countAfter(12)).toBe(expected);
+  });
+
+  const inline = (source) => ({ volumes: [{ name: 'data', ...source }] });
+  const mounted = (...readOnly) => ({
+    ...claiming('ReadWriteMany'),
+    containers: readOnly.map((each, i) => ({ name: `c${i}`, volumeMounts: [{ name: 'data', readOnly: each }] })),
+  });
+  // The last column has the number of extra pods for one replica, for two, and for one with the annotation.
+  it.each([
+    ['a shared claim', { spec: claiming('ReadWriteMany') }, [0, 1, 1]],
+    ['a ReadOnlyMany claim that is mounted writable', { spec: claiming('ReadOnlyMany') }, [0, 1, 1]],
+    ['a read-only share', { spec: claiming('ReadOnlyMany'), source: { csi: { readOnly: true } } }, [1, 1, 1]],
+    ['read-only mounts', { spec: mounted(true, true) }, [1, 1, 1]],
+    ['one writable mount', { spec: mounted(true, false) }, [0, 1, 1]],
+    ['inline NFS', { spec: inline({ nfs: {} }) }, [0, 1, 1]],
+    ['an inline CSI volume', { spec: inline({ csi: {} }) }, [0, 1, 1]],
+    ['a read-only inline CSI volume', { spec: inline({ csi: { readOnly: true } }) }, [1, 1, 1]],
+    ['an emptyDir', { spec: inline({ emptyDir: {} }) }, [1, 1, 1]],
+    ['a read-only hostPath', { spec: { ...mounted(true), ...inline({ hostPath: {} }) } }, [0, 0, 1]],
+    ['a claim on a hostPath', { spec: mounted(true), source: { hostPath: {} } }, [0, 0, 1]],
+    ['a claim on a local volume', { spec: mounted(true), source: { local: {} } }, [0, 0, 1]],
+    ['an exclusive claim', { spec: claiming('ReadWriteOnce') }, [0, 0, 0]],
+  ])("adds no writer and serves no other node's directory: %s", async (_name, options, expected) => {
+    const counts = [];
+    for (const variant of [
+      { placement: ['n3'] },
+      { placement: ['n1', 'n3'] },
+      { placement: ['n3'], annotations: { 'drydock.dev/allow-extra-pods': 'true' } },
+    ]) {
+      const { setSuspect, countAfter } = await setup({ ...options, ...variant });
+      setSuspect('n3', true);
+      counts.push((await countAfter(7)) - variant.placement.length);
+    }
+    expect(counts).toEqual(expected);
   });
 
   it('waits while most nodes are suspect', async () => {
