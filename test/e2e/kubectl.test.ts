@@ -222,7 +222,7 @@ describe('kubectl', requires('kubectl'), () => {
       { apiVersion: 'v1', kind: 'PersistentVolumeClaim', metadata, spec },
       { ...solo, metadata, spec: { ...quick, containers, volumes } },
     );
-    const directories = () => kubectl('get', 'pv', '-o', 'jsonpath={.items[*].spec.hostPath.path}');
+    const directories = () => kubectl('get', 'pv', '-o', 'jsonpath={.items[*].spec.local.path}');
     const waiting = { timeout: 80_000, interval: 500 };
     await kubectl('create', '-f', path);
     const directory = await vi.waitUntil(directories, waiting);

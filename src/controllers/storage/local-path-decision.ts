@@ -24,10 +24,13 @@ const cleanerImageAnnotation = 'drydock.dev/cleaner-image';
  */
 const isolationLabel = 'drydock.dev/isolation';
 
-/** Returns the requested volume type in lower case. The annotations are those of k3s's provisioner. */
+/**
+ * Returns the requested volume type in lower case. The annotations are those of k3s's provisioner. The default is
+ * `local`, because backup tools such as Velero skip `hostPath` volumes.
+ */
 function volumeTypeOf(claim: PersistentVolumeClaim, { metadata }: StorageClass): string {
   const type = claim.metadata.annotations?.['volumeType'] ?? metadata.annotations?.['defaultVolumeType'];
-  return type?.toLowerCase() ?? 'hostpath';
+  return type?.toLowerCase() ?? 'local';
 }
 
 /** Returns why a local directory cannot satisfy the claim, or undefined if it can. */

@@ -37,7 +37,8 @@ function accessTo(volume: Volume, { claimOf, volumeOf }: VolumeRules): Access {
   if (volume.persistentVolumeClaim === undefined) return 'exclusive';
   const { claimName, readOnly } = volume.persistentVolumeClaim;
   const { accessModes, volumeName = '' } = claimOf(claimName)?.spec ?? {};
-  if (accessModes?.every((mode) => mode === 'ReadWriteMany' || mode === 'ReadOnlyMany') !== true) return 'exclusive';
+  if (accessModes?.every((mode) => mode === 'ReadWriteMany' || mode === 'ReadOnlyMany') !== true)
+    return 'exclusive';
   // Access modes are only declared: a node's directory can have ReadWriteMany, and ReadOnlyMany prevents no write.
   const { nfs, csi } = volumeOf(volumeName)?.spec ?? {};
   const shared = nfs ?? csi;
@@ -46,7 +47,9 @@ function accessTo(volume: Volume, { claimOf, volumeOf }: VolumeRules): Access {
 }
 
 function isMountedReadOnly(spec: PodSpec, { name }: Volume): boolean {
-  const mounts = allContainers(spec).flatMap(({ volumeMounts = [] }) => volumeMounts.filter((mount) => mount.name === name));
+  const mounts = allContainers(spec).flatMap(({ volumeMounts = [] }) =>
+    volumeMounts.filter((mount) => mount.name === name),
+  );
   // A block device has no mounts.
   return mounts.length > 0 && mounts.every(({ readOnly }) => readOnly === true);
 }

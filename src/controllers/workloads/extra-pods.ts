@@ -91,7 +91,9 @@ export class ExtraPods {
     for (const replica of suspect) this.#queue.addAfter(keyOf(set), waitOf(replica) || recheckMillis);
     if (this.#lost.areMostAway()) return [];
     return suspect
-      .filter((replica) => waitOf(replica) === 0 && this.#canRunElsewhere(set, replica.pods.at(-1)!, replicas))
+      .filter(
+        (replica) => waitOf(replica) === 0 && this.#canRunElsewhere(set, replica.pods.at(-1)!, replicas),
+      )
       .slice(0, this.#unusedSurge(set))
       .map(({ pods }) => pods.at(-1)!);
   }
@@ -122,10 +124,13 @@ export class ExtraPods {
       !template?.spec?.nodeName &&
       allowsExtraPod(pod.spec, {
         hasSeveralPods: Math.min(replicasOf(set), scheduled) > 1,
-        acceptsRisks: [this.#deploymentOf(set), template].some((each) => each?.metadata?.annotations?.[allowAnnotation] === 'true'),
+        acceptsRisks: [this.#deploymentOf(set), template].some(
+          (each) => each?.metadata?.annotations?.[allowAnnotation] === 'true',
+        ),
         claimOf: (name) => this.#claims.get(`${set.metadata.namespace}/${name}`),
         // The volume controllers request this informer. Without them, no bound claim is known to be shared.
-        volumeOf: (name) => this.#informers.find(resources.persistentVolumes)?.lister.get(name) as PersistentVolume | undefined,
+        volumeOf: (name) =>
+          this.#informers.find(resources.persistentVolumes)?.lister.get(name) as PersistentVolume | undefined,
       })
     );
   }

@@ -66,7 +66,7 @@ it("provisions a directory on the first pod's node, and removes it when the clai
   expect(claim()).toMatchObject({ status: { phase: 'Bound' } });
   expect(volumes()).toMatchObject([
     {
-      spec: { hostPath: { path, type: 'DirectoryOrCreate' }, capacity: { storage: '1Gi' } },
+      spec: { local: { path }, capacity: { storage: '1Gi' } },
       status: { phase: 'Bound' },
     },
   ]);
@@ -85,6 +85,8 @@ it("provisions a directory on the first pod's node, and removes it when the clai
 });
 
 it.each([
+  [{}, {}, 'local'],
+  [{ defaultVolumeType: 'hostPath' }, {}, 'hostPath'],
   [{ defaultVolumeType: 'local' }, {}, 'local'],
   [{}, { volumeType: 'Local' }, 'local'],
   [{ defaultVolumeType: 'local' }, { volumeType: 'hostPath' }, 'hostPath'],

@@ -25,7 +25,11 @@ async function setup({
   placement = ['n1', 'n2', 'n3'],
 } = {}) {
   const findMovablePods = isKubernetes ? undefined : async () => new Set();
-  const harness = new ControllerHarness(deployment, withContext(replicaSet, { findMovablePods }), volumeProtection);
+  const harness = new ControllerHarness(
+    deployment,
+    withContext(replicaSet, { findMovablePods }),
+    volumeProtection,
+  );
   onTestFinished(() => harness.stop());
   const { server } = harness;
   const setSuspect = (name, isSuspect) => {
@@ -46,7 +50,11 @@ async function setup({
       metadata: meta(mode),
       spec: { accessModes: [mode], volumeName: 'share' },
     });
-  server.put('/api/v1/persistentvolumes', { kind: 'PersistentVolume', metadata: { name: 'share' }, spec: source });
+  server.put('/api/v1/persistentvolumes', {
+    kind: 'PersistentVolume',
+    metadata: { name: 'share' },
+    spec: source,
+  });
   const labels = { app: 'web' };
   const templateOf = (image) => ({
     metadata: { labels },
@@ -56,7 +64,12 @@ async function setup({
     apiVersion: 'apps/v1',
     kind: 'Deployment',
     metadata: meta('web', { annotations: own }),
-    spec: { replicas: placement.length, selector: { matchLabels: labels }, template: templateOf('v1'), strategy },
+    spec: {
+      replicas: placement.length,
+      selector: { matchLabels: labels },
+      template: templateOf('v1'),
+      strategy,
+    },
   });
   await harness.advanceSeconds(3);
   for (const [i, each] of harness.pods().entries())
@@ -116,7 +129,10 @@ describe('an extra pod', () => {
   const inline = (source) => ({ volumes: [{ name: 'data', ...source }] });
   const mounted = (...readOnly) => ({
     ...claiming('ReadWriteMany'),
-    containers: readOnly.map((each, i) => ({ name: `c${i}`, volumeMounts: [{ name: 'data', readOnly: each }] })),
+    containers: readOnly.map((each, i) => ({
+      name: `c${i}`,
+      volumeMounts: [{ name: 'data', readOnly: each }],
+    })),
   });
   // The last column has the number of extra pods for one replica, for two, and for one with the annotation.
   it.each([
