@@ -1,4 +1,4 @@
-import { mapOf } from '../formats/json.ts';
+import { listOf, mapOf } from '../formats/json.ts';
 import { fieldRule, hasFields } from './field-rule.ts';
 import type { FieldRule } from './field-rule.ts';
 
@@ -15,8 +15,9 @@ export const persistentVolumeRules: readonly FieldRule[] = [
   ...volumeSourceRules,
   {
     path: [],
-    message: 'mountOptions are ignored, because drydock nodes bind-mount local volumes',
-    when: (spec) => 'mountOptions' in mapOf(spec) && 'local' in mapOf(spec),
+    message: 'mountOptions other than ro are ignored, because drydock nodes bind-mount local volumes',
+    when: (spec) =>
+      listOf(mapOf(spec)['mountOptions']).some((option) => option !== 'ro') && 'local' in mapOf(spec),
   },
 ];
 

@@ -56,7 +56,7 @@ export async function resolveClaim(
     const share = { ...nfs, readOnly: readOnly || nfs.readOnly === true };
     return { ...(await nfsMounts.mount(share, mountOptions, directory)), volumeName };
   }
-  return await prepareOnNode(volume, readOnly, context);
+  return await prepareOnNode(volume, readOnly || mountOptions.includes('ro'), context);
 }
 
 /** Prepares a `local` or `hostPath` volume. Its directory is created at most once. */

@@ -72,7 +72,7 @@ describe('UnsupportedFields', () => {
       'spec.volumeClaimTemplates[0].spec.resources.limits: ',
     ],
     ['/api/v1/persistentvolumes', { iscsi: {} }, 'spec.iscsi: drydock nodes cannot mount iscsi volumes'],
-    ['/api/v1/persistentvolumes', { local: {}, mountOptions: ['ro'] }, 'mountOptions are ignored'],
+    ['/api/v1/persistentvolumes', { local: {}, mountOptions: ['ro', 'noexec'] }, 'other than ro are ignored'],
   ])('warns in %s', async (path, spec, warning) => {
     const h = await start();
     expect((await h.call('POST', path, { metadata, spec })).headers['warning']).toContain(warning);

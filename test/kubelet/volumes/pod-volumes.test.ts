@@ -324,6 +324,29 @@ function volumesSuite(name: string, createWorld: () => Promise<RuntimeWorld>): v
       }),
     );
 
+    it('mounts a local volume with the option ro read-only', () =>
+      inWorld(async ({ world, objects, pod, volumes }) => {
+        const web = pod(
+          bind(objects, { local: { path: `${world.directory}/v/pvc-1` }, mountOptions: ['ro'] }, provisioned),
+        );
+        await volumes.setUp(web);
+        expect(await volumes.mountsOf(web.spec.containers[0], {})).toMatchObject([{ readOnly: true }]);
+      }));
+
+    it.each([
+      ['lost+found', 0o700],
+      ['photos', 0o755],
+    ])('gives an existing parent of volumes that has %s the mode %i', (name, mode) =>
+      inWorld(async ({ world, objects, pod, hostPathOf }) => {
+        const { disk, files } = world.platform;
+        const parent = `${world.directory}/mounted`;
+        await disk.makeDirectory(`${parent}/${name}`);
+        await files.setAccess(parent, { mode: 0o755 });
+        await hostPathOf(pod(bind(objects, { local: { path: `${parent}/pvc-1` } }, provisioned)));
+        expect(await files.describe(parent)).toMatchObject({ mode });
+      }),
+    );
+
     it.each([
       ['hostPath', {}, '700'],
       ['hostPath', provisioned, '2770'],
