@@ -90,7 +90,7 @@ function patchOf(list: string, mounts: readonly object[], hasTraefik: boolean): 
 }
 
 function policySpecOf({ orders, traefik }: StandInFiles): object {
-  // The image `host` lacks the node's /tmp and its other file systems, where these may be.
+  // The image `host` has only the node's installed software, and these may be anywhere.
   const paths = Object.entries({
     [nodePath]: process.execPath,
     [scriptPath]: join(packageDirectory, 'dist/stand-in.mjs'),

@@ -65,7 +65,7 @@ export function probePod(name: string, node: Node, task: ProbeTask, lifetimeSeco
   };
 }
 
-/** Returns the mounts that provide Node.js and its libraries. The image `host` lacks /tmp and nested mounts. */
+/** Returns the mounts that provide Node.js and its libraries. The image `host` lacks nested mounts. */
 function hostPathsOf(node: Node, nodejs = '/usr/local'): readonly string[] {
   if (isolationOf(node) === 'process') return [];
   if (isolationOf(node) !== 'containerd') return [nodejs];

@@ -2,8 +2,8 @@
  * Decides which of the node's files the image "host" has.
  *
  * Invariants:
- * - I1: The image has only the directories of installed software. Data that is anywhere else is absent, whoever put
- *   it there and whenever.
+ * - I1: The image has only the directories of installed software. Data that is anywhere else is absent, even if it
+ *   is created while the container runs.
  * - I2: In those directories, drydock's own paths and the files of /etc that not every user may read are masked. If
  *   they cannot be listed, the container does not start.
  */
@@ -57,7 +57,7 @@ done
 find /etc/ ! -perm -004 -prune \\( -type d -printf 'd%p\\0' -o -printf 'f%p\\0' \\) 2>/dev/null
 [ $? -le 1 ]`;
 
-/** Inspects the host for one container. `isInUserNamespace` says where the image is mounted. */
+/** Inspects the host for one container. `isInUserNamespace` is set if the image is mounted in one. */
 export async function inspectHostImage(
   { disk, processes }: Platform,
   { programDirectories = [], privatePaths, toolPath }: HostImageOptions & { readonly toolPath: string },
