@@ -18,7 +18,10 @@ export interface Finding {
   readonly ageSeconds?: number;
 }
 
-/** A lasting error is a warning, because its component keeps retrying and the rest of the cluster works. */
+/**
+ * A lasting error is a warning, because its component keeps retrying and the rest of the cluster works. A failing
+ * backup is a failure, because nothing else shows it until the data is lost.
+ */
 export function findingOf(
   host: string,
   { component, object, cause, remedy }: Omit<ReportedError, 'ageSeconds'>,
@@ -27,7 +30,7 @@ export function findingOf(
   return {
     what: printable(component),
     host,
-    verdict: 'lacking',
+    verdict: component === 'snapshots' ? 'failed' : 'lacking',
     found: printable(found),
     remedy: printable(remedy),
   };

@@ -23,6 +23,8 @@ import { addToDirectory } from '../../cluster/backup/save-snapshot.ts';
 
 /** The number of snapshots that may be in progress or waiting. One is written at a time. */
 const queuedMax = 4;
+/** An attempt that takes longer counts as failing until it ends, because a volume that hangs returns no error. */
+const attemptMillisMax = 15 * 60_000;
 
 type Destination = 'local' | 's3';
 
@@ -204,7 +206,9 @@ export class SnapshotKeeper {
     signal: AbortSignal,
     step: () => Promise<void>,
   ): Promise<boolean> {
-    const { clock, logger } = this.#platform;
+    const overdue = this.#platform.clock.setTimer(attemptMillisMax, () =>
+      this.#recordFailure(destination, `it has not finished within ${attemptMillisMax / 60_000} minutes`),
+    );
     try {
       await step();
       this.#failures.delete(destination);
@@ -212,23 +216,28 @@ export class SnapshotKeeper {
       return true;
     } catch (error) {
       if (!isSnapshotFailure(error)) throw error;
-      if (signal.aborted) return false;
-      const problem = error.message;
-      this.#failures.set(destination, {
-        destination,
-        time: new Date(clock.wallMillis()).toISOString(),
-        problem,
-      });
-      this.#metrics?.failed(destination);
-      this.#platform.lastingErrors?.publish({
-        component: 'snapshots',
-        object: destination,
-        cause: `a scheduled snapshot failed: ${problem}`,
-        isImmediate: true,
-      });
-      logger.error('scheduled snapshot failed', { destination, problem });
+      if (!signal.aborted) this.#recordFailure(destination, error.message);
       return false;
+    } finally {
+      overdue.cancel();
     }
+  }
+
+  #recordFailure(destination: Destination, problem: string): void {
+    const { clock, logger, lastingErrors } = this.#platform;
+    this.#failures.set(destination, {
+      destination,
+      time: new Date(clock.wallMillis()).toISOString(),
+      problem,
+    });
+    this.#metrics?.failed(destination);
+    lastingErrors?.publish({
+      component: 'snapshots',
+      object: destination,
+      cause: `a scheduled snapshot failed: ${problem}`,
+      isImmediate: true,
+    });
+    logger.error('scheduled snapshot failed', { destination, problem });
   }
 }
 

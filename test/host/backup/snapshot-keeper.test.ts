@@ -30,6 +30,7 @@ async function start(files, s3) {
   const state = { isBroken: false };
   async function take(path) {
     writeFileSync(path, intact);
+    await state.gate;
     if (state.isBroken) throw new UserError('verification failed');
     return intact.length;
   }
@@ -85,6 +86,22 @@ describe('scheduled snapshots', () => {
     mkdirSync(join(directory, nameAt(-8)));
     await advance(hour);
     expect(names()).toEqual([...others, nameAt(-8), nameAt(-1), nameAt(0), nameAt(1)].toSorted());
+  });
+
+  it('are reported as failing while an attempt hangs', async () => {
+    const { advance, state, keeper, clock, names } = await start({});
+    let release;
+    state.gate = new Promise((resolve) => (release = resolve));
+    await advance(hour - minute);
+    await clock.advance(minute);
+    await vi.waitFor(() => expect(names()).toHaveLength(1));
+    await clock.advance(14 * minute);
+    expect(keeper.status().failures).toEqual([]);
+    await clock.advance(minute);
+    const { failures } = keeper.status();
+    release();
+    expect(failures).toMatchObject([{ problem: 'it has not finished within 15 minutes' }]);
+    await vi.waitFor(() => expect(keeper.status().failures).toEqual([]));
   });
 
   it('do not count a damaged snapshot, or one from the future, towards the retention', async () => {
