@@ -20,7 +20,7 @@ const comparisonGroups: Groups = {
 /** The groups with which the help of a command begins. Other flags keep the group of their definition. */
 const leadingGroups: Readonly<Record<string, Groups>> = {
   server: {
-    'Common options': 'agent join token tls-san virtual-ip data-dir config check-config systemd now',
+    'Common options': 'agent join token tls-san virtual-ip data-dir config check-config systemd now force',
   },
   agent: { 'Common options': 'server token node-label node-taint data-dir config check-config systemd now' },
   etcd: {

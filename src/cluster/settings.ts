@@ -37,6 +37,16 @@ export type RegistrationMode = (typeof registrationModes)[number];
 /** A store member. Its certificate must name `user`, because otherwise any holder of a certificate could vote. */
 export type ServerMember = Required<Pick<ConfiguredMember, 'name' | 'peerAddress' | 'user'>>;
 
+/** The cluster from whose snapshot a copy was restored. */
+export interface OriginalCluster {
+  /** The ID of its store. Absent if the snapshot had no keys. */
+  readonly id?: string;
+  readonly servers: readonly Pick<ServerMember, 'name' | 'peerAddress'>[];
+}
+
+/** Keeps the restored workloads off the nodes of a copy, because they would write to the original's volumes. */
+export const copyTaint = { key: 'drydock.dev/copy', effect: 'NoSchedule' } as const;
+
 export interface ServerSettings {
   readonly name: string;
   readonly mode: DeploymentMode;
@@ -67,12 +77,20 @@ export interface ServerSettings {
   readonly admission?: AdmissionConfiguration | undefined;
   /** Absent in a cluster from before this setting, whose subdirectories may hold files that were put aside. */
   readonly appliesManifestSubdirectories?: boolean | undefined;
+  /** Set if the cluster is a restored copy, which must not affect its original (host/backup/restore-target.ts). */
+  readonly copyOf?: OriginalCluster | undefined;
 }
 
 /** The settings that a server passes to one that joins, or that is restored from its snapshot. */
 export type SharedSettings = Pick<
   ServerSettings,
-  'serviceCidr' | 'clusterCidr' | 'failover' | 'network' | 'admission' | 'appliesManifestSubdirectories'
+  | 'serviceCidr'
+  | 'clusterCidr'
+  | 'failover'
+  | 'network'
+  | 'admission'
+  | 'appliesManifestSubdirectories'
+  | 'copyOf'
 >;
 
 export function sharedSettingsOf(settings: SharedSettings): SharedSettings {
@@ -84,6 +102,7 @@ export function sharedSettingsOf(settings: SharedSettings): SharedSettings {
     network,
     admission,
     appliesManifestSubdirectories,
+    ...(settings.copyOf !== undefined && { copyOf: settings.copyOf }),
   };
 }
 

@@ -122,6 +122,14 @@ async function readJournal(unit: string, since: string): Promise<string> {
   }
 }
 
+/** Reports whether the unit of a role is running. */
+export function isUnitActive(role: ServiceRole): Promise<boolean> {
+  return exec('systemctl', ['is-active', '--quiet', unitName(role)]).then(
+    () => true,
+    () => false,
+  );
+}
+
 /** @throws UserError */
 export async function systemctl(...args: readonly string[]): Promise<void> {
   try {

@@ -4,8 +4,8 @@
  * - `exit=N`: the block must fail with that exit code.
  * - `hosts=h1,h2`: the block runs on those test hosts.
  *
- * The HTML comments `<!-- power-off HOST -->`, `<!-- power-on HOST -->` and `<!-- empty HOST -->` mark steps
- * that the reader performs by hand.
+ * The HTML comments `<!-- power-off HOST -->`, `<!-- power-on HOST -->`, `<!-- empty HOST -->` and
+ * `<!-- copy-backup HOST -->` mark steps that the reader performs by hand.
  *
  * A `console` block takes the same words. It has one command after `$`, and then its output, with `...` for omissions.
  */
@@ -20,7 +20,7 @@ const optionsOf = (words) => Object.fromEntries(words.split(' ').map((word) => w
 
 export function readSteps(page) {
   const matches = readPage(page).matchAll(
-    /^```sh\b(.*)\n([\s\S]*?)^```$|^<!-- (power-off|power-on|empty) (\w+) -->$/gm,
+    /^```sh\b(.*)\n([\s\S]*?)^```$|^<!-- (power-off|power-on|empty|copy-backup) (\w+) -->$/gm,
   );
   return [...matches].map(([, words = '', script, action, host]) => {
     const options = optionsOf(words);

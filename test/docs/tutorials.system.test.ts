@@ -1,8 +1,8 @@
 /** Runs the tutorials for real hosts and the guides that continue them, as they are written, with the release archive. */
-import { readFileSync } from 'node:fs';
+import { copyFileSync, readFileSync } from 'node:fs';
 import { describe, expect, it, vi } from 'vitest';
 
-import { copyRelease } from '../../sim/live/test-hosts/release-install.ts';
+import { copyRelease, releaseDirectory } from '../../sim/live/test-hosts/release-install.ts';
 import { TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
 import { currentArchive } from '../package/release-archive.ts';
 import { requires } from '../requirements.ts';
@@ -44,7 +44,7 @@ describe('the manual', { timeout: 900_000 }, () => {
     requires('systemd-hosts', 'archive', 'kubectl'),
     async () => {
       const release = await currentArchive();
-      await using hosts = await TestHosts.create(3, { init: 'systemd' });
+      await using hosts = await TestHosts.create(4, { init: 'systemd' });
       const [h1, , h3] = hosts.all;
       const hostNamed = (name) => hosts.all.find((host) => host.name === name);
       for (const host of hosts.all) await prepare(host, release);
@@ -56,7 +56,11 @@ describe('the manual', { timeout: 900_000 }, () => {
       const manualActions = {
         'power-off': (host) => host.crash({ silently: true }),
         'power-on': (host) => host.boot(),
-        empty: (host) => run(host, 'drydock uninstall --yes'),
+        empty: (host) => run(host, 'drydock uninstall --yes --force'),
+        'copy-backup': (host) => {
+          for (const path of ['backup.db', 'server-token'].map((name) => `${releaseDirectory}/${name}`))
+            copyFileSync(h1.pathOf(path), host.pathOf(path));
+        },
       };
 
       async function follow(page) {
@@ -100,10 +104,7 @@ describe('the manual', { timeout: 900_000 }, () => {
       await vi.waitFor(() => run(h1, 'kubectl label --overwrite --request-timeout 2s node h1 a=b'), 60_000);
       const serverPid = 'systemctl show --value -p MainPID drydock-server';
       const pid = await run(h1, serverPid);
-      for (const upgrade of [
-        'sh install.sh --require-quorum',
-        `echo n | script -qec 'sh install.sh' /dev/null`,
-      ])
+      for (const upgrade of ['sh install.sh', `echo y | script -qec 'sh install.sh' /dev/null`])
         expect(await run(h1, `${upgrade} 2>&1 || echo $?`)).toMatch(
           /h3 does not respond[^]*Nothing was changed.*\s+1\s*$/,
         );

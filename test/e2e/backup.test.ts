@@ -166,14 +166,15 @@ describe('a cluster', { timeout: 240_000 }, () => {
     expect(await b.token()).toBe(token);
     const tls = await loadTlsMaterial(join(a.directory, 'pki/admin'));
     const client = clientOf(tls, b);
-    expect(await b.succeed('status')).toMatch(
-      /snapshots \(b\): local: a scheduled snapshot failed: .*drydock\.js/,
-    );
+    expect(await b.run('status')).toMatchObject({
+      code: 1,
+      output: expect.stringMatching(
+        /FAILED +snapshots \(b\): local: a scheduled snapshot failed: .*drydock\.js/,
+      ),
+    });
     const seen = await create(client, 'kept');
     await b.kill();
-    expect((await b.run('server', 'recover')).output).toContain(
-      'so the cluster has a quorum once b runs too',
-    );
+    expect((await b.run('server', 'recover')).output).toContain('The cluster has a quorum once b runs too');
     await a.kill();
 
     await b.launch().waitForOutput('API server is listening', 60_000);

@@ -40,7 +40,7 @@ it('has the versions that the manual lists', () => {
   expect(listed).toEqual({
     'Store directory': storeDirectoryFormat.version,
     'Store log': logFormat.version,
-    'Server directory': read('server').version,
+    'Server directory': directoryFormats.server.version,
     'Agent directory': directoryFormats.agent.version,
     'Local cluster (`cluster.json`)': planFormat.version,
     'Snapshot file': snapshotFormat.version,

@@ -17,10 +17,15 @@ systemctl() { if [ "$1" = is-active ]; then echo active; else echo "$@" && exit;
 
 it.each([
   ['quorum', 0, ['--require-quorum'], true, /^$/],
-  ['quorum', 3, [], true, /warning: cause/],
-  ['quorum', 1, [], true, /warning: cannot determine .*: cause/],
-  ['quorum', 3, ['--require-quorum'], false, /cause. Nothing was changed/],
-  ['quorum', 1, ['--require-quorum'], false, /cannot determine .* Nothing was changed/],
+  ['quorum', 3, [], false, /cause\nNothing was changed.*--force/],
+  ['quorum', 1, [], false, /failed to check the quorum: cause\nNothing was changed/],
+  ['quorum', 2, [], false, /failed to check the quorum/],
+  ['quorum', 3, ['--require-quorum'], false, /cause\nNothing was changed/],
+  ['quorum', 3, ['--force'], true, /continuing because of --force: cause/],
+  ['workloads', 3, [], false, /cause\nNothing was changed/],
+  ['workloads', 3, ['--force'], true, /continuing because of --force: cause/],
+  ['workloads', 2, [], true, /^$/],
+  ['settings', 1, ['--force'], false, /cannot install 0.5.0: cause/],
   ['directories', 1, [], false, /cannot install 0.5.0: cause/],
   ['directories', 2, [], true, /^$/],
 ])('handles a check of the %s that exits with %i, given %j', (check, code, flags, stops, message) => {

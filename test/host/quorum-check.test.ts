@@ -17,7 +17,12 @@ it.each([
   ['up down down', '0 of 3'],
   ['up up up down', '2 of 4'],
   ['up up up down behind', 's3 does not respond, s4 is behind'],
-])('checks a stop of the first of the servers: %s', (text, expected) => {
+  ['up', undefined, 'permanent'],
+  ['up learner', undefined, 'permanent'],
+  ['up up up', undefined, 'permanent'],
+  ['up up', 'leaves 1 of 2 servers working', 'permanent'],
+  ['down up down', 's2 does not respond', 'permanent'],
+])('checks a stop of the first of the servers: %s', (text, expected, kind = 'restart') => {
   const states = text.split(' ');
   const members = states.map((state, i) => ({ name: `s${i}`, id: `id${i}`, votes: state !== 'learner' }));
   const statuses = states.map((state, i) =>
@@ -29,7 +34,7 @@ it.each([
           raftAppliedIndex: state === 'behind' ? 99 : 100,
         },
   );
-  expect(describeQuorumRisk('s0', members, statuses, 100)).toEqual(
+  expect(describeQuorumRisk('s0', members, statuses, 100, kind)).toEqual(
     expected && expect.stringContaining(expected),
   );
 });

@@ -17,6 +17,16 @@ function foreignPathsWith(configurationFile) {
   return JSON.parse(output);
 }
 
+it('keeps the snapshots of a server, and the tokens that unlock them', { timeout: 120_000 }, () => {
+  const directory = mkdtempSync(`${tmpdir()}/drydock-uninstall-`);
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const kept = ['config.yaml', 'server-token', 'server-token-0123abcd-abcdef', 'snapshots'];
+  for (const name of ['server.json', 'server.json.tmp', 'agent-token', 'etcd', 'pki', ...kept])
+    writeFileSync(`${directory}/${name}`, '');
+  writeFileSync(`${directory}/config.yaml`, `data-dir: ${directory}\n`);
+  expect(foreignPathsWith(`${directory}/config.yaml`)).toEqual(kept.map((name) => `${directory}/${name}`));
+});
+
 it("leaves only the operator's files in a configured data directory", { timeout: 120_000 }, () => {
   const directory = mkdtempSync(`${tmpdir()}/drydock-uninstall-`);
   onTestFinished(() => rmSync(directory, { recursive: true }));

@@ -174,7 +174,7 @@ describe('a CA rotation', { ...requires('test-hosts'), timeout: 600_000 }, () =>
       copyFileSync(first.pathOf(name), agent.pathOf(name));
     const token = cluster.token('server');
     for (const host of hosts.all) await cluster.processOf(host).stop('SIGKILL');
-    const restore = ['snapshot', 'restore', '/var/lib/during', '--token'];
+    const restore = ['snapshot', 'restore', '/var/lib/during', '--replace', '--token'];
     expect((await cluster.run(agent, ...restore, old.serverToken)).stderr).toContain('wrong token');
     await succeed(agent, ...restore, token);
     await cluster.startServer(agent);

@@ -111,7 +111,11 @@ ${more}
     );
     write(h2, 'config.yaml', fileWith('data-dir: /var/lib/data'));
     write(h3, 'config.yaml', fileWith('eviction-hard: memory.available<99.9%\nlog-level: debug'));
-    await Promise.all([start(h1, 'server'), start(h2, 'server', '--agent'), start(h3, 'server', '--agent')]);
+    await Promise.all([
+      start(h1, 'server', '--cluster-init'),
+      start(h2, 'server', '--agent'),
+      start(h3, 'server', '--agent'),
+    ]);
     client = cluster.clientAt([{ host: '127.0.0.1', port: await h1.forwardPort(6443) }], 20_000);
     await admitHostImage(client);
   }, 3 * millisMax);
@@ -283,7 +287,7 @@ kubelet-arg: [container-log-max-size=1Ki, container-log-max-files=2]`);
     expect(await running.get(h2)!.stop()).toBe(0);
     expect(await sleepers(h2)).not.toBe('');
     expect(await cluster.run(h2, 'uninstall', '--yes', ...config)).toMatchObject({ code: 0 });
-    expect(readdirSync(h2.pathOf('/var/lib/data'))).toEqual(['notes.txt']);
+    expect(readdirSync(h2.pathOf('/var/lib/data'))).toEqual(['notes.txt', 'server-token']);
     expect(await sleepers(h2)).toBe('');
   });
 

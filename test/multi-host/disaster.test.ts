@@ -99,7 +99,7 @@ describe('servers that are nodes too', { ...requires('test-hosts'), timeout: 600
     for (const { name } of [agent, first, second]) await runPod(client, `on-${name}`, name);
     await Promise.all([first, second].map((host) => host.crash()));
 
-    await drydock(third, 'snapshot', 'restore', snapshot, '--token', token);
+    await drydock(third, 'snapshot', 'restore', snapshot, '--token', token, '--replace');
     await serve(third);
     await cluster.processOf(agent).stop();
     await cluster.launchAgent(agent, false, ['--server', `https://${third.address}:6443`]).ready;

@@ -246,7 +246,7 @@ describe('the install script', { ...requires('systemd-hosts', 'archive', 'kubect
     });
 
     it.each([
-      ['drydock uninstall --yes', '/var/lib/drydock/server/snapshots'],
+      ['drydock uninstall --yes', '/var/lib/drydock/server/manifests/extra'],
       ['drydock uninstall --yes', `${program}/extra`],
       ['sh install.sh', `${program}/extra`],
       ['sh install.sh', `${program}.old/extra`],
@@ -277,7 +277,9 @@ describe('the install script', { ...requires('systemd-hosts', 'archive', 'kubect
 
     it('is undone by drydock uninstall', async () => {
       for (const host of hosts.all) {
-        await succeed(host, `drydock uninstall --yes; ${isUntouched}`);
+        await succeed(host, 'drydock uninstall --yes');
+        if (host === h1) await succeed(h1, 'cd /var/lib/drydock; rm server/server-token; rmdir server');
+        await succeed(host, isUntouched);
         expect((await run(host, `${sleepers}; systemctl list-units --no-legend 'drydock*'`)).stdout).toBe('');
       }
     });

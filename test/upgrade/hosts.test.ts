@@ -131,7 +131,8 @@ it.for(isThorough ? releases : oneOf(releases.slice(0, -1)))(
     const token = cluster.token('server');
     await run('token', 'delete', token);
     await run('snapshot', 'save', '/var/lib/new');
-    await run('snapshot', 'restore', '/var/lib/new', '--data-dir', '/var/lib/empty', '--token', token);
+    const elsewhere = ['--data-dir', '/var/lib/empty', '--port', '7443', '--peer-port', '7380'];
+    await run('snapshot', 'restore', '/var/lib/new', ...elsewhere, '--token', token);
 
     // A snapshot of the first release has no keys, so it cannot restore an empty host.
     if (release !== releases[0]) {

@@ -138,9 +138,11 @@ it('survives a power cut', async () => {
   await vm.run('kubectl get configmap acknowledged; retry drydock status');
 });
 
-it('leaves only the data of volumes when it is uninstalled', async () => {
-  expect(await vm.run(joinSteps(tutorial.slice(-1)))).toContain('kept /var/lib/drydock/volumes\n');
-  expect(await vm.run('cd /var/lib/drydock; ls; cat volumes/*/file')).toBe('volumes\ndurable\n');
+it('leaves only the data of volumes and backups when it is uninstalled', async () => {
+  expect(await vm.run(joinSteps(tutorial.slice(-1)))).toMatch(
+    /^kept .*server-token.*\/var\/lib\/drydock\/volumes$/m,
+  );
+  expect(await vm.run('cd /var/lib/drydock; ls; cat volumes/*/file')).toBe('server\nvolumes\ndurable\n');
   const state = await vm.run(`cat /proc/mounts /sys/kernel/security/apparmor/profiles
 ip -brief link; ip netns; nft list tables; ps -eo comm
 find /run/drydock* ! -type d; ls -I drydock /var/lib

@@ -32,6 +32,8 @@ export interface KubeletClientOptions {
   readonly addressTypes?: readonly string[];
   /** The timeout for the response headers. Defaults to the platform's. */
   readonly timeoutMillis?: number;
+  /** Reaches only the nodes that have a tunnel to this server, because the others belong to another cluster. */
+  readonly requiresTunnel?: boolean;
 }
 
 export interface KubeletRequestOptions {
@@ -133,6 +135,8 @@ export class KubeletClient {
   /** Returns the tunnel to use, or undefined for a direct connection. */
   async #dialerFor(node: string, address: Address): Promise<Dial | undefined> {
     const tunnel = this.tunnels.to(node);
+    if (tunnel === undefined && this.#options.requiresTunnel === true)
+      throw new NetworkError('EHOSTUNREACH', `the node ${node} is not connected to this copy of its cluster`);
     return tunnel === undefined || (await this.#isOpen(address)) ? undefined : tunnel;
   }
 

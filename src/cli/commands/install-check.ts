@@ -1,14 +1,15 @@
+import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 
 import type { Command } from 'commander';
 
-import { findQuorumRisk } from '../../host/admin/quorum-check.ts';
-import { agentDirectoryOf, expectedDataDirectory, type HostRole } from '../../host/data-directory.ts';
-import { readTextIfExists } from '../../host/files/config-file.ts';
-import { checkDirectoryVersion } from '../../host/files/directory-format.ts';
-import { unitPath } from '../../host/systemd.ts';
 import { UserError } from '../../base/user-error.ts';
-import { readServerConfig } from '../../host/server/open-server.ts';
+import { findHostImageProblem } from '../../host/admin/host-image-check.ts';
+import { agentDirectoryOf, type HostRole } from '../../host/data-directory.ts';
+import { checkDirectoryVersion } from '../../host/files/directory-format.ts';
+import { findStopRisk } from '../../host/guard/stop-risk.ts';
+import { readUnitFlags, unitDirectoryOf } from '../../host/installed-unit.ts';
+import { scriptPath } from '../../host/program.ts';
 import { kubeconfigFile } from '../../host/server/server-files.ts';
 
 /** The install script runs the hidden `drydock install-check` with the new program, before it changes anything. */
@@ -19,21 +20,25 @@ export function addInstallCheckCommand(program: Command): void {
     checkDirectoryVersion('agent', agentDirectoryOf(unitDirectoryOf('server')));
     checkDirectoryVersion('agent', unitDirectoryOf('agent'));
   });
+  command.command('settings <role>').action((role: HostRole) => {
+    // With --systemd, the check uses the variables of the unit.
+    const words = [scriptPath('drydock'), role, ...readUnitFlags(role), '--systemd', '--check-config'];
+    const { status, stderr } = spawnSync(process.execPath, words, { encoding: 'utf8' });
+    if (status !== 0)
+      throw new UserError(`the ${role} would not start: ${stderr.trim().replace(/^drydock: /m, '')}`);
+  });
   command.command('quorum').action(async () => {
-    const directory = unitDirectoryOf('server');
-    const config = readServerConfig(directory);
-    if (config === undefined) throw new UserError(`${directory} has no server`);
-    const risk = await findQuorumRisk(config.name, join(directory, kubeconfigFile));
-    if (risk === undefined) return;
-    process.stdout.write(`${risk}\n`);
-    // The script distinguishes this from a failure of the check.
-    process.exitCode = 3;
+    const risk = await findStopRisk(unitDirectoryOf('server'), 'restart');
+    report(risk && `${risk.cause}. ${risk.remedy}.`);
+  });
+  command.command('workloads').action(async () => {
+    report(await findHostImageProblem(join(unitDirectoryOf('server'), kubeconfigFile)));
   });
 }
 
-/** Returns the data directory of a role's unit. drydock quotes every word of a unit, but an operator may not. */
-function unitDirectoryOf(role: HostRole): string {
-  const unit = readTextIfExists(unitPath(role)) ?? '';
-  const [, quoted, bare] = /^ExecStart=.*?--data-dir"?[ =](?:"((?:[^"\\]|\\.)*)"|(\S+))/m.exec(unit) ?? [];
-  return (quoted ?? bare)?.replaceAll(/\\(.)|([%$])\2/g, '$1$2') ?? expectedDataDirectory(role);
+function report(problem: string | undefined): void {
+  if (problem === undefined) return;
+  process.stdout.write(`${problem}\n`);
+  // The script distinguishes this from a failure of the check.
+  process.exitCode = 3;
 }

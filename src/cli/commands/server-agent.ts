@@ -4,6 +4,7 @@ import { createInterface } from 'node:readline';
 import type { Command } from 'commander';
 
 import { must } from '../../base/assert.ts';
+import { copyTaint } from '../../cluster/settings.ts';
 import { openAgent } from '../../host/agent/open-agent.ts';
 import { runAgent } from '../../host/agent/run-agent.ts';
 import { labelControlPlaneNode, prepareServerAgent } from '../../host/agent/server-agent.ts';
@@ -35,7 +36,9 @@ export function addServerAgentCommand(program: Command): void {
     const prepare = () => prepareServerAgent(directory, server);
     await withProcessRecord('agent', directory, async (willListen) => {
       rejectMissingData('agent', directory, { canRejoin: false });
-      const options = { ...settings, ...(await prepare()), reissueClientCertificate: prepare };
+      const taints = [...settings.nodeMetadata.taints, ...(server.copyOf === undefined ? [] : [copyTaint])];
+      const nodeMetadata = { ...settings.nodeMetadata, taints };
+      const options = { ...settings, nodeMetadata, ...(await prepare()), reissueClientCertificate: prepare };
       const config = await openAgent(directory, options);
       recordSetup('agent', directory, config.nodeName);
       willListen(config.kubeletListen);

@@ -2,6 +2,7 @@ import { resolve } from 'node:path';
 
 import type { Command } from 'commander';
 
+import { forceHelp } from '../../cluster/guard/guard.ts';
 import { defaultDataDirectory } from '../../host/data-directory.ts';
 
 /** Adds `drydock server recover`, which makes a surviving server the only member after the loss of quorum. */
@@ -10,7 +11,7 @@ export function addServerRecoverCommand(server: Command): void {
     .command('recover')
     .description('recover from lost quorum: continue the cluster with this server alone, and all its data')
     .option('--data-dir <dir>', 'data directory of the server, which must be stopped')
-    .option('--force', "ignore a program on another server's peer port that cannot be authenticated")
+    .option('--force', forceHelp)
     .addHelpText(
       'after',
       `

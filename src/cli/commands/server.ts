@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
 
+import { forceHelp } from '../../cluster/guard/guard.ts';
 import { listenAddressesOf } from '../../cluster/server/server.ts';
 import type { NodeNetworkOptions } from '../../host/agent/node-network-check.ts';
 import { runUntilSignal } from '../../host/component.ts';
@@ -17,7 +18,7 @@ import {
   type ServerOptions,
 } from '../../host/server/open-server.ts';
 import { checkServerFiles, runServer } from '../../host/server/run-server.ts';
-import { extendStopTimeout, notifyWhenListening } from '../../host/service.ts';
+import { extendStopTimeout, isUnitActive, notifyWhenListening } from '../../host/service.ts';
 import { explainingMissingData, forgetMissingAgent, recordSetup } from '../../host/setup-record.ts';
 import { shutdownMillisOf } from '../../kubelet/kubelet-options.ts';
 import { writeLines } from '../../platform/os/standard-streams.ts';
@@ -61,9 +62,14 @@ Examples:
     async (settings, { given, privatePaths, unit, willListen }) => {
       const directory = settings.dataDir;
       const hasAgent = runsAgent(directory, settings.agent);
+      const force = command.opts<{ force?: boolean }>().force === true;
       if (!holds('server', directory)) await checkNewServerPorts(directory, settings);
+      else if (unit?.starts === true && (await isUnitActive('server'))) {
+        const { guardStop } = await import('../../host/guard/stop-risk.ts');
+        await guardStop('restart the server', directory, 'restart', force);
+      }
       const { config, isNew } = await explainingMissingData('server', directory, () =>
-        openServer(directory, { ...settings, node: hasAgent ? settings : undefined }),
+        openServer(directory, { ...settings, force, node: hasAgent ? settings : undefined }),
       );
       if (isNew) forgetMissingAgent(directory);
       recordSetup('server', directory, config.name, privatePaths);
@@ -105,6 +111,7 @@ Examples:
       if (stored) await checkServerFiles(settings.dataDir, stored, settings);
     },
   );
+  command.option('--force', forceHelp);
   command.enablePositionalOptions();
   addServerRemoveCommand(command);
   addServerRecoverCommand(command);

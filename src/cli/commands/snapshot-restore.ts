@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 
 import { httpsUrl } from '../../cluster/address.ts';
+import { forceHelp } from '../../cluster/guard/guard.ts';
 import { withSnapshotFile } from '../../host/backup/find-snapshot.ts';
 import type { Restored } from '../../host/backup/restore.ts';
 import { agentDirectoryOf, holds } from '../../host/data-directory.ts';
@@ -66,29 +67,39 @@ export function addSnapshotRestoreCommand(snapshot: Command): void {
       '<file>',
       'snapshot file, s3:// URL, or name of a snapshot in the snapshot directory or the bucket',
     )
-    .option('--force', 'restore the snapshot even if this host has a server of another cluster')
+    .option(
+      '--replace',
+      "take the place of the snapshot's cluster, with its virtual IPs and names; without this flag, a host that was not one of its servers gets a copy",
+    )
+    .option('--force', `${forceHelp}, or if this host has a server of another cluster`)
     .addHelpText(
       'after',
       `
-Stop all servers first. Then, on one of them:
-  drydock snapshot restore monday.db && drydock server
-Or on an empty host, with the token from a server's file server-token:
+To try a backup on a spare host, with the token from a server's file server-token:
   drydock snapshot restore monday.db --token-file server-token && drydock server
+To return the cluster to the snapshot, stop all servers first. Then, on one of them:
+  drydock snapshot restore monday.db && drydock server
+Or on an empty host:
+  drydock snapshot restore monday.db --token-file server-token --replace && drydock server
 Join the other servers with empty data directories. Agents that know the address of a server reconnect
 automatically. The previous store is retained in the data directory as etcd-replaced-TIME.`,
     );
   const flags = table.addTo(command);
-  command.action(async (file: string, { force }: { readonly force?: boolean }) => {
-    ignoreFileForLocalCluster(flags());
-    const { dataDir, location, ...options } = await table.load(table.merge(flags(), readConfigurationFile()));
-    const { restoreServer } = await import('../../host/backup/restore.ts');
-    const restored = await withSnapshotFile(file, dataDir, location, (path, label) =>
-      restoreServer(dataDir, path, { ...options, label, force }),
-    );
-    forgetMissingAgent(dataDir);
-    recordSetup('server', dataDir, restored.config.name);
-    process.stdout.write(restoredText(dataDir, restored));
-  });
+  command.action(
+    async (file: string, { force, replace }: { readonly force?: boolean; readonly replace?: boolean }) => {
+      ignoreFileForLocalCluster(flags());
+      const { dataDir, location, ...options } = await table.load(
+        table.merge(flags(), readConfigurationFile()),
+      );
+      const { restoreServer } = await import('../../host/backup/restore.ts');
+      const restored = await withSnapshotFile(file, dataDir, location, (path, label) =>
+        restoreServer(dataDir, path, { ...options, label, force, replace }),
+      );
+      forgetMissingAgent(dataDir);
+      recordSetup('server', dataDir, restored.config.name);
+      process.stdout.write(restoredText(dataDir, restored));
+    },
+  );
 }
 
 function restoredText(
@@ -104,9 +115,20 @@ function restoredText(
           `This host's agent belongs to the replaced cluster: stop it, move ${agent} away, and remove ${setupRecordPath('agent', agent)}.`,
         ]
       : []),
+    ...(config.copyOf === undefined ? replacementLines(url, hasUsedToken) : copyLines),
+  ];
+  return `${lines.join('\n')}\n`;
+}
+
+const copyLines = [
+  'This is a copy, which leaves the original cluster and its addresses alone. Start the server as usual.',
+  'If the original is lost and this host is to take its place, run this command again with --replace.',
+];
+
+function replacementLines(url: string, hasUsedToken: boolean): readonly string[] {
+  return [
     `Start the server as usual. To add servers, run this on hosts without a server's data, with ${hasUsedToken ? 'the same token' : 'a token from `drydock token create --server`'}:`,
     `  drydock server --join ${url} --token TOKEN`,
     `If an agent knows no current server's address or name, restart it with --server ${url}`,
   ];
-  return `${lines.join('\n')}\n`;
 }

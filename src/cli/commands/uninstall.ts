@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 
 import { UserError } from '../../base/user-error.ts';
+import { forceHelp } from '../../cluster/guard/guard.ts';
 import {
   foreignPaths,
   installedPaths,
@@ -13,22 +14,24 @@ import {
 export function addUninstallCommand(program: Command): void {
   program
     .command('uninstall')
-    .description('remove everything that `drydock server` and `drydock agent` created on this host')
+    .description('remove the server and the agent from this host, but keep snapshots and volumes')
     .option(
       '--container-runtime-endpoint <socket>',
       'containerd socket, if the agent uses containerd at a non-default path',
     )
     .option('--keep-program', 'keep the program that install.sh installed, for example to join again')
     .option('--yes', 'perform the removal; without this flag, only list what would be removed')
+    .option('--force', forceHelp)
     .addHelpText(
       'after',
       `
 First remove the host from its cluster, by running these on another server:
   kubectl delete node NAME
   drydock server remove NAME
-The program is removed too if install.sh installed it. /etc/drydock and a
-directory that was given with --data-dir are not removed. From the data-dir of
-the configuration file, only drydock's own files are removed.`,
+The program is removed too if install.sh installed it. Snapshots, the server
+tokens that unlock them, volumes and /etc/drydock are kept, and so is a
+directory that was given with --data-dir. From the data-dir of the
+configuration file, only drydock's own files are removed.`,
     )
     .action(async (options: UninstallOptions & { readonly yes?: boolean }) => {
       const paths = installedPaths(options);
@@ -36,12 +39,14 @@ the configuration file, only drydock's own files are removed.`,
         process.stdout.write('nothing to uninstall on this host\n');
         return;
       }
+      const kept = [...new Set([...foreignPaths(), ...volumePaths()])];
       if (options.yes !== true) {
-        throw new UserError(`this would permanently remove ${paths.join(', ')}: pass --yes to confirm`);
+        const keeping = kept.length === 0 ? '' : `, and keep ${kept.join(', ')}`;
+        throw new UserError(
+          `this would permanently remove ${paths.join(', ')}${keeping}: pass --yes to confirm`,
+        );
       }
-      const foreign = foreignPaths();
       await uninstall(options);
-      const kept = [...new Set([...foreign, ...volumePaths()])];
       process.stdout.write(`removed ${paths.join(', ')}\n`);
       if (kept.length > 0) process.stdout.write(`kept ${kept.join(', ')}\n`);
     });

@@ -8,17 +8,20 @@ import type { Platform } from '../../platform/platform.ts';
 
 export type PeerProbe =
   | { readonly state: 'up'; readonly listing: MembersResponse }
-  | { readonly state: 'down' }
+  /** The host has refused the connection, so no server is running there. */
+  | { readonly state: 'stopped' }
+  /** The host is off or cut off. */
+  | { readonly state: 'silent' }
   /** A program accepted the connection, but the query failed, for example because a certificate has expired. */
   | { readonly state: 'unverified'; readonly problem: string };
-
-const noListenerCodes = new Set(['ECONNREFUSED', 'ETIMEDOUT', 'EHOSTUNREACH']);
 
 export async function probePeer(platform: Platform, address: Address): Promise<PeerProbe> {
   try {
     return { state: 'up', listing: await queryMembers(platform, address) };
   } catch (error) {
-    if (error instanceof NetworkError && noListenerCodes.has(error.code)) return { state: 'down' };
+    const code = error instanceof NetworkError ? error.code : undefined;
+    if (code === 'ECONNREFUSED') return { state: 'stopped' };
+    if (code === 'ETIMEDOUT' || code === 'EHOSTUNREACH') return { state: 'silent' };
     return { state: 'unverified', problem: error instanceof Error ? error.message : String(error) };
   }
 }

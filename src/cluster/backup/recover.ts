@@ -2,6 +2,8 @@
 
 import { defineLimit } from '../../base/limits.ts';
 import { UserError } from '../../base/user-error.ts';
+import { guardStep, type Risk } from '../guard/guard.ts';
+import { findRunningRisk, surveyServers } from '../guard/replacement-risk.ts';
 import { serverNameOf } from '../server/store.ts';
 import { segmentBytesDefault } from '../../etcd/member/options.ts';
 import { peerOf } from '../../etcd/membership/cluster.ts';
@@ -14,7 +16,6 @@ import { SnapshotParser, type SnapshotEntry } from '../../etcd/storage/snapshot-
 import type { BackendReader, Backends } from '../../mvcc/backend.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { writeNewStore, type StoredMembership } from './new-store.ts';
-import { probePeer } from './peer-probe.ts';
 import { replaceServerData, storeDirectory, type StoppedServer } from './replace-data.ts';
 
 const batchBytes = defineLimit('cluster.recovery-batch-bytes', 256 * 1024, [512, 8192]);
@@ -32,9 +33,7 @@ export interface Recovered {
  * Replaces the store of a stopped server with a copy that has no other member. The copy includes
  * the log entries that were not applied yet, because the lost servers may have acknowledged them.
  *
- * With `force`, a program on another server's peer port that cannot be authenticated is ignored.
- *
- * @throws UserError if any server of the cluster is running
+ * @throws UserError if any server of the cluster is running, unless `force` is set
  */
 export async function recoverStore(
   server: StoppedServer,
@@ -51,7 +50,10 @@ export async function recoverStore(
     const { log, backend, applied } = await DurableLog.open(platform, backends, options);
     try {
       const members = new Membership(backend).members();
-      await requireLostQuorum(platform, identity, members, force);
+      const action = `recover on ${identity.name}`;
+      requirePeers(action, identity, members);
+      const risk = await findRecoveryRisk(platform, identity, members);
+      guardStep({ action, isForced: force, logger: platform.logger }, risk);
       await writeNewStore(platform, backends, staging, config, {
         batches: entriesOf(backend),
         requests: requestsOf(log.entries(applied.index + 1)),
@@ -73,45 +75,41 @@ function* entriesOf(backend: BackendReader): Generator<readonly SnapshotEntry[]>
   for (const blob of readSnapshotBody(backend, batchBytes.value)) yield parser.push(blob);
 }
 
-/** @throws UserError unless this server needs other servers, and none of them is running */
-async function requireLostQuorum(
+/** @throws UserError unless this server is a member that needs other servers */
+function requirePeers(action: string, { memberId }: DataIdentity, members: readonly ClusterMember[]): void {
+  if (!members.some(({ id }) => id === memberId))
+    throw new UserError(`cannot ${action}: it was removed, or has not finished joining; ${otherRemedy}`);
+  if (members.every(({ id, learner }) => learner || id === memberId))
+    throw new UserError(`cannot ${action}: it is the only voter, so it has a quorum by itself. Start it`);
+}
+
+/** Servers that do not respond are no risk here, because the command declares that they are lost. */
+async function findRecoveryRisk(
   platform: Platform,
   { clusterId, memberId, name }: DataIdentity,
   members: readonly ClusterMember[],
-  force: boolean,
-): Promise<void> {
-  const fail = (reason: string): never => {
-    throw new UserError(`cannot recover on ${name}: ${reason}`);
-  };
-  if (!members.some(({ id }) => id === memberId))
-    fail(`it was removed, or has not finished joining; ${otherRemedy}`);
-  const voters = members.filter(({ learner }) => !learner);
-  if (voters.every(({ id }) => id === memberId))
-    fail('it is the only voter, so it has a quorum by itself. Start it');
-  const probes = await Promise.all(
+): Promise<Risk | undefined> {
+  const others = await surveyServers(
+    platform,
     members.flatMap((member) => {
-      const address = member.id === memberId ? undefined : peerOf(member)?.address;
-      return address === undefined ? [] : probePeer(platform, address).then((probe) => ({ member, probe }));
+      const peerAddress = member.id === memberId ? undefined : peerOf(member)?.address;
+      return peerAddress === undefined ? [] : { ...member, name: serverNameOf(member), peerAddress };
     }),
   );
-  for (const { member, probe } of probes) {
-    const other = serverNameOf(member);
-    if (probe.state === 'up' && probe.listing.clusterId !== clusterId)
-      fail(
-        `the cluster was already restored or recovered, and ${other} serves it. Join it with a new data directory`,
-      );
-    if (probe.state === 'unverified' && !force)
-      fail(
-        `${other} may be running (${probe.problem}). Stop it, or add --force if another program has its address`,
-      );
+  const successor = others.find(({ probe }) => probe.state === 'up' && probe.listing.clusterId !== clusterId);
+  if (successor !== undefined) {
+    return {
+      cause: `the cluster was already restored or recovered, and ${successor.name} serves it`,
+      remedy: 'Join it with a new data directory',
+    };
   }
-  const running = probes.filter(({ probe }) => probe.state === 'up').map(({ member }) => member);
-  if (running.length === 0) return;
-  const names = `${running.map(serverNameOf).join(', ')} ${running.length === 1 ? 'is' : 'are'} running`;
-  const available = voters.filter((voter) => voter.id === memberId || running.includes(voter));
-  fail(
-    available.length > voters.length / 2
-      ? `${names}, so the cluster has a quorum once ${name} runs too. Start it, and remove lost servers with \`drydock server remove\``
-      : `${names}. Stop all remaining servers, and recover on the one with the highest revision in \`drydock status\``,
+  const voters = members.filter(({ learner }) => !learner);
+  const isAvailable = ({ id }: ClusterMember): boolean =>
+    id === memberId || others.some((other) => other.id === id && other.probe.state === 'up');
+  return findRunningRisk(
+    others,
+    voters.filter(isAvailable).length > voters.length / 2
+      ? `The cluster has a quorum once ${name} runs too. Start it, and remove lost servers with \`drydock server remove\``
+      : 'Stop all remaining servers, and recover on the one with the highest revision in `drydock status`',
   );
 }

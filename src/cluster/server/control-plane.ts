@@ -289,6 +289,9 @@ async function startApiServer(
   const apiServer = new ApiServer(withHttp2(platform), {
     ...adapters.apiServer,
     ...trust?.apiServer,
+    ...(settings.copyOf !== undefined && {
+      kubelets: { ...trust?.apiServer.kubelets, requiresTunnel: true },
+    }),
     etcd: encryption?.client ?? store.client,
     listen,
     advertise: settings.apiListen,

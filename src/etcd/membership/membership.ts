@@ -50,7 +50,7 @@ export type MembershipError =
   | 'not-a-learner'
   | 'too-many-learners';
 
-const memberPrefix = 'member/';
+export const memberPrefix = 'member/';
 const removedPrefix = 'removed/';
 const versionName = 'cluster/version';
 const downgradeName = 'cluster/downgrade';

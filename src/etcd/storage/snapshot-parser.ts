@@ -32,6 +32,8 @@ export const snapshotFormat = new Format<readonly SnapshotEntry[]>('snapshot for
   unchanged,
   // Version 5 adds `appliesManifestSubdirectories` to the trailer's settings.
   unchanged,
+  // Version 6 adds `copyOf` to the trailer's settings.
+  unchanged,
 ]);
 
 /** The length of an entry is a varint of at most 32 bits. */

@@ -14,8 +14,14 @@ import { queryMembership } from './backup-status.ts';
 const attemptsMax = 4;
 const retryMillis = 1000;
 
+export type StopKind = 'restart' | 'permanent';
+
 /** Returns why the quorum needs the server `name`, or undefined if it can stop. @throws UserError, NetworkError */
-export async function findQuorumRisk(name: string, kubeconfig: string): Promise<string | undefined> {
+export async function findQuorumRisk(
+  name: string,
+  kubeconfig: string,
+  kind: StopKind = 'restart',
+): Promise<string | undefined> {
   const admin = connectToThisHost({ kubeconfig });
   const { members } = await queryMembership(admin);
   const servers = (await requestJson(admin, 'GET', '/debug/store/members')) as readonly StoreMember[];
@@ -25,7 +31,7 @@ export async function findQuorumRisk(name: string, kubeconfig: string): Promise<
     const statuses = await Promise.all(
       addresses.map((each) => fetchMemberStatus(admin.serverPlatform, each)),
     );
-    const risk = describeQuorumRisk(name, members, statuses, appliedIndex);
+    const risk = describeQuorumRisk(name, members, statuses, appliedIndex, kind);
     if (risk === undefined || attempt === attemptsMax) return risk;
     await sleep(retryMillis);
   }
@@ -37,11 +43,12 @@ export function describeQuorumRisk(
   members: readonly ListedMember[],
   statuses: readonly (MemberStatus | undefined)[],
   appliedIndex: number,
+  kind: StopKind = 'restart',
 ): string | undefined {
   const voters = members.filter(({ votes }) => votes);
   const others = voters.filter(({ name }) => name !== stopping);
-  // One or two servers never tolerate a stop, so there is no better time to wait for.
-  if (voters.length < 3 || others.length === voters.length) return undefined;
+  // One or two servers never tolerate a restart, so there is no better time to wait for.
+  if (voters.length < (kind === 'restart' ? 3 : 2) || others.length === voters.length) return undefined;
   const faults = others.flatMap(({ id, name }) => {
     const status = statuses.find((each) => each?.memberId === id);
     if (status === undefined) return `${name} does not respond`;
@@ -51,5 +58,5 @@ export function describeQuorumRisk(
   const working = others.length - faults.length;
   const quorum = Math.floor(voters.length / 2) + 1;
   if (working >= quorum) return undefined;
-  return `stopping ${stopping} leaves ${working} of ${voters.length} servers working, and the API needs a quorum of ${quorum}: ${faults.join(', ')}`;
+  return `stopping ${stopping} leaves ${working} of ${voters.length} servers working, and the API needs a quorum of ${quorum}${faults.length === 0 ? '' : `: ${faults.join(', ')}`}`;
 }

@@ -15,6 +15,8 @@ import { requireStopped } from '../server/server-files.ts';
 import { systemctl } from '../service.ts';
 import { setupRecordPaths } from '../setup-record.ts';
 import { environmentPath, isSystemdRunning, unitName, unitPath } from '../systemd.ts';
+import { unitDirectoryOf } from '../installed-unit.ts';
+import { guardStop } from '../guard/stop-risk.ts';
 import { kubeletRootPaths, removeKubeletRoot } from '../agent/kubelet-root.ts';
 import { memoryDirectoriesOf, removeMemoryDirectories } from '../agent/memory-directory.ts';
 import { removeSharedKernelState } from '../runtime/kernel-cleanup.ts';
@@ -30,6 +32,7 @@ const roles = ['agent', 'server'] as const;
 export interface UninstallOptions {
   readonly containerRuntimeEndpoint?: string;
   readonly keepProgram?: boolean;
+  readonly force?: boolean;
 }
 
 /** Returns the files of this program if the install script installed it. */
@@ -41,29 +44,33 @@ function programPaths(): readonly string[] {
   return isOwnLink ? [installLink, ...directories] : directories;
 }
 
-/** What a server and an agent create in their data directories. */
+/** What a server and an agent create in their data directories, except the snapshots and the server tokens. */
 const ownEntries = [
   /^(server|agent|api-access)\.json$/,
   /^write-probe$/,
   /^revocations\.json(\.next)?$/,
-  /^(server|agent|chosen|restore)-token$/,
-  /^(pki|kubeconfig|etcd|manifests|pid|runs-agent|snapshots|restoring|snapshot\.download|decisions\.jsonl.*)$/,
+  /^(agent|chosen|restore)-token$/,
+  /^(pki|kubeconfig|etcd|manifests|pid|runs-agent|restoring|snapshot\.download|snapshot-[0-9a-f-]{36}|decisions\.jsonl.*)$/,
   /^(agent-id|pods|images|isolation|volumes|memory|addresses|container-logs|LOCK\..+)$/,
   /^(csi|devices|kubelet|network|used-volumes|image-pulls\.json)$/,
   /^(\w+-replaced|restored)-\d/,
 ];
 
 /**
- * Returns a role's data directory. One that the configuration file names may be a mount point or have other files, so
- * only drydock's own entries are returned for it.
+ * Returns what to remove of a role's data directory. One that the configuration file names may be a mount point or have
+ * other files, so only drydock's own entries are returned for it. The same holds for a server's directory with backups,
+ * which the operator may have saved under any name.
  */
 function dataPaths(role: HostRole): readonly string[] {
   const directory = defaultDataDirectory(role);
-  if (directory === standardDataDirectory(role)) return [directory];
-  if (!holds(role, directory)) return [];
-  const isInsideOther = roles.some((other) => directory === join(defaultDataDirectory(other), role));
-  if (isInsideOther) return [directory];
-  const own = readdirSync(directory).filter((name) => ownEntries.some((pattern) => pattern.test(name)));
+  const isStandard = directory === standardDataDirectory(role);
+  if (isStandard ? !existsSync(directory) : !holds(role, directory)) return [];
+  const names = readdirSync(directory);
+  // An interrupted write leaves a temporary file.
+  const own = names.filter((name) => ownEntries.some((pattern) => pattern.test(name.replace(/\.tmp$/, ''))));
+  const isDedicated =
+    isStandard || roles.some((other) => directory === join(defaultDataDirectory(other), role));
+  if (isDedicated && (role === 'agent' || own.length === names.length)) return [directory];
   // The role's JSON file goes last, so that an interrupted removal can be repeated.
   return [...own.filter((name) => name !== `${role}.json`), `${role}.json`].map((name) =>
     join(directory, name),
@@ -128,6 +135,7 @@ export async function uninstall(options: UninstallOptions): Promise<void> {
   const isPodMount = (path: string): boolean =>
     podDirectories(agentDirectory).some((directory) => path.startsWith(`${directory}/`));
   rejectMountPoints((await findMountPoints(paths)).filter((path) => !isPodMount(path)));
+  await guardStop('uninstall', unitDirectoryOf('server'), 'permanent', options.force === true);
   // Stop both before anything is removed, because the server's unit may run the agent.
   const units = isSystemdRunning() ? roles.filter((role) => existsSync(unitPath(role))).map(unitName) : [];
   for (const unit of units) await systemctl('disable', '--now', unit);

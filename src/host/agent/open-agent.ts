@@ -59,12 +59,15 @@ export function updateAgentConfig(
   writeHostConfig('agent', directory, { ...(readAgentConfig(directory) ?? running), ...changes });
 }
 
+export function readAgentId(directory: string): string | undefined {
+  return readTextIfExists(join(directory, agentIdFile))?.trim();
+}
+
 /** Returns the ID of the agent in `directory`, and sets it to `id` on first use. */
 export function ensureAgentId(directory: string, id: string = randomUUID()): string {
-  const path = join(directory, agentIdFile);
-  const stored = readTextIfExists(path)?.trim();
+  const stored = readAgentId(directory);
   if (stored !== undefined && stored !== '') return stored;
-  writeFileAtomically(path, `${id}\n`);
+  writeFileAtomically(join(directory, agentIdFile), `${id}\n`);
   return id;
 }
 

@@ -24,7 +24,7 @@ import { tryBind } from '../ports.ts';
 import { readCredential } from '../revocation/certificate-files.ts';
 import type { ServerOptions } from '../server/open-server.ts';
 import type { ServerConfig } from '../supervisor/cluster-plan.ts';
-import { ensureAgentId, readAgentConfig, type AgentOptions } from './open-agent.ts';
+import { ensureAgentId, readAgentConfig, readAgentId, type AgentOptions } from './open-agent.ts';
 import { readRootKeys } from '../pki/root-key-files.ts';
 import { nodeTrustFiles } from '../pki/node-trust-files.ts';
 import { must } from '../../base/assert.ts';
@@ -50,6 +50,11 @@ export async function checkServerAgent(
     throw new UserError('--agent cannot be used with a server of `drydock up`: use its --agents instead');
   if (!holds('agent', directory)) return;
   checkDirectoryVersion('agent', directory);
+  if (server?.copyOf !== undefined && readAgentId(directory) !== serverAgentId(server.name)) {
+    throw new UserError(
+      `cannot use --agent: this server is a restored copy, and ${directory} holds a node of another cluster. Start it without --agent`,
+    );
+  }
   const agentCa = readTextIfExists(join(directory, 'pki', tlsFiles.ca));
   const keys = server && readRootKeys(server.pkiDirectory);
   const pins = server === undefined ? [] : [pinOf(caOf(server)), ...(keys === undefined ? [] : pinsOf(keys))];
@@ -69,7 +74,7 @@ export async function checkServerAgent(
 
 /** Issues a client certificate to the agent in `directory` if it needs one. Returns the options for `openAgent`. */
 export async function prepareServerAgent(directory: string, server: ServerConfig): Promise<AgentOptions> {
-  const name = readAgentConfig(directory)?.nodeName ?? server.name;
+  const name = readAgentConfig(directory)?.nodeName ?? newNodeNameOf(server);
   const pkiDirectory = join(directory, 'pki');
   const ca = caOf(server);
   finishRenewals(pkiDirectory);
@@ -129,6 +134,11 @@ export async function labelControlPlaneNode(
       await platform.clock.sleep(retryMillis, signal);
     }
   }
+}
+
+/** A copy must not take over the Node of an original server, because it would start that node's pods. */
+function newNodeNameOf({ name, copyOf }: ServerConfig): string {
+  return copyOf?.servers.some((server) => server.name === name) === true ? `${name}-copy` : name;
 }
 
 function caOf({ pkiDirectory }: ServerConfig): string {

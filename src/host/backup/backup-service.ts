@@ -16,6 +16,7 @@ import { tlsFiles } from '../../platform/os/net/tls.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { aborted } from '../component.ts';
 import { pinOf } from '../pki/ca-pin.ts';
+import { tokenFiles } from '../server/join-instructions.ts';
 import { createJoinToken, deleteJoinToken, tokenHoursDefault } from '../server/join-tokens.ts';
 import type { StoreWorker } from '../store/store-worker.ts';
 import type { ServerConfig } from '../supervisor/cluster-plan.ts';
@@ -68,7 +69,8 @@ export class BackupService {
     this.#keeper = new SnapshotKeeper(platform, {
       ...settings,
       directory: settings.directory ?? defaultSnapshotDirectory(directory),
-      owner: ownerOf(config.name, pinOf(firstCa)),
+      // A copy may share the directory or the bucket of its original, whose snapshots it must not delete.
+      owner: ownerOf(config.copyOf === undefined ? config.name : `${config.name}-copy`, pinOf(firstCa)),
       take: (path, allowsStale) => takeSnapshot(this.#source, path, allowsStale),
     });
   }
@@ -184,13 +186,13 @@ export class BackupService {
       try {
         const token = await secrets.serverToken.synchronize();
         await renewRestoreToken(client, this.#directory);
-        platform.lastingErrors?.clear('snapshots', 'server token');
+        platform.lastingErrors?.clear('server-token');
         if (token !== undefined) delayMillis = tokenPollMillis;
       } catch (error) {
         if (!isSnapshotFailure(error)) throw error;
         platform.lastingErrors?.publish({
-          component: 'snapshots',
-          object: 'server token',
+          component: 'server-token',
+          object: tokenFiles.server,
           cause: error.message,
         });
         if (delayMillis === tokenPollMillis && !signal.aborted)
@@ -201,6 +203,6 @@ export class BackupService {
       await platform.clock.sleep(delayMillis, signal);
       delayMillis = Math.min(delayMillis * 2, tokenPollMillis);
     }
-    platform.lastingErrors?.clear('snapshots', 'server token');
+    platform.lastingErrors?.clear('server-token');
   }
 }

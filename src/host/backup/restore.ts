@@ -8,10 +8,8 @@ import { UserError } from '../../base/user-error.ts';
 import type { JoinToken } from '../../cluster/join/join-token.ts';
 import { revocationsFile } from '../../cluster/revocation/host-revocations.ts';
 import { emptyList } from '../../cluster/revocation/revocation-list.ts';
-import { DurableLog } from '../../etcd/storage/durable-log.ts';
 import type { Store } from '../../mvcc/store.ts';
 import { tlsFiles } from '../../platform/os/net/tls.ts';
-import { createOsPlatform } from '../../platform/os/os-platform.ts';
 import { isEnvironmentError } from '../environment-error.ts';
 import { readTextIfExists, writeConfig } from '../files/config-file.ts';
 import { pinOf, pinsOf } from '../pki/ca-pin.ts';
@@ -22,7 +20,11 @@ import { saveJoinedServer } from '../server/server-files.ts';
 import type { ServerConfig } from '../supervisor/cluster-plan.ts';
 import { readClusterKeys } from './cluster-keys.ts';
 import { writeNewStore } from '../../cluster/backup/new-store.ts';
-import { finishReplacement, replaceServerData, storeDirectory } from '../../cluster/backup/replace-data.ts';
+import { finishReplacement, replaceServerData } from '../../cluster/backup/replace-data.ts';
+import { guardStep } from '../../cluster/guard/guard.ts';
+import { findRestoreRisk } from '../guard/restore-risk.ts';
+import { readRecordedCluster } from './recorded-cluster.ts';
+import { chooseRestoreTarget } from './restore-target.ts';
 import { writeRestoreToken } from './restore-token.ts';
 import {
   unlockWithCaKey,
@@ -35,6 +37,7 @@ import {
   decodeServerToken,
   encodeServerToken,
   readServerTokenFile,
+  retainServerToken,
   serverTokenKey,
   writeServerTokenFile,
 } from './server-token.ts';
@@ -47,6 +50,12 @@ import { removeTreeSync } from '../../platform/os/disk/remove-tree.ts';
 import { alignRotation, isAtLeastAsRecent } from './restore-rotation.ts';
 import { withVersion } from '../files/directory-format.ts';
 
+/** The objects from which agents learn the addresses of the servers. The API server creates them again. */
+const serverEndpointKeys = [
+  '/registry/services/endpoints/default/kubernetes',
+  '/registry/endpointslices/default/kubernetes',
+];
+
 /** A token that derives from a shared secret has no pin. */
 type GivenToken = Omit<JoinToken, 'pin'> & { readonly pin?: string };
 
@@ -57,7 +66,9 @@ export interface RestoreOptions {
   readonly token?: GivenToken | undefined;
   /** The token in the configuration file. It may be an old join token, so it is required only if nothing else works. */
   readonly configuredToken?: GivenToken | undefined;
-  /** Allows a snapshot of another cluster than the one in the data directory. */
+  /** Makes the result take the place of the snapshot's cluster, even on a host that was not one of its servers. */
+  readonly replace?: boolean | undefined;
+  /** Overrides the guard, and allows a snapshot of another cluster than the one in the data directory. */
   readonly force?: boolean | undefined;
   /** The name and the addresses of the restored server. They default to those that it has or would get. */
   readonly server: Pick<ServerOptions, 'name' | 'advertiseAddress' | 'bindAddress' | 'port' | 'peerPort'>;
@@ -118,7 +129,16 @@ export async function restoreServer(
   const token = keys !== undefined && usedToken?.pin === pinOf(keys.ca) ? usedToken : undefined;
   const isNewHost = sealed !== undefined && (existing === undefined || isForeign);
   const kept = isNewHost ? undefined : existing;
-  const config = await configOf(directory, kept, keys, { ...options, label });
+  const local = await configOf(directory, kept, keys, { ...options, label });
+  const saved = {
+    id: sealed?.clusterId,
+    voters: facts.voters(),
+    entries: facts.accessEntries(),
+    copyOf: sealed?.keys.settings.copyOf,
+  };
+  const own = kept && (await readRecordedCluster(directory, kept.config, saved));
+  const target = chooseRestoreTarget(local, saved, own, options.replace === true);
+  const config = { ...local, copyOf: target.copyOf };
   if (facts.keyring !== undefined) {
     if (keys === undefined) {
       throw new UserError(
@@ -127,10 +147,21 @@ export async function restoreServer(
     }
     requireKeyOfKeyring(facts.keyring, keys);
   }
+  await stopped.requireReplaceable([]);
+  guardStep(
+    {
+      action: `restore on ${config.name}`,
+      isForced: options.force === true,
+      logger: stopped.platform.logger,
+    },
+    await findRestoreRisk(config, keys, target, options.replace === true),
+  );
   // On a server of this cluster, the current token stays the server token, even if the snapshot has an earlier one.
   let serverToken = kept && keys && readServerTokenFile(directory, keys);
 
   const edit = (store: Store): void => {
+    // Otherwise the agent of a copy could fail over to the original.
+    if (config.copyOf !== undefined) for (const key of serverEndpointKeys) store.deleteRange({ key });
     if (keys === undefined) return;
     alignRotation(stopped.platform, store, keys, config.name);
     const stored = store.range({ key: serverTokenKey });
@@ -141,19 +172,21 @@ export async function restoreServer(
   // Unlike the disk, this names --data-dir in its errors.
   makeDirectory(directory);
   const { records, replaced } = await replaceServerData(stopped, async (staging) => {
-    if (keys !== undefined && (config !== kept?.config || !keepsKeys)) {
+    if (keys !== undefined && (local !== kept?.config || !keepsKeys)) {
       await saveJoinedServer(staging, { ...config, pkiDirectory: join(staging, 'pki') }, keys);
       // The operator's manifests stay.
       if (existsSync(join(directory, manifestsDirectory))) removeTreeSync(join(staging, manifestsDirectory));
     }
-    const replacedClusters = [sealed?.clusterId, isForeign ? undefined : await readClusterId(directory)];
     const versioned = withVersion('server', config);
     const result = await writeNewStore(stopped.platform, new LmdbBackends(), staging, versioned, {
       batches: readEntries(snapshot, sealed?.records),
-      replacedClusters: replacedClusters.filter((id) => id !== undefined),
+      replacedClusters: target.replacedIds,
       edit,
     });
-    if (serverToken !== undefined) writeServerTokenFile(staging, serverToken);
+    if (serverToken !== undefined) {
+      retainServerToken(directory, serverToken);
+      writeServerTokenFile(staging, serverToken);
+    }
     // The server merges its revocations into the restored store, unless they are those of another cluster.
     if (isForeign && isNewHost) writeConfig(join(staging, revocationsFile), { list: emptyList });
     if (token !== undefined) writeRestoreToken(staging, token);
@@ -259,15 +292,4 @@ function identityOf({ name, apiListen, bindHost, members }: ServerConfig): Resto
     ...(bindHost !== undefined && { bindAddress: bindHost }),
     ...(peerPort !== undefined && { peerPort }),
   };
-}
-
-/** Returns the cluster ID of the store in `directory`, or undefined if the store is missing or damaged. */
-async function readClusterId(directory: string): Promise<string | undefined> {
-  try {
-    const platform = createOsPlatform({ hostname: 'restore' });
-    return (await DurableLog.readIdentity(platform, join(directory, storeDirectory)))?.clusterId;
-  } catch (error) {
-    if (isEnvironmentError(error)) return undefined;
-    throw error;
-  }
 }

@@ -40,6 +40,8 @@ const scryptCost = { N: 2 ** 14, r: 8, p: 1 };
 const unrotatedFormat = 3;
 /** The format for any other cluster without `appliesManifestSubdirectories`. */
 const rotatedFormat = 4;
+/** The format for any other cluster that is not a restored copy. */
+const originalFormat = 5;
 
 /** What a server needs, besides the store, to serve a cluster. Keys and certificates are PEM. */
 export interface ClusterKeys extends RootKeys {
@@ -100,7 +102,8 @@ export async function createSeal(
 
 /** Returns the oldest format that holds all of `keys`. */
 function formatOf({ rotation, settings }: ClusterKeys): number {
-  if (settings.appliesManifestSubdirectories !== undefined) return snapshotFormat.version;
+  if (settings.copyOf !== undefined) return snapshotFormat.version;
+  if (settings.appliesManifestSubdirectories !== undefined) return originalFormat;
   return rotation === undefined && !hasNewerSettings(settings) ? unrotatedFormat : rotatedFormat;
 }
 

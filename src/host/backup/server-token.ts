@@ -7,12 +7,13 @@
  */
 
 import { join } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
 
 import { decodeUtf8, encodeUtf8 } from '../../base/bytes.ts';
 import { UserError } from '../../base/user-error.ts';
 import { formatJoinToken, parseJoinToken, type JoinToken } from '../../cluster/join/join-token.ts';
 import type { EtcdClient } from '../../etcd/client/client.ts';
-import { writeFileAtomically } from '../files/atomic-file.ts';
+import { removeDurably, writeFileAtomically } from '../files/atomic-file.ts';
 import { readTextIfExists } from '../files/config-file.ts';
 import { pinOf } from '../pki/ca-pin.ts';
 import { tokenFiles } from '../server/join-instructions.ts';
@@ -38,9 +39,13 @@ export function decodeServerToken(
 
 /** Returns the token in a server's `server-token` file, if it has a token of this cluster. */
 export function readServerTokenFile(directory: string, { ca }: Authority): JoinToken | undefined {
+  const token = readAnyServerToken(directory);
+  return token?.pin === pinOf(ca) ? token : undefined;
+}
+
+function readAnyServerToken(directory: string): JoinToken | undefined {
   try {
-    const token = parseJoinToken(readTextIfExists(join(directory, tokenFiles.server)) ?? '');
-    return token.pin === pinOf(ca) ? token : undefined;
+    return parseJoinToken(readTextIfExists(join(directory, tokenFiles.server)) ?? '');
   } catch (error) {
     if (error instanceof UserError) return undefined;
     throw error;
@@ -48,7 +53,22 @@ export function readServerTokenFile(directory: string, { ca }: Authority): JoinT
 }
 
 export function writeServerTokenFile(directory: string, token: JoinToken): void {
+  retainServerToken(directory, token);
   writeFileAtomically(join(directory, tokenFiles.server), `${formatJoinToken(token)}\n`);
+}
+
+/** Copies the token in `server-token` to a file of its own before `next` replaces it, because snapshots need it. */
+export function retainServerToken(directory: string, next?: JoinToken): void {
+  const token = readAnyServerToken(directory);
+  if (token === undefined || isDeepStrictEqual(token, next)) return;
+  const name = `${tokenFiles.server}-${token.pin.slice(0, 8)}-${token.id}`;
+  writeFileAtomically(join(directory, name), `${formatJoinToken(token)}\n`);
+}
+
+/** Sets aside the token that an uninstallation has kept, before a new server gets its own. */
+export function setAsideServerToken(directory: string): void {
+  retainServerToken(directory);
+  removeDurably(join(directory, tokenFiles.server));
 }
 
 /** The server token, as one running server sees it. All methods reject with an EtcdError or a DiskError. */

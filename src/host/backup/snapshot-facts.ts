@@ -1,20 +1,30 @@
-import { mapOf, textOf } from '../../api/formats/json.ts';
-import { decodeUtf8 } from '../../base/bytes.ts';
+import { mapOf, textOf, type JsonMap } from '../../api/formats/json.ts';
+import { decodeUtf8, emptyBytes } from '../../base/bytes.ts';
 import { keyringKey } from '../../cluster/encryption/keyring.ts';
+import type { KnownServer } from '../../cluster/guard/replacement-risk.ts';
+import { parseObject } from '../../cluster/revocation/revocation-list.ts';
+import { serverNameOf } from '../../cluster/server/store.ts';
+import { peerOf } from '../../etcd/membership/cluster.ts';
+import { memberPrefix, type ClusterMember } from '../../etcd/membership/membership.ts';
 import type { SnapshotEntry } from '../../etcd/storage/snapshot-parser.ts';
 import { decodeKey, decodeKeyValue } from '../../mvcc/key-value-codec.ts';
 import { pinOf } from '../pki/ca-pin.ts';
+import { accessConfigMap, parseAccessEntries, type ApiAccess } from '../server/api-access/api-access.ts';
 
 const clusterInfoKey = '/registry/configmaps/kube-public/cluster-info';
 const rootCaKey = '/registry/configmaps/kube-system/kube-root-ca.crt';
-const keysOfInterest = new Set([clusterInfoKey, rootCaKey, keyringKey]);
+const accessKey = `/registry/configmaps/${accessConfigMap.namespace}/${accessConfigMap.name}`;
+const keysOfInterest = new Set([clusterInfoKey, rootCaKey, accessKey, keyringKey]);
 
 /** Collects what a restore must know about a snapshot before it changes anything. */
 export class SnapshotFacts {
   /** The newest value of each key of interest. */
   readonly #values = new Map<string, Uint8Array>();
+  readonly #members: Uint8Array[] = [];
 
   visit(entry: SnapshotEntry): void {
+    if ('name' in entry && entry.name.startsWith(memberPrefix))
+      this.#members.push(new Uint8Array(entry.content));
     if ('name' in entry || !keysOfInterest.has(decodeKey(entry.content))) return;
     const { key, value, version } = decodeKeyValue(entry.content, entry.main);
     if (version === 0) this.#values.delete(key);
@@ -26,10 +36,23 @@ export class SnapshotFacts {
     return this.#values.get(keyringKey);
   }
 
+  /** Returns the servers that voted when the snapshot was saved. Call it only after the snapshot was verified. */
+  voters(): readonly KnownServer[] {
+    return this.#members.flatMap((bytes) => {
+      const member = JSON.parse(decodeUtf8(bytes)) as ClusterMember;
+      const peerAddress = member.learner ? undefined : peerOf(member)?.address;
+      return peerAddress === undefined ? [] : { name: serverNameOf(member), peerAddress };
+    });
+  }
+
+  /** Returns the ports, names and virtual IPs that the servers published. */
+  accessEntries(): ApiAccess['entries'] {
+    return parseAccessEntries(this.#dataOf(accessKey));
+  }
+
   /** Returns the pins of the CA that the cluster published. They identify the cluster of a snapshot without keys. */
   publishedPins(): readonly string[] {
-    const dataOf = (key: string, field: string): string =>
-      textOf(mapOf(mapOf(JSON.parse(decodeUtf8(this.#values.get(key) ?? new Uint8Array())))['data'])[field]);
+    const dataOf = (key: string, field: string): string => textOf(this.#dataOf(key)[field]);
     const readers = [
       () => dataOf(rootCaKey, 'ca.crt'),
       () =>
@@ -45,5 +68,10 @@ export class SnapshotFacts {
         return [];
       }
     });
+  }
+
+  /** Returns the data of a ConfigMap. It is empty if the object is missing, or if Kubernetes stored it as protobuf. */
+  #dataOf(key: string): JsonMap {
+    return mapOf(parseObject(this.#values.get(key) ?? emptyBytes)['data']);
   }
 }

@@ -8,6 +8,7 @@ import {
   deploymentModes,
   podNetworkModes,
   registrationModes,
+  type OriginalCluster,
   type ServerMember,
 } from '../../cluster/settings.ts';
 import { flannelBackends, type ClusterNetwork } from '../../cluster/cluster-network.ts';
@@ -50,6 +51,22 @@ const network: JSONSchemaType<ClusterNetwork> = {
     disableCoredns: toggle,
   },
   required: [],
+};
+
+const originalCluster: JSONSchemaType<OriginalCluster> = {
+  type: 'object',
+  properties: {
+    id: { ...text, nullable: true },
+    servers: {
+      type: 'array',
+      items: {
+        type: 'object',
+        properties: { name: text, peerAddress: address },
+        required: ['name', 'peerAddress'],
+      },
+    },
+  },
+  required: ['servers'],
 };
 
 const idRanges = {
@@ -104,6 +121,7 @@ export const serverConfigSchema: JSONSchemaType<Omit<StoredServer<ServerConfig>,
     appliesManifestSubdirectories: toggle,
     network: { ...network, nullable: true },
     admission: { ...admissionSchema, nullable: true },
+    copyOf: { ...originalCluster, nullable: true },
     failover,
     pkiDirectory: text,
     volumesDirectory: { ...text, nullable: true },

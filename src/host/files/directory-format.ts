@@ -14,7 +14,7 @@ const unstoredVersions = { server: 6, agent: 9 };
 const declaredVersions = { server: 7, agent: 11 };
 
 export const directoryFormats = {
-  server: new Format<object>('server directory format', unstoredVersions.server, [unchanged]),
+  server: new Format<object>('server directory format', unstoredVersions.server, [unchanged, unchanged]),
   agent: new Format<object>('agent directory format', unstoredVersions.agent, [
     unchanged,
     unchanged,
@@ -31,12 +31,20 @@ export function checkDirectoryVersion(role: HostRole, directory: string): void {
 /** Brings the directory of a starting server or agent to the current version. @throws UserError, DiskError */
 export function migrateDirectory(role: HostRole, directory: string): void {
   const stored = readVersioned(role, directory);
-  if (stored === undefined || stored.version === declaredVersions[role]) return;
+  if (stored === undefined || stored.version === declaredVersionOf(role, stored)) return;
   writeHostConfig(role, directory, directoryFormats[role].migrate(Number(stored.version), directory, stored));
 }
 
 export function withVersion<T extends object>(role: HostRole, config: T): T {
-  return { ...config, version: declaredVersions[role] };
+  return { ...config, version: declaredVersionOf(role, config) };
+}
+
+/** A restored copy needs version 8, because a release that ignores `copyOf` would claim the original's addresses. */
+function declaredVersionOf(
+  role: HostRole,
+  config: { readonly copyOf?: unknown; readonly version?: unknown },
+): number {
+  return config.copyOf === undefined ? declaredVersions[role] : directoryFormats.server.version;
 }
 
 /** Writes server.json or agent.json. */

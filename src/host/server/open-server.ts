@@ -24,6 +24,9 @@ import { completeToken, isJoinToken } from '../pki/shared-secret.ts';
 import { usageError } from '../options.ts';
 import { checkPortsFree } from '../ports.ts';
 import { saveChosenToken } from './chosen-token.ts';
+import { guardStep } from '../../cluster/guard/guard.ts';
+import { findFirstStartRisk } from '../guard/first-start.ts';
+import { setAsideServerToken } from '../backup/server-token.ts';
 import { stoppedServerIn } from '../backup/stopped-server.ts';
 import { equalJson } from '../../api/formats/json.ts';
 import { ConsoleLogger } from '../../platform/os/console-logger.ts';
@@ -59,6 +62,9 @@ export interface ServerOptions extends FixedOptions, Pick<ServerConfig, 'admissi
   readonly advertiseAddress?: string;
   readonly bindAddress?: string;
   readonly virtualIp?: string | undefined;
+  readonly tlsSan?: readonly string[];
+  /** Creates a new cluster even if the guard finds a running one. */
+  readonly force?: boolean;
   readonly join?: string;
   readonly token?: string;
   /** The settings of the server's agent, if it runs one. */
@@ -108,7 +114,6 @@ export async function openServer(
   await rejectInterruptedRestore(stopped);
   if (options.join !== undefined) return { config: await joinCluster(directory, options), isNew: true };
   const { self, local } = await localIdentity(directory, options);
-  saveChosenToken(directory, options.token);
   const config: ServerConfig = {
     ...local,
     clusterToken: randomBytes(16).toString('hex'),
@@ -119,6 +124,13 @@ export async function openServer(
     appliesManifestSubdirectories: true,
     admission: admissionOf(options),
   };
+  const names = [options.virtualIp, ...(options.tlsSan ?? [])].filter((name) => name !== undefined);
+  guardStep(
+    { action: 'create a new cluster', isForced: options.force === true, logger: new ConsoleLogger() },
+    await findFirstStartRisk(config, names),
+  );
+  setAsideServerToken(directory);
+  saveChosenToken(directory, options.token);
   await bootstrapCluster(directory, config);
   return { config, isNew: true };
 }
@@ -219,6 +231,7 @@ async function joinCluster(directory: string, options: ServerOptions): Promise<S
   });
   rejectOtherClusterSettings(cluster, options);
   const config: ServerConfig = { admission: admissionOf(options), ...cluster, ...local, hasJoined: true };
+  setAsideServerToken(directory);
   await saveJoinedServer(directory, config, { ca: discovered.ca, ...keys });
   return config;
 }

@@ -13,7 +13,7 @@ import { domainOf } from '../../cluster/cluster-network.ts';
 import { HostRevocations } from '../../cluster/revocation/host-revocations.ts';
 import type { ConfiguredApiServer, ConfiguredScheduler } from '../../cluster/server/control-plane.ts';
 import { listenAddressesOf, startServer, type ServerAdapters } from '../../cluster/server/server.ts';
-import { serverComponents } from '../../cluster/settings.ts';
+import { copyTaint, serverComponents } from '../../cluster/settings.ts';
 import { runContained } from '../../platform/containment.ts';
 import { ConsoleLogger } from '../../platform/os/console-logger.ts';
 import { excludeFromProxy } from '../../platform/os/http/proxy-selection.ts';
@@ -99,6 +99,7 @@ export async function runServer(
   const platform = await createComponentPlatform(config.name, config.pkiDirectory);
   const listening = deferred<void>();
   addCertificateMetrics(platform, config.pkiDirectory);
+  if (config.copyOf !== undefined) reportCopy(platform);
   const client = createApiClient(platform, {
     servers: [config.apiListen],
     isInProcess: true,
@@ -185,6 +186,14 @@ function rejectAccessOfLocalServer(
 ): void {
   if (bindHost === undefined && (tlsSan.length > 0 || virtualIp !== undefined))
     throw new UserError('--tls-san and --virtual-ip cannot be used with a server of `drydock up`');
+}
+
+function reportCopy({ logger, lastingErrors }: Platform): void {
+  const cause = `it is a restored copy, so it holds no virtual IP, and its servers' nodes register with the taint ${copyTaint.key}`;
+  const remedy =
+    'to replace the original, stop all servers of both, and run `drydock snapshot restore --replace` on this host';
+  logger.warn('running as a copy of a cluster', { problem: cause, remedy });
+  lastingErrors?.publish({ component: 'restore', object: 'this cluster', cause, remedy, isImmediate: true });
 }
 
 /** Brings the certificates up to date. Returns undefined for a server of `drydock up`, which issues them itself. */

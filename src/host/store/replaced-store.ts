@@ -17,8 +17,11 @@ export function recordIfReplaced(directory: string, failure: string): void {
   if (failure === clusterReplacedReason) writeFileAtomically(join(directory, markerFile), `${failure}\n`);
 }
 
+export function isReplacedStore(directory: string): boolean {
+  return existsSync(join(directory, markerFile));
+}
+
 /** @throws UserError if the store in `directory` is marked */
 export function rejectReplacedStore(directory: string): void {
-  if (existsSync(join(directory, markerFile)))
-    throw new UserError(`cannot use ${directory}: ${clusterReplacedReason}`);
+  if (isReplacedStore(directory)) throw new UserError(`cannot use ${directory}: ${clusterReplacedReason}`);
 }

@@ -6,11 +6,11 @@ umask 022
 target=/usr/local/lib/drydock
 link=/usr/local/bin/drydock
 units=/etc/systemd/system
-quorum_seconds_max=60
+check_seconds_max=60
 
 usage() {
   cat <<EOF
-Usage: sh install.sh [--archive FILE] [--require-quorum] [server|agent [FLAGS...]]
+Usage: sh install.sh [--archive FILE] [--force] [server|agent [FLAGS...]]
 
 Installs drydock in $target and links it as $link.
 With "server" or "agent", it also writes that systemd unit and starts it. FLAGS are
@@ -20,9 +20,12 @@ Pods keep running during an upgrade.
 
 The archive is looked for next to this script, unless --archive names it.
 
-If a cluster of three or more servers would have no quorum while this host's server
-restarts, or if that cannot be determined, the script asks on a terminal and warns
-otherwise. With --require-quorum, it changes nothing and exits with status 1.
+The script changes nothing and exits with status 1 if:
+  - the new release rejects this host's data or settings;
+  - a cluster of three or more servers would have no quorum while this one restarts;
+  - the new release would reject the pods of a workload;
+  - a new cluster would start beside a running one.
+--force overrides all but the first. --require-quorum names the default.
 
 Examples:
   sh install.sh server --agent
@@ -142,45 +145,38 @@ replace_program() {
   rm -rf "$staged" "$target.old"
 }
 
-# Fails if the staged program cannot open this host's data. Status 2 is from a release that lacks this check.
-check_directories() {
-  output=$("$staged/bin/drydock" install-check directories 2>&1) || [ $? = 2 ] ||
+# Fails if the staged program rejects this host's data or settings. Status 2 is from a release that lacks the check.
+require() {
+  output=$("$staged/bin/drydock" install-check "$@" 2>&1) || [ $? = 2 ] ||
     fail "cannot install $version: ${output#drydock: }"
 }
 
-# Returns if this host's server may be stopped.
-check_quorum() {
+# Returns if the check named $1 finds no harm in restarting this host's server with the staged program.
+guard() {
   status=0
-  output=$(timeout $quorum_seconds_max "$staged/bin/drydock" install-check quorum 2>&1 </dev/null) || status=$?
-  unknown='cannot determine whether the quorum needs this server'
-  case $status in
-  0) return ;;
-  2) problem="$unknown: release $version has no such check" ;;
-  3) problem=$output ;;
-  124) problem="$unknown: the servers did not respond within $quorum_seconds_max s" ;;
-  *) problem="$unknown: ${output#drydock: }" ;;
+  output=$(timeout $check_seconds_max "$staged/bin/drydock" install-check "$1" 2>&1 </dev/null) || status=$?
+  case $1:$status in
+  # A release without this check admits all workloads.
+  *:0 | workloads:2) return ;;
+  *:2) problem="failed to check the $1: this release has no such check" ;;
+  *:3) problem=$output ;;
+  *:124) problem="failed to check the $1: the servers did not respond within $check_seconds_max s" ;;
+  *) problem="failed to check the $1: ${output#drydock: }" ;;
   esac
-  unchanged='Nothing was changed: repair the servers that "drydock status" names, and run this script again'
-  [ -z "$requires_quorum" ] || fail "$problem. $unchanged"
-  printf 'install.sh: warning: %s\n' "$problem" >&2
-  [ -t 0 ] || return 0
-  # The question must be visible even if the output goes to a file.
-  question='The cluster may have no quorum until this server is back. Stop it anyway? [y/N] '
-  printf %s "$question" 2>/dev/null >/dev/tty || printf %s "$question" >&2
-  read -r answer || answer=
-  case $answer in
-  [yY] | [yY][eE][sS]) ;;
-  *) fail "cancelled. $unchanged" ;;
-  esac
+  [ -n "$force" ] || fail "cannot install $version: $problem
+Nothing was changed. To accept this risk, add --force."
+  printf 'install.sh: continuing because of --force: %s\n' "$problem" >&2
 }
 
 main() {
+  force=
   requires_quorum=
   source=
   role=
   while [ $# -gt 0 ] && [ -z "$role" ]; do
     case $1 in
     server | agent) role=$1 ;;
+    --force) force=--force ;;
     --require-quorum) requires_quorum=true ;;
     --archive=*) source=${1#*=} ;;
     --archive)
@@ -196,9 +192,11 @@ main() {
   for argument; do
     case $argument in
     -h | --help) usage && exit ;;
-    --require-quorum) fail "--require-quorum must come before \"$role\"" 2 ;;
+    --force | --require-quorum) fail "$argument must come before \"$role\"" 2 ;;
     esac
   done
+  [ -z "$force" ] || [ -z "$requires_quorum" ] || fail '--force cannot be used with --require-quorum' 2
+  [ "$role" != server ] || set -- "$@" $force
 
   [ "$(uname -s)" = Linux ] || fail "drydock needs Linux, but this host runs $(uname -s)"
   [ "$(id -u)" = 0 ] || fail "installing to $target requires root: run this script with sudo"
@@ -227,7 +225,7 @@ main() {
   stage
   # Nothing has changed so far, and a mistake in the flags or the configuration file leaves it that way.
   [ -z "$role" ] || "$staged/bin/drydock" "$role" "$@" --systemd --check-config >/dev/null
-  check_directories
+  require directories
   sync_disk "$staged"
 
   # A running process loads code on demand, so it must stop before its files are replaced. Its pods keep running.
@@ -235,10 +233,18 @@ main() {
   for each in agent server; do
     has_systemd && [ -e "$units/drydock-$each.service" ] || continue
     case $(systemctl is-active drydock-$each) in
-    active | activating) running="drydock-$each $running" ;;
+    active | activating)
+      running="drydock-$each $running"
+      [ "$each" = "$role" ] || require settings $each
+      ;;
     esac
   done
-  case $running in *drydock-server*) check_quorum ;; esac
+  case $running in
+  *drydock-server*)
+    guard quorum
+    guard workloads
+    ;;
+  esac
   # From here on, a lost terminal must not leave the services stopped.
   trap '' HUP
   [ -z "$running" ] || systemctl stop $running

@@ -272,7 +272,8 @@ evictionHard: {memory.available: 1Gi}
 
   it('can be the same on all servers', async () => {
     const text = `server: https://10.0.0.1:6443\ntoken: ${secret}`;
-    expect(await start('server', text, '--node-ip', '10.0.0.1')).not.toHaveProperty('join');
+    await expect(start('server', text, '--node-ip', '10.0.0.1')).rejects.toThrow('add --cluster-init');
+    expect(await start('server', text, '--node-ip', '10.0.0.1', '--cluster-init')).not.toHaveProperty('join');
     expect(await start('server', text, '--node-ip', '10.0.0.2')).toHaveProperty(
       'join',
       'https://10.0.0.1:6443',

@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto';
+import { once } from 'node:events';
 import {
   cpSync,
   existsSync,
@@ -10,10 +11,11 @@ import {
   rmSync,
   writeFileSync,
 } from 'node:fs';
+import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 
 import { encodeUtf8 } from '../../../src/base/bytes.ts';
 import { encodeKeyring, keyringKey } from '../../../src/cluster/encryption/keyring.ts';
@@ -32,12 +34,14 @@ import { deriveKeyEncryptionKey } from '../../../src/host/pki/key-encryption-key
 import { openServer } from '../../../src/host/server/open-server.ts';
 import { MemoryBackend } from '../../../src/mvcc/memory-backend.ts';
 import { Store } from '../../../src/mvcc/store.ts';
+import { freePort } from '../../free-port.ts';
 import { contentsOf, fingerprint, scratch, withStore } from './fixtures.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'drydock-restore-'));
 afterAll(() => rmSync(root, { recursive: true }));
 
-const server = { name: 'new', advertiseAddress: '127.0.0.1' };
+const [oldPeerPort, newPeerPort] = [await freePort(), await freePort()];
+const server = { name: 'new', advertiseAddress: '127.0.0.1', peerPort: newPeerPort };
 const tokenKey = ({ id }) => `/registry/secrets/kube-system/bootstrap-token-${id}`;
 
 /** Creates a first server's files, and snapshots with and without keys of a store that has join tokens. */
@@ -65,7 +69,10 @@ async function createCluster(name) {
     if (i === 300) store.deleteRange({ key: tokenKey(token) });
   }
   put(tokenKey(later), joinTokenSecret(later, 'server'));
-  backend.setValue('member/1', encodeUtf8(JSON.stringify({ id: '1', name: 'old' })));
+  backend.setValue(
+    'member/1',
+    encodeUtf8(JSON.stringify({ id: '1', name: 'old', peerUrls: [`https://127.0.0.1:${oldPeerPort}`] })),
+  );
   backend.commit();
   const [sealed, bare] = [join(root, `${name}.db`), join(root, `${name}-bare.db`)];
   await writeSnapshot(sealed, backend, 'c1', await createSeal(keys, pinOf(keys.ca), [token, later]));
@@ -86,7 +93,7 @@ let ours, theirs, restored;
 beforeAll(async () => {
   [ours, theirs] = await Promise.all([createCluster('ours'), createCluster('theirs')]);
   restored = join(root, 'restored');
-  await restoreServer(restored, ours.sealed, { token: ours.later, server });
+  await restoreServer(restored, ours.sealed, { token: ours.later, server, replace: true });
 });
 
 /** Returns a server of `ours` that has a store. */
@@ -165,6 +172,57 @@ describe('a restore on an empty host', () => {
   });
 });
 
+describe('a restore beside the original', () => {
+  const replacedIn = (directory) => withStore(directory, ({ backend }) => readReplaced(backend).has('c1'));
+  const versionOf = (directory) => JSON.parse(readFileSync(join(directory, 'server.json'), 'utf8')).version;
+
+  /** Lets a program that is no server listen at the peer address of the original. */
+  async function occupyOriginal() {
+    const listener = createServer((socket) => socket.destroy()).listen(oldPeerPort, '127.0.0.1');
+    onTestFinished(() => new Promise((resolve) => listener.close(resolve)));
+    await once(listener, 'listening');
+  }
+
+  it('is a copy that never stops the original, also when it is repeated', async () => {
+    await occupyOriginal();
+    const directory = join(scratch(), 'server');
+    for (const token of [ours.token, undefined]) {
+      const { config } = await restoreServer(directory, ours.sealed, { token, server });
+      const peerAddress = { host: '127.0.0.1', port: oldPeerPort };
+      expect(config.copyOf).toEqual({ id: 'c1', servers: [{ name: 'old', peerAddress }] });
+      expect((await openServer(directory, {})).config.copyOf).toEqual(config.copyOf);
+      expect([await replacedIn(directory), versionOf(directory)]).toEqual([false, 8]);
+    }
+  });
+
+  it.each([
+    ['--replace', { server, replace: true }],
+    ["the address of the original's server", { server: { ...server, peerPort: oldPeerPort } }],
+  ])('replaces it with %s, but needs --force while it may be running', async (_, flags) => {
+    await occupyOriginal();
+    const [directory, options] = [join(scratch(), 'server'), { ...flags, token: ours.token }];
+    await expect(restoreServer(directory, ours.sealed, options)).rejects.toThrow(
+      /old may be running .* Nothing was changed.* add --force/,
+    );
+    expect(existsSync(directory)).toBe(false);
+    const { config } = await restoreServer(directory, ours.sealed, { ...options, force: true });
+    expect([config.copyOf, await replacedIn(directory)]).toEqual([undefined, true]);
+  });
+
+  it('replaces the original with a snapshot of its copy', async () => {
+    const directory = join(scratch(), 'server');
+    const { config } = await restoreServer(directory, ours.sealed, { token: ours.token, server });
+    const path = join(scratch(), 'copy.db');
+    const seal = await createSeal(readClusterKeys(config), pinOf(ours.keys.ca), [ours.token]);
+    await withStore(directory, ({ backend }) => writeSnapshot(path, backend, 'c2', seal));
+    expect(readFileSync(path, 'latin1')).toContain('"format":6');
+    expect((await restoreServer(directory, path, { server: {} })).config.copyOf).toEqual(config.copyOf);
+    await restoreServer(directory, path, { server: {}, replace: true });
+    expect((await openServer(directory, {})).config.copyOf).toBeUndefined();
+    expect([await replacedIn(directory), versionOf(directory)]).toEqual([true, 7]);
+  });
+});
+
 describe('a restore on an existing server', () => {
   it.each(['sealed', 'bare'])(
     'needs no token for a %s snapshot, and keeps the previous store',
@@ -210,9 +268,9 @@ describe('a restore on an existing server', () => {
       [join(root, 'missing'), undefined, 'failed to read'],
       [edited(ours.sealed, 'oursx', 'OURSx'), ours.token, 'was modified after it was saved'],
       [
-        edited(ours.sealed, '"format":5', '"format":6'),
+        edited(ours.sealed, '"format":5', '"format":7'),
         ours.token,
-        'has snapshot format version 6, from a newer release',
+        'has snapshot format version 7, from a newer release',
       ],
       [edited(ours.sealed, '"tokenSlots"', '"tokenSlotz"'), ours.token, 'malformed snapshot'],
       [edited(ours.bare, /x{500}/, ''), undefined, 'malformed snapshot'],
@@ -265,6 +323,7 @@ describe('a restore on an existing server', () => {
     );
     const { config } = await restoreServer(directory, theirs.sealed, {
       force: true,
+      replace: true,
       token: theirs.token,
       server,
     });
@@ -272,6 +331,8 @@ describe('a restore on an existing server', () => {
     const kept = readdirSync(directory).find((name) => name.startsWith('files-replaced-'));
     expect(readFileSync(join(directory, kept, 'pki/ca.key'), 'utf8')).toBe(ours.keys.authorityKey);
     expect(readFileSync(join(directory, 'server-token'), 'utf8')).toContain(theirs.token.secret);
+    const earlierToken = `server-token-${ours.token.pin.slice(0, 8)}-${ours.token.id}`;
+    expect(readFileSync(join(directory, earlierToken), 'utf8')).toBe(`${formatJoinToken(ours.token)}\n`);
     expect(readdirSync(join(directory, 'manifests'))).toEqual(['app.yaml']);
   });
 
@@ -337,6 +398,7 @@ it.each([
   const path = join(scratch(), 'snapshot.db');
   await writeSnapshot(path, new MemoryBackend(), 'c1', seal);
   expect(readFileSync(path, 'latin1')).toContain(`"format":${format}`);
-  const { config } = await restoreServer(join(scratch(), 'server'), path, { token: ours.token, server });
+  const options = { token: ours.token, server, replace: true };
+  const { config } = await restoreServer(join(scratch(), 'server'), path, options);
   expect(readClusterKeys(config).settings).toEqual(settings);
 });

@@ -25,9 +25,12 @@ export const serverIdentitySettings = {
     isFirstStartOnly,
   }),
   server: optional(serverUrl, 'used if --join is not set, as in k3s', { isFirstStartOnly }),
-  'cluster-init': toggle('start a new cluster, as in k3s; this is the default without --join', {
-    isFirstStartOnly,
-  }),
+  'cluster-init': toggle(
+    'start a new cluster; needed only if `server` or `join` in the configuration file names this host',
+    {
+      isFirstStartOnly,
+    },
+  ),
   token: optional(
     secret('token'),
     "to join, a token from `drydock token create --server`, or the first server's --token; on the first server, a secret of at least 16 characters with which other hosts can join",
@@ -78,12 +81,18 @@ export const serverIdentitySettings = {
 export const serverIdentity = group('Cluster', serverIdentitySettings, async (values, context) => {
   const { join, server, clusterInit, token: _token, tokenFile: _file, ...others } = values;
   const [flag, url] = join === undefined ? ['server', server] : ['join', join];
-  // One file may serve all hosts, or this host's agent too. The server that it names starts the cluster.
+  // One file may serve all hosts, or this host's agent too. The server that it names does not join.
   const isNamed = url !== undefined && context.sourceOf(flag) === 'file' && (await isThisServer(url, values));
   const identity = loadIdentity('server', values, context);
   const joins = url !== undefined && !isNamed;
   if (!holds('server', identity.dataDir)) {
     if (!joins || identity.token === undefined) rejectMissingData('server', identity.dataDir);
+    // The file is the same after a reinstallation, so it cannot show that the cluster is new.
+    if (isNamed && !clusterInit) {
+      throw usageError(
+        `--${flag} names this host, which has no server yet: to start a new cluster, add --cluster-init; to join an existing one, add --join with the address of another server`,
+      );
+    }
     const named = isNamed ? parseServerUrl('--join', url).host : 'localhost';
     // The other hosts will use this address, which need not be that of the default route.
     if (named !== 'localhost' && isRoutable(named))

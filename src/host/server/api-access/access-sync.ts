@@ -27,8 +27,9 @@ import { isDue } from '../../pki/node-certificate-files.ts';
 import type { ServerConfig } from '../../supervisor/cluster-plan.ts';
 import { ensureServerCertificates, writeServerKubeconfig } from '../server-files.ts';
 import {
+  accessConfigMap as configMap,
   inheritedEntries,
-  parseAccessEntry,
+  parseAccessEntries,
   readApiAccess,
   sharedNamesOf,
   virtualIpOf,
@@ -40,7 +41,6 @@ import { chooseFront, probeName } from './front.ts';
 import { VirtualIpSet } from './virtual-ip-set.ts';
 import { locateForServer, locateVirtualIp } from './virtual-ip.ts';
 
-const configMap = { namespace: 'kube-system', name: 'drydock-api-access' };
 /** Changes of the membership and of DNS records cause no event. */
 const resyncMillis = 10_000;
 /** How long a shutdown waits for the virtual IP to be handed over. Without a quorum, that cannot succeed. */
@@ -174,11 +174,11 @@ export class AccessSync {
           };
           const published = informer.lister.list()[0]?.data;
           // Without the ConfigMap, keep the known entries until the other servers have published theirs again.
-          const entries = published === undefined ? this.#access.entries : parseEntries(published);
+          const entries = published === undefined ? this.#access.entries : parseAccessEntries(published);
           const members = (await this.#fetchMembers(platform, failures)) ?? this.#access.members;
           const inherited = inheritedEntries(entries, this.#config.name, [this.#own, this.#previous]);
           await update({ ...this.#access, entries: { ...entries, ...inherited }, members });
-          if (!isDeepStrictEqual(parseEntries(published ?? {})[this.#config.name], this.#own))
+          if (!isDeepStrictEqual(parseAccessEntries(published ?? {})[this.#config.name], this.#own))
             await this.#publish(client, { ...inherited, [this.#config.name]: this.#own });
           for (const key of Object.keys(inherited))
             logger.info('kept the API names of an earlier server of this name', {
@@ -213,7 +213,8 @@ export class AccessSync {
     const names = sharedNamesOf({ entries, members });
     const virtualIp = virtualIpOf({ entries, members });
     const isOnSubnet = virtualIp !== undefined && typeof locateVirtualIp(virtualIp) !== 'string';
-    const front = isOnSubnet ? virtualIp : names.find((name) => name === found.front);
+    const shared = isOnSubnet ? virtualIp : names.find((name) => name === found.front);
+    const front = this.#isCopy ? undefined : shared;
     if (front !== found.front) this.#isFrontShared = false;
     const access = { entries, members, ...(front !== undefined && { front }) };
     // Compare with the file, because it may have been damaged since the last call.
@@ -271,7 +272,7 @@ export class AccessSync {
     const access = this.#access;
     const names = sharedNamesOf(access);
     const usesVirtualIp = access.front !== undefined && access.front === virtualIpOf(access);
-    if (names.length === 0 || usesVirtualIp || this.#isFrontShared) return access;
+    if (names.length === 0 || usesVirtualIp || this.#isFrontShared || this.#isCopy) return access;
     const { apiListen } = this.#config;
     const ca = this.#readCa();
     const front = await chooseFront(
@@ -285,6 +286,7 @@ export class AccessSync {
   }
 
   #checkVirtualIp(platform: Platform): void {
+    if (this.#isCopy) return;
     const address = virtualIpOf(this.#access);
     const located = address === undefined ? undefined : locateForServer(this.#config, address);
     if (typeof located === 'string')
@@ -297,6 +299,11 @@ export class AccessSync {
       );
   }
 
+  /** The names and the virtual IP of a restored copy lead to its original. */
+  get #isCopy(): boolean {
+    return this.#config.copyOf !== undefined;
+  }
+
   #readCa(): string {
     return readFileSync(join(this.#config.pkiDirectory, tlsFiles.ca), 'utf8');
   }
@@ -306,13 +313,4 @@ export class AccessSync {
     if (this.#lastWarning !== `${message} ${problem}`) logger.warn(message, { problem });
     this.#lastWarning = `${message} ${problem}`;
   }
-}
-
-function parseEntries(data: Readonly<Record<string, string>>): ApiAccess['entries'] {
-  return Object.fromEntries(
-    Object.entries(data).flatMap(([name, json]) => {
-      const entry = parseAccessEntry(json);
-      return entry === undefined ? [] : [[name, entry]];
-    }),
-  );
 }

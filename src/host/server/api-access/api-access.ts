@@ -12,7 +12,7 @@ import { join } from 'node:path';
 
 import type { JSONSchemaType } from 'ajv';
 
-import { listOf, mapOf } from '../../../api/formats/json.ts';
+import { listOf, mapOf, textOf } from '../../../api/formats/json.ts';
 import { dnsSubdomainProblems } from '../../../api/validation/names.ts';
 import { formatIp, parseStrictIp } from '../../../base/ip.ts';
 import { compareStrings } from '../../../base/order.ts';
@@ -23,6 +23,7 @@ import { ConsoleLogger } from '../../../platform/os/console-logger.ts';
 import { writeConfig } from '../../files/config-file.ts';
 import { readConfig } from '../../files/read-config.ts';
 
+export const accessConfigMap = { namespace: 'kube-system', name: 'drydock-api-access' };
 const accessFile = 'api-access.json';
 /** Keeps the certificate well below the size that TLS clients accept. */
 export const namesMax = 100;
@@ -110,6 +111,16 @@ export function parseCertificateName(name: string): string | undefined {
 
 export function parseVirtualIp(address: string): string | undefined {
   return parseStrictIp(address)?.length === 4 ? address : undefined;
+}
+
+/** Parses the data of the ConfigMap, without its invalid entries. */
+export function parseAccessEntries(data: Readonly<Record<string, unknown>>): ApiAccess['entries'] {
+  return Object.fromEntries(
+    Object.entries(data).flatMap(([name, json]) => {
+      const entry = parseAccessEntry(textOf(json));
+      return entry === undefined ? [] : [[name, entry]];
+    }),
+  );
 }
 
 /** Parses an entry of the ConfigMap, which an administrator may have edited. Returns undefined if it is invalid. */

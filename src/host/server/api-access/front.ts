@@ -48,8 +48,11 @@ export async function chooseFront(
   return best && { name: best.name, isShared: best === shared };
 }
 
-/** Makes TLS handshakes with the addresses of a name, and returns those that the cluster CA `ca` verifies. */
-export async function probeName({ host, port }: Address, ca: string): Promise<readonly Reached[]> {
+/** Makes TLS handshakes with the addresses of a name, and returns those that the cluster CA `ca` verifies. Without `ca`, any certificate counts. */
+export async function probeName(
+  { host, port }: Address,
+  ca: string | undefined,
+): Promise<readonly Reached[]> {
   const found = await lookup(host, { all: true }).catch(() => []);
   // A loopback address is of no use in a copy of the kubeconfig.
   const addresses = found.map(({ address }) => address).filter((address) => !/^(127\.|::1$)/.test(address));
@@ -67,12 +70,17 @@ export async function probeName({ host, port }: Address, ca: string): Promise<re
 }
 
 /** Returns the common name of the certificate at `address`, or undefined if there is no valid one for `name`. */
-function handshake(address: Address, name: string, ca: string): Promise<string | undefined> {
+function handshake(address: Address, name: string, ca: string | undefined): Promise<string | undefined> {
   return new Promise((resolve) => {
-    const socket = connect({ ...address, ca, ...(isIP(name) === 0 && { servername: name }) });
+    const socket = connect({
+      ...address,
+      ca,
+      rejectUnauthorized: ca !== undefined,
+      ...(isIP(name) === 0 && { servername: name }),
+    });
     const deadline = setTimeout(() => socket.destroy(), handshakeMillisMax);
     socket.once('secureConnect', () => {
-      resolve(String(socket.getPeerCertificate().subject.CN));
+      resolve(String(socket.getPeerCertificate().subject?.CN));
       socket.end();
     });
     socket.resume().on('error', () => {});

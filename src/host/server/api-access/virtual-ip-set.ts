@@ -127,6 +127,8 @@ export class VirtualIpSet {
   }
 
   #listAddresses(): readonly VirtualAddress[] {
+    // The addresses in a restored copy's objects belong to its original.
+    if (this.#server.config.copyOf !== undefined) return [];
     const access = this.#server.access();
     const apiIp = virtualIpOf(access);
     const ofPool = [...new Set(must(this.#services).list().flatMap(byVirtualIp))]
