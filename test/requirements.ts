@@ -244,12 +244,12 @@ export const requirements = {
   },
   archive: {
     after: ['node-versions'],
-    probe: () => areCached('runc/bin/LICENSE'),
-    description: "conda-forge's runc, for the release archive",
+    probe: () => areCached('runc/bin/original'),
+    description: 'a patched runc, for the release archive',
     remedy: 'run .ci/fetch-runc',
   },
   arm64: {
-    probe: () => areCached('arm64'),
+    probe: () => areCached('arm64', 'runc-arm64/bin/original'),
     description: 'Node.js and runc for ARM64',
     remedy: 'run .ci/fetch-arm64',
   },

@@ -29,7 +29,7 @@ export const shippedPrograms = {
 /** They need the requirement `arm64`. */
 export const arm64Programs = {
   node: join(toolCache, 'arm64/package/bin/node'),
-  runc: join(toolCache, 'arm64/usr/sbin/runc'),
+  runc: join(toolCache, 'runc-arm64/bin/original'),
 };
 
 /** Returns the directory with the release of this build. It needs the requirement `archive`. */

@@ -6,8 +6,15 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 
 import { buildRelease } from '../../src/tools/release/archive.js';
-import { readArchitecture } from '../../src/tools/release/elf.js';
-import { inspectRunc } from '../../src/tools/release/programs.js';
+import {
+  dynamicTag,
+  entryOffsets,
+  readArchitecture,
+  readNeededVersions,
+  readSections,
+  sectionType,
+} from '../../src/tools/release/elf.js';
+import { copyRunc, inspectRunc } from '../../src/tools/release/programs.js';
 import { runCommand } from '../e2e/live-cluster.ts';
 import { requires } from '../requirements.ts';
 import { toolCache } from '../tools.ts';
@@ -30,6 +37,7 @@ describe('the release archive', { ...requires('archive'), timeout: 300_000 }, ()
     execFileSync('sh', ['-c', unpack, await currentArchive()], { cwd: directory });
     mkdirSync(join(directory, 'old'));
     writeFileSync(join(directory, 'old/runc'), '#!/bin/sh\necho runc version 1.1.5\n', { mode: 0o755 });
+    writeFileSync(join(directory, 'old/limited'), '#!/bin/sh\necho runc version 1.4.1\n', { mode: 0o755 });
     writeFileSync(join(directory, 'old/LICENSE'), 'a licence');
     writeFileSync(join(directory, 'old/truncated'), readFileSync('/bin/true').subarray(0, 4096));
   }, 300_000);
@@ -46,10 +54,23 @@ describe('the release archive', { ...requires('archive'), timeout: 300_000 }, ()
     expect(stdout).not.toContain('pod limits will not be enforced');
   });
 
-  it("has a runc that loads no library from the build machine's directories", () => {
-    const librariesOf = (path) => execFileSync('ldd', [path], { encoding: 'utf8' });
-    expect(librariesOf(shippedPrograms.runc)).toContain('/runc/lib/');
-    expect(librariesOf(join(directory, 'libexec/runc'))).not.toContain('/runc/lib/');
+  it('has a runc that needs no library from the build machine, and no newer glibc than hosts have', () => {
+    const file = readFileSync(join(toolCache, 'runc/bin/original'));
+    // The debug entry becomes a search path, as a program from a conda environment has one.
+    const dynamic = readSections(file).find(({ type }) => type === sectionType.dynamic);
+    const entry = entryOffsets(dynamic).find((each) => file.readBigUInt64LE(each) === dynamicTag.debug);
+    file.writeBigUInt64LE(dynamicTag.runpath, entry);
+    writeFileSync(join(directory, 'old/foreign'), file);
+    copyRunc(join(directory, 'adapted'), process.arch, join(directory, 'old/foreign'));
+    const adapted = readFileSync(join(directory, 'adapted/libexec/runc'));
+    expect(adapted.readBigUInt64LE(entry)).toBe(dynamicTag.debug);
+    expect(readNeededVersions(adapted).map(({ name }) => name)).not.toContain('GLIBC_2.38');
+
+    file.write('GLIBC_2.99', file.indexOf('GLIBC_2.34'));
+    writeFileSync(join(directory, 'old/foreign'), file);
+    expect(() => copyRunc(join(directory, 'adapted'), process.arch, join(directory, 'old/foreign'))).toThrow(
+      'it needs GLIBC_2.99',
+    );
   });
 
   it('has the given Node.js, and only the native modules that it loads', () => {
@@ -105,11 +126,16 @@ describe('the release archive', { ...requires('archive'), timeout: 300_000 }, ()
     ['a truncated program', () => ({ node: join(directory, 'old/truncated') }), 'it is truncated'],
     ['an unmaintained Node.js', () => ({ node: join(toolCache, 'node/20/bin/node') }), 'ended on 2026-04-30'],
     ['a runc with a severe escape', () => ({ runc: join(directory, 'old/runc') }), '31133 (high severity)'],
+    [
+      'a runc with a limited escape',
+      () => ({ runc: join(directory, 'old/limited') }),
+      /41579.*Debian experimental/,
+    ],
     ['another program as Node.js', () => ({ node: '/bin/true' }), 'it is not Node.js for Linux'],
     ['another program as runc', () => ({ runc: '/bin/true' }), '--version prints'],
     ['a directory as runc', () => ({ runc: directory }), 'it is not a file'],
   ])('is not built with %s', (_, programs, message) => {
-    const options = { ...shippedPrograms, ...programs(), strict: true };
+    const options = { ...shippedPrograms, ...programs() };
     expect(() => buildRelease(join(directory, 'refused'), options)).toThrow(message);
   });
 });

@@ -15,12 +15,12 @@ import { describeEscapes, findEscapes } from '../../kubelet/runtime/oci/oci-vers
 import { packageComponent, programComponents, sbomFile, writeSbom } from '../build/sbom.js';
 import { copyDependencies } from './dependencies.js';
 import { endOfLifeWarning } from './node-support.js';
-import { copyNode, copyRunc } from './programs.js';
+import { copyNode, copyRunc, runcRemedy } from './programs.js';
 import { ReleaseError } from './release-error.js';
 
 const root = join(import.meta.dirname, '../../..');
 const program = 'dist/program/cli/drydock.js';
-const checksumFile = 'SHA256SUMS';
+export const checksumFile = 'SHA256SUMS';
 
 /**
  * Replaces the first line of the program. It is both a shell script, which starts the archive's Node.js with the name
@@ -35,10 +35,7 @@ const launcher = `#!/bin/sh
  * @param {string} output
  * @param {{ gzipLevel?: number, arch?: string, node?: string, runc?: string, strict?: boolean }} options
  */
-export function buildRelease(
-  output,
-  { gzipLevel = 6, arch = process.arch, node, runc, strict = false } = {},
-) {
+export function buildRelease(output, { gzipLevel = 6, arch = process.arch, node, runc, strict = true } = {}) {
   const { version, files } = readJson('package.json');
   const name = `drydock-${version}-linux-${arch}`;
   const [archive, script] = [join(output, `${name}.tar.gz`), join(output, 'install.sh')];
@@ -94,7 +91,7 @@ function expandPattern(pattern) {
 }
 
 /**
- * Returns the warnings about the versions of the included programs. With `strict`, throws the serious ones.
+ * Returns the known faults of the included programs. With `strict`, throws them.
  *
  * @param {{ node: string, runc: string }} versions
  * @param {boolean} strict
@@ -102,12 +99,10 @@ function expandPattern(pattern) {
 function checkVersions({ node, runc }, strict) {
   const endOfLife = endOfLifeWarning(node, new Date());
   const escapes = findEscapes('runc', runc);
-  const warnings = endOfLife === undefined ? [] : [endOfLife];
-  if (escapes.length > 0)
-    warnings.push(`runc ${runc} has ${describeEscapes(escapes)}: pass a fixed version with --runc PATH`);
-  if (strict && (endOfLife !== undefined || escapes.some(({ isSevere }) => isSevere)))
-    throw new ReleaseError(['--strict does not allow this archive:', ...warnings].join('\n  '));
-  return warnings;
+  const faults = endOfLife === undefined ? [] : [endOfLife];
+  if (escapes.length > 0) faults.push(`runc ${runc} has ${describeEscapes(escapes)}: ${runcRemedy}`);
+  if (!strict || faults.length === 0) return faults;
+  throw new ReleaseError(['cannot build the release, unless you pass --no-strict:', ...faults].join('\n  '));
 }
 
 /**

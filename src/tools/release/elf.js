@@ -1,7 +1,13 @@
 /** Reads 64-bit little-endian ELF files. The constants and offsets are those of elf(5). */
 
 const magic = '\x7fELF\x02\x01';
-export const sectionType = { program: 1, dynamic: 6, dynamicSymbols: 11 };
+export const sectionType = {
+  program: 1,
+  dynamic: 6,
+  dynamicSymbols: 11,
+  neededVersions: 0x6f_ff_ff_fe,
+  symbolVersions: 0x6f_ff_ff_ff,
+};
 export const dynamicTag = { needed: 1n, rpath: 15n, debug: 21n, runpath: 29n };
 const writableFlag = 1;
 
@@ -76,6 +82,31 @@ export function readLibraries(file) {
   return entryOffsets(dynamic)
     .filter((entry) => file.readBigUInt64LE(entry) === dynamicTag.needed)
     .map((entry) => readName(names, readWord(file, entry + 8)));
+}
+
+/**
+ * Returns the versions of libraries that a program needs. `entry` is the offset of the `Elf64_Vernaux`, and `index` is
+ * the number by which symbols refer to it.
+ *
+ * @param {Buffer} file
+ */
+export function readNeededVersions(file, sections = readSections(file)) {
+  const needs = sections.find(({ type }) => type === sectionType.neededVersions);
+  if (needs === undefined) return [];
+  const names = file.subarray(sections[needs.link]?.offset);
+  // Both kinds of entries form lists, with the distance to the next one at offset 12.
+  /** @type {(entry: number) => number[]} */
+  const listFrom = (entry) => {
+    const distance = file.readUInt32LE(entry + 12);
+    return distance === 0 ? [entry] : [entry, ...listFrom(entry + distance)];
+  };
+  return listFrom(needs.offset)
+    .flatMap((library) => listFrom(library + file.readUInt32LE(library + 8)))
+    .map((entry) => ({
+      entry,
+      index: file.readUInt16LE(entry + 6),
+      name: readName(names, file.readUInt32LE(entry + 8)),
+    }));
 }
 
 /**

@@ -5,7 +5,7 @@ import { join, resolve } from 'node:path';
 
 import { Command, Option } from 'commander';
 
-import { buildRelease } from './archive.js';
+import { buildRelease, checksumFile } from './archive.js';
 import { ReleaseError } from './release-error.js';
 
 // npm runs a script in the package's directory, and sets INIT_CWD to the caller's.
@@ -22,14 +22,18 @@ const command = new Command('npm run release --')
   )
   .option('--node <path>', 'Node.js to include (default: the one that runs this command)', callerPath)
   .option('--runc <path>', 'runc to include (default: the first on the PATH)', callerPath)
-  .option('--strict', 'refuse an unmaintained Node.js, and a runc with a known escape of high severity')
+  .option('--strict', 'refuse an unmaintained Node.js, and a runc with a known container escape (default)')
+  .option('--no-strict', 'include such programs, for example a runc with backported fixes')
   .parse();
 
 const [directory] = command.processedArgs;
 const output = directory ?? resolve('dist/release');
 try {
-  if (directory === undefined) rmSync(output, { recursive: true, force: true });
-  const { versions, warnings } = buildRelease(output, command.opts());
+  const { archive, script, versions, warnings } = buildRelease(output, command.opts());
+  // An earlier release is removed only now, so that a refusal leaves it in place.
+  const current = new Set([archive, script, join(output, checksumFile)]);
+  for (const path of directory === undefined ? readdirSync(output).map((name) => join(output, name)) : [])
+    if (!current.has(path)) rmSync(path, { recursive: true });
   for (const name of readdirSync(output)) console.log(join(output, name));
   console.error(`The archive contains Node.js ${versions.node} and runc ${versions.runc}.`);
   for (const warning of warnings) console.error(`warning: ${warning}`);

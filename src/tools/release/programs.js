@@ -4,16 +4,21 @@ import { spawnSync } from 'node:child_process';
 import * as fs from 'node:fs';
 import { basename, delimiter, dirname, join, resolve } from 'node:path';
 
-import { isTruncated, readArchitecture, readGoStrings, readLibraries } from './elf.js';
+import { isTruncated, readArchitecture, readGoStrings, readLibraries, readNeededVersions } from './elf.js';
 import { useHostLibraries } from './host-libraries.js';
 import { ReleaseError } from './release-error.js';
 
 /** The shared libraries that every distribution with glibc has. */
 const systemLibrary = /^(ld-linux.*|ld64|lib(c|m|dl|rt|pthread|resolv|gcc_s|stdc\+\+))\.so/;
+/** The newest version of glibc that every supported server has. */
+const glibcMax = 'GLIBC_2.34';
 const versionMillisMax = 60_000;
 const versionLengthMax = 40;
 /** The oldest version of the runtime specification that runc accepts, which can be among its variables too. */
 const ociVersionMin = '1.0.0';
+
+export const runcRemedy =
+  'name a patched runc with --runc PATH, such as .cache/tools/runc/bin/runc, which .ci/fetch-runc takes from Debian experimental, or a static one from https://github.com/opencontainers/runc/releases';
 
 /**
  * Copies Node.js, and returns its version and that of its interface for native modules.
@@ -59,7 +64,7 @@ export function copyNode(tree, arch, path = process.execPath) {
  * @param {string} arch
  */
 export function copyRunc(tree, arch, path = findRunc()) {
-  const remedy = `pass a static build of runc for ${arch}, or conda-forge's, with --runc PATH`;
+  const remedy = `${runcRemedy}, for ${arch}`;
   const runc = resolveProgram(path, remedy);
   // Hosts have libseccomp, because systemd and apt depend on it.
   const file = readProgram(runc, arch, 'libseccomp.so.2', remedy);
@@ -67,6 +72,12 @@ export function copyRunc(tree, arch, path = findRunc()) {
   fs.cpSync(runc, copy);
   fs.chmodSync(copy, 0o755);
   useHostLibraries(copy);
+  // This machine may have a newer glibc than the hosts.
+  const tooNew = readNeededVersions(fs.readFileSync(copy)).find(
+    ({ name }) => /^GLIBC_\d/.test(name) && name.localeCompare(glibcMax, 'en', { numeric: true }) > 0,
+  );
+  if (tooNew !== undefined)
+    throw new ReleaseError(`cannot include ${runc}, because it needs ${tooNew.name}: ${remedy}`);
   const canRun = process.platform === 'linux' && process.arch === arch;
   const { version, problem } = canRun ? runRunc(copy) : inspectRunc(file);
   if (version === undefined) throw new ReleaseError(`cannot include ${runc}, because ${problem}: ${remedy}`);
@@ -111,7 +122,7 @@ function findRunc() {
   const found = [...(process.env['PATH'] ?? '').split(delimiter), '/usr/sbin']
     .map((directory) => join(directory, 'runc'))
     .find((path) => fs.existsSync(path));
-  if (found === undefined) throw new ReleaseError('found no runc to include: name one with --runc PATH');
+  if (found === undefined) throw new ReleaseError(`found no runc to include: ${runcRemedy}`);
   return found;
 }
 

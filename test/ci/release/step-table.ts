@@ -148,11 +148,9 @@ export function listSteps(version: string, archiveFlags: readonly string[]): Ste
     cloneStep(24),
     {
       name: 'archive',
-      about: 'build the release archive with --strict',
+      about: 'build the release archive',
       setup: [['.ci/fetch-runc']],
-      commands: [
-        [...words('npm run release -- --strict --node'), process.execPath, '--runc', runc, ...archiveFlags],
-      ],
+      commands: [[...words('npm run release -- --node'), process.execPath, '--runc', runc, ...archiveFlags]],
     },
     {
       ...machineStep(
