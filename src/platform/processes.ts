@@ -1,3 +1,5 @@
+import type { Address } from './network.ts';
+
 /** Runs programs on this host. The embedded runtime uses it to run containers. */
 export interface Processes {
   /** Changes whenever the host boots. It is absent if the system has no such ID. */
@@ -29,7 +31,21 @@ export interface Processes {
    * if none was started, and also cancels any launch that is still in progress.
    */
   find(directory: string): Promise<DetachedProcess | undefined>;
+  /**
+   * Reports whether the processes of `family` are the ones that accept TCP connections to a local address. It is absent
+   * if programs cannot take each other's ports, as in a simulation.
+   */
+  readonly findListenerOwner?: (address: Address, family: ProcessFamily) => Promise<ListenerOwner>;
 }
+
+export interface ProcessFamily {
+  /** The PIDs of group leaders. Their groups and all descendants belong to the family. */
+  readonly leaders: readonly number[];
+  /** A `NAME=VALUE` in the environment of the other members, such as daemons. */
+  readonly variable: string;
+}
+
+export type ListenerOwner = 'family' | 'other' | 'none';
 
 export interface LaunchSpec extends Pick<ProcessSpec, 'command' | 'environment' | 'workingDirectory'> {
   /** The absolute path of an existing directory that is used only for this program. */

@@ -20,8 +20,8 @@ export function checkRuntimeFeatures(
   );
   if (isRecursive === true && !handlerSupports(features, handler, 'recursiveReadOnlyMounts'))
     missing.push('recursiveReadOnly (needs Linux 5.12, and runc or containerd 2.0)');
-  const profile = appArmorProfileOf(pod, container)?.localhostProfile;
-  if (profile !== undefined && features?.appArmor !== true)
-    missing.push(`the AppArmor profile ${profile} (needs AppArmor, and runc, crun or containerd)`);
+  const { type = 'Unconfined', localhostProfile = type } = appArmorProfileOf(pod, container) ?? {};
+  if (type !== 'Unconfined' && features?.appArmor !== true)
+    missing.push(`the AppArmor profile ${localhostProfile} (needs AppArmor, and runc, crun or containerd)`);
   return missing.length === 0 ? undefined : `this node does not support ${missing.join(', ')}`;
 }

@@ -21,12 +21,16 @@ interface Target extends Address {
   readonly path: string;
 }
 
-/** Sends the GET of a probe or hook, and follows redirects to the same host. Rejects with a NetworkError. */
+/**
+ * Sends the GET of a probe or hook, and follows redirects to the same host. `checkListener` precedes each request.
+ * Rejects with a NetworkError.
+ */
 export async function sendHttpGet(
   { network, clock }: Platform,
   address: Address,
   { path = '/', scheme = 'HTTP', httpHeaders = [] }: HttpGetAction,
   timeoutMillis: number,
+  checkListener?: (address: Address) => Promise<void>,
 ): Promise<HttpGetResult> {
   const headers = {
     'user-agent': 'kube-probe/drydock',
@@ -41,6 +45,7 @@ export async function sendHttpGet(
   try {
     for (let sent = 0; sent < requestsMax; sent++) {
       const { host, port } = target;
+      if (checkListener !== undefined) await checkListener({ host, port });
       const request = { method: 'GET', path: target.path, headers, body: emptyBytes };
       const response = await network.http.request({ host, port }, request, {
         // As in Kubernetes, probes do not verify the server certificate.

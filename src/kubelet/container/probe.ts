@@ -1,5 +1,6 @@
 import type { Container, HttpGetAction, Probe } from '../../api/types/pod.ts';
 import { NetworkError } from '../../platform/errors.ts';
+import type { Address } from '../../platform/network.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { ignoredEvents } from '../../platform/streams.ts';
 import { checkGrpcHealth } from './grpc-health.ts';
@@ -67,18 +68,25 @@ export interface ProbedContainer {
     command: readonly [string, ...string[]],
     timeoutMillis: number,
   ) => Promise<{ readonly exitCode: number | undefined; readonly output: string }>;
+  /** Rejects with a NetworkError if a connection to the pod's address would not reach one of its own processes. */
+  readonly checkListener?: ((address: Address) => Promise<void>) | undefined;
 }
 
 /** Runs the probe once. A failure of the container is returned as an outcome, not thrown. */
 export async function runProbe(
   platform: Platform,
   probe: Probe,
-  { container, podIP, run }: ProbedContainer,
+  { container, podIP, run, checkListener }: ProbedContainer,
 ): Promise<{ readonly outcome: ProbeOutcome; readonly message: string; readonly warning?: string }> {
   const { timeoutMillis } = probeTiming(probe);
   try {
     if (probe.httpGet !== undefined) {
-      const result = await runHttpGet(platform, probe.httpGet, { container, podIP }, timeoutMillis);
+      const result = await runHttpGet(
+        platform,
+        probe.httpGet,
+        { container, podIP, checkListener },
+        timeoutMillis,
+      );
       if (result === undefined) return unknown(`container has no port named ${probe.httpGet.port}`);
       const { status, redirectBody } = result;
       const isSuccess = status >= 200 && status < 400;
@@ -94,12 +102,14 @@ export async function runProbe(
       const { host = podIP } = probe.tcpSocket;
       const port = portOf(probe.tcpSocket.port, container);
       if (port === undefined) return unknown(`container has no port named ${probe.tcpSocket.port}`);
+      if (checkListener !== undefined) await checkListener({ host, port });
       const stream = await platform.network.streams.connect({ host, port }, ignoredEvents, { timeoutMillis });
       stream.destroy();
       return { outcome: 'success', message: 'connected' };
     }
     if (probe.grpc !== undefined) {
       const { port, service = '' } = probe.grpc;
+      if (checkListener !== undefined) await checkListener({ host: podIP, port });
       const problem = await checkGrpcHealth(platform, { host: podIP, port }, service, timeoutMillis);
       return { outcome: problem === undefined ? 'success' : 'failure', message: problem ?? 'serving' };
     }
@@ -120,13 +130,13 @@ export async function runProbe(
 export async function runHttpGet(
   platform: Platform,
   action: HttpGetAction,
-  { container, podIP }: Pick<ProbedContainer, 'container' | 'podIP'>,
+  { container, podIP, checkListener }: Omit<ProbedContainer, 'run'>,
   timeoutMillis: number,
 ): Promise<HttpGetResult | undefined> {
   const host = action.host === undefined || action.host === '' ? podIP : action.host;
   const port = portOf(action.port, container);
   if (port === undefined) return undefined;
-  return await sendHttpGet(platform, { host, port }, action, timeoutMillis);
+  return await sendHttpGet(platform, { host, port }, action, timeoutMillis, checkListener);
 }
 
 function portOf(port: number | string, container: Container): number | undefined {

@@ -1,6 +1,6 @@
 import type { Secret } from '../../api/types/core.ts';
 import type { Container, Pod } from '../../api/types/pod.ts';
-import { runInContainer } from './command.ts';
+import { probedContainerOf } from './probed-container.ts';
 import { checkRuntimeFeatures } from './features.ts';
 import { runHook } from './hooks.ts';
 import type { ContainerResizer } from './resizer.ts';
@@ -141,10 +141,8 @@ export class ContainerStarter {
     const hook = container.lifecycle?.postStart;
     if (hook !== undefined) this.#inPostStart.add(id);
     try {
-      const warning = await runtime.startContainer(id);
+      await runtime.startContainer(id);
       events.record('Normal', 'Started', `Container ${name} started`);
-      if (typeof warning === 'string')
-        events.record('Warning', 'UnsupportedField', `Container ${name} ${warning}`);
     } catch (error) {
       this.#inPostStart.delete(id);
       if (!(error instanceof RuntimeError)) throw error;
@@ -179,12 +177,7 @@ export class ContainerStarter {
 
   async #runPostStart(container: Container, id: string, { podIPs }: PodPlacement): Promise<void> {
     const { platform, runtime } = this.#context;
-    const { clock } = platform;
-    const run = (
-      command: readonly [string, ...string[]],
-      timeoutMillis: number,
-    ): ReturnType<typeof runInContainer> => runInContainer(clock, runtime, id, command, timeoutMillis);
-    const target = { container, podIP: podIPs[0] ?? '', run };
+    const target = probedContainerOf(platform, runtime, { id, container, podIP: podIPs[0] ?? '' });
     const problem = await runHook(platform, container.lifecycle!.postStart!, target, hookMillisMax);
     if (problem === undefined) {
       this.#inPostStart.delete(id);

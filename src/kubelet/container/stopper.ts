@@ -2,8 +2,8 @@ import { allContainers } from '../../api/pods/all-containers.ts';
 import type { Pod } from '../../api/types/pod.ts';
 import type { Timer } from '../../platform/clock.ts';
 import type { Platform } from '../../platform/platform.ts';
-import { runInContainer } from './command.ts';
 import { runHook } from './hooks.ts';
+import { probedContainerOf } from './probed-container.ts';
 import { containFailure } from '../failures.ts';
 import type { PodAction } from '../pod/actions.ts';
 import type { PodEvents } from '../pod/events.ts';
@@ -88,12 +88,7 @@ export class ContainerStopper {
       const container = allContainers(pod.spec).find((each) => each.name === name);
       const hook = reason === 'restartingAll' ? undefined : container?.lifecycle?.preStop;
       if (container !== undefined && hook !== undefined) {
-        const target = {
-          container,
-          podIP,
-          run: (command: readonly [string, ...string[]], timeoutMillis: number) =>
-            runInContainer(clock, this.#runtime, id, command, timeoutMillis),
-        };
+        const target = probedContainerOf(this.#platform, this.#runtime, { id, container, podIP });
         const ended = new AbortController();
         const problem = await Promise.race([
           runHook(this.#platform, hook, target, stopping.graceMillis, ended.signal),

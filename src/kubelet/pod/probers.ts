@@ -1,10 +1,9 @@
 import { allContainers, allContainerStatuses } from '../../api/pods/all-containers.ts';
 import type { Pod } from '../../api/types/pod.ts';
 import type { Platform } from '../../platform/platform.ts';
-import { runInContainer } from '../container/command.ts';
+import { probedContainerOf } from '../container/probed-container.ts';
 import { ContainerProber } from '../container/prober.ts';
 import type { ProbeCount, ProbeListener } from '../container/prober.ts';
-import type { ProbedContainer } from '../container/probe.ts';
 import type { Runtime, RuntimeContainer } from '../runtime/runtime.ts';
 
 /** Manages the probers of one pod, one for each running container. */
@@ -31,17 +30,13 @@ export class PodProbers {
     for (const { id, name, startedAtMillis = Infinity } of running) {
       const container = allContainers(pod.spec).find((candidate) => candidate.name === name);
       if (container === undefined || this.#probers.has(id)) continue;
-      const run: ProbedContainer['run'] = (command, timeoutMillis) =>
-        runInContainer(this.#platform.clock, this.#runtime, id, command, timeoutMillis);
+      const probed = probedContainerOf(this.#platform, this.#runtime, { id, container, podIP });
       const reported = allContainerStatuses(pod.status).find(({ containerID }) =>
         containerID?.endsWith(`//${id}`),
       );
       const ageMillis = Math.max(0, this.#platform.clock.wallMillis() - startedAtMillis);
       const initial = { ageMillis, started: reported?.started === true, ready: reported?.ready === true };
-      this.#probers.set(
-        id,
-        new ContainerProber(this.#platform, { container, podIP, run }, initial, this.#listener),
-      );
+      this.#probers.set(id, new ContainerProber(this.#platform, probed, initial, this.#listener));
     }
   }
 

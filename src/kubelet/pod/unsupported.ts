@@ -1,5 +1,4 @@
 import { mapOf } from '../../api/formats/json.ts';
-import { appArmorPrefix } from '../../api/pods/annotations.ts';
 import {
   fieldRule,
   findingText,
@@ -15,7 +14,15 @@ const blockingRules = podRules.filter(({ blocksPod }) => blocksPod === true);
 const otherRules = podRules.filter(({ blocksPod }) => blocksPod !== true);
 
 const plainProcesses = "not applied, because this node's containers are plain processes";
-const security = fieldRule('securityContext', plainProcesses, hasFields);
+/** These add privileges. The runtime rejects the settings that would confine a container. */
+const security = nestRules(
+  ['securityContext'],
+  [
+    fieldRule('privileged', plainProcesses, (isSet) => isSet === true),
+    ...['runAsUser', 'runAsGroup'].map((path) => fieldRule(path, plainProcesses, (id) => id === 0)),
+    ...['capabilities.add', 'supplementalGroups', 'fsGroup'].map((path) => fieldRule(path, plainProcesses)),
+  ],
+);
 const limits = fieldRule(
   'resources.limits',
   'not fully enforced, because this node cannot use the cgroup controllers for both CPU and memory',
@@ -25,8 +32,8 @@ const limits = fieldRule(
 const unenforcedRules = {
   resources: [limits, ...nestRules(containerLists, [limits])],
   security: [
-    security,
-    ...nestRules(containerLists, [security]),
+    ...security,
+    ...nestRules(containerLists, security),
     fieldRule('dnsConfig', plainProcesses, hasFields),
     fieldRule('hostnameOverride', plainProcesses),
     fieldRule('setHostnameAsFQDN', plainProcesses, (isSet) => isSet === true),
@@ -36,10 +43,6 @@ const unenforcedRules = {
 const contexts = ['securityContext', ...containerLists.map((list) => `${list}.securityContext`)];
 const seLinuxRules = nestRules(contexts, [
   fieldRule('seLinuxOptions', "ignored, because this node's runtime does not use SELinux", hasFields),
-]);
-const noAppArmor = "not applied, because this node's runtime does not use AppArmor";
-const appArmorRules = nestRules(contexts, [
-  fieldRule('appArmorProfile', noAppArmor, (profile) => mapOf(profile)['type'] === 'RuntimeDefault'),
 ]);
 
 const criRules = nestRules(containerLists, [
@@ -56,7 +59,7 @@ export function checkUnsupportedFeatures({ spec }: Pod): string | undefined {
 
 /** Returns a message naming the pod's other fields that this node does not apply, or undefined. */
 export function describeUnappliedFields(
-  { metadata, spec }: Pod,
+  { spec }: Pod,
   isEmbedded: boolean,
   unenforced: RuntimeVersion['unenforced'] = [],
   features?: RuntimeVersion['features'],
@@ -64,13 +67,8 @@ export function describeUnappliedFields(
   const rules = [
     ...otherRules,
     ...(features?.seLinux === true ? [] : seLinuxRules),
-    ...(features?.appArmor === true ? [] : appArmorRules),
     ...unenforced.flatMap((part) => unenforcedRules[part]),
     ...(isEmbedded ? [] : criRules),
   ];
-  const findings = findUnsupported(rules, spec).map(findingText);
-  for (const [key, value] of Object.entries(metadata.annotations ?? {}))
-    if (features?.appArmor !== true && key.startsWith(appArmorPrefix) && value === 'runtime/default')
-      findings.push(`metadata.annotations[${key}]: ${noAppArmor}`);
-  return findings.join('; ') || undefined;
+  return findUnsupported(rules, spec).map(findingText).join('; ') || undefined;
 }

@@ -5,8 +5,9 @@ import { compareStrings } from '../../base/order.ts';
 import { Semaphore } from '../../base/semaphore.ts';
 import { makeDurableDirectory } from '../../platform/durable-directory.ts';
 import { DiskError, ProcessError } from '../../platform/errors.ts';
+import type { Address } from '../../platform/network.ts';
 import type { Platform } from '../../platform/platform.ts';
-import type { DetachedExit, DetachedProcess } from '../../platform/processes.ts';
+import type { DetachedExit, DetachedProcess, ListenerOwner } from '../../platform/processes.ts';
 import { attachTo } from './attachment.ts';
 import { launchContainer } from './container-launch.ts';
 import { ContainerLog, defaultLogBounds } from './container-log.ts';
@@ -197,6 +198,15 @@ export class EmbeddedRuntime implements Runtime {
     return Promise.resolve(hasOwn ? sandbox.namespacePath : undefined);
   }
 
+  async findListenerOwner(containerId: string, address: Address): Promise<ListenerOwner | undefined> {
+    const sandbox = this.#sandboxes.get(this.#containers.get(containerId)?.sandboxId ?? '');
+    if (sandbox?.ip !== address.host || sandbox.namespacePath !== undefined) return undefined;
+    if (sandbox.config.host?.network === true) return undefined;
+    const leaders = sandbox.containers.flatMap(({ id }) => this.#running.get(id)?.program.pid ?? []);
+    const family = { leaders, variable: `POD_IP=${sandbox.ip}` };
+    return await this.#platform.processes.findListenerOwner?.(address, family);
+  }
+
   listPodSandbox(): Promise<readonly PodSandbox[]> {
     const sandboxes = [...this.#sandboxes.values()].toSorted((a, b) => compareStrings(a.id, b.id));
     return Promise.resolve(sandboxes.map(publicSandbox));
@@ -268,11 +278,11 @@ export class EmbeddedRuntime implements Runtime {
     return container.id;
   }
 
-  async startContainer(containerId: string): Promise<string | undefined> {
-    return await this.#starts.run(() => this.#start(containerId));
+  async startContainer(containerId: string): Promise<void> {
+    await this.#starts.run(() => this.#start(containerId));
   }
 
-  async #start(containerId: string): Promise<string | undefined> {
+  async #start(containerId: string): Promise<void> {
     const { clock, disk, processes } = this.#platform;
     const container = this.#container(containerId);
     const { config, imageMounts = [] } = container;
@@ -285,12 +295,9 @@ export class EmbeddedRuntime implements Runtime {
     const runDirectory = this.#runDirectory(container);
     await disk.makeDirectory(runDirectory);
     let program: DetachedProcess;
-    let warning: string | undefined;
     try {
       const plan = await this.#plan(container, sandbox, { config, imageMounts });
-      const prepared = await this.#options.isolation.prepare(plan);
-      const { launch, handle } = prepared;
-      warning = prepared.warning;
+      const { launch, handle } = await this.#options.isolation.prepare(plan);
       container.state = 'Running';
       container.bootId = processes.bootId;
       container.startedAtMillis = clock.wallMillis();
@@ -315,7 +322,6 @@ export class EmbeddedRuntime implements Runtime {
     if (container.place.oci !== undefined) container.user = await readBundleUser(disk, runDirectory);
     this.#follow(container, program, ContainerLog.begin({ ...this.#logOptions(container), program }));
     this.#notify(sandbox);
-    return warning;
   }
 
   async stopContainer(containerId: string, timeoutMillis: number): Promise<void> {

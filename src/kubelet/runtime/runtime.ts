@@ -1,7 +1,8 @@
 import type { Container, PodSpec } from '../../api/types/pod.ts';
 import type { ContainerUser, SeLinuxOptions } from '../../api/types/pod.ts';
 import { compareStrings } from '../../base/order.ts';
-import type { ChildProcess, ProcessSpec } from '../../platform/processes.ts';
+import type { Address } from '../../platform/network.ts';
+import type { ChildProcess, ProcessSpec, ListenerOwner } from '../../platform/processes.ts';
 import type { RuntimeFeatures } from './features.ts';
 
 /**
@@ -28,6 +29,11 @@ export interface Runtime {
   listPodSandbox(): Promise<readonly PodSandbox[]>;
   /** Returns the path of the sandbox's network namespace, or undefined if it has none or does not exist. */
   networkPath(sandboxId: string): Promise<string | undefined>;
+  /**
+   * Reports whether it is the container's pod that listens on `address`. It returns undefined, or is absent, unless that
+   * is the address of a pod which shares the host's ports without `hostNetwork`.
+   */
+  findListenerOwner?(containerId: string, address: Address): Promise<ListenerOwner | undefined>;
 
   /**
    * Returns the reference of an image, pulling it if it is not present. Rejects with 'ImagePull' on failure.
@@ -51,9 +57,9 @@ export interface Runtime {
   updateContainerResources(containerId: string, resources: ContainerResources): Promise<void>;
   /**
    * Starts a created container. Rejects with 'StartFailed' if its process cannot start, and the container is
-   * then Exited. Resolves with a warning if the container runs differently than its image specifies.
+   * then Exited.
    */
-  startContainer(containerId: string): Promise<string | void>;
+  startContainer(containerId: string): Promise<void>;
   /**
    * Sends the stop signal, then SIGKILL after `timeoutMillis` (immediately for 0). Resolves when the
    * container has exited. A later call may shorten the timeout but never extends it.
@@ -99,8 +105,8 @@ export interface RuntimeVersion {
   readonly runtimeName: string;
   readonly runtimeVersion: string;
   /**
-   * Parts of ContainerConfig that the runtime accepts but does not enforce, because nearly every pod sets
-   * them and most work without them. The runtime rejects all other unsupported settings.
+   * Parts of ContainerConfig that the runtime accepts but does not enforce: limits, which nearly every pod
+   * sets, and the security settings that only add privileges. The runtime rejects all other unsupported settings.
    */
   readonly unenforced?: readonly ('resources' | 'security')[];
   readonly features?: RuntimeFeatures | undefined;

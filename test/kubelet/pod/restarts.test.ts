@@ -6,7 +6,7 @@ import { withSimulatedKubelet } from '../kubelet-fixture.ts';
 import { openEmbedded } from '../runtime/embedded.ts';
 
 const runtime = EmbeddedRuntime.prototype;
-const { createContainer, listContainers, startContainer } = runtime;
+const { createContainer, listContainers } = runtime;
 
 afterEach(() => void vi.restoreAllMocks());
 
@@ -192,18 +192,6 @@ it('starts a container that the previous agent recorded but never launched, and 
     });
     await until('started', () => container('job')?.containerID);
     expect(container('job')).toMatchObject({ restartCount: 0, state: { running: {} } });
-  }));
-
-it("records the runtime's warning about a container that it has started", () =>
-  withSimulatedKubelet(async ({ api, apply, until }) => {
-    vi.spyOn(runtime, 'startContainer').mockImplementation(async function (id) {
-      await startContainer.call(this, id);
-      return 'runs as root';
-    });
-    apply('job', { does: 'run' });
-    const warning = () => api.list('events').find(({ type }) => type === 'Warning');
-    await until('the warning', warning);
-    expect(warning().message).toMatch(/^Container \S+ runs as root$/);
   }));
 
 const unknownEnd = { exitCode: 137, reason: 'ContainerStatusUnknown' };

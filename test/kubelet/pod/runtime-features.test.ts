@@ -5,7 +5,6 @@ import { checkRuntimeFeatures } from '../../../src/kubelet/container/features.ts
 import { containerSecurityOf } from '../../../src/kubelet/container/security.ts';
 import { nodeFeatures } from '../../../src/kubelet/node/status.ts';
 import { checkSysctls, parseSysctlPattern } from '../../../src/kubelet/pod/sysctls.ts';
-import { describeUnappliedFields } from '../../../src/kubelet/pod/unsupported.ts';
 import { UserNamespaces } from '../../../src/kubelet/pod/user-namespaces.ts';
 import { appArmorProfileName } from '../../../src/kubelet/runtime/apparmor.ts';
 import { withDeclaredVolumes } from '../../../src/kubelet/runtime/oci/declared-volumes.ts';
@@ -36,6 +35,8 @@ it.each([
 it.each([
   ['profile mine', { metadata: annotated('localhost/mine') }],
   ['profile mine', { spec: profile('Localhost', 'mine') }],
+  ['profile RuntimeDefault', { spec: profile('RuntimeDefault') }],
+  ['profile RuntimeDefault', { metadata: annotated('runtime/default') }],
   ['policy Strict', { spec: { securityContext: { supplementalGroupsPolicy: 'Strict' } } }],
   ['recursiveReadOnly', { container: { volumeMounts: [{ name: 'v', recursiveReadOnly: 'Enabled' }] } }],
 ])('rejects %s only on a real node that lacks it', (text, parts) => {
@@ -44,14 +45,6 @@ it.each([
   expect(check(podOf(parts), features)).toBeUndefined();
   expect(check(adaptPod(podOf(parts), (container) => container))).toBeUndefined();
 });
-
-it.each([{ spec: profile('RuntimeDefault') }, { metadata: annotated('runtime/default') }])(
-  'reports %j only on a node without AppArmor',
-  (parts) => {
-    expect(describeUnappliedFields(podOf(parts), true) ?? '').toContain('does not use AppArmor');
-    expect(describeUnappliedFields(podOf(parts), true, [], features)).toBeUndefined();
-  },
-);
 
 it('limits the VOLUME paths of an image', () => {
   const paths = Array.from({ length: 257 }, (_, i) => `/data${i}`);

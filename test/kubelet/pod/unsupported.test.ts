@@ -43,9 +43,9 @@ it.each([
     { spec: { securityContext: { seLinuxOptions: { level: 's0' } } } },
   ],
   [
-    'UnsupportedField',
+    'Failed',
     'AppArmor',
-    'Running',
+    'Pending',
     { container: { securityContext: { appArmorProfile: { type: 'RuntimeDefault' } } } },
   ],
   ['FailedMount', 'volumes of type iscsi', 'Pending', mounting({ iscsi: {} })],
@@ -56,7 +56,21 @@ it.each([
     'Pending',
     mounting({ hostPath: { path: '/var/lib/kubelet/pod-resources', type: 'Directory' } }),
   ],
-  ['UnsupportedField', 'plain processes', 'Running', { container: { securityContext: { runAsUser: 7 } } }],
+  [
+    'UnsupportedField',
+    'plain processes',
+    'Running',
+    { container: { securityContext: { privileged: true } } },
+  ],
+  ...Object.entries({
+    'runAsUser: 7': { runAsUser: 7 },
+    'runAsGroup: 7': { runAsGroup: 7 },
+    runAsNonRoot: { runAsNonRoot: true },
+    readOnlyRootFilesystem: { readOnlyRootFilesystem: true },
+    allowPrivilegeEscalation: { allowPrivilegeEscalation: false },
+    'capabilities.drop': { capabilities: { drop: ['ALL'] } },
+    'the seccomp profile RuntimeDefault': { seccompProfile: { type: 'RuntimeDefault' } },
+  }).map(([text, securityContext]) => ['Failed', text, 'Pending', { container: { securityContext } }]),
 ])('records the event %s about %s, and the pod is %s', (reason, text, phase, pod) =>
   withSimulatedKubelet(async ({ api, apply, status, world }) => {
     apply('web', { does: 'run' }, pod);

@@ -679,10 +679,9 @@ export function runtimeCompliance(
         },
       );
 
-      itIfUnsupported('security', 'is rejected, or declared as unenforced', async (subject, runtime) => {
-        const security = { user: 1234 };
-        const config = containerOf(subject, subject.command({ does: 'run' }), { security });
-        await expectRejectedOrUnenforced(subject, runtime, 'security', config);
+      itIfUnsupported('security', 'is rejected', async (subject, runtime) => {
+        const started = start(subject, runtime, { does: 'run' }, { security: { user: 1234 } });
+        await expectRuntimeError(started, 'Unsupported', 'does not support');
       });
     });
   });
@@ -768,7 +767,7 @@ async function expectRuntimeError(
 async function expectRejectedOrUnenforced(
   subject: RuntimeSubject,
   runtime: Runtime,
-  part: 'resources' | 'security',
+  part: 'resources',
   config: ContainerConfig,
 ): Promise<void> {
   const { unenforced = [] } = await runtime.version();

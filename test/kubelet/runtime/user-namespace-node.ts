@@ -52,17 +52,18 @@ async function observeRuntime() {
     const sandbox = await runtime.runPodSandbox({ namespace: 'default', name: uid, uid, ...pod });
     const base = { name: 'main', attempt: 0, image: 'host', environment: {}, workingDirectory: '/' };
     const id = await runtime.createContainer(sandbox, { ...base, command: ['sh', '-c', script], ...config });
-    return { id, warning: await runtime.startContainer(id) };
+    await runtime.startContainer(id);
+    return id;
   };
   const finish = async (script: string, pod = {}) => {
-    const { id } = await start(script, {}, pod);
+    const id = await start(script, {}, pod);
     while ((await runtime.containerStatus(id)).state !== 'Exited') await platform.clock.sleep(20);
     return await runtime.containerStatus(id);
   };
   const identify = async (config: object) => {
-    const { id, warning } = await start('exec sleep 60', config);
+    const id = await start('exec sleep 60', config);
     const { stdout } = await execOutput(runtime, id, ['id', '-u']);
-    return `${stdout.trim()}${warning === undefined ? '' : `, ${warning}`}`;
+    return stdout.trim();
   };
   const users = {
     root: await identify({}).catch(messageOf),

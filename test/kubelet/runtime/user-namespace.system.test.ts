@@ -55,11 +55,11 @@ describe('the runtime in a user namespace without cgroups', requires('oci', 'use
     });
   });
 
-  it('reports that the level user-namespaces ignores the user of an image', async () => {
+  it('rejects the user of an image at the level user-namespaces', async () => {
     expect((await observe(1, 'runtime', 'user-namespaces')).users).toMatchObject({
       root: '0',
-      image: matching(/^0, runs as root instead of the image's user 65532/),
-      nonRoot: matching(/runAsNonRoot and cannot run as user 65532, because an agent without root/),
+      image: matching(/cannot run as user 65532, because an agent without root/),
+      nonRoot: matching(/cannot run as user 65532, because an agent without root/),
       group: matching(/users and groups other than root \(an agent without root/),
     });
   });

@@ -14,8 +14,8 @@
  * namespace, and limits only if cgroups are delegated to it.
  *
  * Invariants:
- * - I1: A feature that a level lacks is either rejected by name (mounts, images, users) or published on the
- *   Node (limits). It is never ignored silently.
+ * - I1: A feature that a level lacks is either rejected by name (mounts, images, users, seccomp) or published
+ *   on the Node (limits). It is never ignored silently.
  * - I2: A container's environment and image take effect only after the host's privileges have been dropped.
  */
 
@@ -122,8 +122,6 @@ export interface ImageMount {
 export interface PreparedContainer {
   readonly launch: Omit<LaunchSpec, 'directory'>;
   readonly handle: ContainerHandle;
-  /** Describes how the container will differ from its image or its configuration. */
-  readonly warning?: string | undefined;
 }
 
 /**

@@ -44,12 +44,10 @@ ${checkIdsScript(spec)}`;
 }
 
 /** Returns a script that fails if uid, gid or one of the groups does not exist in the user namespace. */
-function checkIdsScript({ base: { ids }, privileges, mustNotBeRoot }: ContainerSpec): string {
+function checkIdsScript({ base: { ids }, privileges }: ContainerSpec): string {
   if (privileges.hasUserNamespace) {
-    // Earlier releases ran such an image as root. The kubelet records a warning.
-    return mustNotBeRoot
-      ? `fail "container has runAsNonRoot and cannot run as user $uid, because" ${quote(oneUserCause)}`
-      : 'uid=0 gid=0 groups=0';
+    return `[ "$uid" -eq 0 ] || fail "cannot run as user $uid, because" ${quote(oneUserCause)}
+gid=0 groups=0`;
   }
   if (ids.isInitial) return '';
   const check = (kind: string, ranges: readonly IdRange[]): string =>

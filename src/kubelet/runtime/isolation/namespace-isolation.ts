@@ -175,11 +175,7 @@ export class NamespaceIsolation implements Isolation {
     const spec = await this.#buildSpec(plan);
     const { runDirectory, workingDirectory, environment } = spec;
     const start = await (this.level === 'oci' ? this.#oci : this.#scripts).prepare(spec, plan);
-    const ignoresUser = this.level === 'user-namespaces' && !plan.user.split(':').every(isRoot);
     return {
-      warning: ignoresUser
-        ? `runs as root instead of the image's user ${plan.user}, because ${oneUserCause}`
-        : undefined,
       launch: {
         command: await this.#writeFiles(spec, start),
         environment: { PATH: this.#options.toolPath },

@@ -1,7 +1,13 @@
 import type { Platform } from '../../../platform/platform.ts';
 import type { ChildProcess, DetachedProcess } from '../../../platform/processes.ts';
 import { RuntimeError } from '../runtime.ts';
-import type { ContainerConfig, ContainerStats, ExecOptions, PodSandboxConfig } from '../runtime.ts';
+import type {
+  ContainerConfig,
+  ContainerSecurity,
+  ContainerStats,
+  ExecOptions,
+  PodSandboxConfig,
+} from '../runtime.ts';
 import { inTerminal, signalWord } from '../../../base/shell.ts';
 import type { ContainerHandle, ContainerPlan, Isolation, PreparedContainer } from './isolation.ts';
 import { unsupportedPodFeatures } from './pod-features.ts';
@@ -26,14 +32,11 @@ export class ProcessIsolation implements Isolation {
   ): Promise<readonly string[]> {
     const unsupportedMounts = mounts.filter(({ fallbackVariable }) => fallbackVariable === undefined);
     const paths = unsupportedMounts.map(({ containerPath }) => containerPath).join(', ');
-    const { seccompProfile = '' } = security;
     return Promise.resolve([
       ...unsupportedPodFeatures(pod, []),
       ...(unsupportedMounts.length === 0 ? [] : [`mounts (at ${paths})`]),
       ...devices.map(({ containerPath }) => `a device at ${containerPath}`),
-      // RuntimeDefault is common, so it is accepted but not enforced, like the rest of `security`. A custom
-      // profile is a deliberate choice, so it is rejected.
-      ...(seccompProfile.startsWith('Localhost/') ? [`the seccomp profile ${seccompProfile}`] : []),
+      ...confinementsOf(security),
     ]);
   }
 
@@ -116,4 +119,18 @@ export class ProcessIsolation implements Isolation {
   removePod(): Promise<void> {
     return Promise.resolve();
   }
+}
+
+/** Names the settings that would confine the container. One that asks for root asks for no confinement. */
+function confinementsOf(security: ContainerSecurity): readonly string[] {
+  const { user = 0, group = 0, dropCapabilities = [], seccompProfile } = security;
+  return [
+    user !== 0 && `runAsUser: ${user}`,
+    group !== 0 && `runAsGroup: ${group}`,
+    security.mustNotBeRoot === true && 'runAsNonRoot',
+    security.readOnlyRoot === true && 'readOnlyRootFilesystem',
+    security.noNewPrivileges === true && 'allowPrivilegeEscalation: false',
+    dropCapabilities.length > 0 && 'capabilities.drop',
+    seccompProfile !== undefined && `the seccomp profile ${seccompProfile}`,
+  ].filter((setting) => setting !== false);
 }

@@ -19,6 +19,7 @@ import type {
   Signal,
 } from '../../processes.ts';
 import { currentBootId, findLaunched, launch } from './launcher.ts';
+import { findListenerOwner } from './listener-owner.ts';
 import { isProcessAlive, readGroupUsage, readProcessStat } from './process-stat.ts';
 import { signalGroup } from './signal-group.ts';
 import { messageOf, trySpawn, systemCode } from '../system-errors.ts';
@@ -29,6 +30,7 @@ const outputGraceMillis = 500;
 /** Runs child processes on this host, each as the leader of its own process group. */
 export class OsProcesses implements Processes {
   readonly bootId = currentBootId();
+  readonly findListenerOwner = findListenerOwner;
 
   async spawn(spec: ProcessSpec): Promise<ChildProcess> {
     const [program, ...programArguments] = spec.command;

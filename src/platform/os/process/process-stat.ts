@@ -8,6 +8,9 @@ export interface ProcessStat {
   readonly startId: string;
   /** The state from proc(5), such as `R` (running), `S` (sleeping) or `Z` (zombie). */
   readonly state: string;
+  /** The PIDs of its parent and of its group's leader. */
+  readonly parent: number;
+  readonly group: number;
 }
 
 /**
@@ -23,7 +26,12 @@ export function readProcessStat(pid: number): ProcessStat | undefined {
   }
   // Field 2 is the program name in parentheses, and may itself contain spaces and parentheses.
   const fields = text.slice(text.lastIndexOf(')') + 2).split(' ');
-  return { state: fields[0] ?? '', startId: fields[19] ?? '' };
+  return {
+    state: fields[0] ?? '',
+    parent: Number(fields[1]),
+    group: Number(fields[2]),
+    startId: fields[19] ?? '',
+  };
 }
 
 /**
