@@ -9,20 +9,24 @@ import { UserError } from '../../src/base/user-error.ts';
 import { failureOf, outputOf } from '../../src/host/namespaces/commands.ts';
 import { optionalParts, probeNamespaces } from '../../src/host/namespaces/support.ts';
 import { spawnInUserNamespace, type IdMapping } from '../../src/host/namespaces/user-namespace.ts';
+import { hasOciRuntime } from '../../src/host/runtime/node-runtime.ts';
 import type { Scenario } from '../scenario/scenario.ts';
 import { missingForHosts } from './test-hosts/test-hosts.ts';
 
 /**
  * Returns the IDs of the user namespace, or none if the hosts need none. `notes` lists what the run loses by it.
+ * `agentFlags` name the modes that this machine allows, because an agent does not choose a weaker one by itself.
  *
  * @throws UserError with exit code 2 and a remedy if the scenario cannot run on this machine
  */
-export async function choosePrivileges({
-  file,
-  timeline,
-}: Scenario): Promise<{ readonly ids?: IdMapping; readonly notes: readonly string[] }> {
+export async function choosePrivileges({ file, timeline }: Scenario): Promise<{
+  readonly ids?: IdMapping;
+  readonly notes: readonly string[];
+  readonly agentFlags: readonly string[];
+}> {
+  const runtime = ['--runtime', hasOciRuntime() ? 'oci' : 'namespaces'];
   const withoutDisks = missingForHosts();
-  if (withoutDisks === undefined) return { notes: [] };
+  if (withoutDisks === undefined) return { notes: [], agentFlags: runtime };
   const { ids, missing } = await probeNamespaces();
   if (ids === undefined) {
     const { what, cause, remedy } = missing[0]!;
@@ -49,6 +53,7 @@ export async function choosePrivileges({
   if (errors.length > 0) throw new UserError(errors.join('\n'), { exitCode: 2 });
   return {
     ids,
+    agentFlags: [...runtime, ...(withoutFilter === undefined ? [] : ['--proxy', 'userspace-bridge'])],
     notes: [
       `disks are directories, so a crash keeps unsynced writes; for disks of their own, ${withoutDisks}`,
       ...(withoutFilter === undefined

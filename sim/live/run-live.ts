@@ -73,7 +73,8 @@ const pollMillis = 50;
  * @throws UserError with exit code 2 and a remedy if this machine lacks something that the scenario needs
  */
 export async function runLive(scenario: Scenario, options: RealOptions): Promise<RealReport> {
-  const privileges = scenario.cluster.agents === undefined ? { notes: [] } : await choosePrivileges(scenario);
+  const privileges =
+    scenario.cluster.agents === undefined ? { notes: [], agentFlags: [] } : await choosePrivileges(scenario);
   return new LiveRun(scenario, options).run(privileges);
 }
 
@@ -146,6 +147,7 @@ class LiveRun {
       drydock,
       etcd: command ?? [...drydock, 'etcd'],
       ids: privileges.ids,
+      agentFlags: privileges.agentFlags,
       folder: this.#directory,
       onLog: onLog ?? (() => {}),
       onEnded: (host, how) => {

@@ -95,7 +95,7 @@ export class TestHostCluster extends RealTimeTarget<HostPath> implements LiveClu
     machines: TestHosts,
     scenario: Scenario,
     needs: Needs,
-    { seed, drydock, folder, onLog, onEnded }: LiveClusterOptions,
+    { seed, drydock, folder, onLog, onEnded, agentFlags = [] }: LiveClusterOptions,
   ) {
     super(seed);
     const settings = scenario.cluster;
@@ -159,6 +159,7 @@ export class TestHostCluster extends RealTimeTarget<HostPath> implements LiveClu
               ...nodeFlags(nodes[i]!),
               ...reservationFlags(needs.cpus.get(host.name)),
               ...tokenFlags(token),
+              ...agentFlags,
             ]),
           ),
           expireCertificates: () => expireAgentCertificates(host, must(machines.all[0])),

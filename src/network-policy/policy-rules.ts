@@ -289,7 +289,7 @@ class PeerIndex {
  * Reports whether the policy restricts a direction. Without `policyTypes`, it restricts ingress, and also
  * egress if it has egress rules.
  */
-function restricts({ spec }: NetworkPolicy, direction: Direction): boolean {
+export function restricts({ spec }: NetworkPolicy, direction: Direction): boolean {
   const types = spec?.policyTypes ?? ['Ingress', ...((spec?.egress ?? []).length > 0 ? ['Egress'] : [])];
   return types.includes(direction === 'ingress' ? 'Ingress' : 'Egress');
 }

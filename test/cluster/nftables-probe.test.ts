@@ -1,8 +1,9 @@
 import { expect, it } from 'vitest';
 
-import { openAgentNetwork } from '../../src/cluster/agent/network.ts';
 import { probeNftables } from '../../src/cluster/agent/nftables-probe.ts';
+import { chooseProxyMode } from '../../src/cluster/agent/proxy-mode.ts';
 import { NetworkCommands } from '../../src/linux/network-commands.ts';
+import { DiskError } from '../../src/platform/errors.ts';
 
 /** Returns a platform on which a program fails if its command line or its input matches `unsupported`. */
 function hostWithout(unsupported: RegExp) {
@@ -16,7 +17,8 @@ function hostWithout(unsupported: RegExp) {
     };
     return { exited, pipes: { write: (bytes) => (text += Buffer.from(bytes).toString()), end } };
   };
-  return { processes: { spawn } };
+  const open = () => Promise.reject(new DiskError('ENOENT', '/proc', 'missing'));
+  return { processes: { spawn }, disk: { open } };
 }
 
 it.each([
@@ -33,11 +35,23 @@ it.each([
   expect(problem?.cause).toEqual(cause);
 });
 
-it('suggests the userspace proxy if --proxy nftables cannot work', async () => {
-  const opened = openAgentNetwork(
-    hostWithout(/table ip /),
-    { podNetwork: 'cluster' },
-    { proxyMode: 'nftables' },
-  );
-  await expect(opened).rejects.toThrow(/^--proxy nftables: .*CONFIG_NF_TABLES_IPV4.*--proxy userspace/);
+const refusal = expect.stringMatching(/CONFIG_NF_TABLES_IPV4.*--proxy userspace,/);
+
+it.each([
+  [{}, /^$/, 'nftables'],
+  [{}, /table ip /, refusal],
+  [{}, /^ip | ip -batch/, expect.stringMatching(/install iproute2.*--proxy userspace,/)],
+  [{ choice: 'nftables', weakest: 'userspace' }, /table ip /, refusal],
+  [{ choice: 'userspace' }, /^$/, 'userspace'],
+  [{ choice: 'userspace-bridge' }, /table ip /, 'userspace-bridge'],
+  [{ weakest: 'userspace' }, /table ip /, 'userspace'],
+  [{ weakest: 'userspace' }, /^$/, 'nftables'],
+  [{ weakest: 'userspace-bridge' }, /table ip /, 'userspace-bridge'],
+  [{ weakest: 'userspace-bridge' }, /type veth/, expect.stringMatching(/CONFIG_VETH.*--proxy userspace,/)],
+  [{ podNetwork: 'loopback' }, /^$/, expect.stringMatching(/without root.*--proxy userspace,/)],
+  [{ podNetwork: 'loopback', weakest: 'userspace' }, /^$/, 'userspace'],
+])('chooses the proxy for %j on a host that rejects %s', async (given, unsupported, expected) => {
+  const request = { choice: 'auto', weakest: 'nftables', podNetwork: 'cluster', ...given };
+  const outcome = await chooseProxyMode(hostWithout(unsupported), request).catch(({ message }) => message);
+  expect(outcome).toEqual(expected);
 });

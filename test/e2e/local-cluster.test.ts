@@ -149,11 +149,30 @@ ${callOutside}`);
     expect(output).toContain('10.77.0.21');
   });
 
-  it('uses the loopback mode if it cannot create hosts, and says why', async () => {
+  it('creates no cluster if it cannot create hosts, and says why', async () => {
     const run = await bootUserMachine(['ip']);
-    const cluster = JSON.parse(await run('drydock local create --servers 1 --agents 1 --json'));
-    expect(cluster).toMatchObject({ mode: 'loopback', missing: [{ remedy: 'sudo apt install iproute2' }] });
-    await run('drydock local delete');
+    const output = await run('! drydock local create --servers 1 --agents 1 2>&1');
+    expect(output).toMatch(/sudo apt install iproute2; or run `drydock up`/);
     expect(await run(listLeftovers)).toBe('');
+  });
+
+  it('runs in the foreground without user namespaces, and holds back the pods that need them', async () => {
+    const run = await bootUserMachine(['user namespaces']);
+    const host = (name, spec, container) =>
+      pod(name, spec, { image: 'host', command: ['sleep', '600'], ...container });
+    const spec = '{podSelector: {matchLabels: {app: walled}}}';
+    const policy = `{apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, metadata: {name: deny}, spec: ${spec}}`;
+    const output = await run(`if unshare --user true; then exit 1; fi
+${use('none')}; export KUBECONFIG=~/.drydock/kubeconfig
+drydock local run --servers 1 --agents 1 >log 2>&1 & cluster=$!; eventually grep -q 'everything verified' log
+${host('good', {}, { command: ['busybox', 'httpd', '-f', '-p', '31150'], readinessProbe: { tcpSocket: { port: 31_150 }, periodSeconds: 1 } })}
+${host('walled')}; ${ready('good', 'walled')}; echo '${policy}' | kubectl apply -f - >&2
+${host('broken', {}, { readinessProbe: { tcpSocket: { port: 31_150 }, periodSeconds: 1 } })}
+${host('other', { securityContext: { runAsUser: 7 } })}
+reports() { kubectl events --for pod/$1 | grep -q "$2"; }
+eventually reports broken 'outside the pod'; eventually reports other 'support runAsUser: 7'
+eventually sh -c 'kubectl get pod walled -o jsonpath={..waiting.message} | grep -q "cannot enforce the NetworkPolicy deny"'
+kubectl get pods broken good other walled --no-headers | awk '{ print $1, $2 }'; kill $cluster; wait $cluster`);
+    expect(output).toBe('broken 0/1\ngood 1/1\nother 0/1\nwalled 0/1\n');
   });
 });

@@ -17,7 +17,7 @@ export const lanAddress = '192.0.2.10';
 
 /** The checkout may be below a directory that the user cannot enter, so everything is mounted below `$top`. */
 const bootScript = `top=$1 root=$2 workloads=$3 node=$4 kubectl=$5 helm=$6; shift 6
-cd "$top"; mkdir bin home drydock workloads; chown ${uid}:${uid} home
+cd "$top"; mkdir bin chroot home drydock workloads; chown ${uid}:${uid} home
 mount --rbind "$root" drydock; mount --bind "$workloads" workloads
 own() { touch "$1"; mount --bind "$2" "$1"; }
 own bin/node "$node"; own bin/kubectl "$kubectl"; own bin/helm "$helm"
@@ -28,9 +28,13 @@ mount -t tmpfs -o mode=755 tmpfs /dev/net; mknod -m 666 /dev/net/tun c 10 200
 printf 'link set lo up\\nlink add lan type bridge\\naddress add ${lanAddress}/24 dev lan\\nlink set lan up\\n' | ip -batch -
 ip route add default dev lan
 for program; do mount --bind /dev/null "$program"; done
+mount --rbind / chroot
 echo ready; cat; exit`;
 
-/** Returns a function that runs a bash script in the user's home directory. The programs in `without` are missing. */
+/**
+ * Returns a function that runs a bash script in the user's home directory. The programs in `without` are missing. If it
+ * has `user namespaces`, the script runs in a chroot, in which the kernel denies them.
+ */
 export async function bootUserMachine(without: readonly string[] = []) {
   const top = mkdtempSync('/tmp/drydock-user-');
   chmodSync(top, 0o755);
@@ -54,6 +58,7 @@ export async function bootUserMachine(without: readonly string[] = []) {
     (name) => `--${name.replace('mnt', 'mount')}=/proc/${init.pid}/ns/${name}`,
   );
   enter.push(`--pid=/proc/${init.pid}/ns/pid_for_children`);
+  if (without.includes('user namespaces')) enter.push(findOnPath('chroot'), `${top}/chroot`);
   const user = ['setpriv', `--reuid=${uid}`, `--regid=${uid}`, '--clear-groups'];
   const env = { HOME: `${top}/home`, PATH: `${top}/bin:/usr/bin:/bin`, DRYDOCK_FAIL_ON_EXCEPTION: '1' };
   return (script: string) =>

@@ -45,6 +45,7 @@ it.each([
 
 it.each([
   ['1.1.5+ds1', '1.4.1', ['bundled', 'host']],
+  ['1.5.0-rc.1', '1.4.3', ['bundled', 'host']],
   ['1.10.0', '1.4.1', ['host', 'bundled']],
   ['1.4.1+ds1', '1.4.1', ['host', 'bundled']],
 ])("orders the host's runc %s and the bundled %s", async (host, bundled, order) => {

@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
 
+import { checkNodeIsolation } from '../../host/agent/node-isolation.ts';
 import { checkNodeNetwork } from '../../host/agent/node-network-check.ts';
 import { openAgent, readAgentConfig } from '../../host/agent/open-agent.ts';
 import { runAgent } from '../../host/agent/run-agent.ts';
@@ -52,6 +53,17 @@ Examples:
         await runAgent(directory, config, settings, signal);
       });
     },
-    async (settings) => checkNodeNetwork(readAgentConfig(settings.dataDir)?.network, settings),
+    async (settings, _given, _warn, startsNow) => {
+      const stored = readAgentConfig(settings.dataDir);
+      checkNodeNetwork(stored?.network, settings);
+      // A start that has nothing to join fails for that reason.
+      if (
+        stored === undefined &&
+        startsNow &&
+        (settings.server === undefined || settings.token === undefined)
+      )
+        return;
+      await checkNodeIsolation(settings.dataDir, { ...settings, startsNow });
+    },
   );
 }

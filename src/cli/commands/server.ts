@@ -104,8 +104,8 @@ Examples:
         await (hasAgent ? runWithAgent(agent, run, stop) : run(stop));
       });
     },
-    async (settings, given, warn) => {
-      await checkHost(settings, given, warn);
+    async (settings, given, warn, startsNow) => {
+      await checkHost(settings, given, warn, startsNow);
       // A start checks these files itself, after it has completed the changes that a crash interrupted.
       const stored = command.getOptionValue('checkConfig') === true && readServerConfig(settings.dataDir);
       if (stored) await checkServerFiles(settings.dataDir, stored, settings);
@@ -121,6 +121,7 @@ async function checkHost(
   settings: ServerOptions & NodeNetworkOptions & { readonly dataDir: string; readonly agent?: boolean },
   given: GivenSettings,
   warn: (warning: string) => void,
+  startsNow: boolean,
 ): Promise<void> {
   const { dataDir, agent } = settings;
   const agentDirectory = agentDirectoryOf(dataDir);
@@ -131,6 +132,12 @@ async function checkHost(
   if (hasAgent) {
     const { checkServerAgent } = await import('../../host/agent/server-agent.ts');
     await checkServerAgent(agentDirectory, readServerConfig(dataDir), settings);
+    const { checkNodeIsolation } = await import('../../host/agent/node-isolation.ts');
+    await checkNodeIsolation(agentDirectory, {
+      ...settings,
+      network: readServerConfig(dataDir)?.network ?? settings,
+      startsNow,
+    });
     return;
   }
   const unused = nodeOnlySettings.filter((name) => given.has(name));

@@ -58,7 +58,12 @@ export function configureHostCommand<Settings extends { readonly logging: Loggin
     load(given: GivenSettings, warn: (warning: string) => void): Promise<Settings>;
   },
   run: (settings: Settings, invocation: Invocation) => Promise<void>,
-  check?: (settings: Settings, given: GivenSettings, warn: (warning: string) => void) => Promise<void>,
+  check?: (
+    settings: Settings,
+    given: GivenSettings,
+    warn: (warning: string) => void,
+    startsNow: boolean,
+  ) => Promise<void>,
 ): void {
   const role = command.name() as ServiceRole;
   command.option(
@@ -99,7 +104,8 @@ export function configureHostCommand<Settings extends { readonly logging: Loggin
     const settings = await (variables === undefined
       ? load()
       : withVariables({ ...variables, ...readEnvironment(overridesPath(role)) }, load));
-    await withLocation(given, async () => check?.(settings, given, warn));
+    const startsNow = options.systemd !== true && options.checkConfig !== true;
+    await withLocation(given, async () => check?.(settings, given, warn, startsNow));
     configureProcessLogging(settings.logging);
     for (const warning of warnings) new ConsoleLogger().warn('check the configuration', { problem: warning });
     const explicit = explicitConfigurationFile();

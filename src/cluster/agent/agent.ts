@@ -3,6 +3,7 @@
 import { heartbeatsAnnotation } from '../../api/nodes/node-state.ts';
 import type { Result } from '../../base/result.ts';
 import type { Pod } from '../../api/types/pod.ts';
+import { must } from '../../base/assert.ts';
 import { Metrics } from '../../base/metrics.ts';
 import { UserError } from '../../base/user-error.ts';
 import type { ApiClient } from '../../client/api-client.ts';
@@ -287,7 +288,7 @@ async function runNode(
     ?.filter(({ state, config }) => state === 'Ready' && config.host?.network !== true)
     .map(({ config, ip }) => ({ uid: config.uid, ip }));
   const proxyMetrics = proxyMetricsOf(platform);
-  const { probes: link } = network;
+  const { probes: link, unenforcedPolicies } = network;
   const annotations = {
     ...network.annotations,
     ...(adapters.sendsHeartbeats === true && {
@@ -333,7 +334,7 @@ async function runNode(
     serviceAddress: network.isRelayed ? relayAddress : (clusterIP) => clusterIP,
     clusterDns: network.dns,
     dnsHealth: network.dnsHealth,
-    networkPolicies: network.policies,
+    networkPolicies: network.policies ?? unenforcedPolicies,
   });
   const proxyPlatform = { ...platform, metrics: proxyMetrics };
   tracker.follow(slices);
@@ -387,6 +388,9 @@ async function runNode(
       repair,
       resetServers,
       ...network.tasks,
+      ...(unenforcedPolicies === undefined
+        ? []
+        : [(each: AbortSignal) => unenforcedPolicies.run(must(runtime?.runtime), each)]),
       ...(prober === undefined ? [] : [(each: AbortSignal) => prober.run(each)]),
       // Only hosts with a pod network have virtual IPs.
       ...(network.isRelayed

@@ -21,7 +21,6 @@ import { NftMonitor } from '../../linux/nft-monitor.ts';
 import { SavedState } from '../../linux/saved-state.ts';
 import { tableName as policyTable } from '../../network-policy/policy-rules.ts';
 import { PolicyEnforcer } from '../../network-policy/policy-enforcer.ts';
-import { reportUnenforcedPolicies } from '../../network-policy/unenforced-policies.ts';
 import type { Address } from '../../platform/network.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { LoopbackPorts, loopbackTable } from '../../proxy/loopback-ports.ts';
@@ -29,11 +28,10 @@ import { NftablesBackend } from '../../proxy/nftables-backend.ts';
 import { tableName as proxyTable } from '../../proxy/nftables-rules.ts';
 import type { ProxyBackend } from '../../proxy/proxy-backend.ts';
 import { UserspaceBackend } from '../../proxy/userspace-backend.ts';
-import { UserError } from '../../base/user-error.ts';
 import { must } from '../../base/assert.ts';
 import { hasExternalCni } from '../cluster-network.ts';
 import type { AgentSettings } from '../settings.ts';
-import { canRewritePackets, probeBridge, probeNftables, type NftablesProblem } from './nftables-probe.ts';
+import { canRewritePackets, probeNftables } from './nftables-probe.ts';
 import {
   localDnsAddressOf,
   openPodNetworkDns,
@@ -42,14 +40,16 @@ import {
   type DnsAdapters,
   type NodeDns,
 } from './node-dns.ts';
+import { strongestWithoutNftables, type ProxyMode } from './proxy-mode.ts';
+import { UnenforcedPolicies } from './unenforced-policies.ts';
 import { openProbeLink, type ProbeLink } from './probes/probe-link.ts';
-
-export const proxyModes = ['auto', 'nftables', 'userspace'] as const;
-export type ProxyMode = (typeof proxyModes)[number];
 
 export interface NetworkAdapters extends DnsAdapters {
   readonly dataDirectory: string;
+  /** The caller has checked that the host supports it. */
   readonly proxyMode: ProxyMode;
+  /** Whether pods that a NetworkPolicy restricts need nftables. The simulator models those policies instead. */
+  readonly guardsPolicies?: boolean;
   /** Defaults to `auto`. */
   readonly podNetworkBackend?: PodNetworkBackend;
   /** The node's ExternalIP, if it has one. */
@@ -87,6 +87,8 @@ export interface AgentNetwork extends NodeDns {
   readonly pods?: PodNetwork;
   /** Absent if NetworkPolicies are not enforced. The caller runs it. */
   readonly policies?: PolicyEnforcer;
+  /** Present if the cluster has NetworkPolicies enabled, but this node cannot enforce them. The caller runs it. */
+  readonly unenforcedPolicies?: UnenforcedPolicies;
   /** The Node annotations from which other nodes decide how to reach this node's pods. */
   readonly annotations?: Readonly<Record<string, string>>;
   /** Undefined if the node neither sends nor returns probes. */
@@ -98,10 +100,7 @@ export interface AgentNetwork extends NodeDns {
 }
 
 /**
- * Sets up the node's network. With nftables, pods are attached to a bridge, and nftables routes Services and
- * enforces NetworkPolicies. With a loopback pod network, or without root, the userspace proxy relays
- * connections and NetworkPolicies are not enforced. The same holds without nftables, but in a user namespace
- * pods are then still attached to the bridge.
+ * Sets up the node's network in the mode that `adapters` names.
  */
 export async function openAgentNetwork(
   platform: Platform,
@@ -110,12 +109,13 @@ export async function openAgentNetwork(
 ): Promise<AgentNetwork> {
   const { podCidr, clusterCidr = podCidr, serviceCidr, client, nodeName, network = {} } = options;
   const commands = new NetworkCommands(platform);
-  if (hasExternalCni(network) || network.disableKubeProxy === true) await requireNftables(commands, options);
-  else {
-    const choice = await chooseNetwork(platform, commands, adapters.proxyMode, options);
-    if (choice.kind === 'loopback') return openRelayedNetwork(platform, options, adapters);
-    if (choice.kind === 'bridge')
-      return openPlainBridge(platform, commands, options, adapters, choice.problem);
+  if (adapters.proxyMode !== 'nftables') {
+    const opened =
+      adapters.proxyMode === 'userspace'
+        ? openRelayedNetwork(platform, options, adapters)
+        : openPlainBridge(platform, commands, options, adapters);
+    if (adapters.guardsPolicies !== true || network.disableNetworkPolicy === true) return opened;
+    return { ...(await opened), unenforcedPolicies: new UnenforcedPolicies(platform, client, nodeName) };
   }
   const canRewrite = (await readIdMaps(platform.disk)).isInitial || (await canRewritePackets(commands));
   if (!canRewrite)
@@ -201,10 +201,8 @@ async function openPlainBridge(
   commands: NetworkCommands,
   options: AgentNetworkOptions,
   adapters: NetworkAdapters,
-  problem: NftablesProblem,
 ): Promise<AgentNetwork> {
-  const { client, informers, network, nodeAddress, nodeName, serviceCidr } = options;
-  platform.logger.info('nftables is unavailable, using the userspace proxy', { problem: problem.cause });
+  const { informers, nodeAddress, serviceCidr } = options;
   const stateDirectory = `${adapters.dataDirectory}/network`;
   const host = { commands, monitor: undefined, stateDirectory, nodes: informers.get(nodes) };
   // VXLAN needs the bridge's table, which guards its port.
@@ -214,8 +212,6 @@ async function openPlainBridge(
   const serviceAddress = (clusterIP: string): string => clusterIP;
   const dns = await openRelayedDns(platform, adapters, { ...options, serviceAddress }, 'bridge');
   const tasks = [...dns.tasks, ...bridge.tasks];
-  if (network?.disableNetworkPolicy !== true)
-    tasks.push((signal) => reportUnenforcedPolicies(platform, { client, nodeName, ...problem }, signal));
   const backend = new UserspaceBackend(platform, {
     serviceAddress,
     nodePortHost: nodeAddress,
@@ -283,9 +279,11 @@ export async function openLeftoverNetwork(
   node: NetworkSettings,
 ): Promise<{ readonly pods: PodNetwork | undefined; readonly remove: () => Promise<void> } | undefined> {
   const commands = new NetworkCommands(platform);
-  const { kind } = await chooseNetwork(platform, commands, 'auto', node);
-  if (kind === 'loopback') return undefined;
   const { network = {} } = node;
+  if (node.podNetwork === 'loopback') return undefined;
+  const problem = await probeNftables(commands, { needsBridge: !hasExternalCni(network) });
+  const kind = problem === undefined ? 'nftables' : await strongestWithoutNftables(platform);
+  if (kind === 'userspace') return undefined;
   const pods = hasExternalCni(network)
     ? undefined
     : await BridgeNetwork.open({ podCidrs: [node.podCidr], commands, hasTable: kind === 'nftables' });
@@ -293,7 +291,7 @@ export async function openLeftoverNetwork(
   const tables = network.disableKubeProxy === true ? [policyTable] : [proxyTable, loopbackTable, policyTable];
   const remove = async (): Promise<void> => {
     await pods?.remove();
-    if (kind === 'bridge')
+    if (kind === 'userspace-bridge')
       return await commands.ip([
         cmd`route flush table local type local ${new AddressBlock(node.serviceCidr).cidr}`,
       ]);
@@ -301,49 +299,4 @@ export async function openLeftoverNetwork(
     await removePodNetworkDns(commands, node);
   };
   return { pods, remove };
-}
-
-type NetworkChoice =
-  | { readonly kind: 'nftables' | 'loopback' }
-  | { readonly kind: 'bridge'; readonly problem: NftablesProblem };
-
-async function chooseNetwork(
-  platform: Platform,
-  commands: NetworkCommands,
-  proxy: ProxyMode,
-  { podCidr, podNetwork, network }: NetworkSettings,
-): Promise<NetworkChoice> {
-  const isLoopback = podNetwork === 'loopback';
-  if (proxy === 'userspace' || (proxy === 'auto' && isLoopback)) return { kind: 'loopback' };
-  if (isLoopback) {
-    throw new UserError(
-      `--proxy nftables requires a pod network, but this node's pods use loopback addresses (${podCidr}): use --proxy userspace`,
-    );
-  }
-  const problem = await probeNftables(commands, { needsBridge: !hasExternalCni(network) });
-  if (problem === undefined) return { kind: 'nftables' };
-  const { cause } = problem;
-  const remedy = `${problem.remedy}; or pass --proxy userspace, which does not enforce NetworkPolicies`;
-  if (proxy === 'nftables') throw new UserError(`--proxy nftables: ${cause}: ${remedy}`);
-  // The creator of a user namespace can route the pod CIDR. Elsewhere, pods need masquerading to leave the cluster.
-  if (!(await readIdMaps(platform.disk)).isInitial && (await probeBridge(commands)) === undefined)
-    return { kind: 'bridge', problem };
-  const outcome = 'nftables is unavailable, using the userspace proxy and not enforcing NetworkPolicies';
-  platform.logger.warn(outcome, { problem: cause, remedy });
-  platform.lastingErrors?.publish({
-    component: 'pod network',
-    object: outcome,
-    cause,
-    remedy,
-    isImmediate: true,
-  });
-  return { kind: 'loopback' };
-}
-
-async function requireNftables(commands: NetworkCommands, { network }: NetworkSettings): Promise<void> {
-  const problem = await probeNftables(commands, { needsBridge: !hasExternalCni(network) });
-  if (problem === undefined) return;
-  throw new UserError(
-    `the nodes of a cluster with --flannel-backend none or --disable-kube-proxy require nftables (${problem.cause}): ${problem.remedy}`,
-  );
 }

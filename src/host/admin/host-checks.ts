@@ -1,15 +1,6 @@
 import { execFileSync, spawnSync } from 'node:child_process';
-import {
-  accessSync,
-  closeSync,
-  constants,
-  existsSync,
-  fsyncSync,
-  mkdtempSync,
-  openSync,
-  writeSync,
-} from 'node:fs';
-import { totalmem, tmpdir } from 'node:os';
+import { closeSync, existsSync, fsyncSync, mkdtempSync, openSync, writeSync } from 'node:fs';
+import { totalmem } from 'node:os';
 import { join } from 'node:path';
 
 import { emptyBytes } from '../../base/bytes.ts';
@@ -25,6 +16,7 @@ import { DirectoryInUseError } from '../../platform/locked-directory.ts';
 import { defaultDataDirectory, type HostRole } from '../data-directory.ts';
 import { requireStopped } from '../server/server-files.ts';
 import { tryBind } from '../ports.ts';
+import { canWrite, temporaryPrefix } from '../temporary-directory.ts';
 import { bundledRuntime, hostToolPath, readRunningIsolation } from '../runtime/node-runtime.ts';
 import { checkOciRuntime } from '../runtime/oci-check.ts';
 import { parseServerUrl } from '../../cluster/join/discovery.ts';
@@ -74,7 +66,7 @@ function checkMachine(): readonly Finding[] {
       'root',
       process.getuid?.() === 0 ? 'good' : 'lacking',
       `user ${process.getuid?.() ?? '?'}`,
-      'pods will run without limits or their own network: run the agent as root',
+      'an agent starts only with --runtime and --proxy userspace: run it as root',
     ),
   ];
 }
@@ -96,10 +88,10 @@ async function checkKernel(): Promise<readonly Finding[]> {
       'cgroups',
       cgroups !== '' && isWritable ? 'good' : 'lacking',
       cgroups === '' ? 'none' : `${cgroups}${isWritable ? '' : ', read-only'}`,
-      'pod limits will not be enforced: mount /sys/fs/cgroup writable for root',
+      'an agent starts only with --runtime, and enforces no limits: mount /sys/fs/cgroup writable for root',
     ),
     await checkNftables(),
-    checkTool('ip', ['-brief', 'link'], 'iproute2', 'pods will not have their own network'),
+    checkTool('ip', ['-brief', 'link'], 'iproute2', 'an agent starts only with --proxy userspace'),
     checkConntrack(),
     finding(
       'containerd',
@@ -150,7 +142,7 @@ mount -n -t overlay -o lowerdir=lower,upperdir=upper,workdir=work overlay root`;
 async function checkNftables(): Promise<Finding> {
   const commands = new NetworkCommands(createOsPlatform({ hostname: machineName() }));
   const problem = await probeNftables(commands, { needsBridge: true });
-  const remedy = `the agent will run as with --proxy userspace, without NetworkPolicies: ${problem?.remedy}`;
+  const remedy = `an agent starts only with --proxy userspace: ${problem?.remedy}`;
   return finding('nft', problem === undefined ? 'good' : 'lacking', problem?.cause ?? 'works', remedy);
 }
 
@@ -182,7 +174,7 @@ async function checkIsolation(): Promise<readonly Finding[]> {
         'isolation',
         found.level === 'oci' ? 'good' : 'lacking',
         `${found.level}: ${found.level === 'oci' ? (running ?? found.description) : found.description}`,
-        rejections.join('; '),
+        `an agent starts only with --runtime ${found.level}: ${rejections.join('; ')}`,
       ),
       ...(runtime === undefined ? [] : [runtime]),
       ...(problems.preferredRuntime === undefined
@@ -192,8 +184,11 @@ async function checkIsolation(): Promise<readonly Finding[]> {
         'seccomp',
         found.supportsSeccomp ? 'good' : 'lacking',
         found.supportsSeccomp ? 'pod profiles are enforced' : 'not available',
-        'pods that request a profile will be rejected, or run without it as plain processes: install perl',
+        'pods that request a profile do not start: install perl',
       ),
+      ...(problems.appArmor === undefined
+        ? []
+        : [finding('AppArmor', 'lacking', problems.appArmor, 'an agent starts only with --runtime oci')]),
       ...(found.level === 'process' ? [] : probedFeatures(problems)),
     ];
   } finally {
@@ -204,7 +199,7 @@ async function checkIsolation(): Promise<readonly Finding[]> {
 /** Returns a finding for each feature that the probe container tested. */
 function probedFeatures(problems: IsolationProblems): readonly Finding[] {
   const features = [
-    ['limits', problems.limits, 'the CPU and memory limits of pods are not all enforced'],
+    ['limits', problems.limits, 'an agent starts only with --runtime, and does not enforce all limits'],
     [`images of ${probeLayerCount} layers`, problems.layers, 'images with many layers cannot start'],
     ['exec', problems.exec, 'kubectl exec and exec probes fail'],
   ] as const;
@@ -316,21 +311,5 @@ function measureFsyncMillis(): number {
   } finally {
     closeSync(file);
     removeTreeSync(directory);
-  }
-}
-
-/**
- * Returns a prefix for temporary directories, if possible on the file system that will hold drydock's data.
- */
-function temporaryPrefix(): string {
-  return join(existsSync('/var/lib') && canWrite('/var/lib') ? '/var/lib' : tmpdir(), 'drydock-check-');
-}
-
-function canWrite(path: string): boolean {
-  try {
-    accessSync(path, constants.W_OK);
-    return true;
-  } catch {
-    return false;
   }
 }

@@ -1,4 +1,4 @@
-import type { ProxyMode } from '../../cluster/agent/network.ts';
+import type { ProxyChoice } from '../../cluster/agent/proxy-mode.ts';
 import { hasExternalCni, type ClusterNetwork } from '../../cluster/cluster-network.ts';
 import type { PodNetworkBackend } from '../../kubelet/network/backend.ts';
 import { usageError } from '../options.ts';
@@ -6,7 +6,7 @@ import type { RuntimeName } from '../runtime/runtime-name.ts';
 
 export interface NodeNetworkOptions {
   readonly runtime?: RuntimeName;
-  readonly proxy?: ProxyMode;
+  readonly proxy?: ProxyChoice;
   readonly podNetworkBackend?: PodNetworkBackend;
 }
 
@@ -25,7 +25,7 @@ export function checkNodeNetwork(
       runtime !== 'containerd' &&
         'use --runtime containerd, because the embedded runtime does not run CNI plugins',
       podNetworkBackend !== 'auto' && 'remove --pod-network-backend',
-      proxy === 'userspace' && 'remove --proxy userspace, which the pods of a CNI plugin cannot reach',
+      proxy.startsWith('userspace') && `remove --proxy ${proxy}, which the pods of a CNI plugin cannot reach`,
     ]);
   }
   if (network?.disableKubeProxy === true)

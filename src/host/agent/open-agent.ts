@@ -88,6 +88,11 @@ export interface AgentOptions extends NodeNetworkOptions {
 /** Pod CIDR of a non-root agent. It is on the loopback, because the agent cannot assign cluster addresses. */
 const loopbackPodCidr = '127.112.0.0/24';
 
+/** Returns the pod network of an agent that joins as this process's user. */
+export function podNetworkOfUser(): AgentConfig['podNetwork'] {
+  return process.getuid?.() === 0 ? 'cluster' : 'loopback';
+}
+
 /**
  * Returns the stored configuration of the agent in `directory` (H2 in cluster/join/join-service.ts), with the
  * addresses in `options`. Without one, joins the cluster at `server`.
@@ -115,7 +120,7 @@ export async function openAgent(directory: string, options: AgentOptions): Promi
   writeFileAtomically(join(pkiDirectory, tlsFiles.ca), ca);
   // The directory may have belonged to another cluster.
   removeDurably(join(directory, revocationsFile));
-  const podNetwork = process.getuid?.() === 0 ? 'cluster' : 'loopback';
+  const podNetwork = podNetworkOfUser();
   const { apiServers, podCidr, address } = await joinAsAgent(
     cluster,
     token,

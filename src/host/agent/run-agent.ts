@@ -2,11 +2,12 @@
 
 import { join } from 'node:path';
 
+import { equalJson } from '../../api/formats/json.ts';
 import { followNodeAddress, type AddressAdapters } from '../../cluster/agent/address-change.ts';
 import { startAgent, type AgentAdapters } from '../../cluster/agent/agent.ts';
 import { KnownServers } from '../../cluster/agent/known-servers.ts';
-import type { ProxyMode } from '../../cluster/agent/network.ts';
 import type { NodeMetadata } from '../../cluster/agent/node-metadata.ts';
+import { chooseProxyMode, type ProxyChoice } from '../../cluster/agent/proxy-mode.ts';
 import { hasExternalCni } from '../../cluster/cluster-network.ts';
 import { HostRevocations } from '../../cluster/revocation/host-revocations.ts';
 import type { CredentialProvider } from '../../kubelet/credentials/providers.ts';
@@ -18,6 +19,8 @@ import { proxyComponent } from '../../cluster/settings.ts';
 import type { PodNetworkBackend } from '../../kubelet/network/backend.ts';
 import { searchPath } from '../../linux/network-commands.ts';
 import { runContained } from '../../platform/containment.ts';
+import { DiskError } from '../../platform/errors.ts';
+import { ConsoleLogger } from '../../platform/os/console-logger.ts';
 import { osNamespaceSockets } from '../../platform/os/net/os-namespace-sockets.ts';
 import { OsDatagrams } from '../../platform/os/net/os-datagrams.ts';
 import type { Address } from '../../platform/network.ts';
@@ -47,6 +50,8 @@ import {
   reportIsolation,
 } from '../runtime/node-runtime.ts';
 import type { AgentConfig } from '../supervisor/cluster-plan.ts';
+import type { IsolationRecord } from './isolation-record.ts';
+import { acceptedIsolation, requireIsolation, runtimeOf } from './node-isolation.ts';
 import { ensureAgentId, readAgentConfig, updateAgentConfig } from './open-agent.ts';
 import { followClusterRanges } from './cluster-ranges.ts';
 import { ensureValidClient, rejoinWithToken } from './reopen-agent.ts';
@@ -64,7 +69,7 @@ export type AgentStartOptions = RuntimeChoice & {
   readonly resolvConf?: string;
   readonly providerId?: string | undefined;
   readonly credentialProviders?: readonly CredentialProvider[] | undefined;
-  readonly proxy: ProxyMode;
+  readonly proxy: ProxyChoice;
   readonly nodeMetadata: NodeMetadata;
   readonly maxPods?: number;
   readonly shutdownGrace: ShutdownGrace;
@@ -118,7 +123,19 @@ export async function runAgent(
     // Check the port first, so that an agent that cannot listen leaves its data unchanged.
     await checkPortsFree([config.kubeletListen], 'change --advertise-address or --kubelet-port');
     const logRoot = findLogRoot(config, platform.logger);
-    const { probed, ...runtime } = runtimeAdapters(platform, directory, config, options, logRoot);
+    const accepted = acceptedIsolation(directory, readAgentConfig(directory) ?? first);
+    // This comes before the probes, whose files would look like those of an earlier release's start.
+    recordIsolation(directory, config, accepted);
+    const proxyMode = await chooseProxyMode(platform, {
+      ...config,
+      choice: options.proxy,
+      weakest: accepted.proxy,
+    });
+    const { probed, ...runtime } = runtimeAdapters(platform, directory, config, options, {
+      logRoot,
+      accepted,
+      opened: (found) => recordIsolation(directory, config, { ...found, proxy: proxyMode }),
+    });
     const adapters: AgentAdapters = {
       ...runtime,
       dataDirectory: directory,
@@ -154,7 +171,8 @@ export async function runAgent(
         resolvConf: options.resolvConf,
       },
       kubeletTiming: options.kubeletTiming,
-      proxyMode: options.proxy,
+      proxyMode,
+      guardsPolicies: true,
       podNetworkBackend: options.podNetworkBackend,
       // A local cluster relays the ports of its nodes to the machine's loopback address.
       externalAddress: options.nodeExternalIp ?? (localHostVariable in process.env ? '127.0.0.1' : undefined),
@@ -207,6 +225,18 @@ export async function runAgent(
   });
 }
 
+/** A full disk must not keep the agent from starting, because the agent is what frees space. */
+function recordIsolation(directory: string, config: AgentConfig, isolation: IsolationRecord): void {
+  if (config.registration === 'planned' || equalJson(readAgentConfig(directory)?.isolation, isolation))
+    return;
+  try {
+    updateAgentConfig(directory, config, { isolation });
+  } catch (error) {
+    if (!(error instanceof DiskError)) throw error;
+    new ConsoleLogger().warn('failed to record the isolation of this node', { problem: error.message });
+  }
+}
+
 function withResources(config: AgentConfig, { reserved, eviction }: AgentStartOptions): AgentConfig {
   const stored = config.eviction;
   return {
@@ -226,12 +256,20 @@ function runtimeAdapters(
   directory: string,
   config: AgentConfig,
   options: RuntimeChoice,
-  logRoot: string | undefined,
+  {
+    logRoot,
+    accepted,
+    opened,
+  }: {
+    readonly logRoot: string | undefined;
+    readonly accepted: IsolationRecord;
+    readonly opened: (found: Omit<IsolationRecord, 'proxy'>) => void;
+  },
 ): Pick<AgentAdapters, 'openContainerd' | 'openEmbeddedRuntime' | 'stopPods' | 'changePodCidr'> & {
   /** Resolves when the probe container is gone. */
   readonly probed: Promise<unknown>;
 } {
-  const runtime = options.runtime ?? config.runtime ?? 'embedded';
+  const runtime = runtimeOf(options.runtime ?? config.runtime, accepted);
   // The probe is the longest step of a start, so it runs while the node registers and sets up its network.
   const isolation =
     runtime === 'containerd' || runtime === 'auto'
@@ -248,28 +286,32 @@ function runtimeAdapters(
         logRoot,
       };
       const containerd = await openContainerd(platform, { ...options, runtime }, node);
-      if (containerd !== undefined) configureContainerdHosts(platform, directory, options.registries);
-      return (
-        containerd && {
-          ...containerdNode(containerd),
-          // A node with loopback addresses has no pod network to wait for.
-          ...(config.podNetwork === 'cluster' && { checkRuntime: () => containerd.check() }),
-        }
-      );
+      if (containerd === undefined) return undefined;
+      configureContainerdHosts(platform, directory, options.registries);
+      opened({ runtime: 'containerd', lacks: [] });
+      return {
+        ...containerdNode(containerd),
+        // A node with loopback addresses has no pod network to wait for.
+        ...(config.podNetwork === 'cluster' && { checkRuntime: () => containerd.check() }),
+      };
     },
     async openEmbeddedRuntime(podCidr, network) {
-      const opened = await openNodeRuntime(platform, {
+      const probe = isolation ?? chooseNodeIsolation(platform, { directory, choice: runtime });
+      const embedded = await openNodeRuntime(platform, {
         directory,
         podCidr,
         choice: runtime,
-        isolation,
+        isolation: probe.then((choice) => {
+          opened(requireIsolation(choice, runtime, accepted));
+          return choice;
+        }),
         registries: options.registries,
         logBounds: options.logBounds,
         network,
         logRoot,
       });
-      reportIsolation(platform, directory, opened);
-      return opened;
+      reportIsolation(platform, directory, embedded);
+      return embedded;
     },
     async stopPods(podCidr) {
       await probed;

@@ -12,6 +12,8 @@ import {
   type ServerMember,
 } from '../../cluster/settings.ts';
 import { flannelBackends, type ClusterNetwork } from '../../cluster/cluster-network.ts';
+import { proxyModes } from '../../cluster/agent/proxy-mode.ts';
+import { confinementFeatures, recordedRuntimes } from '../agent/isolation-record.ts';
 import { runtimeChoices } from '../runtime/runtime-name.ts';
 import { admissionSchema } from './admission-schema.ts';
 import type { StoredAgent, StoredServer } from './deployment-settings.ts';
@@ -210,6 +212,16 @@ export const agentConfigSchema: JSONSchemaType<StoredAgent<AgentConfig>> = {
     failover,
     pkiDirectory: text,
     runtime: { type: 'string', enum: runtimeChoices, nullable: true },
+    isolation: {
+      type: 'object',
+      properties: {
+        runtime: { type: 'string', enum: recordedRuntimes },
+        lacks: { type: 'array', items: { type: 'string', enum: confinementFeatures } },
+        proxy: { type: 'string', enum: proxyModes },
+      },
+      required: ['runtime', 'lacks', 'proxy'],
+      nullable: true,
+    },
     eviction: { ...eviction, nullable: true },
     reserved: { ...reserved, nullable: true },
   },

@@ -10,12 +10,13 @@ import { readTextIfExists, writeConfig } from './config-file.ts';
 /** The last versions that were not stored. They also read all earlier directories, which only lack optional parts. */
 const unstoredVersions = { server: 6, agent: 9 };
 
-/** What a directory declares. Version 12 adds only a field that 0.5.0 ignores, so a downgrade stays possible. */
+/** What a directory declares. Versions 12 and 13 add only fields that 0.5.0 ignores, so a downgrade stays possible. */
 const declaredVersions = { server: 7, agent: 11 };
 
 export const directoryFormats = {
   server: new Format<object>('server directory format', unstoredVersions.server, [unchanged, unchanged]),
   agent: new Format<object>('agent directory format', unstoredVersions.agent, [
+    unchanged,
     unchanged,
     unchanged,
     unchanged,

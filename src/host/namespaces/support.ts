@@ -37,7 +37,7 @@ export interface NamespaceSupport {
 
 const requiredPackages = { unshare: 'util-linux', nsenter: 'util-linux', mount: 'mount', ip: 'iproute2' };
 export const loopbackCost =
-  "the cluster uses the loopback mode, in which pods share this machine's ports and addresses, also on the LAN, Service names need root, and NetworkPolicies are not enforced";
+  "the cluster uses the loopback mode, in which pods share this machine's ports and addresses, also on the LAN, Service names need root, and pods that a NetworkPolicy restricts do not run";
 const subordinateIdCount = 65_536;
 const subordinateIdMin = 100_000;
 
@@ -60,7 +60,7 @@ export const optionalParts = {
   },
   nftables: {
     what: 'nftables',
-    cost: 'NetworkPolicies are not enforced, and host ports do not work',
+    cost: 'pods that a NetworkPolicy restricts do not run, and host ports do not work',
     remedy: installCommand('nftables', 'conntrack'),
   },
   runtime: {

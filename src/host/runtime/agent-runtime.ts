@@ -42,7 +42,7 @@ export async function openContainerd(
 ): Promise<CriRuntime | undefined> {
   if (choice.runtime !== 'auto' && choice.runtime !== 'containerd') return undefined;
   const isOptional = choice.runtime === 'auto';
-  const socket = await findSocket(platform, choice.containerRuntimeEndpoint);
+  const socket = await findContainerdSocket(platform, choice.containerRuntimeEndpoint);
   if (socket === undefined) {
     if (isOptional) return undefined;
     throw new UserError(
@@ -68,7 +68,7 @@ export async function openContainerd(
         : '';
     const problem = `${socket} cannot run pods: ${error.message}${hint}`;
     if (!isOptional) throw new UserError(problem, { cause: error });
-    platform.logger.warn('containerd is unusable, falling back to the embedded runtime', { problem });
+    platform.logger.warn('containerd is unusable, using the embedded runtime', { problem });
     return undefined;
   }
 }
@@ -87,7 +87,10 @@ export function configureContainerdHosts(
   });
 }
 
-async function findSocket(platform: Platform, endpoint: string | undefined): Promise<string | undefined> {
+export async function findContainerdSocket(
+  platform: Platform,
+  endpoint: string | undefined,
+): Promise<string | undefined> {
   const configured = endpoint ?? process.env['CONTAINER_RUNTIME_ENDPOINT'];
   if (configured !== undefined && configured !== '') {
     const path = configured.replace(/^unix:\/\//, '');

@@ -20,6 +20,7 @@ import { isProcessAlive } from '../../platform/os/process/process-stat.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { writeFileAtomically } from '../files/atomic-file.ts';
 import { readTextIfExists } from '../files/config-file.ts';
+import { isInstalled } from '../namespaces/commands.ts';
 import { nodejsAnnotation, packageVersion } from '../program.ts';
 import { hostImagePaths } from './host-image-paths.ts';
 import { checkOciRuntime } from './oci-check.ts';
@@ -60,6 +61,10 @@ export function hostToolPath(): string {
 
 /** Where the release archive has its OCI runtime, relative to its Node.js. */
 export const bundledRuntime = join(dirname(process.execPath), '../libexec/runc');
+
+export function hasOciRuntime(): boolean {
+  return ['runc', 'crun', bundledRuntime].some(isInstalled);
+}
 
 /** Probes the host for the isolation of the embedded runtime. Rejects with a ProcessError. */
 export function chooseNodeIsolation(
@@ -102,11 +107,11 @@ export async function openNodeRuntime(
   const { directory, podCidr, logRoot } = options;
   // Make the Node.js binary that runs drydock available to pods, wherever it is installed.
   const programPath = [dirname(process.execPath), hostToolPath()].join(delimiter);
-  const network =
-    options.network ?? (await LoopbackNetwork.open(platform.disk, join(directory, 'addresses'), podCidr));
   try {
     const { isolation, rejections, problems } = await (options.isolation ??
       chooseNodeIsolation(platform, options));
+    const network =
+      options.network ?? (await LoopbackNetwork.open(platform.disk, join(directory, 'addresses'), podCidr));
     if (rejections.length > 0)
       platform.logger.info('stronger isolation is unavailable on this host', {
         reasons: rejections.join('; '),

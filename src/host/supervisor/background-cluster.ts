@@ -12,6 +12,7 @@ import { closeSync, existsSync, fstatSync, openSync, readdirSync, realpathSync, 
 import { basename, dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 
+import { must } from '../../base/assert.ts';
 import { UserError } from '../../base/user-error.ts';
 import { httpsUrl } from '../../cluster/address.ts';
 import { DirectoryInUseError, withDirectoryLocked } from '../../platform/locked-directory.ts';
@@ -108,7 +109,17 @@ export async function createCluster(
       );
     }
     const others = listNamedClusters().flatMap(readPlanIfValid);
-    const { plan, notices } = await choosePlan(dataDirectory, { ...flags, prefersNamespaces: true, others });
+    const { plan, missing, notices } = await choosePlan(dataDirectory, {
+      ...flags,
+      prefersNamespaces: true,
+      others,
+    });
+    if (plan.settings.namespaces === undefined) {
+      const { what, cause, remedy } = must(missing[0]);
+      throw new UserError(
+        `cannot create a cluster without ${what} (${cause}): ${remedy}; or run \`drydock up\`, whose pods share this machine's network`,
+      );
+    }
     (await reservePorts(dataDirectory, plan))();
     savePlan(dataDirectory, plan);
     return notices;

@@ -1,5 +1,6 @@
 import { join } from 'node:path';
 
+import type { IsolationRecord } from '../agent/isolation-record.ts';
 import type { RuntimeName } from '../runtime/runtime-name.ts';
 import { serverUser, serviceBlockDefault, serviceCidrDefault } from '../../cluster/settings.ts';
 import type { AgentSettings, ServerSettings } from '../../cluster/settings.ts';
@@ -20,6 +21,8 @@ export interface AgentConfig extends AgentSettings {
   readonly pkiDirectory: string;
   /** Defaults to `embedded`. */
   readonly runtime?: RuntimeName;
+  /** The isolation of the last start. The agents of a local cluster record none. */
+  readonly isolation?: IsolationRecord;
 }
 
 /** The settings of a cluster whose hosts run in namespaces. */

@@ -30,7 +30,7 @@ import { bridgeName, HostSwitch } from '../namespaces/host-switch.ts';
 import { NamespaceHost } from '../namespaces/namespace-host.ts';
 import { optionalParts, type Missing } from '../namespaces/support.ts';
 import { packageDirectory } from '../program.ts';
-import { bundledRuntime } from '../runtime/node-runtime.ts';
+import { hasOciRuntime } from '../runtime/node-runtime.ts';
 import { ApiRelays } from './api-relays.ts';
 import { stopMillisMax, type Child } from './children.ts';
 import {
@@ -113,7 +113,7 @@ export class NamespaceHosts implements ClusterHosts {
         ...optionalParts.nftables,
         cause: isInstalled('nft') ? nftables.cause : 'nft is not installed',
       });
-    if (!['runc', 'crun', bundledRuntime].some(isInstalled))
+    if (!hasOciRuntime())
       this.missing.push({ ...optionalParts.runtime, cause: 'neither runc nor crun is installed' });
     // Policy files and hostPath volumes are often in the working directory or the home directory.
     const paths = [dataDirectory, packageDirectory, process.execPath, process.cwd(), homedir(), tmpdir()];

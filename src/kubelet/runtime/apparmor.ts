@@ -41,15 +41,23 @@ export async function isAppArmorEnabled(disk: Disk): Promise<boolean> {
   return (await readKernelFile(disk, '/sys/module/apparmor/parameters/enabled'))?.trim() === 'Y';
 }
 
-/** Loads or replaces the embedded runtime's default profile. Returns whether containers can use AppArmor. */
-export async function loadDefaultProfile(platform: Platform, toolPath: string): Promise<boolean> {
-  if (!(await isAppArmorEnabled(platform.disk))) return false;
-  const problem = await runParser(platform, toolPath);
-  if (problem !== undefined)
-    platform.logger.warn('failed to load the default AppArmor profile, so containers run without AppArmor', {
-      problem,
-    });
-  return problem === undefined;
+/**
+ * Loads or replaces the embedded runtime's default profile. `problem` is set if the host offers AppArmor, but
+ * containers cannot use it.
+ */
+export async function loadDefaultProfile(
+  platform: Platform,
+  toolPath: string,
+): Promise<{ readonly isLoaded: boolean; readonly problem?: string }> {
+  const { disk } = platform;
+  // An agent in a container lacks the directory, and is confined by that container's profile.
+  if (!(await isAppArmorEnabled(disk)) || !(await disk.exists(policyDirectory))) return { isLoaded: false };
+  const failure = await runParser(platform, toolPath);
+  if (failure === undefined) return { isLoaded: true };
+  return {
+    isLoaded: false,
+    problem: `failed to load a profile with apparmor_parser, of the package apparmor: ${failure}`,
+  };
 }
 
 /** Loads the default profile again if a program such as aa-remove-unknown has removed it. Rejects with a RuntimeError. */

@@ -89,8 +89,12 @@ it.each([
   });
   const parser = `${directory}/bin/apparmor_parser`;
   await writeFile(parser, '#!/bin/sh\ncat >"$0.input"\n', { mode: 0o755 });
-  expect(await loadDefaultProfile(platform, `${directory}/bin:${process.env['PATH']}`)).toBe(true);
+  vi.spyOn(platform.disk, 'exists').mockResolvedValue(true);
+  const load = () => loadDefaultProfile(platform, `${directory}/bin:${process.env['PATH']}`);
+  expect(await load()).toEqual({ isLoaded: true });
   expect(readFileSync(`${parser}.input`, 'utf8')).toMatch(expected);
+  await writeFile(parser, '#!/bin/sh\necho broken >&2; exit 1\n');
+  expect(await load()).toEqual({ isLoaded: false, problem: expect.stringContaining('broken') });
 });
 
 it.each([

@@ -7,6 +7,7 @@ import { promisify } from 'node:util';
 
 import { Informers } from '../../../src/client/shared-informer.ts';
 import { openAgentNetwork, openLeftoverNetwork } from '../../../src/cluster/agent/network.ts';
+import { chooseProxyMode } from '../../../src/cluster/agent/proxy-mode.ts';
 import { dnsConditionType } from '../../../src/kubelet/node/dns-health.ts';
 import { LayerTools } from '../../../src/kubelet/runtime/images/layer-tools.ts';
 import { unpackLayer } from '../../../src/kubelet/runtime/images/layer-unpacker.ts';
@@ -112,7 +113,11 @@ async function observeNetwork() {
     { ...settings, ...node },
     {
       dataDirectory: directory,
-      proxyMode: 'auto',
+      proxyMode: await chooseProxyMode(platform, {
+        ...settings,
+        choice: 'auto',
+        weakest: 'userspace-bridge',
+      }),
       datagrams: new OsDatagrams(),
       upstreamDnsServers: () => [],
       socketsIn: (path) => osNamespaceSockets(path, toolPath),

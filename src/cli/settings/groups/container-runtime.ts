@@ -12,7 +12,7 @@ export const containerRuntime = group(
   {
     runtime: optional(
       choice('name', runtimeChoices),
-      'container runtime: containerd; embedded, the default, with the strongest isolation that the host allows; an isolation level, for the embedded runtime at that level; or auto, which prefers containerd if it is running',
+      'container runtime: containerd; embedded, the default, which requires the isolation level oci unless the node last ran below it; an isolation level, for the embedded runtime at that level; or auto, which prefers containerd if it is running',
     ),
     'container-runtime-endpoint': optional(
       text('socket'),

@@ -1,7 +1,7 @@
 import { ProcessError } from '../../../platform/errors.ts';
 import type { Platform } from '../../../platform/platform.ts';
 import { prepareOciFeatures } from '../oci/oci-features.ts';
-import { findOciPrograms, isAddOnRuntime } from '../oci/oci-program.ts';
+import { countEscapes, findOciPrograms, isAddOnRuntime } from '../oci/oci-program.ts';
 import { Seccomp } from '../seccomp/seccomp.ts';
 import { Cgroups } from './cgroups.ts';
 import { readKernelFile } from './host-access.ts';
@@ -15,7 +15,10 @@ import { ProcessIsolation } from './process-isolation.ts';
 
 /** The features that do not work at the chosen level, with the cause of each. */
 export type IsolationProblems = Partial<
-  Record<'limits' | 'layers' | 'exec' | 'seccomp' | 'preferredRuntime', string>
+  Record<
+    'limits' | 'layers' | 'exec' | 'seccomp' | 'appArmor' | 'preferredRuntime' | 'patchedRuntime',
+    string
+  >
 >;
 
 export interface IsolationChoice {
@@ -141,7 +144,9 @@ async function probeOciPrograms(
         { ...host, programs: host.programs.slice(i) },
         'oci',
       );
+      const isWeaker = countEscapes(host.programs[i]!) > countEscapes(host.programs[0]!);
       if (failures.length > 0) probed.problems.preferredRuntime = failures.join('; ');
+      if (isWeaker) probed.problems.patchedRuntime = failures.join('; ');
       return probed;
     } catch (error) {
       if (!(error instanceof ProcessError)) throw error;
@@ -166,7 +171,9 @@ async function probeLevel(
   const { ids } = host.base;
   if (level === 'namespaces' && !host.base.isRoot)
     throw new ProcessError('EOTHER', 'the agent does not run as root');
-  const features = level === 'oci' ? await prepareOciFeatures(platform, { ...host, toolPath }) : undefined;
+  const { features, appArmorProblem } =
+    level === 'oci' ? await prepareOciFeatures(platform, { ...host, toolPath }) : {};
+  if (appArmorProblem !== undefined) problems.appArmor = appArmorProblem;
   const create = (cgroups: Cgroups | undefined): Isolation =>
     new NamespaceIsolation(platform, {
       ...host,

@@ -13,7 +13,7 @@ const userNamespaceKernel = '6.3';
 export async function prepareOciFeatures(
   platform: Platform,
   { base, programs, seccomp, toolPath }: Pick<OciDriverOptions, 'base' | 'programs' | 'seccomp' | 'toolPath'>,
-): Promise<RuntimeFeatures> {
+): Promise<{ readonly features: RuntimeFeatures; readonly appArmorProblem: string | undefined }> {
   const { disk, processes } = platform;
   const kernel = (await readKernelFile(disk, '/proc/sys/kernel/osrelease')) ?? '';
   const hasKernel = (version: string): boolean => compareRuntimeVersions(kernel, version) >= 0;
@@ -35,6 +35,14 @@ export async function prepareOciFeatures(
     if (handlers.length === 0) handlers.push({ name: '', features });
     handlers.push({ name, features });
   }
-  const appArmor = isInitial && (await loadDefaultProfile(platform, toolPath));
-  return { handlers, supplementalGroupsPolicy: true, appArmor, seLinux: false };
+  const appArmor = isInitial ? await loadDefaultProfile(platform, toolPath) : undefined;
+  return {
+    features: {
+      handlers,
+      supplementalGroupsPolicy: true,
+      appArmor: appArmor?.isLoaded === true,
+      seLinux: false,
+    },
+    appArmorProblem: appArmor?.problem,
+  };
 }

@@ -4,7 +4,7 @@ import { fnv1a64 } from '../../../base/hash.ts';
 import type { Platform } from '../../../platform/platform.ts';
 import { cgroupRoot } from '../isolation/cgroups.ts';
 import { runScript } from '../isolation/host-access.ts';
-import { compareRuntimeVersions } from './oci-versions.ts';
+import { compareRuntimeVersions, findEscapes } from './oci-versions.ts';
 
 export interface OciProgram {
   /** The RuntimeClass handler that selects the program: `runc`, `crun`, or NAME for `NAME-container-runtime`. */
@@ -33,6 +33,10 @@ export function isAddOnRuntime({ path }: Pick<OciProgram, 'path'>): boolean {
   return path.endsWith(addOnSuffix);
 }
 
+export function countEscapes({ name, version }: OciProgram): number {
+  return findEscapes(name, version).length;
+}
+
 const findScript = `for path in "$(command -v runc)" "$1" "$(command -v crun)"; do
   [ -x "$path" ] || continue
   case $("$path" run --help 2>&1) in *--keep*) keep=true ;; *) keep=false ;; esac
@@ -44,9 +48,9 @@ for directory in $PATH; do
 done`;
 
 /**
- * Lists the candidates, the best first. The newer of the host's runc and `bundledPath` is first. Of equal versions
- * it is the host's, which may have backported fixes. crun follows, because its older versions do not resize terminals.
- * Add-on runtimes are last.
+ * Lists the candidates, the best first. Of the host's runc and `bundledPath`, the one with fewer known escapes is first,
+ * and then the newer. Of equal versions it is the host's, which may have backported fixes. crun follows, because its
+ * older versions do not resize terminals. Add-on runtimes are last.
  */
 export async function findOciPrograms(
   { processes }: Platform,
@@ -64,7 +68,10 @@ export async function findOciPrograms(
     });
   const runcs = programs.filter(({ name }) => name === 'runc');
   const others = programs.filter(({ name }) => name !== 'runc');
-  return [...runcs.toSorted((a, b) => compareRuntimeVersions(b.version, a.version)), ...others];
+  const best = runcs.toSorted(
+    (a, b) => countEscapes(a) - countEscapes(b) || compareRuntimeVersions(b.version, a.version),
+  );
+  return [...best, ...others];
 }
 
 /** `agentPath` is a path of the agent, which distinguishes the agents of one host. */
