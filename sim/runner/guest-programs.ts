@@ -1,13 +1,14 @@
 /** Finds, builds and loads the programs of a scenario's controllers. */
 
-import { realpathSync, statSync } from 'node:fs';
-import { resolve } from 'node:path';
+import { readdirSync, realpathSync, statSync } from 'node:fs';
+import { join, resolve } from 'node:path';
 import { getEnvironmentData, setEnvironmentData } from 'node:worker_threads';
 
 import { UserError } from '../../src/base/user-error.ts';
 import type { GuestProgram, GuestSpec } from '../cluster/guests/guest.ts';
 import { buildGoPackage } from './go-build.ts';
 import { loadGoGuest } from './go-guest.ts';
+import { recordInput } from '../../src/host/files/recorded-inputs.ts';
 
 /** The Go modules that this thread has loaded, by path, each with the change time of its file. */
 const loaded = new Map<string, { readonly changedAt: number; readonly program: Promise<GuestProgram> }>();
@@ -15,6 +16,7 @@ const loaded = new Map<string, { readonly changedAt: number; readonly program: P
 /** Implements `PrepareGuest` for a scenario in `directory`. A Go package is built now, once per process. */
 export function prepareGuest(program: string, directory: string): GuestSpec['load'] {
   const path = locate(program, directory);
+  recordProgram(path);
   if (statSync(path).isDirectory()) return loaderOf(buildOnce(path));
   if (program.endsWith('.wasm')) return loaderOf(path);
   if (/\.[cm]?[jt]s$/.test(program))
@@ -28,6 +30,12 @@ export function prepareGuest(program: string, directory: string): GuestSpec['loa
 export function prepareGuestLazily(program: string, directory: string): GuestSpec['load'] {
   if (!statSync(locate(program, directory)).isDirectory()) return prepareGuest(program, directory);
   return async () => prepareGuest(program, directory)();
+}
+
+/** Records a program's file, or the sources of a Go package, as inputs. */
+export function recordProgram(path: string): void {
+  if (!statSync(path).isDirectory()) return recordInput(path);
+  for (const name of readdirSync(path)) if (/\.go$|^go\.(mod|sum)$/.test(name)) recordInput(join(path, name));
 }
 
 function locate(program: string, directory: string): string {

@@ -7,6 +7,7 @@ import { UserError } from '../../src/base/user-error.ts';
 import { cacheDirectory } from '../../src/host/files/cache-directory.ts';
 import type { SearchProgress } from '../search/controller-test/search.ts';
 import { hashOf, pruneEntries, writeEntry } from './cache-files.ts';
+import { recordInput } from '../../src/host/files/recorded-inputs.ts';
 
 const searchesMax = 100;
 
@@ -24,6 +25,7 @@ export function saveProgress(identity: unknown, progress: SearchProgress): strin
 export function loadProgress(identity: unknown, path: string): SearchProgress {
   let cause = 'the controller, its input or the flags have changed since';
   try {
+    recordInput(path);
     const { hash, progress } = JSON.parse(readFileSync(path, 'utf8')) as Record<string, unknown>;
     if (hash === hashOf(JSON.stringify([identity, progress]))) return progress as SearchProgress;
   } catch {

@@ -1,4 +1,3 @@
-import { writeFileSync } from 'node:fs';
 import { basename, dirname, resolve } from 'node:path';
 
 import { currentName } from '../scenario/aliases.ts';
@@ -17,6 +16,7 @@ import {
   rebaseManifests,
   type ScenarioSource,
 } from './source.ts';
+import { checkOutputs, writeOutput } from '../../src/host/files/output-path.ts';
 
 interface ShrinkToFileOptions {
   readonly seed: number;
@@ -56,12 +56,14 @@ export async function shrinkToFile(
       { seed, compares: false },
     );
   const original = loadComponentScenario(source, seed) ?? loadRawScenario(source, seed);
+  const output = { flag: '--out', path };
+  checkOutputs(output);
   const { scenario, ...result } = await shrinkFailure(original, run, runsMax, (smallest, checker, runs) => {
     const comment = `# Seed ${seed} violates ${currentName('checkers', checker)}: drydock sim ${basename(path)} --seed ${seed}`;
     const moved = isComponentScenario(smallest)
       ? rebaseComponent(smallest, process.cwd(), dirname(path))
       : rebaseManifests(smallest, directory, dirname(path));
-    writeFileSync(path, `${comment}\n${scenarioText(moved)}`);
+    writeOutput(output, `${comment}\n${scenarioText(moved)}`);
     onProgress(
       runs === 0
         ? `seed ${seed} violates ${currentName('checkers', checker)}; shrinking the scenario; ${path} always has the best result so far`

@@ -5,6 +5,7 @@ import { createInterface } from 'node:readline';
 import { UserError } from '../../../src/base/user-error.ts';
 import type { DecisionRecord } from '../../../src/scheduler/cycle/decision-record.ts';
 import type { LoggedDecision } from './decision-log.ts';
+import { recordInput } from '../../../src/host/files/recorded-inputs.ts';
 
 /** What the logs of a replay say about one job. */
 export interface JobHistory {
@@ -73,6 +74,7 @@ async function entriesOf<T>(path: string, pod: string): Promise<T[]> {
 }
 
 async function* linesOf(path: string): AsyncIterable<string> {
+  recordInput(path);
   const input = createReadStream(path);
   try {
     yield* createInterface({ input });

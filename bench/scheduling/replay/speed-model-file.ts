@@ -7,6 +7,7 @@ import { readModuleGraph } from '../../../src/host/policies/read-bundle.ts';
 import { fields, list, text, type Decoder } from '../../../src/scheduler/config/decoders.ts';
 import { ConfigurationError } from '../../../src/scheduler/framework.ts';
 import type { SpeedCurve, SpeedModel } from '../../../src/scheduler/jobs/speed-model.ts';
+import { recordInput } from '../../../src/host/files/recorded-inputs.ts';
 
 export const factorMax = 1000;
 
@@ -59,6 +60,7 @@ export function readSpeedModel(path: string): SpeedModel {
   let root: YamlField | undefined;
   try {
     if (/\.m?[jt]s$/i.test(path)) return { module: readModuleGraph(resolve(path)) };
+    recordInput(path);
     root = YamlField.parse(label, readFileSync(path, 'utf8'));
     return speedModel(root.plain() ?? null, '');
   } catch (error) {

@@ -56,9 +56,8 @@ const style = `
   figure { margin: 0; max-width: 30rem; break-inside: avoid } svg { width: 100%; height: auto }
   figcaption { font-size: 13px; color: #444 }`;
 
-/** Writes a self-contained `report.html` and the files of its figures, in place of those of an earlier report. */
+/** Writes a self-contained `report.html` and the files of its figures. */
 export function writePage(directory: string, page: Page): void {
-  removePage(directory);
   mkdirSync(join(directory, 'figures'), { recursive: true });
   for (const { name, svg, rows } of page.sections.flatMap(({ figures = [] }) => figures)) {
     writeFileSync(join(directory, 'figures', `${name}.svg`), svg);
@@ -68,7 +67,7 @@ export function writePage(directory: string, page: Page): void {
 }
 
 /** Removes an earlier report and what it links to. Other files stay, because they may be the user's. */
-function removePage(directory: string): void {
+export function removePage(directory: string): void {
   const path = join(directory, 'report.html');
   if (!existsSync(path)) return;
   const html = readFileSync(path, 'utf8');

@@ -1,6 +1,5 @@
 /** One replay as a unit of work for a thread. Tasks and their results are small, plain data. */
 
-import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { UserError } from '../../../src/base/user-error.ts';
@@ -117,8 +116,6 @@ function openLogs(
   const name = `${policyFileNameOf(policy)}-${seed}${withFaults ? '-faults' : ''}.jsonl`;
   const decisions = new BufferedFile(join(directory, `decisions-${name}`));
   const explanationsPath = join(directory, `explanations-${name}`);
-  // A file from an earlier run would explain other decisions.
-  rmSync(explanationsPath, { force: true });
   let explanations: BufferedFile | undefined;
   return {
     hooks: {

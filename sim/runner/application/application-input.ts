@@ -21,6 +21,7 @@ import type { ReaderReport } from '../../manifests/reader-report.ts';
 import { toolFor } from './render-manifests.ts';
 import type { HostOptions } from './repository/workspace.ts';
 import { inTemplates } from './chart-sources.ts';
+import { recordInput } from '../../../src/host/files/recorded-inputs.ts';
 
 const streamBytesMax = 64 * 1024 ** 2;
 
@@ -39,6 +40,7 @@ export class ApplicationInput {
   /** `path` is `-` for standard input. @throws UserError (exit code 2) */
   async add(path: string): Promise<void> {
     if (path !== '-') confine(path);
+    recordInput(path === '-' ? '/dev/stdin' : path);
     if (path !== '-' && !existsSync(path))
       throw usageError(
         `cannot read ${path}: it does not exist; name a file or directory of manifests, or - for standard input`,

@@ -10,6 +10,7 @@ import { callAs } from '../../engine/core/user-code.ts';
 import { compileModule, type CompiledModule } from './compile-module.ts';
 import { isDependency } from './guest-paths.ts';
 import { isTypeScript, TypeScriptProject } from './typescript.ts';
+import { recordInput } from '../../../src/host/files/recorded-inputs.ts';
 
 type ImportKind = 'import' | 'require';
 
@@ -73,7 +74,10 @@ export class ProgramFiles {
       if (path.endsWith('.node')) throw new Error(`cannot load ${path}: native addons cannot be simulated`);
       const text = callAs(undefined, () => readFileSync(path, 'utf8'));
       module = callAs(undefined, () => compileModule(path, text, this.#isModule(path), this.#project));
-      if (!isDependency(path)) this.#ownTexts.set(path, text);
+      if (!isDependency(path)) {
+        this.#ownTexts.set(path, text);
+        callAs(undefined, () => recordInput(path));
+      }
       this.#modules.set(path, module);
     }
     return module;

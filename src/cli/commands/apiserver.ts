@@ -18,7 +18,7 @@ import { readAdmission } from '../flags/apiserver/admission.ts';
 import { administratorFile } from '../../host/pki/apiserver-administrator.ts';
 import { readAuthentication } from '../flags/apiserver/authentication.ts';
 import { readAuthorization } from '../flags/apiserver/authorization.ts';
-import { readAudit } from '../flags/apiserver/audit.ts';
+import { checkAuditLog, readAudit } from '../flags/apiserver/audit.ts';
 import { readServedApis } from '../flags/apiserver/served-apis.ts';
 import { readServiceAccounts, readTokenTable } from '../flags/apiserver/tokens.ts';
 import { openStore, readStoreLocation } from '../flags/apiserver/store.ts';
@@ -31,7 +31,6 @@ import {
 import { readTuning } from '../flags/apiserver/tuning.ts';
 import { UserError } from '../../base/user-error.ts';
 import { aborted, runUntilSignal } from '../../host/component.ts';
-import { checkLogPath } from '../../host/files/output-path.ts';
 import { consoleFiles } from '../../host/console-files.ts';
 import { withCors } from '../../host/cors.ts';
 import { withHttp2 } from '../../cluster/http2.ts';
@@ -113,14 +112,7 @@ async function runApiServer(
   const bindAddress = String(flags['bind-address']);
   const advertiseAddress = String(flags['advertise-address'] ?? defaultAdvertiseAddress(bindAddress));
   const advertise = { host: advertiseAddress, port };
-  const tls = await readServingTls(flags, [bindAddress, advertiseAddress], advertise);
   const serviceCidrs = readServiceRanges(flags);
-
-  if (flags['client-ca-file'] === undefined) {
-    logger.info('--client-ca-file is not set, using the generated administrator kubeconfig', {
-      path: join(String(flags['cert-dir']), administratorFile),
-    });
-  }
   const authorization = readAuthorization(flags);
   const modes = authorization.authorizationMode;
   const os = createOsPlatform({ hostname: hostname(), logger, tls: readKubeletTls(flags) });
@@ -133,13 +125,10 @@ async function runApiServer(
   const proxyClient = readProxyClient(flags);
   const serviceAccounts = await readServiceAccounts(flags);
   const { anonymousAuth, ...authentication } = readAuthentication(flags, serviceAccounts.issuers);
-  const logProblem = await checkLogPath('audit-log-path', flags['audit-log-path']);
-  if (logProblem !== undefined) logger.warn(logProblem);
-  // Every setting is validated before the store opens, so that an invalid one leaves no data behind.
+  // The settings are validated first, so that an invalid one leaves the kubeconfig and the store as they are.
   const options = {
     listen: { host: bindAddress, port },
     advertise,
-    tls,
     serviceCidrs,
     nodePorts: parseNodePortRange(String(flags['service-node-port-range'])),
     admission: readAdmission(flags),
@@ -155,7 +144,6 @@ async function runApiServer(
     maxRequestsInflight: readMaxInflight(flags),
     allowPrivileged: flags['allow-privileged'] === true,
     ...readServedApis(flags),
-    ...readAudit(flags),
     ...readRequestHeader(flags),
     ...readTokenTable(flags),
     enableBootstrapTokenAuth: flags['enable-bootstrap-token-auth'] === true,
@@ -164,8 +152,17 @@ async function runApiServer(
     memoryBytes: physicalMemoryBytes(),
     ...(proxyClient !== undefined && { proxyClient }),
   };
+  const logProblem = await checkAuditLog(flags);
+  if (logProblem !== undefined) logger.warn(logProblem);
+  const audit = readAudit(flags);
+  const tls = await readServingTls(flags, [bindAddress, advertiseAddress], advertise);
+  if (flags['client-ca-file'] === undefined) {
+    logger.info('--client-ca-file is not set, using the generated administrator kubeconfig', {
+      path: join(String(flags['cert-dir']), administratorFile),
+    });
+  }
   const store = await openStore(platform, storeLocation, flags);
-  const server = create(platform, { ...options, etcd: store.client });
+  const server = create(platform, { ...options, ...audit, tls, etcd: store.client });
   let failure: string | undefined;
   try {
     await server.start();

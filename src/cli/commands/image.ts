@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 
 import { Option, type Command } from 'commander';
@@ -15,6 +16,9 @@ import {
   type AgentImageStores,
   type AgentSelection,
 } from '../../host/admin/agent-images.ts';
+import { checkOutputs } from '../../host/files/output-path.ts';
+import { recordInput } from '../../host/files/recorded-inputs.ts';
+import { isWithin, realPathOf } from '../../host/files/confined-file.ts';
 
 /** Adds `drydock image`, which manages the images of this host's agents without a registry. */
 export function addImageCommand(program: Command): void {
@@ -78,6 +82,11 @@ Examples:
           withBuiltLayout(build, (layout) => importInto(stores, layout, undefined)),
         );
       }
+      // The image has every file of the directory, including an earlier archive in it.
+      if (isWithin(realPathOf(directory), realPathOf(output))) recordInput(output);
+      if (!output.endsWith('.tar') && existsSync(output))
+        throw new UserError(`${resolve(output)} already exists: remove it first`);
+      checkOutputs({ flag: '--output', path: resolve(output), createsDirectory: !output.endsWith('.tar') });
       await withBuiltLayout(build, async (layout) => exportLayout(layout, resolve(output)));
       process.stdout.write(`${resolve(output)}\n`);
     });

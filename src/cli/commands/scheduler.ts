@@ -8,7 +8,7 @@ import { connect } from '../../host/api-connection.ts';
 import { serveComponentPages } from '../flags/component-serving.ts';
 import { openDecisionLog } from '../../host/files/decision-log.ts';
 import { configureComponentCommand, componentLogger } from '../flags/kube-command.ts';
-import { checkLogPath } from '../../host/files/output-path.ts';
+import { checkLogPath, checkOutputs } from '../../host/files/output-path.ts';
 import { openRecording } from '../../host/files/recording-file.ts';
 import { FlagSet, type FlagValues, type ExplicitFlags } from '../flags/flag-set.ts';
 import { integerOption, usageError } from '../../host/options.ts';
@@ -60,7 +60,9 @@ async function runScheduler(explicit: ExplicitFlags<FlagName>, signal: AbortSign
     userAgent: 'drydock-scheduler',
     logger,
   });
-  for (const flag of ['decision-log', 'recording'] as const) await checkLogPath(flag, flags[flag]);
+  const logProblem = await checkLogPath('decision-log', flags['decision-log']);
+  if (logProblem !== undefined) logger.warn(logProblem);
+  checkOutputs({ flag: '--recording', path: flags.recording?.toString() });
   const listener = await serveComponentPages('kube-scheduler', { platform, client }, flags);
   const onDecision = openConfiguredDecisionLog(flags);
   const record = openConfiguredRecording(flags, logger);

@@ -35,9 +35,8 @@ import { checkDirectoryVersion } from '../files/directory-format.ts';
 
 /** Copies an OCI layout to `output`: as a tar archive if the path ends in .tar, otherwise as a directory. */
 export function exportLayout(layout: string, output: string): void {
-  const isArchive = output.endsWith('.tar');
-  if (!isArchive && existsSync(output)) throw new UserError(`${output} already exists: remove it first`);
-  if (isArchive) execFileSync('tar', ['-cf', output, '-C', layout, 'oci-layout', 'index.json', 'blobs']);
+  if (output.endsWith('.tar'))
+    execFileSync('tar', ['-cf', output, '-C', layout, 'oci-layout', 'index.json', 'blobs']);
   else cpSync(layout, output, { recursive: true });
 }
 

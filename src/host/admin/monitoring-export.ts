@@ -1,6 +1,6 @@
 /** Writes what a Prometheus needs in order to monitor the cluster: configuration, rules and credentials. */
 
-import { mkdirSync, readFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { replaceAnchoredLists } from '../../api/yaml/edit.ts';
@@ -45,14 +45,18 @@ export async function exportMonitoring(serverDirectory: string, target: string):
   const { ca, cert, key } = await issueCertificate(await loadAuthority(config.pkiDirectory), scraper);
   const kubeletCa = readTextIfExists(join(config.pkiDirectory, derivedCas.kubeletServing.file)) ?? '';
   const files = {
+    'prometheus.yml': configuration,
     'ca.crt': ca,
     // The cluster CA has signed the serving certificates of agents that are not upgraded yet.
     'kubelet-ca.crt': kubeletCa + ca,
     'client.key': key,
     'client.crt': cert,
     'alerts.yml': readShipped('alerts.yml'),
-    'prometheus.yml': configuration,
   };
+  // Without prometheus.yml the directory is no earlier export, so these would be the user's files or the cluster's.
+  const foreign = Object.keys(files).find((name) => existsSync(join(target, name)));
+  if (foreign !== undefined && !existsSync(join(target, 'prometheus.yml')))
+    throw new UserError(`${join(target, foreign)} was not written by this command: choose another directory`);
   try {
     mkdirSync(target, { mode: 0o700 });
   } catch (error) {

@@ -1,5 +1,6 @@
 /** Requests snapshots and their status from a running server. */
 
+import { randomUUID } from 'node:crypto';
 import { createWriteStream, existsSync, renameSync, rmSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { pipeline } from 'node:stream/promises';
@@ -18,6 +19,7 @@ import {
   requestStream,
   type AdministratorOptions,
 } from './administrator.ts';
+import { checkOutputs } from '../files/output-path.ts';
 
 /** The server responds only after it has written, verified and perhaps uploaded the snapshot. */
 const saveMillisMax = 3_600_000;
@@ -28,8 +30,9 @@ export async function downloadSnapshot(
   options: AdministratorOptions,
 ): Promise<VerifiedSnapshot> {
   if (existsSync(file)) throw new UserError(`${file} already exists: choose another file name`);
+  checkOutputs({ flag: 'file', path: file });
   const { body } = await requestStream(connectAsAdministrator(options), 'GET', snapshotPath, saveMillisMax);
-  const temporary = `${file}.part`;
+  const temporary = `${file}.${randomUUID()}.part`;
   try {
     await pipeline(
       body instanceof Uint8Array ? [body] : body,

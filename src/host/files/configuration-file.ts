@@ -12,6 +12,7 @@ import { systemCode } from '../../platform/os/system-errors.ts';
 import { usageError } from '../options.ts';
 import { decodeText } from './decode-text.ts';
 import { YamlField } from './yaml-field.ts';
+import { recordInput } from './recorded-inputs.ts';
 
 export const configurationFileDefault = '/etc/drydock/config.yaml';
 export const configurationFileVariable = 'DRYDOCK_CONFIG_FILE';
@@ -48,6 +49,7 @@ export function readConfigurationFile(
   if (selected === false) return undefined;
   const explicit = explicitConfigurationFile();
   const path = explicit ?? configurationFileDefault;
+  recordInput(path);
   let bytes: Buffer;
   try {
     bytes = readFileSync(path);

@@ -10,6 +10,7 @@ import { basename, dirname, isAbsolute, join, relative, resolve } from 'node:pat
 import { usageError } from '../options.ts';
 import { readInput } from './input-file.ts';
 import { isDirectory } from './manifest-directory.ts';
+import { recordInput } from './recorded-inputs.ts';
 
 const fileBytesMax = 64 * 1024 ** 2;
 
@@ -78,6 +79,7 @@ export function readConfined(path: string): Buffer {
   const file = confine(path);
   if (statSync(file).size > fileBytesMax)
     throw usageError(`${relative('.', file)} is larger than ${fileBytesMax / 1024 ** 2} MiB`);
+  recordInput(file);
   return readFileSync(file);
 }
 

@@ -1,11 +1,11 @@
-import { readdirSync, writeFileSync } from 'node:fs';
+import { readdirSync } from 'node:fs';
 import { dirname } from 'node:path';
 
 import type { DecisionRecord } from '../../scheduler/cycle/decision-record.ts';
-import { UserError } from '../../base/user-error.ts';
 import { readInput } from './input-file.ts';
 import { selectBackups } from './log-backups.ts';
 import { RotatingFile } from './rotating-file.ts';
+import { checkOutputs, writeOutput } from './output-path.ts';
 
 /** File name of the decision log in a server's data directory. */
 export const decisionLogName = 'decisions.jsonl';
@@ -35,25 +35,28 @@ export function openDecisionLog(path: string, megabytesMax: number): (record: De
 }
 
 /**
- * Like `openDecisionLog`, but for a simulation: it truncates the file, uses simulated time and never rotates.
+ * Like `openDecisionLog`, but for a simulation: it uses simulated time and never rotates. The first decision replaces
+ * the file, and `finish` empties it if there was none.
  *
  * @throws UserError
  */
-export function openSimulatedDecisionLog(path: string): (record: DecisionRecord) => void {
-  const write = (text: string, flag: 'w' | 'a'): void => {
-    try {
-      writeFileSync(path, text, { flag });
-    } catch (error) {
-      throw new UserError(`failed to write ${path}: ${(error as Error).message}`, {
-        exitCode: 2,
-        cause: error,
-      });
-    }
+export function openSimulatedDecisionLog(path: string): {
+  write(record: DecisionRecord): void;
+  finish(): void;
+} {
+  const output = { flag: '--decisions', path };
+  checkOutputs(output);
+  let mode: 'w' | 'a' = 'w';
+  const add = (text: string): void => {
+    writeOutput(output, text, mode);
+    mode = 'a';
   };
-  write('', 'w');
-  return (record) => {
-    const line: LoggedDecision = { time: new Date(record.atMillis).toISOString(), ...record };
-    write(`${JSON.stringify(line)}\n`, 'a');
+  return {
+    write(record) {
+      const line: LoggedDecision = { time: new Date(record.atMillis).toISOString(), ...record };
+      add(`${JSON.stringify(line)}\n`);
+    },
+    finish: () => add(''),
   };
 }
 

@@ -16,6 +16,7 @@ import { UserError } from '../../base/user-error.ts';
 import { diskError } from '../../platform/os/system-errors.ts';
 import { usageError } from '../options.ts';
 import { decodeText } from './decode-text.ts';
+import { recordInput } from './recorded-inputs.ts';
 
 const needsQuotes = 'not valid YAML (unknown alias or tag): put text that starts with * or ! in quotes';
 
@@ -204,6 +205,7 @@ function pasteProblem(text: string): string | undefined {
 }
 
 function readUserText(path: string, fail: (message: string) => UserError): string {
+  recordInput(path);
   try {
     return decodeText(readFileSync(path));
   } catch (error) {

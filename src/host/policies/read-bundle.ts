@@ -28,6 +28,7 @@ import {
   type TextPart,
 } from './policy-text.ts';
 import { readSlurmSite } from './slurm/read-site.ts';
+import { recordInput } from '../files/recorded-inputs.ts';
 
 const modulesMax = 1000;
 const fileBytesMax = 64 * 2 ** 20;
@@ -77,6 +78,7 @@ function readPart(part: TextPart, directory: string): BundlePart {
     const words = part.words.map((word) =>
       isFileArgument(word, directory) ? resolve(directory, word) : word,
     );
+    for (const word of words) if (isFileArgument(word, directory)) recordInput(word);
     return { type: 'command', ...common, words };
   }
   const path = resolve(directory, part.path);
@@ -167,5 +169,6 @@ function readText(path: string): string {
   if (status === undefined) throw new Error(`${path} does not exist`);
   if (status.isDirectory()) throw new Error(`${path} is a directory: name the policy file`);
   if (status.size > fileBytesMax) throw new Error(`${path} is larger than ${fileBytesMax / 2 ** 20} MiB`);
+  recordInput(path);
   return decodeText(readFileSync(path));
 }

@@ -16,7 +16,8 @@ import { withRemedies } from '../../../sim/application/remedies/with-remedies.ts
 import { sarifText } from '../../../sim/application/sarif.ts';
 import { TestSummary } from '../../../sim/application/test-report.ts';
 import { parseCluster, parseSettings } from '../../../src/cli/commands/sim/test-options.ts';
-import { prepareOutputs, writeOutputs } from '../../../src/cli/commands/sim/test-outputs.ts';
+import { readInput } from '../../../src/host/files/input-file.ts';
+import { checkTestOutputs, writeOutputs } from '../../../src/cli/commands/sim/test-outputs.ts';
 import { service, workload } from './application-manifests.ts';
 
 const zone = 'topology.kubernetes.io/zone';
@@ -319,9 +320,10 @@ describe('the output files of sim test', () => {
     onTestFinished(() => rmSync(directory, { recursive: true }));
     const file = join(directory, 'app.resources.yaml');
     writeFileSync(file, 'kind: Pod');
-    expect(() => prepareOutputs([directory], [file], { sarif: file })).toThrow('would overwrite');
-    expect(() => prepareOutputs([], [], { patch: join(directory, 'app.yaml') })).toThrow('would overwrite');
-    expect(() => prepareOutputs([], [], { writeBaseline: file })).toThrow('invalid --write-baseline');
+    readInput(file);
+    expect(() => checkTestOutputs([directory], { sarif: file })).toThrow('would overwrite');
+    expect(() => checkTestOutputs([], { patch: join(directory, 'app.yaml') })).toThrow('would overwrite');
+    expect(() => checkTestOutputs([], { writeBaseline: file })).toThrow('invalid --write-baseline');
     expect(readFileSync(file, 'utf8')).toBe('kind: Pod');
   });
 });
@@ -361,6 +363,6 @@ it('points SARIF results for piped manifests to --sarif-source', () => {
       `${place.artifactLocation.uri}:${place.region.startLine}`,
   );
   expect(places).toEqual(['package.json:1', 'package.json:1', 'README.md:8']);
-  expect(() => prepareOutputs([], [], { ...options, sarifSource: directory })).toThrow('an existing file');
-  expect(() => prepareOutputs([], [], { sarifSource: 'package.json' })).toThrow('requires --sarif');
+  expect(() => checkTestOutputs([], { ...options, sarifSource: directory })).toThrow('an existing file');
+  expect(() => checkTestOutputs([], { sarifSource: 'package.json' })).toThrow('requires --sarif');
 });

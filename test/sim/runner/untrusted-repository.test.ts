@@ -11,7 +11,8 @@ import { substitute } from '../../../sim/runner/application/repository/substitut
 import { TestCache } from '../../../sim/runner/application/test-cache.ts';
 import { emptyReport } from '../../../sim/application/test-report.ts';
 import { markdownText, printableLines } from '../../../src/base/printable.ts';
-import { parseSettings, writeOutput } from '../../../src/cli/commands/sim/test-options.ts';
+import { parseSettings } from '../../../src/cli/commands/sim/test-options.ts';
+import { writeTestOutput } from '../../../src/cli/commands/sim/test-output.ts';
 import { loadBaseline } from '../../../src/cli/commands/sim/test-outputs.ts';
 import { application, loadFrom, repository, settings } from './repository-files.ts';
 
@@ -84,7 +85,7 @@ describe.each(['../out', '.git'])('the files in %s', (out) => {
     expect(() => loadBehaviours(join(root, 'directory/map.yaml'))).toThrow('through the link');
     expect(() => new TestCache(join(root, 'directory'), 'runs')).toThrow('through the link');
     for (const name of ['file', 'dangling', 'directory/new/report'])
-      expect(() => writeOutput('--sarif', join(root, name), '')).toThrow('through the link');
+      expect(() => writeTestOutput('--sarif', join(root, name), '')).toThrow('through the link');
     expect(readFileSync(join(root, 'file'), 'utf8')).toContain('marker');
     expect(existsSync(join(root, out, 'new'))).toBe(false);
   });
@@ -112,7 +113,7 @@ it("follows the user's paths and links, unless they are committed", () => {
   git(root, 'init');
   for (const file of ['inner', '../out', '../own', 'built'])
     expect(loadFrom(root, { file }).names).toHaveLength(1);
-  writeOutput('--junit', join(root, '../own/report'), '');
+  writeTestOutput('--junit', join(root, '../own/report'), '');
   new TestCache(join(root, 'cache'), 'runs').set('input', 'passed');
   expect(new TestCache(join(root, 'cache'), 'runs').get('input')).toBe('passed');
   git(root, 'add --force .');

@@ -11,6 +11,7 @@ import type { Child, Children } from '../../../../src/host/supervisor/children.t
 import { whileLoading } from '../../../../src/scheduler/loading/link-policy.ts';
 import { nvidiaGpu, nvidiaModelKey, type GpuRequest } from '../../../../src/scheduler/state/gpus.ts';
 import { configurationIn, configurationKind } from './program-configuration.ts';
+import { recordInput } from '../../../../src/host/files/recorded-inputs.ts';
 
 /** The command line of a scheduler that is not drydock's. */
 export interface SchedulerProgram {
@@ -56,6 +57,7 @@ export function parseSchedulerProgram(text: string, policy: string, schedulerNam
   const at = args.findLastIndex((word, i) => word.startsWith('--config=') || args[i - 1] === '--config');
   const path = args[at]?.replace(/^--config=/, '') ?? '';
   // A scheduler that is not built on kube-scheduler may have a `--config` in another format.
+  recordInput(path);
   if (isFile(path) && readFileSync(path, 'utf8').includes(configurationKind)) {
     bundle = {
       name: path,

@@ -4,6 +4,7 @@ import { createReadStream, statSync } from 'node:fs';
 import { UserError } from '../../../../src/base/user-error.ts';
 import type { RunTask } from '../../runs/task.ts';
 import type { Experiment, ExperimentPoint } from './experiment.ts';
+import { recordInput } from '../../../../src/host/files/recorded-inputs.ts';
 
 export interface SweepRun {
   readonly point: ExperimentPoint;
@@ -55,6 +56,7 @@ function stampOf(path: string): string {
 }
 
 async function hashOf(path: string): Promise<string> {
+  recordInput(path);
   const hash = createHash('sha256');
   for await (const chunk of createReadStream(path)) hash.update(chunk as Buffer);
   return hash.digest('hex');

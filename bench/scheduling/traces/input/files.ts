@@ -3,6 +3,7 @@ import { closeSync, openSync, readSync, statSync, type Stats } from 'node:fs';
 import { dirname, relative } from 'node:path';
 
 import { UserError } from '../../../../src/base/user-error.ts';
+import { recordInput } from '../../../../src/host/files/recorded-inputs.ts';
 
 export const chunkBytes = 65_536;
 
@@ -60,6 +61,7 @@ export function statOf(path: string): Stats | undefined {
 
 /** Yields the stored bytes of a file from `start` up to `end`. @throws UserError */
 export function* readRange(file: string, start = 0, end = Infinity): Generator<Buffer> {
+  recordInput(file);
   let descriptor: number | undefined;
   try {
     descriptor = openSync(file, 'r');

@@ -2,6 +2,7 @@ import { closeSync, openSync, readSync } from 'node:fs';
 import { isatty } from 'node:tty';
 
 import { chunkBytes, statOf, unreadable } from './files.ts';
+import { recordInput } from '../../../../src/host/files/recorded-inputs.ts';
 
 const standardInput = new Set(['-', '/dev/stdin']);
 const pollMillis = 10;
@@ -12,6 +13,7 @@ export function isPipe(path: string): boolean {
 
 /** Yields full chunks, so that the first one shows the format. Nothing is stored, since it may hold Secrets. */
 export function* readPipe(path: string): Generator<Buffer> {
+  recordInput(standardInput.has(path) ? '/dev/stdin' : path);
   let descriptor = 0;
   try {
     if (!standardInput.has(path)) descriptor = openSync(path, 'r');

@@ -1,5 +1,3 @@
-import { writeFileSync } from 'node:fs';
-
 import { SingleBar } from 'cli-progress';
 import type { Command } from 'commander';
 
@@ -15,6 +13,7 @@ import { parseSeeds, seedsIn } from '../../../../sim/runner/seeds.ts';
 import { textTable } from '../../output/tables.ts';
 import { metricFilesOf, parseMetric } from './run-options.ts';
 import { parseTieBreak, tieBreakOption } from './tie-break-option.ts';
+import { checkOutputs, writeOutput } from '../../../host/files/output-path.ts';
 
 interface FgdOptions {
   readonly trace: string;
@@ -74,8 +73,9 @@ Examples:
   drydock bench fgd --trace openb --policies fgd,best-fit --tie-break random    # break ties as kube-scheduler does`,
     )
     .action(async (options: FgdOptions) => {
+      checkOutputs({ flag: '--csv', path: options.csv });
       const runs = await runAll(options);
-      if (options.csv !== undefined) writeFileSync(options.csv, curvesOf(runs));
+      if (options.csv !== undefined) writeOutput({ flag: '--csv', path: options.csv }, curvesOf(runs));
       const withoutCurves = (name: string, value: unknown): unknown =>
         name === 'columns' || name === 'published' ? undefined : value;
       const text = options.json === true ? JSON.stringify(runs, withoutCurves, 2) : render(runs);

@@ -1,5 +1,5 @@
 import { writeFileSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 
 import type { Command } from 'commander';
 
@@ -26,7 +26,9 @@ import { splitPolicies } from '../../../host/policies/policy-text.ts';
 import { addAdministratorOption } from '../../flags/administrator-option.ts';
 import { logWarning, printJson, printTable } from './print-results.ts';
 import { provenance } from './provenance.ts';
-import { withOutDirectory } from './run-options.ts';
+import { checkOutDirectory, withOutDirectory } from './out-directory.ts';
+import { checkOutputs, writeOutput } from '../../../host/files/output-path.ts';
+import { recordInput } from '../../../host/files/recorded-inputs.ts';
 
 interface PlanFlags extends Pick<
   PlanOptions,
@@ -179,12 +181,15 @@ async function runPlanCommand(dump: readonly string[], flags: PlanFlags): Promis
   const policies = (flags.policies ?? []).flatMap((text) => splitPolicies(text));
   if (flags.row !== undefined && (save ?? script) === undefined)
     throw usageError('--row requires --save or --script');
-  const inputs = new Set([...dump, ...additions, flags.kubeconfig ?? []].flat().map((path) => resolve(path)));
-  for (const [flag, file] of Object.entries({ save, script }))
-    if (file !== undefined && inputs.has(resolve(file)))
-      throw usageError(`--${flag} ${file} is an input, which would be overwritten: choose another file`);
-  if (save !== undefined && script !== undefined && resolve(save) === resolve(script))
-    throw usageError('--save and --script name the same file: choose another for one of them');
+  for (const path of [...dump, ...additions, flags.kubeconfig ?? []].flat()) recordInput(path);
+  checkOutDirectory(out);
+  // Either file may be in the directory of --out, which is created before them.
+  const outputs = Object.entries({ '--save': save, '--script': script }).map(([flag, path]) => ({
+    flag,
+    path,
+    createsDirectory: out !== undefined && resolve(dirname(path ?? '')) === resolve(out),
+  }));
+  checkOutputs(...outputs);
   const { seeds, maxUtilization, ...others } = flags;
   const { result, sources, compareLevels } = await computePlan({
     ...others,
@@ -202,20 +207,21 @@ async function runPlanCommand(dump: readonly string[], flags: PlanFlags): Promis
       maxUtilization: integerOption('--max-utilization', maxUtilization, 1, 100),
     }),
   });
+  checkOutputs(...outputs);
   const savedRow = integerOption('--row', flags.row ?? `${result.rows.length}`, 1, sources.length);
   if (flags.json === true) printJson(result, result.warnings);
   else printTable(renderPlanText(result), result.warnings);
   if (out !== undefined) {
-    await withOutDirectory(out, async () => {
-      writeFileSync(join(out, 'plan.json'), `${JSON.stringify(result, null, 2)}\n`);
-      writePage(out, planPage(result, compareLevels(), provenance().command));
+    await withOutDirectory(out, async (draft) => {
+      writeFileSync(join(draft, 'plan.json'), `${JSON.stringify(result, null, 2)}\n`);
+      writePage(draft, planPage(result, compareLevels(), provenance().command));
     });
     process.stderr.write(`The report is ${join(out, 'report.html')}\n`);
   }
   if (save !== undefined) saveRow(save, sources[savedRow - 1]!);
   if (script !== undefined) {
     const row = numberedRows(result)[savedRow - 1]!;
-    writeOutput('--script', script, renderScript(row, sources[savedRow - 1]!));
+    writeOutput({ flag: '--script', path: script }, renderScript(row, sources[savedRow - 1]!));
     process.stderr.write(
       `Wrote the steps of "${row.name}". Read them, and run: bash ${commandLine([script])}\n`,
     );
@@ -228,17 +234,9 @@ function parseSeedList(text: string): readonly number[] {
   throw usageError(`invalid --seeds "${text}": expected at most ${seedsMax} seeds`);
 }
 
-function writeOutput(flag: string, file: string, text: string): void {
-  try {
-    writeFileSync(file, text);
-  } catch (error) {
-    throw usageError(`failed to write ${flag} ${file}: ${(error as Error).message}`);
-  }
-}
-
 function saveRow(file: string, row: Plan['sources'][number]): void {
   const { name, policy } = row;
-  writeOutput('--save', file, renderSavedRow(row, logWarning));
+  writeOutput({ flag: '--save', path: file }, renderSavedRow(row, logWarning));
   const args = [file, ...(policy.name === 'kube-default' ? [] : ['--policy', policy.name])];
   process.stderr.write(`Saved the row "${name}". Test it with: drydock sim test ${commandLine(args)}\n`);
 }

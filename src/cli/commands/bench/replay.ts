@@ -27,9 +27,9 @@ import {
   createTasks,
   parseMetric,
   runAll,
-  withOutDirectory,
   type RunOptions,
 } from './run-options.ts';
+import { withOutDirectory } from './out-directory.ts';
 
 interface ReplayOptions extends RunOptions {
   readonly statisticsJson?: boolean;
@@ -55,9 +55,9 @@ Examples:
       const environments = parseEnvironmentOptions(command);
       const plans = await loadPlans(options);
       if (environments !== undefined) return replayInEnvironments(plans, options, environments);
-      const runs = await withOutDirectory(options.out, async () => {
-        const results = await runAll(createTasks(plans, options.out), options);
-        await writeOut(options, plans[0]!, results);
+      const runs = await withOutDirectory(options.out, async (out) => {
+        const results = await runAll(createTasks(plans, out), options);
+        await writeOut(out, options, plans[0]!, results);
         return results;
       });
       const comparison = comparePolicies(runs, selectMetrics(runs, options.metrics));
@@ -72,13 +72,9 @@ async function replayInEnvironments(
 ): Promise<void> {
   // Loaded on demand, because it includes the simulator and the API server.
   const { runTasksInEnvironments } = await import('./environments.ts');
-  const { runs, records, text } = await withOutDirectory(options.out, async () => {
-    const results = await runTasksInEnvironments(
-      createTasks(plans, options.out),
-      environments,
-      options.metrics,
-    );
-    await writeOut(options, plans[0]!, results.runs, results.sections);
+  const { runs, records, text } = await withOutDirectory(options.out, async (out) => {
+    const results = await runTasksInEnvironments(createTasks(plans, out), environments, options.metrics);
+    await writeOut(out, options, plans[0]!, results.runs, results.sections);
     return results;
   });
   print(options, records, comparePolicies(runs, selectMetrics(runs, options.metrics)), text);
@@ -103,13 +99,14 @@ Examples:
     )
     .action(async (options: ReplayOptions) => {
       const plans = await loadPlans({ ...options, faults: false });
-      const faultyTasks = (options.faults === true ? createReplayPlans(options) : []).map((plan) => ({
-        plan,
-        detail: 'metrics' as const,
-        outDirectory: options.out,
-      }));
-      await withOutDirectory(options.out, async () => {
-        const all = await runAll([...createTasks(plans, options.out), ...faultyTasks], options);
+      const faultyPlans = options.faults === true ? createReplayPlans(options) : [];
+      await withOutDirectory(options.out, async (out) => {
+        const faultyTasks = faultyPlans.map((plan) => ({
+          plan,
+          detail: 'metrics' as const,
+          outDirectory: out,
+        }));
+        const all = await runAll([...createTasks(plans, out), ...faultyTasks], options);
         const [runs, faulty] = [all.slice(0, plans.length), all.slice(plans.length)];
         const faultEffects =
           faulty.length === 0
@@ -126,7 +123,7 @@ Examples:
             notes: [...significanceNotes(faultEffects), ...warningNotes(faultWarnings)],
           },
         ];
-        await writeOut(options, plans[0]!, runs, sections);
+        await writeOut(out, options, plans[0]!, runs, sections);
         const statistics = {
           ...comparison,
           warnings: [...comparison.warnings, ...faultWarnings],
@@ -170,7 +167,8 @@ async function loadPlans(options: ReplayOptions): Promise<readonly RunPlan[]> {
 }
 
 async function writeOut(
-  { out, metrics }: ReplayOptions,
+  out: string | undefined,
+  { metrics }: ReplayOptions,
   plan: RunPlan,
   runs: readonly RunResult[],
   sections?: readonly Section[],

@@ -15,7 +15,7 @@ import { UserError } from '../../../base/user-error.ts';
 import { commandLine } from '../../../host/command-line.ts';
 import { textTable } from '../../output/tables.ts';
 import { provenance } from './provenance.ts';
-import { withOutDirectory } from './run-options.ts';
+import { checkOutDirectory, withOutDirectory } from './out-directory.ts';
 
 interface ReproduceOptions {
   readonly data: string;
@@ -55,6 +55,7 @@ Examples:
         const message = `unknown experiment ${JSON.stringify(name)}: expected one of ${names.join(', ')}${suggestion(name, names)}`;
         throw new UserError(message, { exitCode: 2 });
       }
+      checkOutDirectory(options.out);
       const results = await runExperiment(experiment, options);
       const { citation, quirks, notes, metrics } = experiment;
       const report = {
@@ -71,7 +72,7 @@ Examples:
       );
       const { out } = options;
       if (out === undefined) return;
-      await withOutDirectory(out, async () => writePage(out, pageOf(experiment, results)));
+      await withOutDirectory(out, async (draft) => writePage(draft, pageOf(experiment, results)));
       process.stderr.write(`The report is ${join(out, 'report.html')}\n`);
     });
 }

@@ -1,4 +1,3 @@
-import { existsSync, mkdirSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 
 import type { Command } from 'commander';
@@ -8,7 +7,6 @@ import { metrics } from '../../../../bench/scheduling/replay/metrics.ts';
 import type { RunPlan } from '../../../../bench/scheduling/replay/run.ts';
 import { isMetricFile, loadMetrics } from '../../../../bench/scheduling/runs/custom-metrics.ts';
 import { runInPool } from '../../../../bench/scheduling/runs/pool.ts';
-import { partsDirectory } from '../../../../bench/scheduling/runs/table-parts.ts';
 import type { RunResult, RunTask, TaskOutcome } from '../../../../bench/scheduling/runs/task.ts';
 import { parseSeeds, seedCount, seedsIn } from '../../../../sim/runner/seeds.ts';
 import { suggestion } from '../../../base/nearest.ts';
@@ -18,7 +16,6 @@ import { splitPolicies } from '../../../host/policies/policy-text.ts';
 import { scriptPath } from '../../../host/program.ts';
 import { renamedOption } from '../../flags/renamed-option.ts';
 import { parseSettings, runSettings } from './run-settings.ts';
-import { removeTreeSync } from '../../../platform/os/disk/remove-tree.ts';
 
 /** The flags of all commands that replay traces, besides those of run-settings.ts. */
 export interface RunOptions {
@@ -91,20 +88,6 @@ export function createTasks(plans: readonly RunPlan[], outDirectory: string | un
     detail:
       outDirectory === undefined ? 'metrics' : plan.seed === plans[0]!.seed ? 'course' : 'distributions',
   }));
-}
-
-/** Creates the directory of `--out` for `work`, and removes the temporary files in it afterwards. */
-export async function withOutDirectory<T>(directory: string | undefined, work: () => Promise<T>): Promise<T> {
-  if (directory === undefined) return work();
-  try {
-    mkdirSync(directory, { recursive: true });
-    return await work();
-  } catch (error) {
-    if (!(error instanceof Error && 'syscall' in error)) throw error;
-    throw new UserError(`cannot write the results to ${directory}: ${error.message}; choose another --out`);
-  } finally {
-    if (existsSync(partsDirectory(directory))) removeTreeSync(partsDirectory(directory));
-  }
 }
 
 /** Returns the results in the order of the tasks. @throws UserError for the first task that fails */

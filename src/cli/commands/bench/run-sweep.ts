@@ -16,7 +16,9 @@ import { packageCommit, packageVersion } from '../../../host/program.ts';
 import { parseExperiment } from './experiment-file.ts';
 import { printJson, printTable } from './print-results.ts';
 import { provenance } from './provenance.ts';
-import { runTasks, withOutDirectory } from './run-options.ts';
+import { runTasks } from './run-options.ts';
+import { inOutDirectory, withOutDirectory } from './out-directory.ts';
+import { recordInput } from '../../../host/files/recorded-inputs.ts';
 
 export interface SweepOptions {
   readonly out: string;
@@ -59,7 +61,7 @@ async function sweep(
   );
   const selected = Array.from(seedsIn(parseSeeds(`0..${runs.length - 1}`, options.shard)), (i) => runs[i]!);
   const store = new ResultStore(directory);
-  await withOutDirectory(directory, async () => {
+  await inOutDirectory(directory, async () => {
     const absent = selected.filter(({ key }) => store.read(key) === undefined);
     if (shards !== undefined) merge(absent, shards, store);
     const missing = shards === undefined ? absent : [];
@@ -86,7 +88,9 @@ async function sweep(
         fileHashes,
         failures: [...failures.values()],
       };
-      const comparisons = writeSweepReport(directory, experiment, finished, store, manifest);
+      const comparisons = await withOutDirectory(directory, async (draft) =>
+        writeSweepReport(draft, experiment, finished, store, manifest),
+      );
       const summary = `${counted(runs.length, 'run')}: ${counts}. The report is ${join(options.out, 'report.html')}`;
       const warnings = mergeWarnings(
         new Map(comparisons.map((each) => [describeConditions(each.conditions), each.warnings])),
@@ -168,6 +172,7 @@ function openShard(directory: string): ResultStore {
 }
 
 function readExperiment(file: string): string {
+  recordInput(file);
   try {
     if (statSync(file).size <= experimentBytesMax) return readFileSync(file, 'utf8');
   } catch (error) {

@@ -22,7 +22,8 @@ import { renamedOption } from '../../flags/renamed-option.ts';
 import { printJson, printTable } from './print-results.ts';
 import { provenance } from './provenance.ts';
 import { renderTable } from './result-tables.ts';
-import { createTasks, runAll, threadsOption, withOutDirectory } from './run-options.ts';
+import { createTasks, runAll, threadsOption } from './run-options.ts';
+import { withOutDirectory } from './out-directory.ts';
 
 interface SuiteOptions {
   readonly policies?: string;
@@ -55,10 +56,10 @@ Examples:
   drydock bench suite --tuning --policies 'kube-default+./mine.ts(weight=1),kube-default+./mine.ts(weight=2)'
   drydock bench suite --policies 'kube-default+./mine.ts(weight=2)'`,
     )
-    .action((options: SuiteOptions) => withOutDirectory(options.out, () => runSuite(options)));
+    .action((options: SuiteOptions) => withOutDirectory(options.out, (draft) => runSuite(options, draft)));
 }
 
-async function runSuite(options: SuiteOptions): Promise<void> {
+async function runSuite(options: SuiteOptions, draft: string): Promise<void> {
   const own = options.policies === undefined ? [] : splitPolicies(options.policies);
   // The runs report the warnings.
   for (const policy of own) await loadPolicy(policy, { warn: () => {} });
@@ -87,8 +88,8 @@ async function runSuite(options: SuiteOptions): Promise<void> {
     `Values are means with 95% confidence intervals. * marks a significant difference from ${policies[0]}.`,
   ];
   const table = suiteTable(workloads);
-  writeFileSync(join(options.out, 'suite.json'), `${JSON.stringify(record, null, 2)}\n`);
-  writePage(options.out, {
+  writeFileSync(join(draft, 'suite.json'), `${JSON.stringify(record, null, 2)}\n`);
+  writePage(draft, {
     title: `Scheduling suite ${suiteVersion}`,
     notes,
     sections: [{ title: 'Means', table, notes: warnings }, ...workloads.map(workloadSection)],

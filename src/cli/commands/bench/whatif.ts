@@ -10,7 +10,8 @@ import { UserError } from '../../../base/user-error.ts';
 import { integerOption } from '../../../host/options.ts';
 import { textTable } from '../../output/tables.ts';
 import { printJson, printTable } from './print-results.ts';
-import { addRunOptions, createPlans, withOutDirectory, type RunOptions } from './run-options.ts';
+import { addRunOptions, createPlans, type RunOptions } from './run-options.ts';
+import { checkOutDirectory, withOutDirectory } from './out-directory.ts';
 
 interface WhatIfOptions extends RunOptions {
   readonly at: string;
@@ -47,11 +48,13 @@ Examples:
       if ((options.swap ?? options.remove ?? options.add) === undefined) {
         throw new UserError('no change specified: add --swap, --remove or --add', { exitCode: 2 });
       }
+      checkOutDirectory(options.out);
       const warnings: string[] = [];
       const warn = (line: string): void => void warnings.push(line);
       const { before, after } = await runWhatIf(plan!, { ...options, atDecision }, warn);
       const { out, json } = options;
-      if (out !== undefined) await withOutDirectory(out, async () => writeLogs(out, { before, after }));
+      if (out !== undefined)
+        await withOutDirectory(out, async (draft) => writeLogs(draft, { before, after }));
       if (json === true) printJson({ ...toJson(before, after), warnings }, warnings);
       else printTable(`${render(before, after)}\n`, warnings);
     });

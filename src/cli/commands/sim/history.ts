@@ -1,10 +1,9 @@
-import { writeFileSync } from 'node:fs';
-
 import { Option, type Command } from 'commander';
 
 import { exportHistory, historyFormats, type HistoryFormat } from '../../../../sim/runner/history-export.ts';
 import { loadScenario, selectSource, singleRunOf, type SwarmFlags } from '../../../../sim/runner/source.ts';
 import { addScenarioArguments, parseSeed } from './scenario-arguments.ts';
+import { checkOutputs, writeOutput } from '../../../host/files/output-path.ts';
 
 interface HistoryOptions extends SwarmFlags {
   readonly seed: string;
@@ -35,12 +34,10 @@ Examples:
     )
     .action(async (file: string | undefined, options: HistoryOptions) => {
       const seed = parseSeed(options.seed);
-      const text = await exportHistory(
-        loadScenario(singleRunOf(selectSource(file, options)), seed),
-        seed,
-        options.format,
-      );
+      const scenario = loadScenario(singleRunOf(selectSource(file, options)), seed);
+      checkOutputs({ flag: '--out', path: options.out });
+      const text = await exportHistory(scenario, seed, options.format);
       if (options.out === undefined) process.stdout.write(text);
-      else writeFileSync(options.out, text);
+      else writeOutput({ flag: '--out', path: options.out }, text);
     });
 }

@@ -214,8 +214,7 @@ async function runOne(source: ScenarioSource, options: SimOptions): Promise<void
   if (options.decisions !== undefined && 'remedy' in scenario && scenario.remedy !== undefined)
     throw new UserError('--decisions records one run; add --only outage or --only remedy', { exitCode: 2 });
   const onLog = options.log === true ? (line: string) => void process.stderr.write(`${line}\n`) : undefined;
-  const onDecision =
-    options.decisions === undefined ? undefined : openSimulatedDecisionLog(options.decisions);
+  const decisions = options.decisions === undefined ? undefined : openSimulatedDecisionLog(options.decisions);
   const isLong = source.type === 'file' && !isComponentScenario(scenario) && isCostly(scenario);
   if (isLong) process.stderr.write(costHint(scenario));
   const bar = isLong && onLog === undefined ? startProgressBar(scenario) : undefined;
@@ -223,9 +222,10 @@ async function runOne(source: ScenarioSource, options: SimOptions): Promise<void
     seed,
     twice: options.checkDeterminism === true,
     ...(onLog === undefined ? {} : { onLog }),
-    ...(onDecision === undefined ? {} : { onDecision }),
+    ...(decisions && { onDecision: (record) => decisions.write(record) }),
     onProgress: (nowMillis) => bar?.update(Math.floor(nowMillis / 1000)),
   }).finally(() => bar?.stop());
+  decisions?.finish();
   const report = withOutcome(run, scenarioThresholds(options, scenario));
   process.stdout.write(
     options.json === true

@@ -40,10 +40,11 @@ import { scenarioText } from '../../../../sim/search/swarm/generate-scenario.ts'
 import { printableLines } from '../../../base/printable.ts';
 import { integerOption, usageError } from '../../../host/options.ts';
 import { parseSeed } from './scenario-arguments.ts';
-import { argumentsText, parseCluster, parseSettings, writeOutput, type TestOptions } from './test-options.ts';
-import { loadBaseline, prepareOutputs, writeBehaviours, writeOutputs } from './test-outputs.ts';
+import { argumentsText, parseCluster, parseSettings, type TestOptions } from './test-options.ts';
+import { loadBaseline, checkTestOutputs, writeBehaviours, writeOutputs } from './test-outputs.ts';
 import { groupProgress } from './test-progress.ts';
 import { loadVersions } from './test-versions.ts';
+import { writeTestOutput } from './test-output.ts';
 
 const placementNotice =
   'The scheduler is replaced, so no run tests the worst placement that the manifests allow';
@@ -72,11 +73,7 @@ export async function testApplication(
   const plans = groups.flatMap(({ plan }) => (plan.ok ? plan.value : []));
   if (plans[0] !== undefined && (!test.isSplit || (options.policy ?? options.replace) !== undefined))
     validateScenarios({ ...test.source, application: plans[0].application }, chosen?.from ?? 1);
-  prepareOutputs(
-    input.paths,
-    current.manifests.map(({ location }) => location.replace(/:\d+$/, '')),
-    options,
-  );
+  checkTestOutputs(input.paths, options);
   if (options.writeBehaviours !== undefined)
     writeBehaviours(options.writeBehaviours, behavioursText(guessesOf(groups), behaviours));
   const progress = groupProgress(groups.length);
@@ -290,5 +287,5 @@ function exportScenario(
   const scenario = rebaseManifests(loadRawScenario(source, seed), '.', dirname(file ?? '.'));
   const text = `# Run this scenario with --seed ${seed}.\n${scenarioText(scenario)}`;
   if (file === undefined) process.stdout.write(text);
-  else writeOutput('--save', file, text);
+  else writeTestOutput('--save', file, text);
 }

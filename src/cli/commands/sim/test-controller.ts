@@ -63,14 +63,11 @@ import {
   settleDefaults,
 } from './controller-options.ts';
 import { parseSeed } from './scenario-arguments.ts';
-import {
-  argumentsText,
-  parseSettings,
-  requireDuration,
-  writeOutput,
-  type TestOptions,
-} from './test-options.ts';
+import { argumentsText, parseSettings, requireDuration, type TestOptions } from './test-options.ts';
 import { progressPrinter } from './test-progress.ts';
+import { testOutput, writeTestOutput } from './test-output.ts';
+import { checkOutputs } from '../../../host/files/output-path.ts';
+import { recordProgram } from '../../../../sim/runner/guest-programs.ts';
 
 const randomSeedsDefault = '1..20';
 /** A real container does not exit at once, and a controller may count on seeing its pod terminate. */
@@ -126,8 +123,9 @@ export async function testController(
     );
   const isReplay = isExport || options.plan !== undefined || options.onlyChanges !== undefined;
   const plan = isReplay ? parsePlan(options, settings.seed, test.changes.length) : undefined;
-  // Write the file now, so that a wrong path is reported before the runs.
-  if (options.junit !== undefined) writeOutput('--junit', options.junit, '');
+  recordProgram(program);
+  const outputs = Object.entries({ '--junit': options.junit, '--save': options.save });
+  checkOutputs(...outputs.flatMap(([flag, file]) => (file === undefined ? [] : testOutput(flag, file))));
   const executor = isNative
     ? await openNative(test, jobs ?? 1)
     : new SimulatedExecutor(test, jobs ?? availableParallelism(), {
@@ -170,7 +168,7 @@ export async function testController(
       );
       const text = `# Run this scenario with --seed ${plan.seed}.\n${scenarioText(scenario)}`;
       if (options.save === undefined) process.stdout.write(text);
-      else writeOutput('--save', options.save, text);
+      else writeTestOutput('--save', options.save, text);
       return false;
     }
     report = await (plan === undefined
@@ -179,7 +177,7 @@ export async function testController(
   } finally {
     await executor.close();
   }
-  if (options.junit !== undefined) writeOutput('--junit', options.junit, searchJunit(report));
+  if (options.junit !== undefined) writeTestOutput('--junit', options.junit, searchJunit(report));
   if (report.error !== undefined)
     process.stderr.write([...scriptLines(report), `error: ${report.error}\n`].join('\n'));
   if (options.json === true) process.stdout.write(`${JSON.stringify({ ...start, ...report }, null, 2)}\n`);

@@ -1,8 +1,5 @@
 /** Parses the flags of `drydock sim test`. Each function throws a UserError with exit code 2. */
 
-import { mkdirSync, writeFileSync } from 'node:fs';
-import { dirname } from 'node:path';
-
 import { faultKinds, type FaultKind, type TestSettings } from '../../../../sim/application/application.ts';
 import { zonesMax, type ClusterOverrides } from '../../../../sim/application/fit-cluster.ts';
 import type { ReplaceFlags } from '../../../../sim/runner/replace-flags.ts';
@@ -12,7 +9,6 @@ import { durationMillis, durationSchema } from '../../../../sim/cluster/input/sc
 import { parseQuantity } from '../../../api/formats/quantity.ts';
 import { suggestion } from '../../../base/nearest.ts';
 import { quoteArgument } from '../../../host/command-line.ts';
-import { confine } from '../../../host/files/confined-file.ts';
 import { integerOption, usageError } from '../../../host/options.ts';
 import { flagOf, type ControllerFlags } from './controller-options.ts';
 import type { RenderOptions } from '../../../../sim/manifests/read-files.ts';
@@ -210,14 +206,4 @@ export function requireDuration(flag: string, text: string): void {
     throw usageError(
       `invalid ${flag} "${text}": expected a positive duration of at most ${waitMillisMax / 60_000}m`,
     );
-}
-
-export function writeOutput(flag: string, file: string, text: string): void {
-  try {
-    const path = confine(file, 'write');
-    mkdirSync(dirname(path), { recursive: true });
-    writeFileSync(path, text);
-  } catch (error) {
-    throw usageError(`failed to write ${flag} ${file}: ${(error as Error).message}`);
-  }
 }

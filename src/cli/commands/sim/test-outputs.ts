@@ -1,21 +1,23 @@
 /** The files that `drydock sim test` writes for an application. Each function throws a UserError with exit code 2. */
 
-import { existsSync, realpathSync, statSync } from 'node:fs';
-import { basename, extname, isAbsolute, relative, resolve, sep } from 'node:path';
+import { basename, extname, isAbsolute, relative, sep } from 'node:path';
 import { pathToFileURL } from 'node:url';
 
 import { baselineText, parseBaseline, type Baseline } from '../../../../sim/application/findings/baseline.ts';
 import { junitText } from '../../../../sim/application/junit.ts';
 import type { Change } from '../../../../sim/application/remedies/draft.ts';
-import { patchFiles, patchHeader } from '../../../../sim/application/remedies/patch-files.ts';
+import { patchFiles } from '../../../../sim/application/remedies/patch-files.ts';
 import { renderMarkdown } from '../../../../sim/runner/application/application-markdown.ts';
 import { sarifText } from '../../../../sim/application/sarif.ts';
 import type { TestReport } from '../../../../sim/application/test-report.ts';
 import { printable } from '../../../base/printable.ts';
-import { confine, readConfinedInput } from '../../../host/files/confined-file.ts';
+import { isWithin, readConfinedInput, realPathOf } from '../../../host/files/confined-file.ts';
 import { isFile } from '../../../host/files/is-file.ts';
 import { usageError } from '../../../host/options.ts';
-import { writeOutput, type TestOptions } from './test-options.ts';
+import type { TestOptions } from './test-options.ts';
+import { hasContent, testOutput, writeTestOutput } from './test-output.ts';
+import { checkOutputs } from '../../../host/files/output-path.ts';
+import { recordInput } from '../../../host/files/recorded-inputs.ts';
 
 export function loadBaseline(flag: string, file: string): Baseline {
   const invalid = (reason: string) => usageError(`invalid ${flag} ${JSON.stringify(file)}: ${reason}`);
@@ -27,12 +29,8 @@ export function loadBaseline(flag: string, file: string): Baseline {
 }
 
 /** Rejects, before the runs, a path that cannot be written or that would replace a file of the user. */
-export function prepareOutputs(
-  paths: readonly string[],
-  manifestFiles: readonly string[],
-  options: TestOptions,
-): void {
-  const { junit, sarif, patch, writeBaseline, from, behaviours, baseline, values = [] } = options;
+export function checkTestOutputs(paths: readonly string[], options: TestOptions): void {
+  const { junit, sarif, patch, writeBaseline } = options;
   const { sarifSource } = options;
   if (sarifSource !== undefined && sarif === undefined) throw usageError('--sarif-source requires --sarif');
   if (sarifSource !== undefined && !isStoredFile(sarifSource))
@@ -46,27 +44,18 @@ export function prepareOutputs(
     ['--sarif', sarif],
     ...patchPaths.map((file) => ['--patch', file]),
   ].filter((output): output is [string, string] => output[1] !== undefined);
-  const taken = new Set(
-    [...paths, ...manifestFiles, ...values, from ?? [], behaviours ?? [], sarifSource ?? []]
-      .flat()
-      .map(canonical),
-  );
-  for (const [flag, file] of outputs) {
-    const path = canonical(confine(file, 'write'));
-    const isBaseline = flag !== '--write-baseline' && baseline !== undefined && path === canonical(baseline);
-    // A kustomization under test may use the patches of an earlier test, which the new ones would not repeat.
-    const isUsers =
-      flag === '--patch' &&
+  if (sarifSource !== undefined) recordInput(sarifSource);
+  checkOutputs(...outputs.map(([flag, file]) => testOutput(flag, file)));
+  // A kustomization under test may use the patches of an earlier test, which the new ones would not repeat.
+  const usersPatch = patchPaths.find(
+    (file) =>
       hasContent(file) &&
-      (readConfinedInput(file)?.startsWith(patchHeader) !== true ||
-        paths.some((one) => path.startsWith(canonical(one) + sep)));
-    if (taken.has(path) || isBaseline || isUsers)
-      throw usageError(`invalid ${flag}: it would overwrite ${file}; choose another path`);
-    taken.add(path);
-  }
+      (!testOutput('--patch', file).isEarlierResult ||
+        paths.some((one) => isWithin(realPathOf(one), realPathOf(file)))),
+  );
+  if (usersPatch !== undefined)
+    throw usageError(`invalid --patch: it would overwrite ${usersPatch}; choose another path`);
   if (writeBaseline !== undefined) previousBaseline(writeBaseline);
-  for (const [flag, file] of outputs)
-    if (!flag.startsWith('--write-') || !hasContent(file)) writeOutput(flag, file, '');
 }
 
 /** An existing file may have the user's corrections, so it is never replaced. */
@@ -75,7 +64,7 @@ export function writeBehaviours(file: string, text: string): void {
     throw usageError(
       `invalid --write-behaviours: it would overwrite ${file}; delete it, or choose another path`,
     );
-  writeOutput('--write-behaviours', file, text);
+  writeTestOutput('--write-behaviours', file, text);
 }
 
 /** `anyObject` is one of the user's objects. */
@@ -87,11 +76,11 @@ export function writeOutputs(
   digestOf?: (id: string) => string,
 ): void {
   const { junit, sarif, patch, writeBaseline } = options;
-  if (options.markdown !== undefined) writeOutput('--markdown', options.markdown, renderMarkdown(report));
-  if (junit !== undefined) writeOutput('--junit', junit, junitText(report));
+  if (options.markdown !== undefined) writeTestOutput('--markdown', options.markdown, renderMarkdown(report));
+  if (junit !== undefined) writeTestOutput('--junit', junit, junitText(report));
   if (sarif !== undefined) writeSarif(sarif, report, options.sarifSource);
   if (writeBaseline !== undefined)
-    writeOutput(
+    writeTestOutput(
       '--write-baseline',
       writeBaseline,
       baselineText(report.findings, previousBaseline(writeBaseline), report.untested, digestOf),
@@ -105,8 +94,8 @@ export function writeOutputs(
     anyObject,
     findings,
   );
-  writeOutput('--patch', patch, texts.patches);
-  writeOutput('--patch', resources, texts.resources);
+  writeTestOutput('--patch', patch, texts.patches);
+  writeTestOutput('--patch', resources, texts.resources);
   process.stderr.write(
     changes.length === 0
       ? `No remedy was verified, so ${patch} changes nothing.\n`
@@ -123,7 +112,7 @@ function writeSarif(path: string, report: TestReport, source: string | undefined
     unplaced.add(file);
     return { uri: file === '<stdin>' ? 'stdin' : uriOf(file), line };
   });
-  writeOutput('--sarif', path, text);
+  writeTestOutput('--sarif', path, text);
   if (unplaced.size > 0)
     process.stderr.write(
       `The SARIF results for ${printable([...unplaced].join(', '))} point to no file; name one with --sarif-source.\n`,
@@ -140,14 +129,6 @@ function previousBaseline(file: string): Baseline {
 
 function resourcesPathOf(patch: string): string {
   return `${patch.slice(0, patch.length - extname(patch).length)}.resources.yaml`;
-}
-
-function hasContent(file: string): boolean {
-  return existsSync(file) && statSync(file).size > 0;
-}
-
-function canonical(path: string): string {
-  return hasContent(path) ? realpathSync(path) : resolve(path);
 }
 
 /** Code scanning resolves a relative URI against the checkout, which is usually the working directory. */

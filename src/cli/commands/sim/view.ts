@@ -1,5 +1,3 @@
-import { writeFileSync } from 'node:fs';
-
 import type { Command } from 'commander';
 
 import { selectSource, type SwarmFlags } from '../../../../sim/runner/source.ts';
@@ -8,6 +6,8 @@ import { shownVerdict } from '../../../../sim/scenario/shown-verdict.ts';
 import { integerOption } from '../../../host/options.ts';
 import { stdoutColors } from '../../../host/terminal/colors.ts';
 import { addScenarioArguments, parseSeed } from './scenario-arguments.ts';
+import { checkOutputs, writeOutput } from '../../../host/files/output-path.ts';
+import { recordInput } from '../../../host/files/recorded-inputs.ts';
 
 interface ViewOptions extends SwarmFlags {
   readonly seed: string;
@@ -38,6 +38,8 @@ Examples:
 
 async function view(file: string | undefined, options: ViewOptions): Promise<void> {
   const source = selectSource(file, options);
+  if (file !== undefined) recordInput(file);
+  checkOutputs({ flag: '--out', path: options.out });
   const page = await recordPage(source, parseSeed(options.seed));
   const { recording, pair } = page;
   if (options.json === true) {
@@ -54,7 +56,7 @@ async function view(file: string | undefined, options: ViewOptions): Promise<voi
   }
   const { report, messages } = recording;
   const out = options.out ?? `${report.scenario}-${report.seed}.html`;
-  writeFileSync(out, html);
+  writeOutput({ flag: '--out', path: out }, html);
   const seconds = (report.simulatedMillis / 1000).toFixed(1);
   const summary = `${pair?.outcome.replace('-', ' ') ?? shownVerdict(report)}, ${seconds} simulated seconds, ${messages.length} packets`;
   process.stdout.write(`${stdoutColors.green('✔')} ${out}: ${summary}; open it in a browser\n`);

@@ -10,6 +10,8 @@ import type { Rotation } from '../../../host/files/rotating-file.ts';
 import { readWebhook } from '../webhook-config.ts';
 import type { ApiServerFlags } from './flag-table.ts';
 import { readAuditPolicyFile } from '../../../host/files/policy-files.ts';
+import { checkLogPath } from '../../../host/files/output-path.ts';
+import { recordInput } from '../../../host/files/recorded-inputs.ts';
 
 type WebhookFlag =
   Extract<FlagName, `audit-webhook-${string}`> extends `audit-webhook-${infer Name}` ? Name : never;
@@ -50,6 +52,13 @@ export function readAudit(flags: ApiServerFlags): Pick<ApiServerOptions, 'audit'
       ...(webhook !== undefined && { webhook: readAuditWebhook(webhook, flags) }),
     },
   };
+}
+
+/** Validates the path of the audit log. Returns a warning if its volume is failing. @throws UserError */
+export function checkAuditLog(flags: ApiServerFlags): Promise<string | undefined> {
+  for (const flag of ['audit-policy-file', 'audit-webhook-config-file', 'authentication-config'] as const)
+    if (flags[flag] !== undefined) recordInput(String(flags[flag]));
+  return checkLogPath('audit-log-path', flags['audit-log-path'] || undefined);
 }
 
 function openLogWriter(path: string, flags: ApiServerFlags): (line: string) => Promise<boolean> {

@@ -17,6 +17,7 @@ import {
   type ExplicitFlags,
 } from '../flag-set.ts';
 import { usageError, integerOption } from '../../../host/options.ts';
+import { recordInput } from '../../../host/files/recorded-inputs.ts';
 
 /** Flag values by name. */
 export type EtcdFlags = FlagValues<FlagName>;
@@ -110,6 +111,7 @@ const sections: Readonly<Record<string, (name: string) => string>> = {
 
 /** Reads etcd's configuration file, which has flags as top-level keys and in `sections`. */
 function readConfigFile(path: string): ExplicitFlags<FlagName> {
+  recordInput(path);
   let text: string;
   try {
     text = readFileSync(path, 'utf8');

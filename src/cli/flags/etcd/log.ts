@@ -6,6 +6,7 @@ import type { Logger } from '../../../platform/logger.ts';
 import type { EtcdFlags } from './flags.ts';
 import { switchValue } from '../flag-set.ts';
 import { integerOption, usageError } from '../../../host/options.ts';
+import { rejectInputs } from '../../../host/files/output-path.ts';
 
 const noRotation: Rotation = {
   bytesMax: Infinity,
@@ -33,6 +34,7 @@ export function createLogger(flags: EtcdFlags, warn: (warning: string) => void):
   const rotation = readRotation(flags, warn);
   if (rotation !== noRotation && [...distinct].every((output) => /^(default|stderr|stdout)$/.test(output)))
     warn('--enable-log-rotation has no effect: --log-outputs names no file');
+  rejectInputs('--log-outputs', [...distinct]);
   const writers = [...distinct].map((output) => openOutput(output, format, rotation));
   return new ConsoleLogger({
     level: logLevel(String(flags['log-level'])),

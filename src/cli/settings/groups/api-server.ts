@@ -2,7 +2,6 @@
 
 import type { ConfiguredApiServer } from '../../../cluster/server/control-plane.ts';
 import { tokenIssuerOf } from '../../../cluster/settings.ts';
-import { checkLogPath } from '../../../host/files/output-path.ts';
 import { usageError } from '../../../host/options.ts';
 import { flagGroups, type ApiServerFlags } from '../../flags/apiserver/flag-table.ts';
 import type { Flag } from '../../flags/flag.ts';
@@ -75,13 +74,13 @@ async function readOptions(
   given: readonly string[],
   warn: (warning: string) => void,
 ): Promise<{ readonly openApiServerOptions: () => ConfiguredApiServer }> {
-  const { readAudit } = await import('../../flags/apiserver/audit.ts');
+  const { checkAuditLog, readAudit } = await import('../../flags/apiserver/audit.ts');
   const { readAuthentication } = await import('../../flags/apiserver/authentication.ts');
   const auditFlag = given.find((name) => name.startsWith('audit-'));
   if (auditFlag !== undefined && values['audit-policy-file'] === undefined)
     throw usageError(`--${auditFlag} requires --audit-policy-file, which selects the events to record`);
   const log = values['audit-log-path']?.toString();
-  const warning = await checkLogPath('audit-log-path', log);
+  const warning = await checkAuditLog(values);
   if (warning !== undefined) warn(warning);
   // Validate with standard output in place of the log, because opening the log creates it.
   readAudit({ ...values, 'audit-log-path': log && '-' });
