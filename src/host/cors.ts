@@ -15,7 +15,7 @@ const corsHeaders = {
 
 /**
  * Returns a Platform whose HTTP servers allow CORS requests from origins that match one of the regular
- * expressions. The expressions are not anchored.
+ * expressions.
  *
  * @throws UserError
  */
@@ -45,6 +45,12 @@ export function withCors(platform: Platform, origins: readonly string[]): Platfo
 }
 
 function compileOrigin(text: string): RE2JS {
+  // kube-apiserver's rule against CVE-2022-1996, by which `example.com` also allows `example.com.evil.org`.
+  if (!/\^|\/\//.test(text) || !/[$:]/.test(text)) {
+    throw usageError(
+      `invalid --cors-allowed-origins: "${text}" does not pin the start and the end of the host: expected an expression such as //example\\.com(:|$)`,
+    );
+  }
   try {
     return RE2JS.compile(text);
   } catch (error) {

@@ -58,6 +58,8 @@ export interface HttpServeOptions {
    * plain-text 413.
    */
   readonly reportsLargeBodies?: boolean;
+  /** Requires that a client connects from an address that its certificate names. Excludes `http2` and `upgrades`. */
+  readonly checksClientAddress?: boolean;
   /** Also serves the requests of this process that have `isInProcess`. */
   readonly servesInProcess?: boolean;
 }

@@ -83,10 +83,12 @@ export interface TlsPolicy {
   readonly ciphers?: string;
   /** Listeners and links reject certificates with these serial numbers, in lower-case hex without leading zeros. */
   readonly revokedSerials?: ReadonlySet<string>;
-  /** Clients must present a certificate for one of these hosts. */
+  /** Clients, and the servers of links, must present a certificate for one of these hosts. */
   readonly allowedHosts?: readonly string[];
-  /** Clients must present a certificate with one of these common names. */
+  /** Clients, and the servers of links, must present a certificate with one of these common names. */
   readonly allowedNames?: readonly string[];
+  /** A listener for links rejects a peer whose address is not among those that its certificate names. */
+  readonly checksPeerAddress?: boolean;
   /** A client rejects a server whose certificate has this group (subject O). */
   readonly rejectedServerGroup?: string;
   /** Encrypts without verifying any certificate. */

@@ -140,7 +140,6 @@ describe('etcd flags that drydock does not implement', () => {
     '--local-address=127.0.0.1',
     '--experimental-memory-mlock',
     '--enable-distributed-tracing',
-    '--peer-skip-client-san-verification=false',
     '--feature-gates=StopGRPCServiceOnDefrag=true,',
     '--feature-gates=FastLeaseKeepAlive=true,PriorityRequest=true',
     '--feature-gates=LeaseCheckpoint=false',

@@ -75,6 +75,10 @@ export class ApiServerProcess {
     return `https://127.0.0.1:${this.#port}`;
   }
 
+  get storeUrl(): string {
+    return must(this.#etcd).clientUrl;
+  }
+
   get pid(): number {
     return this.#child?.pid ?? 0;
   }

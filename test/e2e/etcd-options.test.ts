@@ -370,12 +370,12 @@ describe('TLS', () => {
         ports: must(ports[i]),
         peerScheme: 'https',
         initialCluster,
-        flags: [...flagsOf(certificate, 'peer-'), '--peer-cert-allowed-cn=member,another', ...more],
+        flags: [...flagsOf(certificate, 'peer-'), '--peer-cert-allowed-cn=member,server', ...more],
       });
-    // The name is that of the certificate which a member dials with.
-    const clientPair = flagsOf('member', 'peer-client-').slice(0, 2);
-    const allowed = [await member(0, 'member'), await member(1, 'server', clientPair)];
-    const out = await member(2, 'other');
+    // As in etcd, the names apply to the certificate that a member dials with, and to the one that it serves.
+    const dialling = (name: string): string[] => flagsOf(name, 'peer-client-').slice(0, 2);
+    const allowed = [await member(0, 'member'), await member(1, 'server', dialling('member'))];
+    const out = await member(2, 'server', dialling('other'));
     const outside = out.start().catch(() => 'ended');
     await Promise.all(allowed.map((each) => each.start()));
     await gateway(allowed[0]!, '/v3/kv/put', put);

@@ -26,7 +26,8 @@ export function run(
     env = process.env,
     cwd,
     until,
-  }: { millisMax?: number; env?: NodeJS.ProcessEnv; cwd?: string; until?: RegExp } = {},
+    signal,
+  }: { millisMax?: number; env?: NodeJS.ProcessEnv; cwd?: string; until?: RegExp; signal?: AbortSignal } = {},
 ): Promise<CommandResult> {
   return new Promise((resolve_, reject) => {
     const child = spawn(command, args, { stdio: ['ignore', 'pipe', 'pipe'], env, cwd });
@@ -39,6 +40,7 @@ export function run(
     child.stderr.on('data', (chunk: Buffer) => (output += chunk.toString()));
     child.stderr.on('data', () => until?.test(output) && child.kill('SIGKILL'));
     const timer = setTimeout(() => child.kill('SIGKILL'), millisMax);
+    signal?.addEventListener('abort', () => child.kill('SIGKILL'));
     child.once('error', reject);
     child.once('close', (code) => {
       clearTimeout(timer);

@@ -20,7 +20,7 @@ import { addEtcdFlags, readEtcdFlags, withDoubleDashes } from '../flags/etcd/fla
 import { readListenUrls } from '../flags/etcd/listen-urls.ts';
 import { createLogger } from '../flags/etcd/log.ts';
 import { addEtcdSnapshotCommand } from './etcd-snapshot.ts';
-import { hostsOf, readClientTls, readPeerTls } from '../flags/etcd/tls.ts';
+import { hostsOf, readClientTls, readPeerTls, rejectUnusedChecks } from '../flags/etcd/tls.ts';
 import { usageError } from '../../host/options.ts';
 import { readServiceOptions } from '../flags/etcd/service-options.ts';
 
@@ -78,6 +78,7 @@ async function runEtcd(command: Command, signal: AbortSignal): Promise<void> {
   const flags = readEtcdFlags(command, warn);
   const name = String(flags.name);
   const listenUrls = readListenUrls(flags, warn);
+  rejectUnusedChecks(flags, listenUrls);
   const { clientUrls, clientHttpUrls, peerUrls, metricsUrls } = listenUrls;
   const servedUrls = [...clientUrls, ...clientHttpUrls, ...metricsUrls];
   const dataDirectory = resolve(String(flags['data-dir'] ?? `${name}.etcd`));

@@ -68,6 +68,16 @@ export const leaderElectionFlags = (component: string) =>
     text('leader-elect-resource-namespace', 'kube-system', 'namespace of the Lease object'),
   ] as const;
 
+export const tlsPolicyFlags = [
+  list('tls-cipher-suites', undefined, 'allowed TLS 1.2 cipher suites, by their Go names'),
+  text('tls-min-version', 'VersionTLS12', 'minimum TLS version; versions below 1.2 are treated as 1.2', {
+    choices: ['VersionTLS10', 'VersionTLS11', 'VersionTLS12', 'VersionTLS13'],
+  }),
+  list('tls-curve-preferences', undefined, 'preferred curves for key exchange', {
+    unsupported: notConfigurable,
+  }),
+] as const;
+
 export const servingFlags = (component: string, port: number) =>
   [
     text('bind-address', '0.0.0.0', 'IP address on which to serve /healthz, /livez, /readyz and /metrics'),
@@ -79,13 +89,7 @@ export const servingFlags = (component: string, port: number) =>
     ),
     text('tls-cert-file', undefined, 'serving certificate file; if unset, a self-signed certificate is used'),
     text('tls-private-key-file', undefined, 'private key file for --tls-cert-file'),
-    list('tls-cipher-suites', undefined, 'allowed TLS 1.2 cipher suites, by their Go names', {
-      ignored: notConfigurable,
-    }),
-    text('tls-min-version', undefined, 'minimum TLS version', { ignored: notConfigurable }),
-    list('tls-curve-preferences', undefined, 'preferred curves for key exchange', {
-      ignored: notConfigurable,
-    }),
+    ...tlsPolicyFlags,
     text('tls-sni-cert-key', undefined, 'additional serving certificates, selected by SNI', {
       unsupported: 'SNI is not supported; list all host names in one certificate',
     }),

@@ -16,6 +16,7 @@ import type { ApiConnection } from '../../host/api-connection.ts';
 import { UserError } from '../../base/user-error.ts';
 import type { ServingFlag } from './component-flag-table.ts';
 import { listValue, type FlagValues } from './flag-set.ts';
+import { readServingPolicy } from './serving-policy.ts';
 import { integerOption } from '../../host/options.ts';
 import {
   certificateHosts,
@@ -89,7 +90,10 @@ async function readTls(component: string, flags: FlagValues<ServingFlag>, host: 
   const trust = loadCa(flagFile(flags, 'client-ca-file'));
   const configured = loadKeyPair(flagFile(flags, 'tls-cert-file'), flagFile(flags, 'tls-private-key-file'));
   const pair = configured.cert === '' ? await loadSelfSigned(component, flags, host) : configured;
-  return combineTls(pair, trust, { clientCertificates: trust.ca === '' ? 'none' : 'asked' });
+  return combineTls(pair, trust, {
+    clientCertificates: trust.ca === '' ? 'none' : 'asked',
+    policy: readServingPolicy(flags),
+  });
 }
 
 async function loadSelfSigned(

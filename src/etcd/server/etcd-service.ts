@@ -178,7 +178,11 @@ export class EtcdService {
       });
       const service = new EtcdService(member, server, listeners);
       for (const { secure, ...address } of options.listenMetrics ?? []) {
-        const serving: HttpServeOptions = { tls: secure === true ? tls : 'none' };
+        const serving: HttpServeOptions = {
+          tls: secure === true ? tls : 'none',
+          // etcd applies its rule for the addresses of peers to these clients too.
+          checksClientAddress: tls !== 'none' && tls.clientCertificates === 'required',
+        };
         listeners.push(await platform.network.http.serve(address, endpoints.handleMetrics, serving));
       }
       // As in etcd, clients are not served before publication. Until then the local state may be older than

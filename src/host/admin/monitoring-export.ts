@@ -53,7 +53,7 @@ export async function exportMonitoring(serverDirectory: string, target: string):
     'client.crt': cert,
     'alerts.yml': readShipped('alerts.yml'),
   };
-  // Without prometheus.yml the directory is no earlier export, so these would be the user's files or the cluster's.
+  // An earlier export has prometheus.yml. Without it, these files belong to the user or to the cluster.
   const foreign = Object.keys(files).find((name) => existsSync(join(target, name)));
   if (foreign !== undefined && !existsSync(join(target, 'prometheus.yml')))
     throw new UserError(`${join(target, foreign)} was not written by this command: choose another directory`);

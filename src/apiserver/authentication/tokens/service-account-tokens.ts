@@ -1,4 +1,4 @@
-import { isMap, listOf, mapOf, textOf } from '../../../api/formats/json.ts';
+import { isMap, mapOf, textOf } from '../../../api/formats/json.ts';
 import type { JsonMap } from '../../../api/formats/json.ts';
 import {
   secretTokenClaim,
@@ -121,7 +121,8 @@ export class ServiceAccountTokens implements TokenAuthenticator {
     if (issuer !== secretTokenIssuer && !this.#options.issuers.includes(issuer)) return undefined;
     const claims = await this.keys.verify(token);
     if (claims === undefined) return undefined;
-    const own = listOf(claims['aud']).map(textOf);
+    // RFC 7519 §4.1.3 allows a single audience as a string.
+    const own = [claims['aud'] ?? []].flat().map(textOf);
     const tokenAudiences = own.length === 0 ? this.audiences : own;
     const common = tokenAudiences.filter((audience) => audiences.includes(audience));
     if (common.length === 0) {
@@ -144,6 +145,9 @@ export class ServiceAccountTokens implements TokenAuthenticator {
     }
     if (Number(claims['nbf'] ?? 0) - leewaySeconds > now) {
       throw new InvalidToken('service account token is not valid yet');
+    }
+    if (Number(claims['iat'] ?? 0) - leewaySeconds > now) {
+      throw new InvalidToken('service account token is issued in the future');
     }
     const { namespace, serviceaccount, pod, secret, node } = mapOf(claims['kubernetes.io']);
     const account = await this.#account(sources, textOf(namespace), mapOf(serviceaccount));

@@ -1,6 +1,6 @@
 import { addressTypesDefault } from '../../../apiserver/kubelets/kubelet-address.ts';
 import { auditModes } from '../../../apiserver/audit/audit-mode.ts';
-import { monitoringFlags } from '../component-flag-table.ts';
+import { monitoringFlags, tlsPolicyFlags } from '../component-flag-table.ts';
 import { count, duration, list, text, toggle } from '../flag.ts';
 import type { FlagValues } from '../flag-set.ts';
 
@@ -189,13 +189,7 @@ const serving = [
     '/var/run/kubernetes',
     'directory of apiserver.crt and apiserver.key, which are generated if missing',
   ),
-  list('tls-cipher-suites', undefined, 'allowed TLS 1.2 cipher suites, by their Go names'),
-  text('tls-min-version', 'VersionTLS12', 'minimum TLS version; versions below 1.2 are treated as 1.2', {
-    choices: ['VersionTLS10', 'VersionTLS11', 'VersionTLS12', 'VersionTLS13'],
-  }),
-  list('tls-curve-preferences', undefined, 'preferred curves for key exchange', {
-    unsupported: notConfigurable,
-  }),
+  ...tlsPolicyFlags,
   text('tls-sni-cert-key', undefined, 'additional serving certificates, selected by SNI', {
     unsupported: 'only one certificate is served; put all names in --tls-cert-file',
   }),

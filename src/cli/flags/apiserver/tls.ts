@@ -4,18 +4,18 @@ import type { ApiServerOptions } from '../../../apiserver/api-server.ts';
 import { deriveReloadable, latestOf, type Reloadable } from '../../../base/reloadable.ts';
 import type { KeyPair } from '../../../host/pki/key-pair.ts';
 import type { ServerTls } from '../../../platform/http.ts';
-import type { Address, TlsMaterial, TlsPolicy } from '../../../platform/network.ts';
+import type { Address, TlsMaterial } from '../../../platform/network.ts';
 import { ensureAdministrator } from '../../../host/pki/apiserver-administrator.ts';
 import { listValue } from '../flag-set.ts';
 import {
   certificateHosts,
-  ciphersOf,
   combineTls,
   ensureSelfSigned,
   flagFile,
   loadCa,
   loadKeyPair,
 } from '../../../host/pki/tls-files.ts';
+import { readServingPolicy } from '../serving-policy.ts';
 import type { ApiServerFlags } from './flag-table.ts';
 
 /** Validity of a self-signed certificate: one year, as in kube-apiserver. */
@@ -40,7 +40,7 @@ export async function readServingTls(
   const clientCa = loadCa(flagFile(flags, 'client-ca-file'));
   const trust =
     clientCa.ca === '' ? { ca: await ensureAdministrator(directory, advertised, pair.cert) } : clientCa;
-  return combineTls(pair, trust, { clientCertificates: 'asked', policy: servingPolicy(flags) });
+  return combineTls(pair, trust, { clientCertificates: 'asked', policy: readServingPolicy(flags) });
 }
 
 /** Reads the TLS settings for connections to kubelets. Without a CA, any kubelet certificate is accepted. */
@@ -87,15 +87,6 @@ export function readRequestHeader(flags: ApiServerFlags): Pick<ApiServerOptions,
 function servingCertificateHosts(addresses: readonly string[]): readonly string[] {
   const service = ['kubernetes', 'kubernetes.default', 'kubernetes.default.svc'];
   return [...certificateHosts(addresses), ...service];
-}
-
-function servingPolicy(flags: ApiServerFlags): TlsPolicy {
-  const suites = listValue(flags['tls-cipher-suites']);
-  return {
-    // Node's OpenSSL does not support versions older than 1.2.
-    minVersion: flags['tls-min-version'] === 'VersionTLS13' ? 'TLSv1.3' : 'TLSv1.2',
-    ...(suites.length > 0 && { ciphers: ciphersOf('tls-cipher-suites', suites) }),
-  };
 }
 
 function loadClientPair(

@@ -266,14 +266,9 @@ const security = [
   }),
   toggle(
     'peer-skip-client-san-verification',
-    true,
-    "skip checking a peer's address against its certificate",
-    {
-      alias: 'experimental-peer-skip-client-san-verification',
-      ignored:
-        'peer addresses are never checked against certificates; restrict peers with --peer-cert-allowed-cn',
-      acceptedValue: 'true',
-    },
+    false,
+    'accept a peer that connects from an address which its certificate does not name',
+    { alias: 'experimental-peer-skip-client-san-verification' },
   ),
 ] as const;
 

@@ -7,6 +7,7 @@ import type { AutoCompaction } from '../../../etcd/member/auto-compaction.ts';
 import { addressOf } from '../../../etcd/membership/cluster.ts';
 import type { Address } from '../../../platform/network.ts';
 import { UserError } from '../../../base/user-error.ts';
+import type { Flag } from '../flag.ts';
 import { featureGates, flagGroups, type FlagName } from './flag-table.ts';
 import {
   durationMillis,
@@ -23,6 +24,10 @@ import { recordInput } from '../../../host/files/recorded-inputs.ts';
 export type EtcdFlags = FlagValues<FlagName>;
 
 const flagSet = new FlagSet<FlagName>(flagGroups, variableOf);
+
+const securityFlags = flagGroups
+  .filter(({ title }) => title === 'Security:' || title === 'Auth:')
+  .flatMap(({ flags }): readonly Flag<FlagName>[] => flags);
 
 /**
  * Adds all flags to `command`, grouped as in etcd's help. Each flag can also be set by an environment
@@ -67,6 +72,13 @@ export function readEtcdFlags(command: Command, warn: (warning: string) => void 
   const given = new Map([...flagSet.explicitFlags(command)].filter(([name, value]) => isSet(name, value)));
   const explicit = file === undefined ? given : readConfigFile(file);
   if (file !== undefined && given.size > 0) {
+    const lost = securityFlags.find(
+      ({ name }) =>
+        given.has(name) &&
+        String(given.get(name)) !== String(explicit.get(name) ?? flagSet.find(name)?.default),
+    );
+    if (lost !== undefined)
+      throw usageError(`--${lost.name} would be ignored, because --config-file is set: move it into ${file}`);
     warn(`--config-file ${file} is set, ignoring other flags and environment variables`);
   }
   for (const name of unknownVariables()) warn(`unrecognized environment variable: ${name}`);

@@ -7,6 +7,7 @@ import type { ServerTls } from '../../../platform/http.ts';
 import { isUnixSocket, type TlsPolicy } from '../../../platform/network.ts';
 import type { TlsMaterial } from '../../../platform/os/net/tls.ts';
 import type { EtcdFlags, EtcdUrl } from './flags.ts';
+import type { ListenUrls } from './listen-urls.ts';
 import { listValue } from '../flag-set.ts';
 import { usageError, integerOption } from '../../../host/options.ts';
 import {
@@ -21,6 +22,41 @@ import {
 
 const daysPerYear = 365;
 
+/** The flags that restrict who may connect. */
+const clientChecks = [
+  'trusted-ca-file',
+  'client-cert-auth',
+  'client-cert-allowed-hostname',
+  'client-crl-file',
+] as const;
+const peerChecks = [
+  'peer-trusted-ca-file',
+  'peer-client-cert-auth',
+  'peer-cert-allowed-cn',
+  'peer-cert-allowed-hostname',
+  'peer-crl-file',
+] as const;
+
+/**
+ * Rejects a restriction that no URL would enforce. etcd ignores it, and then admits everyone.
+ *
+ * @throws UserError
+ */
+export function rejectUnusedChecks(flags: EtcdFlags, urls: ListenUrls): void {
+  for (const [flag, checks, served] of [
+    ['listen-client-urls', clientChecks, [...urls.clientUrls, ...urls.clientHttpUrls, ...urls.metricsUrls]],
+    ['listen-peer-urls', peerChecks, urls.peerUrls],
+  ] as const) {
+    const check = served.some(({ secure }) => secure) ? undefined : firstSet(flags, checks);
+    if (check !== undefined)
+      throw usageError(`--${check} requires an https URL in --${flag}: use one, or remove the flag`);
+  }
+}
+
+function firstSet(flags: EtcdFlags, names: readonly (keyof EtcdFlags)[]): string | undefined {
+  return names.find((name) => flags[name] !== undefined && flags[name] !== false);
+}
+
 /** Reads the TLS settings for client connections. */
 export async function readClientTls(
   flags: EtcdFlags,
@@ -30,10 +66,8 @@ export async function readClientTls(
   const allowedHosts = parseAllowList(flags['client-cert-allowed-hostname']);
   // As in etcd, naming a CA requires certificates. --client-cert-auth also makes them identify users.
   const hasCa = flags['trusted-ca-file'] !== undefined;
-  if (allowedHosts !== undefined && !hasCa)
-    throw usageError('--client-cert-allowed-hostname requires --trusted-ca-file');
-  if (flags['client-cert-auth'] === true && !hasCa)
-    throw usageError('--client-cert-auth requires --trusted-ca-file');
+  const needsCa = firstSet(flags, clientChecks);
+  if (!hasCa && needsCa !== undefined) throw usageError(`--${needsCa} requires --trusted-ca-file`);
   const policy = readPolicy(flags, 'client-crl-file', {
     ...(allowedHosts !== undefined && { allowedHosts }),
   });
@@ -68,12 +102,15 @@ export async function readPeerTls(
   const policy = readPolicy(flags, 'peer-crl-file', {
     ...(allowedHosts !== undefined && { allowedHosts }),
     ...(allowedNames !== undefined && { allowedNames }),
-    ...(auto && { unchecked: true }),
+    ...(auto
+      ? { unchecked: true }
+      : { checksPeerAddress: flags['peer-skip-client-san-verification'] !== true }),
   });
   if (auto) {
-    if ((allowedHosts ?? allowedNames) !== undefined || flags['peer-client-cert-auth'] === true) {
+    const check = firstSet(flags, peerChecks);
+    if (check !== undefined) {
       throw usageError(
-        '--peer-auto-tls cannot verify peers: provide certificates and --peer-trusted-ca-file instead',
+        `--peer-auto-tls cannot verify peers, which --${check} requires: provide certificates and --peer-trusted-ca-file instead`,
       );
     }
   } else if (flags['peer-trusted-ca-file'] === undefined) {

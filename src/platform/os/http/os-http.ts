@@ -32,6 +32,7 @@ import { OsClock } from '../os-clock.ts';
 import type { Address, Listener } from '../../network.ts';
 import type { ByteStream, Dial, StreamEvents } from '../../streams.ts';
 import { DialledSocket, dialTlsWith } from '../net/dialled-socket.ts';
+import { whenFromOwnAddress } from '../net/peer-address.ts';
 import { followTls } from '../net/tls-updates.ts';
 import { ExternalClient } from './external-client.ts';
 import { headOf } from './headers.ts';
@@ -128,6 +129,8 @@ export class OsHttp implements Http {
       serveRequest(service, request, response);
     };
     const { tls, http2, upgrades = false } = options;
+    const onRequestFromOwnAddress: typeof onRequest = (request, response) =>
+      whenFromOwnAddress(request.socket, () => onRequest(request, response));
     const parsing: ServerOptions =
       upgrades === 'websocket' ? { ...headLimit, IncomingMessage: WebSocketOnlyRequest } : headLimit;
     const protocols = http2 === undefined ? ['http/1.1'] : ['h2', 'http/1.1'];
@@ -137,7 +140,7 @@ export class OsHttp implements Http {
         ? createServer(parsing, onRequest)
         : createTlsServer(
             { ...parsing, ...serverTlsOptions(latestOf<TlsMaterial>(material), protocols) },
-            onRequest,
+            options.checksClientAddress === true ? onRequestFromOwnAddress : onRequest,
           );
     rejectMalformedRequests(server);
     if (upgrades !== false) {

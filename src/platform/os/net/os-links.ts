@@ -12,11 +12,13 @@ import type { Link, LinkEvents, LinkMetrics, Links } from '../../links.ts';
 import { isUnixSocket, type Address, type Identity, type Listener } from '../../network.ts';
 import { decodeFrame, encodeFrame } from './link-frames.ts';
 import { listenOn } from './listening.ts';
+import { whenFromOwnAddress } from './peer-address.ts';
 import { closeWhenRevoked, followTls } from './tls-updates.ts';
 import { connectUnixSocket } from './unix-sockets.ts';
 import { addressText, connectError } from '../system-errors.ts';
 import {
   handshakeMillisMax,
+  isAllowedPeer,
   peerIdentity,
   tlsOptions,
   rejectDisallowedClients,
@@ -53,16 +55,22 @@ export class OsLinks implements Links {
       maxPayload: linkMessageBytesMax,
       perMessageDeflate: false,
     });
-    server.on('request', (_request, response) => {
-      response.writeHead(426, { 'content-type': 'text/plain', upgrade: 'websocket' });
-      response.end('this port accepts only WebSocket connections\n');
-    });
-    server.on('upgrade', (request, socket, head) => {
-      sockets.handleUpgrade(request, socket, head, (webSocket) => {
-        const link = new WebSocketLink(webSocket, peerIdentity(request.socket));
-        link.start(accept(link));
-      });
-    });
+    const checksAddress = material !== 'plain' && material.policy?.checksPeerAddress === true;
+    const admit = checksAddress ? whenFromOwnAddress : (_socket: Socket, serve: () => void) => serve();
+    server.on('request', (request, response) =>
+      admit(request.socket, () => {
+        response.writeHead(426, { 'content-type': 'text/plain', upgrade: 'websocket' });
+        response.end('this port accepts only WebSocket connections\n');
+      }),
+    );
+    server.on('upgrade', (request, socket, head) =>
+      admit(request.socket, () =>
+        sockets.handleUpgrade(request, socket, head, (webSocket) => {
+          const link = new WebSocketLink(webSocket, peerIdentity(request.socket));
+          link.start(accept(link));
+        }),
+      ),
+    );
     return listenOn(server, address);
   }
 
@@ -93,11 +101,10 @@ export class OsLinks implements Links {
       let identity: Identity | undefined;
       webSocket.once('upgrade', ({ socket }) => {
         identity = peerIdentity(socket);
-        if (material === 'plain' || material.policy?.revokedSerials === undefined) return;
-        const secured = socket as TLSSocket;
-        closeWhenRevoked(secured, [secured.getPeerCertificate().serialNumber], material);
-        if (!socket.destroyed) return;
-        const message = `connection to ${addressText(address)} failed: its certificate has been revoked`;
+        if (material === 'plain') return;
+        const cause = distrustOf(socket as TLSSocket, material);
+        if (cause === undefined) return;
+        const message = `connection to ${addressText(address)} failed: its certificate ${cause}`;
         reject(new NetworkError('EUNTRUSTED', message));
         webSocket.terminate();
       });
@@ -133,6 +140,15 @@ function createTlsServer(tls: TlsMaterial): Server {
   rejectDisallowedClients(server, tls.policy);
   followTls(server, tls, optionsOf);
   return server;
+}
+
+/** Returns why the policy rejects a server's certificate. A later revocation closes the connection. */
+function distrustOf(socket: TLSSocket, tls: TlsMaterial): string | undefined {
+  if (tls.policy?.revokedSerials !== undefined) {
+    closeWhenRevoked(socket, [socket.getPeerCertificate().serialNumber], tls);
+    if (socket.destroyed) return 'has been revoked';
+  }
+  return isAllowedPeer(socket, tls.policy) ? undefined : 'has none of the allowed names';
 }
 
 function connectFailure(error: Error, address: Address): NetworkError {

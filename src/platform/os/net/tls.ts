@@ -122,20 +122,23 @@ export function afterHandshake(server: Server, inspect: (socket: TLSSocket) => v
 
 /** Closes connections from clients that `policy` does not allow, before any other listener sees them. */
 export function rejectDisallowedClients(server: Server, policy: TlsPolicy | undefined): void {
-  const { allowedHosts, allowedNames } = policy ?? {};
-  if (allowedHosts === undefined && allowedNames === undefined) return;
+  if ((policy?.allowedHosts ?? policy?.allowedNames) === undefined) return;
   afterHandshake(server, (socket) => {
-    const certificate = socket.getPeerX509Certificate();
-    const name = peerIdentity(socket)?.user;
-    const allowed =
-      certificate !== undefined &&
-      (allowedHosts?.some(
-        (host) => certificate.checkHost(host) ?? (isIP(host) !== 0 && certificate.checkIP(host)),
-      ) ??
-        true) &&
-      (allowedNames === undefined || (name !== undefined && allowedNames.includes(name)));
-    if (!allowed) socket.destroy();
+    if (!isAllowedPeer(socket, policy)) socket.destroy();
   });
+}
+
+/** Reports whether the other side's certificate has one of the hosts and names that `policy` requires. */
+export function isAllowedPeer(socket: TLSSocket, policy: TlsPolicy | undefined): boolean {
+  const { allowedHosts, allowedNames } = policy ?? {};
+  const name = peerIdentity(socket)?.user;
+  if (allowedNames !== undefined && (name === undefined || !allowedNames.includes(name))) return false;
+  if (allowedHosts === undefined) return true;
+  const certificate = socket.getPeerX509Certificate();
+  // As in Go, the common name is not a host name.
+  const isFor = (host: string): string | undefined =>
+    isIP(host) === 0 ? certificate?.checkHost(host, { subject: 'never' }) : certificate?.checkIP(host);
+  return allowedHosts.some((host) => isFor(host) !== undefined);
 }
 
 /**
