@@ -13,8 +13,10 @@ export function parseTokenTable(text: string): ReadonlyMap<string, User> {
     const fields = fieldsOf(line);
     if (fields === undefined) throw invalid('a quotation mark must enclose a whole field');
     const [token = '', name = '', uid = '', groups = ''] = fields;
-    if (!/^[!-~]+$/.test(token) || name === '' || fields.length < 3 || fields.length > 4)
-      throw invalid('expected token,user,uid and optionally a quoted list of groups');
+    if (token === '' || name === '' || fields.length < 3 || fields.length > 4)
+      throw invalid('expected token,user,uid and optionally a quoted list of groups, separated by commas');
+    if (!/^[!-~]+$/.test(token))
+      throw invalid('a token must consist of printable ASCII characters without spaces');
     if (token.toLowerCase() === 'token') throw invalid('a header would be a valid token: remove the line');
     if (users.has(token)) throw invalid('an earlier line has the same token: remove one of them');
     const names = groups.split(',').map((group) => group.trim());
