@@ -44,8 +44,8 @@ describe('drydock policy check', () => {
     ]);
   });
 
-  it('warns about jobs that never complete', async () => {
-    const { warnings } = await check('export const policy = { admit: (job) => job.podCount === 1 };');
-    expect(warnings).toEqual([expect.stringMatching(/^\d+ of 120 jobs never completed/)]);
+  it('fails a policy with jobs that never complete', async () => {
+    const { problems } = await check('export const policy = { admit: (job) => job.podCount === 1 };');
+    expect(problems).toEqual([expect.stringMatching(/^\d+ of 120 jobs never completed/)]);
   });
 });

@@ -1,6 +1,11 @@
 import { describe, expect, it } from 'vitest';
 
-import { meansNotes, meansTable, significanceNotes } from '../../bench/scheduling/report/tables.ts';
+import {
+  differencesTable,
+  meansNotes,
+  meansTable,
+  significanceNotes,
+} from '../../bench/scheduling/report/tables.ts';
 import { comparePolicies, selectMetrics } from '../../bench/scheduling/statistics/comparison.ts';
 import { confidenceInterval, estimateOf } from '../../bench/scheduling/statistics/estimate.ts';
 import {
@@ -107,6 +112,7 @@ describe('a comparison', () => {
       values.map((jct, seed) => ({
         report: { policy, seed, clairvoyant: policy === 'oracle', metrics: jct === undefined ? {} : { jct } },
         excluded: { started: 0, completed: policy === 'a' ? 0 : unfinished },
+        excludedHashes: { started: 0, completed: policy === 'a' ? 0 : unfinished },
         warnings: [],
       })),
     );
@@ -140,6 +146,16 @@ describe('a comparison', () => {
     const comparison = compare({ a: [undefined, 10, 20, 30], b: [1, 11, 21, undefined] });
     expect(comparison.differences).toMatchObject([{ mean: 1, samples: 2 }]);
     expect(meansTable(comparison).rows[0]![1]).toContain('(no value for 1 seed)');
+  });
+
+  it('has no difference for a metric of finished jobs if the policies finished different ones', () => {
+    const comparison = compare({ a: [5, 6, 7, 8, 9, 9], starving: [1, 2, 1, 2, 1, 2] }, 3);
+    expect(comparison).toMatchObject({
+      differences: [],
+      incomparable: [{ policy: 'starving', metric: 'jct' }],
+      tests: 0,
+    });
+    expect(differencesTable(comparison, 'a').rows[0]![2]).toBe('not comparable (3 unfinished)');
   });
 
   it('shows unfinished jobs and clairvoyance', () => {

@@ -34,7 +34,7 @@ export async function checkPolicy(
       ).evaluateAsync();
       problems.push(...checkExamples(source, examples));
     }
-    problems.push(...checkReplays(source, globalsBefore, warn, trace));
+    problems.push(...checkReplays(source, globalsBefore, trace));
     if (files.length > 0) problems.push(...checkScores(source, trace));
   } catch (error) {
     if (!(error instanceof PolicyError)) throw error;

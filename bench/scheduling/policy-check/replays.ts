@@ -21,7 +21,6 @@ const forbidden = [
 export function checkReplays(
   source: PolicySource,
   globalsBefore: ReadonlySet<string | symbol>,
-  warn: (line: string) => void,
   trace: Trace | undefined,
 ): readonly string[] {
   const problems = new Set<string>();
@@ -39,7 +38,9 @@ export function checkReplays(
     }
     const starved = first.jobs.filter(({ endMillis }) => endMillis === null).length;
     if (starved > 0 && trace === undefined)
-      warn(`${starved} of ${first.jobs.length} jobs never completed, although each fits the empty cluster`);
+      problems.add(
+        `${starved} of ${first.jobs.length} jobs never completed, although each fits the empty cluster`,
+      );
   } finally {
     restore();
   }

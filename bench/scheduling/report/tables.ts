@@ -23,8 +23,10 @@ export function meansTable(comparison: Comparison): Table {
 /** Returns the paired differences. A policy that has none, such as the baseline, shows its means. */
 export function differencesTable(comparison: Comparison, baseline: string | undefined): Table {
   const differences = new Map(comparison.differences.map((each) => [cellKey(each), each]));
+  const incomparable = new Set(comparison.incomparable.map(cellKey));
   return tableOf(comparison, (mean) => {
     if (mean.policy === baseline) return withInterval(mean, formatNumber);
+    if (incomparable.has(cellKey(mean))) return 'not comparable';
     const difference = differences.get(cellKey(mean));
     return difference === undefined
       ? '-'
@@ -86,7 +88,7 @@ export function sameDecisionNotes({ policies }: Pick<Comparison, 'policies'>): s
 }
 
 /** Explains what the means of a comparison rest on and leave out. */
-export function meansNotes({ policies, means, recorded }: Comparison): readonly string[] {
+export function meansNotes({ policies, means, incomparable, recorded }: Comparison): readonly string[] {
   const notes = sameDecisionNotes({ policies });
   const seeds = Math.max(...policies.map((each) => each.seeds));
   const repeated = policies.filter((each) => each.repeated).map(({ policy }) => policy);
@@ -105,8 +107,10 @@ export function meansNotes({ policies, means, recorded }: Comparison): readonly 
     );
   }
   if (means.some(({ excludedJobs }) => excludedJobs > 0))
+    notes.push('A value leaves out the jobs that are counted in parentheses beside it (per run).');
+  if (incomparable.length > 0)
     notes.push(
-      'A value leaves out the jobs that are counted in parentheses beside it (per run), so it may look too good.',
+      'Runs that started or finished different jobs get no difference for the metrics of those jobs. Compare `not-started` and `unfinished` instead.',
     );
   if (policies.some(({ clairvoyant }) => clairvoyant))
     notes.push('A clairvoyant policy reads the true run times, which a real scheduler does not know.');

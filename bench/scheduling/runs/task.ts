@@ -2,6 +2,7 @@
 
 import { join } from 'node:path';
 
+import { fnv1a32 } from '../../../src/base/hash.ts';
 import { UserError } from '../../../src/base/user-error.ts';
 import { policyFileNameOf, policyNameOf } from '../../../src/host/policies/policy-text.ts';
 import { PolicyError } from '../../../src/scheduler/policies/policy-error.ts';
@@ -34,6 +35,8 @@ export interface RunResult {
   };
   /** The number of jobs that are missing from a mean over the started jobs, or over the completed ones. */
   readonly excluded: { readonly started: number; readonly completed: number };
+  /** Identifies which jobs those are, whatever their order. */
+  readonly excludedHashes: RunResult['excluded'];
   readonly warnings: readonly string[];
   /** Their values are in the report. */
   readonly customMetrics?: readonly Metric[];
@@ -71,11 +74,16 @@ export function summarizeRun(
   const { jobs, samples: _samples, history: _history, placementLog, series, ...report } = full;
   if (outDirectory !== undefined && detail !== 'metrics') writeParts(outDirectory, full);
   const excluded = { started: 0, completed: 0 };
-  for (const { startMillis, endMillis, unfinished } of jobs) {
-    if (startMillis === null) excluded.started++;
+  const excludedHashes = { started: 0, completed: 0 };
+  const exclude = (from: keyof typeof excluded, name: string): void => {
+    excluded[from]++;
+    excludedHashes[from] += fnv1a32(name);
+  };
+  for (const { name, startMillis, endMillis, unfinished } of jobs) {
+    if (startMillis === null) exclude('started', name);
     // A replica runs until it is deleted, so it has no completion to miss.
     if (endMillis === null && (unfinished !== undefined || trace.services === undefined))
-      excluded.completed++;
+      exclude('completed', name);
   }
   const { nodes, sha256, accounting } = trace;
   const custom = loadMetrics(plan?.metricFiles);
@@ -88,6 +96,7 @@ export function summarizeRun(
     customMetrics: custom.map(({ of: _of, ...metric }) => metric),
     trace: { nodes: nodes.length, jobs: trace.jobs.length, sha256, accounting },
     excluded,
+    excludedHashes,
     recorded: recordedRunOf(trace, plan?.lateAfterMillis),
     warnings: [...(series?.warnings(report.policy) ?? [])],
     distributions: detail === 'metrics' ? undefined : distributionsOf(jobs),

@@ -22,6 +22,8 @@ export interface Comparison {
   /** One for each metric and policy, unless the metric applies to none of the policy's runs. */
   readonly means: readonly MetricMean[];
   readonly differences: readonly MetricDifference[];
+  /** The metrics that have no difference, because the policy started or finished other jobs than its reference. */
+  readonly incomparable: readonly Pick<MetricDifference, 'policy' | 'metric'>[];
   /** What the log recorded for the same jobs, as means over the seeds. Absent if it has no start times. */
   readonly recorded?: RecordedRun;
   /** The number of significance tests, for which the p-values are corrected. */
@@ -120,10 +122,10 @@ function compare(
 ): Comparison {
   const groups = [...groupByPolicy(runs).values()];
   const testAt = (level: number): Omit<MetricDifference, 'correctedP' | 'significant'>[] =>
-    selected.flatMap(({ name }) =>
+    selected.flatMap(({ name, covers }) =>
       pairs.flatMap((pair) => {
         const [a, b] = pairValues(pair, name);
-        if (a.length === 0) return [];
+        if (a.length === 0 || !coverSameJobs(pair, covers)) return [];
         return {
           policy: pair[0][0]!.report.policy,
           metric: name,
@@ -142,6 +144,11 @@ function compare(
       const correctedP = difference.p === null ? null : corrected[next++]!;
       return Object.assign(difference, { correctedP, significant: (correctedP ?? 1) < significanceLevel });
     }),
+    incomparable: selected.flatMap(({ name, covers }) =>
+      pairs
+        .filter((pair) => !coverSameJobs(pair, covers))
+        .map(([group]) => ({ policy: group[0]!.report.policy, metric: name })),
+    ),
     tests: corrected.length,
     seedsNeeded: corrected.length === 0 ? null : seedsForSignificance(corrected.length),
     warnings: [
@@ -151,6 +158,15 @@ function compare(
         .map(({ name }) => `the metric ${name} applies to none of the runs`),
     ],
   };
+}
+
+/** A policy that starves the slow jobs would otherwise have the better mean. One differing seed is enough for that. */
+function coverSameJobs([runs, reference]: Pair, covers: Metric['covers']): boolean {
+  if (covers === undefined) return true;
+  const bySeed = new Map(reference.map((run) => [run.report.seed, run.excludedHashes[covers]]));
+  return runs.every(({ report, excludedHashes }) => {
+    return (bySeed.get(report.seed) ?? excludedHashes[covers]) === excludedHashes[covers];
+  });
 }
 
 /** Returns the metric's values on both sides, for the seeds that have both. */
