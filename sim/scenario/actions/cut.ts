@@ -3,6 +3,7 @@ import { blocksPaths, roleSchema, rolesOf, selectorTest, type PortableAction, ty
 import { roleText, type Role } from '../../cluster/roles.ts';
 import { cutEffect } from './link-effects.ts';
 import { linkFault } from './footprint.ts';
+import { isSameHost } from './path-selector.ts';
 
 interface OneWay {
   readonly from: Role;
@@ -43,7 +44,7 @@ export const cut: PortableAction<OneWay | Roles> = {
   roles,
   check(value) {
     const [a, b] = roles(value);
-    return roleText(a) === roleText(b)
+    return a !== undefined && b !== undefined && isSameHost(a, b)
       ? `cuts ${roleText(a)} from itself; specify two different hosts`
       : undefined;
   },

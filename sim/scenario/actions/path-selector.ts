@@ -6,9 +6,9 @@ import type { FaultTarget, TargetHost } from '../../engine/fault-target.ts';
 /**
  * Selects network paths.
  *
- * - `host: leader`: all paths to and from the host.
- * - `between: [leader, follower[0]]`: both directions between the two.
- * - `from` and `to`: one direction. If either is omitted, it stands for all other hosts.
+ * - `host: leader`: all paths to and from the host. For a group, that includes the paths inside it.
+ * - `between: [leader, follower[0]]`: both directions between the two. A group may be given twice.
+ * - `from` and `to`: one direction. If either is omitted, it stands for all hosts.
  */
 export interface PathSelector {
   readonly host?: Roles;
@@ -45,9 +45,18 @@ export function validateSelector({ host, between, from, to }: PathSelector): str
   const remedy = 'use exactly one of `host: leader`, `between: [leader, follower[0]]` or `from` and `to`';
   if (count !== 1) return `has ${count === 0 ? 'no' : 'more than one'} path selector; ${remedy}`;
   const [a, b] = between ?? [from, to];
-  return a !== undefined && roleText(a) === roleText(b)
+  return a !== undefined && b !== undefined && isSameHost(a, b)
     ? `selects the path from ${roleText(a)} to itself; specify two different hosts`
     : undefined;
+}
+
+/** Reports whether both roles always name the same single host. A name from `as` may stand for a group. */
+export function isSameHost(a: Role, b: Role): boolean {
+  const isSingle =
+    typeof a === 'string'
+      ? /^(?:(?:\w+-)?leader|outside|\w+\[\d+\]|(?:server|agent)-\d+)$/.test(a)
+      : 'pod' in a;
+  return isSingle && roleText(a) === roleText(b);
 }
 
 /** The path type of a fault target. */
@@ -67,15 +76,17 @@ export function selectPaths<H extends TargetHost, W extends FaultTarget<H>>(
     world.hosts.filter((host) => !group.some((one) => (one.machine ?? one) === (host.machine ?? host)));
   if (selector.host !== undefined) {
     const hosts = hostsOf(selector.host, context);
-    const rest = others(hosts);
-    return { hosts, paths: [...between(hosts, rest), ...between(rest, hosts)] };
+    return {
+      hosts,
+      paths: [...between(hosts, [...others(hosts), ...hosts]), ...between(others(hosts), hosts)],
+    };
   }
   if (selector.between !== undefined) {
     const [a, b] = selector.between.map((role) => context.hosts(role)) as [readonly H[], readonly H[]];
-    return { hosts: [...a, ...b], paths: [...between(a, b), ...between(b, a)] };
+    return { hosts: [...a, ...b], paths: [...new Set([...between(a, b), ...between(b, a)])] };
   }
   const from = selector.from === undefined ? undefined : context.hosts(selector.from);
   const to = selector.to === undefined ? undefined : context.hosts(selector.to);
-  const paths = between(from ?? others(to ?? []), to ?? others(from ?? []));
+  const paths = between(from ?? world.hosts, to ?? world.hosts);
   return { hosts: [...(from ?? []), ...(to ?? [])], paths };
 }
