@@ -17,8 +17,9 @@ import {
   type ScenarioSource,
 } from './source.ts';
 import { checkOutputs, writeOutput } from '../../src/host/files/output-path.ts';
+import { exportedText, type SecretsFlag } from './exported-scenario.ts';
 
-interface ShrinkToFileOptions {
+interface ShrinkToFileOptions extends SecretsFlag {
   readonly seed: number;
   readonly runsMax: number;
   /** Defaults to a file next to the scenario, or in the current directory if the scenario is shipped or generated. */
@@ -47,13 +48,13 @@ export async function shrinkToFile(
   source: ScenarioSource,
   options: ShrinkToFileOptions,
 ): Promise<ShrinkResult> {
-  const { seed, runsMax, onProgress } = options;
+  const { seed, runsMax, includeSecrets, onProgress } = options;
   const path = options.out ?? defaultPath(source, seed);
   const directory = baseDirectoryOf(source);
   const run = async (raw: Shrinkable): Promise<TimedReport> =>
     await runTimedSimulation(
       isComponentScenario(raw) ? raw : readScenario(scenarioText(raw), path, directory),
-      { seed, compares: false },
+      { seed },
     );
   const original = loadComponentScenario(source, seed) ?? loadRawScenario(source, seed);
   const output = { flag: '--out', path };
@@ -63,7 +64,7 @@ export async function shrinkToFile(
     const moved = isComponentScenario(smallest)
       ? rebaseComponent(smallest, process.cwd(), dirname(path))
       : rebaseManifests(smallest, directory, dirname(path));
-    writeOutput(output, `${comment}\n${scenarioText(moved)}`);
+    writeOutput(output, `${comment}\n${exportedText(moved, { includeSecrets })}`);
     onProgress(
       runs === 0
         ? `seed ${seed} violates ${currentName('checkers', checker)}; shrinking the scenario; ${path} always has the best result so far`

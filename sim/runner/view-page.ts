@@ -25,6 +25,7 @@ import {
   readScenario,
   type ScenarioSource,
 } from './source.ts';
+import { redactedNotice, redactionFor, type SecretsFlag } from './exported-scenario.ts';
 
 /** Simulates one seed and returns the recording that the viewer displays. @throws UserError */
 async function recordRun(source: ScenarioSource, seed: number): Promise<Recording> {
@@ -36,8 +37,12 @@ async function recordRun(source: ScenarioSource, seed: number): Promise<Recordin
 }
 
 /** Simulates one seed, with and without the remedy if there is one, and returns the data of the page. @throws UserError */
-export async function recordPage(source: ScenarioSource, seed: number): Promise<Omit<PageData, 'worker'>> {
-  const record = async (one: ScenarioSource) => pageDataOf(one, await recordRun(one, seed));
+export async function recordPage(
+  source: ScenarioSource,
+  seed: number,
+  flag: SecretsFlag = {},
+): Promise<Omit<PageData, 'worker'>> {
+  const record = async (one: ScenarioSource) => pageDataOf(one, await recordRun(one, seed), flag);
   const scenario = source.type === 'file' ? loadScenario(source, seed) : undefined;
   if (scenario?.remedy === undefined) return await record(source);
   const first = await record({ ...source, only: 'outage' });
@@ -51,8 +56,14 @@ export function renderViewPage(data: Omit<PageData, 'worker'>): string {
   return htmlOf({ ...data, worker: readScript('worker') });
 }
 
-function pageDataOf(source: ScenarioSource, recording: Recording): Omit<PageData, 'worker'> {
+function pageDataOf(
+  source: ScenarioSource,
+  recording: Recording,
+  flag: SecretsFlag,
+): Omit<PageData, 'worker'> {
   const raw = loadRawScenario(source, recording.report.seed);
+  const redaction = redactionFor(raw, flag);
+  const shown = redaction?.data(raw) ?? raw;
   // The page reruns the scenario, so it needs every file that parsing reads.
   const files: Record<string, ReturnType<ReadFile>> = {};
   const readFile = fileReader(baseDirectoryOf(source));
@@ -63,7 +74,11 @@ function pageDataOf(source: ScenarioSource, recording: Recording): Omit<PageData
   parseScenario(
     recording.scenario,
     'scenario.yaml',
-    (name, options) => (files[readKeyOf(name, options)] = readFile(name, options)),
+    (name, options) => {
+      const content = readFile(name, options);
+      files[readKeyOf(name, redaction?.data(options) ?? options)] = redaction?.file(content) ?? content;
+      return content;
+    },
     policy && (() => policy),
     (program) => prepareGuest(program, baseDirectoryOf(source)),
     (path) => readExtension(path, baseDirectoryOf(source)),
@@ -71,8 +86,16 @@ function pageDataOf(source: ScenarioSource, recording: Recording): Omit<PageData
   const extensions = Object.fromEntries(
     (raw.extensions ?? []).map((path) => [path, readExtensionGraph(path, baseDirectoryOf(source))]),
   );
-  const steps = (raw.timeline ?? []).map((step) => formatYaml(step, { isInline: () => true }).trim());
-  return { recording, files, policy: policy?.bundle, extensions, steps };
+  const steps = (shown.timeline ?? []).map((step) => formatYaml(step, { isInline: () => true }).trim());
+  const notices = [...recording.report.notices, ...((redaction?.count ?? 0) > 0 ? [redactedNotice] : [])];
+  const report = { ...recording.report, notices };
+  return {
+    recording: { ...recording, report, scenario: scenarioText(shown) },
+    files,
+    policy: policy?.bundle,
+    extensions,
+    steps,
+  };
 }
 
 function htmlOf(data: PageData): string {

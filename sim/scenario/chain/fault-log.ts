@@ -7,6 +7,7 @@ import type { ItemEffect } from '../effects.ts';
 import type { Scenario, Step } from '../scenario.ts';
 import { inlineYaml, inOrder, namesText, type ChainLink } from './link.ts';
 import type { Author } from './object-symptoms.ts';
+import { Redaction } from '../../manifests/redaction.ts';
 
 /** The chain of a long timeline has only this many of its first and last faults. */
 const faultsShown = { first: 3, last: 5 };
@@ -93,5 +94,5 @@ export class FaultLog {
 function stepText({ action, written }: Step): string {
   const { kind, metadata } = mapOf(written);
   const name = textOf(mapOf(metadata)['name']);
-  return `${action.name}: ${name === '' ? inlineYaml(written) : `${textOf(kind)} ${name}`}`;
+  return `${action.name}: ${name === '' ? inlineYaml(new Redaction().data(written)) : `${textOf(kind)} ${name}`}`;
 }

@@ -6,8 +6,9 @@ import { selectSource, singleRunOf, type SwarmFlags } from '../../../../sim/runn
 import { integerOption } from '../../../host/options.ts';
 import { stdoutColors } from '../../../host/terminal/colors.ts';
 import { addScenarioArguments, parseSeed } from './scenario-arguments.ts';
+import { includeSecretsOption, type SecretsFlag } from '../../../../sim/runner/exported-scenario.ts';
 
-interface ShrinkOptions extends SwarmFlags {
+interface ShrinkOptions extends SwarmFlags, SecretsFlag {
   readonly seed: string;
   readonly runs: string;
   readonly out?: string;
@@ -23,6 +24,7 @@ export function addShrinkCommand(sim: Command): void {
       '--out <file>',
       'output file (default: next to the scenario file; the current directory for a shipped or generated scenario)',
     )
+    .option(...includeSecretsOption)
     .addHelpText(
       'after',
       `
@@ -40,6 +42,7 @@ Examples:
         seed: parseSeed(options.seed),
         runsMax: integerOption('--runs', options.runs, 1, 1_000_000),
         out: options.out,
+        includeSecrets: options.includeSecrets,
         onProgress: (line) => process.stderr.write(`${line}\n`),
       });
       const note = minimal ? '' : ' (more --runs may shrink it further)';

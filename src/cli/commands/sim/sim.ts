@@ -6,7 +6,6 @@ import { loadGuests } from '../../../../sim/cluster/guests/guests.ts';
 import { isComponentScenario } from '../../../../sim/component/component-scenario.ts';
 import { runPair } from '../../../../sim/scenario/remedy/pair.ts';
 import type { Scenario } from '../../../../sim/scenario/scenario.ts';
-import { scenarioText } from '../../../../sim/search/swarm/generate-scenario.ts';
 import { UserError } from '../../../base/user-error.ts';
 import { invocation } from '../../../host/command-line.ts';
 import { openSimulatedDecisionLog } from '../../../host/files/decision-log.ts';
@@ -52,8 +51,13 @@ import {
   withOutcome,
 } from '../../../../sim/runner/run-outcome.ts';
 import { failLevels, gapLevels, type FailLevel, type GapLevel } from '../../../../sim/search/fail-on.ts';
+import {
+  exportedText,
+  includeSecretsOption,
+  type SecretsFlag,
+} from '../../../../sim/runner/exported-scenario.ts';
 
-interface SimOptions extends SwarmFlags {
+interface SimOptions extends SecretsFlag, SwarmFlags {
   readonly seed?: string;
   readonly seeds?: string;
   readonly minutes?: string;
@@ -126,6 +130,7 @@ export function addSimCommand(program: Command): void {
       'write scheduling decisions to this file, for `drydock explain pod NAME --log FILE`',
     )
     .option('--print', 'print the scenario instead of running it')
+    .option(...includeSecretsOption)
     .option(
       '--real',
       'run on real processes in real time, with the same checkers; scenarios with servers and agents run each host in namespaces, and only disk faults require root',
@@ -180,11 +185,13 @@ async function runOne(source: ScenarioSource, options: SimOptions): Promise<void
   const seed = parseSeed(options.seed ?? '1');
   const component = loadComponentScenario(source, seed);
   if (options.print === true) {
-    if (component !== undefined) return void process.stdout.write(scenarioText(component));
+    if (component !== undefined) return void process.stdout.write(exportedText(component, options));
     const raw = loadRawScenario(source, seed);
     // The printed copy of a shipped scenario must find its manifests when it is saved in this directory.
     const isShipped = source.type === 'file' && locateScenario(source.file).isShipped;
-    process.stdout.write(scenarioText(isShipped ? rebaseManifests(raw, baseDirectoryOf(source), '.') : raw));
+    process.stdout.write(
+      exportedText(isShipped ? rebaseManifests(raw, baseDirectoryOf(source), '.') : raw, options),
+    );
     return;
   }
   if (options.real === true && source.replace !== undefined)

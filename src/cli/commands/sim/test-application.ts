@@ -36,7 +36,6 @@ import { isNamed } from '../../../../sim/application/select-services.ts';
 import { emptyReport, type RunReport } from '../../../../sim/application/test-report.ts';
 import { suggestion } from '../../../base/nearest.ts';
 import { planApplication, type TestPlan } from '../../../../sim/application/plan-application.ts';
-import { scenarioText } from '../../../../sim/search/swarm/generate-scenario.ts';
 import { printableLines } from '../../../base/printable.ts';
 import { integerOption, usageError } from '../../../host/options.ts';
 import { parseSeed } from './scenario-arguments.ts';
@@ -45,6 +44,7 @@ import { loadBaseline, checkTestOutputs, writeBehaviours, writeOutputs } from '.
 import { groupProgress } from './test-progress.ts';
 import { loadVersions } from './test-versions.ts';
 import { writeTestOutput } from './test-output.ts';
+import { exportedText } from '../../../../sim/runner/exported-scenario.ts';
 
 const placementNotice =
   'The scheduler is replaced, so no run tests the worst placement that the manifests allow';
@@ -285,7 +285,7 @@ function exportScenario(
       : groupSource(loadGroups(input, oldInput, options));
   validateScenarios(source, seed);
   const scenario = rebaseManifests(loadRawScenario(source, seed), '.', dirname(file ?? '.'));
-  const text = `# Run this scenario with --seed ${seed}.\n${scenarioText(scenario)}`;
+  const text = `# Run this scenario with --seed ${seed}.\n${exportedText(scenario, options)}`;
   if (file === undefined) process.stdout.write(text);
   else writeTestOutput('--save', file, text);
 }

@@ -47,7 +47,6 @@ import {
 } from '../../../../sim/runner/seeds.ts';
 import { SimulatedExecutor } from '../../../../sim/runner/simulated-executor.ts';
 import { rebaseManifests } from '../../../../sim/runner/source.ts';
-import { scenarioText } from '../../../../sim/search/swarm/generate-scenario.ts';
 import { invocation, quoteArgument } from '../../../host/command-line.ts';
 import { readConfinedInput } from '../../../host/files/confined-file.ts';
 import { integerOption, usageError } from '../../../host/options.ts';
@@ -68,6 +67,7 @@ import { progressPrinter } from './test-progress.ts';
 import { testOutput, writeTestOutput } from './test-output.ts';
 import { checkOutputs } from '../../../host/files/output-path.ts';
 import { recordProgram } from '../../../../sim/runner/guest-programs.ts';
+import { exportedText } from '../../../../sim/runner/exported-scenario.ts';
 
 const randomSeedsDefault = '1..20';
 /** A real container does not exit at once, and a controller may count on seeing its pod terminate. */
@@ -166,7 +166,7 @@ export async function testController(
         '.',
         dirname(options.save ?? '.'),
       );
-      const text = `# Run this scenario with --seed ${plan.seed}.\n${scenarioText(scenario)}`;
+      const text = `# Run this scenario with --seed ${plan.seed}.\n${exportedText(scenario, options)}`;
       if (options.save === undefined) process.stdout.write(text);
       else writeTestOutput('--save', options.save, text);
       return false;

@@ -12,6 +12,7 @@ import { quoteArgument } from '../../../host/command-line.ts';
 import { integerOption, usageError } from '../../../host/options.ts';
 import { flagOf, type ControllerFlags } from './controller-options.ts';
 import type { RenderOptions } from '../../../../sim/manifests/read-files.ts';
+import type { SecretsFlag } from '../../../../sim/runner/exported-scenario.ts';
 import { nodesMax } from '../../../../sim/application/plan-application.ts';
 
 /** The flags on which the scenario of a seed depends. */
@@ -36,7 +37,7 @@ export interface ScenarioFlags extends RenderOptions {
   readonly nodeCapacity?: string;
 }
 
-export interface TestOptions extends ScenarioFlags, ControllerFlags, ReplaceFlags {
+export interface TestOptions extends SecretsFlag, ScenarioFlags, ControllerFlags, ReplaceFlags {
   readonly policy?: string;
   readonly seed?: string;
   readonly seeds?: string;

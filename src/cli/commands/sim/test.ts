@@ -1,6 +1,7 @@
 import { Option, type Command } from 'commander';
 
 import { controlPlanes } from '../../../../sim/cluster/lean-member.ts';
+import { includeSecretsOption } from '../../../../sim/runner/exported-scenario.ts';
 import { ApplicationInput } from '../../../../sim/runner/application/application-input.ts';
 import { toolFor } from '../../../../sim/runner/application/render-manifests.ts';
 import { failLevels, gapLevels } from '../../../../sim/search/fail-on.ts';
@@ -183,7 +184,8 @@ export function addTestCommand(sim: Command): void {
         '--save <file>',
         'write the scenario of --seed to a file, for `sim`, `sim view` and `sim shrink`',
       ).conflicts(['seeds', 'json', 'junit', 'failOn', 'failOnGaps', ...findingFlags]),
-    );
+    )
+    .option(...includeSecretsOption);
   addTestHelp(addControllerOptions(addReplaceOptions(command)));
   command.action(async (paths: readonly string[], options: TestOptions) => {
     const input = new ApplicationInput();

@@ -8,8 +8,9 @@ import { stdoutColors } from '../../../host/terminal/colors.ts';
 import { addScenarioArguments, parseSeed } from './scenario-arguments.ts';
 import { checkOutputs, writeOutput } from '../../../host/files/output-path.ts';
 import { recordInput } from '../../../host/files/recorded-inputs.ts';
+import { includeSecretsOption, type SecretsFlag } from '../../../../sim/runner/exported-scenario.ts';
 
-interface ViewOptions extends SwarmFlags {
+interface ViewOptions extends SwarmFlags, SecretsFlag {
   readonly seed: string;
   readonly out?: string;
   readonly serve?: boolean;
@@ -26,6 +27,7 @@ export function addViewCommand(sim: Command): void {
     .option('--serve', 'serve the page on 127.0.0.1 instead of writing it')
     .option('--port <n>', 'port for --serve; 0 selects a free port', '8080')
     .option('--json', 'print the recording as JSON instead of writing the page')
+    .option(...includeSecretsOption)
     .addHelpText(
       'after',
       `
@@ -40,7 +42,7 @@ async function view(file: string | undefined, options: ViewOptions): Promise<voi
   const source = selectSource(file, options);
   if (file !== undefined) recordInput(file);
   checkOutputs({ flag: '--out', path: options.out });
-  const page = await recordPage(source, parseSeed(options.seed));
+  const page = await recordPage(source, parseSeed(options.seed), options);
   const { recording, pair } = page;
   if (options.json === true) {
     process.stdout.write(
