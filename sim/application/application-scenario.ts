@@ -6,13 +6,11 @@ import type { Application } from './application.ts';
 import { stepsOf } from './trial-steps.ts';
 import { isOutageUnavoidable, stopsAllPods, trialOf, trialText, type Trial } from './trials.ts';
 import { durationMillis } from '../cluster/input/schema.ts';
+import { defaults } from '../cluster/defaults.ts';
 import { helmTimeoutMillis } from '../manifests/helm.ts';
 
 /** The name of the final expectation. */
 export const recoveryName = 'recovery';
-
-/** A container without a behaviour takes this long to listen, because a real one does not start at once. */
-export const startDefault = '2s';
 
 const servers = 3;
 
@@ -49,12 +47,12 @@ export function applicationScenario(application: Application, seed: number): Raw
       infer: true,
       ...(isWorst && { placement: 'worst' }),
       agents: nodeGroups,
-      ...(failover === 'default' && { timing: failover }),
+      timing: failover === 'fast' ? 'fast-failover' : failover,
     },
     'stand-ins': true,
     'hook-timeout': `${Math.max(helmTimeoutMillis, durationMillis(wait)) / 1000}s`,
     objects: (previous ?? application).objects,
-    behaviours: [...(previous ?? settings).behaviours, { image: '*', start: startDefault }],
+    behaviours: [...(previous ?? settings).behaviours, { image: '*', start: defaults.start }],
     workload: { ...(services.length > 0 && { service: services }), health: true },
     timeline: stepsOf(trial, application, new RandomStreams(seed).stream('application')),
     expect: {

@@ -1,8 +1,9 @@
 /** Decides how clients reach each Service, and how many pods it needs. */
 
-import { listOf, mapOf, textOf } from '../../src/api/formats/json.ts';
+import { mapOf } from '../../src/api/formats/json.ts';
 import type { Service, ServicePort } from '../../src/api/types/service.ts';
 import { backendsOf } from '../checks/availability/ingress-backends.ts';
+import { delaysOf, usualRouteOf } from '../checks/availability/route-delays.ts';
 import {
   isPort,
   targetLabel,
@@ -12,22 +13,12 @@ import {
 import { fitsPod, selects } from '../cluster/containers/pod-ports.ts';
 import { isGatewayObject } from '../manifests/gateway-api.ts';
 import type { Manifest } from '../manifests/manifest.ts';
-import { podTemplateOf } from '../manifests/pod-templates.ts';
-import { specOf, type Workload } from '../manifests/workloads.ts';
 import { serviceKey } from '../cluster/traffic/endpoint-index.ts';
 import type { TestSettings } from './application.ts';
 import { servicesIn, type ContainerFacts } from './container-facts.ts';
 import { portUsesIn } from './guesses/custom-routes.ts';
 import type { Trait } from './guesses/trait.ts';
 import { isNamed } from './select-services.ts';
-
-/**
- * How long each kind of route keeps a removed endpoint. kube-proxy syncs at most once a second. A rollout
- * removes a pod just after the sync that added its successor, so the removal waits for most of that second.
- */
-export const delays = { proxy: '900ms', ingress: '2s', cloud: '8s' } as const;
-/** How long an AWS load balancer takes to register a pod and check its health. */
-const awsRegistration = '30s';
 
 export function planTraffic(
   targets: readonly ServiceTarget[],
@@ -43,10 +34,9 @@ export function planTraffic(
     const backends = containers.filter(({ workload }) => selects(service, { metadata: workload }));
     const quorum =
       quorums.findLast(({ service: name }) => isNamed(label, name))?.pods ?? quorumOf(backends, traits);
-    const isGated = backends.some(({ workload }) => hasReadinessGate(workload, manifests));
     return {
       ...target,
-      ...routeOf(service, manifests, isGated, loadBalancerDelay),
+      ...routeOf(service, manifests, loadBalancerDelay),
       ...(quorum > 1 && { quorum }),
     };
   });
@@ -116,52 +106,13 @@ function serviceOf(target: ServiceTarget, manifests: readonly Manifest[]): Servi
 }
 
 function routeOf(
-  { metadata, spec }: Service,
+  service: Service,
   manifests: readonly Manifest[],
-  isGated: boolean,
   delay: string | undefined,
 ): Pick<ServiceTarget, 'via' | 'delay' | 'registration'> {
-  const ingress = manifests.find(({ object }) =>
-    backendsOf(object).some(
-      ({ namespace, name }) => namespace === metadata.namespace && name === metadata.name,
-    ),
-  );
-  if (ingress === undefined && spec.type !== 'LoadBalancer')
-    return spec.clusterIP === 'None' ? {} : { delay: delays.proxy };
-  const annotations = { ...ingress?.object.metadata.annotations, ...metadata.annotations };
-  const className = textOf(
-    (ingress && specOf(ingress)['ingressClassName']) ?? annotations['kubernetes.io/ingress.class'],
-  );
-  const isAwsIp = Object.entries(annotations).some(
-    ([key, value]) => (key.endsWith('target-type') && value === 'ip') || value === 'nlb-ip',
-  );
-  const isCloud = ingress === undefined || isAwsIp || /^(?:alb|gce|azure)/.test(className);
-  // Any other load balancer sends to the node ports of all nodes, where the proxies select the endpoint.
-  const tracksPods =
-    isAwsIp ||
-    spec.externalTrafficPolicy === 'Local' ||
-    'cloud.google.com/neg' in annotations ||
-    /^(?:gce|azure)/.test(className);
-  const cloudDelay = tracksPods ? delays.cloud : delays.proxy;
-  return {
-    via: isCloud ? 'load-balancer' : 'ingress',
-    delay: delay ?? (isCloud ? cloudDelay : delays.ingress),
-    // A readiness gate holds a pod back until it is registered. Other routes add a pod within about a second.
-    registration: isAwsIp && !isGated ? awsRegistration : '0s',
-  };
-}
-
-function hasReadinessGate({ manifest, namespace }: Workload, manifests: readonly Manifest[]): boolean {
-  const template = podTemplateOf({ ...manifest, object: manifest.original ?? manifest.object });
-  return (
-    listOf(mapOf(template?.['spec'])['readinessGates']).length > 0 ||
-    manifests.some(
-      ({ object: { kind, metadata } }) =>
-        kind === 'Namespace' &&
-        metadata.name === namespace &&
-        metadata.labels?.['elbv2.k8s.aws/pod-readiness-gate-inject'] === 'enabled',
-    )
-  );
+  const via = usualRouteOf(service, manifests);
+  const delays = delaysOf(service, via, manifests);
+  return via === 'proxy' ? delays : { via, ...delays, ...(delay !== undefined && { delay }) };
 }
 
 /** A workload's quorum applies to the Services that only it serves. */

@@ -8,14 +8,14 @@ import { serviceKey } from '../cluster/traffic/endpoint-index.ts';
 import type { Assumption } from './assumptions.ts';
 import { servicesIn, type ContainerFacts } from './container-facts.ts';
 import { onsetMinutesMax } from './exposure.ts';
-import { delays } from './plan-traffic.ts';
+import { defaults } from '../cluster/defaults.ts';
 
 export function* trafficAssumptions(
   targets: readonly ServiceTarget[],
   manifests: readonly Manifest[],
 ): Iterable<Assumption> {
   if (targets.some(({ via, delay }) => via === undefined && delay !== undefined))
-    yield { topic: 'route', text: `A node's proxy keeps a removed endpoint for ${delays.proxy}.` };
+    yield { topic: 'route', text: `A node's proxy keeps a removed endpoint for ${defaults.delay.proxy}.` };
   for (const target of targets) {
     const { via, delay, registration = delay, quorum } = target;
     const label = targetLabel(target);

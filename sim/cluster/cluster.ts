@@ -20,6 +20,7 @@ import type { Behaviour } from './containers/behaviour.ts';
 import { ClusterContainers } from './containers/cluster-containers.ts';
 import { CertificateExpiry } from './credentials/certificate-expiry.ts';
 import { JoinCommand } from './credentials/join-command.ts';
+import { defaults } from './defaults.ts';
 import { differences } from './differences.ts';
 import { ClusterLoad } from './load/cluster-load.ts';
 import type { Counters } from './load/counters.ts';
@@ -59,6 +60,8 @@ export interface ClusterOptions
   readonly counters?: Counters | undefined;
   /** Whether containers also follow what their manifests reveal. */
   readonly infers?: boolean;
+  /** The `start` of a container whose behaviour has neither that nor `ready`. Defaults to none. */
+  readonly startDefault?: string | undefined;
   /** Whether a user wrote the scenario, as opposed to a generator. */
   readonly isWritten?: boolean;
   /** The objects by which the application's traffic is routed. */
@@ -73,7 +76,7 @@ export interface ClusterOptions
   readonly observeServer?: (platform: Platform) => Platform;
   /** Without this, a lean control plane receives every request. */
   readonly lean?: LeanOptions;
-  /** Defaults to `differences.failover`. */
+  /** Defaults to the timeouts of Kubernetes. */
   readonly timing?: FailoverProfile;
   /** Replaces parts of `timing`. */
   readonly kubeletTiming?: Partial<KubeletTiming>;
@@ -128,13 +131,10 @@ export class Cluster {
     } = options;
     world.programs.set('node', helloServer());
     const isStoreOnly = options.agents === undefined;
-    const defaults = isStoreOnly
-      ? { requestTimeoutMillis: differences.storeOnlyRequestTimeoutMillis.value }
-      : { backendCommitMillis: serverCommitMillis };
     this.store = new StoreHosts(world, {
       ...options,
       isStoreOnly,
-      settings: { ...defaults, ...options.settings },
+      settings: { ...(!isStoreOnly && { backendCommitMillis: serverCommitMillis }), ...options.settings },
     });
     for (const host of this.store.all) {
       world.addAddress(host, serverAddressOf(host));
@@ -153,7 +153,7 @@ export class Cluster {
     this.#world = world;
     this.#replacements = options.guests?.replacements ?? [];
     this.#isStoreOnly = isStoreOnly;
-    this.#failover = options.timing ?? differences.failover.value;
+    this.#failover = options.timing ?? defaults.timing;
     this.#observeServer = options.observeServer ?? ((platform) => platform);
     this.#tuning = { ...options, apiServer: lean?.apiServer };
     this.#policy = options.policy;
@@ -177,6 +177,7 @@ export class Cluster {
       new ClusterLoad(this.network, this.requests.agenda, options.counters),
       options.facts,
       options.guests,
+      options.startDefault,
     );
     this.#agentOptions = {
       cloud: options.cloud,

@@ -11,18 +11,6 @@ import { simulatedCiphers } from './credentials/simulated-ciphers.ts';
  * own settings. If a difference can turn a failure into a pass, sim/scenario/run-differences.ts must report it.
  */
 export const differences = {
-  failover: {
-    value: 'fast',
-    reason:
-      'Applies if a scenario does not set `timing`. With the `default` profile, the pods of a lost node are replaced after ' +
-      'six minutes, which is longer than most scenarios. The Raft timing is still that of the `default` profile.',
-  },
-  storeOnlyRequestTimeoutMillis: {
-    value: 5000,
-    reason:
-      'Applies to `store:` clusters, instead of 7 s. The `write-gap` and `liveness` bounds of existing scenario files ' +
-      'were chosen for it.',
-  },
   storeBackend: {
     value: JournalBackends,
     reason:

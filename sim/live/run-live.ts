@@ -206,7 +206,7 @@ class LiveRun {
       branches: {},
       probes: {},
       realMillis: performance.now() - startedAt,
-      notices: [...this.#scenario.notices, ...timingNotices(this.#scenario), ...this.#notices],
+      notices: [...this.#scenario.notices, ...this.#notices],
       skippedCheckers,
       notJudged: skippedCheckers,
       notes: [...privileges.notes, ...notes],
@@ -458,12 +458,4 @@ class LiveRun {
   #progress(what: string): void {
     this.#options.onProgress?.(`${((this.#cluster?.now ?? 0) / 1000).toFixed(1)} s  ${what}`);
   }
-}
-
-/** A real run takes too long to repeat with the default timeouts, as a simulated one is. */
-function timingNotices({ cluster }: Scenario): readonly string[] {
-  if (cluster.agents === undefined || cluster.given.timing !== undefined) return [];
-  return [
-    "`timing` is omitted, so a lost node's pods are replaced after 7 s; with `timing: default`, that takes six minutes",
-  ];
 }

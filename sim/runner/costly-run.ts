@@ -32,7 +32,6 @@ export function costHint(scenario: ParsedScenario): string {
   const settings = [
     ...(cluster.controlPlane === 'lean' ? [] : ['`servers: 1` and `control-plane: lean` in cluster']),
     ...(trustsCluster === true || needsRules ? [] : ['`internal-rules: false` in expect']),
-    ...(cluster.given.timing === undefined ? ['`timing: default` in cluster, which delays failover'] : []),
   ];
   return settings.length === 0
     ? ''

@@ -18,10 +18,10 @@ export async function exportHistory(
 ): Promise<string> {
   if (format === 'raft') {
     const lines: string[] = [];
-    await runTimedSimulation(scenario, { seed, compares: false, raftTrace: (line) => void lines.push(line) });
+    await runTimedSimulation(scenario, { seed, raftTrace: (line) => void lines.push(line) });
     return `${lines.join('\n')}\n`;
   }
   const recorder = new HistoryRecorder();
-  await runTimedSimulation(scenario, { seed, compares: false, recorders: [recorder] });
+  await runTimedSimulation(scenario, { seed, recorders: [recorder] });
   return serializers[format](recorder.events);
 }

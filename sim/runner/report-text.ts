@@ -151,11 +151,20 @@ export function renderSweep(
   return `${lines.join('\n')}\n`;
 }
 
-function differenceLines({ differences = [] }: Pick<TimedReport, 'differences'>): readonly string[] {
-  return labelled(
-    'differs',
-    differences.map(({ text }) => stdoutColors.yellow(text)),
-  );
+function differenceLines({
+  differences = [],
+  defaults = [],
+}: Pick<TimedReport, 'differences' | 'defaults'>): readonly string[] {
+  return [
+    ...labelled(
+      'differs',
+      differences.map(({ text }) => stdoutColors.yellow(text)),
+    ),
+    ...labelled(
+      'defaults',
+      defaults.map(({ text }) => text),
+    ),
+  ];
 }
 
 function summaryLine(report: SweepReport): string {

@@ -2,7 +2,7 @@
 
 import { isGap } from '../scenario/effects.ts';
 import { pairVerdictOf, type Paired, type PairVerdict } from '../scenario/remedy/pair.ts';
-import type { RunDifference, SimulationReport } from '../scenario/report.ts';
+import type { RunDefault, RunDifference, SimulationReport } from '../scenario/report.ts';
 import {
   passingGapsText,
   decideOutcome,
@@ -15,7 +15,14 @@ import {
 
 type SingleRun = Pick<
   SimulationReport,
-  'verdict' | 'violations' | 'untested' | 'differences' | 'effects' | 'causes' | 'simulatedMillis'
+  | 'verdict'
+  | 'violations'
+  | 'untested'
+  | 'differences'
+  | 'defaults'
+  | 'effects'
+  | 'causes'
+  | 'simulatedMillis'
 >;
 type Run = Paired<SingleRun>;
 
@@ -100,8 +107,10 @@ export class SweepOutcome {
   readonly #thresholds: Thresholds;
   /** The gaps of all runs so far, by their item's index or else by their text. */
   #gaps: ReadonlyMap<number | string, string> | undefined;
-  /** Each difference with its lowest seed, preferably one with a gap. */
+  /** Each difference with its lowest seed. */
   readonly #differences = new Map<string, RunDifference & { readonly seed: number }>();
+  /** The defaults on which any run depended, by their text. */
+  readonly #defaults = new Map<string, RunDefault>();
   #hasFailed = false;
   /** The seed that decides the outcome of a pair. */
   #pair: (PairVerdict & { readonly seed: number }) | undefined;
@@ -131,9 +140,10 @@ export class SweepOutcome {
     this.#gaps = new Map([...(this.#gaps ?? gaps)].filter(([key]) => gaps.has(key)));
     for (const one of run.differences ?? []) {
       const known = this.#differences.get(one.name);
-      if (known === undefined || (known.gap === one.gap ? run.seed < known.seed : known.gap === undefined))
+      if (known === undefined || run.seed < known.seed)
         this.#differences.set(one.name, { ...one, seed: run.seed, text: `seed ${run.seed}: ${one.text}` });
     }
+    for (const one of run.defaults ?? []) this.#defaults.set(one.text, one);
     const result = withOutcome(run, { ...this.#thresholds, gaps: 'none' });
     this.#hasFailed ||= result.verdict === 'failed';
     return result;
@@ -142,6 +152,7 @@ export class SweepOutcome {
   result(): RunOutcome & {
     readonly untested?: readonly string[];
     readonly differences?: readonly RunDifference[];
+    readonly defaults?: readonly RunDefault[];
     readonly reproduced?: number;
     readonly changes?: readonly string[];
   } {
@@ -155,15 +166,15 @@ export class SweepOutcome {
       };
     }
     const differences = [...this.#differences.keys()].toSorted().map((name) => this.#differences.get(name)!);
-    const untested = [
-      ...new Set([...(this.#gaps?.values() ?? []), ...differences.flatMap(({ gap }) => gap ?? [])]),
-    ];
+    const defaults = [...this.#defaults.keys()].toSorted().map((text) => this.#defaults.get(text)!);
+    const untested = [...new Set(this.#gaps?.values())];
     const gaps = { hasGap: untested.length > 0 };
     const { outcome } = decideOutcome(this.#hasFailed ? ['error'] : [], gaps, this.#thresholds);
     return {
       outcome,
       ...(untested.length > 0 && { untested }),
       ...(differences.length > 0 && { differences }),
+      ...(defaults.length > 0 && { defaults }),
     };
   }
 }

@@ -2,7 +2,6 @@ import { isComponentScenario, type ComponentScenario } from '../component/compon
 import { ComponentSimulation } from '../component/simulation.ts';
 import { runTwice } from '../scenario/determinism.ts';
 import { runPair, type Paired } from '../scenario/remedy/pair.ts';
-import { withMeasuredDifference } from '../scenario/run-differences.ts';
 import type { Scenario } from '../scenario/scenario.ts';
 import { simulate, simulateTwice } from '../scenario/simulation.ts';
 import type { SimulationOptions } from '../scenario/simulation-options.ts';
@@ -22,7 +21,6 @@ export type TimedReport = Paired<
 type RunOptions = Omit<SimulationOptions, 'engine'> & {
   readonly twice?: boolean;
   readonly log?: boolean;
-  readonly compares?: boolean;
 };
 
 export type AnyScenario = Scenario | ComponentScenario;
@@ -31,8 +29,7 @@ const logLinesMax = 100_000;
 
 /**
  * Simulates one seed and measures the wall-clock time. With `twice`, it runs the seed twice and requires
- * identical results. With `log`, the report has the last lines of the log. A whole run is also compared
- * with one that has a real cluster's timeouts, unless `compares` is false.
+ * identical results. With `log`, the report has the last lines of the log.
  */
 export function runTimedSimulation(scenario: AnyScenario, options: RunOptions): Promise<TimedReport> {
   return isComponentScenario(scenario)
@@ -42,24 +39,19 @@ export function runTimedSimulation(scenario: AnyScenario, options: RunOptions): 
 
 async function runOnce(
   scenario: AnyScenario,
-  { twice = false, log = false, compares = true, ...options }: RunOptions,
+  { twice = false, log = false, ...options }: RunOptions,
 ): Promise<TimedReport> {
   const startedAt = performance.now();
   const lines: string[] = [];
   const onLog = (line: string): void => {
     if (lines.push(line) === 2 * logLinesMax) lines.splice(0, logLinesMax);
   };
-  const own = await simulateAny(scenario, twice, {
+  const report = await simulateAny(scenario, twice, {
     ...options,
     ...(log && { onLog }),
     engine: nodeEngine,
   });
   const realMillis = performance.now() - startedAt;
-  const { seed, untilMillis = Infinity, reseed } = options;
-  const report =
-    compares && untilMillis === Infinity && reseed === undefined && !isComponentScenario(scenario)
-      ? await withMeasuredDifference(scenario, own, (real) => simulate(real, { seed, engine: nodeEngine }))
-      : own;
   return {
     ...report,
     realMillis,

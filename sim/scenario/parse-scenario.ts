@@ -35,7 +35,8 @@ import { schemaErrors } from './schema-errors.ts';
 import { ModelGaps } from './model-gaps/model-gaps.ts';
 import { readTimeline } from './read-timeline.ts';
 import { timingOf, type Timing } from '../../src/cluster/timing.ts';
-import { differences } from '../cluster/differences.ts';
+import { defaults } from '../cluster/defaults.ts';
+import { withDefaultDelays } from '../checks/availability/route-delays.ts';
 import { defaultClassesFor } from '../manifests/storage-classes.ts';
 import { mapOf, textOf } from '../../src/api/formats/json.ts';
 import { isChaosMeshObject } from '../manifests/chaos/experiment.ts';
@@ -171,6 +172,8 @@ function readContent(
     ...buildCluster(settings, dump, report),
     behaviours: raw.behaviours ?? [],
     ...(raw.cluster.infer === true && { infers: true }),
+    // Only requests can show whether a container listens yet.
+    ...(raw.workload?.service !== undefined && { startDefault: defaults.start }),
     ...(policy && { policy }),
   };
   const scope = scopeOf(
@@ -252,7 +255,13 @@ function readContent(
       const built = () => must(guests[0]).load;
       return parseScenario(longer, file, readFile, loadPolicy, built, loadExtension);
     },
-    workload: raw.workload ?? {},
+    workload: {
+      ...raw.workload,
+      ...(raw.workload?.service && {
+        service: raw.workload.service.map((target) => withDefaultDelays(target, catalog.versions)),
+      }),
+    },
+    givenClients: raw.workload?.service ?? [],
     rates,
     timeline,
     expect,
@@ -399,8 +408,7 @@ function buildCluster(
   ];
   const raftTiming = raftTimingOf(raw);
   const { 'leader-election': election, 'api-server': apiServer } = raw;
-  const timing =
-    raw.timing === 'default' ? 'default' : raw.timing === undefined ? differences.failover.value : 'fast';
+  const timing = (raw.timing ?? defaults.timing) === 'default' ? 'default' : 'fast';
   const retentionMillis = millisOf(raw['auto-compaction']) ?? 0;
   return {
     controlPlane: raw['control-plane'] ?? 'full',

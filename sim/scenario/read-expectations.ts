@@ -107,7 +107,7 @@ export function readExpectations(
   report: Report,
 ): Expectations {
   const at = (key: string, i: number) => ({ path: ['expect', key, i], scope, report });
-  const { always = isStoreOnly ? storeCheckers : [], eventually = [], finally: finals = [], within } = raw;
+  const { always = [], eventually = [], finally: finals = [], within } = raw;
   if (within !== undefined && raw.finally === undefined) {
     report(['expect', 'within'], ' only applies to `finally`; add `finally` or remove it');
   } else if (within !== undefined && durationMillis(within) === 0) {
@@ -154,17 +154,17 @@ export function readExpectations(
     );
   const names = always.filter((one) => typeof one === 'string');
   const builtIn = names.find((name) => !added.has(name));
-  if (raw['internal-rules'] === false && (isStoreOnly || builtIn !== undefined))
+  const hasRules = raw['internal-rules'] !== false;
+  if (!hasRules && !isStoreOnly && builtIn !== undefined)
     report(
       ['expect', 'internal-rules'],
-      isStoreOnly
-        ? ' does not apply to a `store` cluster; list its checkers in `always`'
-        : ` is false, but \`always\` names the built-in checker ${builtIn}; remove one`,
+      ` is false, but \`always\` names the built-in checker ${builtIn}; remove one`,
     );
+  const named = names
+    .filter((name) => !added.has(name))
+    .map((name) => currentName('checkers', name) as CheckerName);
   return {
-    always: names
-      .filter((name) => !added.has(name))
-      .map((name) => currentName('checkers', name) as CheckerName),
+    always: [...new Set([...named, ...(isStoreOnly && hasRules ? storeCheckers : [])])],
     extensionCheckers: [...new Set(names)].flatMap((name) => added.get(name) ?? []),
     invariants,
     eventually: awaited,

@@ -22,12 +22,13 @@ export type CheckerOutcome = 'held' | 'violated' | 'not-exercised';
 export interface RunDifference {
   readonly name: string;
   readonly text: string;
-  /** The result of the same seed with the real value, if that can be simulated. The outages are by object. */
-  readonly real?: Pick<SimulationReport, 'verdict' | 'violations'> & {
-    readonly longestOutageMillis: Readonly<Record<string, number>>;
-  };
-  /** The entry of `untested`, if the run passed only because of the difference. */
-  readonly gap?: string;
+}
+
+/** A key that the scenario omits, and on whose default the verdict depends (run-defaults.ts). */
+export interface RunDefault {
+  readonly key: string;
+  readonly value: string;
+  readonly text: string;
 }
 
 /** The result of a run. The scenario and the seed determine all of it. */
@@ -40,6 +41,7 @@ export interface SimulationReport extends ApplicationReport {
   /** Why a run without violations has not tested what it should. It is then shown as incomplete. */
   readonly untested?: readonly string[];
   readonly differences?: readonly RunDifference[];
+  readonly defaults?: readonly RunDefault[];
   /** Each step, behaviour, workload and expectation of the scenario file. Absent with `effects: false`. */
   readonly effects?: readonly ItemEffect[];
   /** The violations, in order of virtual time. */

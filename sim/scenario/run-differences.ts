@@ -2,36 +2,30 @@
  * Reports the differences from a real cluster that mattered in a run. sim/cluster/differences.ts lists the simulator's
  * settings, and each one that can turn a failure into a pass has an entry here.
  *
- * - If the real value can be simulated, the seed runs again with it. A pass that then fails is incomplete.
- * - Otherwise the difference is reported if the run contained what it affects. If it can hide a failure, it is also a gap.
+ * - A difference is reported if the run contained what it affects. If it can hide a failure, it is also a gap.
  * - A run with `effects: false` reports none, so `sim test` and the swarm pay nothing.
  */
 
-import { requestTimeoutMillisDefault } from '../../src/etcd/member/options.ts';
 import type { ApiObject } from '../../src/api/types/meta.ts';
 import type { Container, Pod } from '../../src/api/types/pod.ts';
 import { networkPolicies, pods } from '../../src/client/resources.ts';
-import { timingOf } from '../../src/cluster/timing.ts';
 import { backdateMillis } from '../../src/platform/credentials.ts';
 import { schedulingConstraint } from '../checks/availability/scheduling-constraint.ts';
 import { claimsOf } from '../../src/api/storage/binding.ts';
 import { isKind, type ClusterState } from '../cluster/cluster-state.ts';
-import { findBehaviour } from '../cluster/containers/behaviour.ts';
 import type { ApplicationReport } from '../cluster/service-report.ts';
 import { secondsText } from '../engine/core/seconds-text.ts';
 import type { Host } from '../engine/host.ts';
-import { currentName } from './aliases.ts';
 import { nodeAutoscalers } from '../cluster/pools/pod-rules.ts';
-import { readLeaderElection } from './read-control-plane.ts';
-import type { RunDifference, SimulationReport } from './report.ts';
-import type { Scenario, ScenarioCluster } from './scenario.ts';
+import type { RunDifference } from './report.ts';
+import type { Scenario } from './scenario.ts';
 
 /** The nodes that get a pod CIDR from the default /16. */
 const realNodesMax = 256;
-/** Any change of timing shifts a run's events, so two outages differ only by more than this time and this factor. */
-const tolerance = { millis: 1000, factor: 1.2 };
+/** A response within this time is never late, whatever the bound. */
+const promptMillisMax = 1000;
 
-interface FinishedRun extends ApplicationReport {
+export interface FinishedRun extends ApplicationReport {
   readonly scenario: Scenario;
   readonly state: ClusterState;
   readonly hosts: readonly Host[];
@@ -47,10 +41,6 @@ const unmeasured: Readonly<Record<string, (run: FinishedRun) => string | false>>
       track.some(({ object }) => lacksNode(object as Pod, state)),
     ) &&
     'the node autoscaler is not simulated, so no node was added for the pending pods; describe its nodes in `cluster.pools`',
-  'container-start': (run) =>
-    run.hasPassed &&
-    hasInstantReplacement(run) &&
-    'new containers served at once, but real ones take time to start; set `start` or `ready` in `behaviours`',
   'new-image': (run) =>
     run.hasPassed &&
     hasNewImage(run) &&
@@ -105,7 +95,7 @@ function lateResponses({ scenario, state, services = [], hasPassed }: FinishedRu
     ...timed.map((one) => (one === Infinity ? 0 : (one ?? 0))),
   );
   return (
-    millis > Math.max(scenario.expect.responseMillisMax, tolerance.millis) &&
+    millis > Math.max(scenario.expect.responseMillisMax, promptMillisMax) &&
     `a response took ${secondsText(millis, 1)}, longer than \`longest-outage\`, and counted as a success; lower the client's \`timeout\`, or add a \`latency\` bound`
   );
 }
@@ -134,105 +124,6 @@ function hasNewImage(run: FinishedRun): boolean {
   return containersOf(true).some(({ name, image }) => names.has(name) && !images.has(image));
 }
 
-function firstAnswerMillisOf({ services = [] }: FinishedRun): number {
+export function firstAnswerMillisOf({ services = [] }: FinishedRun): number {
   return Math.min(...services.map((one) => (one.status === 'measured' ? one.firstAnswerMillis : Infinity)));
-}
-
-/** Reports whether a container without a start time was started after a Service had begun to answer. */
-function hasInstantReplacement(run: FinishedRun): boolean {
-  const { state } = run;
-  const { cluster } = run.scenario;
-  const sinceMillis = firstAnswerMillisOf(run);
-  return state.list(pods).some((pod) => {
-    const isNew = (state.history.track(pod.metadata.uid)?.[0]?.atMillis ?? 0) > sinceMillis;
-    const hasStarted = isNew || pod.status?.containerStatuses?.some(({ restartCount }) => restartCount > 0);
-    const behaviours = pod.spec.containers.map((one) => findBehaviour(cluster.behaviours, pod, one));
-    return (
-      sinceMillis < Infinity &&
-      hasStarted &&
-      cluster.infers !== true &&
-      behaviours.every((one) => (one?.start ?? one?.ready) === undefined)
-    );
-  });
-}
-
-/** Returns the key that the scenario omits although its default is not the real one, with the real cluster. */
-function omittedKeyOf(
-  cluster: ScenarioCluster,
-): { key: string; value: string; real: ScenarioCluster } | undefined {
-  const key = cluster.agents === undefined ? 'request-timeout' : 'timing';
-  if (cluster.given[key] !== undefined) return undefined;
-  if (key === 'timing') {
-    const given = cluster.given['leader-election'];
-    // The durations were validated when the file was read.
-    const leaderElection = given && readLeaderElection(given, timingOf.default.leaderElection, () => {});
-    return { key, value: 'default', real: { ...cluster, timing: 'default', leaderElection } };
-  }
-  const settings = { ...cluster.settings, requestTimeoutMillis: requestTimeoutMillisDefault };
-  return { key, value: `${requestTimeoutMillisDefault / 1000}s`, real: { ...cluster, settings } };
-}
-
-/** Adds what an omitted key changed. `run` runs the report's seed. */
-export async function withMeasuredDifference(
-  scenario: Scenario,
-  report: SimulationReport,
-  run: (scenario: Scenario) => Promise<SimulationReport>,
-): Promise<SimulationReport> {
-  const { cluster, expect, timeline, guests, file } = scenario;
-  const omitted = omittedKeyOf(cluster);
-  const isDisturbed = timeline.length + cluster.behaviours.length + guests.length > 0;
-  if (omitted === undefined || !expect.checksEffects || !isDisturbed) return report;
-  const { key, value } = omitted;
-  const real = await run({ ...scenario, cluster: omitted.real });
-  const [violation] = real.violations;
-  const changes = [
-    ...outageChanges(report, real),
-    ...(real.verdict === report.verdict
-      ? []
-      : [
-          violation === undefined
-            ? 'the run passes'
-            : `the run violates ${currentName('checkers', violation.checker)}`,
-        ]),
-  ];
-  if (changes.length === 0) return report;
-  const text = `\`${key}\` is omitted, so timeouts are shorter than on a real cluster; with \`${key}: ${value}\`, ${changes.join(', and ')}`;
-  const isGap = report.verdict === 'passed' && real.verdict === 'failed';
-  const gap = `${file}:${scenario.lineAt([], 'cluster')}: the run passes only because \`${key}\` is omitted; set \`${key}: ${value}\` in \`cluster\``;
-  const difference = {
-    name: key,
-    text,
-    real: {
-      verdict: real.verdict,
-      violations: real.violations,
-      longestOutageMillis: Object.fromEntries(outagesOf(real)),
-    },
-    ...(isGap && { gap }),
-  };
-  return {
-    ...report,
-    differences: [difference, ...(report.differences ?? [])],
-    ...(isGap && { untested: [...(report.untested ?? []), gap] }),
-  };
-}
-
-function outagesOf({ services = [], workloads = [] }: ApplicationReport): ReadonlyMap<string, number> {
-  return new Map([
-    ...services.flatMap((one) =>
-      one.status === 'measured' ? [[`Service ${one.service}`, one.longestOutageMillis] as const] : [],
-    ),
-    ...workloads.map((one) => [one.workload, one.longestOutageMillis] as const),
-  ]);
-}
-
-function outageChanges(report: ApplicationReport, real: ApplicationReport): readonly string[] {
-  const simulated = outagesOf(report);
-  return [...outagesOf(real)].flatMap(([name, millis]) => {
-    const other = simulated.get(name) ?? millis;
-    const isSimilar =
-      Math.max(millis, other) <= tolerance.factor * Math.min(millis, other) + tolerance.millis;
-    return isSimilar
-      ? []
-      : `${name} is down for ${secondsText(millis, 1)} instead of ${secondsText(other, 1)}`;
-  });
 }

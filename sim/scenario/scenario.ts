@@ -1,3 +1,4 @@
+import type { ServiceTarget } from '../checks/availability/service-workload.ts';
 import type { Result } from '../../src/base/result.ts';
 import type { LimitValues } from '../../src/base/limits.ts';
 import type { Action } from './actions/action.ts';
@@ -58,6 +59,8 @@ export interface Scenario {
   readonly workload: Workloads;
   /** By the index of a `service` client. */
   readonly rates?: readonly (ClientDemand | undefined)[];
+  /** The `service` clients as they are written, without the defaults that `workload` has. */
+  readonly givenClients: readonly ServiceTarget[];
   readonly timeline: readonly Step[];
   readonly expect: Expectations;
   /** Minimum duration of the workload. The timeline always runs to its end. */
@@ -95,6 +98,8 @@ export interface ScenarioCluster extends ServerTuning {
   readonly behaviours: readonly Behaviour[];
   /** Whether containers also follow what their manifests reveal. */
   readonly infers?: boolean;
+  /** The `start` of a container whose behaviour has neither that nor `ready`. */
+  readonly startDefault?: string;
   /** The timing profile of leader election, controllers and kubelets. `settings` has the Raft timing. */
   readonly timing: FailoverProfile;
   /** The release that all hosts but the spares start with. */

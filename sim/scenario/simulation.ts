@@ -46,7 +46,8 @@ import { DumpPlacement } from './dump/dump-placement.ts';
 import { LostAddOns } from './model-gaps/lost-add-ons.ts';
 import { Reaction } from './reaction.ts';
 import { StoreResponseCount, writtenEffects } from './written-effects.ts';
-import { differencesAndGaps, withMeasuredDifference } from './run-differences.ts';
+import { defaultsOf } from './run-defaults.ts';
+import { differencesAndGaps } from './run-differences.ts';
 import { labelsText } from '../cluster/input/scenario-scope.ts';
 
 /**
@@ -89,10 +90,7 @@ export async function recordSimulation(
   options: SimulationOptions,
 ): Promise<Recording> {
   const simulation = new Simulation(scenario, await loadGuests(scenario.guests), options, text);
-  const { seed, engine } = options;
-  const report = await withMeasuredDifference(scenario, await simulation.run(), (real) =>
-    simulate(real, { seed, engine }),
-  );
+  const report = await simulation.run();
   return must(simulation.recorder).recording(report, [...(simulation.chain?.health.parts.values() ?? [])]);
 }
 
@@ -297,19 +295,22 @@ class Simulation {
     const chain =
       violations[0] &&
       this.chain?.build(violations[0], application, this.#operator.timeline?.effects ?? [], this.#bus.state);
-    const { differences, gaps } = differencesAndGaps({
+    const finished = {
       ...application,
       scenario: this.#scenario,
       state: this.#bus.state,
       hosts: world.hosts,
       hasPassed: violations.length === 0,
-    });
+    };
+    const { differences, gaps } = differencesAndGaps(finished);
+    const defaults = defaultsOf(finished);
     return withAliases<SimulationReport>({
       scenario: this.#scenario.name,
       seed: this.#seed,
       verdict: violations.length === 0 ? 'passed' : 'failed',
       violations,
       ...(differences.length > 0 && { differences }),
+      ...(defaults.length > 0 && { defaults }),
       ...(chain && { chain }),
       ...coverageOf(this.#checkers, violations, this.#expectations.emptySelections, this.#scenario, {
         effects: this.#reaction && this.#effects(application),

@@ -4,7 +4,7 @@ import { durationMillis } from '../../cluster/input/schema.ts';
 import { releaseKeyOf, type Unsimulated } from '../../manifests/manifest.ts';
 import type { ObjectNote } from '../../manifests/notices.ts';
 import { secondsText } from '../../engine/core/seconds-text.ts';
-import { startDefault } from '../application-scenario.ts';
+import { defaults } from '../../cluster/defaults.ts';
 import type { FaultKind } from '../application.ts';
 import type { Assumption } from '../assumptions.ts';
 import { nameIn } from '../change/inventory.ts';
@@ -69,7 +69,7 @@ export function allAssumptions({
     },
     {
       topic: 'start',
-      text: `Containers take ${startDefault} to start and stop at once; use --behaviours to describe yours.`,
+      text: `Containers take ${defaults.start} to start and stop at once; use --behaviours to describe yours.`,
     },
     ...assumptions,
     ...inputAssumptions(notes, notices),

@@ -49,6 +49,7 @@ import {
   timeoutMillisOf,
   type ServiceTarget,
 } from './service-workload.ts';
+import { defaults } from '../../cluster/defaults.ts';
 
 /** The sender of the last hop. */
 export interface Entry {
@@ -138,7 +139,7 @@ export class OutsidePath {
   #checkNodes(service: Service): void {
     const { state, faults, network, requests } = this.#evidence;
     const { world, random } = network;
-    const checkMillis = durationMillis(this.#target['health-check'] ?? '0s');
+    const checkMillis = durationMillis(this.#target['health-check'] ?? defaults.healthCheck);
     this.#keptUntil.clear();
     for (const { metadata } of state.list(nodes)) {
       const fault = faults.since(metadata.name, world.now);

@@ -6,6 +6,7 @@ import { policyKeys, type RawPolicy } from '../../cluster/load/request-policy.ts
 import { rateSchema, type Rate } from './client-rate.ts';
 import { serviceRoles, type ServiceRole } from '../../cluster/service-report.ts';
 import { routes, type Route } from '../../cluster/traffic/network-policies.ts';
+import { defaults } from '../../cluster/defaults.ts';
 
 /** One entry of `workload.service`: a client that sends requests to a Service. */
 export interface ServiceTarget extends RawPolicy {
@@ -25,9 +26,9 @@ export interface ServiceTarget extends RawPolicy {
   readonly path?: string;
   /** The `workloadId` of the ingress controller, or `none`. By default, it is recognized by its name. */
   readonly controller?: string;
-  /** How long a removed endpoint still receives requests. Defaults to 0. */
+  /** How long a removed endpoint still receives requests. Its default depends on the route (route-delays.ts). */
   readonly delay?: string;
-  /** How long an ingress or load balancer takes to use a new endpoint. Defaults to `delay`. */
+  /** How long an ingress or load balancer takes to use a new endpoint. Defaults to a stated `delay`. */
   readonly registration?: string;
   /** How long the load balancer keeps using a node that has failed. Defaults to 0. */
   readonly 'health-check'?: string;
@@ -80,11 +81,11 @@ export const serviceWorkloadSchema: Schema = {
   ),
 };
 
-export function everyMillisOf({ every = '100ms' }: ServiceTarget): number {
+export function everyMillisOf({ every = defaults.every }: ServiceTarget): number {
   return durationMillis(every);
 }
 
-export function timeoutMillisOf({ timeout = '1s' }: ServiceTarget): number {
+export function timeoutMillisOf({ timeout = defaults.timeout }: ServiceTarget): number {
   return durationMillis(timeout);
 }
 

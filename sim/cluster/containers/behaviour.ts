@@ -209,6 +209,11 @@ export function hasLabels(
   return Object.entries(labels).every(([key, value]) => metadata?.labels?.[key] === value);
 }
 
+/** Returns `behaviour` with the start time of a container for which the user has stated none. */
+export function withDefaultStart(behaviour: Behaviour, start: string | undefined): Behaviour {
+  return start === undefined || behaviour.ready !== undefined ? behaviour : { start, ...behaviour };
+}
+
 /** Returns a behaviour that matches every container which can get its `setting`. */
 export function withoutSetting(behaviour: Behaviour): Behaviour {
   const { setting: _, ...rest } = behaviour;

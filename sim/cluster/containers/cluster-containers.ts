@@ -13,6 +13,7 @@ export class ClusterContainers {
   readonly behaviours: readonly Behaviour[];
   readonly effects: BehaviourEffects;
   readonly guests: GuestLookup | undefined;
+  readonly startDefault: string | undefined;
   readonly network: ServiceNetwork;
   readonly calls: DependencyCalls;
   readonly load: ClusterLoad;
@@ -27,11 +28,13 @@ export class ClusterContainers {
     load: ClusterLoad,
     sink: FactSink | undefined,
     guests?: GuestLookup,
+    startDefault?: string,
   ) {
     this.network = calls.network;
     this.calls = calls;
     this.load = load;
     this.guests = guests;
+    this.startDefault = startDefault;
     this.behaviours = behaviours;
     this.effects = new BehaviourEffects(behaviours);
     this.sink = sink;

@@ -20,7 +20,7 @@ import type { NodeSize } from '../load/cluster-load.ts';
 import type { Fact } from '../observations.ts';
 import { adaptPersistentVolume, adaptPod, withModelledHandlers } from './adapt-pod.ts';
 import type { BehaviourEvent } from './behaviour-effects.ts';
-import { findBehaviour, type Behaviour, type PodLike } from './behaviour.ts';
+import { findBehaviour, withDefaultStart, type Behaviour, type PodLike } from './behaviour.ts';
 import { sharedLoadOf, type ClusterContainers } from './cluster-containers.ts';
 import { commandOutcome, programName } from './command-outcome.ts';
 import { ModelledContainer, type ModelContext } from './modelled-container.ts';
@@ -358,7 +358,8 @@ export class NodeContainers implements ProcessSupervisor {
         : {
             ...(daemon && { exit: daemon.exit }),
             ...(isGuest && { exit: 'never' }),
-            ...matched,
+            // A user's program takes its own time to start.
+            ...(isGuest ? matched : withDefaultStart(matched, cluster.startDefault)),
             ...(heap && { memory: [{ after: heapFillTime, use: heap.bytes }] }),
           };
     const command = commandOutcome(entry.plan.command, entry.plan.environment);

@@ -14,11 +14,10 @@ import {
   type UsageStep,
 } from './behaviour.ts';
 import type { CommandOutcome } from './command-outcome.ts';
+import { defaults } from '../defaults.ts';
 
 /** How long a container that runs to completion takes if its command does not sleep. */
 const completionMillisDefault = 500;
-/** What an idle container uses. */
-const usageDefaults = { cpu: '1m', memory: '1Mi' } as const;
 
 export interface Period {
   readonly fromMillis: number;
@@ -80,15 +79,15 @@ export function planRun(inputs: RunInputs): RunPlan {
   return {
     listensAtMillis,
     readyAtMillis: listensAtMillis + sample(behaviour.ready),
-    stopMillis: sample(behaviour.stop),
+    stopMillis: sample(behaviour.stop ?? defaults.stop),
     exit,
     completion: completes ? { ...command, millis: command.millis || completionMillisDefault } : undefined,
     failures: probeKinds.flatMap((kind) => {
       const failure = behaviour.fail?.[kind];
       return failure === undefined ? [] : [{ kind, ...samplePeriod(failure, nowMillis, random) }];
     }),
-    cpu: levelsOf(behaviour.cpu ?? usageDefaults.cpu),
-    memory: levelsOf((behaviour.memory === 'heap' ? undefined : behaviour.memory) ?? usageDefaults.memory),
+    cpu: levelsOf(behaviour.cpu ?? defaults.cpu),
+    memory: levelsOf((behaviour.memory === 'heap' ? undefined : behaviour.memory) ?? defaults.memory),
     uses: Object.entries(behaviour.uses ?? {}).map(([name, usage]) => [name, levelsOf(usage)]),
   };
 }

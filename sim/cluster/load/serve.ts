@@ -2,6 +2,7 @@
 
 import { durationRangeSchema, millisBounds, quantitySchema } from '../input/ranges.ts';
 import { objectSchema, type Schema } from '../input/schema.ts';
+import { defaults } from '../defaults.ts';
 
 export interface Serve {
   /** The CPU time of a request. */
@@ -60,8 +61,8 @@ export function planServe({
   cpu = '0s',
   wait = '0s',
   distribution,
-  workers = 100,
-  queue = 1000,
+  workers = defaults.workers,
+  queue = defaults.queue,
   abandoned,
 }: Serve): ServePlan {
   return {

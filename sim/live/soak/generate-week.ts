@@ -85,7 +85,7 @@ export function generateWeek(seed: number, minutes: number): RawScenario {
     about:
       'Upgrades, drains, crashes, full disks, certificate renewals and expiry, address changes and flushed rules in sequence, while clients write.',
     modes: ['sim', 'real'],
-    cluster: { servers: servers.length, agents: agents.length },
+    cluster: { servers: servers.length, agents: agents.length, timing: 'fast-failover' },
     objects: [{ file: 'manifests/hello.yaml' }],
     workload: {
       kv: { clients: 3, keys: 5, watchers: 1, pause: '100ms', client: 'grpc' },

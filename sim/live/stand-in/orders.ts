@@ -16,7 +16,12 @@ import { pods, services } from '../../../src/client/resources.ts';
 import { milliOf } from '../../../src/kubelet/container/resources.ts';
 import { isService, testedPort } from '../../checks/availability/service-workload.ts';
 import { isKind, type ClusterState } from '../../cluster/cluster-state.ts';
-import { findBehaviour, probeKinds, type Behaviour } from '../../cluster/containers/behaviour.ts';
+import {
+  withDefaultStart,
+  findBehaviour,
+  probeKinds,
+  type Behaviour,
+} from '../../cluster/containers/behaviour.ts';
 import { lastingContainers, servedPorts } from '../../cluster/containers/pod-ports.ts';
 import { ScenarioError } from '../../cluster/input/scenario-error.ts';
 import { planServe } from '../../cluster/load/serve.ts';
@@ -104,7 +109,7 @@ export class Orders implements Checker {
       const order: Order = {
         pod,
         containerName: container.name,
-        behaviour: behaviour ?? {},
+        behaviour: withDefaultStart(behaviour ?? {}, cluster.startDefault),
         ports,
         calls,
         ...place,

@@ -21,7 +21,7 @@ export interface PairVerdict {
   readonly isFatal: boolean;
 }
 
-type Run = Pick<SimulationReport, 'violations' | 'untested' | 'differences' | 'effects'>;
+type Run = Pick<SimulationReport, 'violations' | 'untested' | 'effects'>;
 
 /** The report of the first run. For a pair, `remedy` has that of the second, with what the remedy changed. */
 export type Paired<R> = R & { readonly remedy?: R & { readonly changes: readonly string[] } };
@@ -57,9 +57,7 @@ export function pairVerdictOf(first: Run, second: Run): PairVerdict {
     return { outcome: 'not-reproduced', reason: also ? `${problem}; ${also}` : problem, isFatal };
   const gap = second.untested && `the run with the remedy is incomplete: ${second.untested[0]}`;
   const reason = also ?? gap;
-  // With the real timeouts, this seed fails despite the remedy.
-  const isHidden = second.differences?.some((one) => one.gap !== undefined) === true;
-  if (reason !== undefined) return { outcome: 'not-remedied', reason, isFatal: isFatal || isHidden };
+  if (reason !== undefined) return { outcome: 'not-remedied', reason, isFatal };
   const names = new Set(violations.map(({ checker }) => currentName('checkers', checker)));
   return {
     outcome: 'reproduced',

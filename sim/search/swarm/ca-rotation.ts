@@ -51,6 +51,7 @@ export function generateCaRotation(seed: number): RawScenario {
     cluster: {
       servers: servers.length,
       agents: agents.length,
+      timing: 'fast-failover',
       ...(change !== 'none' && { spares: 1 }),
       'secrets-encryption': true,
       ...generateEnvironment(streams),

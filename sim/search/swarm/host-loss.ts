@@ -107,7 +107,7 @@ export function generateHostLoss(seed: number): RawScenario {
       agents: agents.length,
       suspicion: true,
       'shared-hosts': random.chance(0.6),
-      ...((isPlanned || random.chance(0.6)) && { timing: 'default' }),
+      timing: isPlanned || random.chance(0.6) ? 'default' : 'fast-failover',
       ...(isMixed && { release: 'older' }),
     },
     objects: [

@@ -57,6 +57,7 @@ export function generateServerOperations(seed: number): RawScenario {
     cluster: {
       servers: servers.length,
       agents: 0,
+      timing: 'fast-failover',
       ...(spares > 0 && { spares }),
       'secrets-encryption': true,
       ...(isUpgraded && { release: 'older' }),

@@ -1,7 +1,7 @@
 # An agent that could not read a pod's state at its start ended with an uncaught exception. It must exit with a
 # message, and keep the container for its next start. Run with seed 1.
 name: agent-start-read-error
-cluster: {servers: 1, agents: 1}
+cluster: {servers: 1, agents: 1, timing: fast-failover}
 objects: [{apiVersion: v1, kind: Pod, metadata: {name: web}, spec: {containers: [{name: main, image: web}]}}]
 timeline:
   - {at: 5s, kill: agent-1}

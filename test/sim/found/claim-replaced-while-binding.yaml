@@ -1,7 +1,7 @@
 # The scheduler's caches showed an earlier claim of the same name, and the volume that was provisioned for it. It waited
 # ten minutes for the new claim to be bound to that volume, and kept the pod's node reserved. Run with seed 1.
 name: claim-replaced-while-binding
-cluster: {servers: 1, agents: 1}
+cluster: {servers: 1, agents: 1, timing: fast-failover}
 objects:
   - apiVersion: apps/v1
     kind: StatefulSet

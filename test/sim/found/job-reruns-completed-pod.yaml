@@ -1,7 +1,7 @@
 # A bug in the Job controller, reproduced by seed 1. Its cache of pods showed a succeeded pod without the tracking
 # finalizer, and its cache of Jobs did not show yet that the pod had been recorded. It ran the pod again.
 name: job-reruns-completed-pod
-cluster: {servers: 1, agents: 1}
+cluster: {servers: 1, agents: 1, timing: fast-failover}
 objects:
   - apiVersion: batch/v1
     kind: Job

@@ -1,7 +1,7 @@
 # A bug in the namespace controller, reproduced by seed 1. Its cache still showed a terminating namespace that had
 # been removed and created again, so it deleted the content of the new one.
 name: namespace-recreated
-cluster: {servers: 1, agents: 1}
+cluster: {servers: 1, agents: 1, timing: fast-failover}
 objects:
   - {apiVersion: v1, kind: Namespace, metadata: {name: shop}}
 timeline:

@@ -1,7 +1,7 @@
 # After a reboot, the kubelet reported finished containers as waiting, and ran them again. The API server rejected
 # that status forever, so a deleted pod stayed terminating. Run with seed 1.
 name: reboot-reruns-container
-cluster: {servers: 1, agents: 1}
+cluster: {servers: 1, agents: 1, timing: fast-failover}
 objects:
   - apiVersion: v1
     kind: Pod

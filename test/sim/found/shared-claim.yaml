@@ -2,7 +2,7 @@
 # was provisioned on only one of them. Run with seed 1.
 name: shared-claim
 about: Two pods share a claim that is provisioned for the first consumer, so both must run on its node.
-cluster: {servers: 1, agents: 2}
+cluster: {servers: 1, agents: 2, timing: fast-failover}
 objects:
   - {apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: data}, spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}}
   - apiVersion: apps/v1

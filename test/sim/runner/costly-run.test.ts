@@ -6,6 +6,7 @@ import { simulate } from '../../../sim/scenario/simulation.ts';
 import { scenarioText } from '../../../sim/search/swarm/generate-scenario.ts';
 import { workload } from '../application/application-manifests.ts';
 import { engine } from '../engine/engine.ts';
+import { storeCheckers } from '../../../sim/checks/checkers/registry.ts';
 
 const lean = { servers: 1, agents: 1, 'control-plane': 'lean', timing: 'default' };
 const off = { 'internal-rules': false };
@@ -13,7 +14,7 @@ const base = { name: 'a', cluster: { servers: 3, agents: 3 }, expect: {}, durati
 const parse = (fields) => parseScenario({ ...base, ...fields }, 's.yaml', () => '');
 
 it.each([
-  [{}, /control-plane: lean.*internal-rules.*timing/],
+  [{}, /control-plane: lean.*internal-rules/],
   [{ duration: '1s', timeline: [{ at: '1h', crash: 'agent-1' }] }, /control-plane: lean/],
   [{ duration: '1s', cluster: { ...lean, agents: 20 } }, /with `internal-rules: false` in expect\n/],
   [{ duration: '1m' }, /^$/],
@@ -26,7 +27,13 @@ it.each([
 
 it('rejects internal-rules: false together with built-in checkers', () => {
   expect(parse({ expect: { ...off, always: ['no-hot-loop'] } }).error[0]).toContain('remove one');
-  expect(parse({ cluster: { store: 3 }, expect: off }).error[0]).toContain('does not apply');
+});
+
+it('keeps all checkers of a store beside a named one, unless the internal rules are off', () => {
+  const checkersWith = (more) =>
+    parse({ cluster: { store: 3 }, expect: { always: ['linearizable'], ...more } }).value.expect.always;
+  expect(checkersWith({}).toSorted()).toEqual(storeCheckers.toSorted());
+  expect(checkersWith(off)).toEqual(['linearizable']);
 });
 
 it('checks and explains assertions without internal rules, from data as from text', async () => {

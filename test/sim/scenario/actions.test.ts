@@ -156,7 +156,9 @@ describe('path selectors', () => {
       return clogs(world);
     };
     expect(clogged({ host: 'a' })).toBe('ab ac ba ca');
-    expect(clogged({ host: 'servers' })).toBe('ac bc ca cb');
+    expect(clogged({ host: 'servers' })).toBe('ab ac ba bc ca cb');
+    expect(clogged({ between: ['servers', 'servers'] })).toBe('ab ba');
+    expect(clogged({ from: 'servers' })).toBe('ab ac ba bc');
     expect(clogged({ between: ['a', 'b'] })).toBe('ab ba');
     expect(clogged({ from: 'a', to: 'b' })).toBe('ab');
     expect(clogged({ from: 'a' })).toBe('ab ac');

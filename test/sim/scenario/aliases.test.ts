@@ -15,7 +15,7 @@ timeline:
   - {at: 0ms, ${rare}: {host: servers, active: 10%..90%}}
   - {at: 100ms, ${limits}: off}
   - {at: 200ms, ${clear}: all}
-expect: {always: [${checkers.join(', ')}]}
+expect: {always: [${checkers.join(', ')}], internal-rules: false}
 duration: 1s`;
   return readScenario(text, 'aliases.yaml', '.');
 }

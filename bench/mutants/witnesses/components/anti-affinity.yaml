@@ -1,6 +1,6 @@
 name: anti-affinity
 about: Pods without constraints must avoid the node of a pod that has anti-affinity to them.
-cluster: {servers: 1, agents: 2}
+cluster: {servers: 1, agents: 2, timing: fast-failover}
 objects:
   - apiVersion: apps/v1
     kind: Deployment

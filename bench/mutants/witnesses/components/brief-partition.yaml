@@ -1,6 +1,6 @@
 name: brief-partition
 about: A node is unreachable for long enough that its pod is marked as not ready.
-cluster: {servers: 1, agents: 1}
+cluster: {servers: 1, agents: 1, timing: fast-failover}
 objects:
   - apiVersion: apps/v1
     kind: Deployment

@@ -1,5 +1,5 @@
 name: ca-rotation
-cluster: { servers: 3, agents: 1, secrets-encryption: true }
+cluster: { servers: 3, agents: 1, secrets-encryption: true, timing: fast-failover}
 timeline:
   - { at: 5s, rotate-ca: start }
   - { at: +0ms, crash: agent-1 }

@@ -1,6 +1,6 @@
 name: deleted-while-down
 about: A pod is force-deleted while its kubelet is not running.
-cluster: {servers: 1, agents: 1}
+cluster: {servers: 1, agents: 1, timing: fast-failover}
 objects:
   - {apiVersion: v1, kind: Pod, metadata: {name: web}, spec: {terminationGracePeriodSeconds: 1, containers: [{name: main, image: web}]}}
 timeline:

@@ -1,6 +1,6 @@
 name: disk-moves
 about: Two nodes need one disk. Its first pod is force-deleted while the CSI driver on that node hangs.
-cluster: {servers: 1, agents: 2, control-plane: lean, provider: disks}
+cluster: {servers: 1, agents: 2, control-plane: lean, provider: disks, timing: fast-failover}
 objects:
   - {apiVersion: storage.k8s.io/v1, kind: StorageClass, metadata: {name: disk}, provisioner: disk.example.com}
   - apiVersion: v1

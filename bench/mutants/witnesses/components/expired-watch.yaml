@@ -1,6 +1,6 @@
 name: expired-watch
 about: A pod is bound while its kubelet is cut off, and the API server then restarts with an empty history.
-cluster: {servers: 1, agents: 1}
+cluster: {servers: 1, agents: 1, timing: fast-failover}
 objects:
   - apiVersion: apps/v1
     kind: Deployment

@@ -1,6 +1,6 @@
 name: full-nodes
 about: More pods than fit are created at once.
-cluster: {servers: 1, agents: 2}
+cluster: {servers: 1, agents: 2, timing: fast-failover}
 objects:
   - apiVersion: apps/v1
     kind: Deployment

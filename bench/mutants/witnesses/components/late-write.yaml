@@ -1,6 +1,6 @@
 name: late-write
 about: A controller's write arrives after its successor has taken over.
-cluster: {servers: 3, agents: 1}
+cluster: {servers: 3, agents: 1, timing: fast-failover}
 objects:
   - apiVersion: apps/v1
     kind: Deployment

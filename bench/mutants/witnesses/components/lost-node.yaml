@@ -1,6 +1,6 @@
 name: lost-node
 about: A node is lost, and the first attempt to mark its pod as not ready fails.
-cluster: {servers: 1, agents: 1}
+cluster: {servers: 1, agents: 1, timing: fast-failover}
 objects:
   - apiVersion: apps/v1
     kind: Deployment

@@ -1,6 +1,6 @@
 name: missed-deletion
 about: A pod is deleted while the controllers' watch is about to expire.
-cluster: {servers: 1, agents: 1}
+cluster: {servers: 1, agents: 1, timing: fast-failover}
 objects:
   - apiVersion: apps/v1
     kind: Deployment

@@ -1,6 +1,6 @@
 name: new-taint
 about: A node is tainted before pods are created.
-cluster: {servers: 1, agents: 2}
+cluster: {servers: 1, agents: 2, timing: fast-failover}
 objects:
   - apiVersion: apps/v1
     kind: Deployment

@@ -1,6 +1,6 @@
 name: rejected-binding
 about: The first binding of a pod fails.
-cluster: {servers: 1, agents: 1}
+cluster: {servers: 1, agents: 1, timing: fast-failover}
 objects:
   - apiVersion: apps/v1
     kind: Deployment

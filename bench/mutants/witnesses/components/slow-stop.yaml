@@ -1,6 +1,6 @@
 name: slow-stop
 about: A pod of a Service takes 3 s to stop.
-cluster: {servers: 1, agents: 1}
+cluster: {servers: 1, agents: 1, timing: fast-failover}
 behaviours: [{image: web, stop: 3s}]
 objects:
   - apiVersion: apps/v1

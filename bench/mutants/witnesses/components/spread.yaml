@@ -1,6 +1,6 @@
 name: spread
 about: Pods are added to a spread Deployment while those of one node are terminating.
-cluster: {servers: 1, agents: 2}
+cluster: {servers: 1, agents: 2, timing: fast-failover}
 behaviours: [{image: web, stop: 3s}]
 objects:
   - apiVersion: apps/v1

@@ -1,6 +1,6 @@
 name: stale-list
 about: A pod moves while server-1 is cut off. Its old node reboots and connects to server-1 first.
-cluster: {servers: 3, agents: 2}
+cluster: {servers: 3, agents: 2, timing: fast-failover}
 objects: [{file: ../../../../scenarios/manifests/db.yaml}]
 timeline:
   - {when: {pods-running: {count: 1}}, drain: agent-2}

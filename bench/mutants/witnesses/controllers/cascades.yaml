@@ -1,6 +1,6 @@
 name: cascades
 about: One Deployment is deleted in the foreground. Another orphans its ReplicaSet while writes fail.
-cluster: {servers: 1, agents: 2}
+cluster: {servers: 1, agents: 2, timing: fast-failover}
 objects:
   - apiVersion: apps/v1
     kind: Deployment

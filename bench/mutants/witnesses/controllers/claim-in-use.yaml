@@ -1,6 +1,6 @@
 name: claim-in-use
 about: A claim is deleted while a pod uses it.
-cluster: {servers: 1, agents: 1}
+cluster: {servers: 1, agents: 1, timing: fast-failover}
 objects:
   - apiVersion: apps/v1
     kind: StatefulSet

@@ -1,6 +1,6 @@
 name: daemonset-update
 about: A DaemonSet on three nodes is updated, and a node then gets a NoSchedule taint.
-cluster: {servers: 1, agents: 3}
+cluster: {servers: 1, agents: 3, timing: fast-failover}
 objects:
   - apiVersion: apps/v1
     kind: DaemonSet

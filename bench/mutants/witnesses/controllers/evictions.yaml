@@ -1,6 +1,6 @@
 name: evictions
 about: Two of three pods are evicted under a budget that allows one disruption, while the controllers lag.
-cluster: {servers: 1, agents: 2}
+cluster: {servers: 1, agents: 2, timing: fast-failover}
 objects:
   - apiVersion: apps/v1
     kind: Deployment

@@ -1,6 +1,6 @@
 name: job-completions
 about: A Job runs five pods, two at a time, while the pod informer lags.
-cluster: {servers: 1, agents: 2}
+cluster: {servers: 1, agents: 2, timing: fast-failover}
 objects:
   - apiVersion: batch/v1
     kind: Job

@@ -1,6 +1,6 @@
 name: ordered-statefulset
 about: An ordered StatefulSet starts, is updated down to its partition, and shrinks while it retains its claims.
-cluster: {servers: 1, agents: 2}
+cluster: {servers: 1, agents: 2, timing: fast-failover}
 objects:
   - apiVersion: apps/v1
     kind: StatefulSet

@@ -1,6 +1,6 @@
 name: orphaning
 about: A pod starts to match a ReplicaSet whose deletion the controllers have not observed yet.
-cluster: {servers: 1, agents: 2}
+cluster: {servers: 1, agents: 2, timing: fast-failover}
 objects:
   - apiVersion: apps/v1
     kind: ReplicaSet

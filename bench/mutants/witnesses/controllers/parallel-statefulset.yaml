@@ -1,6 +1,6 @@
 name: parallel-statefulset
 about: A parallel StatefulSet with minReadySeconds is updated.
-cluster: {servers: 1, agents: 2}
+cluster: {servers: 1, agents: 2, timing: fast-failover}
 objects:
   - apiVersion: apps/v1
     kind: StatefulSet

@@ -1,6 +1,6 @@
 name: recreate
 about: A Deployment with the Recreate strategy replaces pods that take two seconds to stop.
-cluster: {servers: 1, agents: 2}
+cluster: {servers: 1, agents: 2, timing: fast-failover}
 objects:
   - apiVersion: apps/v1
     kind: Deployment

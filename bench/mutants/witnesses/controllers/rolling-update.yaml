@@ -1,6 +1,6 @@
 name: rolling-update
 about: A Deployment replaces pods that take two seconds to become available.
-cluster: {servers: 1, agents: 2}
+cluster: {servers: 1, agents: 2, timing: fast-failover}
 objects:
   - apiVersion: apps/v1
     kind: Deployment

@@ -1,6 +1,6 @@
 name: scale-with-lag
 about: A ReplicaSet grows while the pod informer lags, and shrinks before its new pods are ready.
-cluster: {servers: 1, agents: 2}
+cluster: {servers: 1, agents: 2, timing: fast-failover}
 objects:
   - apiVersion: apps/v1
     kind: ReplicaSet

@@ -1,6 +1,6 @@
 name: slow-cronjob
 about: A Job of a CronJob that forbids concurrency is still running when the next one is due.
-cluster: {servers: 1, agents: 1}
+cluster: {servers: 1, agents: 1, timing: fast-failover}
 objects:
   - apiVersion: batch/v1
     kind: CronJob

@@ -1,6 +1,6 @@
 name: taint-removed
 about: A pod tolerates one taint permanently and another for 3 s. The second is removed in time.
-cluster: {servers: 1, agents: 1}
+cluster: {servers: 1, agents: 1, timing: fast-failover}
 objects:
   - apiVersion: v1
     kind: Pod

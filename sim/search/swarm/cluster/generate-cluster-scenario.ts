@@ -56,6 +56,7 @@ export function generateClusterScenario(seed: number): RawScenario {
       servers: shape.servers.length,
       ...(shape.joiningServer !== undefined && { spares: 1 }),
       agents: generateNodeGroups(random, features, shape, demand),
+      timing: 'fast-failover',
       ...(upgrades && { release: 'older' }),
       ...(shape.servers.length > 1 &&
         features.has('snapshots', 0.3) && { 'snapshot-entries': 200, 'catch-up-entries': 20 }),

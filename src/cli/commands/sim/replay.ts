@@ -99,7 +99,7 @@ function parseTime(flag: string, text: string): number {
 async function printFailureRates(scenario: AnyScenario, seed: number, options: ReplayOptions): Promise<void> {
   const continuations = integerOption('--continuations', options.continuations!, 1, 10_000);
   const intervals = integerOption('--points', options.points, 1, 1000);
-  const original = await runTimedSimulation(scenario, { seed, compares: false });
+  const original = await runTimedSimulation(scenario, { seed });
   if (original.verdict === 'passed')
     process.stderr.write(`seed ${seed} passes; searching for continuations that fail\n`);
   const points: FailureRate[] = [];

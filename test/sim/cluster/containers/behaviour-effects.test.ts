@@ -30,7 +30,7 @@ it('reports the behaviours and CEL assertions that have tested nothing', async (
   const text = stringify(
     {
       name: 'behaviours',
-      cluster: { servers: 1, agents: 1, 'control-plane': 'lean' },
+      cluster: { servers: 1, agents: 1, 'control-plane': 'lean', timing: 'fast-failover' },
       objects: cases.map(({ spec, container }, i) => ({
         apiVersion: 'v1',
         kind: 'Pod',
