@@ -7,7 +7,7 @@ import { createReloadable } from '../../../src/base/reloadable.ts';
 import { NetworkError } from '../../../src/platform/errors.ts';
 import type { HttpRequest } from '../../../src/platform/http.ts';
 import { verifyToken } from '../../../src/platform/os/crypto/token-verifier.ts';
-import { Harness } from '../harness.ts';
+import { Harness, WatchClient } from '../harness.ts';
 import type { Json } from '../harness.ts';
 import { settle, testPlatform } from '../test-platform.ts';
 
@@ -269,4 +269,17 @@ describe('an OIDC issuer', () => {
     ]);
     expect(sent.slice(0, 2)).toEqual(['Bearer secret', undefined]);
   });
+});
+
+it('keeps the watch of an ID token that expires', async () => {
+  const { issuer, h } = await withConfiguration({
+    claimMappings: { ...bySubject, groups: { claim: 'roles', prefix: '' } },
+  });
+  const exp = issuer.platform.clock.wallMillis() / 1000 + 5;
+  const token = await issuer.token({ exp, roles: ['system:masters'] });
+  const options = { identity: null, headers: { authorization: `Bearer ${token}` } };
+  const watch = new WatchClient((await h.respond('GET', '/api/v1/nodes?watch=1', undefined, options)).body);
+  await issuer.platform.clock.advance(20_000);
+  expect((await h.call('GET', '/api/v1/nodes', undefined, options)).status).toBe(401);
+  expect(watch.ended).toBe(false);
 });
