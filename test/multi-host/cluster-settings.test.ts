@@ -160,7 +160,7 @@ describe('the settings of a whole cluster', { ...requires('test-hosts', 'contain
     const { network, admission } = storedOn(h1);
     await succeed(h2, 'snapshot', 'save', '/var/lib/snapshot');
     for (const host of [h2, h1]) await cluster.processOf(host).stop();
-    await succeed(h2, 'uninstall', '--yes', '--container-runtime-endpoint', containerd.socket);
+    await succeed(h2, 'uninstall', '--yes', '--force', '--container-runtime-endpoint', containerd.socket);
     expect(await networkOf(h2)).not.toMatch(/10\.96\.0\.10|kube-proxy|drydock-dns/);
     await succeed(h2, 'snapshot', 'restore', '/var/lib/snapshot', '--token', cluster.token('server'));
     expect(storedOn(h2)).toMatchObject({ network, admission });
@@ -173,7 +173,7 @@ describe('the settings of a whole cluster', { ...requires('test-hosts', 'contain
   });
 
   it('turn off the service proxy and NetworkPolicies, while DNS works at the chosen address', async () => {
-    await succeed(h1, 'uninstall', '--yes');
+    await succeed(h1, 'uninstall', '--yes', '--force');
     cluster = new TestCluster(h1);
     const flags = '--agent --disable-kube-proxy --disable-network-policy --cluster-dns 10.96.0.53';
     await cluster.startServer(h1, flags.split(' '));
