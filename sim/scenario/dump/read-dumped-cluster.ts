@@ -106,7 +106,7 @@ export function readDumpedCluster(path: string, files: ManifestFiles): Result<Du
     nodes,
     objects: [...classes.map((object) => ({ object, locate: () => file })), ...objects],
     places,
-    defaults: { servers: 1, agents: 0, timing: 'default', ...(hasStorage && { provider: 'disks' }) },
+    defaults: { servers: 1, agents: 0, ...(hasStorage && { provider: 'disks' }) },
     notices: [...dump.notices.map((text) => `${file}: ${text}`), ...notices.lines],
     gaps: lacksPods ? [`${file}: the placement is unknown, because the dump has no pods; add them`] : [],
   });
