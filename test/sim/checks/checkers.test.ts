@@ -62,6 +62,13 @@ describe('bounds', () => {
     );
   });
 
+  it('leader-changes: counts a leader that steps down without a successor', () => {
+    const follows = (member: typeof a) => ({ ...leads(member, 1), role: 'follower' }) as Fact;
+    expect(check({ 'leader-changes': 0 }, leads(a, 1), follows(b))).toBeUndefined();
+    expect(check({ 'leader-changes': 0 }, leads(a, 1), follows(a))).toContain('no member succeeded it');
+    expect(check({ 'leader-changes': 1 }, leads(a, 1), follows(a), leads(b, 2))).toBeUndefined();
+  });
+
   it('write-gap: limits the time between acknowledged writes', () => {
     const wrote = (): Fact => ({ type: 'client-return', client: 'c', outcome: { type: 'put', revision: 2 } });
     expect(check({ 'write-gap': '1s' }, 5000, wrote(), 5900, wrote(), 6800, wrote())).toBeUndefined();
