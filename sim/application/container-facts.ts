@@ -10,6 +10,7 @@ import { selects } from '../cluster/containers/pod-ports.ts';
 import { lastChangeMillisOf } from '../cluster/containers/run-plan.ts';
 import { decode } from '../manifests/decode.ts';
 import { namespaceOf, type Manifest } from '../manifests/manifest.ts';
+import { annotationsOf, podTemplateOf } from '../manifests/pod-templates.ts';
 import type { Workload } from '../manifests/workloads.ts';
 import { findReferences, type Reference } from '../cluster/traffic/dependencies.ts';
 import { findLocalReferences } from '../cluster/traffic/local-calls.ts';
@@ -26,7 +27,8 @@ export interface ContainerFacts extends References, Calls {
 }
 
 export function podOf({ manifest, namespace, labels, spec }: Workload): PodLike {
-  return { metadata: { namespace, labels }, workload: workloadId(manifest.object), spec };
+  const annotations = annotationsOf(podTemplateOf(manifest) ?? {});
+  return { metadata: { namespace, labels, annotations }, workload: workloadId(manifest.object), spec };
 }
 
 /** Decoding is slow, and the Services are needed for every finding. */

@@ -26,6 +26,10 @@ export function labelsOf(template: JsonMap): Labels {
   return mapOf(mapOf(template['metadata'])['labels']) as Labels;
 }
 
+export function annotationsOf(template: JsonMap): Labels {
+  return mapOf(mapOf(template['metadata'])['annotations']) as Labels;
+}
+
 /** Reports whether an object is, or can create, a pod with this name. */
 export function mayCreatePod(manifest: Manifest, pod: string): boolean {
   if (podTemplateOf(manifest) === undefined) return false;

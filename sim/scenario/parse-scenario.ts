@@ -49,6 +49,7 @@ import { noticeOf } from '../manifests/releases.ts';
 import { idleText } from '../manifests/chaos/chaos-plan.ts';
 import type { Located } from '../manifests/merge.ts';
 import { readRemedy } from './remedy/read-remedy.ts';
+import type { Unused } from './remedy/unused-parts.ts';
 import { formatPath } from '../manifests/fields.ts';
 
 export interface ParsedScenario extends Scenario {
@@ -84,14 +85,15 @@ export function parseScenario(
   const document = documentOf(text, file);
   if (!document.ok) return err([document.error]);
   const { root, value } = document.value;
-  const read = ({ value: content, locate }: Located<YamlPath>): Parsed => {
+  const read = ({ value: content, locate }: Located<YamlPath>, unused?: Unused[]): Parsed => {
     const lineAt = (path: YamlPath, key?: string): number =>
       key === undefined ? lineOf(root, locate(path)) : lineOf(root, locate([...path, key]).slice(0, -1), key);
-    return readContent(content, lineAt, file, readFile, loadPolicy, prepareGuest, loadExtension);
+    return readContent(content, lineAt, file, readFile, loadPolicy, prepareGuest, loadExtension, unused);
   };
-  const parsed = read({ value, locate: (path) => path });
+  const unused: Unused[] = [];
+  const parsed = read({ value, locate: (path) => path }, 'remedy' in mapOf(value) ? unused : undefined);
   if (!parsed.ok || parsed.value.raw.remedy === undefined) return parsed;
-  const remedy = readRemedy(parsed.value, { readFile, directory: directoryOf(file) }, read);
+  const remedy = readRemedy(parsed.value, unused, { readFile, directory: directoryOf(file) }, read);
   return remedy.ok ? ok({ ...parsed.value, remedy: remedy.value }) : remedy;
 }
 
@@ -99,6 +101,7 @@ function directoryOf(file: string): string {
   return file.slice(0, file.lastIndexOf('/') + 1);
 }
 
+/** For a run of a pair, `unused` collects the errors that count only if the other run has them too. */
 function readContent(
   value: unknown,
   lineAt: Scenario['lineAt'],
@@ -107,6 +110,7 @@ function readContent(
   loadPolicy?: LoadScenarioPolicy,
   prepareGuest?: PrepareGuest,
   loadExtension?: LoadExtension,
+  unused?: Unused[],
 ): Parsed {
   const errors: ValidationError[] = [];
   const errorAt = (line: number, message: string): void => {
@@ -127,11 +131,15 @@ function readContent(
     return failure();
   }
   const raw = value as RawScenario;
-  const report = (path: YamlPath, message: string): void => {
+  const lineOfPath = (path: YamlPath): number => {
     const last = path.at(-1);
-    const line = typeof last === 'string' ? lineAt(path.slice(0, -1), last) : lineAt(path);
-    errorAt(line, `${formatPath(path)}${message}`);
+    return typeof last === 'string' ? lineAt(path.slice(0, -1), last) : lineAt(path);
   };
+  const report: Report = (path, message) => errorAt(lineOfPath(path), `${formatPath(path)}${message}`);
+  const reportUnused: Report = (path, message) =>
+    unused === undefined
+      ? report(path, message)
+      : void unused.push({ path, text: `${file}:${lineOfPath(path)}: ${formatPath(path)}${message}` });
   const directory = directoryOf(file);
   const { controllers = [] } = raw;
   // Steps address a replacement by the names of the components that it replaces.
@@ -202,8 +210,8 @@ function readContent(
     { scope, isStoreOnly: cluster.agents === undefined, added: extensions.checkers },
     report,
   );
-  validateBehaviours(cluster.behaviours, scope, report);
-  validateCounters(raw.cluster.counters ?? {}, cluster.behaviours, report);
+  validateBehaviours(cluster.behaviours, scope, report, reportUnused);
+  validateCounters(raw.cluster.counters ?? {}, cluster.behaviours, report, reportUnused);
   validateGuests(controllers, scope, report);
   checkReplacedScheduler(raw, report);
   checkSuspicion(raw, report);
@@ -253,7 +261,8 @@ function readContent(
       const longer = { ...own, timeline: [...(raw.timeline ?? []), ...steps] } as RawScenario;
       // The programs have been built already, and the result is never run.
       const built = () => must(guests[0]).load;
-      return parseScenario(longer, file, readFile, loadPolicy, built, loadExtension);
+      const content: unknown = JSON.parse(JSON.stringify(longer));
+      return readContent(content, () => 1, file, readFile, loadPolicy, built, loadExtension, unused && []);
     },
     workload: {
       ...raw.workload,

@@ -94,7 +94,7 @@ export interface ScenarioCluster extends ServerTuning {
   /** The template of each agent, in order. */
   readonly nodes: readonly NodeTemplate[];
   readonly pools: readonly PoolSpec[];
-  /** How containers behave. The first match applies. */
+  /** How containers behave. The entries that match one are merged by key. */
   readonly behaviours: readonly Behaviour[];
   /** Whether containers also follow what their manifests reveal. */
   readonly infers?: boolean;

@@ -83,7 +83,7 @@ export interface ScriptedResponse {
 
 /** One entry of a scenario's `behaviours` (docs/reference/behaviours.md). Durations may be ranges. */
 export interface Behaviour {
-  /** A pattern for `Kind/namespace/name`. Such an entry is merged with the others that match. */
+  /** A pattern for `Kind/namespace/name`. Such an entry takes precedence over those without it. */
   readonly workload?: string;
   /** A pattern in which `*` matches any text. */
   readonly image?: string;
@@ -131,7 +131,9 @@ export interface ContainerInput {
 
 /** A pod, or the template of one. */
 export interface PodLike {
-  readonly metadata?: Partial<Pick<ObjectMeta, 'name' | 'namespace' | 'labels' | 'ownerReferences'>>;
+  readonly metadata?: Partial<
+    Pick<ObjectMeta, 'name' | 'namespace' | 'labels' | 'annotations' | 'ownerReferences'>
+  >;
   /** For a template, the `workloadId` of its object. */
   readonly workload?: string;
   readonly spec: PodSpec;
@@ -139,7 +141,20 @@ export interface PodLike {
   readonly inputs?: ReadonlyMap<string, ContainerInput> | undefined;
 }
 
-/** Returns the first matching behaviour without `workload`, with the keys of all matching ones that have it. */
+export const selectorKeys = ['workload', 'labels', 'image', 'container', 'setting'] as const;
+
+/** Returns the container that kubectl's annotation names, or else the application's label, or else the first. */
+export function mainContainerOf({ metadata = {}, spec: { containers } }: PodLike): Container | undefined {
+  if (containers.length === 1) return containers[0];
+  const names = [
+    metadata.annotations?.['kubectl.kubernetes.io/default-container'],
+    metadata.labels?.['app.kubernetes.io/name'],
+    metadata.labels?.['app'],
+  ];
+  return names.flatMap((name) => containers.filter((one) => one.name === name))[0] ?? containers[0];
+}
+
+/** Merges the entries that apply to a container by key. */
 export function findBehaviour(
   behaviours: readonly Behaviour[],
   pod: PodLike,
@@ -151,7 +166,8 @@ export function findBehaviour(
 
 /**
  * Returns the entries that apply to a container, in order of precedence. One that also matches a regular container
- * of the pod describes that container, so it skips the init containers that have to finish first.
+ * of the pod describes that container, so it skips the init containers that have to finish first. One that selects
+ * only pods describes their main container.
  */
 export function appliedEntries(
   behaviours: readonly Behaviour[],
@@ -161,6 +177,10 @@ export function appliedEntries(
   const { containers, initContainers = [] } = pod.spec;
   const isInit = initContainers.includes(container) && !isSidecar(container);
   const selectsContainer = (behaviour: Behaviour): boolean => {
+    const selectsOnlyPods =
+      (behaviour.workload ?? behaviour.labels) !== undefined &&
+      (behaviour.image ?? behaviour.container ?? behaviour.setting) === undefined;
+    if (selectsOnlyPods && container.name !== mainContainerOf(pod)?.name) return false;
     const matches = ({ name, image = '' }: Container): boolean => {
       const input = pod.inputs?.get(name);
       return (
@@ -173,10 +193,10 @@ export function appliedEntries(
       hasLabels(pod, behaviour.labels ?? {}) && matches(container) && !(isInit && containers.some(matches))
     );
   };
-  const general = behaviours.find((one) => one.workload === undefined && selectsContainer(one));
+  const general = behaviours.filter((one) => one.workload === undefined && selectsContainer(one));
   return behaviours
     .filter((one) => one.workload !== undefined && selectsContainer(one) && belongsTo(pod, one.workload))
-    .concat(general ?? []);
+    .concat(general);
 }
 
 /** Returns the value of `workload` that selects the pods of an object. */

@@ -8,13 +8,15 @@ import { suggestion } from '../../../src/base/nearest.ts';
 import { matchesGlob } from '../../../src/base/text.ts';
 import { millisBounds, validateRange } from '../input/ranges.ts';
 import type { Manifest } from '../../manifests/manifest.ts';
-import { labelsOf, podTemplateOf } from '../../manifests/pod-templates.ts';
+import { annotationsOf, labelsOf, podTemplateOf } from '../../manifests/pod-templates.ts';
 import { validateLabels, type ScenarioScope } from '../input/scenario-scope.ts';
 import type { Report } from '../input/schema.ts';
 import {
+  appliedEntries,
   findBehaviour,
   matchesImage,
   repositoryOf,
+  selectorKeys,
   withoutSetting,
   workloadId,
   workloadKeys,
@@ -26,7 +28,6 @@ import { siblingsOf } from './pod-ports.ts';
 
 /** How many of the scenario's containers an error lists. */
 const listedMax = 8;
-const selectorKeys = new Set(['workload', 'container', 'image', 'labels', 'setting']);
 const durationKeys = new Set(['pull', 'start', 'ready', 'stop', 'at', 'after', 'for', 'wait', 'backoff']);
 
 interface Candidate {
@@ -36,12 +37,13 @@ interface Candidate {
 
 /**
  * Reports what the schema cannot: contradictions, and behaviours that can have no effect. `scope` must include
- * the objects of all steps.
+ * the objects of all steps. `reportUnused` gets the errors that depend on those objects or on other entries.
  */
 export function validateBehaviours(
   behaviours: readonly Behaviour[],
   scope: ScenarioScope,
   report: Report,
+  reportUnused = report,
 ): void {
   const { objects, catalog } = scope;
   const written = objects === undefined ? [] : catalog.versions.flatMap(containersOf);
@@ -60,14 +62,20 @@ export function validateBehaviours(
     if (behaviour.workload === undefined || (behaviour.container ?? behaviour.image) !== undefined)
       for (const key of workloadKeys.filter((one) => one in behaviour))
         report([...path, key], ' describes a whole workload; select it with `workload` only');
+    for (const [j, dependency] of (behaviour['depends-on'] ?? []).entries()) {
+      if ('timeout' in dependency && millisBounds(dependency.timeout!)[0] === 0)
+        report([...path, 'depends-on', j, 'timeout'], ' is 0; use a positive duration');
+      if ('backoff' in dependency && !('retries' in dependency))
+        report([...path, 'depends-on', j, 'backoff'], ' has no effect; add `retries`');
+    }
     // A guess may concern a version or a hook that this scenario does not apply.
     if (objects === undefined || !catalog.isComplete || behaviour.guessed !== undefined) continue;
     for (const key of ['exec', 'http'].filter((one) => one in behaviour))
-      report([...path, key], ' responds only to your own controllers, but there are none; remove it');
+      reportUnused([...path, key], ' responds only to your own controllers, but there are none; remove it');
     const { labels = {} } = behaviour;
     const labelProblem = validateLabels({ labels }, scope);
     if (labelProblem !== undefined) {
-      report([...path, 'labels'], `: ${labelProblem}`);
+      reportUnused([...path, 'labels'], `: ${labelProblem}`);
       continue;
     }
     // The labels are valid, so controllers add those that no template has.
@@ -76,38 +84,37 @@ export function validateBehaviours(
     );
     const selector = { ...withoutSetting(behaviour), labels: Object.fromEntries(declared) };
     const matches = candidates.filter(({ pod, container }) => findBehaviour([selector], pod, container));
+    if (matches.length === 0) {
+      reportUnused(path, ` matches no container: ${describe(behaviour, candidates)}`);
+      continue;
+    }
     const earlier = behaviours.slice(0, i).filter((one) => 'workload' in one === 'workload' in behaviour);
-    const winners = matches.map(({ pod, container }) => findBehaviour(earlier, pod, container));
-    if (matches.length === 0) report(path, ` matches no container: ${describe(behaviour, candidates)}`);
-    else if (behaviour.workload !== undefined) {
-      for (const key of Object.keys(behaviour))
-        if (!selectorKeys.has(key) && winners.every((one) => one !== undefined && key in one))
-          report(
-            [...path, key],
-            ' never applies, because an earlier entry for this workload sets it; remove one',
-          );
-    } else if (!winners.includes(undefined) && !isFallback(behaviour)) {
+    const applied = matches.map(({ pod, container }) => appliedEntries(earlier, pod, container));
+    for (const key of isFallback(behaviour) ? [] : Object.keys(behaviour)) {
+      const winners = applied.map((entries) => entries.find((one) => key in one));
+      if (selectorKeys.some((one) => one === key) || winners.includes(undefined)) continue;
       const winner = `behaviours[${behaviours.indexOf(winners[0]!)}]`;
-      report(path, ` never applies, because the first match wins; move it before ${winner}, or merge them`);
+      reportUnused(
+        [...path, key],
+        ` never applies, because ${winner} sets it for the same containers; remove one, or put the more specific entry first`,
+      );
     }
     for (const [j, dependency] of (behaviour['depends-on'] ?? []).entries()) {
       if ('dns' in dependency) continue;
-      if ('timeout' in dependency && millisBounds(dependency.timeout!)[0] === 0)
-        report([...path, 'depends-on', j, 'timeout'], ' is 0; use a positive duration');
-      if ('backoff' in dependency && !('retries' in dependency))
-        report([...path, 'depends-on', j, 'backoff'], ' has no effect; add `retries`');
       const problem =
         'service' in dependency
           ? validateDependency(dependency, matches, objects)
           : validateCallee(dependency.container, matches);
-      if (problem !== undefined) report([...path, 'depends-on', j], `: ${problem}`);
+      if (problem !== undefined) reportUnused([...path, 'depends-on', j], `: ${problem}`);
     }
   }
 }
 
 /** A behaviour for all other containers is valid even if there are none. */
-function isFallback({ image = '*', labels = {}, container, setting }: Behaviour): boolean {
-  return image === '*' && (container ?? setting) === undefined && Object.keys(labels).length === 0;
+function isFallback({ image = '*', labels = {}, workload, container, setting }: Behaviour): boolean {
+  return (
+    image === '*' && (workload ?? container ?? setting) === undefined && Object.keys(labels).length === 0
+  );
 }
 
 function validateTimes(value: unknown, path: YamlPath, report: Report): void {
@@ -185,7 +192,11 @@ export function hasRepository({ container }: Candidate, image: string): boolean 
 export function containersOf(manifest: Manifest): readonly Candidate[] {
   const template = podTemplateOf(manifest);
   if (template === undefined || !Array.isArray(mapOf(template['spec'])['containers'])) return [];
-  const metadata = { labels: labelsOf(template), namespace: namespaceOf(manifest.object) };
+  const metadata = {
+    labels: labelsOf(template),
+    annotations: annotationsOf(template),
+    namespace: namespaceOf(manifest.object),
+  };
   const pod = {
     metadata,
     workload: workloadId(manifest.object),

@@ -28,7 +28,12 @@ export const countersSchema: Schema = {
 
 const spaces = ['disk', 'volume'];
 
-export function validateCounters(counters: Counters, behaviours: readonly Behaviour[], report: Report): void {
+export function validateCounters(
+  counters: Counters,
+  behaviours: readonly Behaviour[],
+  report: Report,
+  reportUnused = report,
+): void {
   const known = [...spaces, ...Object.keys(counters)];
   const used = new Set<string>();
   for (const [i, { uses, serve }] of behaviours.entries()) {
@@ -49,6 +54,7 @@ export function validateCounters(counters: Counters, behaviours: readonly Behavi
   for (const name of Object.keys(counters)) {
     const path = ['cluster', 'counters', name];
     if ([...spaces, 'cpu', 'memory'].includes(name)) report(path, ' has a reserved name; rename it');
-    else if (!used.has(name)) report(path, " has no effect; add it to a behaviour's `uses` or `serve.holds`");
+    else if (!used.has(name))
+      reportUnused(path, " has no effect; add it to a behaviour's `uses` or `serve.holds`");
   }
 }

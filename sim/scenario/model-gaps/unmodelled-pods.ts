@@ -11,7 +11,7 @@ import { fieldAt, stringsAt } from '../../manifests/fields.ts';
 import { namespaceOf, titleOf, type Manifest } from '../../manifests/manifest.ts';
 import type { ObjectCatalog } from '../../manifests/object-catalog.ts';
 import { stringsIn } from '../../manifests/placeholders.ts';
-import { labelsOf, podTemplateOf } from '../../manifests/pod-templates.ts';
+import { annotationsOf, labelsOf, podTemplateOf } from '../../manifests/pod-templates.ts';
 import { nodeAutoscalers } from '../../cluster/pools/pod-rules.ts';
 import { dnsService } from '../../cluster/traffic/dns-pods.ts';
 import type { RawScenario } from '../raw-scenario.ts';
@@ -125,7 +125,11 @@ export function podOf(manifest: Manifest): PodLike | undefined {
   const template = podTemplateOf(manifest);
   if (template === undefined) return undefined;
   return {
-    metadata: { namespace: namespaceOf(manifest) ?? 'default', labels: labelsOf(template) },
+    metadata: {
+      namespace: namespaceOf(manifest) ?? 'default',
+      labels: labelsOf(template),
+      annotations: annotationsOf(template),
+    },
     workload: workloadId(manifest.object),
     // A patch of an object that no manifest defines has only the patched fields.
     spec: { containers: [], ...mapOf(template['spec']) } as PodSpec,

@@ -36,7 +36,7 @@ const behaviourRules: ListRules = {
     ['workload', 'image', 'labels', 'container'].every((key) =>
       equalJson(mapOf(item)[key], mapOf(patch)[key]),
     ),
-  // The first entry that matches a container takes precedence.
+  // The first entry that sets a key for a container takes precedence.
   placeOf: () => 0,
 };
 

@@ -36,6 +36,42 @@ describe('the selectors of a behaviour', () => {
     expect(findBehaviour(behaviours, pod, init)).toBe(behaviours[2]);
     expect(findBehaviour(behaviours, pod, sidecar)).toBe(behaviours[1]);
   });
+
+  it('are merged by key, and the first entry with a key decides it', () => {
+    const container = { name: 'main', image: 'web:2' };
+    const behaviours = [
+      { image: 'web:2', start: '9s' },
+      { image: 'web', start: '1s', memory: '1Gi' },
+      { stop: '2s' },
+    ];
+    expect(findBehaviour(behaviours, podOf([container]), container)).toMatchObject({
+      start: '9s',
+      memory: '1Gi',
+      stop: '2s',
+    });
+  });
+
+  it.each([
+    [{ labels: { tier: 'a' } }, {}, ['logs']],
+    [{ workload: 'Pod/*/*' }, {}, ['logs']],
+    [{ labels: { tier: 'a' } }, { labels: { tier: 'a', app: 'shop' } }, ['shop']],
+    [
+      { labels: { tier: 'a' } },
+      { annotations: { 'kubectl.kubernetes.io/default-container': 'shop' } },
+      ['shop'],
+    ],
+    [{ labels: { tier: 'a' }, container: 'shop' }, {}, ['shop']],
+    [{ labels: { tier: 'a' }, image: '*' }, {}, ['logs', 'shop']],
+  ])('with the selectors %j and the metadata %j describe %j', (selectors, metadata, names) => {
+    const containers = [
+      { name: 'logs', image: 'logs' },
+      { name: 'shop', image: 'shop' },
+    ];
+    const pod = { metadata: { name: 'p', labels: { tier: 'a' }, ...metadata }, spec: { containers } };
+    expect(containers.filter((one) => findBehaviour([selectors], pod, one)).map(({ name }) => name)).toEqual(
+      names,
+    );
+  });
 });
 
 describe('the outcome of a command', () => {
@@ -113,7 +149,13 @@ describe('the validation of a scenario', () => {
     [[{ image: 'ngnix' }], 'behaviours[0] matches no container'],
     [[{ image: 'nginx', container: 'other' }], 'main (image nginx:1)'],
     [[{ labels: { app: 'db' } }], 'behaviours[0].labels: no pod'],
-    [[{ image: 'nginx' }, { container: 'main' }], 'behaviours[1] never applies'],
+    [
+      [
+        { image: 'nginx', start: '1s' },
+        { container: 'main', start: '2s', stop: '1s' },
+      ],
+      'behaviours[1].start never applies, because behaviours[0] sets it',
+    ],
     [[{ start: '2s..1s' }], 'behaviours[0].start is the reversed range'],
     [[{ fail: { liveness: { at: '1s', after: '1s' } } }], 'sets both `at`'],
     [[{ fail: { liveness: { after: '1s', until: 'restart' } } }], 'has no effect without `at`'],

@@ -152,3 +152,41 @@ describe('a remedy', () => {
     expect(parse(remedy).error?.[0]).toMatch(message);
   });
 });
+
+describe('the references of behaviours in a pair', () => {
+  const image = (name: string) =>
+    `objects: [{kind: Deployment, metadata: {name: web}, spec: {template: {spec: {containers: [{name: web, image: ${name}}]}}}}]`;
+  const parseWith = (behaviours: string, remedy: string) =>
+    parseScenario(
+      `${base.replace(/behaviours: .*/, `behaviours: ${behaviours}`)}  ${remedy}\n`,
+      'pair.yaml',
+      () => web,
+    );
+
+  it.each([
+    ['[{image: nginx, ready: 5s}]', image('caddy'), []],
+    ['[{image: caddy, ready: 5s}]', image('caddy'), [{ image: 'caddy', ready: '5s' }]],
+    [
+      '[{image: nginx, ready: 5s}]',
+      'behaviours: [{container: web, ready: 1s}]',
+      [{ container: 'web', ready: '1s' }, { image: 'nginx' }],
+    ],
+  ])('accept %s if one run uses it, and print a valid second run', (behaviours, remedy, printed) => {
+    const { raw } = parseWith(behaviours, remedy).value.remedy.scenario;
+    expect(raw.behaviours).toEqual(printed);
+    expect(parseScenario(raw, 'printed.yaml', () => web).ok).toBe(true);
+  });
+
+  it.each([
+    ['[{image: apache}]', image('caddy'), 'pair.yaml:7: behaviours[0] matches no container'],
+    [
+      '[{image: nginx}]',
+      'behaviours: [{image: caddy, ready: 1s}]',
+      'pair.yaml:16: behaviours[0] matches no container',
+    ],
+    ['[{image: nginx, depends-on: [{service: db}]}]', image('caddy'), 'has no Service db'],
+    ['[{image: nginx}]', 'behaviours: [{image: nginx, depends-on: [{service: db}]}]', 'has no Service db'],
+  ])('reject %s with %s, which no run uses', (behaviours, remedy, message) => {
+    expect(parseWith(behaviours, remedy).error).toEqual([expect.stringContaining(message)]);
+  });
+});
