@@ -19,6 +19,6 @@ spec:
           command:
             - sh
             - -c
-            - exec drydock sim --swarm --seeds 1..160000 --shard "$JOB_COMPLETION_INDEX/16" --jobs 1 --fail-on-gaps all
+            - exec drydock sim --swarm --seeds 1..160000 --shard "$JOB_COMPLETION_INDEX/16" --jobs 1
           resources:
             requests: { cpu: '1', memory: 1Gi }

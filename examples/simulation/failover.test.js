@@ -6,7 +6,7 @@ import { test } from 'node:test';
 import { runScenario } from 'drydock/sim';
 
 test('a scale-up survives the loss of the Raft leader', async () => {
-  const { violations } = await runScenario('leader-crash', { seed: 7, failOnGaps: 'all' });
+  const { violations } = await runScenario('leader-crash', { seed: 7 });
   assert.deepEqual(violations, []);
 });
 
@@ -25,7 +25,6 @@ test('the store stays linearizable while its leader restarts', async () => {
   const { violations, steps } = await runScenario(scenario, {
     seed: 1,
     checkDeterminism: true,
-    failOnGaps: 'all',
   });
   assert.deepEqual(violations, []);
   assert.equal(steps['crash'], 1);

@@ -1,8 +1,8 @@
-import { failsForGaps, reaches } from '../search/fail-on.ts';
+import { classifyGaps, failsForGaps, reaches } from '../search/fail-on.ts';
 import { completenessCases, junitOf, type TestCase } from '../search/junit.ts';
 import type { Finding } from './findings/finding.ts';
 import type { ServiceResult } from './service-summary.ts';
-import { classifyGaps, openGaps, type TestReport } from './test-report.ts';
+import { openGaps, type TestReport } from './test-report.ts';
 import { drydockViolationLines, figuresText, findingLines, headingText, indented } from './test-text.ts';
 
 /** Formats a report as JUnit XML: one test for each Service, one for the pods, and one for drydock's checks. */
@@ -21,7 +21,7 @@ export function junitText(report: TestReport): string {
       lines: general.flatMap(linesOf),
     },
     ...services.map((one) => serviceCase(one, report)),
-    ...completenessCases(gaps, failsForGaps(classifyGaps(openGaps(report)), failOnGaps)),
+    ...completenessCases(gaps, failsForGaps(classifyGaps(openGaps(report)), failOnGaps), report.accept),
     {
       name: "drydock's own checks hold",
       ...(violationLines.length > 0 && { outcome: { element: 'error', message: violationLines[0]! } }),

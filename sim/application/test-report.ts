@@ -16,13 +16,13 @@ import { downtimes } from './trial-steps.ts';
 import { defaultSeeds, startsJobs, trialOf, trialText, whyInapplicable, type Origin } from './trials.ts';
 import { HealthSummary, type HealthResult } from './health-summary.ts';
 import {
+  classifyGaps,
   decideOutcome,
   reaches,
   thresholdsOf,
   type FailFlags,
   type FailLevel,
   type GapLevel,
-  type Gaps,
   type Outcome,
 } from '../search/fail-on.ts';
 import { accepts, hasId, type Baseline } from './findings/baseline.ts';
@@ -45,8 +45,6 @@ import { ServiceSummary, unmeasured, type Limits, type ServiceResult } from './s
 /** Which findings fail the test. */
 export interface Gate extends FailFlags {
   readonly baseline: Baseline;
-  /** Set with `--since`. A change fails only on evidence, so by default not for a gap. */
-  readonly isChange?: boolean;
 }
 
 export type RunReport = Pick<
@@ -91,8 +89,8 @@ export interface TestReport extends Omit<HealthResult, 'notTested'> {
   readonly outcome: Outcome;
   readonly failOn: FailLevel;
   readonly failOnGaps: GapLevel;
-  /** Whether one of the two flags was given. Otherwise most minor gaps leave the outcome `passed`. */
-  readonly isFailOnExplicit: boolean;
+  /** Present if open gaps fail the test. It is the command that accepts them. */
+  readonly accept?: string;
   /** Set with `--since`. */
   readonly change?: ChangeSummary;
   readonly coverage: Coverage;
@@ -152,37 +150,16 @@ export function isDrydockViolation({ checker, diagnosis }: Violation): boolean {
 }
 
 /** Returns the gaps that make a test incomplete. */
-export function openGaps({
-  untested,
-  isFailOnExplicit,
-}: Pick<TestReport, 'untested' | 'isFailOnExplicit'>): readonly Untested[] {
-  return untested
-    .filter(({ isGap, isAccepted }) => isGap && isAccepted !== true)
-    .filter((one) => isFailOnExplicit || isMajor(one) || one.mayAffectRequests === true);
-}
-
-function isMajor({ id, isMinor, isFatal }: Untested): boolean {
-  return isFatal ?? (id !== undefined && isMinor !== true);
-}
-
-export function classifyGaps(gaps: readonly Untested[]): Gaps {
-  return { hasGap: gaps.length > 0, hasMajorGap: gaps.some(isMajor) };
+export function openGaps({ untested }: Pick<TestReport, 'untested'>): readonly Untested[] {
+  return untested.filter(({ isGap, isAccepted }) => isGap && isAccepted !== true);
 }
 
 export function withVerdict(
-  report: Omit<
-    TestReport,
-    'verdict' | 'outcome' | 'failOn' | 'failOnGaps' | 'isFailOnExplicit' | 'unusedBaseline'
-  >,
-  { failOn, failOnGaps, baseline, isChange = false }: Gate,
+  report: Omit<TestReport, 'verdict' | 'outcome' | 'failOn' | 'failOnGaps' | 'unusedBaseline'>,
+  { failOn, failOnGaps, baseline }: Gate,
 ): TestReport {
   const { findings, drydockViolations } = report;
-  const isFailOnExplicit = (failOn ?? failOnGaps) !== undefined;
-  const isFatal = failOn !== 'incomplete' && report.untested.some((one) => one.isFatal);
-  const thresholds = thresholdsOf(
-    { failOn, failOnGaps: failOnGaps ?? (isFatal ? 'major' : undefined) },
-    isChange ? 'none' : 'major',
-  );
+  const thresholds = thresholdsOf({ failOn, failOnGaps });
   const untested = report.untested.map((gap): Untested =>
     baseline.some(({ id }) => id === gap.id) ? { ...gap, isAccepted: true } : gap,
   );
@@ -195,10 +172,9 @@ export function withVerdict(
     .filter((id) => !findings.some((one) => hasId(one, id)) && !untested.some((gap) => gap.id === id));
   return {
     ...report,
-    ...decideOutcome(severities, classifyGaps(openGaps({ untested, isFailOnExplicit })), thresholds),
+    ...decideOutcome(severities, classifyGaps(openGaps({ untested })), thresholds),
     failOn: failOn ?? 'error',
     failOnGaps: thresholds.gaps,
-    isFailOnExplicit,
     untested,
     unusedBaseline,
   };

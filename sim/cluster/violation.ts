@@ -3,8 +3,6 @@ import type { InvolvedOperation } from './involved-operation.ts';
 
 /** A violated guarantee and its evidence. */
 export interface Violation {
-  /** The key of `expect` that is violated, if that is not the checker's name. */
-  readonly setting?: string;
   readonly checker: string;
   /** The host, client or Raft member ID where it was observed, if there is a single one. */
   readonly where?: string;

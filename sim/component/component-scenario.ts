@@ -15,8 +15,8 @@ export interface ComponentScenario {
   readonly settings?: unknown;
   readonly limits?: LimitValues;
   readonly timeline: readonly Step[];
-  /** With `complete`, an incomplete run or sweep fails. */
-  readonly expect?: { readonly complete?: boolean };
+  /** These have the same meaning as in the scenario of a cluster. */
+  readonly expect?: { readonly complete?: boolean; readonly accept?: readonly string[] };
   /** When all faults end. */
   readonly duration: string;
 }

@@ -76,7 +76,10 @@ function schemaOf(component: Component | undefined): Schema {
     {
       instances: twoInstancesShare > 0 ? { enum: [1, 2] } : { const: 1 },
       limits: limitsSchema,
-      expect: keysSchema({ complete: { type: 'boolean' } }),
+      expect: objectSchema({
+        complete: { type: 'boolean' },
+        accept: { type: 'array', items: { type: 'string', minLength: 1 } },
+      }),
       ...(component.generatePolicy !== undefined && { policy: textSchema }),
       ...(!settings && {
         settings: { const: null, description: `no value, because ${name} has no settings` },

@@ -5,6 +5,7 @@ import { ScenarioError } from '../cluster/input/scenario-error.ts';
 import { durationMillis } from '../cluster/input/schema.ts';
 import { endlessEventWatchdog } from '../engine/core/endless-event.ts';
 import type { World } from '../engine/world.ts';
+import { openGapFields, type Gap } from '../scenario/gaps.ts';
 import { outcomesOf, violationOfFailure, type SimulationReport } from '../scenario/report.ts';
 import { commonActions } from './actions.ts';
 import type { ComponentScenario, Step } from './component-scenario.ts';
@@ -31,7 +32,7 @@ export class ComponentSimulation {
   readonly #steps: Record<string, number> = {};
   readonly #notices: string[] = [];
   /** The steps that did not happen, which make the run incomplete. */
-  readonly #untested: string[] = [];
+  readonly #untested: Gap[] = [];
 
   constructor(component: Component, scenario: ComponentScenario, options: RunOptions) {
     this.#component = component;
@@ -82,10 +83,14 @@ export class ComponentSimulation {
       points: Object.fromEntries(world.hits.points),
       branches: Object.fromEntries(world.hits.branches),
       probes: run.exemptions.counts,
-      notices: [...this.#untested, ...this.#notices],
-      ...(this.#untested.length > 0 && { untested: this.#untested }),
+      notices: [...this.#untested.map(({ text }) => text), ...this.#notices],
+      ...openGapFields(this.#untested, run.scenario.expect?.accept ?? []),
       podProblems: [],
     };
+  }
+
+  #addGap(name: string, reason: string): void {
+    this.#untested.push({ name, text: name + reason, isIdle: true });
   }
 
   async #drive(): Promise<void> {
@@ -109,7 +114,7 @@ export class ComponentSimulation {
     for (const step of scenario.timeline)
       for (const name of ['fault', 'stale'])
         if (name in step && !run.faults.used.has(step[name]))
-          this.#untested.push(`the ${name} step at ${step.at} had no effect, because nothing matched it`);
+          this.#addGap(`the ${name} step at ${step.at} had no effect`, ', because nothing matched it');
 
     this.#enter('settling');
     for (const host of run.hosts) world.clearFaults(host);
@@ -154,7 +159,7 @@ export class ComponentSimulation {
         await actions[name]!(value as never);
         this.#steps[name] = (this.#steps[name] ?? 0) + 1;
       } catch (error) {
-        if (error instanceof ApiError) this.#untested.push(`skipped ${name} at ${at}: ${error.message}`);
+        if (error instanceof ApiError) this.#addGap(`skipped ${name} at ${at}`, `: ${error.message}`);
         else this.world.loop.fail(undefined, error);
       }
     }

@@ -35,6 +35,7 @@ import type { LiveCluster } from './live-cluster.ts';
 import type { RealMember } from './real-member.ts';
 import { timingOf } from '../../src/cluster/timing.ts';
 import type { ItemEffect } from '../scenario/effects.ts';
+import { gapOf } from '../scenario/gaps.ts';
 import { detectionMillisOf, quietMillis } from '../scenario/reaction.ts';
 import { StoreResponseCount, writtenEffects } from '../scenario/written-effects.ts';
 
@@ -195,7 +196,7 @@ class LiveRun {
       violations,
       ...coverageOf(all, violations, new Map(), this.#scenario, {
         effects: expect.checksEffects ? this.#effects(all, skippedCheckers) : undefined,
-        gaps: [...this.#gaps, ...this.#live.bus.state.gaps],
+        gaps: [...this.#gaps, ...this.#live.bus.state.gaps].map((text) => gapOf(text, this.#scenario.file)),
       }),
       simulatedMillis: playedMillis || cluster.now,
       events: this.#offlineChecker.count,

@@ -76,6 +76,8 @@ export function readFiles(
       const [name, unreadable] = [shown(file).replace(/^\.\//, ''), whyUnreadable(content)];
       const reason = unreadable ?? `${parsed.error}${remedyFor(file, content)}`;
       firstError ??= unreadable === undefined ? reason : `${name}: ${reason}`;
+      // The baseline of a test may be in the directory that it tests.
+      if (/^accepted:/m.test(content) && !hasKind(content)) continue;
       if (options.follows !== true) return err(firstError);
       // A file without a kind has another purpose, and a template is the input of a tool.
       const isRejected = unreadable === undefined && hasKind(content) && !isTemplate(content);

@@ -55,9 +55,9 @@ export interface RunScenarioOptions {
   readonly baseDirectory?: string;
   /** Adds the run's log to the result. Defaults to false. */
   readonly log?: boolean;
-  /** What fails: violations, also warnings, or also an incomplete test. Defaults to `error`. */
+  /** What fails besides gaps: violations, or also warnings. `incomplete` adds `failOnGaps: 'all'`. Defaults to `error`. */
   readonly failOn?: 'error' | 'warning' | 'incomplete';
-  /** Unless it is `none`, an incomplete test fails. It overrides `failOn` and `expect.complete` in that. */
+  /** Unless it is `none`, an incomplete test fails. Defaults to `all`, or to `none` with `expect.complete: false`. */
   readonly failOnGaps?: 'none' | 'major' | 'all';
   /** Selects the run without or with the scenario's `remedy`. */
   readonly only?: 'outage' | 'remedy';
@@ -73,8 +73,10 @@ export interface SweepScenarioOptions extends Omit<RunScenarioOptions, 'seed'> {
 }
 
 export interface SweepResult {
+  readonly verdict: ScenarioResult['verdict'];
   readonly outcome: ScenarioResult['outcome'];
-  /** What no run has tested. */
+  readonly accept?: ScenarioResult['accept'];
+  /** What the runs have not tested. */
   readonly untested?: readonly string[];
   /** For a scenario with a `remedy`: the cause of the outcome, and how many seeds reproduced the outage. */
   readonly reason?: string;
@@ -170,13 +172,15 @@ export interface ScenarioResult {
   readonly seed: number;
   /** A scenario with a `remedy` is `reproduced` or `failed`. Its other fields describe the run without the remedy. */
   readonly verdict: 'passed' | 'failed' | 'reproduced';
-  /** The verdict, or `incomplete` instead of `passed` if `untested` is present, or how a pair failed. */
+  /** The verdict, or how a pair failed. It is `incomplete` if the run has nothing worse than gaps, whether or not they fail it. */
   readonly outcome: 'passed' | 'failed' | 'incomplete' | 'reproduced' | 'not-reproduced' | 'not-remedied';
   /** For a scenario with a `remedy`: the cause of the outcome, and the run with the remedy. */
   readonly reason?: string;
   readonly remedy?: ScenarioResult & { readonly changes: readonly string[] };
   /** Why the run has not tested what it should, such as a selector that never matched. */
   readonly untested?: readonly string[];
+  /** Present if only gaps fail the run. It is the value of `expect.accept` that accepts them too. */
+  readonly accept?: readonly string[];
   /** Whether each part of the scenario took effect. An expectation does if the run could have violated it. */
   readonly effects?: readonly {
     readonly kind: 'step' | 'behaviour' | 'workload' | 'expectation';
@@ -270,9 +274,8 @@ export async function sweepScenario(
 }
 
 /**
- * Simulates one seed, or with `seeds` a range of them, and rejects if one fails. The error's message has the
+ * Simulates one seed, or with `seeds` a range of them, and rejects if one fails or the test is incomplete. The error's message has the
  * seed, the violations and how to replay the run, and its `result` is that run's `ScenarioResult`.
- * Without `failOn`, `failOnGaps` or `expect.complete`, an incomplete test causes a process warning.
  */
 export async function assertScenario(
   scenario: string | ScenarioDefinition,
@@ -284,21 +287,17 @@ export async function assertScenario(
   let report: (TimedReport & RunOutcome) | undefined;
   if (options.seeds === undefined) report = await prepared.run(options.seed ?? 1);
   else {
-    const { failed, untested, reproduced } = await prepared.sweep({ ...options, failFast: true });
-    // Every seed shows the gaps of a sweep, or why no seed reproduced an outage.
-    const first = typeof options.seeds === 'number' ? 1 : options.seeds.from;
-    report =
-      failed[0] ?? (untested !== undefined || reproduced === 0 ? await prepared.run(first) : undefined);
-  }
-  if (
-    report?.verdict === 'passed' &&
-    report.untested !== undefined &&
-    (options.failOn ?? options.failOnGaps) === undefined
-  )
-    process.emitWarning(`scenario ${report.scenario} is incomplete: ${report.untested.join('; ')}`, {
-      type: 'ScenarioWarning',
-      detail: "Set failOnGaps to 'all' to fail, or to 'none' to accept this.",
+    const { failed, verdict, outcome, untested, accept } = await prepared.sweep({
+      ...options,
+      failFast: true,
     });
+    [report] = failed;
+    if (report === undefined && verdict === 'failed') {
+      // No single seed has failed, so the first one stands for the sweep.
+      const first = await prepared.run(typeof options.seeds === 'number' ? 1 : options.seeds.from);
+      report = { ...first, verdict, outcome, ...(untested && { untested }), ...(accept && { accept }) };
+    }
+  }
   if (report?.verdict !== 'failed') return;
   const error = new Error(prepared.describeFailure(report));
   throw Object.defineProperties(error, {
@@ -328,6 +327,7 @@ function resultOf({
   points: _points,
   branches: _branches,
   probes: _probes,
+  gaps: _gaps,
   remedy,
   ...result
 }: TimedReport & RunOutcome): ScenarioResult {

@@ -29,8 +29,15 @@ import {
   selectRun,
   sourceText,
 } from './source.ts';
-import { failLevels, gapLevels, type FailFlags, type Thresholds } from '../search/fail-on.ts';
-import { scenarioThresholds, SweepOutcome, withOutcome, type RunOutcome } from './run-outcome.ts';
+import { failLevels, gapLevels, thresholdsOf, type FailFlags } from '../search/fail-on.ts';
+import {
+  acceptLines,
+  scenarioThresholds,
+  SweepOutcome,
+  withOutcome,
+  type RunOutcome,
+  type ScenarioThresholds,
+} from './run-outcome.ts';
 
 interface Options extends FailFlags {
   readonly checkDeterminism?: boolean;
@@ -63,7 +70,7 @@ export class LibraryScenario {
   /** The extension objects, by the text that stands for them in the scenario. */
   readonly #objects = new Map<string, Extension>();
   readonly #parsed: Scenario;
-  readonly #thresholds: Thresholds;
+  readonly #thresholds: ScenarioThresholds;
   readonly #raw: () => RawScenario;
 
   /** @throws UserError if the scenario is missing or invalid */
@@ -137,7 +144,9 @@ export class LibraryScenario {
 
   async shrink(seed: number, runsMax: number) {
     checkInteger('runsMax', runsMax, 1);
-    const { only: _, ...options } = { ...this.#options, baseDirectory: this.#directory };
+    // Removing a part opens gaps, so a gap counts as the failure only if the caller asks for that.
+    const { gaps: failOnGaps } = thresholdsOf(this.#options, 'none');
+    const { only: _, ...options } = { ...this.#options, failOnGaps, baseDirectory: this.#directory };
     const { remedy: _remedy, ...original } = this.#raw();
     const run = async (raw: RawScenario): Promise<TimedReport> =>
       await new LibraryScenario(this.#withObjects(raw), options).run(seed);
@@ -153,9 +162,10 @@ export class LibraryScenario {
     const { scenario, seed, outcome, reason, remedy } = report;
     const lines = [
       remedy === undefined
-        ? `scenario ${scenario} failed with seed ${seed}`
+        ? `scenario ${scenario} ${outcome === 'incomplete' ? 'was incomplete' : 'failed'} with seed ${seed}`
         : `scenario ${scenario} was ${outcome.replace('-', ' ')} with seed ${seed}: ${reason}`,
       ...violationLines(remedy?.verdict === 'failed' ? remedy : report).map(stripVTControlCharacters),
+      ...(report.untested ?? []).map((text) => `  not tested ${text}`),
       `  replay     runScenario(scenario, { seed: ${seed}, log: true })`,
     ];
     const file = this.#file();
@@ -164,7 +174,7 @@ export class LibraryScenario {
       lines.push(
         `  or run     ${invocation()} sim ${source.type === 'file' ? sourceText(source) : quoteArgument(file)} --seed ${seed}`,
       );
-    return lines.join('\n');
+    return [...lines, ...acceptLines(report)].join('\n');
   }
 
   /** Returns a file that the command line can run, or undefined if the scenario cannot be saved. */

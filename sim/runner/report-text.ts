@@ -21,7 +21,7 @@ import { linkText, type ChainLink } from '../scenario/chain/link.ts';
 import { loadText } from '../cluster/load/load-tally.ts';
 import { isGap, type ItemEffect } from '../scenario/effects.ts';
 import type { Paired } from '../scenario/remedy/pair.ts';
-import { passingGapsLine, type RunOutcome } from './run-outcome.ts';
+import { acceptLines, type RunOutcome } from './run-outcome.ts';
 
 /**
  * A swarm sweep with fewer seeds of a scope may miss its probes at random, so it is not required to hit them.
@@ -38,7 +38,7 @@ export function renderRuns<R extends Pick<TimedReport, 'scenario' | 'seed' | 've
   render: (run: R, title?: string) => string,
 ): string {
   const { remedy, violations, outcome, reason } = report;
-  if (remedy === undefined) return `${render(report)}\n${passingGapsLine(report)}`;
+  if (remedy === undefined) return [render(report), ...acceptLines(report), ''].join('\n');
   const verdict = `${pairText(outcome)}  ${report.scenario}, seed ${report.seed}: ${reason}`;
   return [
     render(report, `without the remedy: ${violations.length > 0 ? 'failed' : 'no outage'}`),
@@ -47,11 +47,13 @@ export function renderRuns<R extends Pick<TimedReport, 'scenario' | 'seed' | 've
     '',
     verdict,
     ...changeLines(remedy.changes),
+    ...acceptLines(report),
     '',
   ].join('\n');
 }
 
 function pairText(outcome: RunOutcome['outcome']): string {
+  if (outcome === 'incomplete') return stdoutColors.yellow('! incomplete');
   return outcome === 'reproduced'
     ? stdoutColors.green('✔ reproduced')
     : stdoutColors.red(`✘ ${outcome.replace('-', ' ')}`);
@@ -94,7 +96,7 @@ export function renderRun(scenario: Pick<Scenario, 'name'>, report: TimedReport,
   return lines.join('\n');
 }
 
-export function verdictText(report: Pick<TimedReport, 'verdict' | 'untested'>): string {
+export function verdictText(report: Parameters<typeof shownVerdict>[0]): string {
   const verdict = shownVerdict(report);
   if (verdict === 'incomplete') return stdoutColors.yellow('! incomplete');
   return verdict === 'passed' ? stdoutColors.green('✔ passed') : stdoutColors.red('✘ failed');
@@ -116,14 +118,15 @@ export function renderSweep(
       ...(details ? detailLines(report) : []),
       ...labelled('notice', report.notices),
       ...renderFailures(source, report),
+      ...acceptLines(report),
       '',
     ].join('\n');
   }
   const missed = missedProbes(report, source);
   const [success, outcome] =
-    report.untested === undefined
-      ? [stdoutColors.green('✔'), 'passed']
-      : [stdoutColors.yellow('!'), 'were incomplete'];
+    report.outcome === 'incomplete'
+      ? [`${stdoutColors.yellow('! incomplete')} `, 'had no violation']
+      : [stdoutColors.green('✔'), 'passed'];
   const mark = report.outcome !== 'failed' && missed.length === 0 ? success : stdoutColors.red('✘');
   const name =
     source.type === 'file'
@@ -148,7 +151,7 @@ export function renderSweep(
   for (const { name: probe, about } of missed)
     lines.push(stdoutColors.red(`✘ probe not hit in ${seeds} seeds: ${probe}: ${about}`));
   lines.push(...renderFailures(source, report, isInterrupted ? report.failed.length : failuresShownMax));
-  return `${lines.join('\n')}\n`;
+  return [...lines, ...acceptLines(report), ''].join('\n');
 }
 
 function differenceLines({
@@ -226,14 +229,15 @@ export function missedProbes(
     .filter(({ name }) => seen[name]!.runs === 0);
 }
 
-/** Formats what led to the first violation, and then the violations. */
+/** Formats what led to the first violation, and then the violations. `effectLines` has those of gaps. */
 export function violationLines({
   violations,
   chain = [],
-}: Pick<TimedReport, 'violations' | 'chain'>): readonly string[] {
+  untested = [],
+}: Pick<TimedReport, 'violations' | 'chain' | 'untested'>): readonly string[] {
   return [
     ...labelled('chain', chain.filter(({ kind }) => kind !== 'violation').map(linkLine)),
-    ...violatedLines(violations),
+    ...violatedLines(violations.filter(({ message }) => !untested.includes(message))),
   ];
 }
 
@@ -244,11 +248,11 @@ function linkLine(link: ChainLink): string {
 /** Formats each violation with its time and the objects and operations involved. */
 function violatedLines(violations: TimedReport['violations']): readonly string[] {
   return violations.flatMap(
-    ({ checker, setting, atMillis, where, message, requirement, objects = [], operations = [] }) => {
+    ({ checker, atMillis, where, message, requirement, objects = [], operations = [] }) => {
       const place = where === undefined ? '' : ` on ${where}`;
       return [
         stdoutColors.red(
-          `  violated   ${setting ?? currentName('checkers', checker)} at ${secondsText(atMillis, 3)}${place}: ${message}`,
+          `  violated   ${currentName('checkers', checker)} at ${secondsText(atMillis, 3)}${place}: ${message}`,
         ),
         ...labelled('requires', requirement === undefined ? [] : [requirement]),
         ...labelled('objects', objects.length === 0 ? [] : [objects.join(', ')]),

@@ -1,10 +1,9 @@
 /** Applies `--fail-on`, `--fail-on-gaps` and `expect.complete` to the runs of a scenario. */
 
-import { isGap } from '../scenario/effects.ts';
+import type { Gap } from '../scenario/gaps.ts';
 import { pairVerdictOf, type Paired, type PairVerdict } from '../scenario/remedy/pair.ts';
 import type { RunDefault, RunDifference, SimulationReport } from '../scenario/report.ts';
 import {
-  passingGapsText,
   decideOutcome,
   reaches,
   thresholdsOf,
@@ -12,12 +11,14 @@ import {
   type Outcome,
   type Thresholds,
 } from '../search/fail-on.ts';
+import type { ScenarioSource } from './source.ts';
 
 type SingleRun = Pick<
   SimulationReport,
   | 'verdict'
   | 'violations'
   | 'untested'
+  | 'gaps'
   | 'differences'
   | 'defaults'
   | 'effects'
@@ -30,31 +31,48 @@ type Run = Paired<SingleRun>;
 export interface RunOutcome {
   readonly outcome: Outcome | PairVerdict['outcome'];
   readonly reason?: string;
+  /** Present if only gaps fail the test. It is the value of `expect.accept` that accepts them too. */
+  readonly accept?: readonly string[];
 }
 
-/** Only `failOnGaps` overrides the scenario's own demand. Every gap of a scenario counts as major. */
+export interface ScenarioThresholds extends Thresholds {
+  /** The scenario's `expect.accept`. */
+  readonly accepted: readonly string[];
+}
+
+/** Every gap of a scenario counts as major. */
 export function scenarioThresholds(
   flags: FailFlags,
-  { expect, remedy }: { readonly expect?: { readonly complete?: boolean }; readonly remedy?: unknown },
-): Thresholds {
-  const failOnGaps =
-    flags.failOnGaps ?? (expect?.complete === true || remedy !== undefined ? 'all' : undefined);
-  const { severity, gaps } = thresholdsOf({ failOn: flags.failOn, failOnGaps }, 'none');
-  const isOfFile = expect?.complete === true && flags.failOnGaps === undefined;
-  return { severity, gaps: gaps === 'none' ? gaps : 'all', ...(isOfFile && { gapSetting: 'complete' }) };
+  { expect }: { readonly expect?: { readonly complete?: boolean; readonly accept?: readonly string[] } },
+): ScenarioThresholds {
+  const { severity, gaps } = thresholdsOf(flags, expect?.complete === false ? 'none' : 'all');
+  return { severity, gaps: gaps === 'none' ? gaps : 'all', accepted: expect?.accept ?? [] };
 }
 
-/** Reports whether an outcome means exit code 1. */
-export function isFailure({ outcome }: RunOutcome): boolean {
-  return ['failed', 'not-reproduced', 'not-remedied'].includes(outcome);
+/** The swarm generates steps at random, so its scenarios do not have to be complete. */
+export function sourceThresholds(
+  source: ScenarioSource,
+  flags: FailFlags,
+  scenario: Parameters<typeof scenarioThresholds>[1],
+): ScenarioThresholds {
+  return scenarioThresholds(flags, source.type === 'swarm' ? { expect: { complete: false } } : scenario);
 }
 
-/** Returns the last line of a run or a sweep whose gaps did not fail it, and otherwise ''. */
-export function passingGapsLine({ outcome }: RunOutcome): string {
-  return outcome === 'incomplete' ? `incomplete: ${passingGapsText}\n` : '';
+/** Returns the lines that end the report of a test which fails only for its gaps. */
+export function acceptLines({ accept }: Pick<RunOutcome, 'accept'>): readonly string[] {
+  if (accept === undefined) return [];
+  return [
+    'Not everything was tested. Close the gaps, or accept them with this line in `expect`:',
+    `  accept: [${accept.map((entry) => JSON.stringify(entry)).join(', ')}]`,
+  ];
 }
 
-export function withOutcome<T extends Run>(run: T, thresholds: Thresholds): T & RunOutcome {
+function acceptField(gaps: readonly Gap[], thresholds: ScenarioThresholds): Pick<RunOutcome, 'accept'> {
+  if (thresholds.gaps === 'none') return {};
+  return { accept: [...new Set([...thresholds.accepted, ...gaps.map(({ name }) => name)])] };
+}
+
+export function withOutcome<T extends Run>(run: T, thresholds: ScenarioThresholds): T & RunOutcome {
   if (run.remedy === undefined) return withOwnOutcome(run, thresholds);
   const { isFatal: _, ...decided } = withPairOutcome(run, run.remedy, thresholds);
   return { ...run, ...decided };
@@ -65,18 +83,30 @@ export function published<T extends Run & RunOutcome>(run: T) {
   return run.outcome === 'reproduced' ? { ...run, verdict: run.outcome } : run;
 }
 
-function withPairOutcome(first: SingleRun, second: NonNullable<Run['remedy']>, thresholds: Thresholds) {
+function withPairOutcome(
+  first: SingleRun,
+  second: NonNullable<Run['remedy']>,
+  thresholds: ScenarioThresholds,
+) {
   const remedy = withOwnOutcome(second, { ...thresholds, gaps: 'none' });
   const { untested: _, ...accepted } = remedy;
   const decided = pairVerdictOf(first, thresholds.gaps === 'none' ? accepted : remedy);
-  return { ...decided, verdict: decided.outcome === 'reproduced' ? 'passed' : 'failed', remedy } as const;
+  return {
+    ...decided,
+    verdict: decided.outcome === 'reproduced' ? 'passed' : 'failed',
+    ...(decided.outcome === 'incomplete' && acceptField(second.gaps ?? [], thresholds)),
+    remedy,
+  } as const;
 }
 
-/** In a run that has passed, each warning or gap that reaches a threshold becomes a violation of `fail-on`. */
+/**
+ * In a run that has passed, each warning or gap that reaches a threshold becomes a violation of `fail-on`, so
+ * that a run fails exactly if it has violations.
+ */
 function withOwnOutcome<T extends SingleRun>(
   run: T,
-  thresholds: Thresholds,
-): T & { readonly outcome: Outcome } {
+  thresholds: ScenarioThresholds,
+): T & RunOutcome & { readonly outcome: Outcome } {
   const { causes = [], untested = [], simulatedMillis: atMillis } = run;
   const { verdict, outcome } = decideOutcome(
     run.verdict === 'failed' ? ['error'] : causes.map(() => 'warning'),
@@ -88,32 +118,33 @@ function withOwnOutcome<T extends SingleRun>(
     ...(reaches('warning', thresholds.severity) ? causes.map(({ cause }) => cause) : []),
     ...(thresholds.gaps === 'none' ? [] : untested),
   ];
-  const violations = messages.map((message) => ({
-    checker: 'fail-on',
-    ...(thresholds.gapSetting !== undefined &&
-      untested.includes(message) && { setting: thresholds.gapSetting }),
-    atMillis,
-    message,
-  }));
-  return { ...run, verdict, outcome, violations };
+  const violations = messages.map((message) => ({ checker: 'fail-on', atMillis, message }));
+  return {
+    ...run,
+    verdict,
+    outcome,
+    violations,
+    ...(outcome === 'incomplete' && acceptField(run.gaps ?? [], thresholds)),
+  };
 }
 
 /**
- * A sweep is incomplete if all its runs have the same gap, or if a difference from a real cluster hid a failure in
- * one. No single run fails for a gap. A pair is reproduced if one seed reproduces it and no seed fails with the
- * remedy, because an outage may need a race.
+ * A sweep is incomplete if a part of the scenario had no effect in any run, or if one run has another gap. No single
+ * run fails for a gap. A pair is reproduced if one seed reproduces it and no seed fails with the remedy, because an
+ * outage may need a race.
  */
 export class SweepOutcome {
-  readonly #thresholds: Thresholds;
-  /** The gaps of all runs so far, by their item's index or else by their text. */
-  #gaps: ReadonlyMap<number | string, string> | undefined;
+  readonly #thresholds: ScenarioThresholds;
+  /** Each gap by its name, from the lowest seed, with the number of runs that had it. */
+  readonly #gaps = new Map<string, Gap & { readonly seed: number; readonly runs: number }>();
+  #runs = 0;
   /** Each difference with its lowest seed. */
   readonly #differences = new Map<string, RunDifference & { readonly seed: number }>();
   /** The defaults on which any run depended, by their text. */
   readonly #defaults = new Map<string, RunDefault>();
   #hasFailed = false;
   /** The seed that decides the outcome of a pair. */
-  #pair: (PairVerdict & { readonly seed: number }) | undefined;
+  #pair: (PairVerdict & RunOutcome & { readonly seed: number }) | undefined;
   #reproduced = 0;
   #changes: readonly string[] = [];
 
@@ -125,7 +156,7 @@ export class SweepOutcome {
     if (run.remedy !== undefined) {
       const decided = { ...withPairOutcome(run, run.remedy, this.#thresholds), seed: run.seed };
       const rank = ({ isFatal, outcome }: PairVerdict): number =>
-        isFatal ? 3 : ['not-reproduced', 'not-remedied', 'reproduced'].indexOf(outcome);
+        isFatal ? 3 : ['not-reproduced', 'incomplete', 'reproduced'].indexOf(outcome);
       if (this.#pair === undefined || (rank(decided) - rank(this.#pair) || this.#pair.seed - run.seed) > 0)
         this.#pair = decided;
       if (decided.outcome === 'reproduced') this.#reproduced++;
@@ -133,11 +164,12 @@ export class SweepOutcome {
       const { isFatal, ...fields } = decided;
       return { ...run, ...fields, verdict: isFatal ? 'failed' : 'passed' };
     }
-    const { untested = [], effects = [] } = run;
-    // The reason why an item had no effect can differ between seeds.
-    const items = effects.flatMap((one, i) => (isGap(one) ? i : []));
-    const gaps = new Map(untested.map((text, i) => [items[i] ?? text, text]));
-    this.#gaps = new Map([...(this.#gaps ?? gaps)].filter(([key]) => gaps.has(key)));
+    this.#runs++;
+    for (const [name, gap] of new Map(run.gaps?.map((one) => [one.name, one]))) {
+      const known = this.#gaps.get(name);
+      const first = known !== undefined && known.seed < run.seed ? known : { ...gap, seed: run.seed };
+      this.#gaps.set(name, { ...first, runs: (known?.runs ?? 0) + 1 });
+    }
     for (const one of run.differences ?? []) {
       const known = this.#differences.get(one.name);
       if (known === undefined || run.seed < known.seed)
@@ -150,6 +182,8 @@ export class SweepOutcome {
   }
 
   result(): RunOutcome & {
+    /** `failed` if the exit code is 1. */
+    readonly verdict: 'passed' | 'failed' | 'reproduced';
     readonly untested?: readonly string[];
     readonly differences?: readonly RunDifference[];
     readonly defaults?: readonly RunDefault[];
@@ -157,9 +191,11 @@ export class SweepOutcome {
     readonly changes?: readonly string[];
   } {
     if (this.#pair !== undefined) {
-      const { outcome, reason, seed } = this.#pair;
+      const { outcome, reason, seed, accept } = this.#pair;
       return {
+        verdict: outcome === 'reproduced' ? outcome : 'failed',
         outcome,
+        ...(accept && { accept }),
         reason: `seed ${seed}: ${reason}`,
         reproduced: this.#reproduced,
         changes: this.#changes,
@@ -167,11 +203,21 @@ export class SweepOutcome {
     }
     const differences = [...this.#differences.keys()].toSorted().map((name) => this.#differences.get(name)!);
     const defaults = [...this.#defaults.keys()].toSorted().map((text) => this.#defaults.get(text)!);
-    const untested = [...new Set(this.#gaps?.values())];
-    const gaps = { hasGap: untested.length > 0 };
-    const { outcome } = decideOutcome(this.#hasFailed ? ['error'] : [], gaps, this.#thresholds);
+    const gaps = [...this.#gaps.keys()]
+      .toSorted()
+      .map((name) => this.#gaps.get(name)!)
+      .filter(({ isIdle, runs }) => isIdle !== true || runs === this.#runs);
+    const untested = gaps.map(({ text, seed, runs }) =>
+      runs === this.#runs ? text : `seed ${seed}: ${text}`,
+    );
+    const decided = decideOutcome(
+      this.#hasFailed ? ['error'] : [],
+      { hasGap: gaps.length > 0 },
+      this.#thresholds,
+    );
     return {
-      outcome,
+      ...decided,
+      ...(decided.outcome === 'incomplete' && acceptField(gaps, this.#thresholds)),
       ...(untested.length > 0 && { untested }),
       ...(differences.length > 0 && { differences }),
       ...(defaults.length > 0 && { defaults }),

@@ -139,7 +139,11 @@ function selectPlainSource(
 }
 
 /** Returns the command-line argument that selects the source. */
-export function sourceText(source: ScenarioSource): string {
+export function sourceText(
+  source:
+    | Exclude<ScenarioSource, { type: 'application' }>
+    | Omit<Extract<ScenarioSource, { type: 'application' }>, 'application'>,
+): string {
   const policy = source.policy === undefined ? '' : ` --policy ${quoteArgument(source.policy)}`;
   const overrides =
     policy + replaceFlagsText(source) + (source.only === undefined ? '' : ` --only ${source.only}`);

@@ -13,8 +13,7 @@ import { seedCount, type Seeds } from './seeds.ts';
 import type { ScenarioSource } from './source.ts';
 import { Progress } from './sweep-progress.ts';
 import { scopeOf, type SwarmScope } from '../search/swarm/scopes.ts';
-import type { Thresholds } from '../search/fail-on.ts';
-import { SweepOutcome } from './run-outcome.ts';
+import { SweepOutcome, type ScenarioThresholds } from './run-outcome.ts';
 
 export interface SweepOptions {
   readonly source: ScenarioSource;
@@ -27,7 +26,7 @@ export interface SweepOptions {
   readonly millisMax: number | undefined;
   /** No seed is started after the first failure. */
   readonly failFast?: boolean;
-  readonly thresholds?: Thresholds;
+  readonly thresholds?: ScenarioThresholds;
   /** When this resolves, the sweep returns the seeds that have finished. The caller must then exit. */
   readonly interruption?: Promise<void>;
   /** Called with the report of each run, in order of completion. */
@@ -165,7 +164,7 @@ class Totals {
     for (const notice of notices) if (this.#notices.size < noticesMax) this.#notices.add(notice);
   }
 
-  report(cpuMillis: number, realMillis: number): Omit<SweepReport, 'outcome'> {
+  report(cpuMillis: number, realMillis: number): Omit<SweepReport, 'verdict' | 'outcome'> {
     return {
       seeds: this.seeds,
       passed: this.seeds - this.failures,

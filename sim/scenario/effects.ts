@@ -55,6 +55,10 @@ export function isGap({ tookEffect, isOptional }: ItemEffect): boolean {
 }
 
 /** Describes an item without effect, for the report's `untested`. */
-export function gapText(file: string, { kind, name, line, reason }: ItemEffect): string {
-  return `${file}:${line}: ${name} ${kind === 'expectation' ? 'was not exercised' : 'had no effect'}: ${reason}`;
+export function gapText(file: string, item: ItemEffect): string {
+  return `${file}:${item.line}: ${item.name} ${noEffectText(item)}: ${item.reason}`;
+}
+
+export function noEffectText({ kind }: Item): string {
+  return kind === 'expectation' ? 'was not exercised' : 'had no effect';
 }

@@ -171,7 +171,7 @@ export function readExpectations(
     written,
     checksEffects: raw.effects !== false,
     bounds: raw.bounds ?? {},
-    complete: raw.complete ?? false,
+    complete: raw.complete ?? true,
     accept: raw.accept ?? [],
     responseMillisMax:
       raw.bounds?.['longest-outage'] === undefined || raw.bounds.latency !== undefined

@@ -9,6 +9,7 @@ import { ExtensionError } from './extensions/adapters.ts';
 import { GuestError } from '../cluster/guests/guest-error.ts';
 import type { GuestReport } from '../cluster/guests/guest-report.ts';
 import type { ItemEffect } from './effects.ts';
+import type { Gap } from './gaps.ts';
 import type { ChainLink } from './chain/link.ts';
 import type { ApiLoadReport } from '../cluster/load/load-tally.ts';
 
@@ -40,6 +41,8 @@ export interface SimulationReport extends ApplicationReport {
   readonly verdict: 'passed' | 'failed';
   /** Why a run without violations has not tested what it should. It is then shown as incomplete. */
   readonly untested?: readonly string[];
+  /** The entries of `untested` with their names. */
+  readonly gaps?: readonly Gap[];
   readonly differences?: readonly RunDifference[];
   readonly defaults?: readonly RunDefault[];
   /** Each step, behaviour, workload and expectation of the scenario file. Absent with `effects: false`. */

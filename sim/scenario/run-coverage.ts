@@ -1,25 +1,33 @@
 import type { Checker, Violation } from '../cluster/observations.ts';
-import { outcomesOf, type SimulationReport } from './report.ts';
+import { outcomesOf, type RunDifference, type SimulationReport } from './report.ts';
 import type { Scenario } from './scenario.ts';
-import { gapText, isGap, type ItemEffect } from './effects.ts';
+import type { ItemEffect } from './effects.ts';
+import { accepts, gapOf, isAccepted, itemGaps, openGapFields, type Gap } from './gaps.ts';
 
-/** Returns the outcomes of a simulated run, and what it has not tested. */
+/** Returns the outcomes of a simulated run, and what it has not tested. An accepted gap is only a difference. */
 export function coverageOf(
   checkers: readonly Checker[],
   violations: readonly Violation[],
   emptySelections: ReadonlyMap<string, string>,
   { expect, timeline, workload, manifests, guests, file }: Scenario,
-  { effects, gaps }: { readonly effects: readonly ItemEffect[] | undefined; readonly gaps: Iterable<string> },
-): Pick<SimulationReport, 'checkers' | 'untested' | 'effects'> {
+  {
+    effects,
+    gaps,
+    differences = [],
+  }: {
+    readonly effects: readonly ItemEffect[] | undefined;
+    readonly gaps: readonly Gap[];
+    readonly differences?: readonly RunDifference[];
+  },
+): Pick<SimulationReport, 'checkers' | 'untested' | 'gaps' | 'effects' | 'differences'> {
   const outcomes = outcomesOf(checkers, violations, emptySelections);
-  // A sweep relies on this order to find the item of a gap.
-  const untested = [
-    ...(effects ?? []).filter(isGap).map((one) => gapText(file, one)),
-    ...(expect.checksEffects ? gaps : []),
-  ];
+  const ofItems = itemGaps(file, effects ?? []);
+  // The text of a report relies on the gaps of the items being first.
+  const all = [...ofItems.values(), ...(expect.checksEffects ? gaps : [])];
+  const addIdle = (text: string): void => void all.push({ ...gapOf(text), isIdle: true });
   if (effects === undefined)
     for (const [name, selector] of emptySelections)
-      untested.push(`${name}: ${selector} never matched an object; check it against the manifests`);
+      addIdle(`${name}: ${selector} never matched an object; check it against the manifests`);
   const hasExpectation =
     expect.finally.length > 0 ||
     expect.livenessMillis !== undefined ||
@@ -28,9 +36,7 @@ export function coverageOf(
     workload.service !== undefined ||
     timeline.some(({ trigger }) => trigger.type === 'when');
   if (!hasExpectation && !Object.values(outcomes).includes('held'))
-    untested.push(
-      'no check was exercised; add checks to `expect`, and a workload or objects that exercise them',
-    );
+    addIdle('no check was exercised; add checks to `expect`, and a workload or objects that exercise them');
   // The default checkers hold on any idle cluster.
   else if (
     !hasExpectation &&
@@ -44,10 +50,22 @@ export function coverageOf(
       expect.extensionCheckers,
     ].every(({ length }) => length === 0)
   )
-    untested.push('the cluster was idle; add a workload, objects or a timeline');
+    addIdle('the cluster was idle; add a workload, objects or a timeline');
+  const acceptances = expect.accept.map((entry) => {
+    const texts = all.filter((gap) => accepts(entry, gap)).map(({ text }) => text);
+    return {
+      name: `accept ${entry}`,
+      text: `accepted "${entry}": ${texts.join('; ') || 'this run has no such gap'}`,
+    };
+  });
+  const withAcceptance = (item: ItemEffect): ItemEffect => {
+    const gap = ofItems.get(item);
+    return gap !== undefined && isAccepted(gap, expect.accept) ? { ...item, isOptional: true } : item;
+  };
   return {
+    ...(differences.length + acceptances.length > 0 && { differences: [...differences, ...acceptances] }),
     checkers: outcomes,
-    ...(effects && { effects }),
-    ...(violations.length === 0 && untested.length > 0 && { untested }),
+    ...(effects && { effects: effects.map(withAcceptance) }),
+    ...(violations.length === 0 && openGapFields(all, expect.accept)),
   };
 }

@@ -17,6 +17,7 @@ import type { ApplicationReport } from '../cluster/service-report.ts';
 import { secondsText } from '../engine/core/seconds-text.ts';
 import type { Host } from '../engine/host.ts';
 import { nodeAutoscalers } from '../cluster/pools/pod-rules.ts';
+import { gapOf, type Gap } from './gaps.ts';
 import type { RunDifference } from './report.ts';
 import type { Scenario } from './scenario.ts';
 
@@ -61,27 +62,22 @@ const unmeasured: Readonly<Record<string, (run: FinishedRun) => string | false>>
 /** These can hide the very failure that a scenario tests. */
 const hidingDifferences = new Set(['pod-cidrs', 'program-egress', 'late-responses']);
 
-/** Returns the gaps of a run apart from those of its items. One that `expect.accept` names is only a difference. */
+/** Returns the gaps of a run apart from those of its items. */
 export function differencesAndGaps(run: FinishedRun): {
   readonly differences: readonly RunDifference[];
-  readonly gaps: readonly string[];
+  readonly gaps: readonly Gap[];
 } {
   const { scenario, state } = run;
-  const { accept } = scenario.expect;
   const found = Object.entries(unmeasured).flatMap(([name, check]) => {
     const text = scenario.expect.checksEffects && check(run);
     return text === false ? [] : { name, text };
   });
   const hiding = found.filter(({ name }) => hidingDifferences.has(name));
-  const gaps = [...scenario.gaps, ...state.gaps, ...hiding.map(({ name, text }) => `${name}: ${text}`)];
-  const accepted = accept.map((part) => ({
-    name: `accept ${part}`,
-    text: `accepted "${part}": ${gaps.filter((gap) => gap.includes(part)).join('; ') || 'this run has no such gap'}`,
-  }));
-  return {
-    differences: [...found, ...accepted],
-    gaps: gaps.filter((gap) => !accept.some((part) => gap.includes(part))),
-  };
+  const gaps = [
+    ...[...scenario.gaps, ...state.gaps].map((text) => gapOf(text, scenario.file)),
+    ...hiding.map(({ name, text }) => ({ name, text: `${name}: ${text}` })),
+  ];
+  return { differences: found, gaps };
 }
 
 /** A response within the client's timeout is a success, even if the Service was silent for longer than the bound. */

@@ -173,7 +173,7 @@ export interface Expectations {
   readonly faultyMinorityMillis?: number | undefined;
   /** Whether an incomplete run or sweep fails. */
   readonly complete: boolean;
-  /** A gap whose text contains one of these does not make a run incomplete. */
+  /** A gap that has one of these as its name or in its text does not make a run incomplete. */
   readonly accept: readonly string[];
   /** The `longest-outage`, which a slower response would hide. Infinity without it, or with a bound on latency. */
   readonly responseMillisMax: number;

@@ -1,9 +1,14 @@
 import type { SimulationReport } from './report.ts';
 
-/** Returns the word that reports show for a run. */
+/** Returns the word that reports show for a run. `outcome` is present once the gaps have decided the verdict. */
 export function shownVerdict({
   verdict,
   untested,
-}: Pick<SimulationReport, 'verdict' | 'untested'>): 'passed' | 'failed' | 'incomplete' {
-  return verdict === 'passed' && untested !== undefined ? 'incomplete' : verdict;
+  outcome,
+}: Pick<SimulationReport, 'verdict' | 'untested'> & {
+  readonly outcome?: string;
+}): 'passed' | 'failed' | 'incomplete' {
+  return outcome === 'incomplete' || (verdict === 'passed' && untested !== undefined)
+    ? 'incomplete'
+    : verdict;
 }

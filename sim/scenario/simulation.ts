@@ -309,12 +309,12 @@ class Simulation {
       seed: this.#seed,
       verdict: violations.length === 0 ? 'passed' : 'failed',
       violations,
-      ...(differences.length > 0 && { differences }),
       ...(defaults.length > 0 && { defaults }),
       ...(chain && { chain }),
       ...coverageOf(this.#checkers, violations, this.#expectations.emptySelections, this.#scenario, {
         effects: this.#reaction && this.#effects(application),
         gaps,
+        differences,
       }),
       simulatedMillis: result.nowMillis,
       events: result.events,

@@ -16,20 +16,17 @@ export interface FailFlags {
   readonly failOnGaps?: GapLevel | undefined;
 }
 
-/** What fails a test. Neither setting affects the other. */
+/** What fails a test. */
 export interface Thresholds {
-  /** The key of the scenario that set `gaps`, if no flag did. */
-  readonly gapSetting?: string;
   readonly severity: Severity;
   readonly gaps: GapLevel;
 }
 
-/** `defaultGaps` applies without any flag. `--fail-on` alone also sets the gaps, as it does in released versions. */
-export function thresholdsOf({ failOn, failOnGaps }: FailFlags, defaultGaps: GapLevel): Thresholds {
-  const implied = failOn === 'incomplete' ? 'all' : 'none';
+/** `defaultGaps` applies without `--fail-on-gaps`. `--fail-on` can only make it stricter. */
+export function thresholdsOf({ failOn, failOnGaps }: FailFlags, defaultGaps: GapLevel = 'all'): Thresholds {
   return {
     severity: reaches('warning', failOn ?? 'error') ? 'warning' : 'error',
-    gaps: failOnGaps ?? (failOn === undefined ? defaultGaps : implied),
+    gaps: failOnGaps ?? (failOn === 'incomplete' ? 'all' : defaultGaps),
   };
 }
 
@@ -43,11 +40,15 @@ export interface Gaps {
   readonly hasMajorGap?: boolean;
 }
 
+export function classifyGaps(gaps: readonly { readonly isMinor?: true }[]): Gaps {
+  return { hasGap: gaps.length > 0, hasMajorGap: gaps.some(({ isMinor }) => isMinor !== true) };
+}
+
 export function failsForGaps({ hasGap, hasMajorGap = false }: Gaps, level: GapLevel): boolean {
   return { none: false, major: hasMajorGap, all: hasGap }[level];
 }
 
-/** `verdict` is `failed` for exit code 1. A test that fails only at the level `major` remains `incomplete`. */
+/** `verdict` is `failed` for exit code 1. A test that fails only for its gaps has the outcome `incomplete`. */
 export function decideOutcome(
   severities: readonly Severity[],
   gaps: Gaps,
@@ -55,11 +56,8 @@ export function decideOutcome(
 ): { readonly verdict: 'passed' | 'failed'; readonly outcome: Outcome } {
   if (severities.some((one) => reaches(one, thresholds.severity)))
     return { verdict: 'failed', outcome: 'failed' };
-  if (failsForGaps(gaps, thresholds.gaps))
-    return { verdict: 'failed', outcome: thresholds.gaps === 'all' ? 'failed' : 'incomplete' };
-  return { verdict: 'passed', outcome: gaps.hasGap ? 'incomplete' : 'passed' };
+  return {
+    verdict: failsForGaps(gaps, thresholds.gaps) ? 'failed' : 'passed',
+    outcome: gaps.hasGap ? 'incomplete' : 'passed',
+  };
 }
-
-/** Ends the last line of a report whose gaps did not affect the exit code. */
-export const passingGapsText =
-  'not everything was tested, but the exit code is 0; to fail for gaps, use --fail-on-gaps all';

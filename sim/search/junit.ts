@@ -4,6 +4,8 @@
  * Invariant: the output is well-formed XML 1.0, whatever characters the names and messages have.
  */
 
+import { acceptCommandLines } from './accept-gaps.ts';
+
 export interface TestCase {
   readonly name: string;
   readonly outcome?: { readonly element: 'failure' | 'error' | 'skipped'; readonly message: string };
@@ -11,11 +13,21 @@ export interface TestCase {
 }
 
 /** Returns a test for the parts of a test that did not happen, if there are any. */
-export function completenessCases(gaps: readonly string[], isFailure: boolean): readonly TestCase[] {
+export function completenessCases(
+  gaps: readonly string[],
+  isFailure: boolean,
+  accept?: string,
+): readonly TestCase[] {
   const [message] = gaps;
   if (message === undefined) return [];
   const element = isFailure ? 'failure' : 'skipped';
-  return [{ name: 'the test is complete', outcome: { element, message }, lines: gaps }];
+  return [
+    {
+      name: 'the test is complete',
+      outcome: { element, message },
+      lines: [...gaps, ...acceptCommandLines(accept)],
+    },
+  ];
 }
 
 export function junitOf(cases: readonly TestCase[]): string {

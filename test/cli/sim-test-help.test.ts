@@ -31,7 +31,7 @@ const flagsIn = (text: string): string[] =>
 const controllerOnly =
   '--controller --changes --controller-arg --controller-env --image --service-account --native --ignore --settle --minutes --first-seed --continue --plan --only-changes';
 const applicationOnly =
-  '--from --since --service --group --complete --failover --max-outage --min-availability --max-lost-requests --max-downtime --load-balancer-delay --quorum --policy --zones --node-capacity --cache --baseline --write-baseline --write-behaviours --patch --skip-remedies --details --markdown --sarif --sarif-source';
+  '--from --since --service --group --complete --failover --max-outage --min-availability --max-lost-requests --max-downtime --load-balancer-delay --quorum --policy --zones --node-capacity --cache --write-baseline --write-behaviours --patch --skip-remedies --details --markdown --sarif --sarif-source';
 
 describe.each([
   ['an application', [], 'test --help', controllerOnly, 'requires --controller', '--details'],

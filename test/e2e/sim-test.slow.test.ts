@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
@@ -38,6 +38,34 @@ describe('drydock sim test', () => {
       report,
     );
   });
+
+  it('prints a command that accepts its gaps, and no error', () => {
+    const route = { apiVersion: 'networking.istio.io/v1', kind: 'VirtualService', metadata: { name: 'web' } };
+    mkdirSync(join(directory, 'app'));
+    writeFileSync(join(directory, 'app/web.yaml'), `${manifests}\n---\n${JSON.stringify(route)}`);
+    const inApp = (command: string) => spawnSync('sh', ['-c', `cd app && ${command}`], options);
+    const test = `node '${drydock}' sim test . ${small.join(' ')} --skip-remedies`;
+    const lenient = `${test} --max-outage 1m --max-lost-requests 9999`;
+    const { status, stdout } = inApp(`${lenient} --markdown ../summary.md`);
+    expect([status, stdout.trimEnd().split('\n').at(-1)]).toEqual([1, expect.stringContaining('incomplete')]);
+    const [command] = /node .* --accept untested\/VirtualService\/default\/web$/m.exec(stdout)!;
+    expect(readFileSync(join(directory, 'summary.md'), 'utf8')).toContain(command);
+    expect(inApp(command).status).toBe(0);
+    expect(inApp(`${lenient} --baseline accepted.yaml`).status).toBe(0);
+    expect(inApp(inApp(test).stdout.match(/node .* --accept .*/)![0]).status).toBe(1);
+  });
+
+  it.each([[[]], [['--seeds', '1..2']]])(
+    'prints a line that accepts the gaps of a scenario (%j)',
+    (flags) => {
+      const text = 'name: a\ncluster: {store: 1}\nduration: 1s\nexpect:\n';
+      writeFileSync(join(directory, 'idle.yaml'), `${text}  always: []\n`);
+      const { status, stdout } = sim(['idle.yaml', ...flags]);
+      expect([status, stdout]).toEqual([1, expect.stringMatching(/^\S*! incomplete/)]);
+      writeFileSync(join(directory, 'app.yaml'), `# Moved.\n${text}${stdout.trimEnd().split('\n').at(-1)}\n`);
+      expect(sim([join(directory, 'app.yaml'), ...flags]).status).toBe(0);
+    },
+  );
 
   it('saves a scenario that does not need the piped input', () => {
     const before = readdirSync(directory);

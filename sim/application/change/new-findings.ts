@@ -57,8 +57,19 @@ export function seedsToCompare({ findings, untested }: Results, all: readonly nu
   const needsAll =
     !open.some(({ stall }) => stall === 'start' || stall === 'response') &&
     (open.some(({ severity, cause }) => severity === 'error' && cause !== 'apply-rejected') ||
-      untested.some(({ id, isAccepted }) => id !== undefined && isAccepted !== true));
-  return [...open.map(({ seed }) => seed!), ...(needsAll ? all : [])];
+      untested.some(
+        ({ topic, isGap, isAccepted }) => isGap && dependsOnAllRuns(topic) && isAccepted !== true,
+      ));
+  const hasGap = untested.some(({ isGap, isAccepted }) => isGap && isAccepted !== true);
+  return [
+    ...open.map(({ seed }) => seed!),
+    ...all.slice(0, needsAll ? undefined : Number(hasGap && open.length === 0)),
+  ];
+}
+
+/** Reports whether any run may still close a gap of this topic. One run shows those of the others. */
+export function dependsOnAllRuns(topic: Untested['topic']): boolean {
+  return topic !== 'service' && topic !== 'everything';
 }
 
 function gapKey({ id, text }: Untested): string {

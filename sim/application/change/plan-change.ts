@@ -35,9 +35,9 @@ import { changedObjects, changedParts, isUnderstood, routeKinds } from './unjudg
 
 const nothingRendered: Untested = {
   topic: 'everything',
+  id: 'untested/rendering',
   text: 'Nothing could be rendered, so nothing was tested.',
   isGap: true,
-  isFatal: true,
 };
 
 export interface Planned {

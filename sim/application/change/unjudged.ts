@@ -1,4 +1,4 @@
-/** Lists the changes whose effect no run shows. They are for the reviewer, and fail only with `--fail-on-gaps`. */
+/** Lists the changes whose effect no run shows. Each is a gap. */
 
 import { equalJson } from '../../../src/api/formats/json.ts';
 import { fieldAt } from '../../manifests/fields.ts';

@@ -101,6 +101,11 @@ export function baselineText(
     ),
     ...(digestOf === undefined ? [] : previous),
   ];
+  return formatBaseline(entries);
+}
+
+/** Of the entries with one ID, it keeps the first that has a `change` and the first that has none. */
+export function formatBaseline(entries: Baseline): string {
   const keys = entries.map(({ id, change }) => `${id} ${change === undefined}`);
   const accepted = entries
     .filter((_, i) => keys.indexOf(keys[i]!) === i)

@@ -1,5 +1,6 @@
 /** Lists what a test assumed and what it did not test. */
 
+import { targetLabel } from '../../checks/availability/service-workload.ts';
 import { durationMillis } from '../../cluster/input/schema.ts';
 import { releaseKeyOf, type Unsimulated } from '../../manifests/manifest.ts';
 import type { ObjectNote } from '../../manifests/notices.ts';
@@ -28,13 +29,10 @@ export interface Untested {
   readonly text: string;
   /** Whether the test set out to cover this, and is therefore incomplete. */
   readonly isGap: boolean;
-  /** A baseline accepts a gap by this ID. Unless it is minor, such a gap fails a test without `--fail-on` or `--since`. */
+  /** Every gap has an ID, by which a baseline accepts it. It does not depend on seeds or lines. */
   readonly id?: string;
+  /** Set for a gap that `--fail-on-gaps major` allows. */
   readonly isMinor?: true;
-  /** Set for a minor gap that makes the outcome `incomplete` even without a flag. */
-  readonly mayAffectRequests?: true;
-  /** Set if it fails the test unless `--fail-on-gaps` is `none`. */
-  readonly isFatal?: true;
   readonly isAccepted?: true;
   /** Set if it is accepted because the version of `--since` has it too. */
   readonly isExisting?: true;
@@ -91,34 +89,33 @@ export function inputAssumptions(
 }
 
 export function untestedOf(
-  { application: { settings, exposure }, skipped, notes }: TestPlan,
+  { application: { settings, exposure, services }, skipped, notes }: TestPlan,
   reach: Reach,
 ): readonly Untested[] {
   const applicable = settings.faults.filter((kind) => !skipped.some(({ fault }) => fault === kind));
   const omitted = applicable.filter((kind) => reach.faults[kind] === undefined);
   const losesHosts = applicable.includes('node-loss') || applicable.includes('zone-loss');
-  const entries = (topic: Untested['topic'], isGap: boolean, texts: readonly (string | false)[]) =>
-    texts.flatMap((text) => (text === false ? [] : { topic, text, isGap }));
+  const entries = (topic: Untested['topic'], texts: readonly (string | false)[]) =>
+    texts.flatMap((text) => (text === false ? [] : { topic, text, isGap: false }));
+  const { hasStarted, hasMeasured } = reach;
+  // Findings and the gaps of the workloads cover a failed start, and a Service that never answered.
   return [
-    ...entries(
-      'everything',
-      true,
-      reach.hasStarted
-        ? [
-            omitted.length === applicable.length && 'No fault that can affect the application was injected.',
-            !reach.hasMeasured && 'No Service, workload or CronJob was measured.',
-          ]
-        : ['The test stopped, because the application did not start.'],
+    ...entries('everything', [!hasStarted && 'The test stopped, because the application did not start.']),
+    ...(hasStarted && omitted.length === applicable.length
+      ? [minorGap('everything', 'faults', 'No fault that can affect the application was injected.')]
+      : []),
+    ...(hasStarted && !hasMeasured
+      ? [minorGap('everything', 'measurements', 'No Service, workload or CronJob was measured.')]
+      : []),
+    ...reach.services.flatMap(({ service, verdict, reason }) =>
+      verdict === 'not-tested' &&
+      !services.some((one) => targetLabel(one) === service && one.role === 'metrics')
+        ? minorGap('service', `Service/${service}`, `Service ${service}: ${reason}.`)
+        : entries('service', [
+            `Service ${service}: ${verdict === 'failed' ? 'it never answered, which hides its other faults' : reason}.`,
+          ]),
     ),
-    ...entries(
-      'service',
-      true,
-      reach.services.map(
-        ({ service, verdict, reason }) =>
-          `Service ${service}: ${verdict === 'failed' ? 'it never answered, which hides its other faults' : reason}.`,
-      ),
-    ),
-    ...entries('fault', false, [
+    ...entries('fault', [
       reach.hasStarted && omitted.length > 0 && `No run had the faults ${omitted.join(', ')}.`,
       losesHosts &&
         exposure.hasReplicas &&
@@ -127,12 +124,11 @@ export function untestedOf(
     ]),
     ...entries(
       'skipped',
-      false,
       skipped.map(({ fault, reason }) => `Skipped ${fault}: ${reason}.`),
     ),
     ...skippedObjects(notes),
-    ...entries('traffic', false, reach.traffic),
-    ...entries('control-plane', false, [
+    ...entries('traffic', reach.traffic),
+    ...entries('control-plane', [
       settings.controlPlane === 'lean' &&
         "The runs did not test Raft or the store's disk; use --control-plane full to include them.",
       settings.controlPlane === 'lean' &&
@@ -141,13 +137,20 @@ export function untestedOf(
   ];
 }
 
+function minorGap(topic: Untested['topic'], name: string, text: string): Untested {
+  return { topic, id: `untested/${name}`, text, isGap: true, isMinor: true };
+}
+
 function skippedObjects(notes: readonly ObjectNote[]): readonly Untested[] {
   return notes
     .filter(({ type }) => type === 'skipped')
     .map((note) => ({ topic: 'object', text: noteText(note), isGap: false }));
 }
 
-/** Returns a gap for each inactive object that is not among the `unsimulated` ones, and a note for other skipped ones. */
+/**
+ * Returns a gap for each inactive object that may affect requests and is not among the `unsimulated` ones, and a note for
+ * the other skipped ones.
+ */
 export function objectGaps(
   notes: readonly ObjectNote[],
   unsimulated: readonly Unsimulated[],
@@ -155,15 +158,15 @@ export function objectGaps(
   const reported = new Set(unsimulated.map(releaseKeyOf));
   return notes.flatMap((note) => {
     const { inactive } = note;
-    if (inactive === undefined || reported.has(releaseKeyOf(inactive))) return skippedObjects([note]);
-    const { namespace, kind, name, mayAffectRequests } = inactive;
+    if (inactive?.mayAffectRequests !== true || reported.has(releaseKeyOf(inactive)))
+      return skippedObjects([note]);
+    const { namespace, kind, name } = inactive;
     return {
       topic: 'object',
       id: findingId('untested', nameIn(namespace, kind, name)),
       text: noteText(note),
       isGap: true,
       isMinor: true,
-      ...(mayAffectRequests && { mayAffectRequests }),
     };
   });
 }

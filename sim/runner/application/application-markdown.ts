@@ -1,8 +1,9 @@
 import { stripVTControlCharacters } from 'node:util';
 
-import { markdownText } from '../../../src/base/printable.ts';
+import { markdownText, printable } from '../../../src/base/printable.ts';
 import { openGaps, type TestReport } from '../../application/test-report.ts';
 import { drydockViolationLines, findingLines, headingText } from '../../application/test-text.ts';
+import { acceptText } from '../../search/accept-gaps.ts';
 import { summaryLines } from './application-text.ts';
 
 /** GitHub rejects a summary of more than 1 MiB. */
@@ -25,6 +26,8 @@ export function renderMarkdown(report: TestReport): string {
       'Incomplete',
       gaps.map(({ text }) => text),
     ),
+    // An indented block needs no escapes, and the command has no line break.
+    ...(report.accept === undefined ? [] : [`${acceptText}\n\n    ${printable(report.accept)}\n`]),
     ...section('Warnings', found('warning')),
     ...section(
       'Not tested',

@@ -6,6 +6,7 @@ import { subjectOf } from '../../checks/operations/damage.ts';
 import { workloadId } from '../../cluster/containers/behaviour.ts';
 import { titleOf } from '../../manifests/manifest.ts';
 import {
+  dependsOnAllRuns,
   inheritedResults,
   isGuessedFailure,
   seedsToCompare,
@@ -85,7 +86,7 @@ export async function runApplicationTest(test: ApplicationTest, given: RunOption
   const { acceptance } = test;
   const options = {
     ...given,
-    ...(acceptance && { isChange: true, baseline: acceptance.select(given.baseline) }),
+    ...(acceptance && { baseline: acceptance.select(given.baseline) }),
   };
   const { jobs, seeds, cache, onProgress } = options;
   const runs =
@@ -96,7 +97,7 @@ export async function runApplicationTest(test: ApplicationTest, given: RunOption
   const testGroup = async (group: PlannedGroup) => {
     const result = await new GroupTest(group, test, { ...options, runner, progress }).run();
     progress.groups++;
-    if (result.report.verdict === 'failed') progress.failed++;
+    if (result.report.outcome === 'failed') progress.failed++;
     onProgress(progress);
     return result;
   };
@@ -168,7 +169,7 @@ class GroupTest {
       summary = await this.#test(plan);
     }
     const found = withVerdict(await this.#compareWithOld(summary.report()), this.#options);
-    const isVerified = verify === 'always' || (verify === 'on-failure' && found.verdict === 'failed');
+    const isVerified = verify === 'always' || (verify === 'on-failure' && found.outcome === 'failed');
     const verification = isVerified ? await this.#verify(plan, found, summary) : undefined;
     const report = withSafeAdvice(verification ? withRemedies(found, verification, plan) : found, plan);
     return { group, report, changes: verification?.changes ?? [], isCached: this.#isCached };
@@ -219,7 +220,7 @@ class GroupTest {
       // Until all its runs have ended, the old version has gaps that they may close.
       const report = withExisting(given, {
         ...old,
-        untested: old.untested.filter(({ id }) => isDone || id === undefined),
+        untested: old.untested.filter(({ topic }) => isDone || !dependsOnAllRuns(topic)),
       });
       const seed = seedsToCompare(report, all).find((one) => !summary.runs.has(one));
       if (seed === undefined || summary.hasFailedToStart || old.drydockViolations.length > 0) {

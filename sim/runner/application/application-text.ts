@@ -3,7 +3,7 @@ import { compareStrings } from '../../../src/base/order.ts';
 import { printable, printableLines } from '../../../src/base/printable.ts';
 import { stdoutColors } from '../../../src/host/terminal/colors.ts';
 import type { Finding } from '../../application/findings/finding.ts';
-import { passingGapsText } from '../../search/fail-on.ts';
+import { acceptCommandLines } from '../../search/accept-gaps.ts';
 import { openGaps, type TestReport } from '../../application/test-report.ts';
 import {
   counted,
@@ -74,22 +74,16 @@ export function renderTest(raw: TestReport, details = false): string {
         ),
       ),
     ],
-    section(
-      report.failOnGaps === 'none' && report.change !== undefined
-        ? 'Not checked; review these:'
-        : 'Incomplete; fix these, or accept them with --write-baseline:',
-      [
-        ...gaps.filter(({ id, topic }) => id !== undefined && topic !== 'object').map(({ text }) => text),
+    [
+      ...section('Incomplete:', [
+        ...gaps.filter(({ topic }) => topic !== 'object').map(({ text }) => text),
         ...noteLines(
           gaps.filter(({ topic }) => topic === 'object'),
           details,
         ),
-      ],
-    ),
-    section(
-      'Incomplete; a baseline cannot accept these:',
-      gaps.filter(({ id }) => id === undefined).map(({ text }) => text),
-    ),
+      ]),
+      ...acceptCommandLines(report.accept),
+    ],
     summaryLines(report),
   ];
   return `${paragraphs.flatMap((lines) => (lines.length === 0 ? [] : [lines.join('\n')])).join('\n\n')}\n`;
@@ -134,7 +128,7 @@ function overviewLines({ groups, findings, coverage }: TestReport): readonly str
 }
 
 function outcomeText(outcome: TestReport['outcome']): string {
-  return verdictText(outcome === 'incomplete' ? { verdict: 'passed', untested: [] } : { verdict: outcome });
+  return verdictText({ verdict: outcome === 'passed' ? outcome : 'failed', outcome });
 }
 
 function coverageText({ coverage: { tested, untested, jobs, idle }, untested: gaps }: TestReport): string {
@@ -203,7 +197,6 @@ export function summaryLines(report: TestReport): readonly string[] {
     coverageText(report),
     `${subjects || 'nothing'} measured${seeds > 0 ? ` in ${counted(seeds, 'run')} ${place}` : ''}`,
     ...(cached > 0 ? [`${counted(cached, 'group')} from the cache`] : []),
-    ...acceptedGaps(report),
   ];
   return [
     ...(verification !== undefined && verification.verified > 0
@@ -211,7 +204,7 @@ export function summaryLines(report: TestReport): readonly string[] {
           `With all verified patches, the same runs have ${severitiesText(verification.remaining)}. --patch FILE writes the patches.`,
         ]
       : []),
-    `${outcomeText(outcome)}  ${(changeParts(report) ?? parts).join('; ')}`,
+    `${outcomeText(outcome)}  ${[...(changeParts(report) ?? parts), ...gapParts(report)].join('; ')}`,
   ];
 }
 
@@ -236,11 +229,12 @@ function changeParts({
   ];
 }
 
-function acceptedGaps({ verdict, untested }: TestReport): readonly string[] {
-  const gaps = untested.filter(({ isGap }) => isGap);
-  if (verdict === 'failed' || gaps.length === 0) return [];
+function gapParts({ untested }: TestReport): readonly string[] {
+  const open = openGaps({ untested }).length;
+  const accepted = untested.filter(({ isGap, isExisting }) => isGap && isExisting !== true).length - open;
   return [
-    gaps.every(({ isAccepted }) => isAccepted) ? 'gaps were accepted by the baseline' : passingGapsText,
+    ...(open > 0 ? [counted(open, 'gap')] : []),
+    ...(accepted > 0 ? [`${counted(accepted, 'gap')} accepted`] : []),
   ];
 }
 

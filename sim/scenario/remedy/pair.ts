@@ -15,7 +15,7 @@ export const pairRuns = ['outage', 'remedy'] as const;
 export type PairRun = (typeof pairRuns)[number];
 
 export interface PairVerdict {
-  readonly outcome: 'reproduced' | 'not-reproduced' | 'not-remedied';
+  readonly outcome: 'reproduced' | 'not-reproduced' | 'not-remedied' | 'incomplete';
   readonly reason: string;
   /** Set if no other seed can make up for this one. */
   readonly isFatal: boolean;
@@ -55,9 +55,11 @@ export function pairVerdictOf(first: Run, second: Run): PairVerdict {
   const also = isFatal ? `with the remedy, ${violationText(remaining)}` : undefined;
   if (problem !== undefined)
     return { outcome: 'not-reproduced', reason: also ? `${problem}; ${also}` : problem, isFatal };
-  const gap = second.untested && `the run with the remedy is incomplete: ${second.untested[0]}`;
-  const reason = also ?? gap;
-  if (reason !== undefined) return { outcome: 'not-remedied', reason, isFatal };
+  if (also !== undefined) return { outcome: 'not-remedied', reason: also, isFatal };
+  if (second.untested !== undefined) {
+    const reason = `the run with the remedy is incomplete: ${second.untested[0]}`;
+    return { outcome: 'incomplete', reason, isFatal };
+  }
   const names = new Set(violations.map(({ checker }) => currentName('checkers', checker)));
   return {
     outcome: 'reproduced',

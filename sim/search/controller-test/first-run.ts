@@ -1,5 +1,6 @@
 /** What the first fault-free run shows about a test. */
 
+import { minorGap, type SearchGap } from './search-gaps.ts';
 import { compareStrings } from '../../../src/base/order.ts';
 import type { ControllerTest } from '../../scenario/controller-run/controller-test.ts';
 import { errorKeyOf } from '../../scenario/controller-run/reconcile-errors.ts';
@@ -99,16 +100,22 @@ export function comparisonOf({ events }: RunRecord, { states, noise }: Reference
 export function* scheduleGaps(
   { events, checkpoints }: RunRecord,
   { changes }: ControllerTest,
-): Iterable<string> {
+): Iterable<SearchGap> {
   const known = checkpoints.flatMap(({ schedules = [] }) => schedules.map(({ series }) => series));
   for (const series of ticksOf(events).keys())
     if (!known.includes(series))
-      yield `${series} is not compared, because it is not created at even intervals`;
+      yield minorGap(
+        `series/${series}`,
+        `${series} is not compared, because it is not created at even intervals`,
+      );
   const cron = /"(@(hourly|daily|weekly|monthly)|([\d*/,-]+ ){2}[\d*/,?-]+( [\w*/,?-]+){2,3})"/.exec(
     JSON.stringify(changes),
   );
   if (cron !== null && known.length === 0 && !events.some(({ kind }) => kind === 'CronJob'))
-    yield `no work of the schedule ${cron[0]} is compared; to test it, make it run every minute`;
+    yield minorGap(
+      'schedule',
+      `no work of the schedule ${cron[0]} is compared; to test it, make it run every minute`,
+    );
 }
 
 /** `periodic` has the rules by which periodic work is left out of the states. */

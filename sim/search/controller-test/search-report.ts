@@ -1,5 +1,6 @@
 import { completenessCases, junitOf, type TestCase } from '../junit.ts';
-import { passingGapsText, failsForGaps, reaches, type FailLevel, type GapLevel } from '../fail-on.ts';
+import { openSearchGaps, warningGap, type SearchGap } from './search-gaps.ts';
+import { classifyGaps, failsForGaps, reaches, type FailLevel, type GapLevel } from '../fail-on.ts';
 import type { Strategy } from './generate-plans.ts';
 import type { Plan } from '../../scenario/controller-run/plan.ts';
 import type { Symptom } from '../../scenario/controller-run/state/symptom.ts';
@@ -39,7 +40,7 @@ export interface DrydockViolation extends Pick<Finding, 'message' | 'plan' | 're
 export interface SearchReport {
   /** `error` means that the test does not work even without faults, so that nothing was searched. */
   readonly verdict: 'passed' | 'failed' | 'error';
-  /** The verdict, or `incomplete` if there are gaps or warnings, but nothing reaches `failOn`. */
+  /** The verdict, or `incomplete` if a gap is not accepted, but nothing reaches `failOn`. */
   readonly outcome: SearchReport['verdict'] | 'incomplete';
   readonly failOn: FailLevel;
   readonly failOnGaps: GapLevel;
@@ -58,10 +59,14 @@ export interface SearchReport {
   /** The same number by kind. */
   readonly happened: Readonly<Partial<Record<Strategy, number>>>;
   readonly comparedKinds: readonly string[];
-  /** The reasons why the search shows nothing about the controller. They fail it by default. */
+  /** The reasons why the search shows nothing about the controller. They are its major gaps. */
   readonly untested: readonly string[];
   /** What else was not tested, although more time would not help. */
   readonly gaps: readonly string[];
+  /** All gaps with their IDs: `untested`, `warnings`, `gaps` and the faults that were not tried. */
+  readonly namedGaps: readonly SearchGap[];
+  /** Present if open gaps fail the test. It is the command that accepts them. */
+  readonly accept?: string;
   /** YAML that scripts the refused calls to containers, or ''. */
   readonly behaviours: string;
   /** The command that continues a search that ran out of time. */
@@ -96,10 +101,6 @@ export function findingLines(finding: Finding, changes: readonly string[]): read
   ];
 }
 
-export function warningText({ type, message, changes }: SearchWarning): string {
-  return `${type}: ${message}\n  reconciles keep failing after change ${changes.join(', ')} even without faults, so the code after that step is not tested`;
-}
-
 export function violationText({
   checker,
   message,
@@ -119,25 +120,10 @@ export function scriptLines({ behaviours }: SearchReport): readonly string[] {
   return behaviours === '' ? [] : [advice, behaviours];
 }
 
-/** Describes what was left out. */
-export function gapLines({
-  faults,
-  untested,
-  gaps,
-  verdict,
-  outcome,
-  continue: command,
-}: SearchReport): readonly string[] {
-  const sum = (key: 'tried' | 'total'): number => faults.reduce((count, one) => count + one[key], 0);
-  const counts = faults.map(({ kind, tried, total }) => `${kind} ${tried} of ${total}`).join(', ');
-  const remedy =
-    verdict === 'failed' && outcome === 'incomplete' ? '; to accept that, pass --fail-on-gaps none' : '';
+/** Describes what was left out, or is only a warning. */
+export function gapLines({ namedGaps, continue: command }: SearchReport): readonly string[] {
   return [
-    ...untested.map((text) => text + remedy),
-    ...gaps,
-    ...(sum('tried') < sum('total')
-      ? [`tried only ${sum('tried')} of ${sum('total')} faults (${counts})`]
-      : []),
+    ...namedGaps.map(({ text, isAccepted }) => (isAccepted === true ? `accepted: ${text}` : text)),
     ...(command === undefined ? [] : [`the time ran out\n  continue: ${command}`]),
   ];
 }
@@ -149,14 +135,13 @@ export function summaryText(report: SearchReport): string {
   const details = Object.entries(happened)
     .map(([name, count]) => `${count} ${name}`)
     .join(', ');
-  const accepted =
-    report.verdict === 'passed' && report.outcome === 'incomplete' ? `; ${passingGapsText}` : '';
-  return `${counted(findings.length, 'finding')} in ${counted(total, 'run')} on ${counted(nodes, 'node')}; ${counted(injectedFaults, 'fault')} happened${details && ` (${details})`}; compared ${comparedKinds.join(', ') || 'nothing'}${accepted}`;
+  return `${counted(findings.length, 'finding')} in ${counted(total, 'run')} on ${counted(nodes, 'node')}; ${counted(injectedFaults, 'fault')} happened${details && ` (${details})`}; compared ${comparedKinds.join(', ') || 'nothing'}`;
 }
 
 /** Formats a report as JUnit XML: one test for the fault-free run, and one for each finding, warning and gap. */
 export function searchJunit(report: SearchReport): string {
-  const { error, findings, changes, controller, untested, failOn, failOnGaps } = report;
+  const { error, findings, changes, controller, failOn, failOnGaps } = report;
+  const gaps = openSearchGaps(report);
   return junitOf([
     {
       name: `${controller} runs without faults`,
@@ -177,10 +162,10 @@ export function searchJunit(report: SearchReport): string {
     ...report.warnings.map((warning): TestCase => ({
       name: `${warning.type}: ${warning.message}`,
       outcome: {
-        element: reaches('warning', failOn) || failOnGaps === 'all' ? 'failure' : 'skipped',
+        element: reaches('warning', failOn) ? 'failure' : 'skipped',
         message: warning.message,
       },
-      lines: [warningText(warning)],
+      lines: [warningGap(warning).text],
     })),
     ...report.drydockViolations.map((violation): TestCase => ({
       name: `drydock's own check ${violation.checker} holds`,
@@ -188,8 +173,9 @@ export function searchJunit(report: SearchReport): string {
       lines: [violationText(violation)],
     })),
     ...completenessCases(
-      gapLines(report),
-      failsForGaps({ hasGap: true, hasMajorGap: untested.length > 0 }, failOnGaps),
+      gaps.length === 0 ? [] : gapLines({ ...report, namedGaps: gaps }),
+      failsForGaps(classifyGaps(gaps), failOnGaps),
+      report.accept,
     ),
   ]);
 }

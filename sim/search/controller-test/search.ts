@@ -7,7 +7,15 @@ import { Coverage, type FaultState } from './coverage.ts';
 import type { ControllerTest } from '../../scenario/controller-run/controller-test.ts';
 import type { Executor } from '../../scenario/controller-run/executor.ts';
 import { changeTitle, explainFault } from './explain.ts';
-import { decideOutcome, thresholdsOf, type FailFlags, type Severity } from '../fail-on.ts';
+import {
+  minorGap,
+  openSearchGaps,
+  untriedFaults,
+  untriedGaps,
+  warningGap,
+  type SearchGap,
+} from './search-gaps.ts';
+import { classifyGaps, decideOutcome, thresholdsOf, type FailFlags, type Severity } from '../fail-on.ts';
 import { comparisonOf, errorOf, mayHaveSchedule, noticesOf, scheduleGaps, warningsOf } from './first-run.ts';
 import { randomFaults, systematicFaults, type Strategy } from './generate-plans.ts';
 import { faultText, type Plan } from '../../scenario/controller-run/plan.ts';
@@ -26,6 +34,8 @@ export interface SearchOptions extends RunSettings, FailFlags {
   readonly seedCount?: number;
   readonly failFast: boolean;
   readonly notices: readonly string[];
+  /** The IDs of the gaps that the baseline accepts. */
+  readonly accepted?: readonly string[];
   /** Reports whether the time budget is used up. */
   isOver(): boolean;
   /** Returns the commands that repeat a plan. */
@@ -79,7 +89,7 @@ export class Search {
   };
   readonly #unscripted = new Map<string, UnscriptedCall>();
   /** What was not tested, although more time would not help. */
-  readonly #gaps: string[] = [];
+  readonly #gaps: SearchGap[] = [];
   readonly #notices: string[];
   readonly #blockedChanges = new Set<number>();
   #first: RunRecord | undefined;
@@ -121,7 +131,8 @@ export class Search {
         'a stale API server had no effect, because the controller only makes consistent reads',
       );
     const unreached = coverage.select('unreached').map(faultText);
-    if (unreached.length > 0) this.#gaps.push(`no run reached ${listOf(unreached, 3)}`);
+    if (unreached.length > 0)
+      this.#gaps.push(minorGap(untriedFaults, `no run reached ${listOf(unreached, 3)}`));
     this.#gaps.push(...scheduleGaps(first, this.#test));
     const report = this.#report();
     const hasWorkLeft =
@@ -178,7 +189,12 @@ export class Search {
     if (symptoms.length > 0) this.#addFinding({ plan, record, symptoms });
     else if (record.error !== undefined) this.#error = record.error;
     else if (record.ineffective.length > 0)
-      this.#gaps.push(`no effect: ${record.ineffective.map((i) => faultText(plan.faults[i]!)).join(', ')}`);
+      this.#gaps.push(
+        minorGap(
+          'plan',
+          `no effect: ${record.ineffective.map((i) => faultText(plan.faults[i]!)).join(', ')}`,
+        ),
+      );
     return this.#report();
   }
 
@@ -408,7 +424,7 @@ export class Search {
     const { masks = [], counts = [], fields = {} } = noise ?? {};
     const isCompared = (key: string): boolean =>
       states.some(({ objects }) => objects[key]?.isDerived === false);
-    const { failOn, ignore } = this.#options;
+    const { failOn, ignore, accepted = [] } = this.#options;
     const { runs, happened } = this.#tally;
     const injectedFaults = sum(Object.values(happened));
     const compared = reference && comparisonOf(this.#first!, reference, [...ignore, ...periodic]);
@@ -416,21 +432,32 @@ export class Search {
       this.#coverage === undefined
         ? []
         : [
-            ...(injectedFaults === 0 ? ['no fault happened'] : []),
-            ...(compared!.hasCreations ? [] : ['nothing that the controller creates was compared']),
+            ...(injectedFaults === 0 ? [{ id: 'untested/faults', text: 'no fault happened' }] : []),
+            ...(compared!.hasCreations
+              ? []
+              : [{ id: 'untested/creations', text: 'nothing that the controller creates was compared' }]),
           ];
     const faults = this.#countFaults();
     const warnings = warningsOf(this.#first!);
     const drydockViolations = [...this.#violations.values()];
     const severities: Severity[] = warnings.map(() => 'warning');
     if (findings.length + drydockViolations.length > 0) severities.push('error');
-    // A warning is also a gap, because the code after a step that always fails has not been tested.
-    const gapCount = untested.length + warnings.length + this.#gaps.length + this.#blockedChanges.size;
-    const hasGap = gapCount > 0 || faults.some(({ tried, total }) => tried < total);
-    const thresholds = thresholdsOf(this.#options, 'major');
+    const gaps = [
+      ...this.#gaps,
+      ...blockedNotices(this.#blockedChanges).map((text) => minorGap('calls', text)),
+    ];
+    const all: readonly SearchGap[] = [
+      ...untested,
+      ...warnings.map(warningGap),
+      ...gaps,
+      ...untriedGaps(faults),
+    ];
+    const namedGaps = all.map((gap) =>
+      accepted.includes(gap.id) ? { ...gap, isAccepted: true as const } : gap,
+    );
+    const thresholds = thresholdsOf(this.#options);
     return {
-      // Few searches try every fault, so only an empty one has a major gap.
-      ...decideOutcome(severities, { hasGap, hasMajorGap: untested.length > 0 }, thresholds),
+      ...decideOutcome(severities, classifyGaps(openSearchGaps({ namedGaps })), thresholds),
       failOn: failOn ?? 'error',
       failOnGaps: thresholds.gaps,
       ...(this.#error !== undefined && { verdict: 'error', outcome: 'error', error: this.#error }),
@@ -446,8 +473,9 @@ export class Search {
       happened,
       skippedFaults: sum(faults.map(({ kind, tried, total }) => (kind === 'random' ? 0 : total - tried))),
       comparedKinds: compared?.kinds ?? [],
-      untested,
-      gaps: [...this.#gaps, ...blockedNotices(this.#blockedChanges)],
+      untested: untested.map(({ text }) => text),
+      gaps: gaps.map(({ text }) => text),
+      namedGaps,
       behaviours: behaviourLines([...this.#unscripted.values()]).join('\n'),
       ignored: [
         ...masks.filter(isCompared).map((mask) => `the name of ${mask}`),

@@ -289,7 +289,8 @@ describe('the report of sim test', () => {
 
   function reportOf(runs: readonly Partial<Run>[], flags?: ScenarioFlags): TestReport {
     const summary = new TestSummary(planOf(web, flags), (seed) => `replay ${seed}`, {
-      failOn: 'error',
+      // These runs are made up, and have no pods.
+      failOnGaps: 'none',
       baseline: [],
     });
     for (const run of runs)

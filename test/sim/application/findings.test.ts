@@ -194,15 +194,15 @@ describe('findings', () => {
 
   it.each([
     [{ drain: [evicted('disk')] }, ['passed', 'failed', 'failed']],
-    [{ spot: [] }, ['incomplete', 'incomplete', 'failed']],
+    [{ spot: [] }, ['incomplete', 'incomplete', 'incomplete']],
     [{ drain: [] }, ['passed', 'passed', 'passed']],
   ])('fail at the level of --fail-on in every format (%#)', (runs, outcomes) => {
     for (const [i, failOn] of ['error', 'warning', 'incomplete'].entries()) {
       const { report } = summarize(runs, { failOn });
       expect(report.outcome).toBe(outcomes[i]);
       expect(renderTest(report).trim().split('\n').at(-1)).toContain(outcomes[i]);
-      expect(renderTest(report).includes('a baseline cannot accept')).toBe('spot' in runs);
-      expect(junitText(report).includes('<failure')).toBe(outcomes[i] === 'failed');
+      expect(report.untested.filter(({ isGap, id }) => isGap && id === undefined)).toEqual([]);
+      expect(junitText(report).includes('<failure')).toBe(outcomes[i] !== 'passed');
     }
   });
 });

@@ -184,21 +184,17 @@ async function gate(objects, options = {}, flags = {}) {
 describe('the verdict', () => {
   const objects = [workload('fine'), workload('missed')];
 
-  it.each([
-    [undefined, 'failed', 'incomplete'],
-    ['error', 'passed', 'incomplete'],
-    ['warning', 'passed', 'incomplete'],
-    ['incomplete', 'failed', 'failed'],
-  ])('for an untested workload follows --fail-on %s', async (failOn, verdict, outcome) => {
-    const report = await gate(objects, { failOn });
-    expect(report).toMatchObject({ verdict, outcome });
-    expect(renderTest(report).trim().split('\n').at(-1)).toContain('1 of 2 workloads went through faults');
-    expect(/not everything was tested, but the exit code is 0.*\n$/.test(renderTest(report))).toBe(
-      verdict === 'passed',
-    );
-    expect((await gate(objects, { failOn, failOnGaps: 'major' })).verdict).toBe('failed');
-    expect(junitText(report).includes('<failure')).toBe(verdict === 'failed');
-  });
+  it.each([undefined, 'error', 'warning', 'incomplete'])(
+    'fails for an untested workload with --fail-on %s',
+    async (failOn) => {
+      const report = await gate(objects, { failOn });
+      expect(report).toMatchObject({ verdict: 'failed', outcome: 'incomplete' });
+      expect(renderTest(report).trim().split('\n').at(-1)).toContain('1 of 2 workloads went through faults');
+      expect((await gate(objects, { failOn, failOnGaps: 'major' })).verdict).toBe('failed');
+      expect((await gate(objects, { failOn, failOnGaps: 'none' })).verdict).toBe('passed');
+      expect(junitText(report)).toContain('<failure');
+    },
+  );
 
   it('passes if the baseline names the workload', async () => {
     const baseline = parseBaseline(baselineText([], [], (await gate(objects)).untested)).value;
@@ -266,27 +262,26 @@ describe('an object that has no effect in the runs', () => {
   const workloads = [workload('a'), workload('b')];
 
   it.each([
-    ['without a definition', [route], 'incomplete'],
-    ['with a definition', defined(route), 'incomplete'],
-    ['of the Gateway API', [object(gateway, 'BackendTLSPolicy')], 'incomplete'],
-    ['of a later Kubernetes', [object('resource.k8s.io/v1', 'DeviceTaintRule')], 'incomplete'],
-    ['of an aggregated API', [aggregated], 'incomplete'],
-    ['of the Prometheus operator', [object('monitoring.coreos.com/v1', 'ServiceMonitor')], 'passed'],
-    ['of Flux', [object('notification.toolkit.fluxcd.io/v1beta3', 'Alert')], 'passed'],
-  ])('is a minor gap: %s', async (_, objects, outcome) => {
+    ['without a definition', [route]],
+    ['with a definition', defined(route)],
+    ['of the Gateway API', [object(gateway, 'BackendTLSPolicy')]],
+    ['of a later Kubernetes', [object('resource.k8s.io/v1', 'DeviceTaintRule')]],
+    ['of an aggregated API', [aggregated]],
+  ])('is a minor gap: %s', async (_, objects) => {
     const title = `${objects[0].kind} ${objects[0].metadata.name} is`;
     const input = [...workloads, ...objects];
     const report = await gate(input);
-    expect(report).toMatchObject({ verdict: 'passed', outcome });
+    expect(report).toMatchObject({ verdict: 'failed', outcome: 'incomplete' });
     expect(renderTest(report).split(title)).toHaveLength(2);
     expect((await gate(input, { failOnGaps: 'major' })).verdict).toBe('passed');
-    expect((await gate(input, { failOnGaps: 'all' })).verdict).toBe('failed');
     const baseline = parseBaseline(baselineText([], [], report.untested)).value;
     expect(baseline).toHaveLength(1);
-    expect((await gate(input, { failOnGaps: 'all', baseline })).outcome).toBe('passed');
+    expect((await gate(input, { baseline })).outcome).toBe('passed');
   });
 
   it.each([
+    ['one of the Prometheus operator', [object('monitoring.coreos.com/v1', 'ServiceMonitor')]],
+    ['an alert of Flux', [object('notification.toolkit.fluxcd.io/v1beta3', 'Alert')]],
     ['a source of Flux', [source]],
     ['a source of Flux with its definition', defined(source)],
     ['a Gateway', [object(gateway, 'Gateway')]],

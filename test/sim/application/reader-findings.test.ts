@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { parseBaseline } from '../../../sim/application/findings/baseline.ts';
 import { missingObjects } from '../../../sim/application/input-checks/missing-objects.ts';
 import { readerFindings } from '../../../sim/application/input-checks/reader-findings.ts';
-import { classifyGaps } from '../../../sim/application/test-report.ts';
+import { classifyGaps } from '../../../sim/search/fail-on.ts';
 import { immutablePolicyOf } from '../../../sim/manifests/releases.ts';
 import { application, loadFrom, object, podSpec, repository, settings } from '../runner/repository-files.ts';
 

@@ -149,11 +149,11 @@ it('starts with deletions, and fails for a claim unless it is kept', async () =>
 });
 
 it.each([
-  ['passed', 'modifies HelmRelease default/db', { db: release('2.0.0') }],
-  ['incomplete', 'adds CiliumNetworkPolicy default/deny', { policy }],
-])('is %s without a run if the change %s', async (outcome, text, after) => {
+  ['modifies HelmRelease default/db', { db: release('2.0.0') }],
+  ['adds CiliumNetworkPolicy default/deny', { policy }],
+])('is incomplete without a run if the change %s', async (text, after) => {
   const report = await run(await change({ db: release('1.0.0') }, after));
-  expect(report).toMatchObject({ outcome, verdict: 'passed', seeds: 0 });
+  expect(report).toMatchObject({ outcome: 'incomplete', verdict: 'failed', seeds: 0 });
   expect(renderTest(report)).toContain(text);
 });
 
@@ -376,9 +376,9 @@ async function accept(test) {
   return parseBaseline(text).value;
 }
 
-it('fails for a route only on request, and accepts only that change of it', async () => {
+it('fails for a route, and accepts only that change of it', async () => {
   const test = await change({ route: route('web', '1s') }, { route: route('web', '2s') });
-  expect(await run(test)).toMatchObject({ verdict: 'passed', outcome: 'incomplete' });
+  expect(await run(test)).toMatchObject({ verdict: 'failed', outcome: 'incomplete' });
   expect((await run(test, { failOnGaps: 'major' })).verdict).toBe('failed');
   const gate = { failOnGaps: 'major', baseline: await accept(test) };
   expect((await run(test, gate)).verdict).toBe('passed');

@@ -13,7 +13,7 @@ import { emptyReport } from '../../../sim/application/test-report.ts';
 import { markdownText, printableLines } from '../../../src/base/printable.ts';
 import { parseSettings } from '../../../src/cli/commands/sim/test-options.ts';
 import { writeTestOutput } from '../../../src/cli/commands/sim/test-output.ts';
-import { loadBaseline } from '../../../src/cli/commands/sim/test-outputs.ts';
+import { loadBaseline } from '../../../src/cli/commands/sim/test-baseline.ts';
 import { application, loadFrom, repository, settings } from './repository-files.ts';
 
 const chart = { 'cluster/Chart.yaml': 'apiVersion: v2\nname: web\nversion: 1.0.0\n' };

@@ -1,7 +1,8 @@
-import { expect, it, vi } from 'vitest';
+import { expect, it } from 'vitest';
 
 import { verdictText } from '../../../sim/runner/report-text.ts';
 import { readScenario } from '../../../sim/runner/source.ts';
+import { itemGaps, openGapFields } from '../../../sim/scenario/gaps.ts';
 import { simulate } from '../../../sim/scenario/simulation.ts';
 import { workload } from '../application/application-manifests.ts';
 import { engine } from '../engine/engine.ts';
@@ -47,34 +48,58 @@ it('does not show a run without checks as passed', async () => {
   expect(verdictText(report)).toContain('incomplete');
 });
 
-it('fails an incomplete test of the library with failOn, and otherwise warns', async () => {
-  // An extension object keeps the runs on this thread.
-  const idle = {
-    name: 'idle',
-    cluster: { store: 1 },
-    expect: {},
-    duration: '1s',
-    extensions: [{ actions: { unused: { perform() {} } } }],
-  };
-  const failOn = 'incomplete';
-  expect(await runScenario(idle)).toMatchObject({ verdict: 'passed', outcome: 'incomplete' });
-  expect(await sweepScenario(idle, { seeds: 2, failOn })).toMatchObject({ outcome: 'failed' });
-  await expect(assertScenario(idle, { seeds: 2, failOn })).rejects.toThrow(/violated +fail-on/);
+// An extension object keeps the runs on this thread.
+const idle = {
+  name: 'idle',
+  cluster: { store: 1 },
+  expect: {},
+  duration: '1s',
+  extensions: [{ actions: { miss: { perform: (_, { effect }) => effect('no luck') } } }],
+};
+const failure = { verdict: 'failed', outcome: 'incomplete' };
+
+it('fails an incomplete test of the library, unless it opts out', async () => {
+  for (const failOn of [undefined, 'error', 'warning', 'incomplete'])
+    expect(await runScenario(idle, { failOn })).toMatchObject(failure);
+  expect(await sweepScenario(idle, { seeds: 2 })).toMatchObject(failure);
+  await expect(assertScenario(idle, { seeds: 2 })).rejects.toThrow(
+    /was incomplete[^]*not tested[^]*accept: /,
+  );
   await expect(runScenario(idle, { failOn: 'all' })).rejects.toThrow('invalid failOn "all"');
-  const warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
-  await assertScenario(idle, { failOn: 'error' });
-  const strict = { ...idle, expect: { complete: true } };
-  await expect(assertScenario(strict, { seeds: 2 })).rejects.toThrow(/violated +complete/);
-  expect(await sweepScenario(strict, { seeds: 2, failOn: 'warning' })).toMatchObject({ outcome: 'failed' });
-  await assertScenario(strict, { failOnGaps: 'none' });
-  await assertScenario(idle);
-  expect(warn.mock.calls).toEqual([[expect.stringContaining('idle is incomplete'), expect.anything()]]);
-  warn.mockRestore();
+  await assertScenario(idle, { failOnGaps: 'none' });
+  const lenient = { ...idle, expect: { complete: false } };
+  await assertScenario(lenient, { seeds: 2, failOn: 'warning' });
+  expect(await runScenario(lenient, { failOn: 'incomplete' })).toMatchObject(failure);
+});
+
+it('accepts each gap by a name that outlasts a change of lines and seeds', async () => {
+  const timeline = [
+    { at: '0s', miss: true },
+    { at: '1ms', miss: true },
+  ];
+  const { accept } = await runScenario({ ...idle, timeline });
+  expect(accept.slice(0, 2)).toEqual(['miss (1) had no effect', 'miss (2) had no effect']);
+  const moved = (entries) => ({ timeline, ...idle, expect: { accept: entries } });
+  expect(await sweepScenario(moved(accept), { seeds: 3 })).toMatchObject({
+    verdict: 'passed',
+    outcome: 'passed',
+  });
+  expect(await runScenario(moved(accept.slice(1)))).toMatchObject({
+    ...failure,
+    untested: [expect.stringContaining('miss had no effect')],
+    accept: [...accept.slice(1), accept[0]],
+  });
+});
+
+const withGaps = (isIdle, ...names) => ({
+  untested: names,
+  gaps: names.map((name) => ({ name, text: name, isIdle })),
 });
 
 it.each([
-  ['incomplete', [{ untested: ['a'] }, {}], 'passed'],
-  ['warning', [{ untested: ['a'] }, { untested: ['a', 'b'] }], 'incomplete'],
+  ['incomplete', [withGaps(true, 'a'), {}], 'passed'],
+  ['error', [withGaps(undefined, 'a'), {}], 'incomplete'],
+  ['warning', [withGaps(true, 'a'), withGaps(true, 'a', 'b')], 'incomplete'],
   ['warning', [{ causes: [{ severity: 'warning', cause: 'a' }] }, {}], 'failed'],
   ['error', [{ causes: [{ severity: 'warning', cause: 'a' }] }], 'passed'],
 ])('with --fail-on %s, a sweep of %j is %s', (failOn, runs, outcome) => {
@@ -89,10 +114,19 @@ it('needs one seed of a sweep for each item, whatever the reasons of the others'
     ['a', 'b', undefined],
     [undefined, 'c', 'b'],
   ]) {
-    const effects = reasons.map((reason) => ({ tookEffect: reason === undefined, reason }));
-    sweep.add({ verdict: 'passed', violations: [], effects, untested: reasons.filter(Boolean) });
+    const effects = reasons.map((reason, line) => ({
+      name: 'cut',
+      line,
+      tookEffect: reason === undefined,
+      reason,
+    }));
+    sweep.add({
+      verdict: 'passed',
+      violations: [],
+      ...openGapFields([...itemGaps('s', effects).values()], []),
+    });
   }
-  expect(sweep.result()).toEqual({ outcome: 'incomplete', untested: ['b'] });
+  expect(sweep.result()).toMatchObject({ ...failure, accept: ['cut (2) had no effect'] });
 });
 
 it('lets the action of an extension report its effect', async () => {

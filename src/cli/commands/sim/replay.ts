@@ -5,7 +5,7 @@ import { durationMillis } from '../../../../sim/cluster/input/schema.ts';
 import { UserError } from '../../../base/user-error.ts';
 import { integerOption } from '../../../host/options.ts';
 import { failureRates, type FailureRate } from '../../../../sim/runner/continuations.ts';
-import { scenarioThresholds, withOutcome } from '../../../../sim/runner/run-outcome.ts';
+import { acceptLines, sourceThresholds, withOutcome } from '../../../../sim/runner/run-outcome.ts';
 import { renderRun } from '../../../../sim/runner/report-text.ts';
 import { runTimedSimulation, type AnyScenario } from '../../../../sim/runner/scenario-run.ts';
 import {
@@ -74,12 +74,13 @@ Examples:
       const report = await runTimedSimulation(scenario, { seed, onLog, untilMillis });
       const hasStoppedEarly = report.simulatedMillis >= untilMillis;
       const stopped = `the run stopped at ${options.until}, before the final expectations and availability bounds`;
-      const shown = hasStoppedEarly
-        ? { ...report, untested: [...(report.untested ?? []), stopped] }
-        : withOutcome(report, scenarioThresholds({}, scenario));
-      process.stdout.write(
-        options.json === true ? `${JSON.stringify(shown, null, 2)}\n` : `${renderRun(scenario, shown)}\n`,
+      // --until asks for a part of the run, so it accepts the gaps.
+      const shown = withOutcome(
+        hasStoppedEarly ? { ...report, untested: [...(report.untested ?? []), stopped] } : report,
+        sourceThresholds(source, hasStoppedEarly ? { failOnGaps: 'none' } : {}, scenario),
       );
+      const lines = [renderRun(scenario, shown), ...acceptLines(shown)];
+      process.stdout.write(`${options.json === true ? JSON.stringify(shown, null, 2) : lines.join('\n')}\n`);
       if (shown.verdict === 'failed') process.exitCode = 1;
     });
 }

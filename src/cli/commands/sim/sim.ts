@@ -43,13 +43,7 @@ import {
 import { sweep } from '../../../../sim/runner/sweep.ts';
 import { addTestCommand } from './test.ts';
 import { addViewCommand } from './view.ts';
-import {
-  passingGapsLine,
-  isFailure,
-  published,
-  scenarioThresholds,
-  withOutcome,
-} from '../../../../sim/runner/run-outcome.ts';
+import { published, sourceThresholds, withOutcome } from '../../../../sim/runner/run-outcome.ts';
 import { failLevels, gapLevels, type FailLevel, type GapLevel } from '../../../../sim/search/fail-on.ts';
 import {
   exportedText,
@@ -115,13 +109,13 @@ export function addSimCommand(program: Command): void {
     .addOption(
       new Option(
         '--fail-on <level>',
-        'what fails a run or a sweep: violations, also warnings, or also an incomplete test (default: error)',
+        'what fails a run or a sweep besides gaps: violations, or also warnings; incomplete is warning with --fail-on-gaps all (default: error)',
       ).choices(failLevels),
     )
     .addOption(
       new Option(
         '--fail-on-gaps <level>',
-        'unless it is none, an incomplete run or sweep fails (default: all with `expect.complete` or --fail-on incomplete, otherwise none)',
+        'unless it is none, an incomplete run or sweep fails (default: all, or none with `expect.complete: false` or --swarm)',
       ).choices(gapLevels),
     )
     .option('--log', "print the cluster's log with simulated timestamps")
@@ -143,7 +137,7 @@ Examples:
   drydock sim test ./manifests
   drydock sim list
   drydock sim leader-crash --seed 7
-  drydock sim ./my-scenario.yaml --seeds 1..100 --fail-on-gaps all
+  drydock sim ./my-scenario.yaml --seeds 1..100
   drydock sim pair-dns --only remedy
   drydock sim byzantine-switch --real
   drydock sim host-reboot --real
@@ -158,8 +152,8 @@ Examples:
   drydock sim history --swarm --seed 4711 --format edn
 
 Exit codes:
-  0  no check failed, or an outage with a remedy was reproduced; the last line reports if there were gaps
-  1  a checker reported a violation, the level of --fail-on was reached, a gap was not accepted,
+  0  everything was tested and held, apart from accepted gaps, or an outage with a remedy was reproduced
+  1  a checker reported a violation, the test is incomplete, the level of --fail-on was reached,
      an outage was not reproduced or not remedied, or a swarm sweep never reached a situation that it must cover
   2  the scenario or a flag is invalid
   130  a sweep was interrupted; it first reports the seeds that have finished`,
@@ -215,7 +209,7 @@ async function runOne(source: ScenarioSource, options: SimOptions): Promise<void
   }
   if (mode === 'real' && !isComponentScenario(scenario)) {
     requireLinux('drydock sim --real');
-    await runReal(scenario, seed, options);
+    await runReal(source, scenario, seed, options);
     return;
   }
   if (options.decisions !== undefined && 'remedy' in scenario && scenario.remedy !== undefined)
@@ -233,7 +227,7 @@ async function runOne(source: ScenarioSource, options: SimOptions): Promise<void
     onProgress: (nowMillis) => bar?.update(Math.floor(nowMillis / 1000)),
   }).finally(() => bar?.stop());
   decisions?.finish();
-  const report = withOutcome(run, scenarioThresholds(options, scenario));
+  const report = withOutcome(run, sourceThresholds(source, options, scenario));
   process.stdout.write(
     options.json === true
       ? `${JSON.stringify(published(report), null, 2)}\n`
@@ -242,7 +236,12 @@ async function runOne(source: ScenarioSource, options: SimOptions): Promise<void
   if (report.verdict === 'failed') process.exitCode = 1;
 }
 
-async function runReal(scenario: Scenario, seed: number, options: SimOptions): Promise<void> {
+async function runReal(
+  source: ScenarioSource,
+  scenario: Scenario,
+  seed: number,
+  options: SimOptions,
+): Promise<void> {
   const printLine = (line: string): void => void process.stderr.write(`${line}\n`);
   for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => process.exit(130));
   const run = await runPair(scenario, (one) =>
@@ -252,7 +251,7 @@ async function runReal(scenario: Scenario, seed: number, options: SimOptions): P
       ...(options.log === true ? { onLog: printLine } : {}),
     }),
   );
-  const report = withOutcome(run, scenarioThresholds(options, scenario));
+  const report = withOutcome(run, sourceThresholds(source, options, scenario));
   process.stdout.write(
     options.json === true
       ? `${JSON.stringify(published(report), null, 2)}\n`
@@ -305,15 +304,17 @@ async function runSweep(source: ScenarioSource, options: SimOptions): Promise<vo
     twice: options.checkDeterminism === true,
     millisMax: minutes && minutes * 60_000,
     failFast: options.failFast === true,
-    thresholds: scenarioThresholds(options, scenario),
+    thresholds: sourceThresholds(source, options, scenario),
   });
-  const report = missedProbes(swept, source).length > 0 ? { ...swept, outcome: 'failed' as const } : swept;
+  const report =
+    missedProbes(swept, source).length > 0
+      ? ({ ...swept, verdict: 'failed', outcome: 'failed' } as const)
+      : swept;
   process.stdout.write(
     options.json === true
       ? `${JSON.stringify({ ...start, ...report }, null, 2)}\n`
-      : renderSweep(source, report, { details: options.details === true, isInterrupted }) +
-          passingGapsLine(report),
+      : renderSweep(source, report, { details: options.details === true, isInterrupted }),
     () => void interruption.then(() => process.exit(130)),
   );
-  if (isFailure(report)) process.exitCode = 1;
+  if (report.verdict === 'failed') process.exitCode = 1;
 }

@@ -19,6 +19,7 @@ import {
   loadScenario,
   parseOverrides,
   rebaseManifests,
+  sourceText,
   type ScenarioSource,
 } from '../../../../sim/runner/source.ts';
 import { behavioursText } from '../../../../sim/application/guesses/guess-text.ts';
@@ -33,14 +34,17 @@ import { workloadGap } from '../../../../sim/application/findings/workload-cover
 import { guessesOf, planGroups, type PlannedGroup } from '../../../../sim/application/groups/plan-groups.ts';
 import { readerFindings } from '../../../../sim/application/input-checks/reader-findings.ts';
 import { isNamed } from '../../../../sim/application/select-services.ts';
-import { emptyReport, type RunReport } from '../../../../sim/application/test-report.ts';
+import { emptyReport, openGaps, type RunReport } from '../../../../sim/application/test-report.ts';
 import { suggestion } from '../../../base/nearest.ts';
 import { planApplication, type TestPlan } from '../../../../sim/application/plan-application.ts';
 import { printableLines } from '../../../base/printable.ts';
 import { integerOption, usageError } from '../../../host/options.ts';
 import { parseSeed } from './scenario-arguments.ts';
 import { argumentsText, parseCluster, parseSettings, type TestOptions } from './test-options.ts';
-import { loadBaseline, checkTestOutputs, writeBehaviours, writeOutputs } from './test-outputs.ts';
+import { BaselineFile } from './test-baseline.ts';
+import { flagsText } from './controller-options.ts';
+import { invocation } from '../../../host/command-line.ts';
+import { checkTestOutputs, writeBehaviours, writeOutputs } from './test-outputs.ts';
 import { groupProgress } from './test-progress.ts';
 import { loadVersions } from './test-versions.ts';
 import { writeTestOutput } from './test-output.ts';
@@ -48,6 +52,9 @@ import { exportedText } from '../../../../sim/runner/exported-scenario.ts';
 
 const placementNotice =
   'The scheduler is replaced, so no run tests the worst placement that the manifests allow';
+
+/** The flags that the command for accepting gaps repeats, besides those that select the scenarios. */
+const runFlags = ['seed', 'seeds', 'group', 'cache', 'jobs', 'failOn', 'failOnGaps', 'skipRemedies'] as const;
 
 /** Returns whether it printed a command that reads the input again. */
 export async function testApplication(
@@ -66,7 +73,7 @@ export async function testApplication(
     exportScenario(input, oldInput, options, chosen?.from ?? 1);
     return false;
   }
-  const baseline = options.baseline === undefined ? [] : loadBaseline('--baseline', options.baseline);
+  const baseline = new BaselineFile(options);
   const cache = options.cache === undefined ? undefined : new TestCache<RunReport>(options.cache, 'runs');
   const test = loadGroups(input, oldInput, options);
   const { groups, current, behaviours } = test;
@@ -78,10 +85,10 @@ export async function testApplication(
     writeBehaviours(options.writeBehaviours, behavioursText(guessesOf(groups), behaviours));
   const progress = groupProgress(groups.length);
   const whenUseful = options.patch === undefined ? 'on-failure' : 'always';
-  const { report, changes } = await runApplicationTest(test, {
+  const { report: tested, changes } = await runApplicationTest(test, {
     seeds: chosen,
     jobs,
-    baseline,
+    baseline: baseline.entries(test.acceptance?.digestOf),
     failOn: options.failOn,
     failOnGaps: options.failOnGaps,
     failFast: options.failFast === true,
@@ -89,11 +96,14 @@ export async function testApplication(
     onProgress: progress.show,
     cache,
   }).finally(progress.stop);
+  baseline.save(tested.untested, test.acceptance?.digestOf);
+  const command = `${invocation()} sim ${sourceText(test.source)} ${flagsText(options, runFlags)}`;
+  const report = { ...tested, ...baseline.acceptField(command, openGaps(tested), tested.failOnGaps) };
   writeOutputs(report, changes, current.sources.flat()[0] ?? {}, options, test.acceptance?.digestOf);
   const json = printableLines(JSON.stringify(report, null, 2));
   process.stdout.write(options.json === true ? `${json}\n` : renderTest(report, options.details));
   if (report.verdict === 'failed') process.exitCode = 1;
-  return json.includes('"replay":');
+  return report.accept !== undefined || json.includes('"replay":');
 }
 
 /** Reads the whole input. */

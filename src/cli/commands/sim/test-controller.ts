@@ -20,7 +20,6 @@ import {
   searchJunit,
   summaryText,
   violationText,
-  warningText,
   type SearchReport,
 } from '../../../../sim/search/controller-test/search-report.ts';
 import { Search } from '../../../../sim/search/controller-test/search.ts';
@@ -35,6 +34,9 @@ import {
   type ApplicationInput,
 } from '../../../../sim/runner/application/application-input.ts';
 import { parseReplaceFlags, replaceFlagsText, replacementsOf } from '../../../../sim/runner/replace-flags.ts';
+import { acceptCommandLines } from '../../../../sim/search/accept-gaps.ts';
+import { openSearchGaps } from '../../../../sim/search/controller-test/search-gaps.ts';
+import { BaselineFile } from './test-baseline.ts';
 import { verdictText } from '../../../../sim/runner/report-text.ts';
 import { loadProgress, saveProgress } from '../../../../sim/runner/search-progress.ts';
 import {
@@ -88,6 +90,20 @@ const searchFlags = [
   'failFast',
   'json',
   'junit',
+  'baseline',
+] as const;
+/** The flags that the command for accepting gaps repeats, besides those of a run. */
+const acceptFlags = [
+  'faults',
+  'seed',
+  'seeds',
+  'minutes',
+  'jobs',
+  'failOn',
+  'failOnGaps',
+  'plan',
+  'onlyChanges',
+  'continue',
 ] as const;
 
 /** Returns whether it printed a command that reads the input again. */
@@ -123,6 +139,7 @@ export async function testController(
     );
   const isReplay = isExport || options.plan !== undefined || options.onlyChanges !== undefined;
   const plan = isReplay ? parsePlan(options, settings.seed, test.changes.length) : undefined;
+  const baseline = new BaselineFile(options);
   recordProgram(program);
   const outputs = Object.entries({ '--junit': options.junit, '--save': options.save });
   checkOutputs(...outputs.flatMap(([flag, file]) => (file === undefined ? [] : testOutput(flag, file))));
@@ -143,6 +160,7 @@ export async function testController(
   ];
   const search = new Search(test, executor, {
     ...settings,
+    accepted: baseline.entries().map(({ id }) => id),
     notices: [...notices, ...(isLean ? [leanNotice] : [])],
     isOver: () => performance.now() >= deadline,
     onProgress: progressPrinter(),
@@ -177,6 +195,12 @@ export async function testController(
   } finally {
     await executor.close();
   }
+  if (report.error === undefined) {
+    baseline.save(report.namedGaps);
+    const seedFlag = start === undefined ? '' : ` --first-seed ${firstSeed}`;
+    const repeat = `${command} ${flagsText(options, acceptFlags)}${seedFlag}`;
+    report = { ...report, ...baseline.acceptField(repeat, openSearchGaps(report), report.failOnGaps) };
+  }
   if (options.junit !== undefined) writeTestOutput('--junit', options.junit, searchJunit(report));
   if (report.error !== undefined)
     process.stderr.write([...scriptLines(report), `error: ${report.error}\n`].join('\n'));
@@ -184,7 +208,8 @@ export async function testController(
   else if (report.error === undefined) process.stdout.write(renderSearch(report));
   process.exitCode = { passed: 0, failed: 1, error: 2 }[report.verdict];
   return (
-    report.findings.length + report.drydockViolations.length > 0 || (start ?? report.continue) !== undefined
+    report.findings.length + report.drydockViolations.length > 0 ||
+    (start ?? report.continue ?? report.accept) !== undefined
   );
 }
 
@@ -311,10 +336,7 @@ function renderSearch(report: SearchReport): string {
     ...notices.filter((text) => !report.gaps.includes(text)),
     ...(ignored.length > 0 ? [`not compared, because fault-free runs differ there: ${ignoredText}`] : []),
   ];
-  const shown = verdictText({
-    verdict: verdict === 'passed' ? verdict : 'failed',
-    ...(outcome === 'incomplete' && { untested: [] }),
-  });
+  const shown = verdictText({ verdict: verdict === 'passed' ? verdict : 'failed', outcome });
   const paragraphs = [
     scriptLines(report),
     notes.map((text) => `note: ${text}`),
@@ -323,9 +345,10 @@ function renderSearch(report: SearchReport): string {
       ...findingLines(finding, changes).map((line) => `  ${line}`),
     ]),
     ...report.drydockViolations.map((one) => [`${stdoutColors.red('✘')} ${violationText(one)}`]),
-    [...report.warnings.map(warningText), ...gapLines(report)].map(
-      (text) => `${stdoutColors.yellow('!')} ${text}`,
-    ),
+    [
+      ...gapLines(report).map((text) => `${stdoutColors.yellow('!')} ${text}`),
+      ...acceptCommandLines(report.accept),
+    ],
     [`${shown}  ${summaryText(report)}`],
   ];
   return `${paragraphs.flatMap((lines) => (lines.length === 0 ? [] : [lines.join('\n')])).join('\n\n')}\n`;

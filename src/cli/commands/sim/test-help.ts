@@ -27,11 +27,11 @@ To test a controller instead, see: drydock sim test --controller --help`,
     'Manifests and charts': `${chartFlags} complete behaviours write-behaviours`,
     'Changes and repositories': 'from since group cache',
     'Conditions for passing':
-      'min-availability max-lost-requests max-downtime quorum wait fail-on fail-on-gaps baseline write-baseline',
+      'min-availability max-lost-requests max-downtime quorum wait fail-on fail-on-gaps baseline accept write-baseline',
     'Simulated cluster':
       'zones nodes node-capacity failover load-balancer-delay control-plane policy replace with',
     Runs: 'seeds seed fail-fast skip-remedies jobs',
-    Output: 'json junit markdown sarif sarif-source print save',
+    Output: 'json junit markdown sarif sarif-source print save include-secrets',
   },
   notes: `
 Kinds of fault:
@@ -39,12 +39,12 @@ Kinds of fault:
 
 Examples for CI:
   drydock sim test clusters/production --since origin/main --markdown summary.md
-  drydock sim test ./manifests --fail-on incomplete --baseline accepted.yaml --sarif report.sarif
+  drydock sim test ./manifests --fail-on warning --baseline accepted.yaml --sarif report.sarif
 
 Exit codes:
-  0  nothing failed the test; the last line reports if there were gaps
-  1  an error or, without --since, an untested workload is not in the baseline, or something reached the
-     level of --fail-on or --fail-on-gaps, or drydock violated one of its own checks
+  0  everything was tested and held, apart from what the baseline accepts
+  1  an error or a gap is not in the baseline, a warning reached the level of --fail-on,
+     or drydock violated one of its own checks
   2  a manifest or a flag is invalid, or helm or kubectl is missing`,
 };
 
@@ -61,17 +61,18 @@ Examples:
     'Common options': 'controller changes faults minutes ignore',
     'Running the controller': 'controller-arg controller-env image service-account native',
     'Manifests and charts': `${chartFlags} behaviours`,
-    'Conditions for passing': 'settle wait fail-on fail-on-gaps',
+    'Conditions for passing': 'settle wait fail-on fail-on-gaps baseline accept',
     Cluster: 'nodes control-plane replace with',
     Search: 'seeds first-seed seed continue fail-fast jobs',
-    'One run': 'plan only-changes print save',
+    'One run': 'plan only-changes print save include-secrets',
     Output: 'json junit',
   },
   descriptions: {
     faults: `kinds of fault to inject (default: ${strategies.join(',')})`,
     wait: 'time within which the cluster must settle (default: 5m)',
     'fail-on-gaps':
-      'which gaps fail the test; one is major if no fault happened or nothing that the controller creates was compared (default: major, unless --fail-on is set)',
+      'which gaps fail the test; one is major if no fault happened or nothing that the controller creates was compared (default: all)',
+    baseline: 'YAML file of accepted gaps, which do not fail the test',
     nodes: 'number of nodes (default: 1, or 3 or 6 if the pods need more)',
     seeds: 'seeds of the random plans (default: 1..20)',
     seed: 'seed of the systematic plans or of --plan (default: 1)',
@@ -82,8 +83,8 @@ Examples:
   },
   notes: `
 Exit codes:
-  0  nothing failed the test
-  1  a bug was found, or something reached the level of --fail-on or --fail-on-gaps,
+  0  everything was tested and held, apart from what the baseline accepts
+  1  a bug was found, a gap is not in the baseline, a warning reached the level of --fail-on,
      or drydock violated one of its own checks
   2  a manifest or a flag is invalid, helm or kubectl is missing,
      or the controller does nothing or RBAC denies it without faults`,

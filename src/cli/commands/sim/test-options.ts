@@ -55,6 +55,7 @@ export interface TestOptions extends SecretsFlag, ScenarioFlags, ControllerFlags
   readonly failOn?: FailLevel;
   readonly failOnGaps?: GapLevel;
   readonly baseline?: string;
+  readonly accept?: readonly string[];
   readonly writeBehaviours?: string;
   readonly writeBaseline?: string;
   readonly patch?: string;

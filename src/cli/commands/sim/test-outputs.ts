@@ -3,7 +3,7 @@
 import { basename, extname, isAbsolute, relative, sep } from 'node:path';
 import { pathToFileURL } from 'node:url';
 
-import { baselineText, parseBaseline, type Baseline } from '../../../../sim/application/findings/baseline.ts';
+import { baselineText } from '../../../../sim/application/findings/baseline.ts';
 import { junitText } from '../../../../sim/application/junit.ts';
 import type { Change } from '../../../../sim/application/remedies/draft.ts';
 import { patchFiles } from '../../../../sim/application/remedies/patch-files.ts';
@@ -14,19 +14,11 @@ import { printable } from '../../../base/printable.ts';
 import { isWithin, readConfinedInput, realPathOf } from '../../../host/files/confined-file.ts';
 import { isFile } from '../../../host/files/is-file.ts';
 import { usageError } from '../../../host/options.ts';
+import { previousBaseline } from './test-baseline.ts';
 import type { TestOptions } from './test-options.ts';
 import { hasContent, testOutput, writeTestOutput } from './test-output.ts';
 import { checkOutputs } from '../../../host/files/output-path.ts';
 import { recordInput } from '../../../host/files/recorded-inputs.ts';
-
-export function loadBaseline(flag: string, file: string): Baseline {
-  const invalid = (reason: string) => usageError(`invalid ${flag} ${JSON.stringify(file)}: ${reason}`);
-  const text = readConfinedInput(file);
-  if (text === undefined) throw invalid('the file does not exist; create it with --write-baseline');
-  const parsed = parseBaseline(text);
-  if (!parsed.ok) throw invalid(parsed.error);
-  return parsed.value;
-}
 
 /** Rejects, before the runs, a path that cannot be written or that would replace a file of the user. */
 export function checkTestOutputs(paths: readonly string[], options: TestOptions): void {
@@ -55,7 +47,7 @@ export function checkTestOutputs(paths: readonly string[], options: TestOptions)
   );
   if (usersPatch !== undefined)
     throw usageError(`invalid --patch: it would overwrite ${usersPatch}; choose another path`);
-  if (writeBaseline !== undefined) previousBaseline(writeBaseline);
+  if (writeBaseline !== undefined) previousBaseline('--write-baseline', writeBaseline);
 }
 
 /** An existing file may have the user's corrections, so it is never replaced. */
@@ -83,7 +75,12 @@ export function writeOutputs(
     writeTestOutput(
       '--write-baseline',
       writeBaseline,
-      baselineText(report.findings, previousBaseline(writeBaseline), report.untested, digestOf),
+      baselineText(
+        report.findings,
+        previousBaseline('--write-baseline', writeBaseline),
+        report.untested,
+        digestOf,
+      ),
     );
   if (patch === undefined) return;
   const resources = resourcesPathOf(patch);
@@ -121,10 +118,6 @@ function writeSarif(path: string, report: TestReport, source: string | undefined
 
 function isStoredFile(file: string): boolean {
   return !/^\/dev\/(?:stdin$|fd\/)/.test(file) && isFile(file);
-}
-
-function previousBaseline(file: string): Baseline {
-  return hasContent(file) ? loadBaseline('--write-baseline', file) : [];
 }
 
 function resourcesPathOf(patch: string): string {

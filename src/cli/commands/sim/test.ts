@@ -18,6 +18,7 @@ import { outageMaxDefault, waitDefault, type TestOptions } from './test-options.
 const findingFlags = [
   'cache',
   'baseline',
+  'accept',
   'writeBaseline',
   'writeBehaviours',
   'patch',
@@ -54,7 +55,7 @@ export function addTestCommand(sim: Command): void {
     .addOption(
       new Option(
         '--since <revision>',
-        'test only what differs from this Git revision, as an upgrade from it; only new errors fail',
+        'test only what differs from this Git revision, as an upgrade from it; only new errors and gaps fail',
       ).conflicts('from'),
     )
     .option(
@@ -141,18 +142,20 @@ export function addTestCommand(sim: Command): void {
     .addOption(
       new Option(
         '--fail-on <level>',
-        'which findings fail the test: errors, or also warnings; both accept gaps unless --fail-on-gaps is set, whereas incomplete fails for warnings and all gaps (default: errors and major gaps)',
+        'which findings fail the test: errors, or also warnings; incomplete is warning with --fail-on-gaps all (default: error)',
       ).choices(failLevels),
     )
     .addOption(
       new Option(
         '--fail-on-gaps <level>',
-        'which gaps fail the test; major ones are untested workloads and faults (default: major, unless --fail-on or --since is set)',
+        'which gaps fail the test; major ones are untested workloads and faults (default: all)',
       ).choices(gapLevels),
     )
+    .option('--baseline <file>', 'YAML file of accepted findings and gaps, which do not fail the test')
     .option(
-      '--baseline <file>',
-      'YAML file of accepted findings and untested workloads, which do not fail the test',
+      '--accept <id>',
+      'add this gap to the file of --baseline, which is created if needed; can be repeated',
+      collect,
     )
     .option('--write-baseline <file>', 'write a baseline that accepts the findings and gaps of this test')
     .option(

@@ -70,7 +70,7 @@ describe('a pair', () => {
     [
       'a step of the remedy has no effect',
       { remedy: { objects: policy, timeline: [{ at: '+1s', uncordon: 'agent-1' }] } },
-      'not-remedied',
+      'incomplete',
       /incomplete: .*uncordon/,
     ],
     [

@@ -25,12 +25,17 @@ describe('the verdict of a controller test', () => {
     const options = { strategies, seeds: [1, 2], seedCount: 2, isOver: () => true };
     const report = await searchOf(correct, [create, shrink], options).run();
     expect(report).toMatchObject({
-      verdict: 'passed',
+      verdict: 'failed',
       outcome: 'incomplete',
       runs: { crash: 1, stale: 1, hide: 1, interrupt: 1, random: 1 },
     });
     expect(gapLines(report)).toEqual([expect.stringMatching(/\(crash 2 of 3, .*random 1 of 2\)$/)]);
-    expect(searchJunit(report)).toContain('failures="0" errors="0" skipped="1"');
+    expect(searchJunit(report)).toContain('failures="1" errors="0" skipped="0"');
+    const accepted = report.namedGaps.map(({ id }) => id);
+    expect(accepted).toEqual(['untested/some-faults']);
+    expect(await searchOf(correct, [create], { ...options, accepted }).run()).toMatchObject({
+      outcome: 'passed',
+    });
   });
 
   it('continues with the faults that are left, and keeps its findings', async () => {
@@ -66,7 +71,8 @@ describe('the verdict of a controller test', () => {
 
   it.each([
     ['no fault happened', { strategies: ['stale', 'hide'] }, 'failed'],
-    ['no fault happened', { failOn: 'error' }, 'passed'],
+    ['no fault happened', { failOn: 'error' }, 'failed'],
+    ['no fault happened', { failOnGaps: 'none' }, 'passed'],
     [
       'nothing that the controller creates was compared',
       { strategies: ['crash'], ignore: ['*/part'] },
