@@ -119,6 +119,19 @@ export interface Measurement {
   readonly series: AvailabilitySeries;
   /** Set if requests can take time. */
   readonly latency?: LatencyReport;
+  /** Set if the client has a rate. */
+  readonly load?: LoadSeries;
+}
+
+/** What a client with a rate sent in consecutive intervals, starting at time 0. */
+export interface LoadSeries {
+  readonly intervalMillis: number;
+  readonly requests: readonly number[];
+  /** The requests and their retries. */
+  readonly attempts: readonly number[];
+  /** The longest time that a response of the interval took, even if its client had timed out. 0 in a real run. */
+  readonly waitMillis: readonly number[];
+  readonly timeoutMillis: number;
 }
 
 export interface LatencyReport {

@@ -180,7 +180,7 @@ class LiveRun {
       process.off('exit', killAll);
     }
     this.#progress('checking');
-    const all = [...checkers, ...boundCheckers(expect.bounds)];
+    const all = [...checkers, ...boundCheckers(expect.bounds, this.#scenario.workload.service)];
     this.#check([...all, this.#responses]);
     const violations = this.#violations
       .map((violation) => ({ ...violation, message: cluster.view.withNames(violation.message) }))

@@ -90,6 +90,6 @@ function timesRequests({ guests, cluster, workload, expect }: Scenario): boolean
     cluster.behaviours.some((one) => 'serve' in one) ||
     calls.some((call) => 'timeout' in call || 'retries' in call) ||
     workload.service?.some((target) => 'rate' in target || 'retries' in target) === true ||
-    'latency' in expect.bounds
+    expect.clientBounds.some((bounds) => 'latency' in bounds)
   );
 }

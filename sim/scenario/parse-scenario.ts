@@ -207,7 +207,12 @@ function readContent(
   );
   const expect = readExpectations(
     raw.expect,
-    { scope, isStoreOnly: cluster.agents === undefined, added: extensions.checkers },
+    {
+      scope,
+      isStoreOnly: cluster.agents === undefined,
+      added: extensions.checkers,
+      clients: raw.workload?.service ?? [],
+    },
     report,
   );
   validateBehaviours(cluster.behaviours, scope, report, reportUnused);

@@ -141,7 +141,10 @@ export class Reaction implements Checker {
     const sinceMillis = this.#sources.outageSinceMillis();
     // The results of requests that hang are known that much later.
     const lagMillis = Math.max(0, nowMillis - this.#sources.pendingSinceMillis());
-    for (const bound of [expect.bounds['longest-outage'], expect.bounds['longest-downtime']])
+    for (const bound of [
+      ...expect.clientBounds.map((one) => one['longest-outage']),
+      expect.bounds['longest-downtime'],
+    ])
       if (sinceMillis !== undefined && typeof bound === 'string')
         yield [sinceMillis + millisBounds(bound)[1] + quietMillis + lagMillis, 'the end of an outage'];
   }

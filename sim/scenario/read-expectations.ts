@@ -1,7 +1,8 @@
 /** The `expect` section of a scenario file: its type, schema and validation. */
 
 import type { Release } from '../engine/fault-target.ts';
-import { bounds, type Bounds } from '../checks/checkers/bounds.ts';
+import type { ServiceTarget } from '../checks/availability/service-workload.ts';
+import { boundNames, bounds, type Bounds } from '../checks/checkers/bounds.ts';
 import { checkers, storeCheckers, type CheckerName } from '../checks/checkers/registry.ts';
 import {
   durationMillis,
@@ -99,10 +100,12 @@ export function readExpectations(
     scope,
     isStoreOnly,
     added,
+    clients,
   }: {
     readonly scope: ScenarioScope;
     readonly isStoreOnly: boolean;
     readonly added: ReadonlyMap<string, () => Checker>;
+    readonly clients: readonly ServiceTarget[];
   },
   report: Report,
 ): Expectations {
@@ -136,7 +139,7 @@ export function readExpectations(
   });
   const awaited = eventually.map((one, i) => readEventually(one, at('eventually', i)));
   for (const [i, { condition }] of awaited.entries()) record('eventually', i, condition);
-  for (const name of Object.keys(raw.bounds ?? {}))
+  for (const name of boundNames(raw.bounds ?? {}, clients))
     written.push({ name, path: ['bounds', name], isChecker: true });
   for (const name of ['liveness', 'faulty-minority', 'hung-disk'] as const)
     if (raw[name] !== undefined) written.push({ name, path: [name], isChecker: false });
@@ -173,10 +176,7 @@ export function readExpectations(
     bounds: raw.bounds ?? {},
     complete: raw.complete ?? true,
     accept: raw.accept ?? [],
-    responseMillisMax:
-      raw.bounds?.['longest-outage'] === undefined || raw.bounds.latency !== undefined
-        ? Infinity
-        : durationMillis(raw.bounds['longest-outage'] as string),
+    clientBounds: clients.map((client) => ({ ...raw.bounds, ...client.bounds })),
     livenessMillis: raw.liveness === undefined ? undefined : durationMillis(raw.liveness),
     hungDiskMillis: raw['hung-disk'] === undefined ? undefined : durationMillis(raw['hung-disk']),
     faultyMinorityMillis:

@@ -11,6 +11,8 @@ import type { Container, Pod } from '../../src/api/types/pod.ts';
 import { networkPolicies, pods } from '../../src/client/resources.ts';
 import { backdateMillis } from '../../src/platform/credentials.ts';
 import { schedulingConstraint } from '../checks/availability/scheduling-constraint.ts';
+import { timeoutMillisOf } from '../checks/availability/service-workload.ts';
+import { durationMillis } from '../cluster/input/schema.ts';
 import { claimsOf } from '../../src/api/storage/binding.ts';
 import { isKind, type ClusterState } from '../cluster/cluster-state.ts';
 import type { ApplicationReport } from '../cluster/service-report.ts';
@@ -83,15 +85,17 @@ export function differencesAndGaps(run: FinishedRun): {
 /** A response within the client's timeout is a success, even if the Service was silent for longer than the bound. */
 function lateResponses({ scenario, state, services = [], hasPassed }: FinishedRun): string | false {
   if (!hasPassed) return false;
-  const timed = services.flatMap((one) =>
-    one.status === 'measured' ? Object.values(one.latency?.percentileMillis ?? {}) : [],
-  );
-  const millis = Math.max(
-    state.slowestResponseMillis,
-    ...timed.map((one) => (one === Infinity ? 0 : (one ?? 0))),
-  );
+  const late = services.flatMap((one, i) => {
+    const { 'longest-outage': outageMax, latency } = scenario.expect.clientBounds[i]!;
+    if (one.status !== 'measured' || typeof outageMax !== 'string' || latency !== undefined) return [];
+    const slowest = Math.min(state.slowestResponseMillis, timeoutMillisOf(scenario.workload.service![i]!));
+    return [slowest, ...Object.values(one.latency?.percentileMillis ?? {})]
+      .map((millis) => millis ?? 0)
+      .filter((millis) => millis > Math.max(durationMillis(outageMax), promptMillisMax));
+  });
+  const millis = Math.max(0, ...late);
   return (
-    millis > Math.max(scenario.expect.responseMillisMax, promptMillisMax) &&
+    millis > 0 &&
     `a response took ${secondsText(millis, 1)}, longer than \`longest-outage\`, and counted as a success; lower the client's \`timeout\`, or add a \`latency\` bound`
   );
 }

@@ -175,8 +175,8 @@ export interface Expectations {
   readonly complete: boolean;
   /** A gap that has one of these as its name or in its text does not make a run incomplete. */
   readonly accept: readonly string[];
-  /** The `longest-outage`, which a slower response would hide. Infinity without it, or with a bound on latency. */
-  readonly responseMillisMax: number;
+  /** By the index of a `service` client, `bounds` with the client's own. */
+  readonly clientBounds: readonly Bounds[];
   readonly finally: readonly FinalExpectation[];
   /** Time allowed, after the timeline and the workload, for the final expectations to hold. */
   readonly withinMillis: number;

@@ -178,7 +178,7 @@ class Simulation {
       ),
       ...scenario.expect.extensionCheckers.map((create) => create()),
       ...this.#expectations.checkers,
-      ...boundCheckers(scenario.expect.bounds),
+      ...boundCheckers(scenario.expect.bounds, scenario.workload.service),
       ...(scenario.workload.health === true ? [healthChecker()] : []),
     ];
     const observers = [

@@ -2,6 +2,7 @@ import { type RealDeployment } from './actions/action.ts';
 import type { Report } from '../cluster/input/schema.ts';
 import { roleText, leaseRoles } from '../cluster/roles.ts';
 import type { YamlPath } from '../../src/api/yaml/node.ts';
+import { boundNames } from '../checks/checkers/bounds.ts';
 import { isOutside } from '../checks/availability/service-workload.ts';
 import type { ScenarioScope } from '../cluster/input/scenario-scope.ts';
 import { findEntrance } from './real-entrance.ts';
@@ -14,7 +15,8 @@ const remedy = 'or remove `real` from `modes`';
 /** The keys that a real run honours. Any other is rejected, so that a new key is never ignored. */
 const supported = {
   group: 'count zone labels taints capacity',
-  client: 'name namespace port main-port role every rate timeout retries backoff via host path controller',
+  client:
+    'name namespace port main-port role every rate timeout retries backoff via host path controller bounds',
   behaviour: 'workload image labels container start ready cpu serve depends-on',
   serve: 'cpu wait distribution workers queue abandoned',
   cpu: 'at after use',
@@ -52,7 +54,7 @@ export function validateRealMode(
   }
   // The cause of a failure decides whether it is a loss, and a real run cannot identify these causes.
   if (
-    expect.bounds?.['lost-requests'] !== undefined &&
+    boundNames(expect.bounds ?? {}, workload.service).includes('lost-requests') &&
     (behaviours.length > 0 || workload.service?.some(isOutside))
   )
     report(

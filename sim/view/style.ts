@@ -44,6 +44,7 @@ button.time { padding: 0 4px; font-variant-numeric: tabular-nums; }
 .track .healthy { background: var(--leader); } .track .waiting { background: var(--candidate); }
 .track .failed { background: var(--bad); } .track .idle { background: var(--down); } .track .deleted { background: var(--text); }
 .track .use { background: linear-gradient(to top, var(--use, var(--leader)) var(--share), var(--line) var(--share)); } .saturated { --use: var(--bad); }
+.track .load { background: linear-gradient(to top, var(--leader) var(--share), var(--bad) var(--share) var(--excess), var(--line) var(--excess)); }
 .track .requests { background: linear-gradient(to top, var(--leader) var(--share), var(--bad) var(--share)); }
 .track .violation-mark { top: 0; bottom: 0; margin-left: -2px; background: var(--bad); }
 ol.steps { list-style: none; margin: 0; padding: 0; max-height: 260px; overflow: auto; }

@@ -2,6 +2,8 @@ import { sum } from '../../../src/base/lists.ts';
 import { hasTrait } from '../../cluster/causes/table.ts';
 import type { Diagnosis, Measurement, Outage } from '../../cluster/service-report.ts';
 import type { RequestFailure } from '../../cluster/traffic/request-failures.ts';
+import { FailureShare } from './failure-share.ts';
+import { paired } from './load-series.ts';
 
 export interface FailedRequest extends RequestFailure {
   readonly sentMillis: number;
@@ -23,10 +25,26 @@ export interface OutageExplainer {
   obstacle(sinceMillis: number): Diagnosis | undefined;
 }
 
-/** Consecutive failures. They are a full outage once every endpoint has failed. */
+/** The failures of a streak that have one cause. */
+interface CauseCount {
+  readonly example: FailedRequest;
+  failures: number;
+  /** The explanation of the full outage, from the time at which this cause was the most frequent. */
+  diagnosis?: Diagnosis;
+}
+
+/**
+ * Consecutive failures, which are a full outage once every endpoint has failed. With a rate, a period in which most
+ * requests fail is one streak, and also a full outage.
+ */
 interface Streak {
   readonly first: FailedRequest;
+  /** The endpoints and the number of the failures since the last success. */
   readonly failed: Set<string>;
+  consecutive: number;
+  /** By `causeOf`. Only a client with a rate counts them. */
+  readonly causes: Map<string, CauseCount>;
+  mainCause?: CauseCount;
   failures: number;
   lastMillis: number;
   diagnosis: Diagnosis;
@@ -49,6 +67,8 @@ const obstacleEveryMillis = 500;
 export class OutageTracker {
   readonly #everyMillis: number;
   readonly #explainer: OutageExplainer;
+  /** Undefined for a client without a rate. */
+  readonly #share: FailureShare | undefined;
   readonly #outages: Outage[] = [];
   #outagesOmitted = 0;
   #firstAnswerMillis: number | undefined;
@@ -57,7 +77,8 @@ export class OutageTracker {
   #uncounted: (readonly [sentMillis: number, count: number])[] | undefined;
   #series = { intervalMillis: seriesIntervalMillisMin, requests: [] as number[], failures: [] as number[] };
 
-  constructor(everyMillis: number, explainer: OutageExplainer) {
+  constructor(everyMillis: number, explainer: OutageExplainer, hasRate = false) {
+    this.#share = hasRate ? new FailureShare() : undefined;
     this.#everyMillis = everyMillis;
     this.#explainer = explainer;
   }
@@ -76,11 +97,24 @@ export class OutageTracker {
     this.#uncounted = [];
   }
 
+  /** Records the requests of one interval. `failure` stands for all `failures`. */
+  record(sentMillis: number, successes: number, failure: FailedRequest | undefined, failures: number): void {
+    if (this.#share !== undefined && (this.hasAnswer || successes > 0)) {
+      const wasInPeriod = this.#share.isInPeriod;
+      this.#share.add(sentMillis, successes, failures);
+      if (this.#share.isInPeriod !== wasInPeriod) this.#endStreak(false);
+    }
+    if (successes > 0) this.succeeded(sentMillis, successes);
+    if (failure !== undefined) this.failed(failure, failures);
+  }
+
   succeeded(sentMillis: number, count = 1): void {
     if (this.#uncounted === undefined || !this.hasAnswer) this.#count(sentMillis, count, 0);
     else this.#uncounted.push([sentMillis, count]);
     this.#firstAnswerMillis ??= sentMillis;
-    this.#endStreak(false);
+    if (this.#streak === undefined || this.#share?.isInPeriod !== true) return this.#endStreak(false);
+    this.#streak.failed.clear();
+    this.#streak.consecutive = 0;
   }
 
   /** Failures before the first answer are not counted, because the application is still being deployed. */
@@ -89,10 +123,14 @@ export class OutageTracker {
     const { sentMillis, tried, inRotation, isPartial = false } = request;
     this.#countSuccesses();
     this.#count(sentMillis, count, count);
-    if ((this.#streak?.first.isPartial === true) !== isPartial) this.#endStreak(false);
-    const streak = (this.#streak ??= {
+    const period = this.#share?.isInPeriod === true ? this.#share : undefined;
+    if (period === undefined && (this.#streak?.first.isPartial === true) !== isPartial)
+      this.#endStreak(false);
+    const streak: Streak = (this.#streak ??= {
       first: request,
       failed: new Set(),
+      consecutive: 0,
+      causes: new Map(),
       failures: 0,
       lastMillis: sentMillis,
       diagnosis: this.#explainer.partial(request),
@@ -100,15 +138,23 @@ export class OutageTracker {
       obstacleCheckedMillis: -Infinity,
     });
     streak.failures += count;
-    streak.lastMillis = sentMillis;
-    if (!streak.isFull && !isPartial) {
-      for (const address of tried) streak.failed.add(address);
-      if (request.diagnosis?.reason === 'dependency') streak.forwarded ??= request;
+    if (!streak.isFull || period?.isFailing !== false) streak.lastMillis = sentMillis;
+    if (this.#share !== undefined) this.#countCause(streak, request, count);
+    if (!streak.isFull) {
+      if (!isPartial) {
+        for (const address of tried) streak.failed.add(address);
+        streak.consecutive += count;
+        if (request.diagnosis?.reason === 'dependency') streak.forwarded ??= request;
+      }
       // The second condition covers endpoints that the clients' proxies have not learned about.
-      streak.isFull =
+      const haveAllFailed =
         inRotation.every((address) => streak.failed.has(address)) ||
-        streak.failures > 3 * inRotation.length + 3;
-      if (streak.isFull) streak.diagnosis = this.#explainer.full(streak.forwarded ?? streak.first);
+        streak.consecutive > 3 * inRotation.length + 3;
+      streak.isFull = (!isPartial && haveAllFailed) || period?.isSignificant === true;
+      if (streak.isFull)
+        streak.diagnosis = this.#explainer.full(
+          streak.forwarded ?? streak.mainCause?.example ?? streak.first,
+        );
     }
     // The first request may have gone to a pod that had just stopped, which does not explain a full outage.
     if (streak.isFull && streak.diagnosis.reason === 'unknown' && request.diagnosis !== undefined)
@@ -125,6 +171,18 @@ export class OutageTracker {
       streak.obstacle ??= this.#explainer.obstacle(streak.first.sentMillis);
     if (streak.diagnosis.reason === 'dependency') this.#trackConcurrent(streak, request);
     streak.obstacleCheckedMillis = sentMillis;
+  }
+
+  /** Gives a streak the cause of most of its failures, which under load is often not that of the first. */
+  #countCause(streak: Streak, request: FailedRequest, count: number): void {
+    const cause = streak.causes.get(causeOf(request)) ?? { example: request, failures: 0 };
+    streak.causes.set(causeOf(request), cause);
+    cause.failures += count;
+    const main = (streak.mainCause ??= cause);
+    if (cause.failures <= main.failures) return;
+    if (streak.isFull) main.diagnosis = streak.diagnosis;
+    streak.mainCause = cause;
+    streak.diagnosis = cause.diagnosis ?? this.#explainer[streak.isFull ? 'full' : 'partial'](request);
   }
 
   /** Records the loss of the Service's only pod, which the outage of its dependency would hide. */
@@ -146,7 +204,7 @@ export class OutageTracker {
   /** Ends the measurement. Returns undefined if the Service never answered. */
   finish(): Measurement | undefined {
     if (this.#firstAnswerMillis === undefined) return undefined;
-    this.#endStreak(true);
+    this.#endStreak(this.#streak?.consecutive !== 0 || this.#share?.isFailing !== false);
     // Without a failure, the remaining successes cannot raise the availability.
     if (sum(this.#series.failures) === 0) this.#countSuccesses();
     const series = this.#series;
@@ -174,8 +232,12 @@ export class OutageTracker {
     this.#streak = undefined;
     const { first, failures, isFull } = streak;
     const endMillis = streak.lastMillis + this.#everyMillis;
+    const { diagnosis } = streak;
+    // The reason `overload` covers timeouts and rejections, which have opposite remedies.
     const previous = this.#outages.findLast(
-      ({ extent, reason }) => extent === 'full' || reason === streak.diagnosis.reason,
+      ({ extent, reason, cause }) =>
+        extent === 'full' ||
+        (reason === diagnosis.reason && (reason !== 'overload' || cause === diagnosis.cause)),
     );
     const gapMillisMax = partialGapMillis + first.inRotation.length * this.#everyMillis;
     if (!isFull && previous?.extent === 'partial' && first.sentMillis - previous.endMillis <= gapMillisMax) {
@@ -239,7 +301,7 @@ function withObstacle({ diagnosis, obstacle }: Streak): Diagnosis {
   };
 }
 
-/** Returns the sums of neighbouring counts. */
-function paired(counts: readonly number[]): number[] {
-  return Array.from({ length: Math.ceil(counts.length / 2) }, (_, i) => sum(counts.slice(2 * i, 2 * i + 2)));
+/** Returns a key that is equal for failures with the same cause. It is empty if the state of the pods explains them. */
+export function causeOf({ diagnosis }: RequestFailure): string {
+  return diagnosis?.cause ?? '';
 }

@@ -1,9 +1,17 @@
 import { hasTrait } from '../../cluster/causes/table.ts';
+import {
+  durationMillis,
+  durationSchema,
+  either,
+  objectSchema,
+  type Schema,
+} from '../../cluster/input/schema.ts';
 import type { Checker, FactType, Observation, Violation } from '../../cluster/observations.ts';
 import { secondsText } from '../../engine/core/seconds-text.ts';
 import { fullMillisOf } from './outage-tracker.ts';
 import type { ApplicationReport, Measurement, Outage } from '../../cluster/service-report.ts';
 import { latencyText, outageText, percentText } from './service-text.ts';
+import { percentiles } from './timed-sender.ts';
 
 /** Returns how a measurement violates a bound, and the outage that contributes most. */
 type Rule = (
@@ -13,30 +21,76 @@ type Rule = (
 /** A name of its own keeps `sim shrink` from reducing an outage to an application that never starts. */
 export const neverAnsweredName = 'service-answers';
 
+export const percentSchema = {
+  type: 'string',
+  pattern: '^(100|[0-9]{1,2}(\\.[0-9]+)?)%$',
+  description: 'a percentage such as 99.5%',
+};
+
+/** The bounds that `expect.bounds` sets for all clients of the `service` workload, and a client's `bounds` for itself. */
+export const serviceBounds = {
+  availability: {
+    schema: percentSchema,
+    ruleOf: (value) => availabilityRule(Number.parseFloat(value as string) / 100),
+  },
+  'longest-outage': {
+    schema: durationSchema,
+    ruleOf: (value) => longestOutageRule(durationMillis(value as string)),
+  },
+  latency: {
+    schema: either(
+      { type: 'object' },
+      {
+        ...objectSchema(Object.fromEntries(Object.keys(percentiles).map((name) => [name, durationSchema]))),
+        minProperties: 1,
+      },
+      durationSchema,
+    ),
+    ruleOf(value) {
+      const limits = Object.entries(
+        typeof value === 'string' ? { p99: value } : (value as Record<string, string>),
+      );
+      return latencyRule(Object.fromEntries(limits.map(([name, limit]) => [name, durationMillis(limit)])));
+    },
+  },
+  'lost-requests': {
+    schema: { type: 'integer', minimum: 0 },
+    ruleOf: (value) => lostRequestsRule(value as number),
+  },
+} satisfies Readonly<Record<string, { readonly schema: Schema; ruleOf(value: unknown): Rule }>>;
+
+export type ServiceBounds = Readonly<Partial<Record<keyof typeof serviceBounds, unknown>>>;
+
 /** Checks a bound for every Service of the `service` workload. A Service that never answered fails the run. */
-class ServiceBound implements Checker {
+export class ServiceBound implements Checker {
   readonly name: string;
   readonly factTypes: readonly FactType[] = ['services-measured'];
-  readonly #rule: Rule;
+  readonly #shared: Rule | undefined;
+  readonly #own: readonly (Rule | undefined)[];
   exercised = false;
 
-  constructor(name: string, rule: Rule) {
+  /** `own` has the bounds of each client, which replace the `shared` ones. */
+  constructor(name: keyof ServiceBounds, shared: ServiceBounds, own: readonly ServiceBounds[]) {
+    const ruleOf = (bounds: ServiceBounds): Rule | undefined =>
+      bounds[name] === undefined ? undefined : serviceBounds[name].ruleOf(bounds[name]);
     this.name = name;
-    this.#rule = rule;
+    this.#shared = ruleOf(shared);
+    this.#own = own.map(ruleOf);
   }
 
   observe(observation: Observation): Violation | undefined {
     if (observation.type !== 'services-measured') return undefined;
-    for (const report of observation.services ?? []) {
-      if (report.status === 'not-tested') continue;
+    for (const [i, report] of (observation.services ?? []).entries()) {
+      const own = this.#own[i];
+      if (report.status === 'not-tested' || (own ?? this.#shared) === undefined) continue;
       this.exercised = true;
-      if (report.role === 'metrics') continue;
+      if (report.role === 'metrics' && own === undefined) continue;
       if (report.status !== 'measured') {
         const message = `Service ${report.service} never answered: ${report.reason}`;
         this.exercised = false;
         return { checker: neverAnsweredName, atMillis: observation.atMillis, message };
       }
-      const found = report.role === undefined ? this.#rule(report) : undefined;
+      const found = (own ?? (report.role === undefined ? this.#shared : undefined))?.(report);
       if (found === undefined) continue;
       const message = `Service ${report.service} ${found.problem}`;
       if (found.outage === undefined) return { checker: this.name, atMillis: observation.atMillis, message };
@@ -52,17 +106,17 @@ class ServiceBound implements Checker {
 }
 
 /** `shareMin` is from 0 to 1. */
-export function availabilityBound(shareMin: number): Checker {
-  return new ServiceBound('availability', ({ availability, outages }) => {
+function availabilityRule(shareMin: number): Rule {
+  return ({ availability, outages }) => {
     if (availability >= shareMin) return undefined;
     const problem = `answered ${percentText(availability)} of the requests, less than ${percentText(shareMin)}`;
     return { problem, outage: outages.reduce((a, b) => (b.failures > a.failures ? b : a)) };
-  });
+  };
 }
 
 /** `millisMax` is by the name of a percentile. */
-export function latencyBound(millisMax: Readonly<Record<string, number>>): Checker {
-  return new ServiceBound('latency', ({ latency, outages }) => {
+function latencyRule(millisMax: Readonly<Record<string, number>>): Rule {
+  return ({ latency, outages }) => {
     for (const [name, limit] of Object.entries(millisMax)) {
       const millis = latency?.percentileMillis[name] ?? Infinity;
       if (millis <= limit) continue;
@@ -75,16 +129,16 @@ export function latencyBound(millisMax: Readonly<Record<string, number>>): Check
       return { problem: `failed too many requests for a ${name} latency of ${latencyText(limit)}`, outage };
     }
     return undefined;
-  });
+  };
 }
 
-export function longestOutageBound(millisMax: number): Checker {
-  return new ServiceBound('longest-outage', ({ outages }) => {
+function longestOutageRule(millisMax: number): Rule {
+  return ({ outages }) => {
     const outage = outages.find((one) => fullMillisOf(one) > millisMax);
     return (
       outage && { problem: `was ${outageText(outage)}, longer than ${secondsText(millisMax, 1)}`, outage }
     );
-  });
+  };
 }
 
 /** Returns the number of an outage's failures that count towards `lost-requests`. */
@@ -92,13 +146,13 @@ export function lostRequestsOf({ reason, details, failures }: Outage): number {
   return hasTrait(reason, 'avoidable') && details?.assumed !== true ? failures : 0;
 }
 
-export function lostRequestsBound(countMax: number): Checker {
-  return new ServiceBound('lost-requests', ({ outages }) => {
+function lostRequestsRule(countMax: number): Rule {
+  return ({ outages }) => {
     const count = outages.reduce((sum, one) => sum + lostRequestsOf(one), 0);
     if (count <= countMax) return undefined;
     const outage = outages.reduce((a, b) => (lostRequestsOf(b) > lostRequestsOf(a) ? b : a));
     return { problem: `lost ${count} of its requests in planned operations, more than ${countMax}`, outage };
-  });
+  };
 }
 
 export function longestDowntimeBound(millisMax: number): Checker {

@@ -13,7 +13,7 @@ import type { RandomStream } from '../../engine/core/random-streams.ts';
 import type { Host } from '../../engine/host.ts';
 import { EndpointLag } from './endpoint-lag.ts';
 import { backendsOf, listRoutes } from './ingress-backends.ts';
-import { OutageTracker, type FailedRequest } from './outage-tracker.ts';
+import { causeOf, OutageTracker, type FailedRequest } from './outage-tracker.ts';
 import type { Evidence } from './evidence.ts';
 import { OutsidePath, type Entry } from './outside-path.ts';
 import type { ClientDemand } from './client-rate.ts';
@@ -90,7 +90,7 @@ export class ServiceClient {
       delayMillis,
       port: target.port ?? target['main-port'],
     });
-    this.tracker = new OutageTracker(this.everyMillis, this.#diagnosis);
+    this.tracker = new OutageTracker(this.everyMillis, this.#diagnosis, rate !== undefined);
     this.path = isOutside(target) ? new OutsidePath(target, context) : undefined;
     const client = {
       policy: policyOf(target, this.#timeoutMillis),
@@ -119,13 +119,15 @@ export class ServiceClient {
       return this.sender.send(nowMillis, this.everyMillis, this.#request);
     const plan = this.#plan(nowMillis);
     const failure = 'published' in plan ? this.#send(plan, plan.tried, false) : plan;
-    if (failure !== undefined) return this.#failed(this.#describe(plan, failure, nowMillis), 1);
+    if (failure !== undefined)
+      return this.tracker.failed(this.#noted(this.#describe(plan, failure, nowMillis)));
     if (nowMillis >= this.#lag.currentFromMillis) this.#successes++;
     this.#isSteady =
       this.sender === undefined &&
       !this.path?.keptNodes.length &&
       this.#successes > steadyRequestsMin + (plan as Plan).published.length;
-    this.#succeeded(nowMillis, 1);
+    this.#firstAnswerMillis = Math.min(this.#firstAnswerMillis, nowMillis);
+    this.tracker.succeeded(nowMillis);
   }
 
   /**
@@ -182,22 +184,18 @@ export class ServiceClient {
       this.#diagnosis.neverAnswered(this.#lastFailure),
     );
     if (report.status !== 'measured') return report;
-    const [gap, latency] = [this.sender?.gap(network.world.now), this.sender?.latency()];
+    const gap = this.sender?.gap(network.world.now);
     if (gap !== undefined) state.gaps.add(`the rate of ${report.service} ${gap}`);
-    return latency === undefined ? report : { ...report, latency };
+    return { ...report, ...this.sender?.measurement(report.requests) };
   }
 
-  #succeeded(sentMillis: number, count: number): void {
-    this.#firstAnswerMillis = Math.min(this.#firstAnswerMillis, sentMillis);
-    this.tracker.succeeded(sentMillis, count);
-  }
-
-  #failed(failure: FailedRequest, count: number): void {
+  /** Remembers a failure, and returns it with the change of the Service that explains it, if one does. */
+  #noted(failure: FailedRequest): FailedRequest {
     this.#successes = 0;
     if (failure.diagnosis !== undefined || this.#lastFailure?.diagnosis === undefined)
       this.#lastFailure = failure;
     const diagnosis = this.#previous && explainChange(this.#previous, this.#service!, failure, this.#context);
-    this.tracker.failed(diagnosis === undefined ? failure : { ...failure, diagnosis }, count);
+    return diagnosis === undefined ? failure : { ...failure, diagnosis };
   }
 
   #connect(plan: Plan | RequestFailure): ReturnType<Connect> {
@@ -209,16 +207,14 @@ export class ServiceClient {
   #record({ startMillis: sentMillis, successes, failures }: Interval<Plan | RequestFailure>): void {
     // The tracker needs results in order, and has already counted those that were computed at once.
     const startMillis = this.sender === undefined ? this.#context.requests.agenda.now : sentMillis;
-    if (successes > 0) this.#succeeded(startMillis, successes);
-    const example = failures.find(([, { diagnosis }]) => diagnosis !== undefined) ?? failures[0];
-    if (example === undefined) return;
+    if (successes > 0) this.#firstAnswerMillis = Math.min(this.#firstAnswerMillis, startMillis);
+    if (failures.length === 0) return this.tracker.record(startMillis, successes, undefined, 0);
+    const example = mostFrequent(failures);
     const failure = this.#describe(...example, startMillis);
     const others = failures.flatMap(([plan]) => ('published' in plan ? plan.tried.map(({ ip }) => ip) : []));
     const isPartial = failure.isPartial === true || successes > 0;
-    this.#failed(
-      { ...failure, isPartial, ...(!isPartial && { tried: [...new Set(others)] }) },
-      failures.length,
-    );
+    const noted = this.#noted({ ...failure, isPartial, ...(!isPartial && { tried: [...new Set(others)] }) });
+    this.tracker.record(startMillis, successes, noted, failures.length);
   }
 
   #readService(): void {
@@ -401,6 +397,14 @@ export function serviceReportOf(
   if (!port.ok) return { service, status: 'not-tested', reason: port.error, ...role };
   const diagnosis = explainSilence();
   return { service, status: 'never-answered', reason: diagnosis.cause, diagnosis, ...role };
+}
+
+/** Returns the first of the failures that have the most frequent cause. A known cause wins a tie. */
+function mostFrequent<Route>(failures: Interval<Route>['failures']): Interval<Route>['failures'][number] {
+  const counts = new Map<string, number>();
+  for (const [, failure] of failures) counts.set(causeOf(failure), (counts.get(causeOf(failure)) ?? 0) + 1);
+  const [cause] = [...counts].toSorted(([a, m], [b, n]) => n - m || Number(a === '') - Number(b === ''))[0]!;
+  return failures.find(([, failure]) => causeOf(failure) === cause)!;
 }
 
 export function unsent(sentMillis: number): FailedRequest {

@@ -1,8 +1,10 @@
+import { sum } from '../../../src/base/lists.ts';
 import { secondsText } from '../../engine/core/seconds-text.ts';
 import { fullMillisOf } from './outage-tracker.ts';
 import type {
   ApplicationReport,
   LatencyReport,
+  LoadSeries,
   Outage,
   ServiceReport,
 } from '../../cluster/service-report.ts';
@@ -29,12 +31,29 @@ export function serviceLines(reports: readonly ServiceReport[] = []): readonly s
       ...shown
         .flatMap((outage) => [
           `${outageText(outage)}: ${outage.cause}`,
+          ...(report.load === undefined ? [] : loadLines(report.load, outage)),
           ...(outage.remedy === undefined ? [] : [`  remedy: ${outage.remedy}`]),
         ])
         .concat(more > 0 ? [`and ${more} more`] : [])
         .map((line) => `             ${line}`),
     ];
   });
+}
+
+/** Describes how retries added to the load during an outage, and whether responses came too late. */
+function loadLines(load: LoadSeries, { startMillis, endMillis }: Outage): readonly string[] {
+  const { intervalMillis, timeoutMillis } = load;
+  const during = (values: readonly number[]): readonly number[] =>
+    values.slice(Math.floor(startMillis / intervalMillis), Math.ceil(endMillis / intervalMillis));
+  const perSecond = (counts: readonly number[]): number =>
+    Math.round((1000 * sum(counts)) / (counts.length * intervalMillis));
+  const [requests, attempts] = [perSecond(during(load.requests)), perSecond(during(load.attempts))];
+  const waitMillis = Math.max(0, ...during(load.waitMillis));
+  const hasRetries = attempts > requests;
+  if (!hasRetries && waitMillis <= timeoutMillis) return [];
+  const wait = `; a response took up to ${latencyText(waitMillis)}, and the timeout is ${latencyText(timeoutMillis)}`;
+  const sent = `${hasRetries ? `${attempts} attempts for ` : ''}${requests} requests per second`;
+  return [`  load: ${sent}${waitMillis > 0 ? wait : ''}`];
 }
 
 function latencyLine({ attempts, percentileMillis }: LatencyReport, requests: number): string {

@@ -4,6 +4,7 @@ import { err, ok, type Result } from '../../../src/base/result.ts';
 import { durationMillis, durationSchema, objectSchema, type Schema } from '../../cluster/input/schema.ts';
 import { policyKeys, type RawPolicy } from '../../cluster/load/request-policy.ts';
 import { rateSchema, type Rate } from './client-rate.ts';
+import { serviceBounds, type ServiceBounds } from './service-bounds.ts';
 import { serviceRoles, type ServiceRole } from '../../cluster/service-report.ts';
 import { routes, type Route } from '../../cluster/traffic/network-policies.ts';
 import { defaults } from '../../cluster/defaults.ts';
@@ -34,7 +35,9 @@ export interface ServiceTarget extends RawPolicy {
   readonly 'health-check'?: string;
   /** The number of pods that must be up for any of them to respond. */
   readonly quorum?: number;
-  /** Exempts the Service from the bounds. */
+  /** Each of them replaces the bound with the same name in `expect.bounds`. */
+  readonly bounds?: ServiceBounds;
+  /** Exempts the Service from `expect.bounds`. */
   readonly role?: ServiceRole;
   /** The port to use if neither `port` nor a route names one. It is not part of the target's label. */
   readonly 'main-port'?: number;
@@ -74,6 +77,9 @@ export const serviceWorkloadSchema: Schema = {
       registration: durationSchema,
       'health-check': durationSchema,
       quorum: { type: 'integer', minimum: 1 },
+      bounds: objectSchema(
+        Object.fromEntries(Object.entries(serviceBounds).map(([name, { schema }]) => [name, schema])),
+      ),
       role: { enum: serviceRoles },
       'main-port': { type: 'integer', minimum: 1 },
     },

@@ -5,11 +5,13 @@
  * - It never waits for a response before it sends the next request.
  * - The results of an interval are recorded together, once all are known, and the intervals in order of time.
  * - A request counts once, with the result of its last attempt and the time of all attempts.
+ * - The cause of a failed request is that of its longest attempt, because a quick rejection often follows from the
+ *   load of earlier timeouts.
  */
 
 import { partsOf } from '../../cluster/load/demand.ts';
 import type { RequestPolicy } from '../../cluster/load/request-policy.ts';
-import type { LatencyReport } from '../../cluster/service-report.ts';
+import type { LatencyReport, Measurement } from '../../cluster/service-report.ts';
 import type { RequestFailure } from '../../cluster/traffic/request-failures.ts';
 import type { Completion, Origin } from '../../cluster/traffic/requests.ts';
 import type { Connect } from '../../cluster/traffic/service-network.ts';
@@ -18,6 +20,7 @@ import type { RandomStream } from '../../engine/core/random-streams.ts';
 import { secondsText } from '../../engine/core/seconds-text.ts';
 import type { ClientDemand } from './client-rate.ts';
 import { LatencyHistogram } from './latency-histogram.ts';
+import { LoadRecorder } from './load-series.ts';
 
 /** The requests that were sent in one interval. `Route` is what the client needs to explain a failure. */
 export interface Interval<Route> {
@@ -46,7 +49,6 @@ export interface SenderClient<Route, Attempt> {
 }
 
 export const percentiles = { p50: 0.5, p90: 0.9, p95: 0.95, p99: 0.99, 'p99.9': 0.999, max: 1 } as const;
-export type Percentile = keyof typeof percentiles;
 
 export class TimedSender<Route, Attempt = ReturnType<Connect>> {
   /** When it began to send at its rate. */
@@ -57,10 +59,12 @@ export class TimedSender<Route, Attempt = ReturnType<Connect>> {
   readonly #intervals: Interval<Route>[] = [];
   readonly #latencies = new LatencyHistogram();
   #failures = 0;
-  #attempts = 0;
+  /** Undefined without a rate. */
+  readonly #load: LoadRecorder | undefined;
+  #retries = 0;
   #hasCost = false;
   /** The figures before the run was extended, because the quiet time afterwards must not improve them. */
-  #unextended: LatencyReport | undefined;
+  #unextended: LatencyReport['percentileMillis'] | undefined;
 
   constructor(
     requests: Carrier<Attempt>,
@@ -70,6 +74,7 @@ export class TimedSender<Route, Attempt = ReturnType<Connect>> {
     this.#requests = requests;
     this.#client = client;
     this.#rate = rate;
+    this.#load = rate && new LoadRecorder();
   }
 
   /** When the rate last changes. */
@@ -131,10 +136,24 @@ export class TimedSender<Route, Attempt = ReturnType<Connect>> {
   ): void {
     const [client, { agenda }] = [this.#client, this.#requests];
     const sentMillis = agenda.now;
-    const origin: Origin = { request, callers: [], totals: { calls: 0, hasCost: false } };
     let route: Route;
+    let attemptMillis: number | undefined;
+    let longest: readonly [Route, RequestFailure] | undefined;
+    let longestMillis = 0;
+    const observer: Origin['observer'] = {
+      failed: (failure) => {
+        const millis = Math.round(agenda.now - attemptMillis!);
+        if (millis >= longestMillis) [longest, longestMillis] = [[route, failure], millis];
+      },
+      responded: (waitMillis) => this.#load?.responded(agenda.now, waitMillis),
+    };
+    const origin: Origin = { request, callers: [], totals: { calls: 0, hasCost: false }, observer };
     const connect = (): Attempt => {
-      this.#attempts++;
+      const isRetry = attemptMillis !== undefined;
+      attemptMillis = agenda.now;
+      // Without a rate, the requests before the first response are not counted.
+      if (isRetry && (this.#rate !== undefined || this.#latencies.count > 0)) this.#retries++;
+      this.#load?.attempted(attemptMillis, isRetry);
       return client.connect((route = plan()));
     };
     this.#requests.send(client.policy, connect, origin, (failure, response) => {
@@ -144,7 +163,7 @@ export class TimedSender<Route, Attempt = ReturnType<Connect>> {
         interval.successes++;
         this.#latencies.add(agenda.now - sentMillis);
       } else {
-        interval.failures.push([route, failure]);
+        interval.failures.push(longest ?? [route, failure]);
         if (this.#latencies.count > 0) this.#failures++;
       }
       while (this.#intervals[0]?.pending === 0) client.record(this.#intervals.shift()!);
@@ -153,26 +172,30 @@ export class TimedSender<Route, Attempt = ReturnType<Connect>> {
   }
 
   extend(): void {
-    this.#unextended = this.latency();
+    if (this.#latencies.count > 0) this.#unextended = this.#percentiles();
   }
 
-  /** Returns undefined if no request has succeeded. */
-  latency(): LatencyReport | undefined {
+  /** Returns the figures that the tracker, which has counted the `requests`, does not know. */
+  measurement(requests: number): Pick<Measurement, 'latency' | 'load'> {
     const { count, sumMillis } = this.#latencies;
-    if (count === 0) return undefined;
+    const [attempts, meanMillis] = [requests + this.#retries, sumMillis / count];
+    return {
+      ...(count > 0 && { latency: { attempts, meanMillis, percentileMillis: this.#percentiles() } }),
+      ...(this.#load && { load: this.#load.series(this.#client.policy.timeoutMillis) }),
+    };
+  }
+
+  #percentiles(): LatencyReport['percentileMillis'] {
+    const { count } = this.#latencies;
     const entries = Object.entries(percentiles).map(([name, share]) => {
       const millis = this.#latencies.millisAt(Math.ceil(share * (count + this.#failures)));
-      const earlier = this.#unextended?.percentileMillis[name as Percentile];
+      const earlier = this.#unextended?.[name];
       return [
         name,
         millis === undefined || earlier === null ? null : Math.max(millis, earlier ?? 0),
       ] as const;
     });
-    return {
-      attempts: this.#attempts,
-      meanMillis: sumMillis / count,
-      percentileMillis: Object.fromEntries(entries),
-    };
+    return Object.fromEntries(entries);
   }
 
   /** Returns why a stated rate has not tested anything, or only in part. */

@@ -1,18 +1,12 @@
 import {
-  availabilityBound,
-  latencyBound,
   longestDowntimeBound,
-  longestOutageBound,
-  lostRequestsBound,
+  percentSchema,
+  ServiceBound,
+  serviceBounds,
+  type ServiceBounds,
 } from '../availability/service-bounds.ts';
-import { percentiles } from '../availability/timed-sender.ts';
-import {
-  durationMillis,
-  durationSchema,
-  either,
-  objectSchema,
-  type Schema,
-} from '../../cluster/input/schema.ts';
+import type { ServiceTarget } from '../availability/service-workload.ts';
+import { durationMillis, durationSchema, type Schema } from '../../cluster/input/schema.ts';
 import type { Checker } from '../../cluster/observations.ts';
 import { LeaderChanges } from './leader-changes.ts';
 import { StoreLists } from './store-lists.ts';
@@ -24,47 +18,12 @@ interface Bound {
   createChecker(value: unknown): Checker;
 }
 
-const percentSchema = {
-  type: 'string',
-  pattern: '^(100|[0-9]{1,2}(\\.[0-9]+)?)%$',
-  description: 'a percentage such as 99.5%',
-};
-
 function loadLimitsSchema(limit: Schema, example: string): Schema {
   const description = `limits by the name of an api-load step, such as {kubectl: ${example}}`;
   return { type: 'object', additionalProperties: limit, minProperties: 1, description };
 }
 
-/** Numeric limits that a scenario can set: `expect: {bounds: {leader-changes: 2, write-gap: 5s}}`. */
-export const bounds = {
-  availability: {
-    schema: percentSchema,
-    createChecker: (value) => availabilityBound(Number.parseFloat(value as string) / 100),
-  },
-  'longest-outage': {
-    schema: durationSchema,
-    createChecker: (value) => longestOutageBound(durationMillis(value as string)),
-  },
-  latency: {
-    schema: either(
-      { type: 'object' },
-      {
-        ...objectSchema(Object.fromEntries(Object.keys(percentiles).map((name) => [name, durationSchema]))),
-        minProperties: 1,
-      },
-      durationSchema,
-    ),
-    createChecker(value) {
-      const limits = Object.entries(
-        typeof value === 'string' ? { p99: value } : (value as Record<string, string>),
-      );
-      return latencyBound(Object.fromEntries(limits.map(([name, limit]) => [name, durationMillis(limit)])));
-    },
-  },
-  'lost-requests': {
-    schema: { type: 'integer', minimum: 0 },
-    createChecker: (value) => lostRequestsBound(value as number),
-  },
+const clusterBounds = {
   'longest-downtime': {
     schema: durationSchema,
     createChecker: (value) => longestDowntimeBound(durationMillis(value as string)),
@@ -91,10 +50,25 @@ export const bounds = {
   },
 } satisfies Readonly<Record<string, Bound>>;
 
+/** Numeric limits that a scenario can set: `expect: {bounds: {leader-changes: 2, write-gap: 5s}}`. */
+export const bounds = { ...serviceBounds, ...clusterBounds };
+
 export type Bounds = Readonly<Partial<Record<keyof typeof bounds, unknown>>>;
 
-export function boundCheckers(chosen: Bounds): readonly Checker[] {
-  return Object.entries(chosen).map(([name, value]) =>
-    bounds[name as keyof typeof bounds].createChecker(value),
+export function boundCheckers(chosen: Bounds, clients: readonly ServiceTarget[] = []): readonly Checker[] {
+  const own = clients.map((client) => client.bounds ?? {});
+  return boundNames(chosen, clients).map((name) =>
+    name in serviceBounds
+      ? new ServiceBound(name as keyof ServiceBounds, chosen, own)
+      : clusterBounds[name as keyof typeof clusterBounds].createChecker(chosen[name]),
   );
+}
+
+/** Returns the bounds that the scenario or any of its clients sets. */
+export function boundNames(
+  chosen: Bounds,
+  clients: readonly ServiceTarget[] = [],
+): readonly (keyof Bounds)[] {
+  const all = [chosen, ...clients.map((client) => client.bounds ?? {})];
+  return [...new Set(all.flatMap((one) => Object.keys(one) as (keyof Bounds)[]))];
 }

@@ -32,6 +32,12 @@ export interface Origin {
   readonly callers: readonly RunningContainer[];
   /** The attempts that the first request has caused, and whether one reached a server whose requests cost anything. */
   readonly totals: { calls: number; hasCost: boolean };
+  /** Observes the attempts of a client's own request, but not the calls that they cause. */
+  readonly observer?: {
+    failed(failure: RequestFailure): void;
+    /** Called when a server responds, even if the attempt has timed out. */
+    responded(waitMillis: number): void;
+  };
 }
 
 /** A request, with its latest attempt. */
@@ -116,6 +122,7 @@ export class Requests {
     const exchange: Exchange = { sentMillis: this.agenda.now };
     let retries = 0;
     const ended: Completion = (failure, response) => {
+      if (failure !== undefined) origin.observer?.failed(failure);
       if (failure === undefined || retries >= policy.retries) return done(failure, response);
       this.agenda.after(backoffMillisOf(policy, retries++, random), start);
     };
@@ -164,6 +171,7 @@ export class Requests {
         route.delayMillis + attempt.lookupMillis,
         failure === undefined ? 0 : refusalMillis,
       );
+      origin.observer?.responded(agenda.now + millis - attempt.sentMillis);
       if (attempt.isOver || agenda.now + millis > deadlineMillis) return;
       attempt.isOver = true;
       timeout.cancel();

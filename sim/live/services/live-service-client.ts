@@ -85,7 +85,7 @@ export class LiveServiceClient {
     this.#target = target;
     this.#surroundings = surroundings;
     this.#diagnosis = new ServiceDiagnosis(() => this.#service!, evidence, entrance);
-    this.tracker = new OutageTracker(everyMillisOf(target), this.#diagnosis);
+    this.tracker = new OutageTracker(everyMillisOf(target), this.#diagnosis, rate !== undefined);
     this.#route = isOutside(target) ? new OutsideRoute(target, evidence.state) : undefined;
     const random = surroundings.random.stream(`service/${targetLabel(target)}`);
     const carrier: Carrier<Attempt> = {
@@ -142,9 +142,9 @@ export class LiveServiceClient {
       this.#diagnosis.neverAnswered(this.#lastFailure),
     );
     if (report.status !== 'measured') return report;
-    const [gap, latency] = [this.#sender.gap(network.world.now), this.#sender.latency()];
+    const gap = this.#sender.gap(network.world.now);
     if (gap !== undefined) state.gaps.add(`the rate of ${report.service} ${gap}`);
-    return latency === undefined ? report : { ...report, latency };
+    return { ...report, ...this.#sender.measurement(report.requests) };
   }
 
   /** Work that rejects because of a bug stays pending, so that `finish` reports it. */
@@ -157,16 +157,13 @@ export class LiveServiceClient {
   }
 
   #record({ startMillis, successes, failures }: Interval<Sender>): void {
-    if (successes > 0) {
-      this.#firstAnswerMillis = Math.min(this.#firstAnswerMillis, startMillis);
-      this.tracker.succeeded(startMillis, successes);
-    }
+    if (successes > 0) this.#firstAnswerMillis = Math.min(this.#firstAnswerMillis, startMillis);
     const healthy = this.#surroundings.clientNodes();
     const counted = failures.filter(([node]) => this.#route || node === undefined || healthy.includes(node));
-    if (counted.length === 0) return;
+    if (counted.length === 0) return this.tracker.record(startMillis, successes, undefined, 0);
     const failure = counted[0]![1] as FailedRequest;
     this.#lastFailure = { ...failure, sentMillis: startMillis, ...(successes > 0 && { isPartial: true }) };
-    this.tracker.failed(this.#lastFailure, counted.length);
+    this.tracker.record(startMillis, successes, this.#lastFailure, counted.length);
   }
 
   async #send(node: Sender, more: Readonly<Record<string, string>>): Attempt {

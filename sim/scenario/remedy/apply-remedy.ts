@@ -69,6 +69,11 @@ export function applyRemedy(raw: RawScenario, context: Context): Part {
   const { timeline = [], workload } = result.value as RawScenario;
   for (const name of workloadNames(raw.workload).filter((one) => !workloadNames(workload).includes(one)))
     log.error(['remedy', 'workload'], `cannot remove the workload ${name}, because it measures both runs`);
+  if (!equalJson(clientBoundsOf(raw.workload), clientBoundsOf(workload)))
+    log.error(
+      ['remedy', 'workload'],
+      'cannot change the `bounds` of a client, because both runs must take the same test',
+    );
   // A step that the remedy adds or changes must do what it says. The remedy may prevent any other.
   const steps = itemsOf(childOf(result, 'timeline')).map((step, i) => {
     const [key, index] = step.locate([]);
@@ -81,6 +86,11 @@ export function applyRemedy(raw: RawScenario, context: Context): Part {
   if (objects.value !== undefined && !Array.isArray(objects.value))
     log.error(objects.locate([]), '`objects` must be a list of objects, patches or files');
   return itemsOf(objects).reduce((scenario, patch) => withObject(scenario, patch, context), result);
+}
+
+function clientBoundsOf(workload: RawScenario['workload']): readonly unknown[] {
+  const clients: readonly unknown[] = Array.isArray(workload?.service) ? workload.service : [];
+  return clients.map(mapOf).flatMap(({ name, bounds }) => (bounds === undefined ? [] : { name, bounds }));
 }
 
 function workloadNames(workload: unknown): readonly string[] {

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 
 import { OutageTracker, type OutageExplainer } from '../../../sim/checks/availability/outage-tracker.ts';
-import { availabilityBound, longestOutageBound } from '../../../sim/checks/availability/service-bounds.ts';
+import { boundCheckers } from '../../../sim/checks/checkers/bounds.ts';
 import type { Measurement } from '../../../sim/cluster/service-report.ts';
 import { tallyLines, tallyServices } from '../../../sim/checks/availability/service-tally.ts';
 import { serviceLines } from '../../../sim/checks/availability/service-text.ts';
@@ -109,7 +109,46 @@ describe('the measurement of a Service', () => {
   });
 });
 
+describe('the measurement of a client with a rate', () => {
+  const overload = (cause) => ({ reason: 'overload', cause, objects: [] });
+  const explain = (request) => request.diagnosis;
+
+  /** Each phase has its intervals of 100 ms, and the successes and failures of each, with their cause. */
+  function measureRate(...phases) {
+    const tracker = new OutageTracker(100, { ...explainer, partial: explain, full: explain }, true);
+    const intervals = phases.flatMap(([count, ...results]) => Array.from({ length: count }, () => results));
+    for (const [i, [successes, failures = 0, cause = 'full']] of intervals.entries()) {
+      const route = { sentMillis: 100 * i, tried: ['a'], inRotation: ['a'], isPartial: successes > 0 };
+      const failure = failures === 0 ? undefined : { ...route, error: '', diagnosis: overload(cause) };
+      tracker.record(100 * i, successes, failure, failures);
+    }
+    return tracker.finish()!;
+  }
+
+  it('has a full outage while most requests fail, despite a short recovery', () => {
+    expect(measureRate([10, 5], [20, 5, 45], [2, 50], [8, 5, 45], [3, 5]).outages).toEqual([
+      { ...overload('full'), extent: 'full', startMillis: 1000, endMillis: 4000, failures: 1260 },
+    ]);
+    expect(measureRate([10, 5], [20, 5, 45]).outages).toMatchObject([{ extent: 'full', ongoing: true }]);
+  });
+
+  it('has a partial outage if about half of the requests fail', () => {
+    expect(measureRate([1, 5], [20, 24, 26], [20, 26, 24])).toMatchObject({
+      longestOutageMillis: 0,
+      outages: [{ extent: 'partial', failures: 1000 }],
+    });
+  });
+
+  it('gives an outage the cause of most of its failures', () => {
+    const { outages } = measureRate([1, 5], [3, 0, 9], [9, 0, 9, 'late'], [3, 0, 9]);
+    expect(outages).toMatchObject([{ cause: 'late' }]);
+  });
+});
+
 describe('bounds on Services', () => {
+  const longestOutageBound = (millis) => boundCheckers({ 'longest-outage': `${millis}ms` })[0];
+  const availabilityBound = (share) => boundCheckers({ availability: `${100 * share}%` })[0];
+
   function messagesOf(bound: Checker, requests: string): readonly string[] {
     const bus = new ObservationBus(() => 0, [bound]);
     const measurement = measure(requests);
@@ -133,6 +172,19 @@ describe('bounds on Services', () => {
     expect(messagesOf(availabilityBound(0.8), '.a..')).toEqual([
       'Service default/web answered 75% of the requests, less than 80%: one is down',
     ]);
+  });
+
+  it.each([
+    [{ availability: '99%' }, [{ availability: '70%' }], 0],
+    [{ availability: '70%' }, [{ availability: '99%' }], 1],
+    [{}, [{ availability: '99%' }], 1],
+    [{}, [undefined, { availability: '99%' }], 0],
+  ])("are replaced by a client's own: %j %j", (shared, own, count) => {
+    const [bound] = boundCheckers(
+      shared,
+      own.map((bounds) => ({ name: 'web', bounds })),
+    );
+    expect(messagesOf(bound, '.a..')).toHaveLength(count);
   });
 
   it('fail if the Service never answered', () => {

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 
+import { serviceLines } from '../../../../sim/checks/availability/service-text.ts';
 import { deployment, object, parse, run, served, service } from '../../scenario/application-objects.ts';
 
 const rule = (host, path, name) => ({
@@ -259,6 +260,38 @@ describe('a request from outside', () => {
   it('rejects a controller that does not exist', () => {
     const workload = { service: [{ name: 'web', via: 'ingress', controller: 'Deployment/default/wbe' }] };
     expect(parse({ objects: web, workload }).error[0]).toContain('creates no Deployment/default/wbe');
+  });
+});
+
+describe('a client with a rate', () => {
+  const behaviours = [{ image: 'web', serve: { wait: '100ms', workers: 1, queue: 30 } }];
+  const runClient = (client, duration = '10s') =>
+    run({
+      objects: web,
+      behaviours,
+      duration,
+      workload: { service: [{ name: 'web', rate: 40, ...client }] },
+    });
+
+  it('has its own bounds, and blames the timeouts of a retry storm', async () => {
+    const rate = [{ 'per-second': 6 }, { at: '9s', 'per-second': 30 }, { at: '10s', 'per-second': 6 }];
+    const client = { rate, retries: 3, bounds: { 'longest-outage': '2s' } };
+    const { violations, services } = await runClient(client, '25s');
+    expect(violations[0].message).toContain('longer than 2.0 s: web did not respond in time');
+    expect(serviceLines(services).join()).toMatch(
+      /load: \d\d attempts for \d requests per second; a response took up to 3.1\d s, and the timeout is 1.00 s/,
+    );
+  });
+
+  it('has one attempt for each request without retries', async () => {
+    const [{ latency, requests }] = (await runClient({ timeout: '30s' })).services;
+    expect(latency.attempts).toBe(requests);
+  });
+
+  it('keeps its bounds with a remedy', () => {
+    const workload = { service: [{ name: 'web', bounds: { availability: '99%' } }] };
+    const remedy = { workload: { service: [{ name: 'web', bounds: { availability: '1%' } }] } };
+    expect(parse({ objects: web, workload, remedy }).error[0]).toContain('cannot change the `bounds`');
   });
 });
 
