@@ -33,6 +33,8 @@ const checkTimeoutMillis = 1000;
 const fanOutMax = 32;
 /** A guessed wait that cannot end is abandoned after this time, in which the other objects are applied. */
 const hopelessMillisMax = 10_000;
+/** Timed requests follow a server's suggested calls at most this often, so that a high rate does not multiply the cost. */
+const surveyMillis = 100;
 
 /** Stands for the Service of a request to a pod's address. */
 const noService: Service = { metadata: { name: '', uid: '' }, spec: {} } as Service;
@@ -50,6 +52,10 @@ export class DependencyCalls {
   readonly #hopelessMillis = new WeakMap<Call, number>();
   /** The cause of each abandoned wait, by the caller's workload and `callKey`. */
   readonly #abandoned = new Map<string, Diagnosis | undefined>();
+  /** The request that is following suggested calls, through all the servers that it reaches. */
+  #survey: FanOut | undefined;
+  /** When the suggested calls of a server were last followed for a timed request. */
+  readonly #surveyedMillis = new WeakMap<RunningContainer, number>();
 
   constructor(network: ServiceNetwork) {
     this.network = network;
@@ -82,16 +88,27 @@ export class DependencyCalls {
 
   /** Does what precedes a server's calls to Services: the calls within its pod, and the lookup of names. */
   prepare(server: RunningContainer, timeoutMillis: number, took?: LookupTimer): RequestFailure | undefined {
-    for (const call of server.suggested) this.#checkSuggested(server, call);
+    if (server.suggested.length > 0) this.#followSuggested(server, took !== undefined);
     const local = this.#callLocally(server);
     if (local !== undefined) return local;
     const needsNames = server.calls.some(({ peers }) => peers === undefined);
     return needsNames ? this.#lookUp(server, timeoutMillis, took) : undefined;
   }
 
+  /** Sends a request along each suggested call. The servers that it reaches make their stated and suggested calls too. */
+  #followSuggested(server: RunningContainer, isTimed: boolean): void {
+    const { now } = this.network.world;
+    if (isTimed && now < (this.#surveyedMillis.get(server) ?? -Infinity) + surveyMillis) return;
+    if (isTimed) this.#surveyedMillis.set(server, now);
+    const outer = this.#survey;
+    this.#survey ??= this.fanOut(true, checkTimeoutMillis);
+    for (const call of server.suggested) this.#checkSuggested(server, call);
+    this.#survey = outer;
+  }
+
   #checkSuggested(server: RunningContainer, call: Call): void {
     const key = callKey(call, server.pod);
-    if (this.#send(server, call, checkTimeoutMillis, undefined) === undefined || !this.#responded.has(key))
+    if (this.#send(server, call, checkTimeoutMillis, this.#survey) === undefined || !this.#responded.has(key))
       return;
     const workload = objectLabel(workloadOf(server.pod, this.network.state));
     this.network.state.gaps.add(

@@ -314,6 +314,19 @@ describe('a pass that would mean nothing', () => {
     expect(untested.filter((gap) => gap.includes('names Service default/db'))).toHaveLength(count);
   });
 
+  it.each([
+    [undefined, 'default/api names Service default/db'],
+    [
+      [{ image: 'api', 'depends-on': [{ service: 'db', for: 'requests' }] }],
+      'default/web names Service default/api',
+    ],
+  ])('is a gap if that Service is two calls away (%#)', async (behaviours, gap) => {
+    const calling = (name) => ({ env: [{ name: 'UPSTREAM_URL', value: `http://${name}:80` }] });
+    const chain = [...served('web', calling('api')), ...served('api', calling('db')), ...served('db')];
+    const { untested } = await runStep(chain, stop('db'), client, { behaviours });
+    expect(untested).toEqual([expect.stringContaining(gap)]);
+  });
+
   it('is a gap if an add-on loses its last pod without a step that names it', async () => {
     const on = (pool) => ({ nodeSelector: { pool } });
     const cluster = { agents: [{ labels: { pool: 'a' } }, { labels: { pool: 'b' } }] };
