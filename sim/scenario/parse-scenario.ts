@@ -253,6 +253,7 @@ function readContent(
       ...(dump?.notices ?? []),
       ...catalog.notices,
       ...(policy?.notices ?? []),
+      ...rates.flatMap((rate) => rate?.notice ?? []),
       ...[...ineffectiveSettings(raw, scope)].map(
         ([path, reason]) => `${file}:${lineAt(path)}: ${formatPath(path)} has no effect: ${reason}`,
       ),

@@ -32,6 +32,8 @@ interface RateStep {
 
 interface RateFile {
   readonly file: string;
+  /** The name of the column with the requests per second, or `none` if each row is one request. */
+  readonly column?: string;
   /** Multiplies the rates. */
   readonly scale?: number;
   /** The part of the file to use. */
@@ -45,6 +47,8 @@ export interface ClientDemand {
   readonly demand: Demand;
   /** Set if its times count from the start of the load, and not of the run. */
   readonly isRelative: boolean;
+  /** What was read from its file, so that the user can notice a wrong column or unit. */
+  readonly notice?: string;
 }
 
 /** About 15 minutes of real time. */
@@ -73,6 +77,7 @@ export const rateSchema: Schema = either(
     objectSchema(
       {
         file: { type: 'string', minLength: 1 },
+        column: { type: 'string', minLength: 1 },
         scale: { type: 'number', exclusiveMinimum: 0 },
         from: durationSchema,
         for: durationSchema,
@@ -109,7 +114,10 @@ export function readRate(
     );
   if ((peak * lifeMillis) / 1000 > inFlightMax)
     return err(` can have more than ${inFlightMax} requests in flight; lower it, the timeout or the retries`);
-  return ok({ demand, isRelative });
+  if (!isRelative) return ok({ demand, isRelative });
+  const seconds = Math.ceil(demand.at(-1)!.fromMillis / 1000);
+  const notice = `${rate.file} gives ${Math.round(requests)} requests in ${seconds} s, with a peak of ${Number(peak.toFixed(2))} per second`;
+  return ok({ demand, isRelative, notice });
 }
 
 function readSteps(steps: readonly RateStep[], runMillis: number): Result<Demand, string> {
@@ -127,7 +135,7 @@ function readSteps(steps: readonly RateStep[], runMillis: number): Result<Demand
 }
 
 function readRateFile(
-  { file, scale = 1, from = '0s', for: length }: RateFile,
+  { file, column, scale = 1, from = '0s', for: length }: RateFile,
   runMillis: number,
   readFile: ReadFile,
 ): Result<Demand, string> {
@@ -144,7 +152,7 @@ function readRateFile(
     // The errors of `readFile` already name the file.
     return err(`.file: ${error instanceof CsvError ? `${file}: ` : ''}${(error as Error).message}`);
   }
-  const table = demandOfTable(rows);
+  const table = demandOfTable(rows, column);
   if (!table.ok) return err(`.file: ${file}: ${table.error}`);
   const [fromMillis, endMillis] = [durationMillis(from), table.value.at(-1)!.fromMillis];
   const untilMillis = length === undefined ? endMillis : fromMillis + durationMillis(length);

@@ -22,6 +22,7 @@ export const perSecondMax = 50_000;
 const spanSecondsMax = 7 * 86_400;
 /** The header is among this many rows at the start. */
 export const titleRowsMax = 20;
+const listedColumnsMax = 8;
 const rateColumn = /^(?:rate|rps|qps|per[-_ ]?second|requests[-_ ]per[-_ ]second)$/i;
 const timeColumn = /^(?:time|timestamp|date|datetime|seconds?|at|ts)$/i;
 
@@ -50,12 +51,15 @@ export function* partsOf(
 }
 
 /**
- * Reads a table with a header and a column of times, which are timestamps or seconds. With a column `rate`, each row is
- * a step, and the last one lasts as long as the one before it. Otherwise, each row is one request. The first time
+ * Reads a table with a header and a column of times, which are timestamps or seconds. With a column of rates, each row
+ * is a step, and the last one lasts as long as the one before it. Otherwise, each row is one request. The first time
  * becomes 0, and the demand ends with a rate of 0. Empty rows are skipped, and so is a title above a header that names
- * the times.
+ * the times. `column` is the name of the column of rates, or `none`.
  */
-export function demandOfTable(table: readonly (readonly string[])[]): Result<Demand, string> {
+export function demandOfTable(
+  table: readonly (readonly string[])[],
+  column?: string,
+): Result<Demand, string> {
   const filled = table
     .map((row, i) => ({ cells: row.map((cell) => cell.trim()), number: i + 1 }))
     .filter(({ cells }) => cells.some((cell) => cell !== ''));
@@ -67,9 +71,11 @@ export function demandOfTable(table: readonly (readonly string[])[]): Result<Dem
   const [header, ...rows] = filled.slice(Math.max(0, headerIndex));
   const names = header?.cells ?? [];
   const timeIndex = Math.max(0, names.findIndex(isTime));
-  const rateIndex = names.findIndex((name) => rateColumn.test(name));
   if (rows.length === 0 || !Number.isNaN(millisOf(names[timeIndex]!)))
     return err('expected a header, such as `time` or `time,rate`, and at least one row');
+  const found = findRateColumn(names, rows, timeIndex, column);
+  if (!found.ok) return found;
+  const rateIndex = found.value;
   const hasRateWith = (mark: RegExp): boolean => rows.some(({ cells }) => mark.test(cells[rateIndex] ?? ''));
   if (hasRateWith(/,/) && hasRateWith(/\./))
     return err('its rates have both commas and points; write them like 1200.5, without thousands separators');
@@ -97,10 +103,6 @@ export function demandOfTable(table: readonly (readonly string[])[]): Result<Dem
   const unit = otherUnitOf(numberOf(rows[0]!.cells[timeIndex]!), lastMillis / 1000);
   if (unit !== undefined) return err(`its times look like ${unit}; write timestamps, or seconds from 0`);
   const gaps = shifted.slice(1).map((step, i) => step.fromMillis - shifted[i]!.fromMillis);
-  if (rateIndex < 0 && names.length > 1 && isRegular(gaps))
-    return err(
-      'its rows are evenly spaced, but no column is named `rate`; rename the one with the requests per second, or keep only the times if each row is one request',
-    );
   if (rateIndex >= 0) {
     if (gaps.includes(0)) return err('two of its rows have the same time; add up their rates');
     const lengthMillis = lastMillis - (shifted.at(-2)?.fromMillis ?? -1000);
@@ -118,10 +120,41 @@ function otherUnitOf(time: number, span: number): string | undefined {
   return time >= 36_526 && time <= 73_050 && span < 7 ? "a spreadsheet's days" : undefined;
 }
 
-/** Samples of a rate have one interval, apart from a few missing ones. Requests do not. */
-function isRegular(gaps: readonly number[]): boolean {
-  const median = gaps.toSorted((a, b) => a - b)[gaps.length >> 1] ?? 0;
-  return gaps.length > 1 && median > 0 && gaps.filter((gap) => gap === median).length > 0.8 * gaps.length;
+/** Returns the index of the column of rates, or -1 if each row is one request. It never guesses what numbers mean. */
+function findRateColumn(
+  names: readonly string[],
+  rows: readonly { readonly cells: readonly string[] }[],
+  timeIndex: number,
+  column: string | undefined,
+): Result<number, string> {
+  const indexes = [...names.keys()];
+  const listed = (all: readonly number[]): string =>
+    all
+      .slice(0, listedColumnsMax)
+      .map((i) => `"${names[i]!.slice(0, 40)}"`)
+      .join(', ');
+  const isRate = (name: string): boolean =>
+    column === undefined ? rateColumn.test(name) : column !== 'none' && name === column;
+  const rates = indexes.filter((i) => isRate(names[i]!));
+  const [rateIndex = -1] = rates;
+  if (rateIndex === timeIndex) return err('no column has the times; name one `time`');
+  if (rates.length > 1)
+    return err(`its columns ${listed(rates)} could each have the rate; set \`column\` to a unique name`);
+  if (rateIndex < 0 && column !== undefined && column !== 'none')
+    return err(`it has no column "${column}"; set \`column\` to one of ${listed(indexes)}`);
+  // A formatted number, such as `1.2K` or `30 req/s`, counts too.
+  const unknown = indexes.filter(
+    (i) =>
+      i !== rateIndex &&
+      !timeColumn.test(names[i]!) &&
+      rows.some(({ cells }) => /^\W*\d/.test(cells[i] ?? '')),
+  );
+  if (unknown.includes(timeIndex) && unknown.length > 1)
+    return err(`any of its columns ${listed(unknown)} could have the times; name one \`time\``);
+  if (rateIndex >= 0 || column === 'none' || unknown.length === 0) return ok(rateIndex);
+  return err(
+    `no column is named \`rate\`, but there are numbers in ${listed(unknown)}; set \`column\` to the one with the requests per second, or to \`none\` if each row is one request`,
+  );
 }
 
 /** Accepts a decimal comma, unless it could separate thousands, as in `1,200`. */

@@ -12,12 +12,17 @@ describe('a rate', () => {
   it('counts the rows of each second of a log', () => {
     const log =
       '\uFEFFTIMESTAMP,Tokens\r\n2023-11-16 18:17:03.9799600,1\r\n2023-11-16 18:17:04.03,1\r\n2023-11-16T19:17:06+01:00,1\r\n';
-    expect(stepsOf({ ...file, scale: 10 }, log)).toEqual([
+    expect(stepsOf({ ...file, column: 'none', scale: 10 }, log)).toEqual([
       [0, 20],
       [1000, 0],
       [2000, 10],
       [3000, 0],
     ]);
+  });
+
+  it('comes from the named column, and states its total and its peak', () => {
+    const { value } = read({ ...file, column: 'hits' }, 'time,errors,hits\n0,1,20\n10,1,50\n30,1,10\n');
+    expect(value.notice).toBe('rate.csv gives 1400 requests in 50 s, with a peak of 50 per second');
   });
 
   it('uses a part of a table of rates', () => {
@@ -48,6 +53,13 @@ describe('a rate', () => {
     ['rate.csv: Quote Not Closed', file, 'time\n"1\n'],
     ['the same time', file, 'time,rate\n0,1\n0,2\n'],
     ['no column is named `rate`', file, 'time,value\n0,500\n10,700\n20,600\n'],
+    ['numbers in "hits"', file, 'time,hits\n0,500\n10,700\n30,600\n'],
+    ['numbers in "load"', file, 'time,load\n0,1.2K\n7,900 req/s\n'],
+    ['numbers in "hits"', file, 'hits\n5\n7\n'],
+    ['no column has the times', file, 'rate\n5\n7\n'],
+    ['"id", "when" could have the times', file, 'id,when,rate\n1,0,5\n2,30,7\n'],
+    ['could each have the rate', file, 'time,rps,qps\n0,5,6\n'],
+    ['no column "hit"', { ...file, column: 'hit' }, 'time,hits\n0,5\n'],
     ["a spreadsheet's days", file, 'time,rate\n45422.5,1\n45422.5007,2\n'],
     ['milliseconds since 1970', { ...file, for: '5s' }, 'time\n1700000000000\n1700000060000\n'],
     ['is always 0', 0],
