@@ -91,7 +91,7 @@ export function findReferences(
   const use = hasDeepReadinessProbe(container) ? 'readiness' : 'requests';
   return settings.flatMap((setting) => {
     const { text, source } = setting;
-    const all = wordsIn(text);
+    const all = wordsIn(setting);
     const whyIgnored = ({ host, key, port, mayBeHost }: Word): string | undefined => {
       if (!mayBeHost) return 'the setting does not look like an address';
       if (isInit && !waitCommand.test(text)) return 'the init container does not wait for it there';
@@ -129,10 +129,11 @@ function whyUnusable({ spec: { selector = {} } }: Service): string | undefined {
 }
 
 /** A bare word is a host only in a position that takes one, because `DB_USER=postgres` names no Service. */
-function wordsIn(text: string): readonly Word[] {
+function wordsIn({ text, isFile }: Setting): readonly Word[] {
   return [...text.matchAll(words)].flatMap(({ 1: prefix, 2: host = '', 3: port, index }) => {
     const before = text.slice(Math.max(0, index - keyLengthMax), index);
-    const key = keyWordsOf(text.slice(0, index));
+    // One line of a file can have several statements, such as `listen 80; proxy_pass http://api`.
+    const key = keyWordsOf(text.slice(isFile === true ? text.lastIndexOf('; ', index) + 1 : 0, index));
     const isUrl =
       prefix === '@'
         ? text.lastIndexOf(':', index) >= 0

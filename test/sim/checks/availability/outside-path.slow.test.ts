@@ -321,9 +321,18 @@ describe('a pass that would mean nothing', () => {
       'default/web names Service default/api',
     ],
   ])('is a gap if that Service is two calls away (%#)', async (behaviours, gap) => {
-    const calling = (name) => ({ env: [{ name: 'UPSTREAM_URL', value: `http://${name}:80` }] });
-    const chain = [...served('web', calling('api')), ...served('api', calling('db')), ...served('db')];
-    const { untested } = await runStep(chain, stop('db'), client, { behaviours });
+    const data = { 'proxy.conf': 'server { listen 80; location / { proxy_pass http://api:80; } }' };
+    const chain = [
+      object('v1', 'ConfigMap', 'proxy', { data }),
+      ...served(
+        'web',
+        { volumeMounts: [{ name: 'proxy', mountPath: '/conf' }] },
+        { volumes: [{ name: 'proxy', configMap: { name: 'proxy' } }] },
+      ),
+      ...served('api', { env: [{ name: 'DATABASE_URL', value: 'postgres://db:80/shop' }] }),
+      ...served('db'),
+    ];
+    const { untested } = await runStep(chain, { at: '10s', ...stop('db') }, client, { behaviours });
     expect(untested).toEqual([expect.stringContaining(gap)]);
   });
 
