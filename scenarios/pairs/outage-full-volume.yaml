@@ -31,11 +31,11 @@ objects:
   - {apiVersion: v1, kind: Service, metadata: {name: hub}, spec: {selector: {app: hub}, ports: [{port: 80}]}}
 behaviours:
   - {image: hub, uses: {volume: 8Gi}, serve: {cpu: 5ms, leaves: {volume: 10Mi}}}
-workload: {service: [{name: hub, rate: 10}]}
+workload: {service: [{name: hub, rate: [{per-second: 10}, {at: 50s, per-second: 0}]}]}
 expect:
   bounds: {longest-outage: 5s}
 duration: 50s
 remedy:
-  about: The claim is expanded to 60 GiB while the hub runs.
+  about: The claim is expanded to 60 GiB while the hub runs, which holds all that the requests write.
   timeline:
     - {at: 15s, patch: {pvc: db, merge: {spec: {resources: {requests: {storage: 60Gi}}}}}}

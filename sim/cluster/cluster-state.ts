@@ -41,8 +41,8 @@ export interface ContainerProcess {
 
 /** Why the kernel or a probe ended a container. */
 export type ContainerKill =
-  /** `node` is set if the node ran out of memory, and not the container. */
-  | { readonly type: 'memory'; readonly bytes: number; readonly node?: string }
+  /** `node` is set if the node ran out of memory, and not the container. With `isOfPod`, its pod did, and used `bytes`. */
+  | { readonly type: 'memory'; readonly bytes: number; readonly node?: string; readonly isOfPod?: true }
   | ({ readonly probe: 'startup' | 'liveness' } & (
       | { readonly type: 'starting'; readonly startMillis: number }
       | { readonly type: 'dependency'; readonly service: string; readonly isAssumed: boolean }

@@ -11,6 +11,7 @@ import { appliedEntries, type Behaviour, type FailurePeriod } from '../cluster/c
 import { millisBounds } from '../cluster/input/ranges.ts';
 import type { Checker, FactType, Observation } from '../cluster/observations.ts';
 import { placedPods } from './actions/procedure.ts';
+import { GrowthWaits } from './growth-waits.ts';
 import type { Scenario } from './scenario.ts';
 import { takeoverMillis } from '../cluster/cluster-model.ts';
 
@@ -47,16 +48,17 @@ interface ReactionSources {
 /** A reaction that can come until a certain time. */
 type Wait = readonly [untilMillis: number, subject: string];
 
-/** Decides when the cluster has reacted to the last step and to the timed behaviours. It adds no event to the run. */
+/** Decides when the cluster has reacted to the last step, to timed behaviours and to growing amounts. It adds no event to the run. */
 export class Reaction implements Checker {
   readonly name = 'reaction';
   readonly factTypes: readonly FactType[] = ['object-changed', 'container-changed'];
   /** What was still to come when the wait ended. */
-  unfinished: string | undefined;
-  /** The time of the last step or timed behaviour that the run has waited for. */
+  unfinished: readonly string[] = [];
+  /** The time of the last step, timed behaviour or exhausted resource that the run has waited for. */
   lastCauseMillis = 0;
   readonly #scenario: Scenario;
   readonly #sources: ReactionSources;
+  readonly #growth: GrowthWaits;
   /** When a container of each behaviour first started after a step. Later starts only repeat the behaviour. */
   readonly #starts = new Map<Behaviour, number>();
   /** When each node's NoExecute taints were added. */
@@ -71,10 +73,12 @@ export class Reaction implements Checker {
   constructor(scenario: Scenario, sources: ReactionSources) {
     this.#scenario = scenario;
     this.#sources = sources;
+    this.#growth = new GrowthWaits(() => sources.lastStepMillis());
   }
 
   observe(observation: Observation, state: ClusterState): undefined {
     const { atMillis } = observation;
+    this.#growth.observe(observation, state);
     if (observation.type === 'object-changed') {
       const {
         kind,
@@ -97,17 +101,19 @@ export class Reaction implements Checker {
     const limitMillis = finishedAtMillis + reactionMillisMax;
     // A later behaviour is reported as one without effect.
     const onsets = this.#onsets().filter((millis) => millis < limitMillis - restlessMillisMax);
+    const growing = this.#growth.pending(this.#sources.cluster().containers.load.exhaustions(), nowMillis);
     this.lastCauseMillis = Math.max(
+      this.#growth.reachedMillis,
       this.#sources.lastStepMillis(),
       this.#sources.lastRateStepMillis(),
       ...onsets,
     );
     const waits = [...this.#waits(nowMillis)].filter(([untilMillis]) => untilMillis > nowMillis);
-    if (waits.some(([untilMillis]) => untilMillis <= limitMillis)) return false;
+    if ([...waits, ...growing].some(([untilMillis]) => untilMillis <= limitMillis)) return false;
     // A request that hangs is a failure only after its timeouts, which bound this wait.
     this.#quietAtMillis ??= nowMillis;
     if (this.#sources.pendingSinceMillis() < this.#quietAtMillis - pollMillis) return false;
-    this.unfinished = waits[0]?.[1];
+    this.unfinished = [...waits.slice(0, 1), ...growing].map(([, subject]) => subject);
     return true;
   }
 

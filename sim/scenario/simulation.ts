@@ -439,9 +439,9 @@ class Simulation {
     if (!this.#settlePhase.isOver || !reaction.isOver(this.world.now, finishedAtMillis)) return false;
     this.#reactedAtMillis = this.world.now;
     const { file, lineAt } = this.#scenario;
-    if (reaction.unfinished !== undefined)
+    for (const subject of reaction.unfinished)
       this.#bus.state.gaps.add(
-        `${file}:${lineAt(['duration'])}: the run ended before ${reaction.unfinished}; increase \`duration\``,
+        `${file}:${lineAt(['duration'])}: the run ended before ${subject}; increase \`duration\``,
       );
     return true;
   }

@@ -53,6 +53,12 @@ export function killDiagnosis({ pod, lastExit }: PodRecord, state: ClusterState)
   const workload = workloadOf(pod, state);
   const subject = `container ${container} of ${workload.metadata.name}`;
   if (kill.type === 'memory') {
+    if (kill.isOfPod === true)
+      return blame(workload, {
+        reason: 'overload',
+        cause: `${subject} was OOMKilled, because its pod used ${Math.ceil(kill.bytes / 1024 ** 2)}Mi, more than the pod's memory limit`,
+        remedy: "raise the memory limit in the pod's `resources`",
+      });
     if (kill.node !== undefined)
       return blame(workload, {
         reason: 'overload',

@@ -11,6 +11,7 @@ import { probeHeader } from './adapt-pod.ts';
 import type { BehaviourEvent } from './behaviour-effects.ts';
 import type { ProbeKind } from './behaviour.ts';
 import { quotaPeriodMicros, type ContainerLoad } from '../load/container-load.ts';
+import type { Growth } from '../load/growth.ts';
 import { delayPlan, isDuring, type RunPlan, type UsageLevel } from './run-plan.ts';
 import type { ContainerKill, ContainerProcess } from '../cluster-state.ts';
 import { callKey, isLazy, type Call } from '../traffic/dependencies.ts';
@@ -114,6 +115,28 @@ export class ModelledContainer {
   get isEndless(): boolean {
     const { exit, completion } = this.#context.plan;
     return exit === undefined && (completion?.millis ?? Infinity) === Infinity;
+  }
+
+  /** When it will exit by itself, or Infinity. */
+  get endsAtMillis(): number {
+    return Math.min(
+      this.#context.plan.exit?.atMillis ?? Infinity,
+      this.#completesAtMillis,
+      this.#stopsAtMillis,
+    );
+  }
+
+  /** Returns the amounts whose present step grows, by `memory` or their name in `uses`. */
+  growth(): readonly (readonly [name: string, growth: Growth])[] {
+    const { memory, uses } = this.#context.plan;
+    return [['memory', memory] as const, ...uses].flatMap(([name, levels]) => {
+      const [step] = this.#stepOf(levels);
+      const { perSecond = 0, isShared = false } = levels[step] ?? {};
+      if (perSecond <= 0) return [];
+      const peers = isShared ? Math.max(1, this.#context.readyPeers()) : 1;
+      const untilMillis = Math.min(...levels.slice(step + 1).map(({ fromMillis }) => fromMillis));
+      return [[name, { perSecond: perSecond / peers, untilMillis }] as const];
+    });
   }
 
   get isStarting(): boolean {

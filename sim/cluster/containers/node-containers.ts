@@ -17,6 +17,7 @@ import type { Program } from '../../engine/core/programs.ts';
 import type { Capacity } from '../load/capacity.ts';
 import { claimOf } from '../load/claim-disk.ts';
 import type { NodeSize } from '../load/cluster-load.ts';
+import { podMemoryLimitOf } from '../load/growth.ts';
 import type { Fact } from '../observations.ts';
 import { adaptPersistentVolume, adaptPod, withModelledHandlers } from './adapt-pod.ts';
 import type { BehaviourEvent } from './behaviour-effects.ts';
@@ -247,27 +248,32 @@ export class NodeContainers implements ProcessSupervisor {
     });
   }
 
-  /** Kills containers as the kernel does, by their share of the memory plus their oom_score_adj, until the rest fits. */
+  /** Kills containers as the kernel does, until the rest of a pod fits into its cgroup. */
+  #enforcePodLimit(pod: Pod): void {
+    const limitBytes = podMemoryLimitOf(pod);
+    if (limitBytes === Infinity) return;
+    const members = this.#alive().filter(({ plan }) => plan.pod.uid === pod.metadata.uid);
+    const bytes = members.reduce((sum, { running }) => sum + running!.model!.memoryBytes, 0);
+    if (bytes <= limitBytes) return;
+    victimOf(members, limitBytes)!.killForMemory({ type: 'memory', bytes, isOfPod: true });
+    this.#enforcePodLimit(pod);
+  }
+
+  /** Kills containers as the kernel does, until the rest fits into the node. */
   #killIfOutOfMemory(): void {
     const { name: node, processes } = this.#host;
     const { memoryBytes: capacity } = this.#size;
+    const { load } = this.#cluster;
     while (processes.residentBytes > capacity) {
-      this.#cluster.load.log.recordMemory(
-        this.#world.now,
-        `Node ${node}`,
-        'memory',
-        processes.residentBytes,
-        capacity,
-      );
-      const scoreOf = ({ plan, running }: NodeContainer): number =>
-        (1000 * running!.model!.memoryBytes) / capacity + (plan.config.resources?.oomScoreAdjust ?? 0);
-      const [victim] = [...this.#containers.values()]
-        .filter(({ running }) => running?.model?.hasExited === false)
-        .sort((a, b) => scoreOf(b) - scoreOf(a));
+      load.log.recordMemory(this.#world.now, `Node ${node}`, 'memory', processes.residentBytes, capacity);
+      const victim = victimOf(this.#alive(), capacity);
       if (victim === undefined) return;
-      const model = victim.running!.model!;
-      model.killForMemory({ type: 'memory', bytes: model.memoryBytes, node });
+      victim.killForMemory({ type: 'memory', bytes: victim.memoryBytes, node });
     }
+  }
+
+  #alive(): readonly NodeContainer[] {
+    return [...this.#containers.values()].filter(({ running }) => running?.model?.hasExited === false);
   }
 
   #openProgram(
@@ -403,7 +409,10 @@ export class NodeContainers implements ProcessSupervisor {
       reportEvent: (event) => {
         if (typeof matched[event[0]] === 'object') cluster.effects.record(pod, container, event);
       },
-      memoryGrew: () => this.#killIfOutOfMemory(),
+      memoryGrew: () => {
+        this.#enforcePodLimit(network.podOf(running));
+        this.#killIfOutOfMemory();
+      },
       exiting: (cause) => {
         if (cause !== 'memory') return cluster.countExit(pod, container);
         entry.isOutOfMemory = true;
@@ -430,4 +439,14 @@ export class NodeContainers implements ProcessSupervisor {
     );
     return [...ports.map((port) => ({ host: ip, port })), ...hostPorts];
   }
+}
+
+/** Returns the container with the highest sum of its oom_score_adj and its thousandths of the memory that has run out. */
+function victimOf(
+  containers: readonly NodeContainer[],
+  capacityBytes: number,
+): ModelledContainer | undefined {
+  const scoreOf = ({ plan, running }: NodeContainer): number =>
+    (1000 * running!.model!.memoryBytes) / capacityBytes + (plan.config.resources?.oomScoreAdjust ?? 0);
+  return containers.toSorted((a, b) => scoreOf(b) - scoreOf(a))[0]?.running?.model;
 }

@@ -8,6 +8,7 @@
  * - Samples are taken on the agenda, at the multiples of `sampleMillis`.
  */
 
+import { groupedBy } from '../../../src/base/lists.ts';
 import { objectLabel } from '../cluster-state.ts';
 import type { RunningContainer } from '../containers/running-container.ts';
 import { workloadOf } from '../pod-owner.ts';
@@ -16,7 +17,9 @@ import type { ServiceNetwork } from '../traffic/service-network.ts';
 import { ClusterCapacities } from './cluster-capacities.ts';
 import { ContainerLoad } from './container-load.ts';
 import type { Counters } from './counters.ts';
+import { exhaustionsOf, type Exhaustion } from './growth.ts';
 import { Holdings } from './holdings.ts';
+import { NodeCpus } from './node-cpus.ts';
 import { Processor } from './processor.ts';
 import { sampleMillis, UsageLog } from './usage-log.ts';
 
@@ -35,8 +38,7 @@ export class ClusterLoad {
   readonly #network: ServiceNetwork;
   readonly #agenda: Agenda;
   /** By the name of a node. */
-  readonly #processors = new Map<string, Processor>();
-  readonly #memoryBytes = new Map<string, number>();
+  readonly #nodes = new Map<string, { readonly cgroups: NodeCpus; readonly memoryBytes: number }>();
   readonly #containers = new Set<RunningContainer>();
 
   constructor(network: ServiceNetwork, agenda: Agenda, counters: Counters = {}) {
@@ -53,13 +55,15 @@ export class ClusterLoad {
     // Memory that does not grow needs samples only for the report of a written scenario.
     const grows = typeof memory === 'object' && memory.some((step) => 'per-second' in step);
     if ((cpu ?? uses ?? serve) === undefined && !grows && !(isWritten && memory !== undefined)) return;
-    this.#memoryBytes.set(facts.node, memoryBytes);
-    if (this.#processors.size === 0) this.#scheduleSample();
-    const processor = this.#processors.get(facts.node) ?? new Processor(this.#agenda, cpus);
-    this.#processors.set(facts.node, processor);
+    if (this.#nodes.size === 0) this.#scheduleSample();
+    const cgroups = this.#nodes.get(facts.node)?.cgroups ?? new NodeCpus(new Processor(this.#agenda, cpus));
+    this.#nodes.set(facts.node, { cgroups, memoryBytes });
+    const neighbours = this.#network.containers().filter((one) => one.facts.node === facts.node);
+    this.#agenda.run(() => cgroups.update([running, ...neighbours].map((one) => this.#network.podOf(one))));
     const place = {
       agenda: this.#agenda,
-      processor,
+      processor: cgroups.processor,
+      podCgroup: cgroups.cgroupOf(pod),
       random: world.random.stream(`load/${facts.node}`),
       node: facts.node,
       disk: world.host(facts.node).disk,
@@ -85,6 +89,12 @@ export class ClusterLoad {
     if (this.#containers.delete(running)) load!.stop(this.log, kill?.type === 'memory' ? kill.bytes : 0);
   }
 
+  /** Returns when each growing amount will reach its limit. */
+  exhaustions(): readonly Exhaustion[] {
+    if (this.#containers.size === 0) return [];
+    return exhaustionsOf(this.#network, (node) => this.#nodes.get(node)!.memoryBytes);
+  }
+
   #scheduleSample(): void {
     const { world } = this.#network;
     world.schedule(sampleMillis - (world.now % sampleMillis), 'load sample', () => {
@@ -102,7 +112,10 @@ export class ClusterLoad {
       used.set(facts.node, (used.get(facts.node) ?? 0) + load!.recent.cpus);
       if (load!.recent.speed < speedMin) starved.add(facts.node);
     }
-    for (const [node, { cpus }] of this.#processors) {
+    const placed = groupedBy(this.#network.containers(), ({ facts }) => facts.node);
+    for (const [node, { cgroups, memoryBytes }] of this.#nodes) {
+      const { cpus } = cgroups.processor;
+      cgroups.update((placed.get(node) ?? []).map((one) => this.#network.podOf(one)));
       const use = used.get(node) ?? 0;
       this.log.record(
         this.#agenda.now,
@@ -110,13 +123,7 @@ export class ClusterLoad {
         { use, capacity: cpus },
       );
       const { residentBytes } = this.#network.world.host(node).processes;
-      this.log.recordMemory(
-        this.#agenda.now,
-        `Node ${node}`,
-        'memory',
-        residentBytes,
-        this.#memoryBytes.get(node)!,
-      );
+      this.log.recordMemory(this.#agenda.now, `Node ${node}`, 'memory', residentBytes, memoryBytes);
       if (starved.has(node)) this.#checkFreeServers(node, use >= speedMin * cpus);
     }
   }

@@ -19,7 +19,7 @@ import { overloaded, type RequestFailure } from '../traffic/request-failures.ts'
 import { Claim, type Bottleneck } from './capacity.ts';
 import { diskBottleneck, isSlow, requestMillis } from './claim-disk.ts';
 import type { Holdings } from './holdings.ts';
-import { CpuGroup, type Processor } from './processor.ts';
+import { CpuGroup, type CpuBranch, type Processor } from './processor.ts';
 import { planServe, probeCpuMillis, type Serve } from './serve.ts';
 import { sampleMillis, type UsageLog } from './usage-log.ts';
 import { WorkerPool, type Hold } from './worker-pool.ts';
@@ -33,6 +33,7 @@ const fewer = 'add replicas, or reduce the load with fewer retries or a shorter 
 export interface LoadPlace {
   readonly agenda: Agenda;
   readonly processor: Processor;
+  readonly podCgroup: CpuBranch;
   readonly random: RandomStream;
   readonly node: string;
   readonly disk: HostDisk;
@@ -51,9 +52,9 @@ export class ContainerLoad {
   readonly place: LoadPlace;
   /** The CPUs that it used in the last sample, and the share of their time for which its threads ran. */
   recent = { cpus: 0, speed: 1 };
+  memoryLimit = Infinity;
   readonly #cpu: CpuGroup;
   #limit = Infinity;
-  #memoryLimit = Infinity;
   #sampled = { usedMillis: 0, lostMillis: 0 };
   /** The failures of the present sample by their symptom, because thousands of requests share them. */
   readonly #failures = new Map<string, RequestFailure>();
@@ -61,7 +62,7 @@ export class ContainerLoad {
   constructor(place: LoadPlace, serve: Serve | undefined, holdings: Holdings | undefined) {
     this.holdings = holdings;
     this.place = place;
-    this.#cpu = new CpuGroup(place.processor);
+    this.#cpu = new CpuGroup(place.processor, place.podCgroup);
     this.pool = serve && new WorkerPool(planServe(serve), this.#cpu, place.agenda, place.random);
   }
 
@@ -82,7 +83,7 @@ export class ContainerLoad {
     { cpuShares = sharesMin, cpuQuotaMicros = Infinity, memoryLimitBytes = Infinity }: ContainerResources,
     background: number,
   ): void {
-    this.#memoryLimit = memoryLimitBytes;
+    this.memoryLimit = memoryLimitBytes;
     this.#limit = cpuQuotaMicros / quotaPeriodMicros;
     this.place.agenda.run(() => this.#cpu.configure({ weight: cpuShares, limit: this.#limit, background }));
   }
@@ -177,8 +178,8 @@ export class ContainerLoad {
       resource: 'memory limit',
       unit: 'bytes',
     } as const;
-    if (this.#memoryLimit < Infinity)
-      log.record(nowMillis, resource, { use, capacity: this.#memoryLimit }, false);
+    if (this.memoryLimit < Infinity)
+      log.record(nowMillis, resource, { use, capacity: this.memoryLimit }, false);
   }
 
   /** Returns the resource that holds the container's requests back, as a clause, with a remedy. */
@@ -207,11 +208,16 @@ export class ContainerLoad {
   }
 
   #cpuShortage(): Bottleneck | undefined {
-    const { processor, node } = this.place;
+    const { processor, podCgroup, node } = this.place;
     if (this.#cpu.isThrottled)
       return {
         clause: `it was throttled at its CPU limit of ${this.#limit}`,
         remedy: `raise the limit, ${fewer}`,
+      };
+    if (podCgroup.isSaturated && this.#cpu.speed < 1)
+      return {
+        clause: `it was throttled at its pod's CPU limit of ${podCgroup.limit}`,
+        remedy: `raise the pod's limit, ${fewer}`,
       };
     if (!processor.isSaturated || this.#cpu.speed >= 1) return undefined;
     return {

@@ -7,7 +7,7 @@
  */
 
 export interface CpuClaim {
-  /** Proportional to the container's request. It must be positive. */
+  /** Proportional to the cgroup's request. It must be positive. */
   readonly weight: number;
   /** The CPUs that its threads could use, up to its limit. */
   readonly wanted: number;

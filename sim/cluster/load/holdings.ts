@@ -10,7 +10,10 @@
 import type { Behaviour, UsageStep } from '../containers/behaviour.ts';
 import { amountOf } from '../input/ranges.ts';
 import { Claim, type Capacity, type Holding, type Need } from './capacity.ts';
-import type { UsageLog } from './usage-log.ts';
+import { sampleMillis, type UsageLog } from './usage-log.ts';
+
+/** The rate of the requests that leave something behind is the mean of this many samples. */
+const rateSamples = 10;
 
 export class Holdings {
   /** What each request takes while it has a worker. */
@@ -26,6 +29,8 @@ export class Holdings {
   #start: Claim | undefined;
   #requestsPeak = 0;
   #served = 0;
+  /** The value of `#served` at each of the latest samples. */
+  readonly #servedBefore = [0];
 
   /** `holdingOf` returns undefined for a volume that the container lacks. */
   constructor({ uses = {}, serve = {} }: Behaviour, holdingOf: (name: string) => Holding | undefined) {
@@ -51,6 +56,23 @@ export class Holdings {
 
   amountOf(name: string): number | undefined {
     return this.#byName.get(name)?.amount;
+  }
+
+  capacityOf(name: string): Capacity | undefined {
+    return this.#byName.get(name)?.capacity;
+  }
+
+  /** Returns what the recent requests have left behind per second, by `memory` or the name of a capacity. */
+  leakRates(): readonly (readonly [name: string, perSecond: number])[] {
+    const counts = this.#servedBefore;
+    const perSecond =
+      (1000 * (counts.at(-1)! - counts[0]!)) / (sampleMillis * Math.max(1, counts.length - 1));
+    const amounts = [...this.#byName].map(
+      ([name, holding]) => [name, this.#leaves.find(([one]) => one === holding)?.[1] ?? 0] as const,
+    );
+    return [['memory', this.#memory.left] as const, ...amounts]
+      .map(([name, amount]) => [name, amount * perSecond] as const)
+      .filter(([, rate]) => rate > 0);
   }
 
   /** The capacity for want of which the container fails all its requests. */
@@ -94,6 +116,7 @@ export class Holdings {
   sample(log: UsageLog, nowMillis: number, requests: number): void {
     this.memoryBytes = this.#requestsPeak * this.#memory.held + this.#served * this.#memory.left;
     this.#requestsPeak = requests;
+    if (this.#servedBefore.push(this.#served) > rateSamples + 1) this.#servedBefore.shift();
     for (const holding of this.#byName.values()) {
       holding.add(0);
       holding.capacity.sample(log, nowMillis);

@@ -2,7 +2,7 @@
  * The CPUs of one host, on which groups of threads work. A group is a container or an API server.
  *
  * Invariants:
- * - The groups share the CPUs as cpu-share.ts decides, after every change of their threads.
+ * - The children of each cgroup share its CPUs as cpu-share.ts decides, after every change of their threads.
  * - The threads of a group share its CPUs equally, and none uses more than one.
  * - A limit slows a group evenly. A real one runs at full speed until its quota for 100 ms is used up.
  */
@@ -22,34 +22,76 @@ interface Job {
   done: (() => void) | undefined;
 }
 
-export class Processor {
+/** A cgroup that contains others, such as a pod's or a QoS class's. */
+export class CpuBranch implements CpuClaim {
+  weight = 1;
+  wanted = 0;
+  limit = Infinity;
+  readonly #parent: CpuBranch | undefined;
+  /** The children that want CPU. */
+  readonly #active = new Set<CpuBranch | CpuGroup>();
+  /** What the children want together. */
+  #demand = 0;
+
+  constructor(parent: CpuBranch | undefined) {
+    this.#parent = parent;
+  }
+
+  /** Whether the children want more CPUs than its limit. */
+  get isSaturated(): boolean {
+    return this.#demand > this.limit + negligible;
+  }
+
+  configure(weight: number, limit = Infinity): void {
+    if (weight === this.weight && limit === this.limit) return;
+    [this.weight, this.limit] = [weight, limit];
+    if (!this.#passOn()) this.allot(this.wanted);
+  }
+
+  /**
+   * Records that `child` now wants `change` more CPUs. Returns whether the CPUs had to be divided again, which has
+   * then given the child its share. Otherwise the child can have what it wants.
+   */
+  rebalance(child: CpuBranch | CpuGroup, change: number): boolean {
+    const wasSaturated = this.isSaturated;
+    if (child.wanted > 0) this.#active.add(child);
+    else this.#active.delete(child);
+    this.#demand = this.#active.size === 0 ? 0 : this.#demand + change;
+    if (this.#passOn()) return true;
+    if (!wasSaturated && !this.isSaturated) return false;
+    this.allot(this.wanted);
+    return true;
+  }
+
+  allot(cpus: number): void {
+    if (cpus >= this.#demand - negligible) {
+      for (const child of this.#active) child.allot(child.wanted);
+      return;
+    }
+    const children = [...this.#active];
+    const shares = children.length === 1 ? [cpus] : shareCpu(cpus, children);
+    for (let i = 0; i < children.length; i++) children[i]!.allot(shares[i]!);
+  }
+
+  #passOn(): boolean {
+    const before = this.wanted;
+    this.wanted = Math.min(this.limit, this.#demand);
+    return this.#parent?.rebalance(this, this.wanted - before) === true;
+  }
+}
+
+/** The root of a host's cgroups. */
+export class Processor extends CpuBranch {
   readonly schedule: Schedule;
-  readonly cpus: number;
-  /** The groups that want CPU. */
-  readonly #active = new Set<CpuGroup>();
-  #wanted = 0;
 
   constructor(schedule: Schedule, cpus: number) {
+    super(undefined);
     this.schedule = schedule;
-    this.cpus = cpus;
+    this.limit = cpus;
   }
 
-  /** Whether the groups want more CPUs than there are. */
-  get isSaturated(): boolean {
-    return this.#wanted > this.cpus + negligible;
-  }
-
-  /** Divides the CPUs again, because `group` now wants `change` more of them. */
-  rebalance(group: CpuGroup, change: number): void {
-    const wasSaturated = this.isSaturated;
-    this.#wanted += change;
-    if (group.wanted > 0) this.#active.add(group);
-    else this.#active.delete(group);
-    if (!this.isSaturated || group.wanted === 0) group.allot(group.wanted);
-    if (!wasSaturated && !this.isSaturated) return;
-    const groups = [...this.#active];
-    const shares = shareCpu(this.cpus, groups);
-    for (let i = 0; i < groups.length; i++) groups[i]!.allot(shares[i]!);
+  get cpus(): number {
+    return this.limit;
   }
 }
 
@@ -59,6 +101,7 @@ export class CpuGroup implements CpuClaim {
   /** The share of one CPU that each thread gets. */
   speed = 1;
   readonly #processor: Processor;
+  readonly #parent: CpuBranch;
   readonly #jobs = new Heap<Job>((a, b) => a.endMillis < b.endMillis);
   /** How many of `#jobs` have been dropped. The first has not. */
   #dropped = 0;
@@ -73,7 +116,8 @@ export class CpuGroup implements CpuClaim {
   #timer: Timer | undefined;
   #timerJob: Job | undefined;
 
-  constructor(processor: Processor) {
+  constructor(processor: Processor, parent: CpuBranch = processor) {
+    this.#parent = parent;
     this.#processor = processor;
     this.#advancedAtMillis = processor.schedule.now;
   }
@@ -123,7 +167,7 @@ export class CpuGroup implements CpuClaim {
     this.configure({});
   }
 
-  /** Only the processor calls this. */
+  /** Only its cgroup calls this. */
   allot(cpus: number): void {
     this.#advance();
     const threads = this.#background + this.jobCount;
@@ -149,7 +193,8 @@ export class CpuGroup implements CpuClaim {
     for (; this.#dropped > 0 && this.#jobs.peek()!.done === undefined; this.#dropped--) this.#jobs.pop();
     const before = this.wanted;
     this.wanted = Math.min(this.#limit, this.#background + this.jobCount);
-    this.#processor.rebalance(this, this.wanted - before);
+    const isShared = this.#parent.rebalance(this, this.wanted - before);
+    if (!isShared || this.wanted === 0) this.allot(this.wanted);
   }
 
   #advance(): void {

@@ -139,7 +139,7 @@ function containerProblem({ kill, container, failedDependency }: ContainerProces
   if (kill === undefined)
     return failedDependency && `container ${container} gets no response from ${failedDependency}`;
   if (kill.type === 'memory')
-    return `container ${container} is OOMKilled: ${kill.node === undefined ? `${Math.ceil(kill.bytes / 1024 ** 2)}Mi exceeds its memory limit` : 'its node is out of memory'}`;
+    return `container ${container} is OOMKilled: ${kill.node === undefined ? `${Math.ceil(kill.bytes / 1024 ** 2)}Mi exceeds its ${kill.isOfPod ? "pod's " : ''}memory limit` : 'its node is out of memory'}`;
   const killed = `the ${kill.probe} probe kills container ${container}`;
   if (kill.type === 'starting') return `${killed}, which needs ${secondsText(kill.startMillis, 1)} to start`;
   return kill.type === 'dependency' ? `${killed}, because ${kill.service} does not respond` : killed;

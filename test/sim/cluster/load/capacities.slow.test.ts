@@ -53,6 +53,70 @@ describe('memory', () => {
   });
 });
 
+describe("a pod's cgroup", () => {
+  const podOf = (sidecar, pod) =>
+    served(
+      'web',
+      {},
+      {
+        containers: [
+          { name: 'web', image: 'web' },
+          { name: 'agent', image: 'agent', ...sidecar },
+        ],
+        ...pod,
+      },
+    );
+
+  it('limits the memory of its containers together', async () => {
+    const behaviours = [
+      { image: 'web', memory: [{ use: '10Mi' }, { at: '9s', use: '80Mi' }] },
+      { image: 'agent', memory: '50Mi' },
+    ];
+    const report = await runWeb(podOf({}, limited({ memory: '100Mi' })), behaviours, { duration: '12s' });
+    expect(messageOf(report)).toContain('container web of web was OOMKilled, because its pod used 130Mi');
+  });
+
+  it('lets a container use the CPU request of an idle sidecar', async () => {
+    const requesting = (cpu) => ({ resources: { requests: { cpu } } });
+    const objects = [...podOf(requesting('2')), deployment('batch', requesting('200m'))];
+    const behaviours = [
+      { image: 'web', serve: { cpu: '50ms' } },
+      { image: 'batch', cpu: 16 },
+    ];
+    const report = await runWeb(objects, behaviours, { client: { rate: 10 }, duration: '12s' });
+    expect([report.violations, report.untested]).toEqual([[], undefined]);
+  });
+});
+
+describe('a growing amount', () => {
+  const growing = (rate, ...later) => [{ use: 0, 'per-second': rate }, ...later];
+  const runShort = (behaviour) =>
+    runWeb(
+      served('web', limited({ memory: '100Mi', 'ephemeral-storage': '100Mi' })),
+      [{ image: 'web', ...behaviour }],
+      {
+        expect: { bounds: { 'longest-outage': '1s' } },
+        duration: '8s',
+      },
+    );
+
+  it.each([
+    [{ memory: growing('2Mi') }, 'OOMKilled'],
+    [{ serve: { leaves: { memory: '200Ki' } } }, 'OOMKilled'],
+    [{ uses: { disk: growing('2Mi') } }, 'evicted'],
+  ])('is awaited until it reaches its limit: %j', async (behaviour, cause) => {
+    expect(messageOf(await runShort(behaviour))).toContain(cause);
+  });
+
+  it.each([
+    [growing('10Ki'), [expect.stringContaining('before the growing memory of container web')]],
+    [growing('1Mi', { after: '10s', use: '10Mi' }), undefined],
+  ])('is a gap if it is too slow, unless it stops (%#)', async (memory, gaps) => {
+    const { violations, untested } = await runShort({ memory });
+    expect([violations, untested]).toEqual([[], gaps]);
+  });
+});
+
 describe("a node's disk", () => {
   it.each([
     [limited({ 'ephemeral-storage': '1Gi' }), '100Mi', 'ephemeral local storage'],

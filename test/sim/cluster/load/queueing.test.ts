@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 
 import { LatencyHistogram } from '../../../../sim/checks/availability/latency-histogram.ts';
 import { shareCpu } from '../../../../sim/cluster/load/cpu-share.ts';
-import { CpuGroup, Processor } from '../../../../sim/cluster/load/processor.ts';
+import { CpuBranch, CpuGroup, Processor } from '../../../../sim/cluster/load/processor.ts';
 import { planServe } from '../../../../sim/cluster/load/serve.ts';
 import { WorkerPool } from '../../../../sim/cluster/load/worker-pool.ts';
 import { Agenda } from '../../../../sim/cluster/traffic/agenda.ts';
@@ -111,6 +111,32 @@ describe('sharing CPUs', () => {
       ),
       { seed: 1 },
     );
+  });
+
+  it('divides the CPUs at each level of the cgroups, within their limits', () => {
+    const speeds = [];
+    runModel((agenda) => {
+      const processor = new Processor(agenda, 2);
+      const [pod, otherPod] = [new CpuBranch(processor), new CpuBranch(processor)];
+      const groups = [pod, pod, otherPod].map((parent) => new CpuGroup(processor, parent));
+      const after = (change) => {
+        change();
+        speeds.push(groups.map(({ speed }) => Number(speed.toFixed(3))));
+      };
+      pod.configure(3);
+      after(() => groups.map((group, i) => group.configure({ weight: [1, 2, 100][i], background: 2 })));
+      after(() => groups[1].stop());
+      after(() => pod.configure(3, 0.5));
+      after(() => groups[2].stop());
+      after(() => pod.configure(3));
+    });
+    expect(speeds).toEqual([
+      [0.25, 0.5, 0.25],
+      [0.75, 1, 0.25],
+      [0.25, 1, 0.75],
+      [0.25, 1, 1],
+      [1, 1, 1],
+    ]);
   });
 
   it('speeds a job up when its neighbour stops', () => {
