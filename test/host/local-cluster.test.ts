@@ -8,6 +8,7 @@ import { isServedName } from '../../src/host/server/server-files.ts';
 import { loadOrPlan, prepareCertificates } from '../../src/host/supervisor/cluster-files.ts';
 import { LoopbackHosts } from '../../src/host/supervisor/loopback-hosts.ts';
 import { describePortConflict } from '../../src/host/supervisor/port-conflicts.ts';
+import { waitForPods } from '../../src/host/supervisor/verify.ts';
 import { issueCertificate, loadAuthority, saveTlsMaterial } from '../../src/platform/os/crypto/pki.ts';
 
 it("issues server certificates for every agent's address of the API, also over those of a release", async () => {
@@ -57,4 +58,30 @@ it.each([
   expect(describePortConflict({ name: 'a', ports: [{ containerPort: 9000 }] }, line, services)).toMatch(
     expected,
   );
+});
+
+it.each([
+  ['Pod', 'Pending', '0 of 1 ready; waiting for Pod web'],
+  ['Pod', 'Succeeded', '1 of 1 ready'],
+  ['Pod', 'Running', '1 of 1 ready'],
+  ['ReplicationController', 'Pending', '0 of 1 ready; waiting for ReplicationController web'],
+  ['ReplicationController', 'Running', '1 of 1 ready'],
+])('verifies a %s whose pod is %s, beside a ready pod of another workload', async (kind, phase, text) => {
+  const pod = (name, phase) => ({
+    metadata: { name, namespace: 'default', ownerReferences: [{ uid: name }] },
+    status: { phase, conditions: [{ type: 'Ready', status: phase === 'Running' ? 'True' : 'False' }] },
+  });
+  const resource = {
+    get: async (name) => ({ metadata: { uid: name }, spec: {} }),
+    list: async () => ({ items: [pod('web', phase), pod('other', 'Running')] }),
+  };
+  const seen = {};
+  const deadline = { until: async (_, __, isMet) => void (seen.isMet = await isMet()) };
+  await waitForPods(
+    { resource: () => resource },
+    [{ kind, metadata: { name: 'web' } }],
+    deadline,
+    (detail) => (seen.detail = detail),
+  );
+  expect(seen).toEqual({ isMet: phase !== 'Pending', detail: text });
 });

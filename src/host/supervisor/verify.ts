@@ -17,6 +17,8 @@ import { isNodeReady } from '../../api/nodes/node-state.ts';
 import { isPodReady } from '../../api/pods/state.ts';
 import type { Address } from '../../platform/network.ts';
 import type { Platform } from '../../platform/platform.ts';
+import { sum } from '../../base/lists.ts';
+import { listOf } from '../../base/text.ts';
 import { UserError } from '../../base/user-error.ts';
 import type { ClusterHosts } from './cluster-hosts.ts';
 import type { Deadline } from './deadline.ts';
@@ -134,27 +136,38 @@ export async function findRemaining(
     const found = await getIfExists(client.resource(applicable[object.kind]!), name!, namespace);
     if (found !== undefined && found.metadata.deletionTimestamp === undefined) remaining.push(object);
   }
-  return (await desiredReplicas(client, remaining)) === 0 ? [] : remaining;
+  return sum((await demandsOf(client, remaining)).map(({ count }) => count)) === 0 ? [] : remaining;
 }
 
-/** Waits until the manifest's ReplicationControllers have enough ready pods, and returns the pods. */
+/** The pods that one object of the manifest needs. */
+interface Demand {
+  readonly title: string;
+  readonly count: number;
+  readonly includes: (pod: Pod) => boolean;
+}
+
+/** Waits until each workload of the manifest has enough pods that are ready or have succeeded, and returns all pods. */
 export async function waitForPods(
   client: ApiClient,
   objects: readonly NewObject<ApiObject>[],
-  deadline: Deadline,
+  deadline: Pick<Deadline, 'until'>,
   detail: (text: string) => void,
 ): Promise<readonly Pod[]> {
   let pods: readonly Pod[] = [];
-  let replicas: number | undefined;
+  let known: readonly Demand[] | undefined;
   await deadline.until('the pods to run', detail, async () => {
-    const desired = (replicas ??= await desiredReplicas(client, objects));
+    const demands = (known ??= await demandsOf(client, objects));
     // A consistent read involves all servers, so it only confirms what a server's cache shows.
     const hasEnough = async (resourceVersion?: '0'): Promise<boolean> => {
       const { items } = await client.resource(resources.pods).list(resourceVersion && { resourceVersion });
       pods = items.filter((pod) => pod.metadata.deletionTimestamp === undefined);
-      const ready = pods.filter(isPodReady);
-      detail(`${ready.length} of ${desired} ready`);
-      return ready.length >= desired;
+      const working = pods.filter((pod) => isPodReady(pod) || pod.status?.phase === 'Succeeded');
+      const readyOf = ({ count, includes }: Demand): number =>
+        Math.min(count, working.filter(includes).length);
+      const lacking = demands.filter((one) => readyOf(one) < one.count).map(({ title }) => title);
+      const counts = `${sum(demands.map(readyOf))} of ${sum(demands.map(({ count }) => count))} ready`;
+      detail(lacking.length === 0 ? counts : `${counts}; waiting for ${listOf(lacking)}`);
+      return lacking.length === 0;
     };
     return (await hasEnough('0')) && (await hasEnough());
   });
@@ -162,16 +175,28 @@ export async function waitForPods(
 }
 
 /** Reads the replica counts from the live objects, which may have been scaled since the manifest was applied. */
-async function desiredReplicas(client: ApiClient, objects: readonly NewObject<ApiObject>[]): Promise<number> {
-  let desired = 0;
+async function demandsOf(
+  client: ApiClient,
+  objects: readonly NewObject<ApiObject>[],
+): Promise<readonly Demand[]> {
+  const demands: Demand[] = [];
   for (const { kind, metadata } of objects) {
-    if (kind !== 'ReplicationController') continue;
-    const controller: ReplicationController = await client
-      .resource(resources.replicationControllers)
-      .get(metadata.name!, metadata.namespace ?? 'default');
-    desired += controller.spec.replicas ?? 1;
+    const { name = '', namespace = 'default' } = metadata;
+    const title = `${kind} ${name}`;
+    if (kind === 'Pod') {
+      const includes = (pod: Pod) => pod.metadata.namespace === namespace && pod.metadata.name === name;
+      demands.push({ title, count: 1, includes });
+    } else if (kind === 'ReplicationController') {
+      const controller: ReplicationController = await client
+        .resource(resources.replicationControllers)
+        .get(name, namespace);
+      const includes = (pod: Pod) =>
+        isPodReady(pod) &&
+        (pod.metadata.ownerReferences ?? []).some(({ uid }) => uid === controller.metadata.uid);
+      demands.push({ title, count: controller.spec.replicas ?? 1, includes });
+    }
   }
-  return desired;
+  return demands;
 }
 
 /** Waits until each Service in the manifest responds to HTTP through every agent's proxy. */
