@@ -5,8 +5,9 @@
 
 import type { ManifestError } from '../../src/api/manifests/manifest.ts';
 import { formatIp, isMapped, maskedIp, parseCidr, parseIp } from '../../src/base/ip.ts';
+import { lifecycleError, lifecycleOf } from './api-lifecycle.ts';
 import type { Manifest } from './manifest.ts';
-import { minorOf } from './newer-api.ts';
+import { minorOf, simulatedVersion } from './newer-api.ts';
 
 export interface NewerRule {
   /** The first minor version that rejects the object. */
@@ -18,18 +19,7 @@ export interface NewerRule {
 const strictAddress =
   /^(?!ServiceCIDR|IPAddress).*Invalid value: "([^"]+)": must not (?:have leading 0s|have bits set beyond|(?:be|have) an IPv4-mapped)/;
 
-/** The errors, by the first minor version that has them. */
-const rules = new Map([
-  [
-    22,
-    /no Ingress in (?:extensions|networking\.k8s\.io)\/v1beta1| in (?:rbac|apiextensions|admissionregistration|scheduling)\.\S+\/v1beta1/,
-  ],
-  [25, / in (?:batch\/v1beta1|policy\/v1beta1|discovery\.k8s\.io\/v1beta1|autoscaling\/v2beta1)/],
-  [26, / in (?:autoscaling\/v2beta2|flowcontrol\.\S+\/v1beta1)/],
-  [29, / in flowcontrol\.\S+\/v1beta2/],
-  [32, / in flowcontrol\.\S+\/v1beta3/],
-  [36, strictAddress],
-]);
+const strictAddressMinor = 36;
 
 /** Returns the rule of an error if `version` lacks it. It repairs `object` in place, so that the runs get that too. */
 export function newerRule(
@@ -37,10 +27,12 @@ export function newerRule(
   { message }: ManifestError,
   version: string | undefined,
 ): NewerRule | undefined {
-  const [minor] = [...rules].find(([first, error]) => first > minorOf(version) && error.test(message)) ?? [];
-  if (minor === undefined) return undefined;
+  if (version === undefined || lifecycleError(object, version) !== undefined) return undefined;
+  const { removed = Infinity } = lifecycleOf(object) ?? {};
+  if (removed <= minorOf(simulatedVersion)) return { minor: removed, isRepaired: false };
   const address = strictAddress.exec(message)?.[1];
-  return { minor, isRepaired: address !== undefined && replace(object, address, canonical(address)) };
+  if (address === undefined || minorOf(version) >= strictAddressMinor) return undefined;
+  return { minor: strictAddressMinor, isRepaired: replace(object, address, canonical(address)) };
 }
 
 function canonical(address: string): string {

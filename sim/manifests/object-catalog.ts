@@ -30,6 +30,7 @@ import {
   type Unsimulated,
 } from './manifest.ts';
 import { mayBeAccepted } from './invalid-objects.ts';
+import { lifecycleError } from './api-lifecycle.ts';
 import { simulatedVersion, withoutNewerApi } from './newer-api.ts';
 import { newerRule, type NewerRule } from './newer-rules.ts';
 import { normalize } from './normalize.ts';
@@ -482,7 +483,8 @@ export class ObjectCatalog {
       if (
         this.#reportsInvalid &&
         rule?.isRepaired !== false &&
-        !mayBeAccepted(source, checked.error, this.notes)
+        (lifecycleError(source.object, kubeVersion) !== undefined ||
+          !mayBeAccepted(source, checked.error, this.notes))
       ) {
         const remedy = 'correct the object, because the API server rejects it';
         this.#notices.findings.push({ ...part, cause: 'invalid-object', message, remedy });
@@ -516,6 +518,8 @@ export class ObjectCatalog {
       notice(`is skipped, because ${whySkipped}`);
       return ok([]);
     }
+    const absent = lifecycleError(given, batch.kubeVersion);
+    if (absent !== undefined) return err({ ...absent, location: origin.locate(absent.path) });
     const translated = this.#translate(source, namespace, batch);
     const { locate } = translated ?? origin;
     const reject = (error: ManifestError) => err({ ...error, location: locate(error.path) });

@@ -2,6 +2,8 @@ import { writeFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 
 import { objectionTo } from '../../../sim/application/remedies/harm.ts';
+import { lifecycles } from '../../../sim/manifests/api-lifecycle.ts';
+import { ObjectCatalog } from '../../../sim/manifests/object-catalog.ts';
 import { loadScenario } from '../../../sim/runner/source.ts';
 import { loadGroups } from '../../../src/cli/commands/sim/test-application.ts';
 import { service, workload } from './application-manifests.ts';
@@ -53,6 +55,45 @@ describe('what a later Kubernetes has added', () => {
     expect((await read([probe('HTTP2')], { kubeVersion: '1.37' })).ids).toBe('');
     expect((await read([probe('HTTP2')], { kubeVersion: '1.36' })).ids).toContain('invalid-object');
     await expect(read([web()], { kubeVersion: 'latest' })).rejects.toThrow('invalid --kube-version');
+  });
+});
+
+describe('--kube-version', () => {
+  const severityOf = (apiVersion, kind, minor) => {
+    const catalog = new ObjectCatalog(
+      { readFile: () => JSON.stringify(object(apiVersion, kind, 'a')), directory: '' },
+      { hasStandIns: true, reportsInvalid: true },
+    );
+    catalog.add([{ item: { file: 'a.yaml', kubeVersion: `1.${minor}` }, locate: () => '' }]);
+    const [found] = catalog.report.findings.filter(({ message }) => /Kubernetes 1\./.test(message));
+    return found && (found.severity ?? 'error');
+  };
+
+  it.each([
+    ['node.k8s.io/v1beta1', 'RuntimeClass', 24, 'warning'],
+    ['node.k8s.io/v1beta1', 'RuntimeClass', 25, 'error'],
+    ['storage.k8s.io/v1beta1', 'CSIStorageCapacity', 26, 'warning'],
+    ['storage.k8s.io/v1beta1', 'StorageClass', 22, 'error'],
+    ['apiregistration.k8s.io/v1beta1', 'APIService', 21, 'warning'],
+    ['autoscaling/v2beta2', 'HorizontalPodAutoscaler', 25, 'warning'],
+    ['policy/v1beta1', 'PodSecurityPolicy', 24, 'warning'],
+    ['resource.k8s.io/v1', 'DeviceClass', 33, 'error'],
+    ['resource.k8s.io/v1', 'DeviceClass', 34, undefined],
+    ['admissionregistration.k8s.io/v1', 'MutatingAdmissionPolicyBinding', 33, 'error'],
+  ])('finds in %s %s with 1.%i: %s', (apiVersion, kind, minor, severity) => {
+    expect(severityOf(apiVersion, kind, minor)).toBe(severity);
+  });
+
+  it('rejects each kind exactly outside its lifetime', () => {
+    for (const { apiVersion, kind, introduced, removed } of lifecycles) {
+      const minors = [introduced - 1, introduced, removed - 1, removed].filter(
+        (one) => one >= 0 && one < Infinity,
+      );
+      const rejected = minors.filter((minor) => severityOf(apiVersion, kind, minor) === 'error');
+      expect(rejected, `${apiVersion} ${kind}`).toEqual(
+        minors.filter((one) => one < introduced || one >= removed),
+      );
+    }
   });
 });
 
