@@ -29,6 +29,7 @@ import { accepts, hasId, type Baseline } from './findings/baseline.ts';
 import { isAdvisoryFault } from './findings/classify.ts';
 import { allAssumptions, untestedOf, type Untested } from './findings/coverage.ts';
 import type { Finding } from './findings/finding.ts';
+import { undecidedGaps } from './findings/undecided.ts';
 import { locate } from './findings/locate.ts';
 import { causeFindings, findingOf, mergeFindings, withoutConsequences } from './findings/run-findings.ts';
 import {
@@ -160,7 +161,8 @@ export function withVerdict(
 ): TestReport {
   const { findings, drydockViolations } = report;
   const thresholds = thresholdsOf({ failOn, failOnGaps });
-  const untested = report.untested.map((gap): Untested =>
+  const gaps = [...report.untested.filter(({ topic }) => topic !== 'finding'), ...undecidedGaps(findings)];
+  const untested = gaps.map((gap): Untested =>
     baseline.some(({ id }) => id === gap.id) ? { ...gap, isAccepted: true } : gap,
   );
   const severities = [

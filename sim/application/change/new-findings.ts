@@ -1,9 +1,10 @@
 /** Separates what a change has caused from what the old version already had. */
 
-import { hasTrait, type CauseName } from '../../cluster/causes/table.ts';
+import type { CauseName } from '../../cluster/causes/table.ts';
 import { reaches } from '../../search/fail-on.ts';
 import type { Untested } from '../findings/coverage.ts';
 import type { Finding } from '../findings/finding.ts';
+import { isGuessedFailure } from '../findings/undecided.ts';
 import type { TestReport } from '../test-report.ts';
 
 type Results = Pick<TestReport, 'findings' | 'untested'>;
@@ -69,7 +70,7 @@ export function seedsToCompare({ findings, untested }: Results, all: readonly nu
 
 /** Reports whether any run may still close a gap of this topic. One run shows those of the others. */
 export function dependsOnAllRuns(topic: Untested['topic']): boolean {
-  return topic !== 'service' && topic !== 'everything';
+  return !['service', 'everything', 'finding'].includes(topic);
 }
 
 function gapKey({ id, text }: Untested): string {
@@ -79,15 +80,6 @@ function gapKey({ id, text }: Untested): string {
 /** A file or directory that has moved keeps its key. */
 function keyOf(id: string): string {
   return id.replace(/^([\w-]+\/(?:File|Directory|Chart))\/.*\//, '$1/');
-}
-
-/** Reports whether a finding is a lasting failure that is only a warning because it rests on a guess. */
-export function isGuessedFailure({ guess, stall, cause, isAccepted }: Finding): boolean {
-  const isBroken =
-    hasTrait(cause, 'broken-route') || /^(?:probe-port|unknown-host|stale-address)$/.test(cause);
-  return (
-    guess !== undefined && isAccepted !== true && (isBroken || stall === 'start' || stall === 'response')
-  );
 }
 
 /** The old version worked under the same guesses, so a failure of one of its `objects` is an error. */

@@ -7,6 +7,7 @@ import type { NetworkPolicy, PolicyPeer } from '../../../src/api/types/networkin
 import { subjectOf } from '../../checks/operations/damage.ts';
 import type { Behaviour } from '../../cluster/containers/behaviour.ts';
 import { selects } from '../../cluster/containers/pod-ports.ts';
+import { serviceKey } from '../../cluster/traffic/endpoint-index.ts';
 import { namespaceOf, type Manifest } from '../../manifests/manifest.ts';
 import { specOf, workloadsOf, type Workload } from '../../manifests/workloads.ts';
 import { containerFactsOf, podOf, servicesIn, type ContainerFacts } from '../container-facts.ts';
@@ -21,6 +22,7 @@ export function* riskyChanges(
   before: Manifests,
   behaviours: readonly Behaviour[],
 ): Iterable<Untested> {
+  yield* removedPorts(now, before);
   const oldWorkloads = workloadsOf(before);
   const isOutside = ({ ipBlock, namespaceSelector, podSelector }: PolicyPeer): boolean =>
     (ipBlock ?? namespaceSelector) !== undefined &&
@@ -67,6 +69,23 @@ export function* riskyChanges(
         ...(readinessProbe !== undefined && { isMinor: true }),
       };
     }
+  }
+}
+
+/** The clients of a run follow a Service to its new port, but real ones may keep the old number. */
+function* removedPorts(now: Manifests, before: Manifests): Iterable<Untested> {
+  const old = new Map(servicesIn(before).map((one) => [serviceKey(one), one.spec.ports ?? []]));
+  for (const service of servicesIn(now)) {
+    const key = serviceKey(service);
+    const kept = new Set(service.spec.ports?.map(({ port }) => port));
+    for (const port of new Set(old.get(key)?.map((one) => one.port)))
+      if (!kept.has(port))
+        yield {
+          topic: 'change',
+          id: `untested/Service/${key}/port-${port}`,
+          text: `Service ${key} no longer has port ${port}; check that no client outside the manifests uses it.`,
+          isGap: true,
+        };
   }
 }
 

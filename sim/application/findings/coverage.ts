@@ -24,6 +24,7 @@ export interface Untested {
     | 'skipped'
     | 'object'
     | 'change'
+    | 'finding'
     | 'traffic'
     | 'control-plane';
   readonly text: string;

@@ -8,7 +8,6 @@ import { titleOf } from '../../manifests/manifest.ts';
 import {
   dependsOnAllRuns,
   inheritedResults,
-  isGuessedFailure,
   seedsToCompare,
   withExisting,
   withRegressions,
@@ -21,6 +20,7 @@ import {
   workloadGap,
   workloadLabel,
 } from '../../application/findings/workload-coverage.ts';
+import { isGuessedFailure } from '../../application/findings/undecided.ts';
 import { mergeFindings } from '../../application/findings/run-findings.ts';
 import { mergeReports, type GroupReport } from '../../application/groups/merge-reports.ts';
 import type { PlannedGroup } from '../../application/groups/plan-groups.ts';

@@ -188,6 +188,15 @@ describe('findings', () => {
     expect(findings).toMatchObject([{ id: 'single-replica/Deployment/default/disk', severity: 'warning' }]);
   });
 
+  it('leave a test incomplete if their cause is unknown, however short the outage', () => {
+    const { report } = summarize({ drain: [outage('pair', 'unknown', { endMillis: 100 })] });
+    expect(report).toMatchObject({
+      verdict: 'failed',
+      outcome: 'incomplete',
+      findings: [{ severity: 'warning' }],
+    });
+  });
+
   it('apply an explicit --max-outage to accepted risks', () => {
     expect(summarize({ drain: [evicted('disk')] }, { maxOutage: '5s' }).report.verdict).toBe('failed');
   });

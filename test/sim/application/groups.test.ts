@@ -196,6 +196,19 @@ describe('the verdict', () => {
     },
   );
 
+  it('is incomplete if the runs ignore a suspected failure, until the gap or its warning is accepted', async () => {
+    const container = { ports: [{ containerPort: 80 }], readinessProbe: { httpGet: { port: 8080 } } };
+    const input = [workload('fine', { container })];
+    const report = await gate(input);
+    expect(report).toMatchObject({ verdict: 'failed', outcome: 'incomplete' });
+    const ids = [...gapsOf(report), report.findings[0].id];
+    expect(ids).toEqual([
+      'untested/Deployment/default/fine/probe-port',
+      'probe-port/Deployment/default/fine',
+    ]);
+    for (const id of ids) expect((await gate(input, { baseline: [{ id }] })).outcome).toBe('passed');
+  });
+
   it('passes if the baseline names the workload', async () => {
     const baseline = parseBaseline(baselineText([], [], (await gate(objects)).untested)).value;
     expect(baseline).toEqual([{ id: 'untested/Deployment/default/missed' }]);

@@ -231,6 +231,11 @@ it.each([
   ['', allowing({ app: 'traefik', team: 'shop' }), allowing({ app: 'traefik' })],
   ['clients', {}, allowing({ app: 'traefik' })],
   ['port-81', {}, moved()],
+  [
+    'port-80',
+    {},
+    { service: { ...service(), spec: { ...service().spec, ports: [{ port: 81, targetPort: 80 }] } } },
+  ],
   ['', {}, moved({ image: 'web:2' })],
   ['', {}, moved({ args: ['--port=81'] })],
   ['', {}, moved({ readinessProbe: { tcpSocket: { port: 81 } } })],
