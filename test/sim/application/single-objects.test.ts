@@ -65,7 +65,7 @@ describe('--kube-version', () => {
       { hasStandIns: true, reportsInvalid: true },
     );
     catalog.add([{ item: { file: 'a.yaml', kubeVersion: `1.${minor}` }, locate: () => '' }]);
-    const [found] = catalog.report.findings.filter(({ message }) => /Kubernetes 1\./.test(message));
+    const found = catalog.report.findings.find(({ message }) => /Kubernetes 1\./.test(message));
     return found && (found.severity ?? 'error');
   };
 
