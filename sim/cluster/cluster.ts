@@ -249,8 +249,10 @@ export class Cluster {
     this.#bootAgent(agent);
   }
 
+  /** Does nothing for a machine that has not booted yet. */
   removeAgent(name: string): void {
-    const host = this.#world.host(name);
+    const host = this.agents.find((one) => one.name === name);
+    if (host === undefined) return;
     host.crash();
     this.agents.splice(this.agents.indexOf(host), 1);
   }

@@ -13,6 +13,7 @@ import { readRates, validateServiceWorkload } from './validate-service-workload.
 import { isOutside, outsideHost } from '../checks/availability/service-workload.ts';
 import { validateBehaviours } from '../cluster/containers/validate-behaviours.ts';
 import { validateCounters } from '../cluster/load/counters.ts';
+import { isKarpenterPool } from '../cluster/pools/karpenter-pool.ts';
 import { durationMillis, type Report } from '../cluster/input/schema.ts';
 import { readExtensions, type Extensions, type LoadExtension } from './extensions/extensions.ts';
 import { readGuests, validateGuests, type PrepareGuest } from '../cluster/guests/guest-spec.ts';
@@ -170,6 +171,7 @@ function readContent(
   for (const error of manifests.ok ? [] : manifests.error) {
     errors.push({ line: lineAt(['objects', error.index]), text: error.text });
   }
+  const karpenterPools = catalog.foreign.filter(isKarpenterPool);
   const problem = validateCluster(settings);
   if (problem !== undefined) {
     report(['cluster'], ` ${problem}`);
@@ -278,6 +280,7 @@ function readContent(
     },
     givenClients: raw.workload?.service ?? [],
     rates,
+    karpenterPools,
     timeline,
     expect,
     durationMillis: durationMillis(raw.duration),

@@ -98,8 +98,8 @@ export function readPools(pools: readonly RawPool[], report: Report): readonly P
     ];
     for (const problem of problems) if (problem !== false) report(['cluster', 'pools', i], ` ${problem}`);
     const template = templateOf({ ...raw, labels: { ...raw.labels, [poolLabel]: name } });
-    // The boot time is an assumption. The idle time is the Cluster Autoscaler's `--scale-down-unneeded-time`.
-    const defaults = { min, max, stock: Infinity, bootMillis: 60_000, idleMillis: 600_000 };
+    // The boot time is an assumption.
+    const defaults = { min, max, stock: Infinity, bootMillis: 60_000 };
     return {
       ...defaults,
       ...poolLimitsOf(raw),

@@ -9,6 +9,7 @@ import type { Snapshot } from '../checks/checkers/cluster/convergence/snapshot.t
 import type { ClusterState } from '../cluster/cluster-state.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import type { FactSink, Violation } from '../cluster/observations.ts';
+import { notCompleteText, notStartedText, type ItemEffect } from './effects.ts';
 import { Timeline } from './timeline.ts';
 import type { World } from '../engine/world.ts';
 import type { Guests } from '../cluster/guests/guests.ts';
@@ -75,7 +76,11 @@ export class ScenarioOperator {
       world
         .addHost('node-autoscaler', { identity: { ...identity, user: 'node-autoscaler' } })
         .boot((platform) =>
-          new NodeAutoscaler(cluster, platform, (subject, what) => chain?.explained(subject, what)).run(),
+          new NodeAutoscaler(cluster, platform, {
+            karpenterPools: this.#options.scenario.karpenterPools ?? [],
+            isRestartPending: () => this.timeline?.effects.some(isPendingRestart) === true,
+            explain: (subject, what) => chain?.explained(subject, what),
+          }).run(),
         );
     if (!cloud.hasDriver) return;
     world
@@ -214,4 +219,11 @@ export class ScenarioOperator {
     await timeline.finish();
     this.finishedAtMillis = world.now;
   }
+}
+
+function isPendingRestart({ name, reason }: ItemEffect): boolean {
+  return (
+    ['restart', 'reclaim', 'fail-in-turn'].includes(name) &&
+    (reason === notStartedText || reason === notCompleteText)
+  );
 }

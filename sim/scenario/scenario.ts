@@ -71,6 +71,8 @@ export interface Scenario {
   readonly remedy?: { readonly scenario: Scenario; readonly changes: readonly string[] } | undefined;
   /** Set in the second run of a pair, where behaviours need not take effect. */
   readonly isRemedy?: boolean;
+  /** The NodePools of Karpenter that are not applied, because `objects` lacks their definition. */
+  readonly karpenterPools?: readonly Manifest['object'][];
 }
 
 export interface ScenarioCluster extends ServerTuning {

@@ -7,12 +7,16 @@ import { pods } from './resources.ts';
 export async function evictPod(
   client: ApiClient,
   { name, namespace = 'default', uid }: { name: string; namespace?: string; uid: string },
+  gracePeriodSeconds?: number,
 ): Promise<void> {
   const body = {
     apiVersion: 'policy/v1',
     kind: 'Eviction',
     metadata: { name, namespace },
-    deleteOptions: { preconditions: { uid } },
+    deleteOptions: {
+      preconditions: { uid },
+      ...(gracePeriodSeconds !== undefined && { gracePeriodSeconds }),
+    },
   };
   await client.resource(pods).subresource('POST', name, 'eviction', { namespace, body });
 }

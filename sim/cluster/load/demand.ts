@@ -134,7 +134,9 @@ function findRateColumn(
       .map((i) => `"${names[i]!.slice(0, 40)}"`)
       .join(', ');
   const isRate = (name: string): boolean =>
-    column === undefined ? rateColumn.test(name) : column !== 'none' && name === column;
+    column === undefined
+      ? rateColumn.test(name)
+      : column !== 'none' && name.toLowerCase() === column.toLowerCase();
   const rates = indexes.filter((i) => isRate(names[i]!));
   const [rateIndex = -1] = rates;
   if (rateIndex === timeIndex) return err('no column has the times; name one `time`');

@@ -10,6 +10,7 @@
 import type { PodNetwork } from '../../../src/kubelet/runtime/pod-network.ts';
 import { RuntimeError } from '../../../src/kubelet/runtime/runtime.ts';
 import type { NodeTemplate } from '../node-groups.ts';
+import { unnamedDefaults } from './settings.ts';
 
 export const poolLabel = 'drydock.dev/pool';
 
@@ -20,8 +21,8 @@ export interface PoolLimits {
   /** The further machines that the provider can supply. */
   readonly stock: number;
   readonly bootMillis: number;
-  /** How long a node must be unneeded before it is drained. */
-  readonly idleMillis: number;
+  /** How long a node must be unneeded before it is drained, if the scenario states it. */
+  readonly idleMillis?: number;
 }
 
 export interface PoolSpec extends PoolLimits {
@@ -35,11 +36,13 @@ export interface PoolSpec extends PoolLimits {
 
 export interface Machine {
   readonly name: string;
+  readonly orderedAtMillis: number;
   readonly bootsAtMillis: number;
   /** Set once its Node has existed. */
   hasRegistered: boolean;
   unneededSinceMillis: number | undefined;
-  isDraining: boolean;
+  drainingSinceMillis: number | undefined;
+  downSinceMillis: number | undefined;
   /** The UIDs of the pods that have an address. */
   readonly pods: Set<string>;
 }
@@ -47,6 +50,9 @@ export interface Machine {
 export class NodePool {
   readonly spec: PoolSpec;
   limits: PoolLimits;
+  settings = unnamedDefaults;
+  /** How long it was last avoided because a machine did not register, and until when. */
+  backoff = { millis: 0, untilMillis: -Infinity };
   readonly machines = new Set<Machine>();
   /** When it last wanted a node that it could not have, and when a pod last got no address. */
   blockedAtMillis = -Infinity;
@@ -59,7 +65,7 @@ export class NodePool {
     this.spec = spec;
     this.limits = spec;
     this.#all = all;
-    for (let i = 0; i < spec.count; i++) this.#add(-Infinity);
+    for (let i = 0; i < spec.count; i++) this.#add(-Infinity, -Infinity);
   }
 
   get usedAddresses(): number {
@@ -75,10 +81,14 @@ export class NodePool {
     return this.spec.addresses === undefined ? Infinity : this.spec.addresses.size - this.usedAddresses;
   }
 
+  get sizeMax(): number {
+    return Math.min(this.limits.max, this.settings.sizeMax);
+  }
+
   /** The nodes that it can add, by each limit. */
   get room(): Readonly<Record<'nodes' | 'stock' | 'addresses', number>> {
     return {
-      nodes: this.limits.max - this.machines.size,
+      nodes: this.sizeMax - this.machines.size,
       stock: this.limits.stock,
       addresses: Math.floor(this.#freeAddresses / this.spec.addressesPerNode),
     };
@@ -86,13 +96,21 @@ export class NodePool {
 
   order(nowMillis: number): Machine {
     this.limits = { ...this.limits, stock: this.limits.stock - 1 };
-    return this.#add(nowMillis + this.limits.bootMillis);
+    return this.#add(nowMillis, nowMillis + this.limits.bootMillis);
   }
 
+  /** A broken machine does not return to the stock. */
   remove(machine: Machine): void {
     this.machines.delete(machine);
     this.totals.removed++;
-    this.limits = { ...this.limits, stock: this.limits.stock + 1 };
+    if (machine.downSinceMillis === undefined) this.limits = { ...this.limits, stock: this.limits.stock + 1 };
+  }
+
+  backOff(nowMillis: number): void {
+    if (nowMillis < this.backoff.untilMillis) return;
+    const { backoffMillis, backoffMillisMax } = this.settings;
+    const millis = Math.min(backoffMillisMax, Math.max(backoffMillis, 2 * this.backoff.millis));
+    this.backoff = { millis, untilMillis: nowMillis + millis };
   }
 
   /** Makes the network of the node `name` take its pods' addresses from the pool. */
@@ -115,14 +133,16 @@ export class NodePool {
     };
   }
 
-  #add(bootsAtMillis: number): Machine {
+  #add(orderedAtMillis: number, bootsAtMillis: number): Machine {
     const name = poolNodeName(this.spec.name, ++this.totals.ordered);
     const machine = {
       name,
+      orderedAtMillis,
       bootsAtMillis,
       hasRegistered: false,
       unneededSinceMillis: undefined,
-      isDraining: false,
+      drainingSinceMillis: undefined,
+      downSinceMillis: undefined,
       pods: new Set<string>(),
     };
     this.machines.add(machine);

@@ -1,16 +1,15 @@
 /**
- * Applies decisions.ts to one scan of a scenario's pools, with the defaults of Kubernetes' Cluster Autoscaler.
+ * Applies decisions.ts to one scan of a scenario's pools.
  *
  * Invariant: the pods of all the nodes that are not needed fit on the other nodes together.
  */
 
 import type { Node } from '../../../src/api/types/node.ts';
+import { totalMilliLeft, wholeGpuMilli } from '../../../src/scheduler/state/gpus.ts';
 import type { NodeView } from '../../../src/scheduler/state/node-view.ts';
 import type { PodView } from '../../../src/scheduler/state/pod-view.ts';
 import { utilizationOf, type Gang, type TrialCluster } from './decisions.ts';
-
-/** A node is needed if its pods request at least this share of it. */
-const utilizationMin = 0.5;
+import type { AutoscalerSettings } from './settings.ts';
 
 /** A copy of the cluster. The functions below change it. */
 export interface Trial {
@@ -28,13 +27,18 @@ export function addNode({ cluster, daemonsOf }: Trial, node: Node): NodeView {
   return view;
 }
 
+export interface GrowingPool {
+  readonly room: number;
+  nodeNamed(name: string): Node;
+}
+
 /**
  * Each pod that fits nowhere adds a node to the first pool that has room, and on whose node it fits. Returns the nodes
  * that each pool wants, which are one more than its `room` if that is too small.
  */
 export function planGrowth(
   trial: Trial,
-  pools: readonly { readonly room: number; nodeNamed(name: string): Node }[],
+  pools: readonly GrowingPool[],
   pending: readonly PodView[],
 ): readonly number[] {
   const { cluster } = trial;
@@ -42,7 +46,7 @@ export function planGrowth(
   /** The next node of each pool, with the pool's index. */
   const spares = new Map<NodeView, number>();
   const addSpare = (i: number): void =>
-    void spares.set(addNode(trial, pools[i]!.nodeNamed(`new-${i}-${counts[i]}`)), i);
+    void spares.set(addNode(trial, pools[i]!.nodeNamed(spareName(i, counts[i]!))), i);
   const isFull = (i: number): boolean => counts[i]! > Math.max(0, pools[i]!.room);
   const choice = {
     isAbsent: (node: NodeView) => spares.has(node),
@@ -65,8 +69,25 @@ export function planGrowth(
   return counts;
 }
 
+/** Returns the unrequested shares of the CPU and the memory that one pool would add, summed. Infinity if it adds none. */
+export function wasteOf(trial: Trial, pool: GrowingPool, pending: readonly PodView[]): number {
+  const count = Math.min(pool.room, planGrowth(trial, [pool], pending)[0]!);
+  if (count <= 0) return Infinity;
+  const added = Array.from({ length: count }, (_, i) => trial.cluster.cache.node(spareName(0, i))!);
+  const wastes = added.map(
+    ({ requested, allocatable }) =>
+      2 - requested.milliCpu / allocatable.milliCpu - requested.memoryBytes / allocatable.memoryBytes,
+  );
+  return wastes.reduce((sum, waste) => sum + waste) / count;
+}
+
+function spareName(pool: number, index: number): string {
+  return `new-${pool}-${index}`;
+}
+
 export interface Candidate {
   readonly node: Node;
+  readonly settings: AutoscalerSettings;
   /** Shared by the candidates of one pool: how many of its nodes can go. */
   readonly surplus: { count: number };
 }
@@ -75,7 +96,7 @@ export interface Candidate {
 export function findUnneeded(
   { cluster }: Trial,
   candidates: readonly Candidate[],
-  kindOf: (pod: PodView) => 'daemon' | 'pinned' | 'movable',
+  kindOf: (pod: PodView, settings: AutoscalerSettings) => 'daemon' | 'pinned' | 'movable',
 ): readonly string[] {
   const unneeded = new Set<NodeView>();
   // The fullest node gets a pod, so that the other candidates stay underused.
@@ -83,13 +104,15 @@ export function findUnneeded(
     rankOf: (node: NodeView) => -utilizationOf(node),
     isAbsent: (node: NodeView) => unneeded.has(node),
   };
-  for (const { node: candidate, surplus } of candidates) {
+  for (const { node: candidate, settings, surplus } of candidates) {
     const node = cluster.cache.node(candidate.metadata.name);
     if (node === undefined || surplus.count <= 0) continue;
-    const own = [...node.pods.values()].filter((pod) => kindOf(pod) !== 'daemon');
+    const all = [...node.pods.values()];
+    const own = all.filter((pod) => kindOf(pod, settings) !== 'daemon');
+    const daemons = all.filter((pod) => !own.includes(pod) && pod.shape.owner?.kind === 'DaemonSet');
     const isEmpty = own.length + cluster.gangsOn(node).size === 0;
-    if ((!isEmpty && utilizationOf(node) >= utilizationMin) || own.some((pod) => kindOf(pod) === 'pinned'))
-      continue;
+    if (!isUnderused(node, daemons, settings) || (settings.removesOnlyEmptyNodes && !isEmpty)) continue;
+    if (own.some((pod) => kindOf(pod, settings) === 'pinned')) continue;
     for (const pod of own) {
       cluster.cache.remove(pod.uid);
       cluster.add(gangOf(pod), { pod, node, devices: pod.devices });
@@ -99,6 +122,21 @@ export function findUnneeded(
     unneeded.add(node);
   }
   return Array.from(unneeded, ({ name }) => name);
+}
+
+function isUnderused(
+  { requested, allocatable, gpus }: NodeView,
+  daemons: readonly PodView[],
+  settings: AutoscalerSettings,
+): boolean {
+  const gpuMilli = gpus.milliLeft.length * wholeGpuMilli;
+  if (gpuMilli > 0) return 1 - totalMilliLeft(gpus) / gpuMilli <= settings.gpuUtilizationMax;
+  return (['milliCpu', 'memoryBytes'] as const).every((key) => {
+    const ignored = settings.ignoresDaemons
+      ? daemons.reduce((sum, { shape }) => sum + shape.requests[key], 0)
+      : 0;
+    return (requested[key] - ignored) / (allocatable[key] - ignored || 1) <= settings.utilizationMax;
+  });
 }
 
 function gangOf(pod: PodView): Gang {

@@ -7,6 +7,8 @@ const scale = (replicas, at = '6s', name = 'app') => ({ at, scale: { deployment:
 const running = (count) => ({ 'pods-running': { count, labels: { app: 'app' } } });
 const app = deployment('app', requests('1500m'), { replicas: 0 });
 
+const autoscaler = (...args) => deployment('cluster-autoscaler', { args });
+
 const runPools = (pools, timeline, count, { objects = [app], duration = '10s', ...fields } = {}) =>
   run({
     cluster: {
@@ -59,6 +61,17 @@ describe('a pool grows', () => {
     expect(chainOf(await runPools([pool], [...steps, scale(6)], 6))).toContain(link);
   });
 
+  it('by the pool that wastes least, and a flag that could change the choice is a gap', async () => {
+    const objects = [app, autoscaler('--v=4', '--expander=priority')];
+    const pools = [{}, { name: 'small', min: 0, capacity: { cpu: 2 } }];
+    const report = await runPools(pools, [scale(3)], 3, {
+      objects,
+      expect: { finally: [running(3)], within: '30s' },
+    });
+    expect(summaries(report)).toEqual(['added 0 and removed 0', 'added 1 and removed 0']);
+    expect(report.untested[0]).toContain('the flag --expander of Deployment default/cluster-autoscaler');
+  });
+
   it("by the flags of the input's autoscaler, and only while that runs", async () => {
     const objects = [app, deployment('cluster-autoscaler', { args: ['--nodes=1:2:user'] })];
     expect(chainOf(await runPools([{}], [scale(6)], 6, { objects }))).toContain(
@@ -71,14 +84,59 @@ describe('a pool grows', () => {
   });
 });
 
+describe('a pool replaces', () => {
+  it.each([
+    [[], 'added 1 and removed 1'],
+    [[{ at: '335s', restart: 'user-1' }], 'added 0 and removed 0'],
+  ])('a machine that stays down, unless a step restarts it (%#)', async (steps, summary) => {
+    const timeline = [scale(4), { at: '12s', crash: 'user-1' }, ...steps];
+    const expectations = { finally: [running(4), { cel: 'size(nodes) == 2' }], within: '7m' };
+    const report = await runPools([{ min: 2, max: 2 }], timeline, 4, { expect: expectations });
+    expect([report.violations, summaries(report)]).toEqual([[], [summary]]);
+  });
+
+  it('a machine that never registers with one of another pool', async () => {
+    const objects = [app, autoscaler('--max-node-provision-time=15s')];
+    const report = await runPools([{ boot: '1h' }, { name: 'spare', min: 0, boot: '5s' }], [scale(3)], 3, {
+      objects,
+    });
+    expect([report.violations, summaries(report)]).toEqual([
+      [],
+      ['added 1 and removed 1', 'added 1 and removed 0'],
+    ]);
+  });
+});
+
 describe('a pool shrinks', () => {
   const spread = deployment('app', requests('500m'), { replicas: 3 });
+  const caching = deployment(
+    'app',
+    {},
+    {
+      replicas: 3,
+      volumes: [{ name: 'cache', emptyDir: {} }],
+      topologySpreadConstraints: [
+        {
+          maxSkew: 1,
+          topologyKey: 'kubernetes.io/hostname',
+          whenUnsatisfiable: 'ScheduleAnyway',
+          labelSelector: { matchLabels: { app: 'app' } },
+        },
+      ],
+    },
+  );
+  const nodePool = object('karpenter.sh/v1', 'NodePool', 'default', {
+    spec: { disruption: { consolidateAfter: '0s' } },
+  });
   const budget = object('policy/v1', 'PodDisruptionBudget', 'app', {
     spec: { maxUnavailable: 0, selector: { matchLabels: { app: 'app' } } },
   });
 
   it.each([
     ['to its minimum, and the pods move', [spread], 2],
+    ['not below the threshold of a flag', [spread, autoscaler('--scale-down-utilization-threshold=0.01')], 0],
+    ['not with local storage', [caching], 0],
+    ['with local storage, by the NodePool of Karpenter', [caching, nodePool], 2],
     ['not against a budget', [spread, budget], 0],
     [
       'not if the pods would not fit',
