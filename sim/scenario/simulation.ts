@@ -44,6 +44,7 @@ import { ChainBuilder } from './chain/chain-builder.ts';
 import { clusterAccess } from './extensions/cluster-access.ts';
 import { DumpPlacement } from './dump/dump-placement.ts';
 import { LostAddOns } from './model-gaps/lost-add-ons.ts';
+import { PathGaps } from './model-gaps/path-gaps.ts';
 import { Reaction } from './reaction.ts';
 import { StoreResponseCount, writtenEffects } from './written-effects.ts';
 import { defaultsOf } from './run-defaults.ts';
@@ -111,6 +112,7 @@ class Simulation {
   readonly #checkers: readonly Checker[];
   readonly #expectations: RunExpectations;
   readonly #application: ApplicationMonitor;
+  readonly #pathGaps: PathGaps | undefined;
   readonly #settlePhase: SettlePhase;
   readonly #operator: ScenarioOperator;
   /** Undefined if the run does not wait for the cluster's reaction. */
@@ -185,7 +187,14 @@ class Simulation {
       ...this.#expectations.observers,
       ...[...(trustsCluster ? [] : [this.#probes]), ...recorders].map(observeOnly),
     ];
-    this.#application = new ApplicationMonitor(scenario.workload, () => this.#cluster, scenario.rates);
+    if (scenario.expect.checksEffects && scenario.cluster.agents !== undefined)
+      observers.push((this.#pathGaps = new PathGaps(() => this.#application.haveResponded)));
+    this.#application = new ApplicationMonitor(
+      scenario.workload,
+      () => this.#cluster,
+      scenario.rates,
+      this.#pathGaps?.visit,
+    );
     if (scenario.cluster.agents !== undefined) observers.push(this.#application);
     if (scenario.expect.checksEffects && !isControllerTest(scenario.timeline)) {
       this.#reaction = new Reaction(scenario, {
@@ -289,6 +298,7 @@ class Simulation {
     const application =
       this.#conclusion?.application ??
       this.#application.report(result.failure?.error instanceof ScenarioError);
+    this.#pathGaps?.report(this.#bus.state, this.#cluster.network.containers());
     const violations = this.#violations(result);
     const controllers = this.#guests.reports;
     const apiLoads = this.#bus.state.apiLoads.map((tally) => tally.report());

@@ -20,7 +20,7 @@ import { ServiceClient } from './service-client.ts';
 import { isOutside, outsideHost, targetLabel, testedPort, type ServiceTarget } from './service-workload.ts';
 import { blockedCalls, stallCauses } from './stall-causes.ts';
 import { WorkloadWatcher } from './workload-watcher.ts';
-import type { Evidence } from './evidence.ts';
+import type { Evidence, PathObserver } from './evidence.ts';
 import { routeKinds } from '../../manifests/gateway-api.ts';
 
 interface Workloads {
@@ -55,6 +55,7 @@ export class ApplicationMonitor implements Checker {
   readonly #cluster: () => Cluster;
   /** By the index of a `service` client. */
   readonly #rates: readonly (ClientDemand | undefined)[];
+  readonly #onPath: PathObserver | undefined;
   /** By their interval, because those with the same one share a timer. */
   readonly #samplers = new Map<number, Sampler[]>();
   readonly #watchers: WorkloadWatcher[] = [];
@@ -77,7 +78,9 @@ export class ApplicationMonitor implements Checker {
     workloads: Workloads,
     cluster: () => Cluster,
     rates: readonly (ClientDemand | undefined)[] = [],
+    onPath?: PathObserver,
   ) {
+    this.#onPath = onPath;
     this.#rates = rates;
     this.#workloads = workloads;
     this.#cluster = cluster;
@@ -95,6 +98,7 @@ export class ApplicationMonitor implements Checker {
       state,
       faults: new NodeFaults(world, agents),
       history: new PodHistory(),
+      onPath: this.#onPath,
     };
     this.#context = context;
     if (service.some(isOutside)) world.addHost(outsideHost);

@@ -1,4 +1,4 @@
-import { listOf, mapOf, textOf } from '../../../src/api/formats/json.ts';
+import { listOf, mapOf, textOf, type JsonMap } from '../../../src/api/formats/json.ts';
 import { services } from '../../../src/client/resources.ts';
 import type { ClusterState } from '../../cluster/cluster-state.ts';
 import { blame, type Diagnosis } from '../../cluster/service-report.ts';
@@ -8,13 +8,26 @@ import type { ApiObject, NewObject } from '../../../src/api/types/meta.ts';
 import { gatewayGroup, isGatewayObject, routeKinds } from '../../manifests/gateway-api.ts';
 
 export interface Backend {
-  /** The host and path of its rule. Empty ones match every request. */
-  readonly host: string;
-  readonly path: string;
-  readonly isExact: boolean;
   readonly namespace: string;
   readonly name: string;
   readonly port: number | string;
+  /** Above 0. */
+  readonly weight: number;
+}
+
+/** One way in which a request can match a rule of a route. */
+export interface RouteMatch {
+  /** Empty ones match every request. */
+  readonly host: string;
+  readonly path: string;
+  readonly isExact: boolean;
+  /** What else the request must have, such as `method POST`, `header x-canary=1` or `query debug=1`. */
+  readonly conditions: readonly string[];
+  readonly backends: readonly Backend[];
+  /** Set if a filter, or a backend that is not a Service, may respond instead of the `backends`. */
+  readonly isOpaque: boolean;
+  /** The fields that reduce the route's `spec` to this rule. */
+  readonly part: JsonMap;
 }
 
 /** Returns the Ingresses, and the routes of the Gateway API. */
@@ -27,51 +40,103 @@ export function listRoutes(state: ClusterState): readonly ApiObject[] {
 
 /** Returns the Service ports to which an object routes requests from outside the cluster. */
 export function backendsOf(route: ApiObject | NewObject<ApiObject>): readonly Backend[] {
-  const { defaultBackend, rules, parentRefs, hostnames } = mapOf(mapOf(route)['spec']);
+  return matchesOf(route).flatMap(({ backends }) => backends);
+}
+
+export function matchesOf(route: ApiObject | NewObject<ApiObject>): readonly RouteMatch[] {
+  const spec = mapOf(mapOf(route)['spec']);
   const { namespace = 'default' } = route.metadata;
   // A route whose parents are Services configures a mesh.
-  if (isGatewayObject(route) && listOf(parentRefs).some((parent) => mapOf(parent)['kind'] !== 'Service'))
-    return listOf(rules)
-      .map(mapOf)
-      .flatMap(({ backendRefs, matches }) =>
-        listOf(backendRefs)
-          .map(mapOf)
-          .filter(
-            ({ group = '', kind = 'Service', weight }) => group === '' && kind === 'Service' && weight !== 0,
-          )
-          .flatMap((ref) =>
-            matchesOf(listOf(hostnames), listOf(matches)).map((match) => ({
-              ...match,
-              namespace: textOf(ref['namespace']) || namespace,
-              name: textOf(ref['name']),
-              port: Number(ref['port'] ?? 0),
-            })),
-          ),
-      );
-  if (route.kind !== 'Ingress') return [];
-  const paths = listOf(rules)
-    .map(mapOf)
-    .flatMap(({ host, http }) => listOf(mapOf(http)['paths']).map((path) => ({ ...mapOf(path), host })));
-  return [{ backend: defaultBackend }, ...paths].map(mapOf).flatMap(({ backend, host, path, pathType }) => {
+  if (
+    isGatewayObject(route) &&
+    listOf(spec['parentRefs']).some((parent) => mapOf(parent)['kind'] !== 'Service')
+  )
+    return listOf(spec['rules']).flatMap((rule) =>
+      gatewayMatches(mapOf(rule), listOf(spec['hostnames']), namespace),
+    );
+  return route.kind === 'Ingress' ? ingressMatches(spec, namespace) : [];
+}
+
+function ingressMatches({ defaultBackend, rules }: JsonMap, namespace: string): readonly RouteMatch[] {
+  const matchOf = (host: unknown, { backend, path, pathType }: JsonMap, part: JsonMap): RouteMatch => {
     const service = mapOf(mapOf(backend)['service']);
     const { number, name } = mapOf(service['port']);
     // With this port name, AWS's controller reads an action from an annotation instead.
-    if (service['name'] === undefined || name === 'use-annotation') return [];
-    const match = { host: textOf(host), path: textOf(path), isExact: pathType === 'Exact' };
-    return { ...match, namespace, name: textOf(service['name']), port: textOf(name) || Number(number) };
-  });
+    const isOpaque = service['name'] === undefined || name === 'use-annotation';
+    const port = textOf(name) || Number(number);
+    const backends = isOpaque ? [] : [{ namespace, name: textOf(service['name']), port, weight: 1 }];
+    return {
+      host: textOf(host),
+      path: textOf(path),
+      isExact: pathType === 'Exact',
+      conditions: [],
+      backends,
+      isOpaque,
+      part,
+    };
+  };
+  return [
+    ...(defaultBackend === undefined ? [] : [matchOf('', { backend: defaultBackend }, { rules: [] })]),
+    ...listOf(rules)
+      .map(mapOf)
+      .flatMap(({ host, http }) =>
+        listOf(mapOf(http)['paths']).map((path) =>
+          matchOf(host, mapOf(path), { defaultBackend: null, rules: [{ host, http: { paths: [path] } }] }),
+        ),
+      ),
+  ];
 }
 
-function matchesOf(
+function gatewayMatches(
+  rule: JsonMap,
   hostnames: readonly unknown[],
-  matches: readonly unknown[],
-): readonly Pick<Backend, 'host' | 'path' | 'isExact'>[] {
+  namespace: string,
+): readonly RouteMatch[] {
+  const references = listOf(rule['backendRefs'])
+    .map(mapOf)
+    .filter(({ weight }) => weight !== 0);
+  const backends = references
+    .filter(({ group = '', kind = 'Service' }) => group === '' && kind === 'Service')
+    .map((one) => ({
+      namespace: textOf(one['namespace']) || namespace,
+      name: textOf(one['name']),
+      port: Number(one['port'] ?? 0),
+      weight: Number(one['weight'] ?? 1),
+    }));
+  const isOpaque = backends.length < references.length || listOf(rule['filters']).length > 0;
+  const matches = listOf(rule['matches']);
   return (hostnames.length === 0 ? [''] : hostnames).flatMap((host) =>
-    (matches.length === 0 ? [{}] : matches).map((match) => {
-      const { type, value = '/' } = mapOf(mapOf(match)['path']);
-      return { host: textOf(host), path: textOf(value), isExact: type === 'Exact' };
-    }),
+    (matches.length === 0 ? [{}] : matches).map((match) => ({
+      host: textOf(host),
+      ...requestMatchOf(mapOf(match)),
+      backends,
+      isOpaque,
+      part: { rules: [rule] },
+    })),
   );
+}
+
+function requestMatchOf({
+  path,
+  method,
+  headers,
+  queryParams,
+}: JsonMap): Pick<RouteMatch, 'path' | 'isExact' | 'conditions'> {
+  const pairsOf = (list: unknown): readonly JsonMap[] => listOf(list).map(mapOf);
+  // A gRPC call has the path /SERVICE/METHOD.
+  const { service, method: call } = mapOf(method);
+  const called = service === undefined ? '/' : `/${[service, call].filter(Boolean).join('/')}`;
+  const { type, value = called } = mapOf(path);
+  const verb = textOf(method) || (service === undefined ? textOf(call) : '');
+  return {
+    path: textOf(value),
+    isExact: type === 'Exact',
+    conditions: [
+      ...(verb === '' ? [] : [`method ${verb}`]),
+      ...pairsOf(headers).map((one) => `header ${textOf(one['name']).toLowerCase()}=${String(one['value'])}`),
+      ...pairsOf(queryParams).map((one) => `query ${textOf(one['name'])}=${String(one['value'])}`),
+    ],
+  };
 }
 
 /** Returns the routes for which an ingress controller finds no Service port. */

@@ -2,6 +2,9 @@
 
 import { listOf, mapOf, textOf } from '../../../src/api/formats/json.ts';
 import type { ApiObject, NewObject } from '../../../src/api/types/meta.ts';
+import type { Pod } from '../../../src/api/types/pod.ts';
+import type { Service } from '../../../src/api/types/service.ts';
+import type { ClusterState } from '../../cluster/cluster-state.ts';
 import { workloadId } from '../../cluster/containers/behaviour.ts';
 import { fieldAt } from '../../manifests/fields.ts';
 import type { ServiceTarget } from './service-workload.ts';
@@ -28,6 +31,19 @@ export function statedClassOf(workload: NewObject<ApiObject>): string | undefine
   const { command, args, image } = containerOf(workload);
   if (/\b(?:alb|aws|external-dns|cert-manager)\b/.test(textOf(image))) return undefined;
   return /ingress-?class[= ]([\w.-]+)/i.exec([...listOf(command), ...listOf(args)].join(' '))?.[1];
+}
+
+export function listWorkloads(state: ClusterState): readonly ApiObject[] {
+  return controllerKinds.flatMap((kind) => state.list({ group: 'apps', kind }));
+}
+
+export function isExposed({ spec: { type } }: Service): boolean {
+  return type === 'LoadBalancer' || type === 'NodePort';
+}
+
+export function templateOf(workload: ApiObject): Pick<Pod, 'metadata'> {
+  const labels = fieldAt(workload, 'spec', 'template', 'metadata', 'labels') as Pod['metadata']['labels'];
+  return { metadata: { ...workload.metadata, labels: labels ?? {} } };
 }
 
 function containerOf(workload: NewObject<ApiObject>): Readonly<Record<string, unknown>> {

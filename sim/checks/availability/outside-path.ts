@@ -6,17 +6,20 @@
  * - A hop that the input has is needed, also after it has been deleted. One that it lacks is assumed to work, and
  *   `assumptions` says so.
  * - A client keeps its URL, whatever happens to the rule from which it was taken.
+ * - A client keeps the address of the controller's Service, whichever pods that selects later.
  * - A generated scenario has only the first hop, because `sim test` checks routes and controllers by themselves.
  */
 
-import { listOf } from '../../../src/api/formats/json.ts';
+import { equalJson } from '../../../src/api/formats/json.ts';
 import { isPodReady, isPodTerminating } from '../../../src/api/pods/state.ts';
 import type { ApiObject } from '../../../src/api/types/meta.ts';
 import type { Pod } from '../../../src/api/types/pod.ts';
 import type { Service, ServicePort } from '../../../src/api/types/service.ts';
+import { sum } from '../../../src/base/lists.ts';
 import { nodes, pods, services } from '../../../src/client/resources.ts';
 import type { ProxyEndpoint } from '../../../src/proxy/proxy-rule.ts';
 import { objectLabel } from '../../cluster/cluster-state.ts';
+import { workloadId } from '../../cluster/containers/behaviour.ts';
 import { selects } from '../../cluster/containers/pod-ports.ts';
 import { durationMillis } from '../../cluster/input/schema.ts';
 import { blame } from '../../cluster/service-report.ts';
@@ -27,13 +30,24 @@ import { connectionOf, isConnection, type Connection } from '../../cluster/traff
 import type { Host } from '../../engine/host.ts';
 import { fieldAt } from '../../manifests/fields.ts';
 import { stringsIn } from '../../manifests/placeholders.ts';
+import type { RandomStream } from '../../engine/core/random-streams.ts';
+import { ControllerCandidates } from './controller-candidates.ts';
 import type { Evidence } from './evidence.ts';
-import { isGranted, listRoutes } from './ingress-backends.ts';
-import { controllerKinds, isIngressController, statedClassOf } from './ingress-controllers.ts';
+import { attachedRules } from './gateway-listeners.ts';
+import { isGranted, listRoutes, type Backend } from './ingress-backends.ts';
+import {
+  isExposed,
+  isIngressController,
+  listWorkloads,
+  statedClassOf,
+  templateOf,
+} from './ingress-controllers.ts';
 import {
   bestRules,
   classOf,
+  hopsOf,
   ingressClassKind,
+  leadsTo,
   requirementsOf,
   rulesOf,
   urlOf,
@@ -69,13 +83,24 @@ interface Controller {
   readonly endpoints: readonly ProxyEndpoint[];
 }
 
+/** A backend of the rule that serves the client. */
+export interface Share extends Backend {
+  /** Set if the route cannot use it. */
+  readonly failure: RequestFailure | undefined;
+}
+
 export class OutsidePath {
   /** The rule that serves the client's URL, if the input has routes. */
   rule: Rule | undefined;
+  /** The backends of `rule`, and the one that is the client's Service, or else the first that the route can use. */
+  shares: readonly Share[] = [];
+  mainShare: Share | undefined;
   /** Why no request can pass, whatever the pods do. */
   failure: RequestFailure | undefined;
   /** The faulty nodes that the load balancer keeps using, with the time at which it stops. */
   readonly #keptUntil = new Map<Host, number>();
+  /** The names of the nodes that fail the load balancer's health check, with the time at which it notices that. */
+  readonly #droppedFrom = new Map<string, number>();
   readonly #target: ServiceTarget;
   readonly #evidence: Evidence;
   /** The client's URL, and then those of the other rules that led to the Service at its first response. */
@@ -89,13 +114,19 @@ export class OutsidePath {
   #controller: Controller | undefined;
   /** The `spec.controller` of the route's IngressClass at the first response. */
   #implementation: string | undefined;
-  /** The settings at the first response, as JSON, by the name that a gap gives them. */
-  readonly #settings = new Map<string, string>();
+  /** The rules that match the client's URL best. Their controller may combine them, as for a canary. */
+  #matching: readonly Rule[] = [];
+  /** The controller's Service and workload at the first response. */
+  #address: { readonly service: Service; readonly uid: string } | undefined;
+  /** The workloads that `#address` has selected since its selector has changed. */
+  #moved: readonly ApiObject[] = [];
+  readonly #candidates: ControllerCandidates;
   #sent = 0;
 
   constructor(target: ServiceTarget, evidence: Evidence) {
     this.#target = target;
     this.#evidence = evidence;
+    this.#candidates = new ControllerCandidates(evidence);
   }
 
   get url(): Url | undefined {
@@ -110,26 +141,78 @@ export class OutsidePath {
   /** Must be called when objects have changed. The path is still being deployed until the Service `hasAnswered`. */
   refresh(service: Service, hasAnswered: boolean): void {
     const { state, network } = this.#evidence;
-    if (!network.isWritten) return;
-    const { via, host, path } = this.#target;
-    const all = listRoutes(state).flatMap(rulesOf);
+    if (!network.isWritten) return this.#checkNodes(service);
+    const { via } = this.#target;
+    if (hasAnswered) this.#followAddress();
+    const all = listRoutes(state).flatMap((route) => attachedRules(route, state));
     const rules = all.filter(({ route }) => this.#isServed(route, hasAnswered));
     this.failure = via === 'load-balancer' ? this.#checkExposure(service) : undefined;
     const isDirect = via === 'load-balancer' && this.#exposed.size > 0;
-    if (!isDirect && (!hasAnswered || this.url === undefined)) {
-      const isOwn = (rule: Rule): boolean => this.#isOwn(rule);
-      const own = (rules.some(isOwn) ? rules : all).filter(isOwn).map(urlOf);
-      const first = own.find((one) => one.host === (host ?? one.host));
-      const stated = { host: host ?? first?.host ?? '', path: path ?? first?.path ?? '/' };
-      if ((host ?? path) !== undefined) this.#urls = [stated];
-      else if (own.length > 0) this.#urls = own;
-    }
+    if (!isDirect && (!hasAnswered || this.url === undefined))
+      this.#chooseUrls([rules, all, listRoutes(state).flatMap(rulesOf)]);
     if (!isDirect && this.url !== undefined)
       this.failure = this.#route(rules, this.url, service, hasAnswered);
     if (!hasAnswered) this.#implementation = this.rule && this.#implementationOf(this.rule.route);
-    if (via === 'ingress') this.#findController(rules);
-    this.#checkSettings(service, hasAnswered);
+    if (via === 'ingress') this.#findController(rules, service, hasAnswered);
     this.#checkNodes(service);
+  }
+
+  /** The objects through which requests pass before they reach the Services of the route. */
+  get hops(): readonly ApiObject[] {
+    const { workload, service } = this.#controller ?? {};
+    const routed = this.#matching.flatMap((rule) => hopsOf(rule, this.#evidence.state));
+    // The class has no further effect if the controller at the client's address is known to serve it.
+    const isKnown = (hop: ApiObject): boolean =>
+      hop.kind === 'IngressClass' && this.#reached.some((one) => statedClassOf(one) === hop.metadata.name);
+    return [
+      ...(workload === undefined ? [] : [workload]),
+      ...(service?.kind === 'Service' ? [service] : []),
+      ...routed.map((hop) =>
+        isKnown(hop) ? { ...hop, spec: { parameters: fieldAt(hop, 'spec', 'parameters') } } : hop,
+      ),
+    ];
+  }
+
+  /** Selects a backend by weight. Returns undefined if the rule has only one. */
+  draw(random: RandomStream): Share | undefined {
+    if (this.shares.length < 2) return undefined;
+    let rest = random.between(0, sum(this.shares.map(({ weight }) => weight)));
+    return this.shares.find(({ weight }) => (rest -= weight) < 0) ?? this.shares.at(-1);
+  }
+
+  /** Uses the first list that has a rule for the client's Service. A rule for plain requests comes before any other. */
+  #chooseUrls(lists: readonly (readonly Rule[])[]): void {
+    const { host, path } = this.#target;
+    const own = (
+      lists
+        .map((rules) => rules.filter((rule) => leadsTo(rule, this.#target)))
+        .find(({ length }) => length > 0) ?? []
+    ).toSorted((a, b) => a.conditions.length - b.conditions.length);
+    const urls = own.map(urlOf);
+    const first = urls.find((one) => one.host === (host ?? one.host));
+    const stated = { host: host ?? first?.host ?? '', path: path ?? first?.path ?? '/' };
+    const serving = own.find((rule) => bestRules([rule], { ...urlOf(rule), ...stated }).length > 0);
+    if ((host ?? path) !== undefined) this.#urls = [{ ...(serving && urlOf(serving)), ...stated }];
+    else if (own.length > 0) this.#urls = urls;
+  }
+
+  /** Notices when the Service at the client's address selects the pods of another controller. */
+  #followAddress(): void {
+    const { state } = this.#evidence;
+    if (this.#address === undefined) return;
+    const { namespace, name } = this.#address.service.metadata;
+    const service = state.get(services, namespace, name) ?? this.#address.service;
+    const selected = listWorkloads(state).filter((one) => selects(service, templateOf(one)));
+    const hasMoved = selected.some(({ metadata }) => metadata.uid !== this.#address!.uid);
+    this.#address = { ...this.#address, service };
+    if (selected.length > 0) this.#moved = hasMoved ? selected : [];
+  }
+
+  /** The only controllers that the client can reach. It is empty if the client follows the class of its route. */
+  get #reached(): readonly ApiObject[] {
+    return this.#moved.length > 0 || this.#target.controller === undefined
+      ? this.#moved
+      : [...this.#workloads.values()];
   }
 
   /**
@@ -141,6 +224,9 @@ export class OutsidePath {
     const { world, random } = network;
     const checkMillis = durationMillis(this.#target['health-check'] ?? defaults.healthCheck);
     this.#keptUntil.clear();
+    this.#droppedFrom.clear();
+    const isLocal = (this.#controller?.service ?? service).spec.externalTrafficPolicy === 'Local';
+    if (!isLocal && !network.isWritten) return;
     for (const { metadata } of state.list(nodes)) {
       const fault = faults.since(metadata.name, world.now);
       if (fault === undefined) continue;
@@ -148,14 +234,30 @@ export class OutsidePath {
       const passes =
         fault.kind === 'network' &&
         roundTripMillis(world, outside, node, random) <= timeoutMillisOf(this.#target);
+      if (isLocal && !passes) this.#droppedFrom.set(metadata.name, fault.firstMillis + checkMillis);
+      if (!network.isWritten) continue;
       if (requests.areTimed && passes && isFaultyBetween(world, outside, node))
         this.#keptUntil.set(node, Infinity);
       else if (this.#usesNodes(service)) this.#keptUntil.set(node, fault.firstMillis + checkMillis);
-      else if (checkMillis > 0)
+      else if (checkMillis > 0 && !isLocal)
         state.gaps.add(
           `the \`health-check\` of ${targetLabel(this.#target)} has no effect, because its load balancer sends requests only to the nodes of pods; use \`delay\``,
         );
     }
+  }
+
+  /**
+   * Omits the endpoints of a `Local` Service on the nodes that have failed the check of its `healthCheckNodePort`. If all
+   * have, a load balancer keeps using them.
+   */
+  healthy(service: Service, endpoints: readonly ProxyEndpoint[]): readonly ProxyEndpoint[] {
+    if (this.#droppedFrom.size === 0 || service !== (this.#controller?.service ?? service)) return endpoints;
+    const { history, network } = this.#evidence;
+    const dropped = history
+      .selectedBy(service)
+      .filter(({ pod }) => (this.#droppedFrom.get(pod.spec.nodeName ?? '') ?? Infinity) <= network.world.now);
+    const healthy = endpoints.filter(({ ip }) => !dropped.some((record) => record.ip === ip));
+    return healthy.length > 0 ? healthy : endpoints;
   }
 
   /** Reports whether any node passes requests on, instead of only those that have a pod. */
@@ -170,26 +272,22 @@ export class OutsidePath {
   }
 
   /**
-   * A client that names its controller reaches no other. That one serves the class or the implementation that its
-   * arguments name, and otherwise the implementation with which it first responded.
+   * A controller that the client reaches serves the class or the implementation that its arguments name, and otherwise
+   * the implementation with which the client first got a response.
    */
   #isServed(route: ApiObject, hasAnswered: boolean): boolean {
-    const [workload] = this.#target.controller === undefined ? [] : this.#workloads.values();
-    const implementation = workload && this.#implementationOf(route);
-    if (workload === undefined || implementation === undefined) return true;
-    const stated = statedClassOf(workload);
-    if (
-      stated === classOf(route) ||
-      stringsIn(fieldAt(workload, 'spec')).some((text) => text.endsWith(implementation))
-    )
-      return true;
-    return (
-      stated === undefined && (!hasAnswered || implementation === (this.#implementation ?? implementation))
-    );
-  }
-
-  #isOwn({ namespace, name }: Rule): boolean {
-    return name === this.#target.name && namespace === (this.#target.namespace ?? 'default');
+    const [reached, implementation] = [this.#reached, this.#implementationOf(route)];
+    if (reached.length === 0 || implementation === undefined) return true;
+    // Nothing shows which implementation a controller is that has taken over the address.
+    const first = hasAnswered && this.#moved.length === 0 ? this.#implementation : undefined;
+    return reached.some((workload) => {
+      const stated = statedClassOf(workload);
+      return (
+        stated === classOf(route) ||
+        stringsIn(fieldAt(workload, 'spec')).some((text) => text.endsWith(implementation)) ||
+        (stated === undefined && implementation === (first ?? implementation))
+      );
+    });
   }
 
   #route(
@@ -199,32 +297,45 @@ export class OutsidePath {
     hasAnswered: boolean,
   ): RequestFailure | undefined {
     const { state } = this.#evidence;
+    const label = targetLabel(this.#target);
     for (const other of this.#urls.slice(1).filter((one) => bestRules(rules, one).length === 0))
       state.gaps.add(
-        `${urlText(other)} lost its route, but the client of ${targetLabel(this.#target)} requests ${urlText(url)}; add a client with its \`host\` and \`path\``,
+        `${urlText(other)} lost its route, but the client of ${label} requests ${urlText(url)}; add a client with its \`host\` and \`path\``,
       );
-    const best = bestRules(rules, url);
-    const rule = best.find((one) => this.#isOwn(one)) ?? best[0];
-    if (rule === undefined) {
-      const other = bestRules(listRoutes(state).flatMap(rulesOf), url)[0]?.route;
-      if (other === undefined) return unrouted(this.rule?.route ?? service, url);
-      return closed(
-        other,
-        `Ingress ${other.metadata.name} has the class ${classOf(other)}, but its clients reach ${this.#target.controller}, which does not serve that class`,
-      );
-    }
-    this.rule = rule;
-    const { route, namespace, name, port } = rule;
+    const reached = bestRules(
+      rules.filter(({ entrance }) => entrance === url.entrance),
+      url,
+    );
+    this.#matching =
+      reached.length > 0
+        ? reached
+        : bestRules(
+            rules.filter(({ backends }) => backends.length > 0),
+            url,
+          );
+    const [rule] = this.#matching;
+    if (rule === undefined) return this.#unmatched(url, service);
+    const { route, backends } = rule;
     const title = `${route.kind} ${route.metadata.name}`;
-    const backend = state.get(services, namespace, name);
-    if (backend === undefined || !testedPort(backend, port).ok)
-      return closed(
-        route,
-        `${title} sends ${urlText(url)} to port ${port} of Service ${name}, which does not exist`,
+    if (hasAnswered && rule.entrance !== (url.entrance ?? rule.entrance))
+      state.gaps.add(
+        `${title} serves ${urlText(url)} at another Gateway or port than the client of ${label} has used, and DNS is not simulated; accept this gap if the clients follow, or run with \`--real\``,
       );
-    if (namespace !== route.metadata.namespace && !isGranted(route, backend, state))
-      return closed(route, `no ReferenceGrant allows ${title} to use Service ${name}`);
-    for (const required of requirementsOf(route, url)) {
+    // The unread field is a gap, so requests go on as before.
+    if (backends.length === 0)
+      return rule.isOpaque ? undefined : closed(route, `${title} has no backend for ${urlText(url)}`);
+    this.rule = rule;
+    this.shares = backends.map((backend) => ({
+      ...backend,
+      failure: this.#checkBackend(route, backend, url),
+    }));
+    const usable = this.shares.filter(({ failure }) => failure === undefined);
+    this.mainShare =
+      usable.find((one) => leadsTo({ ...rule, backends: [one] }, this.#target)) ??
+      usable[0] ??
+      this.shares[0]!;
+    if (usable.length === 0) return this.mainShare.failure;
+    for (const required of requirementsOf(rule, url)) {
       const key = `${required.kind} ${required.name}`;
       const isServed =
         required.kind === 'IngressClass' && this.#controllersOf(required.name, true).length > 0;
@@ -234,6 +345,37 @@ export class OutsidePath {
         return closed(route, `${title} needs ${key}, which does not exist`);
     }
     return undefined;
+  }
+
+  #checkBackend(route: ApiObject, { namespace, name, port }: Backend, url: Url): RequestFailure | undefined {
+    const { state } = this.#evidence;
+    const title = `${route.kind} ${route.metadata.name}`;
+    const backend = state.get(services, namespace, name);
+    if (backend === undefined || !testedPort(backend, port).ok)
+      return closed(
+        route,
+        `${title} sends ${urlText(url)} to port ${port} of Service ${name}, which does not exist`,
+      );
+    return namespace === route.metadata.namespace || isGranted(route, backend, state)
+      ? undefined
+      : closed(route, `no ReferenceGrant allows ${title} to use Service ${name}`);
+  }
+
+  /** Explains why no rule that the client can reach matches its URL. */
+  #unmatched(url: Url, service: Service): RequestFailure {
+    const rules = listRoutes(this.#evidence.state).flatMap(rulesOf);
+    const other = bestRules(
+      rules.filter(({ backends }) => backends.length > 0),
+      url,
+    )[0]?.route;
+    if (other === undefined) return unrouted(this.rule?.route ?? service, url);
+    const title = `${other.kind} ${other.metadata.name}`;
+    return closed(
+      other,
+      other.kind === 'Ingress'
+        ? `${title} has the class ${classOf(other)}, but its clients reach ${this.#reached.map(workloadId).join(' and ')}, which does not serve that class`
+        : `no listener of a Gateway accepts ${title} for ${urlText(url)}`,
+    );
   }
 
   /** Returns a failure if a Service that has been exposed no longer is. */
@@ -258,13 +400,11 @@ export class OutsidePath {
     );
   }
 
-  #findController(rules: readonly Rule[]): void {
+  #findController(rules: readonly Rule[], own: Service, hasAnswered: boolean): void {
     const { state, network } = this.#evidence;
     const all = state.list(services);
-    const backends = all.filter(({ metadata }) =>
-      rules.some(({ namespace, name }) => name === metadata.name && namespace === metadata.namespace),
-    );
-    for (const workload of controllerKinds.flatMap((kind) => state.list({ group: 'apps', kind })))
+    const backends = all.filter(({ metadata }) => rules.some((rule) => leadsTo(rule, metadata)));
+    for (const workload of listWorkloads(state))
       if (isIngressController(workload, this.#target)) {
         const isBackend = backends.some((one) => selects(one, templateOf(workload)));
         if (isBackend && this.#target.controller === undefined) this.#workloads.delete(objectLabel(workload));
@@ -275,17 +415,22 @@ export class OutsidePath {
     const [first] = this.#workloads.values();
     if (this.#target.controller !== undefined && this.#seen.has(`IngressClass ${className}`))
       candidates.push(...this.#workloads.values());
+    candidates.unshift(...this.#moved);
     const workload = candidates.find((one) => state.byUid(one.metadata.uid)) ?? candidates[0];
     this.#controller = undefined;
     if (workload === undefined) {
+      if (this.#target.controller === undefined) this.#candidates.refresh([own, ...backends], hasAnswered);
       if (first !== undefined && !this.#seen.has(`IngressClass ${className}`))
         this.failure ??= closed(this.rule!.route, `no ingress controller serves the class ${className}`);
       return;
     }
     const template = templateOf(workload);
-    const service = [...all.filter(isExposed), ...this.#exposed.values()].find((one) =>
-      selects(one, template),
-    );
+    const isAtAddress =
+      hasAnswered && (this.#moved.length > 0 || workload.metadata.uid === this.#address?.uid);
+    const service = isAtAddress
+      ? this.#address!.service
+      : [...all.filter(isExposed), ...this.#exposed.values()].find((one) => selects(one, template));
+    if (!hasAnswered) this.#address = service && { service, uid: workload.metadata.uid };
     const tested = service && testedPort(service);
     if (service !== undefined && tested?.ok === true) {
       this.failure ??= this.#checkExposure(service);
@@ -301,41 +446,13 @@ export class OutsidePath {
     this.#controller = { workload, service: direct, port: { port: 80 } as ServicePort, endpoints };
   }
 
-  /** Adds a gap if something changes that only the controller or the cloud would understand. */
-  #checkSettings(service: Service, hasAnswered: boolean): void {
-    const { state } = this.#evidence;
-    if (this.failure !== undefined) return;
-    const route = this.rule?.route;
-    const balancer = this.#controller?.service ?? (route === undefined ? service : undefined);
-    const specsOf = (kind: string): unknown =>
-      (route === undefined ? [] : requirementsOf(route, this.url!))
-        .filter((one) => one.kind === kind)
-        .flatMap((one) => fieldAt(state.get(one, one.namespace, one.name), 'spec') ?? []);
-    const settings = Object.entries({
-      "the route's annotations": route?.metadata.annotations,
-      "the route's filters": listOf(fieldAt(route, 'spec', 'rules')).flatMap((rule) =>
-        listOf(fieldAt(rule, 'filters')),
-      ),
-      'the ingress class': specsOf('IngressClass'),
-      'the Gateway': specsOf('Gateway'),
-      'the load balancer or its annotations': balancer?.kind === 'Service' && [balancer.metadata.annotations],
-      'the source ranges': fieldAt(balancer, 'spec', 'loadBalancerSourceRanges'),
-    });
-    for (const [name, value] of settings)
-      if (!hasAnswered) this.#settings.set(name, JSON.stringify(value));
-      else if (JSON.stringify(value) !== this.#settings.get(name))
-        state.gaps.add(
-          `${name} on the path to ${targetLabel(this.#target)} changed, but the effect is not simulated; inject the consequence, such as \`cut: ${outsideHost}\``,
-        );
-  }
-
   /** Returns `same` if a URL has the client's hops, `other` if another route or backend serves it, and else the failure. */
   compare(url: Url): 'same' | 'other' | RequestFailure {
     const { rule } = this;
     if (rule === undefined) return 'same';
     const best = bestRules(listRoutes(this.#evidence.state).flatMap(rulesOf), url);
     if (best.length === 0) return unrouted(rule.route, url);
-    const isSame = best.some(({ route, name }) => route === rule.route && name === rule.name);
+    const isSame = best.some((one) => one.route === rule.route && equalJson(one.backends, rule.backends));
     return isSame ? 'same' : 'other';
   }
 
@@ -359,7 +476,8 @@ export class OutsidePath {
     // The next hop has its own round trip from outside if no node passes the request on.
     const entryMillis = host === outside ? 0 : nodeMillis;
     if (controller === undefined) return { host, client, entryMillis };
-    const { endpoints, port } = controller;
+    const { port } = controller;
+    const endpoints = this.healthy(controller.service, controller.endpoints);
     const tried = retries ? endpoints : network.triedFrom(controller.service, endpoints, this.#sent++);
     const request = {
       host,
@@ -404,6 +522,11 @@ export class OutsidePath {
         `no Ingress or route leads to Service ${label}, although its client is outside; add a rule for it`,
       );
     const proxy = this.#controller?.workload;
+    const { affected } = this.#candidates;
+    if (proxy === undefined && affected.length > 0)
+      state.gaps.add(
+        `the ingress controller of ${label} was not recognized, so the state of ${affected.join(' and ')} did not affect its requests; name yours with \`controller\`, or set \`controller: none\``,
+      );
     return [
       !isRouted &&
         `assumed that ${via === 'ingress' ? 'an Ingress' : 'a load balancer'} leads to ${label}, because the input has none`,
@@ -425,13 +548,4 @@ function closed(culprit: ApiObject, cause: string, remedy?: string): RequestFail
 
 function unrouted(culprit: ApiObject, url: Url): RequestFailure {
   return closed(culprit, `no Ingress or route has a rule for ${urlText(url)}`);
-}
-
-function isExposed({ spec: { type } }: Service): boolean {
-  return type === 'LoadBalancer' || type === 'NodePort';
-}
-
-function templateOf(workload: ApiObject): Pick<Pod, 'metadata'> {
-  const labels = fieldAt(workload, 'spec', 'template', 'metadata', 'labels') as Pod['metadata']['labels'];
-  return { metadata: { ...workload.metadata, labels: labels ?? {} } };
 }

@@ -1,11 +1,12 @@
+import { sum } from '../../../src/base/lists.ts';
 import type { Service, ServicePort } from '../../../src/api/types/service.ts';
 import { services } from '../../../src/client/resources.ts';
-import { withoutQuery, type HttpRequest, type HttpResponse } from '../../../src/platform/http.ts';
+import { type HttpRequest, type HttpResponse } from '../../../src/platform/http.ts';
 import type { ProxyEndpoint } from '../../../src/proxy/proxy-rule.ts';
 import { durationMillis } from '../../cluster/input/schema.ts';
 import { blame, type Diagnosis, type ServiceReport } from '../../cluster/service-report.ts';
 import type { RequestFailure } from '../../cluster/traffic/request-failures.ts';
-import { policyOf } from '../../cluster/load/request-policy.ts';
+import { policyOf, type RequestPolicy } from '../../cluster/load/request-policy.ts';
 import { whyUnsettled } from '../operations/settled.ts';
 import { plainGet, responseOf } from '../../cluster/traffic/requests.ts';
 import { connectionOf, delayed, type Connect, type FanOut } from '../../cluster/traffic/service-network.ts';
@@ -15,9 +16,10 @@ import { EndpointLag } from './endpoint-lag.ts';
 import { backendsOf, listRoutes } from './ingress-backends.ts';
 import { causeOf, OutageTracker, type FailedRequest } from './outage-tracker.ts';
 import type { Evidence } from './evidence.ts';
-import { OutsidePath, type Entry } from './outside-path.ts';
+import { OutsidePath, type Entry, type Share } from './outside-path.ts';
 import type { ClientDemand } from './client-rate.ts';
 import { TimedSender, type Interval } from './timed-sender.ts';
+import { ruleTimeoutMillis } from './route-rules.ts';
 import { explainChange, routesEqually } from './service-change.ts';
 import { ServiceDiagnosis } from './service-diagnosis.ts';
 import {
@@ -43,6 +45,14 @@ interface Plan extends Entry {
   readonly tried: readonly ProxyEndpoint[];
 }
 
+/** A further Service to which the client's rule sends a share of the requests. */
+interface Sibling {
+  readonly service: Service;
+  readonly port: ServicePort;
+  readonly lag: EndpointLag;
+  sent: number;
+}
+
 /** A client with a rate waits this long after the first response for the other pods, so that one does not get all the load. */
 export const settleMillisMax = 10_000;
 
@@ -53,7 +63,8 @@ export const settleMillisMax = 10_000;
 export class ServiceClient {
   readonly everyMillis: number;
   readonly #target: ServiceTarget;
-  readonly #timeoutMillis: number;
+  /** Its timeout is the client's, or the route's if that is shorter. */
+  readonly #policy: { -readonly [Key in keyof RequestPolicy]: RequestPolicy[Key] };
   readonly #context: Evidence;
   readonly #random: RandomStream;
   readonly #diagnosis: ServiceDiagnosis;
@@ -69,6 +80,7 @@ export class ServiceClient {
   /** The version before the last change of its selector or target ports. */
   #previous: Service | undefined;
   #port: ReturnType<typeof testedPort> | undefined;
+  #siblings = new Map<Share, Sibling>();
   #usedPort: number | undefined;
   #lastFailure: FailedRequest | undefined;
   #firstAnswerMillis = Infinity;
@@ -82,7 +94,7 @@ export class ServiceClient {
     const delayMillis = durationMillis(delay);
     this.everyMillis = everyMillisOf(target);
     this.#target = target;
-    this.#timeoutMillis = timeoutMillisOf(target);
+    this.#policy = { ...policyOf(target, timeoutMillisOf(target)) };
     this.#context = context;
     this.#random = context.network.world.random.stream(`service/${targetLabel(target)}`);
     this.#diagnosis = new ServiceDiagnosis(() => this.#service!, context, {
@@ -93,7 +105,7 @@ export class ServiceClient {
     this.tracker = new OutageTracker(this.everyMillis, this.#diagnosis, rate !== undefined);
     this.path = isOutside(target) ? new OutsidePath(target, context) : undefined;
     const client = {
-      policy: policyOf(target, this.#timeoutMillis),
+      policy: this.#policy,
       random: this.#random,
       plan: () => this.#plan(context.requests.agenda.now),
       connect: (plan: Plan | RequestFailure) => this.#connect(plan),
@@ -111,7 +123,7 @@ export class ServiceClient {
       this.#version = version;
       this.#successes = 0;
       this.#isSteady = false;
-      this.#readService();
+      this.#refresh();
     }
     if (this.#isSteady) return this.tracker.succeeded(nowMillis);
     if (this.#service === undefined) return;
@@ -125,6 +137,7 @@ export class ServiceClient {
     this.#isSteady =
       this.sender === undefined &&
       !this.path?.keptNodes.length &&
+      !this.#isSplit &&
       this.#successes > steadyRequestsMin + (plan as Plan).published.length;
     this.#firstAnswerMillis = Math.min(this.#firstAnswerMillis, nowMillis);
     this.tracker.succeeded(nowMillis);
@@ -140,7 +153,7 @@ export class ServiceClient {
   ): Promise<HttpResponse> | undefined {
     const own = { namespace: 'default', via: 'proxy', ...this.#target };
     if (own.name !== name || own.namespace !== namespace || own.via !== via) return undefined;
-    this.#readService();
+    this.#refresh();
     if (port !== undefined && !(this.#port?.ok ? isPort(this.#port.value, port) : port === own.port))
       return undefined;
     if (this.#service === undefined)
@@ -151,11 +164,20 @@ export class ServiceClient {
       path: sent.path ?? usual.path,
       headers: { ...usual.headers, ...sent.headers },
     };
+    const conditions = [
+      `method ${request.method}`,
+      ...Object.entries(request.headers).map(([header, value]) => `header ${header.toLowerCase()}=${value}`),
+      ...(this.path?.url?.conditions ?? []),
+    ];
     const route =
-      this.path?.compare({ host: request.headers['host']!, path: withoutQuery(request.path) }) ?? 'same';
+      this.path?.compare({ host: request.headers['host']!, path: request.path, conditions }) ?? 'same';
     if (route === 'other') return undefined;
     const plan = () => (route === 'same' ? this.#plan(this.#context.requests.agenda.now) : route);
     return responseOf((done) => this.#timedSender.sendExtra(request, plan, done));
+  }
+
+  get #isSplit(): boolean {
+    return (this.path?.shares.length ?? 0) > 1;
   }
 
   get #request(): HttpRequest {
@@ -217,13 +239,51 @@ export class ServiceClient {
     this.tracker.record(startMillis, successes, noted, failures.length);
   }
 
+  #refresh(): void {
+    const { state, onPath } = this.#context;
+    this.#readService();
+    const { rule, shares = [], mainShare } = this.path ?? {};
+    this.#policy.timeoutMillis = Math.min(
+      timeoutMillisOf(this.#target),
+      rule ? ruleTimeoutMillis(rule) : Infinity,
+    );
+    const earlier = [...this.#siblings.values()];
+    this.#siblings = new Map();
+    for (const share of shares.filter((one) => one !== mainShare && one.failure === undefined)) {
+      const service = state.get(services, share.namespace, share.name);
+      const port = service && testedPort(service, share.port);
+      if (service === undefined || port?.ok !== true) continue;
+      const known = earlier.find(
+        (one) => one.service.metadata.uid === service.metadata.uid && one.port.port === port.value.port,
+      );
+      this.#siblings.set(share, {
+        ...(known ?? this.#startSibling(service, port.value)),
+        service,
+        port: port.value,
+      });
+    }
+    if (onPath === undefined || this.#service === undefined) return;
+    const backends = [this.#service, ...[...this.#siblings.values()].map(({ service }) => service)];
+    onPath(this.#target, [...(this.path?.hops ?? []), ...backends], this.tracker.hasAnswer);
+  }
+
+  /** The pods that a backend has when it joins the rule are already registered. */
+  #startSibling(service: Service, port: ServicePort): Pick<Sibling, 'lag' | 'sent'> {
+    const { network } = this.#context;
+    const lag = new EndpointLag(durationMillis(this.#target.delay ?? '0s'));
+    const published = network.endpoints.published(service, port);
+    lag.update(published, network.world.now, () => 0);
+    if (this.tracker.hasAnswer && published.length > 0) this.#checkSwitch(service);
+    return { lag, sent: 0 };
+  }
+
   #readService(): void {
     const { state, network } = this.#context;
     const { name, namespace = 'default', port } = this.#target;
     const named = state.get(services, namespace, name);
     const hasAnswered = this.tracker.hasAnswer;
     if ((named ?? this.#service) !== undefined) this.path?.refresh(named ?? this.#service!, hasAnswered);
-    const rule = this.path?.rule;
+    const rule = this.path?.mainShare;
     const service = rule === undefined ? named : state.get(services, rule.namespace, rule.name);
     // The Ingress may be created after the Service.
     if (service === undefined || (service === this.#service && hasAnswered && rule === undefined)) {
@@ -262,17 +322,19 @@ export class ServiceClient {
   }
 
   /** Selects the sender and the endpoint of a request, or returns why it does not get that far. */
-  #plan(sentMillis: number, retries = false): Plan | RequestFailure {
+  #plan(sentMillis: number, retries = false, share = this.path?.draw(this.#random)): Plan | RequestFailure {
     const { network } = this.#context;
-    const service = this.#service!;
+    const sibling = share && this.#siblings.get(share);
+    const service = sibling?.service ?? this.#service!;
+    if (share?.failure !== undefined) return this.path?.failure ?? share.failure;
     if (this.#port?.ok !== true)
       return (
         this.path?.failure ??
         (this.#usedPort === undefined ? unsent(sentMillis) : lostPort(service, this.#usedPort))
       );
-    const port = this.#port.value;
+    const [port, lag] = [sibling?.port ?? this.#port.value, sibling?.lag ?? this.#lag];
     const published = network.endpoints.published(service, port);
-    this.#lag.update(published, sentMillis, this.#registrationMillisOf);
+    lag.update(published, sentMillis, this.#registrationMillisOf);
     const node = this.#chooseNode(service, port, retries);
     if (node === undefined) return unsent(sentMillis);
     const entry: Entry | RequestFailure = this.path?.enter(node, service, retries) ?? {
@@ -280,12 +342,13 @@ export class ServiceClient {
       client: 'proxy',
     };
     if ('error' in entry) return entry;
-    const endpoints = this.#endpointsAt(node, service, port, sentMillis);
+    const endpoints =
+      this.path?.healthy(service, lag.view(sentMillis)) ?? this.#endpointsAt(node, service, port, sentMillis);
     // Round robin instead of a random choice, so that a few failures in a row show that every endpoint is down.
     // But kube-proxy chooses at random, which under load makes queues longer.
     const isRandom =
       this.#target.rate !== undefined && this.#target.via !== 'ingress' && endpoints.length > 1;
-    const turn = isRandom ? this.#random.integer(endpoints.length) : this.#sent++;
+    const turn = isRandom ? this.#random.integer(endpoints.length) : sibling ? sibling.sent++ : this.#sent++;
     const tried = network.triedFrom(service, endpoints, turn);
     // A spread of `entry` would take a tenth of the time of a run under load.
     return {
@@ -307,17 +370,53 @@ export class ServiceClient {
     use: FanOut | boolean,
   ): RequestFailure | undefined {
     const { network, calls } = this.#context;
-    const timeoutMillis = this.#timeoutMillis;
+    const { timeoutMillis } = this.#policy;
     const fanOut = typeof use === 'boolean' ? calls.fanOut(use, timeoutMillis) : use;
     return network.send({ host, client, service, port, timeoutMillis, fanOut }, to);
   }
 
-  /** Finds out whether another request would have succeeded. */
+  /** Finds out whether another request would have succeeded, and what the route has contributed. */
   #describe(plan: Plan | RequestFailure, failure: RequestFailure, sentMillis: number): FailedRequest {
+    const request = this.#describeAtBackend(plan, failure, sentMillis);
+    const { rule, shares = [] } = this.path ?? {};
+    const isCutShort =
+      request.isSilent === true && this.#policy.timeoutMillis < timeoutMillisOf(this.#target);
+    if (rule === undefined || !(this.#isSplit || isCutShort)) return request;
+    const isPartial =
+      request.isPartial === true ||
+      shares.some((share) => {
+        const other = this.#plan(sentMillis, true, share);
+        const isOther = 'published' in other && !('published' in plan && plan.service === other.service);
+        return isOther && this.#send(other, other.endpoints, true) === undefined;
+      });
+    if (!('published' in plan)) return { ...request, isPartial };
+    const { service } = plan;
+    const entrance = { via: this.#target.via!, delayMillis: durationMillis(this.#target.delay ?? '0s') };
+    const source = new ServiceDiagnosis(() => service, this.#context, entrance);
+    const diagnosis = request.isPartial === true ? source.partial(request) : source.full(request);
+    const own = shares.filter(({ name }) => name === service.metadata.name);
+    const [weight, total] = [own, shares].map((some) => sum(some.map((one) => one.weight)));
+    const effects = [
+      ...(this.#isSplit
+        ? [
+            `sends ${Math.round((100 * weight!) / total!)}% of the requests to Service ${service.metadata.name}`,
+          ]
+        : []),
+      ...(isCutShort ? [`times out after ${this.#policy.timeoutMillis} ms`] : []),
+    ];
+    const cause = `${rule.route.kind} ${rule.route.metadata.name} ${effects.join(' and ')}: ${diagnosis.cause}`;
+    return { ...request, isPartial, diagnosis: { ...diagnosis, cause } };
+  }
+
+  #describeAtBackend(
+    plan: Plan | RequestFailure,
+    failure: RequestFailure,
+    sentMillis: number,
+  ): FailedRequest {
     if (!('published' in plan)) {
       if (this.path === undefined || 'sentMillis' in plan)
         return { ...unsent(sentMillis), ...failure, sentMillis };
-      const isPartial = !('error' in this.#plan(sentMillis, true));
+      const isPartial = !('error' in this.#plan(sentMillis, true, this.path.mainShare));
       return { ...unsent(sentMillis), ...this.path.explain(failure, sentMillis, isPartial), isPartial };
     }
     const { service, published, endpoints, tried } = plan;
@@ -365,7 +464,7 @@ export class ServiceClient {
     { port }: ServicePort,
     nowMillis: number,
   ): readonly ProxyEndpoint[] {
-    if (this.path !== undefined || clusterIP === 'None') return this.#lag.view(nowMillis);
+    if (clusterIP === 'None') return this.#lag.view(nowMillis);
     const current = node.serviceRules.find(clusterIP, port)?.endpoints ?? [];
     const stale = this.#lag.stale(nowMillis).filter(({ ip }) => !current.some((one) => one.ip === ip));
     return stale.length === 0 ? current : [...current, ...stale];

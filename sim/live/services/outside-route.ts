@@ -10,8 +10,8 @@ import type { Service } from '../../../src/api/types/service.ts';
 import { services } from '../../../src/client/resources.ts';
 import type { Address } from '../../../src/platform/network.ts';
 import { listRoutes } from '../../checks/availability/ingress-backends.ts';
-import { controllerKinds } from '../../checks/availability/ingress-controllers.ts';
-import { rulesOf, urlOf, type Url } from '../../checks/availability/route-rules.ts';
+import { listWorkloads } from '../../checks/availability/ingress-controllers.ts';
+import { leadsTo, rulesOf, urlOf, type Url } from '../../checks/availability/route-rules.ts';
 import { testedPort, type ServiceTarget } from '../../checks/availability/service-workload.ts';
 import type { ClusterState } from '../../cluster/cluster-state.ts';
 import { findEntrance } from '../../scenario/real-entrance.ts';
@@ -32,13 +32,12 @@ export class OutsideRoute {
   /** The path is still being deployed until the Service `hasAnswered`. */
   refresh(hasAnswered: boolean): void {
     const state = this.#state;
-    const { name, namespace = 'default', via, host, path } = this.#target;
+    const { via, host, path } = this.#target;
     if (!hasAnswered) {
-      const workloads = controllerKinds.flatMap((kind) => state.list({ group: 'apps', kind }));
-      const found = findEntrance(this.#target, [...workloads, ...state.list(services)]);
+      const found = findEntrance(this.#target, [...listWorkloads(state), ...state.list(services)]);
       this.#entrance = found.ok ? found.value : undefined;
       const first = (via === 'ingress' ? listRoutes(state).flatMap(rulesOf) : [])
-        .filter((rule) => rule.name === name && rule.namespace === namespace)
+        .filter((rule) => leadsTo(rule, this.#target))
         .map(urlOf)
         .find((url) => url.host === (host ?? url.host));
       this.url = { host: host ?? first?.host ?? '', path: path ?? first?.path ?? '/' };

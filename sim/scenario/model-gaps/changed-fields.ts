@@ -31,6 +31,7 @@ import { namespaceOf, type Manifest } from '../../manifests/manifest.ts';
 import { referencesIn, stringsIn } from '../../manifests/placeholders.ts';
 import { podTemplateOf } from '../../manifests/pod-templates.ts';
 import {
+  changedAssumptions,
   changedKeys,
   descriptiveName,
   inertAnnotation,
@@ -69,10 +70,12 @@ function objectFields(previous: Manifest, manifest: Manifest): readonly string[]
   if (manifest.resource.isCustom === true) return [];
   if (kind === 'Namespace') return metadataFields(old, next).filter((field) => field.includes('inject'));
   if (kind === 'ServiceAccount') return [...unlistedChanges(kind, old, next), ...metadataFields(old, next)];
-  if (kind !== 'Service' && kind !== 'PersistentVolume' && kind !== 'Node') return [];
+  if (kind === 'PersistentVolume' || kind === 'Node')
+    return unlistedChanges(`${kind}Spec`, old['spec'], next['spec']);
+  if (kind !== 'Service') return [];
   const { externalName = '.svc' } = mapOf(next['spec']);
   return [
-    ...unlistedChanges(`${kind}Spec`, old['spec'], next['spec']),
+    ...changedAssumptions(withDefaults(previous).object, withDefaults(manifest).object),
     ...changedKeys(old['spec'], next['spec']).filter(
       (field) => field === 'externalName' && !/\.svc\b/.test(String(externalName)),
     ),

@@ -2,6 +2,8 @@ import { describe, expect, it } from 'vitest';
 
 import { OutageTracker, type OutageExplainer } from '../../../sim/checks/availability/outage-tracker.ts';
 import { boundCheckers } from '../../../sim/checks/checkers/bounds.ts';
+import { attachedRules } from '../../../sim/checks/availability/gateway-listeners.ts';
+import { bestRules } from '../../../sim/checks/availability/route-rules.ts';
 import type { Measurement } from '../../../sim/cluster/service-report.ts';
 import { tallyLines, tallyServices } from '../../../sim/checks/availability/service-tally.ts';
 import { serviceLines } from '../../../sim/checks/availability/service-text.ts';
@@ -191,6 +193,45 @@ describe('bounds on Services', () => {
     expect(messagesOf(longestOutageBound(200), '--')).toEqual([
       'Service default/web never answered: no pods',
     ]);
+  });
+});
+
+describe('the rule that serves a URL', () => {
+  const object = (kind, spec, namespace = 'default') => ({
+    apiVersion: `${kind === 'Ingress' ? '' : 'gateway.'}networking.k8s.io/v1`,
+    kind,
+    metadata: { name: 'a', namespace },
+    spec,
+  });
+  const to = (name, ...matches) => ({ backendRefs: [{ name, port: 80 }], matches });
+  const route = (rules, hostnames?) =>
+    object('HTTPRoute', { parentRefs: [{ name: 'a', namespace: 'edge' }], hostnames, rules });
+  const backend = { service: { name: 'web', port: { number: 80 } } };
+  const wildcard = object('Ingress', { rules: [{ host: '*.a.test', http: { paths: [{ backend }] } }] });
+  const header = { headers: [{ name: 'X-Canary', value: '1' }] };
+  const all = { allowedRoutes: { namespaces: { from: 'All' } } };
+
+  it.each([
+    ['web', wildcard, { host: 'b.a.test' }],
+    [undefined, wildcard, { host: 'c.b.a.test' }],
+    ['web', route([to('web')], ['*.a.test']), { host: 'c.b.a.test' }],
+    [undefined, route([to('web', header)]), {}],
+    ['web', route([to('canary', header), to('web'), to('later')]), {}],
+    ['canary', route([to('web'), to('canary', header)]), { conditions: ['header x-canary=1'] }],
+    ['web', route([to('writer', { method: 'POST' }), to('any'), to('web', { method: 'GET' })]), {}],
+    [
+      'debug',
+      route([to('web'), to('debug', { queryParams: [{ name: 'd', value: '1' }] })]),
+      { path: '/?d=1' },
+    ],
+    ['web', route([to('web')]), { host: 'b.a.test' }, { ...all, hostname: '*.a.test' }],
+    [undefined, route([to('web')]), { host: 'b.test' }, { ...all, hostname: '*.a.test' }],
+    [undefined, route([to('web')]), {}, { ...all, protocol: 'TCP' }],
+    [undefined, route([to('web')]), {}, {}],
+  ])('leads to %s (%#)', (name, one, url, listener = undefined) => {
+    const state = { get: () => listener && object('Gateway', { listeners: [listener] }, 'edge') };
+    const [rule] = bestRules(attachedRules(one, state), { host: '', path: '/', ...url });
+    expect(rule?.backends[0].name).toBe(name);
   });
 });
 

@@ -1,6 +1,10 @@
 import { expect, it } from 'vitest';
 
-import { simulatedFields, simulatedKinds } from '../../../sim/scenario/model-gaps/simulated-fields.ts';
+import {
+  pathFields,
+  simulatedFields,
+  simulatedKinds,
+} from '../../../sim/scenario/model-gaps/simulated-fields.ts';
 import { parseScenario } from '../../../sim/scenario/parse-scenario.ts';
 import { builtinResources } from '../../../src/api/meta/resources.ts';
 import { structNamed } from '../../../src/api/schema/library.ts';
@@ -68,6 +72,100 @@ it('lists only kinds and fields that the API has', () => {
   expect(builtinResources.map(({ kind }) => kind)).toEqual(expect.arrayContaining([...simulatedKinds]));
   for (const [name, fields] of Object.entries(simulatedFields))
     expect([...structNamed(`v1.${name}`).byName.keys()]).toEqual(expect.arrayContaining([...fields]));
+});
+
+/** The fields of the Gateway API's definitions in the experimental channel, by the path of their struct. */
+const routeFields = (spec, rule) => ({
+  spec: `parentRefs rules useDefaultGateways ${spec}`,
+  'spec.parentRefs': 'group kind name namespace port sectionName',
+  'spec.rules': `backendRefs name ${rule}`,
+  'spec.rules.backendRefs': `group kind name namespace port weight ${rule && 'filters'}`,
+});
+const gatewayFields = {
+  Gateway: {
+    spec: 'addresses allowedListeners defaultScope gatewayClassName infrastructure listeners tls',
+    'spec.listeners': 'allowedRoutes hostname name port protocol tls',
+    'spec.listeners.allowedRoutes': 'kinds namespaces',
+    'spec.listeners.allowedRoutes.kinds': 'group kind',
+    'spec.listeners.allowedRoutes.namespaces': 'from selector',
+    'spec.listeners.tls': 'certificateRefs mode options',
+    'spec.listeners.tls.certificateRefs': 'group kind name namespace',
+  },
+  HTTPRoute: {
+    ...routeFields('hostnames', 'filters matches retry sessionPersistence timeouts'),
+    'spec.rules.matches': 'headers method path queryParams',
+    'spec.rules.matches.headers': 'name type value',
+    'spec.rules.matches.path': 'type value',
+    'spec.rules.matches.queryParams': 'name type value',
+    'spec.rules.timeouts': 'backendRequest request',
+  },
+  GRPCRoute: {
+    ...routeFields('hostnames', 'filters matches sessionPersistence'),
+    'spec.rules.matches': 'headers method',
+    'spec.rules.matches.headers': 'name type value',
+    'spec.rules.matches.method': 'method service type',
+  },
+  TLSRoute: routeFields('hostnames', ''),
+  TCPRoute: routeFields('', ''),
+  UDPRoute: routeFields('', ''),
+};
+const groupVersions = {
+  Service: 'v1',
+  EndpointSlice: 'discovery.k8s.io/v1',
+  HorizontalPodAutoscaler: 'autoscaling/v2',
+  PodDisruptionBudget: 'policy/v1',
+};
+const namesIn = (...texts) => texts.join(' ').replaceAll(/=\S*/g, '').trim().split(/\s+/);
+
+/** Returns the fields of a struct in a kind's schema. It is empty for a scalar and a label selector. */
+function schemaFields(kind, path) {
+  if (kind in gatewayFields) {
+    const text = path === '' ? 'apiVersion kind metadata spec status' : gatewayFields[kind][path];
+    return text === undefined ? [] : namesIn(text);
+  }
+  let struct = structNamed(`${groupVersions[kind] ?? 'networking.k8s.io/v1'}.${kind}`);
+  for (const name of path.split('.').filter(Boolean)) {
+    const { type } = struct.byName.get(name);
+    struct = (type.element ?? type).struct;
+  }
+  return struct === undefined || struct.name.endsWith('LabelSelector') ? [] : [...struct.byName.keys()];
+}
+
+it('classifies every field of the kinds on the path of a request', () => {
+  const unread = [];
+  for (const [kind, structs] of Object.entries(pathFields)) {
+    const paths = [''];
+    for (const path of paths) {
+      const fields = schemaFields(kind, path);
+      const listed = namesIn(...Object.values(structs[path]));
+      const pathOf = (field) => (path === '' ? field : `${path}.${field}`);
+      expect(fields, `${kind} ${path}`).toEqual(expect.arrayContaining(listed));
+      unread.push(
+        ...fields.filter((field) => !listed.includes(field)).map((field) => `${kind} ${pathOf(field)}`),
+      );
+      const read = structs[path].simulated === undefined ? [] : namesIn(structs[path].simulated);
+      paths.push(...read.map(pathOf).filter((child) => schemaFields(kind, child).length > 0));
+    }
+    expect(paths.toSorted()).toEqual(Object.keys(structs).toSorted());
+  }
+  expect(unread.toSorted()).toEqual([
+    'GRPCRoute spec.rules.backendRefs.filters',
+    'GRPCRoute spec.rules.filters',
+    'GRPCRoute spec.rules.sessionPersistence',
+    'Gateway spec.infrastructure',
+    'Gateway spec.listeners.tls.options',
+    'Gateway spec.tls',
+    'HTTPRoute spec.rules.backendRefs.filters',
+    'HTTPRoute spec.rules.filters',
+    'HTTPRoute spec.rules.retry',
+    'HTTPRoute spec.rules.sessionPersistence',
+    'HorizontalPodAutoscaler spec.metrics.external',
+    'HorizontalPodAutoscaler spec.metrics.object',
+    'HorizontalPodAutoscaler spec.metrics.pods',
+    'Ingress spec.defaultBackend.resource',
+    'Ingress spec.rules.http.paths.backend.resource',
+    'IngressClass spec.parameters',
+  ]);
 });
 
 it.each([

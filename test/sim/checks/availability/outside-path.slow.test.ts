@@ -182,7 +182,7 @@ describe('a request from outside', () => {
       patch('ingress', 'web', { spec: { rules: [rule('shop.example', '/', 'other')] } }),
     ],
     [
-      'the ingress class on the path to default/web changed',
+      'IngressClass b changed spec.controller',
       [
         ...web,
         ingressClass,
@@ -191,7 +191,11 @@ describe('a request from outside', () => {
       ],
       patch('ingress', 'web', { spec: { ingressClassName: 'b' } }),
     ],
-    ['annotations', routed, patch('ingress', 'web', { metadata: { annotations: { deny: 'all' } } })],
+    [
+      'changed the annotation deny',
+      routed,
+      patch('ingress', 'web', { metadata: { annotations: { deny: 'all' } } }),
+    ],
     [
       'b.example/ lost its route',
       [...routed, ingress('b', { rules: [rule('b.example', '/', 'web')] })],
@@ -260,6 +264,122 @@ describe('a request from outside', () => {
   it('rejects a controller that does not exist', () => {
     const workload = { service: [{ name: 'web', via: 'ingress', controller: 'Deployment/default/wbe' }] };
     expect(parse({ objects: web, workload }).error[0]).toContain('creates no Deployment/default/wbe');
+  });
+});
+
+describe('a route of the Gateway API', () => {
+  const to = (name, weight) => ({ name, port: 80, weight });
+  const plain = { backendRefs: [to('web')] };
+  const route = (rules, parent = {}) =>
+    gatewayApi('HTTPRoute', 'web', { parentRefs: [{ name: 'edge', ...parent }], rules });
+  const objects = [...web, service('canary'), ...gateway];
+  const expected = { bounds: { availability: '99%' } };
+
+  it('draws backends by weight', async () => {
+    const step = { apply: route([{ backendRefs: [to('web', 2), to('canary', 1), to('missing', 1)] }]) };
+    const { services, violations } = await runStep(objects, step, { every: '10ms' });
+    const { failures, outages } = services[0];
+    expect(violations).toEqual([]);
+    expect(failures / ((Math.max(...outages.map((one) => one.endMillis)) - 7000) / 10)).toBeCloseTo(0.5, 0.8);
+    expect(outages.map(({ cause }) => cause).join()).toContain('sends 25% of the requests to Service canary');
+  });
+
+  it.each([
+    ['no listener of a Gateway accepts', route([plain], { sectionName: 'b' })],
+    ['times out after 100 ms', route([{ ...plain, timeouts: { request: '100ms' } }])],
+  ])('fails requests: %s', async (cause, apply) => {
+    const behaviours = [{ image: 'web', serve: { wait: '300ms' } }];
+    const { violations } = await runStep(objects, { apply }, {}, { behaviours, expect: expected });
+    expect(violations[0].message).toContain(cause);
+  });
+
+  it('has a gap for an unread field only in the rule that the client uses', async () => {
+    const other = { matches: [{ path: { value: '/old' } }], filters: [{ type: 'RequestRedirect' }] };
+    const { untested } = await runStep(objects, {
+      apply: route([other, { ...plain, retry: { attempts: 1 } }]),
+    });
+    expect(untested).toEqual([expect.stringContaining('HTTPRoute default/web sets spec.rules.retry')]);
+  });
+});
+
+describe('the path of a client', () => {
+  const annotated = (one, annotations) => ({ ...one, metadata: { ...one.metadata, annotations } });
+  const autoscaler = (name) =>
+    object('autoscaling/v2', 'HorizontalPodAutoscaler', name, {
+      spec: {
+        scaleTargetRef: { apiVersion: 'apps/v1', kind: 'Deployment', name },
+        maxReplicas: 2,
+        metrics: [
+          {
+            type: 'Pods',
+            pods: { metric: { name: 'q' }, target: { type: 'AverageValue', averageValue: '1' } },
+          },
+        ],
+      },
+    });
+
+  it('has a gap for each unread field, also of a dependency, and none for other objects', async () => {
+    const sticky = (name) => [
+      deployment(name),
+      service(name, { sessionAffinity: 'ClientIP' }),
+      autoscaler(name),
+    ];
+    const annotations = { 'edge.test/limit': '1', 'meta.helm.sh/release-name': 'a' };
+    const objects = [...web, annotated(ingress('web'), annotations), ...sticky('db'), ...sticky('other')];
+    const from = [{ ipBlock: { cidr: '192.0.2.0/24' } }];
+    const apply = object('networking.k8s.io/v1', 'NetworkPolicy', 'p', {
+      spec: { podSelector: { matchLabels: { app: 'web' } }, ingress: [{ from }] },
+    });
+    const behaviours = [{ image: 'web', 'depends-on': [{ service: 'db' }] }];
+    const { untested } = await runStep(objects, { apply }, {}, { behaviours });
+    expect(untested.map((gap) => gap.split(',')[0]).toSorted()).toEqual([
+      'HorizontalPodAutoscaler default/db sets spec.metrics.pods',
+      'Ingress default/web sets the annotation edge.test/limit',
+      'NetworkPolicy default/p changed spec.ingress.from.ipBlock.cidr',
+      'Service default/db sets spec.sessionAffinity',
+    ]);
+  });
+
+  it.each([
+    [stop('edge'), ['the state of Deployment/default/edge did not affect']],
+    [{ cordon: 'agents' }, []],
+  ])('has a gap if an unrecognized controller can matter (%#)', async (step, gaps) => {
+    const objects = [...routed, deployment('edge'), service('edge', { type: 'LoadBalancer' })];
+    expect((await runStep(objects, step)).untested ?? []).toEqual(
+      gaps.map((gap) => expect.stringContaining(gap)),
+    );
+  });
+
+  it("follows the controller's Service to another controller", async () => {
+    const controller = (name) => [
+      deployment(name, { args: [`--ingress-class=${name}`] }),
+      object('networking.k8s.io/v1', 'IngressClass', name, { spec: { controller: `example.com/${name}` } }),
+    ];
+    const objects = [
+      ...web,
+      ...['old', 'new'].flatMap(controller),
+      service('old', { type: 'LoadBalancer' }),
+      ingress('web', { ingressClassName: 'old' }),
+    ];
+    const timeline = [
+      { at: '7s', ...patch('ingress', 'web', { spec: { ingressClassName: 'new' } }) },
+      { at: '+0s', ...patch('service', 'old', { spec: { selector: { app: 'new' } } }) },
+      { at: '+1s', delete: { deployment: 'old' } },
+    ];
+    const report = await runStep(objects, {}, { controller: 'Deployment/default/old' }, { timeline });
+    expect([report.violations, report.untested]).toEqual([[], undefined]);
+  });
+
+  it('avoids the failed node of a Local Service after the health check', async () => {
+    const on = (nodeName) => ({ ...deployment('web', {}, { nodeName }), metadata: { name: nodeName } });
+    const objects = [
+      on('agent-1'),
+      on('agent-2'),
+      service('web', { type: 'LoadBalancer', externalTrafficPolicy: 'Local' }),
+    ];
+    const client = { via: 'load-balancer', 'health-check': '2s' };
+    const { services } = await runStep(objects, { crash: 'agent-2' }, client, { cluster: { agents: 2 } });
+    expect(services[0].failures).toBe(10);
   });
 });
 
