@@ -33,7 +33,8 @@ const runStep = (objects, step, client = {}, fields = {}) =>
   run({
     objects,
     workload: { service: [{ name: 'web', via: 'ingress', ...client }] },
-    timeline: [{ at: '7s', ...step }],
+    timeline: [{ at: '9s', ...step }],
+    duration: '12s',
     expect: { bounds: { 'longest-outage': '1s' } },
     ...fields,
   });
@@ -64,7 +65,7 @@ describe('a request from outside', () => {
     [{ network: { between: ['outside', 'agent-2'], latency: '2s' } }],
   ])('uses a failed node until the health check notices it: %j', async (step) => {
     const objects = [deployment('web', {}, { nodeName: 'agent-1' }), balanced[1]];
-    const fields = { cluster: { agents: 2 }, duration: '16s' };
+    const fields = { cluster: { agents: 2 }, duration: '18s' };
     const { services, violations } = await runStep(
       objects,
       step,
@@ -167,8 +168,8 @@ describe('a request from outside', () => {
     const green = [deployment('green', { image: 'web:2' }), service('green')];
     const step = { apply: ingress('green', { rules: [rule('shop.example', '/cart', 'green')] }) };
     const timeline = [
-      { at: '7s', ...step },
-      { at: '8s', ...stop('web') },
+      { at: '9s', ...step },
+      { at: '12s', ...stop('web') },
     ];
     const report = await runStep([...routed, ...traefik, ...green], step, { path: '/cart/1' }, { timeline });
     expect(report).toMatchObject({ verdict: 'passed', services: [{ failures: 0 }] });
@@ -249,7 +250,7 @@ describe('a request from outside', () => {
   });
 
   it('counts the delay of an attempt that is refused', async () => {
-    const behaviours = [{ image: 'web', fail: { readiness: { at: '8s', for: '200ms' } } }];
+    const behaviours = [{ image: 'web', fail: { readiness: { at: '10s', for: '200ms' } } }];
     const fields = { behaviours, expect: { bounds: { latency: '100ms' } } };
     const { services } = await runStep(routed, delay('web'), { retries: 1 }, fields);
     expect(services[0].latency.percentileMillis.max).toBeGreaterThan(1150);
@@ -280,7 +281,7 @@ describe('a route of the Gateway API', () => {
     const { services, violations } = await runStep(objects, step, { every: '10ms' });
     const { failures, outages } = services[0];
     expect(violations).toEqual([]);
-    expect(failures / ((Math.max(...outages.map((one) => one.endMillis)) - 7000) / 10)).toBeCloseTo(0.5, 0.8);
+    expect(failures / ((Math.max(...outages.map((one) => one.endMillis)) - 9000) / 10)).toBeCloseTo(0.5, 0.8);
     expect(outages.map(({ cause }) => cause).join()).toContain('sends 25% of the requests to Service canary');
   });
 
@@ -362,7 +363,7 @@ describe('the path of a client', () => {
       ingress('web', { ingressClassName: 'old' }),
     ];
     const timeline = [
-      { at: '7s', ...patch('ingress', 'web', { spec: { ingressClassName: 'new' } }) },
+      { at: '9s', ...patch('ingress', 'web', { spec: { ingressClassName: 'new' } }) },
       { at: '+0s', ...patch('service', 'old', { spec: { selector: { app: 'new' } } }) },
       { at: '+1s', delete: { deployment: 'old' } },
     ];
