@@ -1,9 +1,7 @@
 /** What `drydock sim test` assumes about the application's containers and clients, and what it does not test. */
 
-import { listOf, mapOf, textOf } from '../../src/api/formats/json.ts';
 import { targetLabel, type ServiceTarget } from '../checks/availability/service-workload.ts';
 import type { Manifest } from '../manifests/manifest.ts';
-import { specOf } from '../manifests/workloads.ts';
 import { serviceKey } from '../cluster/traffic/endpoint-index.ts';
 import type { Assumption } from './assumptions.ts';
 import { servicesIn, type ContainerFacts } from './container-facts.ts';
@@ -54,9 +52,6 @@ export function trafficGaps(
         ({ container }) =>
           `No run waited for what container ${container.name} does after ${onsetMinutesMax} minutes.`,
       ),
-    ...manifests
-      .filter(hasCustomMetric)
-      .map(({ object }) => `Autoscaler ${object.metadata.name} had no custom or external metrics.`),
     ...(withPorts.length > 0 ? [`Clients used only one port of ${withPorts.join(', ')}.`] : []),
     ...(callers.length > 0
       ? [
@@ -64,11 +59,4 @@ export function trafficGaps(
         ]
       : []),
   ];
-}
-
-function hasCustomMetric(manifest: Manifest): boolean {
-  return (
-    manifest.object.kind === 'HorizontalPodAutoscaler' &&
-    listOf(specOf(manifest)['metrics']).some((metric) => !textOf(mapOf(metric)['type']).endsWith('Resource'))
-  );
 }

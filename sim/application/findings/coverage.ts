@@ -12,6 +12,7 @@ import { nameIn } from '../change/inventory.ts';
 import type { TestPlan } from '../plan-application.ts';
 import { downtimes } from '../trial-steps.ts';
 import { findingId } from './finding.ts';
+import { unreadGaps } from './unread-gaps.ts';
 
 export interface Untested {
   readonly topic:
@@ -90,7 +91,7 @@ export function inputAssumptions(
 }
 
 export function untestedOf(
-  { application: { settings, exposure, services }, skipped, notes }: TestPlan,
+  { application: { settings, exposure, services }, manifests, skipped, notes }: TestPlan,
   reach: Reach,
 ): readonly Untested[] {
   const applicable = settings.faults.filter((kind) => !skipped.some(({ fault }) => fault === kind));
@@ -128,6 +129,12 @@ export function untestedOf(
       skipped.map(({ fault, reason }) => `Skipped ${fault}: ${reason}.`),
     ),
     ...skippedObjects(notes),
+    ...unreadGaps(manifests, services).map((gap): Untested => ({
+      topic: 'object',
+      ...gap,
+      isGap: true,
+      isMinor: true,
+    })),
     ...entries('traffic', reach.traffic),
     ...entries('control-plane', [
       settings.controlPlane === 'lean' &&

@@ -22,6 +22,7 @@ import { objectLabel } from '../../cluster/cluster-state.ts';
 import { workloadId } from '../../cluster/containers/behaviour.ts';
 import { selects } from '../../cluster/containers/pod-ports.ts';
 import { durationMillis } from '../../cluster/input/schema.ts';
+import { isReallyReady } from '../../cluster/pod-problems.ts';
 import { blame } from '../../cluster/service-report.ts';
 import type { Route } from '../../cluster/traffic/network-policies.ts';
 import { isFaultyBetween, roundTripMillis } from '../../cluster/traffic/reachability.ts';
@@ -224,8 +225,14 @@ export class OutsidePath {
     const { world, random } = network;
     const checkMillis = durationMillis(this.#target['health-check'] ?? defaults.healthCheck);
     this.#keptUntil.clear();
-    this.#droppedFrom.clear();
-    const isLocal = (this.#controller?.service ?? service).spec.externalTrafficPolicy === 'Local';
+    const balanced = this.#controller?.service ?? service;
+    const isLocal = balanced.spec.externalTrafficPolicy === 'Local';
+    // A node that has recovered passes the check again when it has a ready pod.
+    for (const [node, fromMillis] of this.#droppedFrom) {
+      const isServing = (pod: Pod): boolean => pod.spec.nodeName === node && isReallyReady(pod, state);
+      if (!isLocal || world.now < fromMillis || network.endpoints.members(balanced).some(isServing))
+        this.#droppedFrom.delete(node);
+    }
     if (!isLocal && !network.isWritten) return;
     for (const { metadata } of state.list(nodes)) {
       const fault = faults.since(metadata.name, world.now);

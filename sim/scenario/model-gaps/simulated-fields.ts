@@ -195,7 +195,10 @@ const hopAnnotations = {
     /^[^./]*(?:\/|$)|target-type$|load-balancer-type$|^cloud\.google\.com\/neg|cert-manager|tls-acme|external-dns/,
 };
 
-type PathObject = Pick<NewObject<ApiObject>, 'metadata'> & { readonly kind?: string };
+type PathObject = Pick<NewObject<ApiObject>, 'metadata'> & {
+  readonly kind?: string;
+  readonly apiVersion?: string;
+};
 type FieldClass = keyof Classes | 'unread';
 
 /** Returns the paths of the fields that an object sets, and that `pathFields` does not cover. */
@@ -209,20 +212,22 @@ export function changedAssumptions(before: PathObject | undefined, after: PathOb
 }
 
 /** Annotations matter only to the controller or load balancer of a client outside the cluster. */
-export function unreadAnnotations({ kind = '', metadata }: PathObject): readonly string[] {
-  return Object.keys((kind in pathFields ? metadata.annotations : undefined) ?? {})
+export function unreadAnnotations(object: PathObject): readonly string[] {
+  return Object.keys((pathFieldsOf(object) && object.metadata.annotations) ?? {})
     .filter((key) => annotationClassOf(key) === 'unread')
     .map((key) => `the annotation ${key}`);
 }
 
 /** Returns the `assumed` annotations that differ between two versions. */
-export function changedAnnotations(
-  before: PathObject,
-  { kind = '', metadata }: PathObject,
-): readonly string[] {
-  return changedKeys(before.metadata.annotations, metadata.annotations)
-    .filter((key) => kind in pathFields && annotationClassOf(key) === 'assumed')
+export function changedAnnotations(before: PathObject, after: PathObject): readonly string[] {
+  return changedKeys(before.metadata.annotations, after.metadata.annotations)
+    .filter((key) => pathFieldsOf(after) !== undefined && annotationClassOf(key) === 'assumed')
     .map((key) => `the annotation ${key}`);
+}
+
+/** A custom resource can have the same kind, such as Service or NetworkPolicy, in another API group. */
+function pathFieldsOf({ apiVersion = '', kind = '' }: PathObject): KindFields | undefined {
+  return /^(?:v1$|autoscaling\/|policy\/|[\w.]+\.k8s\.io\/)/.test(apiVersion) ? pathFields[kind] : undefined;
 }
 
 function annotationClassOf(key: string): FieldClass {
@@ -232,8 +237,9 @@ function annotationClassOf(key: string): FieldClass {
 /** Returns the distinct values of an object's fields in one class, as sorted JSON texts by their path. */
 function valuesOf(object: PathObject, wanted: FieldClass): Readonly<Record<string, readonly string[]>> {
   const found: Record<string, readonly string[]> = {};
+  const fields = pathFieldsOf(object);
   const visit = (struct: unknown, path: string): void => {
-    const classes = pathFields[object.kind ?? '']?.[path];
+    const classes = fields?.[path];
     if (classes === undefined) return;
     for (const field of changedKeys({}, struct)) {
       const [value, child] = [mapOf(struct)[field], path === '' ? field : `${path}.${field}`];

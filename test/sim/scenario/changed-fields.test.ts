@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 
+import { unreadGaps } from '../../../sim/application/findings/unread-gaps.ts';
 import {
   pathFields,
   simulatedFields,
@@ -165,6 +166,28 @@ it('classifies every field of the kinds on the path of a request', () => {
     'Ingress spec.defaultBackend.resource',
     'Ingress spec.rules.http.paths.backend.resource',
     'IngressClass spec.parameters',
+  ]);
+});
+
+it('gives sim test one gap for each object with unread fields on the path of a client', () => {
+  const annotations = { 'edge.test/limit': '1', 'edge.test/deny': 'all', 'helm.sh/hook-weight': '1' };
+  const ingress = (name) => ({
+    ...object('networking.k8s.io/v1', 'Ingress', name, {
+      spec: { defaultBackend: { service: { name, port: { number: 80 } } } },
+    }),
+    metadata: { name, annotations },
+  });
+  const foreign = object('example.com/v1', 'NetworkPolicy', 'p', { spec: { order: 1 } });
+  const inside = { ...service('db'), metadata: { name: 'db', annotations } };
+  const manifests = [ingress('web'), ingress('other'), foreign, inside].map((one) => ({
+    object: { ...one, metadata: { ...one.metadata, namespace: 'default' } },
+    resource: { namespaced: true },
+  }));
+  expect(unreadGaps(manifests, [{ name: 'web', via: 'ingress' }, { name: 'db' }])).toMatchObject([
+    {
+      id: 'untested/Ingress/default/web',
+      text: expect.stringMatching(/edge.test\/limit.*edge.test\/deny, which/),
+    },
   ]);
 });
 

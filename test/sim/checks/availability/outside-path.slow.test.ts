@@ -371,7 +371,7 @@ describe('the path of a client', () => {
     expect([report.violations, report.untested]).toEqual([[], undefined]);
   });
 
-  it('avoids the failed node of a Local Service after the health check', async () => {
+  it('avoids the failed node of a Local Service from the health check until its pod is ready', async () => {
     const on = (nodeName) => ({ ...deployment('web', {}, { nodeName }), metadata: { name: nodeName } });
     const objects = [
       on('agent-1'),
@@ -379,7 +379,11 @@ describe('the path of a client', () => {
       service('web', { type: 'LoadBalancer', externalTrafficPolicy: 'Local' }),
     ];
     const client = { via: 'load-balancer', 'health-check': '2s' };
-    const { services } = await runStep(objects, { crash: 'agent-2' }, client, { cluster: { agents: 2 } });
+    const timeline = [
+      { at: '9s', crash: 'agent-2' },
+      { at: '12s', restart: 'agent-2' },
+    ];
+    const { services } = await runStep(objects, {}, client, { cluster: { agents: 2 }, timeline });
     expect(services[0].failures).toBe(10);
   });
 });
