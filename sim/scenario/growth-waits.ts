@@ -30,9 +30,9 @@ export class GrowthWaits {
   /** An OOM kill or an eviction frees an amount, so no later prediction shows that it has reached its limit. */
   observe(observation: Observation, state: ClusterState): void {
     const labelOf = (pod: Pod): string => objectLabel(workloadOf(pod, state));
-    if (observation.type === 'container-changed' && observation.process.kill?.type === 'memory') {
-      const { podUid, container } = observation.process;
-      const pod = state.byUid(podUid) as Pod | undefined;
+    if (observation.type === 'container-changed') {
+      const { podUid, container, kill } = observation.process;
+      const pod = kill?.type === 'memory' ? (state.byUid(podUid) as Pod | undefined) : undefined;
       if (pod !== undefined) this.#reach(`${labelOf(pod)} ${container} memory`, observation.atMillis);
     } else if (observation.type === 'object-changed' && observation.object.kind === 'Pod') {
       const [pod, previous] = [observation.object as Pod, observation.previous as Pod | undefined];

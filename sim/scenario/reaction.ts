@@ -9,6 +9,7 @@ import type { ClusterState } from '../cluster/cluster-state.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import { appliedEntries, type Behaviour, type FailurePeriod } from '../cluster/containers/behaviour.ts';
 import { millisBounds } from '../cluster/input/ranges.ts';
+import { leakMillis } from '../cluster/load/holdings.ts';
 import type { Checker, FactType, Observation } from '../cluster/observations.ts';
 import { placedPods } from './actions/procedure.ts';
 import { GrowthWaits } from './growth-waits.ts';
@@ -170,6 +171,7 @@ export class Reaction implements Checker {
       )
         ? [timingOf[cluster.timing].kubelet.evictionMillis]
         : []),
+      ...(cluster.behaviours.some(({ serve }) => serve?.leaves !== undefined) ? [leakMillis] : []),
       ...(mayFailProbes ? state.list(pods).flatMap(probeMillisOf) : []),
       ...(workload.service ?? []).map(({ delay = '0s' }) => millisBounds(delay)[1]),
     ];

@@ -34,6 +34,13 @@ export interface UsageLevel {
   readonly isRelative: boolean;
 }
 
+/** A growth that a behaviour states. */
+export interface Growth {
+  readonly perSecond: number;
+  /** When its next step begins. */
+  readonly untilMillis: number;
+}
+
 /** All times are virtual times of the run, except for the durations `stopMillis` and `completion.millis`. */
 export interface RunPlan {
   readonly listensAtMillis: number;

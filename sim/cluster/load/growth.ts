@@ -5,15 +5,9 @@ import { groupedBy } from '../../../src/base/lists.ts';
 import { bytesOf, podResourcesOf } from '../../../src/kubelet/container/resources.ts';
 import { objectLabel } from '../cluster-state.ts';
 import { lastingContainers } from '../containers/pod-ports.ts';
+import type { Growth } from '../containers/run-plan.ts';
 import type { RunningContainer } from '../containers/running-container.ts';
 import type { ServiceNetwork } from '../traffic/service-network.ts';
-
-/** A growth that a behaviour states. */
-export interface Growth {
-  readonly perSecond: number;
-  /** When its next step begins. */
-  readonly untilMillis: number;
-}
 
 /** When a container's use of a resource reaches its first limit. */
 export interface Exhaustion {

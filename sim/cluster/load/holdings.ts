@@ -14,6 +14,8 @@ import { sampleMillis, type UsageLog } from './usage-log.ts';
 
 /** The rate of the requests that leave something behind is the mean of this many samples. */
 const rateSamples = 10;
+/** How long after the last request a leak still counts as growing. */
+export const leakMillis = rateSamples * sampleMillis;
 
 export class Holdings {
   /** What each request takes while it has a worker. */
