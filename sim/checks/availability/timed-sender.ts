@@ -5,8 +5,6 @@
  * - It never waits for a response before it sends the next request.
  * - The results of an interval are recorded together, once all are known, and the intervals in order of time.
  * - A request counts once, with the result of its last attempt and the time of all attempts.
- * - The cause of a failed request is that of its longest attempt, because a quick rejection often follows from the
- *   load of earlier timeouts.
  */
 
 import { partsOf } from '../../cluster/load/demand.ts';
@@ -137,23 +135,14 @@ export class TimedSender<Route, Attempt = ReturnType<Connect>> {
     const [client, { agenda }] = [this.#client, this.#requests];
     const sentMillis = agenda.now;
     let route: Route;
-    let attemptMillis: number | undefined;
-    let longest: readonly [Route, RequestFailure] | undefined;
-    let longestMillis = 0;
-    const observer: Origin['observer'] = {
-      failed: (failure) => {
-        const millis = Math.round(agenda.now - attemptMillis!);
-        if (millis >= longestMillis) [longest, longestMillis] = [[route, failure], millis];
-      },
-      responded: (waitMillis) => this.#load?.responded(agenda.now, waitMillis),
-    };
-    const origin: Origin = { request, callers: [], totals: { calls: 0, hasCost: false }, observer };
+    let attempts = 0;
+    const onResponse = (waitMillis: number): void => this.#load?.responded(agenda.now, waitMillis);
+    const origin: Origin = { request, callers: [], totals: { calls: 0, hasCost: false }, onResponse };
     const connect = (): Attempt => {
-      const isRetry = attemptMillis !== undefined;
-      attemptMillis = agenda.now;
+      const isRetry = attempts++ > 0;
       // Without a rate, the requests before the first response are not counted.
       if (isRetry && (this.#rate !== undefined || this.#latencies.count > 0)) this.#retries++;
-      this.#load?.attempted(attemptMillis, isRetry);
+      this.#load?.attempted(agenda.now, isRetry);
       return client.connect((route = plan()));
     };
     this.#requests.send(client.policy, connect, origin, (failure, response) => {
@@ -163,7 +152,7 @@ export class TimedSender<Route, Attempt = ReturnType<Connect>> {
         interval.successes++;
         this.#latencies.add(agenda.now - sentMillis);
       } else {
-        interval.failures.push(longest ?? [route, failure]);
+        interval.failures.push([route, failure]);
         if (this.#latencies.count > 0) this.#failures++;
       }
       while (this.#intervals[0]?.pending === 0) client.record(this.#intervals.shift()!);

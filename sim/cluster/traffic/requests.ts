@@ -4,6 +4,8 @@
  *
  * Invariants:
  * - `send` calls `done` exactly once, and within the timeouts of its policy.
+ * - A failed request has the result of its last attempt, but the cause of its longest one, because quick rejections often
+ *   follow from the load of earlier timeouts.
  * - A server responds at most once. It is not notified when its client times out.
  * - One request causes at most `callsMax` calls, at most `depthMax` deep, which ends cycles of dependencies.
  */
@@ -32,12 +34,8 @@ export interface Origin {
   readonly callers: readonly RunningContainer[];
   /** The attempts that the first request has caused, and whether one reached a server whose requests cost anything. */
   readonly totals: { calls: number; hasCost: boolean };
-  /** Observes the attempts of a client's own request, but not the calls that they cause. */
-  readonly observer?: {
-    failed(failure: RequestFailure): void;
-    /** Called when a server responds, even if the attempt has timed out. */
-    responded(waitMillis: number): void;
-  };
+  /** Called when a server responds to a client's own request, even if the attempt has timed out. */
+  readonly onResponse?: (waitMillis: number) => void;
 }
 
 /** A request, with its latest attempt. */
@@ -121,9 +119,17 @@ export class Requests {
     const { random, state } = this.#calls.network;
     const exchange: Exchange = { sentMillis: this.agenda.now };
     let retries = 0;
+    let longest: RequestFailure | undefined;
+    let longestMillis = 0;
     const ended: Completion = (failure, response) => {
-      if (failure !== undefined) origin.observer?.failed(failure);
-      if (failure === undefined || retries >= policy.retries) return done(failure, response);
+      if (failure === undefined) return done(failure, response);
+      const millis = Math.round(this.agenda.now - exchange.attempt!.sentMillis);
+      if (millis >= longestMillis) [longest, longestMillis] = [failure, millis];
+      if (retries >= policy.retries) {
+        const { error, diagnosis } = longest!;
+        const isReplaced = longest !== failure && diagnosis !== undefined && failure.diagnosis !== undefined;
+        return done(isReplaced ? { ...failure, error, diagnosis } : failure, response);
+      }
       this.agenda.after(backoffMillisOf(policy, retries++, random), start);
     };
     const start = (): void => {
@@ -171,7 +177,7 @@ export class Requests {
         route.delayMillis + attempt.lookupMillis,
         failure === undefined ? 0 : refusalMillis,
       );
-      origin.observer?.responded(agenda.now + millis - attempt.sentMillis);
+      origin.onResponse?.(agenda.now + millis - attempt.sentMillis);
       if (attempt.isOver || agenda.now + millis > deadlineMillis) return;
       attempt.isOver = true;
       timeout.cancel();

@@ -11,7 +11,7 @@ const causes: Readonly<Record<string, RegExp>> = {
   'load-late-autoscaler': /shop .* throttled at its CPU limit of 0.15/,
   'load-noisy-neighbour': /the CPUs of agent-1 were used up/,
   'load-probe-cascade': /the liveness probe killed container shop/,
-  'load-retry-storm': /db rejected requests with a full queue/,
+  'load-retry-storm': /db did not respond in time/,
   'load-throttling': /shop .* throttled at its CPU limit of 0.1$/,
 };
 
