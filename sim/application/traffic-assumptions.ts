@@ -5,7 +5,6 @@ import type { Manifest } from '../manifests/manifest.ts';
 import { serviceKey } from '../cluster/traffic/endpoint-index.ts';
 import type { Assumption } from './assumptions.ts';
 import { servicesIn, type ContainerFacts } from './container-facts.ts';
-import { onsetMinutesMax } from './exposure.ts';
 import { defaults } from '../cluster/defaults.ts';
 
 export function* trafficAssumptions(
@@ -46,12 +45,6 @@ export function trafficGaps(
     .filter(({ calls }) => calls.some(({ isExternal }) => isExternal))
     .map(({ workload }) => workload.manifest.object.metadata.name);
   return [
-    ...containers
-      .filter(({ lastChangeMillis }) => lastChangeMillis > onsetMinutesMax * 60_000)
-      .map(
-        ({ container }) =>
-          `No run waited for what container ${container.name} does after ${onsetMinutesMax} minutes.`,
-      ),
     ...(withPorts.length > 0 ? [`Clients used only one port of ${withPorts.join(', ')}.`] : []),
     ...(callers.length > 0
       ? [

@@ -1,3 +1,5 @@
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, it } from 'vitest';
 
@@ -8,7 +10,13 @@ import { expectReleasedFields } from './json-fields.ts';
 const trace = '--trace synthetic,nodes=5,jobs=50 --jobs 1';
 
 describe('the JSON output of each release', requires('release'), () => {
-  const scenario = join(releases[0].root, 'scenarios/single-node-lost-write.yaml');
+  const scenario = join(tmpdir(), `drydock-json-output-${process.pid}.yaml`);
+  beforeAll(() => {
+    const text = readFileSync(join(releases[0].root, 'scenarios/single-node-lost-write.yaml'), 'utf8');
+    // One member does not exercise this checker, so the run would be incomplete.
+    writeFileSync(scenario, text.replace(/hash-kv-equal,\s*| *- hash-kv-equal\n/, ''));
+  });
+  afterAll(() => rmSync(scenario, { force: true }));
   let workspaces;
   beforeAll(() => void (workspaces = sampledReleases.map((release) => new Workspace(release))));
   afterAll(() => Promise.all(workspaces.map((workspace) => workspace.close())));

@@ -31,7 +31,9 @@ describe.each(releases)('files written for release $commit', requires('release')
   // The copies in later releases differ only in their wording.
   const sample = release === releases[0] ? ['single-node-lost-write', 'leader-crash'] : [];
   it.each(sample)('the scenario %s passes', async (scenario) => {
-    const report = await workspace.run('current', 'sim', join(scenarios, `${scenario}.yaml`), '--json');
+    // These scenarios name checkers that they do not exercise, which now fails a run by default.
+    const flags = ['--fail-on-gaps', 'none', '--json'];
+    const report = await workspace.run('current', 'sim', join(scenarios, `${scenario}.yaml`), ...flags);
     expect(JSON.parse(report)).toMatchObject({ scenario, verdict: 'passed', violations: [] });
   });
 

@@ -49,7 +49,7 @@ function search(title: string, directory: string, flags: readonly string[]): Sea
     ({ message, explanation, replay }) => `\n  ${message}\n  ${explanation.join('; ')}\n  ${replay}`,
   );
   process.stdout.write(
-    `${title}: ${report.error ?? report.verdict} after ${faultyRunsOf(report)} runs with ${report.injectedFaults} faults, in ${cpuSeconds.toFixed(0)} CPU s${findings.join('')}\n`,
+    `${title}: ${report.error ?? report.outcome} after ${faultyRunsOf(report)} runs with ${report.injectedFaults} faults, in ${cpuSeconds.toFixed(0)} CPU s${findings.join('')}\n`,
   );
   return report;
 }
@@ -64,7 +64,7 @@ function searchForBugs(names: readonly string[]): void {
   writeVariants(directory);
   const found = names.filter((name) => {
     const flags = ['--controller-env', `BUG=${name}`, '--fail-fast', '--jobs', '1'];
-    return search(name, directory, flags).verdict === 'failed';
+    return search(name, directory, flags).outcome === 'failed';
   });
   process.stdout.write(`found ${found.length} of ${names.length} bugs\n`);
 }
@@ -77,7 +77,7 @@ function testCorrectOperator(): void {
     const faults = first === 1 ? [] : ['--faults', 'random'];
     const flags = ['--seeds', range, '--minutes', '600', '--jobs', options.jobs, ...faults];
     const report = search(`correct, seeds ${range}`, exampleDirectory, flags);
-    if (report.verdict === 'passed') cleanRuns += faultyRunsOf(report);
+    if (['passed', 'incomplete'].includes(report.outcome)) cleanRuns += faultyRunsOf(report);
     else process.exitCode = 1;
   }
   process.stdout.write(`correct: ${cleanRuns} runs in parts without a finding\n`);

@@ -1,6 +1,7 @@
 /** Lists what a test assumed and what it did not test. */
 
 import { targetLabel } from '../../checks/availability/service-workload.ts';
+import { workloadId } from '../../cluster/containers/behaviour.ts';
 import { durationMillis } from '../../cluster/input/schema.ts';
 import { releaseKeyOf, type Unsimulated } from '../../manifests/manifest.ts';
 import type { ObjectNote } from '../../manifests/notices.ts';
@@ -9,6 +10,7 @@ import { defaults } from '../../cluster/defaults.ts';
 import type { FaultKind } from '../application.ts';
 import type { Assumption } from '../assumptions.ts';
 import { nameIn } from '../change/inventory.ts';
+import { onsetMinutesMax } from '../exposure.ts';
 import type { TestPlan } from '../plan-application.ts';
 import { downtimes } from '../trial-steps.ts';
 import { findingId } from './finding.ts';
@@ -91,7 +93,7 @@ export function inputAssumptions(
 }
 
 export function untestedOf(
-  { application: { settings, exposure, services }, manifests, skipped, notes }: TestPlan,
+  { application: { settings, exposure, services }, manifests, skipped, notes, containers }: TestPlan,
   reach: Reach,
 ): readonly Untested[] {
   const applicable = settings.faults.filter((kind) => !skipped.some(({ fault }) => fault === kind));
@@ -117,6 +119,15 @@ export function untestedOf(
             `Service ${service}: ${verdict === 'failed' ? 'it never answered, which hides its other faults' : reason}.`,
           ]),
     ),
+    ...containers
+      .filter(({ lastChangeMillis }) => lastChangeMillis > onsetMinutesMax * 60_000)
+      .map(({ workload, container }) =>
+        minorGap(
+          'traffic',
+          `${workloadId(workload.manifest.object)}/late-behaviour`,
+          `No run waited for what container ${container.name} does after ${onsetMinutesMax} minutes; test that in a scenario.`,
+        ),
+      ),
     ...entries('fault', [
       reach.hasStarted && omitted.length > 0 && `No run had the faults ${omitted.join(', ')}.`,
       losesHosts &&

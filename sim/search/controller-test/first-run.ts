@@ -1,6 +1,6 @@
 /** What the first fault-free run shows about a test. */
 
-import { minorGap, type SearchGap } from './search-gaps.ts';
+import { minorGap, type SearchGap, type SearchWarning } from './search-gaps.ts';
 import { compareStrings } from '../../../src/base/order.ts';
 import type { ControllerTest } from '../../scenario/controller-run/controller-test.ts';
 import { errorKeyOf } from '../../scenario/controller-run/reconcile-errors.ts';
@@ -9,7 +9,7 @@ import { ticksOf } from '../../scenario/controller-run/schedules.ts';
 import { kindOf } from '../../scenario/controller-run/state/checkpoint.ts';
 import { IgnoreRules } from '../../scenario/controller-run/state/ignore-rules.ts';
 import type { Reference } from '../../scenario/controller-run/state/reference.ts';
-import { violationText, type SearchWarning } from './search-report.ts';
+import { violationText } from './search-report.ts';
 
 const logLinesShownMax = 10;
 const warningsMax = 10;

@@ -1,7 +1,14 @@
 /** The gaps of a controller test. Their IDs do not depend on seeds or on how far a search got. */
 
 import { errorKeyOf } from '../../scenario/controller-run/reconcile-errors.ts';
-import type { SearchReport, SearchWarning } from './search-report.ts';
+
+/** An error with which reconciles keep failing, even without faults. */
+export interface SearchWarning {
+  readonly type: 'keeps-failing';
+  readonly message: string;
+  /** The numbers of the changes after which it occurs. */
+  readonly changes: readonly number[];
+}
 
 export interface SearchGap {
   /** A baseline accepts the gap by this ID. */
@@ -27,7 +34,9 @@ export function warningGap({ type, message, changes }: SearchWarning): SearchGap
   );
 }
 
-export function untriedGaps(faults: SearchReport['faults']): readonly SearchGap[] {
+export function untriedGaps(
+  faults: readonly { readonly kind: string; readonly tried: number; readonly total: number }[],
+): readonly SearchGap[] {
   const sum = (key: 'tried' | 'total'): number => faults.reduce((count, one) => count + one[key], 0);
   const counts = faults.map(({ kind, tried, total }) => `${kind} ${tried} of ${total}`).join(', ');
   return sum('tried') < sum('total')
@@ -35,6 +44,10 @@ export function untriedGaps(faults: SearchReport['faults']): readonly SearchGap[
     : [];
 }
 
-export function openSearchGaps({ namedGaps }: Pick<SearchReport, 'namedGaps'>): readonly SearchGap[] {
+export function openSearchGaps({
+  namedGaps,
+}: {
+  readonly namedGaps: readonly SearchGap[];
+}): readonly SearchGap[] {
   return namedGaps.filter(({ isAccepted }) => isAccepted !== true);
 }

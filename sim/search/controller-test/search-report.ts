@@ -1,5 +1,5 @@
 import { completenessCases, junitOf, type TestCase } from '../junit.ts';
-import { openSearchGaps, warningGap, type SearchGap } from './search-gaps.ts';
+import { openSearchGaps, warningGap, type SearchGap, type SearchWarning } from './search-gaps.ts';
 import { classifyGaps, failsForGaps, reaches, type FailLevel, type GapLevel } from '../fail-on.ts';
 import type { Strategy } from './generate-plans.ts';
 import type { Plan } from '../../scenario/controller-run/plan.ts';
@@ -21,14 +21,6 @@ export interface Finding extends Symptom {
   readonly isReproduced?: boolean;
   readonly replay: string;
   readonly view?: string;
-}
-
-/** An error with which reconciles keep failing, even without faults. */
-export interface SearchWarning {
-  readonly type: 'keeps-failing';
-  readonly message: string;
-  /** The numbers of the changes after which it occurs. */
-  readonly changes: readonly number[];
 }
 
 /** A fault of the cluster itself. */
@@ -174,7 +166,8 @@ export function searchJunit(report: SearchReport): string {
     })),
     ...completenessCases(
       gaps.length === 0 ? [] : gapLines({ ...report, namedGaps: gaps }),
-      failsForGaps(classifyGaps(gaps), failOnGaps),
+      // A search may stop at a finding, which leaves faults untried.
+      report.outcome === 'incomplete' && failsForGaps(classifyGaps(gaps), failOnGaps),
       report.accept,
     ),
   ]);

@@ -209,6 +209,15 @@ describe('the verdict', () => {
     for (const id of ids) expect((await gate(input, { baseline: [{ id }] })).outcome).toBe('passed');
   });
 
+  it('is incomplete if a behaviour acts only after the runs have ended', async () => {
+    const behaviours = fileWith('- {image: "*", exit: {after: 60m, code: 1}}');
+    const report = await gate([workload('fine')], {}, { behaviours });
+    expect([report.outcome, ...gapsOf(report)]).toEqual([
+      'incomplete',
+      'untested/Deployment/default/fine/late-behaviour',
+    ]);
+  });
+
   it('passes if the baseline names the workload', async () => {
     const baseline = parseBaseline(baselineText([], [], (await gate(objects)).untested)).value;
     expect(baseline).toEqual([{ id: 'untested/Deployment/default/missed' }]);

@@ -179,18 +179,15 @@ describe('a change', requires('helm', 'kubectl'), () => {
     ['missing', local, required('.Capabilities.APIVersions.Has "example.com/v1"')],
     ['missing', local, required('lookup "v1" "Secret" "default" "a"')],
     ['Git ignores it', { ...shop, '.gitignore': '*.env' }, kustomization('shop', 'a.env, ')],
-  ])(
-    'that cannot be checked names %s, and fails only on request, in case %#',
-    async (text, before, after) => {
-      const report = await test({ ...other, ...before }, after);
-      expect([report.verdict, errorsOf(report), report.change.deleted]).toEqual(['passed', [], []]);
-      expect(report.untested.filter((one) => one.isGap && !one.isAccepted)).toMatchObject([
-        { text: expect.stringContaining(text) },
-      ]);
-      for (const summary of [renderTest(report), renderMarkdown(report)]) expect(summary).toContain(text);
-      expect((await test({ ...other, ...before }, after, { failOnGaps: 'all' })).verdict).toBe('failed');
-    },
-  );
+  ])('that cannot be checked names %s, and is incomplete, in case %#', async (text, before, after) => {
+    const report = await test({ ...other, ...before }, after);
+    expect([report.outcome, errorsOf(report), report.change.deleted]).toEqual(['incomplete', [], []]);
+    expect(report.untested.filter((one) => one.isGap && !one.isAccepted)).toMatchObject([
+      { text: expect.stringContaining(text) },
+    ]);
+    for (const summary of [renderTest(report), renderMarkdown(report)]) expect(summary).toContain(text);
+    expect((await test({ ...other, ...before }, after, { failOnGaps: 'all' })).verdict).toBe('failed');
+  });
 
   it('of an unrelated file does not concern a part that cannot be rendered', async () => {
     const before = { ...other, ...local, ...chart('shop', dependency) };

@@ -195,8 +195,8 @@ export async function testController(
   } finally {
     await executor.close();
   }
-  if (report.error === undefined) {
-    baseline.save(report.namedGaps);
+  if (report.error === undefined) baseline.save(report.namedGaps);
+  if (report.outcome === 'incomplete') {
     const seedFlag = start === undefined ? '' : ` --first-seed ${firstSeed}`;
     const repeat = `${command} ${flagsText(options, acceptFlags)}${seedFlag}`;
     report = { ...report, ...baseline.acceptField(repeat, openSearchGaps(report), report.failOnGaps) };
