@@ -48,6 +48,8 @@ export interface LeaderElectorOptions {
   readonly timing?: LeaderElectionTiming;
   /** Setting it declares that all writes of this candidate carry the fencing token. */
   readonly takeover?: EarlyTakeover | undefined;
+  /** While it returns false, the candidate gives up the lease and does not campaign. */
+  readonly mayLead?: (() => boolean) | undefined;
 }
 
 export interface LeaderCallbacks {
@@ -117,7 +119,7 @@ export class LeaderElector {
     const logFields = { lease: this.#options.name, identity: this.#options.identity };
     while (!signal.aborted) {
       const sentAtMillis = clock.monotonicMillis();
-      const held = await this.#tryAcquireOrRenew(signal);
+      const held = this.#options.mayLead?.() !== false && (await this.#tryAcquireOrRenew(signal));
       if (held && clock.monotonicMillis() - sentAtMillis < renewDeadlineMillis) {
         this.#platform.faults.reach('leader-elector.acquired');
         logger.info('became the leader', logFields);
@@ -164,6 +166,10 @@ export class LeaderElector {
       );
     let timer = deadline(acquiredAtMillis);
     while (await clock.sleep(retryPeriodMillis, leading.signal)) {
+      if (this.#options.mayLead?.() === false) {
+        leading.abort();
+        break;
+      }
       const sentAtMillis = clock.monotonicMillis();
       const held = await this.#tryAcquireOrRenew(leading.signal);
       if (held) {

@@ -4,7 +4,7 @@ import type { ApiClient } from '../client/api-client.ts';
 import { EventRecorder } from '../client/event-recorder.ts';
 import { createFencedClient } from '../client/fenced-client.ts';
 import { defaultLeaderElectionTiming, LeaderElector } from '../client/leader-elector.ts';
-import type { EarlyTakeover, LeaderElectionTiming } from '../client/leader-elector.ts';
+import type { EarlyTakeover, LeaderElectorOptions, LeaderElectionTiming } from '../client/leader-elector.ts';
 import { runTogether } from '../client/run-together.ts';
 import { Informers } from '../client/shared-informer.ts';
 import { runContained } from '../platform/containment.ts';
@@ -51,6 +51,7 @@ export interface ControllerManagerOptions extends ClusterSettings {
    */
   readonly leaderElection?: LeaderElectionTiming;
   readonly takeover?: EarlyTakeover | undefined;
+  readonly mayLead?: LeaderElectorOptions['mayLead'];
   /**
    * Defaults to `kube-system/kube-controller-manager`. `none` disables leader election, so this must be the
    * only instance.
@@ -90,6 +91,7 @@ export class ControllerManager {
         ...(lease ?? { namespace: 'kube-system', name: 'kube-controller-manager' }),
         identity: this.#identity,
         takeover: this.#options.takeover,
+        mayLead: this.#options.mayLead,
         ...(leaderElection === undefined ? {} : { timing: leaderElection }),
       });
       await this.#campaign(this.#elector, signal);

@@ -30,3 +30,9 @@ export interface Timer {
   /** Prevents the callback from running. Idempotent. */
   cancel(): void;
 }
+
+/**
+ * Wall clocks that differ by more are wrong. It is well below the time by which certificates are backdated, and well
+ * above the delays of a busy store.
+ */
+export const clockToleranceMillis = 60_000;

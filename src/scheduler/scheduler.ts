@@ -36,7 +36,12 @@ import type { ApiClient } from '../client/api-client.ts';
 import { EventRecorder } from '../client/event-recorder.ts';
 import { createFencedClient } from '../client/fenced-client.ts';
 import type { Informer } from '../client/informer.ts';
-import { LeaderElector, type EarlyTakeover, type LeaderElectionTiming } from '../client/leader-elector.ts';
+import {
+  LeaderElector,
+  type EarlyTakeover,
+  type LeaderElectorOptions,
+  type LeaderElectionTiming,
+} from '../client/leader-elector.ts';
 import * as resources from '../client/resources.ts';
 import { runTogether } from '../client/run-together.ts';
 import { createInformer } from '../client/shared-informer.ts';
@@ -75,6 +80,7 @@ export interface SchedulerOptions
   readonly identity: string;
   readonly leaderElection?: LeaderElectionTiming;
   readonly takeover?: EarlyTakeover | undefined;
+  readonly mayLead?: LeaderElectorOptions['mayLead'];
   /**
    * Defaults to kube-system/kube-scheduler. `none` disables leader election, so this must be the only
    * instance.
@@ -128,6 +134,7 @@ export class Scheduler {
         ...lease,
         identity: this.#identity,
         takeover: isFenced ? takeover : undefined,
+        mayLead: this.#options.mayLead,
         ...(leaderElection === undefined ? {} : { timing: leaderElection }),
       });
       await elector.run(

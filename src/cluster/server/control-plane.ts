@@ -20,6 +20,7 @@ import type { DecisionRecord } from '../../scheduler/cycle/decision-record.ts';
 import { findMovablePods } from '../../scheduler/driver/dry-run.ts';
 import { defaultPolicy } from '../../scheduler/policies/registry.ts';
 import { Scheduler, type SchedulerOptions } from '../../scheduler/scheduler.ts';
+import { ClockVote } from '../clocks/clock-vote.ts';
 import type { EncryptionAdapters } from '../encryption/cluster-keys.ts';
 import { openSecretsEncryption, type SecretsEncryption } from '../encryption/secrets-encryption.ts';
 import { withHttp2 } from '../http2.ts';
@@ -150,6 +151,7 @@ interface Server {
 interface SharedParts {
   readonly metrics: ComponentMetrics;
   readonly monitor: HostMonitor | undefined;
+  readonly clockVote?: ClockVote | undefined;
 }
 
 /**
@@ -215,13 +217,21 @@ export async function runControlPlane(
   }
   if (monitor !== undefined)
     void runContained(platform, 'host-monitor', (each) => monitor.run(apiServer, each), stop.signal);
+  const clockVote = monitor && new ClockVote(platform);
+  if (clockVote !== undefined)
+    void runContained(
+      platform,
+      'clock-vote',
+      (each) => clockVote.run(apiServer.cachedObjects, each),
+      stop.signal,
+    );
   adapters.onListening?.();
   platform.logger.info('ready to serve client requests', { port: settings.apiListen.port });
 
   if (adapters.componentsGate !== undefined) await Promise.race([adapters.componentsGate, stopped.promise]);
   const { handover } = adapters;
   const leading = handover === undefined ? stop.signal : eitherSignal(stop.signal, handover);
-  const running = runComponents(platform, server, adapters, { trust, metrics, monitor }, leading);
+  const running = runComponents(platform, server, adapters, { trust, metrics, monitor, clockVote }, leading);
   const failure = await Promise.race([
     stopped.promise,
     running.then(() => (leading.aborted ? stopped.promise : 'the scheduler and controllers exited')),
@@ -375,7 +385,7 @@ async function runComponents(
     rootKeys,
     tokenKeys,
   }: ControlPlaneAdapters,
-  { trust, metrics, monitor }: SharedParts & { readonly trust: ServerTrust | undefined },
+  { trust, metrics, monitor, clockVote }: SharedParts & { readonly trust: ServerTrust | undefined },
   signal: AbortSignal,
 ): Promise<void> {
   const { controllers: timing } = timingOf[settings.failover];
@@ -387,6 +397,7 @@ async function runComponents(
     identity: settings.name,
     leaderElection,
     takeover: monitor?.createTakeover(),
+    mayLead: clockVote && (() => clockVote.mayLead()),
   });
   const onDecision = openDecisionLog();
   const scheduler = new Scheduler(metrics.platformOf('kube-scheduler', platform), {

@@ -15,7 +15,8 @@ import type { ApiClient, ResourceClient } from '../../client/api-client.ts';
 import type { Informer } from '../../client/informer.ts';
 import { leases } from '../../client/resources.ts';
 import type { Platform } from '../../platform/platform.ts';
-import { PeerClocks, ranks, type Rank } from './fitness.ts';
+import { PeerClocks } from '../clocks/peer-clocks.ts';
+import { ranks, type Rank } from './fitness.ts';
 
 export const leaseNamespace = 'kube-system';
 export const apiLeaseName = 'drydock-virtual-ip';

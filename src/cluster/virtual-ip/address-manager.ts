@@ -18,7 +18,7 @@ import { leases } from '../../client/resources.ts';
 import { runTogether } from '../../client/run-together.ts';
 import { createInformer } from '../../client/shared-informer.ts';
 import { noSpaceError } from '../../etcd/errors.ts';
-import { NetworkError } from '../../platform/errors.ts';
+import { clockRemedy, NetworkError } from '../../platform/errors.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { Wakeup } from '../../platform/wakeup.ts';
 import { AddressGuard } from './address-guard.ts';
@@ -239,7 +239,11 @@ export class AddressManager {
   /** Sets the ranks, and reports their causes. Returns the host's hardware addresses. */
   #rankAddresses(): readonly string[] {
     const { macs, faultsOf } = this.#host.inspect();
-    const clockFault = this.#leases.clocks.findFault() ?? [];
+    const cause = this.#leases.clocks.findFault();
+    const clockFault =
+      cause === undefined
+        ? []
+        : { rank: ranks.impaired, report: { object: 'clock', cause, remedy: clockRemedy } };
     const rankMin = this.#nowMillis < this.#pausedUntilMillis ? ranks.unable : ranks.fit;
     const reports = new Map<string, { object: string; cause: string; remedy: string }>();
     for (const entry of this.#entries) {

@@ -14,6 +14,7 @@ import { controllerOf, controllerReference } from '../ownership.ts';
 import { reconcilingController } from '../reconcile-loop.ts';
 import { enqueueFrom, recheckCreation } from '../triggers.ts';
 import { isJobFinished } from './job-outcome.ts';
+import { PastTimes } from './past-times.ts';
 
 const workers = 5;
 const scheduledAnnotation = 'batch.kubernetes.io/cronjob-scheduled-timestamp';
@@ -33,11 +34,13 @@ class CronJobReconciler {
   readonly #jobLister: Indexer<Job>;
   /** The names of the Jobs that may have been created but are not in the cache yet, by CronJob. */
   readonly #unobserved = new Map<ObjectKey, ReadonlySet<string>>();
+  readonly #pastTimes: PastTimes;
 
   constructor(context: ControllerContext, queue: WorkQueue) {
     const { client, informers } = context;
     this.#context = context;
     this.#queue = queue;
+    this.#pastTimes = new PastTimes(context.platform.clock);
     this.#cronJobs = client.resource(cronJobs);
     this.#jobs = client.resource(jobs);
     this.#cronJobLister = enqueueFrom(informers.get(cronJobs), queue);
@@ -58,12 +61,13 @@ class CronJobReconciler {
     const nowMillis = this.#context.platform.clock.wallMillis();
     const timeZone = spec.timeZone ?? 'UTC';
     const schedule = spec.suspend === true ? undefined : this.#parseSchedule(cronJob);
-    const dueMillis = schedule && mostRecentScheduleTime(cronJob, schedule, timeZone, nowMillis);
+    const lastMillis = this.#pastTimes.correct(lastRunMillis(cronJob));
+    const dueMillis = schedule && mostRecentScheduleTime(spec, schedule, lastMillis, nowMillis);
     if (dueMillis !== undefined) status = await this.#startJob(cronJob, ownedJobs, dueMillis, status);
     if (!equalJson(status, cronJob.status ?? {})) await this.#cronJobs.updateStatus({ ...cronJob, status });
     // After the write, which fails for a stale CronJob, so that each Job is reported once.
     this.#recordInactiveJobs(cronJob, ownedJobs);
-    const next = schedule && nextRun(schedule, timeZone, alignToInterval(cronJob, schedule, nowMillis));
+    const next = schedule && nextRun(schedule, timeZone, alignToInterval(schedule, lastMillis, nowMillis));
     if (next !== undefined) this.#queue.addAfter(key, next - nowMillis + 100);
     if (this.#unobserved.has(key)) recheckCreation(this.#queue, key);
   }
@@ -198,14 +202,13 @@ class CronJobReconciler {
  * deadline.
  */
 function mostRecentScheduleTime(
-  cronJob: CronJob,
+  { startingDeadlineSeconds, timeZone = 'UTC' }: CronJob['spec'],
   schedule: Schedule,
-  timeZone: string,
+  lastMillis: number,
   nowMillis: number,
 ): number | undefined {
-  const { startingDeadlineSeconds } = cronJob.spec;
   const earliest = startingDeadlineSeconds === undefined ? 0 : nowMillis - startingDeadlineSeconds * 1000;
-  const since = alignToInterval(cronJob, schedule, Math.max(earliest, lastRunMillis(cronJob)));
+  const since = alignToInterval(schedule, lastMillis, Math.max(earliest, lastMillis));
   const first = nextRun(schedule, timeZone, since);
   if (first === undefined || first > nowMillis) return undefined;
   if ('everyMillis' in schedule) return nowMillis - ((nowMillis - first) % schedule.everyMillis);
@@ -230,10 +233,8 @@ function lastRunMillis({ metadata, status }: CronJob): number {
 }
 
 /** For `@every`, returns the start of the interval that contains `millis`. Intervals count from the last run. */
-function alignToInterval(cronJob: CronJob, schedule: Schedule, millis: number): number {
-  return 'everyMillis' in schedule
-    ? millis - ((millis - lastRunMillis(cronJob)) % schedule.everyMillis)
-    : millis;
+function alignToInterval(schedule: Schedule, lastMillis: number, millis: number): number {
+  return 'everyMillis' in schedule ? millis - ((millis - lastMillis) % schedule.everyMillis) : millis;
 }
 
 function statusOf({ status = {} }: CronJob, ownedJobs: readonly Job[]): CronJobStatus {

@@ -8,6 +8,7 @@ import { finishTimeOf, failuresUpTo, retryAtMillis, type IndexFailures } from '.
 import { indexOf, formatIndexes } from './job-indexes.ts';
 import { isTracked, progressOf, totalOf, type Progress } from './job-progress.ts';
 import { nextConditions, evaluateOutcome } from './job-outcome.ts';
+import type { PastTimes } from './past-times.ts';
 
 /** Decides a Job's next steps as a pure function of the Job and its pods (job_controller.go). */
 
@@ -39,11 +40,12 @@ export interface PodToCreate {
 }
 
 /** Returns the steps to take now. `nowMillis` is wall time. */
-export function planJob(job: Job, pods: readonly Pod[], nowMillis: number): JobPlan {
+export function planJob(job: Job, pods: readonly Pod[], nowMillis: number, times: PastTimes): JobPlan {
   const { spec, status: before = {} } = job;
   const isSuspended = spec.suspend === true;
   const startTime = before.startTime ?? formatTime(nowMillis);
-  const deadline = (parseTime(startTime) ?? 0) + (spec.activeDeadlineSeconds ?? Infinity) * 1000;
+  const startMillis = parseTime(startTime) ?? 0;
+  const deadline = times.correct(startMillis) + (spec.activeDeadlineSeconds ?? Infinity) * 1000;
   const currentProgress = progressOf(job, pods);
   const outcome = evaluateOutcome(job, currentProgress, !isSuspended && nowMillis >= deadline);
   const progress = outcome?.type === 'Failed' ? progressOf(job, pods, true) : currentProgress;
@@ -56,7 +58,7 @@ export function planJob(job: Job, pods: readonly Pod[], nowMillis: number): JobP
   const present = [...active, ...(spec.podReplacementPolicy === 'Failed' ? terminatingPods : [])];
   const { create, dueMillis } = isStopping
     ? { create: [], dueMillis: Infinity }
-    : podsToCreate(job, { pods, present, progress, lastFailed }, nowMillis);
+    : podsToCreate(job, { pods, present, progress, lastFailed, times }, nowMillis);
   const nextMillis = isStopping ? Infinity : Math.min(dueMillis, deadline);
   const terminating = terminatingPods.length + remove.length;
   const isFinal =
@@ -66,11 +68,13 @@ export function planJob(job: Job, pods: readonly Pod[], nowMillis: number): JobP
     outcome === undefined
       ? [...succeededPods, ...failedPods.filter((pod) => lastFailed.get(indexOf(pod)) !== pod), ...remove]
       : pods;
+  // The API rejects a completion before the start, which a wrong clock may have set.
+  const completionTime = formatTime(Math.max(nowMillis, startMillis));
   return {
     status: {
       ...(conditions.length > 0 && { conditions }),
       ...((!isSuspended || outcome !== undefined) && { startTime }),
-      ...(isFinal && outcome.type === 'Complete' && { completionTime: formatTime(nowMillis) }),
+      ...(isFinal && outcome.type === 'Complete' && { completionTime }),
       active: remaining.length,
       ready: remaining.filter(isPodReady).length,
       terminating,
@@ -153,16 +157,17 @@ interface CreationState {
   readonly present: readonly Pod[];
   readonly progress: Progress;
   readonly lastFailed: ReadonlyMap<number, Pod>;
+  readonly times: PastTimes;
 }
 
 /** Returns the pods to create now, and the time at which the first delayed one is due. */
 function podsToCreate(
   job: Job,
-  { pods, present, progress, lastFailed }: CreationState,
+  { pods, present, progress, lastFailed, times }: CreationState,
   nowMillis: number,
 ): { readonly create: readonly PodToCreate[]; readonly dueMillis: number } {
   const { parallelism = 1, completions, completionMode, backoffLimitPerIndex } = job.spec;
-  const pausedUntil = backoffLimitPerIndex === undefined ? backoffEndMillis(pods, progress) : 0;
+  const pausedUntil = backoffLimitPerIndex === undefined ? backoffEndMillis(pods, progress, times) : 0;
   if (pausedUntil > nowMillis) return { create: [], dueMillis: pausedUntil };
   const succeeded = totalOf(progress.successes);
   // Without `completions`, no more pods start once one has succeeded.
@@ -175,7 +180,8 @@ function podsToCreate(
     if (completionMode === 'Indexed' && (runningIndexes.has(index) || !isIndexPending(job, progress, index)))
       continue;
     const last = lastFailed.get(index);
-    const atMillis = last === undefined ? 0 : retryAtMillis(last, attemptCount(job, last));
+    const atMillis =
+      last === undefined ? 0 : retryAtMillis(times.correct(finishTimeOf(last)), attemptCount(job, last));
     if (atMillis > nowMillis) dueMillis = Math.min(dueMillis, atMillis);
     else
       create.push({
@@ -187,10 +193,10 @@ function podsToCreate(
 }
 
 /** Returns the end of the exponential backoff after consecutive failures. A success resets it. */
-function backoffEndMillis(pods: readonly Pod[], { successes, failures }: Progress): number {
+function backoffEndMillis(pods: readonly Pod[], { successes, failures }: Progress, times: PastTimes): number {
   const finishedPods = pods
     .filter(isPodTerminal)
-    .map((pod) => ({ pod, end: finishTimeOf(pod) }))
+    .map((pod) => ({ pod, end: times.correct(finishTimeOf(pod)) }))
     .toSorted((a, b) => a.end - b.end);
   const consecutiveFailures = finishedPods.slice(
     finishedPods.findLastIndex(({ pod }) => pod.status?.phase === 'Succeeded') + 1,
@@ -198,5 +204,5 @@ function backoffEndMillis(pods: readonly Pod[], { successes, failures }: Progres
   const last = consecutiveFailures.at(-1);
   // The status also counts failed pods that have since been deleted.
   const count = Math.max(consecutiveFailures.length, totalOf(successes) === 0 ? totalOf(failures) : 0);
-  return last === undefined ? 0 : retryAtMillis(last.pod, count);
+  return last === undefined ? 0 : retryAtMillis(last.end, count);
 }

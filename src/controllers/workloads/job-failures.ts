@@ -78,9 +78,9 @@ export function failureAnnotations({ counted, ignored }: IndexFailures): Readonl
   return { [countedAnnotation]: `${counted}`, ...(ignored > 0 && { [ignoredAnnotation]: `${ignored}` }) };
 }
 
-/** Returns the wall-clock time of the next retry after `count` failures, of which `last` is the latest. */
-export function retryAtMillis(last: Pod, count: number): number {
-  return finishTimeOf(last) + exponentialDelayMillis(backoffMillis.first, backoffMillis.most, count - 1);
+/** Returns the wall-clock time of the next retry after `count` failures, of which the latest ended at `endMillis`. */
+export function retryAtMillis(endMillis: number, count: number): number {
+  return endMillis + exponentialDelayMillis(backoffMillis.first, backoffMillis.most, count - 1);
 }
 
 /** Returns when the pod's last container finished, or its creation time if that is unknown. */

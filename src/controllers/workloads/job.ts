@@ -19,6 +19,7 @@ import { failureAnnotations } from './job-failures.ts';
 import { indexAnnotation } from './job-indexes.ts';
 import { isTracked } from './job-progress.ts';
 import { isJobFinished } from './job-outcome.ts';
+import { PastTimes } from './past-times.ts';
 
 const workers = 5;
 /** Jobs whose `managedBy` has another value belong to another controller. */
@@ -39,10 +40,12 @@ class JobReconciler {
   readonly #pods: Dependents<Job, Pod>;
   readonly #allPods: Indexer<Pod>;
   readonly #podControl: PodControl;
+  readonly #pastTimes: PastTimes;
 
   constructor(context: ControllerContext, queue: WorkQueue) {
     this.#context = context;
     this.#queue = queue;
+    this.#pastTimes = new PastTimes(context.platform.clock);
     this.#jobs = context.client.resource(jobs);
     this.#podClient = context.client.resource(podResource);
     this.#pods = new Dependents(context, queue, {
@@ -94,7 +97,7 @@ class JobReconciler {
     if (late.length > 0) return this.#podControl.delete(job, late);
     if (isOver) return this.#setTracked(pods.filter(isTracked), false);
     if (!expectationsSatisfied) return;
-    const plan = planJob(job, pods, this.#context.platform.clock.wallMillis());
+    const plan = planJob(job, pods, this.#context.platform.clock.wallMillis(), this.#pastTimes);
     // Write the status first, without retrying on conflict, because it records which pods have been counted.
     // Write it before creating or tracking a pod even if it is unchanged, because the conflict reveals a stale
     // cache, in which a pod that has been counted can be missing.

@@ -174,6 +174,67 @@ describe('a Job', () => {
   });
 });
 
+describe('a time that a wrong clock has stored', () => {
+  afterEach(() => lab.stop());
+  // The clock starts at 2026-09-21T14:30:00Z.
+  const future = '2026-09-23T14:30:00Z';
+  const putStarted = (spec) =>
+    lab.server.put('/apis/batch/v1/jobs', {
+      apiVersion: 'batch/v1',
+      kind: 'Job',
+      metadata: meta('work'),
+      spec: { selector: { matchLabels: { job: 'work' } }, template, completions: 1, ...spec },
+      status: { startTime: future },
+    });
+
+  it.each([
+    ['*/2 * * * *', { metadata: meta('tick'), status: { lastScheduleTime: future } }],
+    ['@every 2m', { metadata: meta('tick'), status: { lastScheduleTime: future } }],
+    ['*/2 * * * *', { metadata: meta('tick', { creationTimestamp: future }) }],
+  ])('does not stop a CronJob with %s, and repeats no earlier run', async (schedule, fields) => {
+    lab = new ControllerHarness(cronJob);
+    const spec = { schedule, jobTemplate: { spec: { template } } };
+    lab.server.put('/apis/batch/v1/cronjobs', { apiVersion: 'batch/v1', kind: 'CronJob', spec, ...fields });
+    await lab.advanceSeconds(110);
+    expect(jobs()).toHaveLength(0);
+    await lab.advanceSeconds(140);
+    expect(jobs()).toHaveLength(2);
+  });
+
+  it('lets a Job complete, but not before its start', async () => {
+    lab = new ControllerHarness(job);
+    lab.phaseOf = () => 'Succeeded';
+    putStarted({});
+    await lab.advanceSeconds(10);
+    expect(stored().status).toMatchObject({ startTime: future, completionTime: future });
+  });
+
+  it("does not postpone a Job's deadline", async () => {
+    lab = new ControllerHarness(job);
+    putStarted({ activeDeadlineSeconds: 20 });
+    await lab.advanceSeconds(15);
+    expect(conditions()).toEqual([]);
+    await lab.advanceSeconds(15);
+    expect(conditions()).toContain('Failed');
+  });
+
+  it.each([{}, { completionMode: 'Indexed', backoffLimitPerIndex: 3 }])(
+    'does not prolong the backoff of a Job with %o',
+    async (spec) => {
+      lab = new ControllerHarness(job);
+      apply({ completions: 1, ...spec });
+      await lab.advanceSeconds(2);
+      const state = { terminated: { exitCode: 1, finishedAt: future } };
+      const status = { phase: 'Failed', containerStatuses: [{ name: 'main', state }] };
+      lab.server.put('/api/v1/pods', { ...lab.pods()[0], status });
+      await lab.advanceSeconds(7);
+      expect(lab.pods()).toHaveLength(1);
+      await lab.advanceSeconds(7);
+      expect(lab.pods()).toHaveLength(2);
+    },
+  );
+});
+
 describe('a CronJob', () => {
   afterEach(() => lab.stop());
 

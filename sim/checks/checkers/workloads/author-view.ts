@@ -3,6 +3,7 @@ import { readyCondition } from '../../../../src/api/pods/state.ts';
 import type { ApiObject } from '../../../../src/api/types/meta.ts';
 import type { Pod } from '../../../../src/api/types/pod.ts';
 import type { ResourceRef } from '../../../../src/client/api-client.ts';
+import { clockToleranceMillis } from '../../../../src/platform/clock.ts';
 import { cacheNameOf, controllerUser, type ApiRequest } from '../../../cluster/api-request.ts';
 import { isKind, tracksOfKind } from '../../../cluster/cluster-state.ts';
 import type { CachePosition, ObjectHistory, Track, Version } from '../../../cluster/object-history.ts';
@@ -197,6 +198,12 @@ export class AuthorView {
   mayBeAfter(wallMillis: number): boolean {
     const { sentAtWallMillis, clockErrorMillis } = this.#request;
     return sentAtWallMillis + clockErrorMillis + clockSlackMillis >= wallMillis;
+  }
+
+  /** Reports whether the author can have found that a stored time lies in the future, and so is wrong. */
+  mayDistrust(storedMillis: number): boolean {
+    const { sentAtWallMillis, clockErrorMillis } = this.#request;
+    return storedMillis > sentAtWallMillis - clockErrorMillis - clockSlackMillis + clockToleranceMillis;
   }
 
   /** Reports whether the author can have decided before its wall clock reached `wallMillis`. */

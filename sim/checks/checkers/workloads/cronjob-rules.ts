@@ -1,4 +1,4 @@
-import { parseTime } from '../../../../src/api/formats/time.ts';
+import { formatTime, parseTime } from '../../../../src/api/formats/time.ts';
 import { parseSchedule } from '../../../../src/api/jobs/schedule.ts';
 import type { CronJob, Job } from '../../../../src/api/types/batch.ts';
 import { cronJobs, jobs } from '../../../../src/client/resources.ts';
@@ -70,7 +70,8 @@ function checkCreation(
   if (Number.isFinite(scheduledMillis) && !view.mayBeAfter(scheduledMillis))
     return `is not due before ${time}`;
   const lastTime = cronJob.status?.lastScheduleTime;
-  if (scheduledMillis <= (parseTime(lastTime ?? '') ?? 0))
+  const lastMillis = parseTime(lastTime ?? '') ?? 0;
+  if (scheduledMillis <= lastMillis && !view.mayDistrust(lastMillis))
     return `has already run the schedule of ${lastTime}`;
   const twin = state
     .list(jobs)
@@ -120,7 +121,12 @@ function scheduledTimeOf({ metadata }: Job): string {
 export function checkScheduledTime({ object: job, request, view }: Write<Job>): Problem {
   const millis = Date.parse(scheduledTimeOf(job));
   const isDue = (cronJob: CronJob): boolean => {
-    const runs = runsOf(cronJob, millis - 1, Math.max(millis, request.sentAtWallMillis));
+    const { status, metadata } = cronJob;
+    const isDistrusted = view.mayDistrust(Date.parse(status?.lastScheduleTime ?? metadata.creationTimestamp));
+    // Intervals then count from the moment at which the author saw that time, which is not known.
+    if (isDistrusted && cronJob.spec.schedule.startsWith('@every')) return true;
+    const since = isDistrusted ? { ...cronJob, status: { lastScheduleTime: formatTime(0) } } : cronJob;
+    const runs = runsOf(since, millis - 1, Math.max(millis, request.sentAtWallMillis));
     const deadline = millis + 1000 * (cronJob.spec.startingDeadlineSeconds ?? Infinity);
     return runs[0] === millis && view.mayBeBefore(Math.min(deadline, runs[1] ?? Infinity));
   };
@@ -135,9 +141,8 @@ export function checkLastRuns({ object, previous, view }: Write<CronJob>): Probl
     const name = `${object.metadata.name}-${Math.floor(Date.parse(time) / 60_000)}`;
     const hasTime = (job: Job) =>
       one === 'lastScheduleTime' ? job.metadata.name === name : job.status?.completionTime === time;
-    return (
-      time < before || (time > before && !view.tracks(jobs).some((track) => hasTime(track.at(-1)!.object)))
-    );
+    if (time < before && (one === 'lastSuccessfulTime' || !view.mayDistrust(Date.parse(before)))) return true;
+    return time !== before && !view.tracks(jobs).some((track) => hasTime(track.at(-1)!.object));
   });
   return field && `reported a wrong ${field} for ${objectLabel(object)}`;
 }

@@ -184,7 +184,7 @@ export function checkBackoff({
   const dueMillis = isPerIndex
     ? Math.min(...ends) + backoffMillis(failureCountOf(pod))
     : Math.max(...ends) + backoffMillis(ends.length);
-  return ends.length === 0 || view.mayBeAfter(dueMillis)
+  return ends.length === 0 || view.mayBeAfter(dueMillis) || view.mayDistrust(Math.max(...ends))
     ? undefined
     : `must back off until ${formatTime(dueMillis)}`;
 }

@@ -127,7 +127,8 @@ function checkFailure(
     }
     case 'DeadlineExceeded': {
       const deadline = deadlineOf(job);
-      if (deadline < Infinity && view.mayBeAfter(deadline)) return undefined;
+      const isDistrusted = view.mayDistrust(Date.parse(job.status?.startTime ?? ''));
+      if (deadline < Infinity && (isDistrusted || view.mayBeAfter(deadline))) return undefined;
       return 'has exceeded activeDeadlineSeconds, but has not been active for that long';
     }
     case 'PodFailurePolicy':
