@@ -264,7 +264,7 @@ describe(
     it('removes the container logs on uninstall', async () => {
       await cluster.processOf(h1).stop();
       writeFileSync(h1.pathOf('/var/log/containers/foreign.log'), '');
-      expect(await cluster.run(h1, 'uninstall', '--yes')).toMatchObject({ code: 0 });
+      expect(await cluster.run(h1, 'uninstall', '--yes', '--force')).toMatchObject({ code: 0 });
       const left = ['pods', 'containers'].flatMap((name) => readdirSync(h1.pathOf(`/var/log/${name}`)));
       expect(left).toEqual(['foreign.log']);
     });
