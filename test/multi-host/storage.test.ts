@@ -211,7 +211,7 @@ describe(
       await sql("INSERT INTO steps VALUES ('reboot')");
       await h3.crash();
       await Promise.all([h2, h3].map((host) => host.boot().then(() => startNode(host))));
-      await kubectl('taint', 'node', 'h2', 'node.kubernetes.io/out-of-service-');
+      await poll(() => get('node/h2', '{.spec.taints}')).not.toContain('out-of-service');
       await poll(readRows).toBe('first cut reboot');
       expect(await get('pod/postgres-0', '{.metadata.uid}')).toBe(uid);
       expect(await mountsOn(h3)).toMatch(allMounts);

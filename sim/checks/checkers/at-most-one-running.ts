@@ -2,9 +2,10 @@ import { isPodTerminal } from '../../../src/api/pods/state.ts';
 import type { Pod } from '../../../src/api/types/pod.ts';
 import { nodes, pods } from '../../../src/client/resources.ts';
 import type { ApiRequest } from '../../cluster/api-request.ts';
-import { isKind, type ContainerProcess } from '../../cluster/cluster-state.ts';
+import { isKind, type ClusterState, type ContainerProcess } from '../../cluster/cluster-state.ts';
 import type { Checker, FactType, Observation, Violation } from '../../cluster/observations.ts';
 import { isFromUser } from './control-plane-users.ts';
+import { isDeclaredReplaceable } from './workloads/replaceable-pods.ts';
 
 interface Running {
   readonly actual: ContainerProcess;
@@ -19,7 +20,7 @@ const releasedMax = 10_000;
  * the hosts' actual processes, not what kubelets or the API report.
  *
  * Kubernetes gives up this guarantee for a pod that a user force-deletes, that has a grace period of zero, or whose
- * Node was deleted or marked out of service. A controller that force-deletes any other pod violates it.
+ * Node was deleted or marked out of service. A StatefulSet can give it up too. A controller that force-deletes any other pod violates it.
  */
 export class AtMostOneRunning implements Checker {
   readonly name = 'at-most-one-running';
@@ -32,8 +33,8 @@ export class AtMostOneRunning implements Checker {
   /** The nodes that have been deleted or marked out of service. */
   readonly #abandonedNodes = new Set<string>();
 
-  observe(observation: Observation): Violation | undefined {
-    if (observation.type === 'object-changed') this.#objectChanged(observation);
+  observe(observation: Observation, state: ClusterState): Violation | undefined {
+    if (observation.type === 'object-changed') this.#objectChanged(observation, state);
     if (observation.type !== 'container-changed' || observation.change === 'readiness') return undefined;
     const { process: actual, change, atMillis } = observation;
     const name = `${actual.namespace}/${actual.pod}`;
@@ -64,7 +65,10 @@ export class AtMostOneRunning implements Checker {
     };
   }
 
-  #objectChanged({ object, change, request }: Observation & { type: 'object-changed' }): void {
+  #objectChanged(
+    { object, change, request }: Observation & { type: 'object-changed' },
+    state: ClusterState,
+  ): void {
     if (isKind(object, nodes)) {
       const isOutOfService = object.spec.taints?.some(
         ({ key }) => key === 'node.kubernetes.io/out-of-service',
@@ -74,7 +78,8 @@ export class AtMostOneRunning implements Checker {
       isKind(object, pods) &&
       (change === 'DELETED' || object.metadata.deletionTimestamp !== undefined)
     ) {
-      if (this.#losesGuarantee(object, request)) this.#released.add(object.metadata.uid);
+      if (this.#losesGuarantee(object, request) || isDeclaredReplaceable(object, state))
+        this.#released.add(object.metadata.uid);
       if (this.#released.size > releasedMax) this.#released.delete(this.#released.values().next().value!);
     }
   }

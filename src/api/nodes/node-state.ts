@@ -5,9 +5,19 @@ export function isNodeReady({ status }: Node): boolean {
   return status?.conditions?.find(({ type }) => type === 'Ready')?.status === 'True';
 }
 
-export const outOfServiceKey = 'node.kubernetes.io/out-of-service';
+/** Reports whether the kubelet is silent. One that reports False still stops its pods and unmounts their volumes. */
+export function isNodeLost({ status }: Node): boolean {
+  return status?.conditions?.find(({ type }) => type === 'Ready')?.status === 'Unknown';
+}
 
-/** Reports whether an administrator has confirmed that the node is shut down. */
+export const outOfServiceKey = 'node.kubernetes.io/out-of-service';
+export const outOfServiceTaint = {
+  key: outOfServiceKey,
+  value: 'nodeshutdown',
+  effect: 'NoExecute',
+} as const;
+
+/** Reports whether an administrator or a fence command has confirmed that the node is shut down. */
 export function isOutOfService(node: Node): boolean {
   return (node.spec.taints ?? []).some(({ key }) => key === outOfServiceKey);
 }

@@ -5,6 +5,7 @@ import { admission } from './groups/admission.ts';
 import { apiAccess } from './groups/api-access.ts';
 import { apiServer } from './groups/api-server.ts';
 import { clusterNetwork } from './groups/cluster-network.ts';
+import { fencing } from './groups/fencing.ts';
 import { scheduling } from './groups/scheduling.ts';
 import { serverIdentity } from './groups/server-identity.ts';
 import { snapshots } from './groups/snapshots.ts';
@@ -28,6 +29,7 @@ const controlPlaneGroups = [
 export const serverTable = new SettingTable([
   serverIdentity,
   ...controlPlaneGroups,
+  fencing,
   ...commonGroups,
   ...nodeGroups,
 ]);

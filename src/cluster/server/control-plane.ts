@@ -23,6 +23,7 @@ import { Scheduler, type SchedulerOptions } from '../../scheduler/scheduler.ts';
 import { ClockVote } from '../clocks/clock-vote.ts';
 import type { EncryptionAdapters } from '../encryption/cluster-keys.ts';
 import { openSecretsEncryption, type SecretsEncryption } from '../encryption/secrets-encryption.ts';
+import { Fencer, type Fence } from '../fencing/fencer.ts';
 import { withHttp2 } from '../http2.ts';
 import { joinService, type JoinServiceAdapters } from '../join/join-service.ts';
 import { promoteLearner } from '../join/learner-promotion.ts';
@@ -122,6 +123,8 @@ export interface ControlPlaneAdapters
   readonly hasKubernetesEviction?: boolean;
   /** Whether the server reacts to silent hosts within seconds. Defaults to false, as in Kubernetes. */
   readonly suspectsHosts?: boolean;
+  /** Powers off a lost host. It needs `suspectsHosts`. */
+  readonly fence?: Fence | undefined;
   /** Whether a cluster that this server creates starts extra pods without the setting. Defaults to false. */
   readonly defaultsToExtraPods?: boolean;
   /** Admits the image `host` only in privileged namespaces. Defaults to false, for clusters without real hosts. */
@@ -215,16 +218,8 @@ export async function runControlPlane(
     void encryption.failed.then(requestStop);
     void runContained(platform, 'key-rotation', encryption.run, stop.signal);
   }
-  if (monitor !== undefined)
-    void runContained(platform, 'host-monitor', (each) => monitor.run(apiServer, each), stop.signal);
-  const clockVote = monitor && new ClockVote(platform);
-  if (clockVote !== undefined)
-    void runContained(
-      platform,
-      'clock-vote',
-      (each) => clockVote.run(apiServer.cachedObjects, each),
-      stop.signal,
-    );
+  const clockVote =
+    monitor && watchHosts(platform, server, { monitor, apiServer, fence: adapters.fence }, stop.signal);
   adapters.onListening?.();
   platform.logger.info('ready to serve client requests', { port: settings.apiListen.port });
 
@@ -246,6 +241,24 @@ export async function runControlPlane(
   }
   await apiServer.stop();
   await closeStore(server, failure);
+}
+
+/** Starts the reactions to other hosts that Kubernetes does not have. */
+function watchHosts(
+  platform: Platform,
+  { settings, store }: Server,
+  parts: { readonly monitor: HostMonitor; readonly apiServer: ApiServer; readonly fence: Fence | undefined },
+  signal: AbortSignal,
+): ClockVote {
+  const { monitor, apiServer, fence } = parts;
+  const objects = apiServer.cachedObjects;
+  const client = clientOf(platform, settings, monitorTimeoutMillis);
+  const fencer = new Fencer(platform, { settings, membership: store.administration, client, objects, fence });
+  const clockVote = new ClockVote(platform);
+  void runContained(platform, 'host-monitor', (each) => monitor.run(apiServer, each), signal);
+  void runContained(platform, 'fencing', (each) => fencer.run(each), signal);
+  void runContained(platform, 'clock-vote', (each) => clockVote.run(objects, each), signal);
+  return clockVote;
 }
 
 /** Stops the store, or terminates it after a failure. @throws UserError with `failure`, if there is one */

@@ -59,7 +59,7 @@ export function isTerminatingOnUnreachableNode(pod: Pod, nodes: ReadonlyMap<stri
   return taints.some(({ key, effect }) => key === unreachableTaint && effect === 'NoExecute');
 }
 
-/** Reports whether an operator has marked the node as shut down (KEP-2268). */
-function isShutDown(node: Node | undefined): boolean {
+/** Reports whether the node is marked as shut down (KEP-2268). */
+export function isShutDown(node: Node | undefined): boolean {
   return node !== undefined && !isNodeReady(node) && isOutOfService(node);
 }

@@ -6,6 +6,7 @@ import { nodes as nodeResource, pods as podResource } from '../../client/resourc
 import type { Controller, ControllerContext } from '../controller.ts';
 import { disruptPod } from '../pod-disruption.ts';
 import { isTerminatingOnUnreachableNode, podsToCollect } from './pod-collection.ts';
+import { ReleasedPods } from './released-pods.ts';
 import { forEachParallel, reportFailure } from '../reconcile-loop.ts';
 
 const nodeGone = { reason: 'DeletionByPodGC', message: 'PodGC: node no longer exists' };
@@ -17,8 +18,7 @@ export const podGarbageCollector: Controller = {
   start(context) {
     const collector = new PodCollector(context);
     return async (signal) => {
-      const { platform, timing } = context;
-      while (await platform.clock.sleep(timing.podCollectPeriodMillis, signal)) {
+      while (await collector.waitForPass(signal)) {
         try {
           await collector.collect();
         } catch (error) {
@@ -37,11 +37,22 @@ class PodCollector {
   #missingSince = new Map<string, number>();
   /** When each pod was first observed stranded, by uid. */
   #strandedSince = new Map<string, number>();
+  /** Undefined if the collector acts as that of Kubernetes. */
+  readonly #released: ReleasedPods | undefined;
 
   constructor(context: ControllerContext) {
     this.#context = context;
     this.#nodeLister = context.informers.get(nodeResource).lister;
     this.#podLister = context.informers.get(podResource).lister;
+    this.#released = context.findMovablePods && new ReleasedPods(context);
+  }
+
+  /** Returns false once `signal` has aborted. */
+  async waitForPass(signal: AbortSignal): Promise<boolean> {
+    const { platform, timing } = this.#context;
+    await (this.#released?.wakeup.wait(timing.podCollectPeriodMillis, signal) ??
+      platform.clock.sleep(timing.podCollectPeriodMillis, signal));
+    return !signal.aborted;
   }
 
   async collect(): Promise<void> {
@@ -53,16 +64,20 @@ class PodCollector {
       nodeName === undefined || nodes.has(nodeName) ? [] : [nodeName],
     );
     this.#missingSince = trackFirstSeen(absent, this.#missingSince, nowMillis);
-    const stranded = pods
-      .filter((pod) => isTerminatingOnUnreachableNode(pod, nodes))
-      .map(({ metadata }) => metadata.uid);
-    this.#strandedSince = trackFirstSeen(stranded, this.#strandedSince, nowMillis);
+    const stranded = pods.filter((pod) => isTerminatingOnUnreachableNode(pod, nodes));
+    this.#strandedSince = trackFirstSeen(
+      stranded.map(({ metadata }) => metadata.uid),
+      this.#strandedSince,
+      nowMillis,
+    );
     const missingNodes = new Set<string>();
     for (const name of olderThan(this.#missingSince, nowMillis - timing.missingNodeQuarantineMillis)) {
       if (await this.#isGone(name)) missingNodes.add(name);
     }
     const forceDeleteMillis = timing.forceDeleteUnreachableAfterMillis ?? Infinity;
     const forceDeletable = new Set(olderThan(this.#strandedSince, nowMillis - forceDeleteMillis));
+    for (const pod of stranded)
+      if (this.#released?.isReplaceable(pod) === true) forceDeletable.add(pod.metadata.uid);
     await forEachParallel(
       podsToCollect({ pods, nodes, missingNodes, forceDeletable }),
       async ({ pod, reason }) => {

@@ -8,13 +8,16 @@ import type { Volume } from '../../api/types/volumes.ts';
 /** The volume types of which each pod has its own instance. */
 const ownVolumes = ['configMap', 'downwardAPI', 'emptyDir', 'ephemeral', 'image', 'projected', 'secret'];
 
-export interface VolumeRules {
+export interface VolumeSources {
+  readonly claimOf: (name: string) => PersistentVolumeClaim | undefined;
+  readonly volumeOf: (name: string) => PersistentVolume | undefined;
+}
+
+export interface VolumeRules extends VolumeSources {
   /** Whether the workload runs several pods anyway, so that its program must tolerate other writers. */
   readonly hasSeveralPods: boolean;
   /** Whether the user accepts another writer, and another node's directory. */
   readonly acceptsRisks: boolean;
-  readonly claimOf: (name: string) => PersistentVolumeClaim | undefined;
-  readonly volumeOf: (name: string) => PersistentVolume | undefined;
 }
 
 /** What a copy of the pod would find in a volume. */
@@ -29,7 +32,13 @@ export function allowsExtraPod(spec: PodSpec, rules: VolumeRules): boolean {
   });
 }
 
-function accessTo(volume: Volume, { claimOf, volumeOf }: VolumeRules): Access {
+export function hasExclusiveVolume(spec: PodSpec, sources: VolumeSources): boolean {
+  return ((spec.volumes ?? []) as readonly Volume[]).some(
+    (volume) => accessTo(volume, sources) === 'exclusive',
+  );
+}
+
+function accessTo(volume: Volume, { claimOf, volumeOf }: VolumeSources): Access {
   if (ownVolumes.some((type) => type in volume)) return 'harmless';
   if (volume.hostPath !== undefined) return 'other-directory';
   const inline = volume.nfs ?? volume.csi;

@@ -3,7 +3,7 @@
 import { resolve } from 'node:path';
 
 import { ApiError, isApiError } from '../../api/meta/status.ts';
-import { isNodeReady, isNodeSuspect } from '../../api/nodes/node-state.ts';
+import { isNodeLost, isNodeReady, isNodeSuspect } from '../../api/nodes/node-state.ts';
 import { nodePathOf } from '../../api/storage/binding.ts';
 import { unusedK3sObject } from '../../api/support/k3s-objects.ts';
 import type { Lease } from '../../api/types/coordination.ts';
@@ -20,7 +20,7 @@ import * as resources from '../../client/resources.ts';
 import { notRunningReason } from '../../console/pod-states.ts';
 import { NetworkError } from '../../platform/errors.ts';
 import { printable, type Finding } from './finding.ts';
-import { findLostHostProblems, isNodeLost } from './lost-hosts.ts';
+import { findLostHostProblems } from './lost-hosts.ts';
 import { ObjectProblems, type ClusterObjects } from './object-problems.ts';
 
 const concurrentRequestsMax = 16;

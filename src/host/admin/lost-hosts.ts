@@ -1,9 +1,12 @@
-/**
- * Describes what a lost host keeps from moving, and how to release it. Only the operator can know that the host is off,
- * so drydock never releases anything itself.
- */
+/** Describes what a lost host keeps from moving, and how to release it. */
 
-import { isNodeReady, isNodeSuspect, isOutOfService, outOfServiceKey } from '../../api/nodes/node-state.ts';
+import {
+  isNodeLost,
+  isNodeReady,
+  isNodeSuspect,
+  isOutOfService,
+  outOfServiceTaint as taint,
+} from '../../api/nodes/node-state.ts';
 import { isTolerated } from '../../api/nodes/toleration.ts';
 import { isPodReady, isPodTerminal, isPodTerminating } from '../../api/pods/state.ts';
 import { allowsManyNodes, claimsOf, isAccessibleFrom } from '../../api/storage/binding.ts';
@@ -17,7 +20,6 @@ import type { Finding } from './finding.ts';
 import { describeLostOperators, type OperatorObjects } from './lost-operators.ts';
 
 export const lostHost = 'lost host';
-const taint = { key: outOfServiceKey, value: 'nodeshutdown', effect: 'NoExecute' } as const;
 
 interface Cluster extends OperatorObjects {
   readonly nodes: readonly Node[];
@@ -37,11 +39,6 @@ export function findLostHostProblems(cluster: Cluster): readonly Finding[] {
     const subject = { what: lostHost, host: node.metadata.name, verdict: 'lacking' } as const;
     return problems.map((problem) => ({ ...subject, ...problem }));
   });
-}
-
-/** A kubelet that reports False still stops its pods and unmounts their volumes. */
-export function isNodeLost({ status }: Node): boolean {
-  return status?.conditions?.find(({ type }) => type === 'Ready')?.status === 'Unknown';
 }
 
 function operatorProblems({ metadata }: Node, cluster: Cluster): readonly Problem[] {
@@ -128,13 +125,15 @@ function releaseText({ metadata: { name }, spec }: Node, held: readonly Pod[]): 
 
 function* taintProblems(node: Node): Generator<Problem> {
   if (!isOutOfService(node)) return;
-  const remove = `run \`kubectl taint node ${node.metadata.name} ${taint.key}-\``;
   yield isNodeReady(node)
     ? {
         found: 'it is Ready, but still marked out of service, which keeps pods away',
-        remedy: `if it has not booted since it was marked, reboot it to clear its old mounts; then ${remove}`,
+        remedy: `reboot it to clear its old mounts, which ends the mark; if it has booted since it was marked, run \`kubectl taint node ${node.metadata.name} ${taint.key}-\``,
       }
-    : { found: 'it is marked out of service', remedy: `when it has booted and is Ready again, ${remove}` };
+    : {
+        found: 'it is marked out of service',
+        remedy: 'boot it; the mark ends when it has booted and is Ready',
+      };
 }
 
 /** A finished pod holds nothing, unless a StatefulSet needs its name for the replacement. */

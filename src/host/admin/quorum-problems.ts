@@ -1,11 +1,11 @@
 /** What `drydock status` reports about the store's quorum, and which consequences of a loss it omits. */
 
+import { isNodeLost } from '../../api/nodes/node-state.ts';
 import type { StoreMember } from '../../api/meta/store-members.ts';
 import type { Node } from '../../api/types/node.ts';
 import { listOf } from '../../base/text.ts';
 import { retriedRemedy } from '../../platform/lasting-errors.ts';
 import type { Finding } from './finding.ts';
-import { isNodeLost } from './lost-hosts.ts';
 
 /** Reports that a cluster which was built to tolerate a loss no longer does. */
 export function lastSpareProblems(servers: readonly StoreMember[]): readonly Finding[] {

@@ -8,6 +8,7 @@ import {
   type ConfiguredApiServer,
   type ControlPlaneAdapters,
 } from '../../cluster/server/control-plane.ts';
+import { runTool } from '../../kubelet/volumes/host-tools.ts';
 import { DiskError } from '../../platform/errors.ts';
 import { osCiphers } from '../../platform/os/crypto/ciphers.ts';
 import { gzipIfLarge } from '../../platform/os/http/gzip.ts';
@@ -32,6 +33,8 @@ const decisionLogMegabytesMax = 16;
  * spares them a backoff.
  */
 const bootstrapMillisMax = 3000;
+/** A fence command that takes longer is killed, and counts as failed. */
+const fenceMillisMax = 60_000;
 
 interface ControlPlaneHost extends Pick<
   ControlPlaneAdapters,
@@ -51,6 +54,7 @@ interface ControlPlaneHost extends Pick<
   readonly apiServer: ConfiguredApiServer | undefined;
   /** The cluster CA. Undefined on a server without its key. */
   readonly clusterCa: ClusterCa | undefined;
+  readonly fenceCommand: string | undefined;
   readonly purgeStore: () => Promise<void>;
   readonly onListening: () => void;
 }
@@ -83,6 +87,7 @@ export function prepareControlPlane(host: ControlPlaneHost): {
     virtualIpHosts: host.virtualIpHosts,
     disablesLocalStorage: host.disablesLocalStorage ?? false,
     suspectsHosts: true,
+    fence: fenceOf(host),
     defaultsToExtraPods: true,
     restrictsHostImage: !isLocal,
     rootCa: readPkiFile(tlsFiles.ca),
@@ -119,6 +124,14 @@ export function prepareControlPlane(host: ControlPlaneHost): {
     },
   };
   return { run: runControlPlane, adapters };
+}
+
+function fenceOf({ platform, config, fenceCommand }: ControlPlaneHost): ControlPlaneAdapters['fence'] {
+  if (fenceCommand === undefined) return undefined;
+  if (config.copyOf === undefined)
+    return (node, signal) => runTool(platform, [fenceCommand, node], { millisMax: fenceMillisMax, signal });
+  platform.logger.info('ignoring --fence-command, because the nodes of a copy belong to its original');
+  return undefined;
 }
 
 /** The file also records that this member has served, which guards against a lost WAL. Its first write must succeed. */

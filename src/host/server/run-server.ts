@@ -69,6 +69,7 @@ export interface ServerStartOptions extends ApiAccessOptions {
   readonly disablesServiceLb: boolean;
   readonly disablesLocalStorage: boolean;
   readonly disablesMetricsApi: boolean;
+  readonly fenceCommand?: string | undefined;
   readonly handover: Handover;
   /** Set on the first start of a new cluster. Prints the instructions for joining it. */
   readonly printInstructions: ((text: string) => void) | undefined;
@@ -294,6 +295,7 @@ async function prepareServer(
         virtualIpHosts: access && (() => access.virtualIps(platform).describeHosts()),
         disablesServiceLb: options.disablesServiceLb,
         disablesLocalStorage: options.disablesLocalStorage,
+        fenceCommand: options.fenceCommand,
         rootKeys,
         ...credentials,
       });

@@ -59,6 +59,7 @@ const cases: Readonly<Record<string, { seeds: readonly number[]; reaches: readon
   'unreachable-nodes.yaml': { seeds: [1], reaches: ['packet-cut', 'crash-silent'] },
   'volumes-crash.yaml': { seeds: [1], reaches: ['crash-at-point', 'pause', 'packet-cut'] },
   'watch-time-travel.yaml': { seeds: [1], reaches: ['snapshot-installed', 'watch-resumed'] },
+  'wrong-clock.yaml': { seeds: [1], reaches: ['clock-jump'] },
   'zombie-leader.yaml': {
     seeds: [7],
     reaches: ['pause', 'clock-jump', 'leader-stepped-down', 'log-tail-replaced'],

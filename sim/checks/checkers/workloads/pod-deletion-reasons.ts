@@ -10,6 +10,7 @@ import { cacheNameOf } from '../../../cluster/api-request.ts';
 import { managedTaints } from '../cluster/node-rules.ts';
 import { leastEvictionDelayMillis, toleratedMillis } from './eviction-delay.ts';
 import { isTerminating } from './objects.ts';
+import { isDeclaredReplaceable } from './replaceable-pods.ts';
 import { unlessAny, type Problem, type Write } from './workload-checker.ts';
 
 /** kube-controller-manager's --terminated-pod-gc-threshold. */
@@ -54,7 +55,9 @@ export function checkPodCollection(write: Write<Pod>): Problem {
     if (hasWaited(write, sinceMillis, timing?.missingNodeQuarantineMillis ?? 0)) return undefined;
   }
   const deleted = state.history.track(pod.metadata.uid)!.find(({ object }) => isTerminating(object));
-  const isStranded = (node?: Node) => hasWaited(write, deleted?.atMillis ?? 0, strandedMillis(node, timing));
+  const isStranded = (node?: Node) =>
+    (isUnreachable(node) && isDeclaredReplaceable(pod, state)) ||
+    hasWaited(write, deleted?.atMillis ?? 0, strandedMillis(node, timing));
   if (!isDeletion && view.named(nodes, undefined, nodeName).some(isStranded)) return undefined;
   return `its node ${nodeName} exists or was only just deleted, and ${isDeletion ? 'the pod was not being deleted' : 'is not out of service'}`;
 }
@@ -62,8 +65,11 @@ export function checkPodCollection(write: Write<Pod>): Problem {
 /** Returns how long a terminating pod waits for the node's kubelet. */
 export function strandedMillis(node: Node | undefined, timing: ControllerTiming | undefined): number {
   if (node !== undefined && isOutOfService(node) && !isNodeReady(node)) return 0;
-  const isUnreachable = node && managedTaints(node).includes('node.kubernetes.io/unreachable:NoExecute');
-  return (isUnreachable ? timing?.forceDeleteUnreachableAfterMillis : undefined) ?? Infinity;
+  return (isUnreachable(node) ? timing?.forceDeleteUnreachableAfterMillis : undefined) ?? Infinity;
+}
+
+function isUnreachable(node: Node | undefined): boolean {
+  return node !== undefined && managedTaints(node).includes('node.kubernetes.io/unreachable:NoExecute');
 }
 
 /** Reports whether the author's clock can have measured this wait. */
