@@ -80,11 +80,12 @@ groups:
         expr: >-
           etcd_mvcc_db_total_size_in_use_in_bytes{job="etcd"}
           / etcd_server_quota_backend_bytes{job="etcd"} > 0.8
+          or drydock_store_quota_used_ratio > 0.8
         for: 10m
         labels: { severity: critical }
         annotations:
           summary: The store on {{ $labels.instance }} uses {{ $value | humanizePercentage }} of its quota.
-          description: The store rejects writes at its quota. Find the largest resources in apiserver_resource_objects, and delete objects.
+          description: The store rejects writes at its quota. Find the largest resources in apiserver_resource_objects or with drydock status, and delete objects.
 
       - alert: DrydockStoreFull
         expr: drydock_store_nospace_alarm == 1

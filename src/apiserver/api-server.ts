@@ -316,6 +316,7 @@ export class ApiServer {
         this.#registries
           .all()
           .flatMap(({ resource, cache }) => (cache.ready ? [[resource, cache.size] as const] : [])),
+      quotaShare: this.#options.quota && (() => this.#registries.quota!.share),
       unreadBytes: () => responses.bytes,
       apiServices: () => this.#aggregator.availability(),
     });

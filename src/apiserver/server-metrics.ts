@@ -20,6 +20,8 @@ interface Sources {
   /** Returns the name of each APIService that has an extension server, and whether that is available. */
   readonly apiServices: () => Iterable<readonly [name: string, isAvailable: boolean]>;
   readonly unreadBytes: () => number;
+  /** Undefined on a server without a quota for objects. */
+  readonly quotaShare?: (() => number) | undefined;
 }
 
 /** The API server's own metrics, under kube-apiserver's names. */
@@ -34,7 +36,7 @@ export class ServerMetrics {
 
   constructor(
     { clock, containment }: Platform,
-    { version, isServed, counts: all, apiServices, unreadBytes }: Sources,
+    { version, isServed, counts: all, apiServices, unreadBytes, quotaShare }: Sources,
   ) {
     // Every version of a resource reports the same objects.
     const counts = () =>
@@ -67,6 +69,8 @@ export class ServerMetrics {
       'Memory held for responses and watch events that clients have not read.',
       unreadBytes,
     );
+    if (quotaShare !== undefined)
+      metrics.gauge('drydock_store_quota_used_ratio', 'Part of the quota that the objects use.', quotaShare);
     metrics.labelled(
       'apiserver_resource_objects',
       'Number of stored objects.',

@@ -95,14 +95,12 @@ describe('the kubeconfig', { ...requires('test-hosts', 'kubectl'), timeout: 600_
     expect(await holders([holder])).toEqual([]);
     await eventually(() => succeed(write('--request-timeout=5s')));
 
-    // A full store rejects the renewals of the lease.
-    await start(holder, '--virtual-ip', virtualIp, '--etcd-quota-backend-bytes', '20000000');
+    // A store that is far above its quota rejects the renewals of the lease.
     writeFileSync(client.pathOf('/var/lib/large'), randomBytes(1_000_000));
-    let count = 0;
-    await eventually(async () => {
-      const create = ['create', 'configmap', `large-${count++}`, '--from-file=/var/lib/large'];
-      expect((await kubectl('--context', holder.name, ...create)).stderr).toContain('space exceeded');
-    });
+    for (let count = 0; count < 20; count++)
+      await succeed(kubectl('create', 'configmap', `large-${count}`, '--from-file=/var/lib/large'));
+    await start(holder, '--virtual-ip', virtualIp, '--etcd-quota-backend-bytes', '20000000');
+    await eventually(async () => expect((await write()).stderr).toContain('space exceeded'));
     const logs = () => servers.map((host) => processes.get(host).output).join('');
     // The holder keeps the address, and the store's leader replaces it without the lease.
     const last = await soleHolder();

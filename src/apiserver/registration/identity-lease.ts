@@ -2,15 +2,20 @@ import { sha256 } from '@noble/hashes/sha2.js';
 
 import { isApiError } from '../../api/meta/status.ts';
 import { formatMicroTime } from '../../api/formats/time.ts';
+import type { Lease } from '../../api/types/coordination.ts';
 import type { ApiObject, NewObject } from '../../api/types/meta.ts';
 import { encodeUtf8 } from '../../base/bytes.ts';
 import type { Platform } from '../../platform/platform.ts';
+import { CachedObjects } from '../admission/cached-objects.ts';
 import type { Registries } from '../registry/registries.ts';
 import { uuid } from '../registry/uuid.ts';
 import { ownWrites } from '../requests/write-options.ts';
 
+const leaseResource = { group: 'coordination.k8s.io', version: 'v1', resource: 'leases' };
 const namespace = 'kube-system';
 const durationSeconds = 3_600;
+/** What the objects may use of a server's memory. */
+const memoryAnnotation = 'drydock.dev/object-memory-bytes';
 const digits = 'abcdefghijklmnopqrstuvwxyz234567';
 
 /** Returns the identity of the API server on a host, which is also the name of its Lease. */
@@ -43,7 +48,15 @@ export class IdentityLease {
       leaseDurationSeconds: durationSeconds,
       renewTime: formatMicroTime(this.#platform.clock.wallMillis()),
     };
-    const update = (current: ApiObject | undefined): ApiObject => ({ ...current!, spec }) as ApiObject;
+    const memoryBytes = this.#registries.quota?.options.memoryBytes;
+    const annotated = (metadata: Partial<ApiObject['metadata']>): typeof metadata => {
+      const { [memoryAnnotation]: before, ...others } = metadata.annotations ?? {};
+      if (memoryBytes === undefined)
+        return before === undefined ? metadata : { ...metadata, annotations: others };
+      return { ...metadata, annotations: { ...others, [memoryAnnotation]: `${memoryBytes}` } };
+    };
+    const update = (current: ApiObject | undefined): ApiObject =>
+      ({ ...current!, metadata: annotated(current!.metadata), spec }) as ApiObject;
     try {
       await leases.update(namespace, this.#name, update, ownWrites);
     } catch (error) {
@@ -55,10 +68,24 @@ export class IdentityLease {
       const lease = {
         kind: 'Lease',
         apiVersion: 'coordination.k8s.io/v1',
-        metadata: { name: this.#name, namespace, labels },
+        metadata: annotated({ name: this.#name, namespace, labels }),
         spec,
       } as NewObject<ApiObject>;
       await leases.create(lease, namespace, ownWrites);
     }
+  }
+
+  /** Returns the lowest memory for objects of the other servers. One counts until its Lease expires, so that it can start again. */
+  async findPeerMemoryBytes(): Promise<number> {
+    const leases = await new CachedObjects(this.#registries).list<Lease>(leaseResource, namespace);
+    const oldestMillis = this.#platform.clock.wallMillis() - durationSeconds * 1000;
+    const amounts = leases
+      .filter(
+        ({ metadata, spec }) =>
+          metadata.name !== this.#name && Date.parse(spec.renewTime ?? '') > oldestMillis,
+      )
+      .map(({ metadata }) => Number(metadata.annotations?.[memoryAnnotation]))
+      .filter((bytes) => bytes > 0);
+    return Math.min(...amounts);
   }
 }

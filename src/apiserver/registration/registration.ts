@@ -57,7 +57,10 @@ export async function maintainRegistration(
   const missing = endpoints && options.missing;
   while (!signal.aborted) {
     try {
+      registries.quota?.report();
       await lease.renew();
+      if (registries.quota !== undefined)
+        registries.quota.peerMemoryBytes = await lease.findPeerMemoryBytes();
       await ensureObject(registries, apiService(serviceAddress, advertise.port, serviceNodePort));
       await endpoints?.reconcile();
       platform.lastingErrors?.clear('apiserver', 'registration');

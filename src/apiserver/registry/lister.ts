@@ -168,7 +168,7 @@ async function fillPage(
     for (let bytes = 0; bytes < stepBytesMax.value && !isDone();) {
       const candidate = candidates[next++]!;
       bytes += candidate.byteLength;
-      if (matches?.(candidate.object) ?? true) page.push(candidate);
+      if (matches?.(candidate.outline) ?? true) page.push(candidate);
     }
   };
   while (!isDone()) await runStep(step);

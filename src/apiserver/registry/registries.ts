@@ -27,6 +27,7 @@ import { ValueCodec } from '../storage/stored-value.ts';
 import type { StorageMediaType } from '../storage/stored-value.ts';
 import type { HistoryBudget } from '../watch/event-history.ts';
 import { WatchCache } from '../watch/watch-cache.ts';
+import { ObjectQuota, type QuotaOptions } from '../storage/object-quota.ts';
 import type { RecentWrites } from '../storage/recent-writes.ts';
 
 const serviceCidrs = { group: 'networking.k8s.io', version: 'v1', resource: 'servicecidrs' } as const;
@@ -43,6 +44,8 @@ export interface StorageOptions {
   readonly eventTtlSeconds?: number | undefined;
   /** If set, the watch caches keep the written objects. That saves decoding, but costs memory. */
   readonly recentWrites?: RecentWrites | undefined;
+  /** Without it, only the store's own quota limits the objects. */
+  readonly quota?: QuotaOptions | undefined;
 }
 
 interface RegistriesOptions extends StorageOptions {
@@ -61,6 +64,7 @@ interface RegistriesOptions extends StorageOptions {
  * and the custom resources.
  */
 export class Registries implements RegistryLookup {
+  readonly quota: ObjectQuota | undefined;
   readonly #platform: Platform;
   readonly #options: RegistriesOptions;
   readonly #admission: Admission;
@@ -76,6 +80,7 @@ export class Registries implements RegistryLookup {
   constructor(platform: Platform, options: RegistriesOptions) {
     this.#platform = platform;
     this.#options = options;
+    this.quota = options.quota && new ObjectQuota(platform, options.quota, () => this.#all.values());
     this.#admission = new Admission(
       {
         platform,
@@ -202,15 +207,19 @@ export class Registries implements RegistryLookup {
 
   #registryOf(resource: Resource): Registry {
     const { etcd, nodePorts = defaultNodePorts, storageMediaType = 'application/json' } = this.#options;
+    const { quota } = this;
     const expires = isCore(resource, 'events');
     const storage = new Storage(
       this.#converting(resource, this.#options.measured?.(etcd, resource) ?? etcd),
       resource.storagePrefix,
       new ValueCodec(resource, storageMediaType),
-      expires ? () => this.#eventLease.current() : undefined,
-      resource.isCustom === true ? undefined : this.#options.recentWrites,
+      {
+        lease: expires ? () => this.#eventLease.current() : undefined,
+        recent: resource.isCustom === true ? undefined : this.#options.recentWrites,
+        admit: quota && ((write) => quota.admit({ resource, cache }, write)),
+      },
     );
-    const cache = new WatchCache(
+    const cache: WatchCache = new WatchCache(
       this.#platform,
       this.#converting(resource, etcd),
       storage,

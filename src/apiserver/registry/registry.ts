@@ -281,7 +281,7 @@ export class Registry {
     do {
       page = await this.list({ ...selection, limit, continueToken }, options.runStep);
       for (const object of page.objects) {
-        const { namespace, name } = object.object.metadata;
+        const { namespace, name } = object.outline.metadata;
         listed.push(object);
         try {
           await this.delete(namespace, name, deletion, options);

@@ -4,6 +4,7 @@ import type { ApiObject } from '../../api/types/meta.ts';
 import { concatBytes, encodeUtf8, equalBytes } from '../../base/bytes.ts';
 import { defineLimit } from '../../base/limits.ts';
 import type { Key } from '../../etcd/client/client.ts';
+import { isBulky, usageOf, type Usage } from '../storage/object-usage.ts';
 import { storedJsonOf, withResourceVersion } from '../storage/stored-value.ts';
 import type { ValueCodec } from '../storage/stored-value.ts';
 
@@ -29,11 +30,14 @@ export class EncodedObject {
   /** Whether the watch cache has a later revision. No run is cached on the object then. */
   isSuperseded = false;
   /** Whether forms are retained once they are computed. */
-  #isCaching = true;
+  #isCaching: boolean;
+  /** Whether only the value and the outline are retained, so that the object takes little more than its size. */
+  readonly isBulky: boolean;
   readonly #value: Uint8Array;
   readonly #codec: ValueCodec;
   readonly #written: ApiObject | undefined;
   #object: ApiObject | undefined;
+  #outline: ApiObject | undefined;
   #json: Uint8Array | undefined;
   #message: Uint8Array | undefined;
   #metadataJson: Uint8Array | undefined;
@@ -53,11 +57,17 @@ export class EncodedObject {
     this.#value = value;
     this.#codec = codec;
     this.#written = written;
+    this.isBulky = isBulky(codec.resource, value.length);
+    this.#isCaching = !this.isBulky;
   }
 
   /** The size of the stored value. */
   get byteLength(): number {
     return this.#value.length;
+  }
+
+  get usage(): Usage {
+    return usageOf(this.#codec.resource, this.byteLength);
   }
 
   get object(): ApiObject {
@@ -68,6 +78,14 @@ export class EncodedObject {
         : withResourceVersion(this.#written, this.revision));
     if (this.#isCaching) this.#object = object;
     return object;
+  }
+
+  /** The object with at least its metadata and the fields that selectors can read. */
+  get outline(): ApiObject {
+    if (!this.isBulky) return this.object;
+    if (this.#outline !== undefined) return this.#outline;
+    const { apiVersion, kind, metadata, type } = this.object as ApiObject & { readonly type?: unknown };
+    return (this.#outline = { apiVersion, kind, metadata, ...(kind === 'Secret' && { type }) });
   }
 
   /** The object as a client would parse it. That differs from `object` only by rounding 64-bit integers. */
@@ -101,7 +119,7 @@ export class EncodedObject {
 
   /** The object as PartialObjectMetadata, which is most of its row in a Table. */
   get metadataJson(): Uint8Array {
-    const json = this.#metadataJson ?? encodeUtf8(JSON.stringify(partialMetadata(this.object)));
+    const json = this.#metadataJson ?? encodeUtf8(JSON.stringify(partialMetadata(this.outline)));
     if (this.#isCaching) this.#metadataJson = json;
     return json;
   }
@@ -120,8 +138,9 @@ export class EncodedObject {
 
   /** Drops the cached forms of a superseded object. */
   shrink(): void {
-    this.#isCaching = this.byteLength <= recachedBytesMax.value;
+    this.#isCaching &&= this.byteLength <= recachedBytesMax.value;
     this.#object = undefined;
+    this.#outline = undefined;
     this.#json = undefined;
     this.#message = undefined;
     this.#metadataJson = undefined;

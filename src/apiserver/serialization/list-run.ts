@@ -69,7 +69,7 @@ export function* itemsInRuns(
     let run = first[cacheField];
     if (run === undefined || !isStillConsecutive(run, objects, from)) {
       run = makeRun(objects, from, cacheField, encode);
-      if (!first.isSuperseded) first[cacheField] = run;
+      if (!first.isSuperseded && !first.isBulky) first[cacheField] = run;
       if (slice.isFullAfter(run.objects.length, run.bytes.length)) yield;
     }
     pieces.push(run.bytes);
@@ -99,6 +99,7 @@ function makeRun(
   let to = from;
   for (let length = 0; to < end && length < runBytesMax.value; to++) {
     if (to > from && objects[to]![cacheField] !== undefined) break;
+    if (objects[to]!.isBulky !== objects[from]!.isBulky) break;
     for (const piece of encode(objects[to]!)) {
       pieces.push(piece);
       length += piece.length;

@@ -9,7 +9,7 @@ import type { Sliced } from '../../base/sliced.ts';
 import type { SeenEvent } from '../watch/cache-event.ts';
 import type { EncodedObject } from './encoded-object.ts';
 import { json, tablePieces } from './json.ts';
-import { decodeAll } from './list-run.ts';
+import { mapInSlices, decodeAll } from './list-run.ts';
 import type { Representation } from './negotiation.ts';
 import type { ListHead, Serializer } from './serializer.ts';
 import { sharedPresentation } from './shared-presentation.ts';
@@ -89,16 +89,18 @@ function metadataOnly(serializer: Serializer, apiVersion: MetaVersion): Presenta
   const partial = (object: ApiObject): JsonMap => partialMetadata(object, apiVersion);
   return {
     serializer,
-    object: ({ object }) => serializer.encode(partial(object)),
+    object: ({ outline }) => serializer.encode(partial(outline)),
     value: (object) => serializer.encode(partial(object)),
     *list(objects, metadata) {
       const head = { kind: metadataListKind, apiVersion, metadata };
       // The protobuf fields of the beta list are not numbered as those of other lists.
       if (serializer.encodeMappedList !== undefined && apiVersion === 'meta.k8s.io/v1')
         return yield* serializer.encodeMappedList(head, objects, partial);
-      return [serializer.encode({ ...head, items: (yield* decodeAll(objects)).map(partial) })];
+      return [
+        serializer.encode({ ...head, items: yield* mapInSlices(objects, ({ outline }) => partial(outline)) }),
+      ];
     },
-    event: ({ type, object }) => frameOf(serializer, type, partial(object.object)),
+    event: ({ type, object }) => frameOf(serializer, type, partial(object.outline)),
     bookmark: (object) => frameOf(serializer, 'BOOKMARK', partial(object)),
   };
 }

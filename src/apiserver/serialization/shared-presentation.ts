@@ -16,7 +16,7 @@ export function sharedPresentation(
   partialVersion?: MetaVersion,
 ) {
   const valueOf = (stored: EncodedObject): object =>
-    partialVersion === undefined ? stored.clientObject : partialMetadata(stored.object, partialVersion);
+    partialVersion === undefined ? stored.clientObject : partialMetadata(stored.outline, partialVersion);
   return {
     object: (object: EncodedObject) => new JsonValues([valueOf(object)], object.byteLength),
     event: ({ type, object }: SeenEvent) =>

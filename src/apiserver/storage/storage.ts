@@ -14,6 +14,7 @@ import type { ValueCodec } from './stored-value.ts';
 import type { Claims, Change, Parent } from './claims.ts';
 import { runAtOnce } from '../../platform/step-pacer.ts';
 import type { StepRunner } from '../../platform/step-pacer.ts';
+import type { Write } from './object-quota.ts';
 import type { RecentWrites } from './recent-writes.ts';
 
 /** The number of attempts at a read-modify-write before the client gets a conflict. */
@@ -88,6 +89,14 @@ export interface ReadValue extends KeyValue {
 /** The part of the etcd client that object storage uses. */
 export type ObjectStore = Pick<EtcdClient, 'range' | 'txn' | 'watch'>;
 
+interface StorageParts {
+  /** For objects that expire, returns the etcd lease to attach their keys to. */
+  readonly lease: (() => Promise<LeaseId>) | undefined;
+  readonly recent: RecentWrites | undefined;
+  /** Throws an ApiError for a write that does not fit. */
+  readonly admit: ((write: Write) => void) | undefined;
+}
+
 /**
  * Stores one resource's objects in etcd, with Kubernetes' layout: keys are
  * `/registry/RESOURCE/[NAMESPACE/]NAME`, and values are encoded by stored-value.ts. Methods reject with
@@ -99,16 +108,15 @@ export class Storage {
   readonly #etcd: ObjectStore;
   readonly #prefix: Key;
   readonly #codec: ValueCodec;
-  readonly #lease: (() => Promise<LeaseId>) | undefined;
-  readonly #recent: RecentWrites | undefined;
+  readonly #lease: StorageParts['lease'];
+  readonly #recent: StorageParts['recent'];
+  readonly #admit: StorageParts['admit'];
 
-  /** For objects that expire, `lease` returns the etcd lease to attach their keys to. */
   constructor(
     etcd: ObjectStore,
     storagePrefix: string,
     codec: ValueCodec,
-    lease?: () => Promise<LeaseId>,
-    recent?: RecentWrites,
+    { lease, recent, admit }: StorageParts,
   ) {
     assert(!storagePrefix.endsWith('/'), 'a storage prefix must not end with a slash');
     this.#etcd = etcd;
@@ -116,6 +124,7 @@ export class Storage {
     this.#codec = codec;
     this.#lease = lease;
     this.#recent = recent;
+    this.#admit = admit;
   }
 
   /** Returns the prefix of all keys, or of one namespace's keys, without a trailing slash. */
@@ -197,6 +206,14 @@ export class Storage {
       return { type: 'created', object: this.#encoded(key, written, 0) };
     }
     const { claims, fence } = options;
+    try {
+      this.#admit?.({ object, bytes: written.value.length, previousBytes: undefined });
+    } catch (error) {
+      // Many clients create an object to ensure that it exists.
+      const existing = (await this.get(key)).object;
+      if (existing === undefined) throw error;
+      return { type: 'exists', object: existing };
+    }
     const response = await this.#write(fence, claims, {
       compare: [absent(key), ...claimCompares(claims)],
       success: [await this.#put(key, written), ...claimOps(claims)],
@@ -295,6 +312,13 @@ export class Storage {
     const written = await runStep(() => this.#codec.write(object));
     if (decision.type === 'write' && current?.isStoredAs(written.value) === true && !current.isStale) {
       return { type: 'unchanged', object: current };
+    }
+    try {
+      if (decision.type === 'write')
+        this.#admit?.({ object, bytes: written.value.length, previousBytes: current?.byteLength });
+    } catch (error) {
+      if (error instanceof ApiError) return error;
+      throw error;
     }
     return { type: decision.type, written, claims: decision.claims ?? {} };
   }

@@ -11,6 +11,7 @@ import { startsWithMagic } from '../../api/schema/protobuf-envelope.ts';
 import type { ApiObject, ObjectMeta } from '../../api/types/meta.ts';
 import { decodeUtf8, encodeUtf8 } from '../../base/bytes.ts';
 import { hasStoredBeta, inStableVersion, stableVersionOf } from './beta-versions.ts';
+import type { Described } from './object-usage.ts';
 
 /** The encoding for writes (`--storage-media-type`). Both encodings can always be read. */
 export type StorageMediaType = 'application/json' | 'application/vnd.kubernetes.protobuf';
@@ -20,6 +21,7 @@ export type StorageMediaType = 'application/json' | 'application/vnd.kubernetes.
  * contains the resourceVersion, which is the key's revision.
  */
 export class ValueCodec {
+  readonly resource: Described;
   readonly #storedAs: Resource['storedAs'];
   readonly #strategy: Resource['strategy'] | undefined;
   /** Whether stored JSON can be sent to clients without conversion. */
@@ -28,10 +30,9 @@ export class ValueCodec {
   readonly #isProtobuf: boolean;
   readonly #deduplicator: PodDeduplicator | DefinitionDeduplicator;
 
-  constructor(
-    { storedAs, isCustom, strategy, kind, group = '' }: Partial<Resource>,
-    mediaType: StorageMediaType,
-  ) {
+  constructor(resource: Partial<Resource>, mediaType: StorageMediaType) {
+    const { storedAs, isCustom, strategy, kind, group = '' } = resource;
+    this.resource = resource;
     this.#storedAs = storedAs;
     this.#strategy = strategy;
     this.#deduplicator =

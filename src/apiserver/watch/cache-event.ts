@@ -87,8 +87,8 @@ export class CacheEvent {
    * matching is ADDED.
    */
   seenThrough(matches: ((object: ApiObject) => boolean) | undefined): SeenEvent | undefined {
-    const isSeen = this.current !== undefined && (matches?.(this.current.object) ?? true);
-    const wasSeen = this.previous !== undefined && (matches?.(this.previous.object) ?? true);
+    const isSeen = this.current !== undefined && (matches?.(this.current.outline) ?? true);
+    const wasSeen = this.previous !== undefined && (matches?.(this.previous.outline) ?? true);
     if (isSeen) return this.#as(wasSeen ? 'MODIFIED' : 'ADDED');
     return wasSeen ? this.#as('DELETED') : undefined;
   }

@@ -65,8 +65,8 @@ export class CacheListeners {
     let before: string | undefined;
     let after: string | undefined;
     try {
-      before = event.previous && read(event.previous.object);
-      after = event.current && read(event.current.object);
+      before = event.previous && read(event.previous.outline);
+      after = event.current && read(event.current.outline);
     } catch (error) {
       this.#containment.contain('watch', error, { key: event.key });
       for (const listeners of byValue.values()) for (const listener of listeners) failed.push(listener);

@@ -56,6 +56,8 @@ interface Waiter {
  *   W3  `revision` never decreases, except through a relist.
  */
 export class WatchCache {
+  /** What the current objects cost. */
+  readonly usage = { storedBytes: 0, memoryBytes: 0 };
   /** Batches the writes to this resource's watchers. */
   readonly rounds: Rounds;
   readonly #platform: Platform;
@@ -93,6 +95,10 @@ export class WatchCache {
   /** The number of objects. */
   get size(): number {
     return this.#objects.size;
+  }
+
+  sizes(): readonly EncodedObject[] {
+    return this.#ready ? this.snapshot(this.#prefix).objects : [];
   }
 
   get(key: Key): EncodedObject | undefined {
@@ -286,7 +292,11 @@ export class WatchCache {
     }
     this.#objects = new OrderedMap();
     this.#nodeIndex = undefined;
-    for (const object of objects) this.#objects.set(object.key, object);
+    [this.usage.storedBytes, this.usage.memoryBytes] = [0, 0];
+    for (const object of objects) {
+      this.#objects.set(object.key, object);
+      this.#count(object, 1);
+    }
     this.#history.reset(revision);
     this.#ready = true;
     this.#listeners.end('expired');
@@ -363,6 +373,8 @@ export class WatchCache {
     } else if (previous !== undefined) {
       this.#objects.delete(key);
     }
+    this.#count(current, 1);
+    this.#count(previous, -1);
     // A key that was created and deleted in one transaction was never visible.
     if (current === undefined && previous === undefined) return;
     try {
@@ -375,6 +387,13 @@ export class WatchCache {
     previous?.supersede();
     this.#history.add(change);
     this.#listeners.notify(change);
+  }
+
+  #count(object: EncodedObject | undefined, sign: 1 | -1): void {
+    if (object === undefined) return;
+    const { storedBytes, memoryBytes } = object.usage;
+    this.usage.storedBytes += sign * storedBytes;
+    this.usage.memoryBytes += sign * memoryBytes;
   }
 
   #advance(revision: number): void {

@@ -81,9 +81,9 @@ export async function startWatch(
     const endsWithBookmark = sendInitialEvents === true && options.allowWatchBookmarks;
     backlog = backlogOf(
       // A kubelet's watch must not be charged for the pods of all other nodes.
-      pin === undefined ? objects : objects.filter(({ object }) => pin.read(object) === pin.value),
+      pin === undefined ? objects : objects.filter(({ outline }) => pin.read(outline) === pin.value),
       (object) =>
-        (matches?.(object.object) ?? true) ? presentation.event(new SeenEvent('ADDED', object)) : undefined,
+        (matches?.(object.outline) ?? true) ? presentation.event(new SeenEvent('ADDED', object)) : undefined,
       endsWithBookmark ? () => bookmarkAt(startRevision, { [initialEventsEnd]: 'true' }) : undefined,
     );
   }

@@ -96,6 +96,7 @@ export interface ControlPlaneAdapters
     | 'files'
     | 'compress'
     | 'memoryBytes'
+    | 'quota'
     | 'nodePorts'
     | 'version'
     | 'onBootstrapped'

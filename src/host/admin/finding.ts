@@ -30,7 +30,7 @@ export function findingOf(
   return {
     what: printable(component),
     host,
-    verdict: component === 'snapshots' ? 'failed' : 'lacking',
+    verdict: ['snapshots', 'full store'].includes(component) ? 'failed' : 'lacking',
     found: printable(found),
     remedy: printable(remedy),
   };

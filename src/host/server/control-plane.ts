@@ -3,6 +3,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
+import type { QuotaOptions } from '../../apiserver/storage/object-quota.ts';
 import {
   runControlPlane,
   type ConfiguredApiServer,
@@ -54,6 +55,7 @@ interface ControlPlaneHost extends Pick<
   readonly apiServer: ConfiguredApiServer | undefined;
   /** The cluster CA. Undefined on a server without its key. */
   readonly clusterCa: ClusterCa | undefined;
+  readonly quota: QuotaOptions;
   readonly fenceCommand: string | undefined;
   readonly purgeStore: () => Promise<void>;
   readonly onListening: () => void;
@@ -97,6 +99,7 @@ export function prepareControlPlane(host: ControlPlaneHost): {
       files: consoleFiles(),
       compress: gzipIfLarge,
       memoryBytes: physicalMemoryBytes(),
+      quota: host.quota,
       ...host.apiServer,
       onBootstrapped: () => bootstrapped.resolve(),
     },

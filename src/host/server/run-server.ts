@@ -53,12 +53,13 @@ import { runManifestLoop, manifestsDirectory } from './manifests.ts';
 import { issueServerCertificates } from './server-files.ts';
 import { ServerKeys } from '../../cluster/ca-rotation/server-keys.ts';
 import { readRootKeys } from '../pki/root-key-files.ts';
+import { quotaOf, storeBytesOf } from './quota.ts';
 import { finishKeyInstallation, rootKeyAdapters } from './root-key-adapters.ts';
 
 export interface ServerStartOptions extends ApiAccessOptions {
   /** The absolute path of a Unix socket on which the store also serves etcd clients. */
   readonly etcdSocket?: string;
-  readonly etcdQuotaBackendBytes: number;
+  readonly etcdQuotaBackendBytes?: number | undefined;
   /** Takes precedence over the policy in server.json. */
   readonly scheduler?: ConfiguredScheduler;
   /** Opens the audit log, if there is one. */
@@ -257,6 +258,7 @@ async function prepareServer(
     config.bindHost === undefined
       ? undefined
       : keys && (await ServerKeys.open(keys, rootKeyAdapters(directory, config, reload)));
+  const quota = quotaOf(options.etcdQuotaBackendBytes);
   return {
     async openStore(member) {
       store = await startStoreWorker({
@@ -266,7 +268,7 @@ async function prepareServer(
         ...(etcdSocket !== undefined && { clientSocket: etcdSocket }),
         member: {
           ...member,
-          quotaBytes: options.etcdQuotaBackendBytes,
+          quotaBytes: storeBytesOf(quota),
           dataDirectory: join(directory, 'etcd'),
         },
       });
@@ -295,6 +297,7 @@ async function prepareServer(
         virtualIpHosts: access && (() => access.virtualIps(platform).describeHosts()),
         disablesServiceLb: options.disablesServiceLb,
         disablesLocalStorage: options.disablesLocalStorage,
+        quota,
         fenceCommand: options.fenceCommand,
         rootKeys,
         ...credentials,

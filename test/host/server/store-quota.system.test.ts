@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { expect, it, onTestFailed, onTestFinished, vi } from 'vitest';
 
 import { createApiClient } from '../../../src/client/http-api-client.ts';
-import { configMaps, namespaces, serviceAccounts } from '../../../src/client/resources.ts';
+import { configMaps, leases, namespaces, serviceAccounts } from '../../../src/client/resources.ts';
 import { loadTlsMaterial } from '../../../src/platform/os/net/tls.ts';
 import { createOsPlatform } from '../../../src/platform/os/os-platform.ts';
 import { Workspace } from '../../upgrade/builds.ts';
@@ -57,6 +57,11 @@ it(
     await workspace.stop('s');
     await start(16);
     await expect(create()).rejects.toThrow(noSpace);
+    // A full store still has a leader of the controllers.
+    const renewal = async () =>
+      (await client.resource(leases).get('kube-controller-manager', 'kube-system')).spec.renewTime;
+    const before = await renewal();
+    await vi.waitFor(async () => expect(await renewal()).not.toBe(before), polling);
     while (deleted < 3) await maps.delete(`m${deleted++}`, { namespace });
     await vi.waitFor(create, polling);
     // The controllers work again.
