@@ -125,12 +125,12 @@ export class Fencer {
     const { isLeader, peers } = await membership.contacts();
     if (!isLeader) return undefined;
     const heartbeats = (await client.resource(leases).list({ namespace: heartbeatNamespace })).items;
-    const silent = lostServers(peers).filter(({ isStalled }) => isStalled !== true);
+    const silent = new Set(lostServers(peers).filter(({ isStalled }) => isStalled !== true));
     return {
       nodes: (await client.resource(nodes).list()).items,
       servers: [
         { name: settings.name, host: settings.apiListen.host, responds: true },
-        ...peers.map((peer) => ({ ...peer, responds: !silent.includes(peer) })),
+        ...peers.map((peer) => ({ ...peer, responds: !silent.has(peer) })),
       ],
       hasPlannedStop: (node) =>
         isPlannedStop(heartbeats.find(({ metadata }) => metadata.name === node.metadata.name)),
