@@ -15,10 +15,12 @@ import { EvictionLimiter } from './eviction-limiter.ts';
 import { watchFailoverSettings } from './failover-watch.ts';
 import {
   backdateHeartbeat,
+  hasEvictionTaint,
   heartbeatNamespace,
   isUnresponsive,
   missingPressureTaints,
   nextTaints,
+  notReadyTaint,
   observeHeartbeat,
   unknownConditions,
 } from './node-health.ts';
@@ -26,6 +28,9 @@ import type { Heartbeat } from './node-health.ts';
 import { isPodReady } from '../../api/pods/state.ts';
 import { createWorkQueue, forEachParallel, reportFailure, runWorkers } from '../reconcile-loop.ts';
 import { ZoneMetrics } from './zone-metrics.ts';
+
+/** A node that has become ready gets pods within this time. If the passes are this frequent, they suffice. */
+const readyMillisMax = 1000;
 
 /**
  * Monitors node heartbeats. For an unresponsive node it sets Ready=Unknown, adds taints and marks its pods
@@ -40,14 +45,18 @@ export const nodeLifecycle: Controller = {
   start(context) {
     const metrics = context.platform.metrics?.group(ZoneMetrics);
     const monitor = new NodeMonitor(context, metrics);
-    const pressured = createWorkQueue(context);
+    const urgent = createWorkQueue(context);
+    const enqueue = (node: Node): void => {
+      if (monitor.urgentTaintsOf(node) !== undefined) urgent.add(node.metadata.name);
+    };
     context.informers.get(nodeResource).addHandler({
-      updated: (_before, node) => {
-        if (missingPressureTaints(node).length > 0) pressured.add(node.metadata.name);
+      added: (node) => {
+        if (monitor.isNewlyReady(node)) enqueue(node);
       },
+      updated: (_before, node) => enqueue(node),
     });
     return async (signal) => {
-      const tainting = runWorkers(pressured, 1, (name) => monitor.taintForPressure(name), context, signal);
+      const tainting = runWorkers(urgent, 1, (name) => monitor.setUrgentTaints(name), context, signal);
       const { clock } = context.platform;
       do {
         await monitor.checkAll();
@@ -135,12 +144,29 @@ class NodeMonitor {
     });
   }
 
-  /** It must not wait for the next pass, because until then the kubelet rejects each replacement of an evicted pod. */
-  async taintForPressure(name: string): Promise<void> {
-    const node = this.#nodeLister.get(name);
-    if (node === undefined) return;
+  /**
+   * Returns the node's taints if they must not wait for the next pass. Until then, a kubelet under pressure would
+   * reject each replacement of an evicted pod, and a new node would get no pods.
+   */
+  urgentTaintsOf(node: Node): readonly Taint[] | undefined {
+    if (this.isNewlyReady(node)) return nextTaints(node, false, this.#now());
     const missing = missingPressureTaints(node);
-    if (missing.length > 0) await this.#setTaints(node, [...(node.spec.taints ?? []), ...missing]);
+    return missing.length === 0 ? undefined : [...(node.spec.taints ?? []), ...missing];
+  }
+
+  isNewlyReady(node: Node): boolean {
+    return (
+      this.#context.timing.nodeMonitorPeriodMillis > readyMillisMax &&
+      node.spec.taints?.some(({ key }) => key === notReadyTaint) === true &&
+      isNodeReady(node) &&
+      !hasEvictionTaint(node)
+    );
+  }
+
+  async setUrgentTaints(name: string): Promise<void> {
+    const node = this.#nodeLister.get(name);
+    const taints = node && this.urgentTaintsOf(node);
+    if (node !== undefined && taints !== undefined) await this.#setTaints(node, taints);
   }
 
   async #updateNode(node: Node, unresponsive: boolean, evict: boolean): Promise<Node> {
