@@ -60,8 +60,8 @@ export interface ClusterOptions
   readonly counters?: Counters | undefined;
   /** Whether containers also follow what their manifests reveal. */
   readonly infers?: boolean;
-  /** The `start` of a container whose behaviour has neither that nor `ready`. Defaults to none. */
-  readonly startDefault?: string | undefined;
+  /** Returns the `start` of a container that starts now, if its behaviour has neither that nor `ready`. */
+  readonly startDefaultNow?: () => string | undefined;
   /** Whether a user wrote the scenario, as opposed to a generator. */
   readonly isWritten?: boolean;
   /** The objects by which the application's traffic is routed. */
@@ -177,7 +177,7 @@ export class Cluster {
       new ClusterLoad(this.network, this.requests.agenda, options.counters),
       options.facts,
       options.guests,
-      options.startDefault,
+      options.startDefaultNow,
     );
     this.#agentOptions = {
       cloud: options.cloud,

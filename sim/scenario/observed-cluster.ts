@@ -30,6 +30,7 @@ export function createObservedCluster(
   guests: Guests,
   cloud: Cloud,
   placement: DumpPlacement | undefined,
+  isApplicationUp: () => boolean,
 ): Cluster {
   const requests = new RequestTracker(world, bus);
   const direct = directAccessOf(scenario);
@@ -43,6 +44,8 @@ export function createObservedCluster(
     ...(policy !== undefined && { policy }),
     ...(scenario.cluster.placement === 'worst' && { policy: withWorstPlacement(policy) }),
     cloud,
+    // The first containers stand for an application that is already running.
+    startDefaultNow: () => (isApplicationUp() ? scenario.cluster.startDefault : undefined),
     counters: scenario.cluster.given.counters,
     isWritten: scenario.expect.checksEffects,
     ...(isControllerTest(scenario.timeline) && { kubeletTiming: controllerTestTiming }),

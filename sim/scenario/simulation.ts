@@ -234,6 +234,7 @@ class Simulation {
       this.#guests,
       cloud,
       placement,
+      () => this.#application.haveResponded,
     );
     this.#guests.addHosts();
     // An application test reports its own findings, so it does not pay for a chain.

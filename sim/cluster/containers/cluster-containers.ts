@@ -13,7 +13,7 @@ export class ClusterContainers {
   readonly behaviours: readonly Behaviour[];
   readonly effects: BehaviourEffects;
   readonly guests: GuestLookup | undefined;
-  readonly startDefault: string | undefined;
+  readonly startDefault: (() => string | undefined) | undefined;
   readonly network: ServiceNetwork;
   readonly calls: DependencyCalls;
   readonly load: ClusterLoad;
@@ -28,7 +28,7 @@ export class ClusterContainers {
     load: ClusterLoad,
     sink: FactSink | undefined,
     guests?: GuestLookup,
-    startDefault?: string,
+    startDefault?: () => string | undefined,
   ) {
     this.network = calls.network;
     this.calls = calls;

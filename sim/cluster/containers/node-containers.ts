@@ -365,7 +365,7 @@ export class NodeContainers implements ProcessSupervisor {
             ...(daemon && { exit: daemon.exit }),
             ...(isGuest && { exit: 'never' }),
             // A user's program takes its own time to start.
-            ...(isGuest ? matched : withDefaultStart(matched, cluster.startDefault)),
+            ...(isGuest ? matched : withDefaultStart(matched, cluster.startDefault?.())),
             ...(heap && { memory: [{ after: heapFillTime, use: heap.bytes }] }),
           };
     const command = commandOutcome(entry.plan.command, entry.plan.environment);

@@ -112,7 +112,7 @@ describe('the chain of a failed run', () => {
     [
       'a slow disk',
       {
-        cluster: { servers: 1, agents: 1 },
+        cluster: { servers: 1, agents: 1, timing: 'fast-failover' },
         timeline: [{ at: '5s', disk: { host: 'servers', 'slow-sync': '6s' } }],
       },
       /slow-sync: 6s[^]*kube-controller-manager.*no live holder of the Lease/,

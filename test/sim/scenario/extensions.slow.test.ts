@@ -175,7 +175,7 @@ describe("an extension's action", () => {
         await context.sleep(3000);
         seen.push(await statusOf(context));
       },
-      { workload: { caller: true } },
+      { workload: { caller: true }, duration: '11s' },
       { workloads: { caller: { actors: () => [actor] } } },
     );
     expect([result.violations, seen]).toEqual([[], [200, 200, 'NetworkError', 503, 'NetworkError', 200]]);
@@ -311,7 +311,7 @@ describe("an extension's action", () => {
 
   it('has no effect if the action that it performs has none', async () => {
     const result = await run(({ perform }) => perform('reject-write', { component: 'scheduler', nth: 50 }));
-    expect(result.violations).toEqual([]);
+    expect(result).toMatchObject({ outcome: 'incomplete', violations: [{ checker: 'fail-on' }] });
     expect(JSON.stringify(result.untested)).toContain('own had no effect');
   });
 

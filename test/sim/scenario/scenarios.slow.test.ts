@@ -83,7 +83,7 @@ function parse(text: string, file: string): Scenario {
 const store = parse(
   `
 name: store
-cluster: {servers: 3, agents: 0}
+cluster: {servers: 3, agents: 0, timing: fast-failover}
 workload: {kv: {clients: 3, keys: 2, watchers: 1}}
 expect: {always: [no-lost-ack, linearizable, watch-gap-free]}
 duration: 4s

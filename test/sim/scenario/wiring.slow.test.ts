@@ -24,6 +24,7 @@ async function withCluster(test) {
   const cluster = new Cluster(world, {
     servers: 3,
     agents: 1,
+    timing: 'fast',
     release: 'newer',
     settings: {},
     observer: undefined,

@@ -81,7 +81,7 @@ describe.each(
 )('a guest on a %s control plane that uses %s', (plane, type) => {
   /** Runs the script after 2 s. */
   const run = (objects: object[], timeline: object[], script: (client: Client) => Promise<unknown>) => {
-    const cluster = { servers: 1, agents: 1, 'control-plane': plane };
+    const cluster = { servers: 1, agents: 1, 'control-plane': plane, timing: 'fast-failover' };
     const text = scenarioWith(
       { serviceAccount: 'default' },
       {

@@ -15,7 +15,10 @@ const longestOutageOf = ({ services, violations }) => {
 
 describe('a moved tag', () => {
   const push = (from, at = '7s') => ({ at, 'push-image': { image: 'web:latest', from } });
-  const behaviours = [{ image: 'web:broken', exit: { code: 3 } }];
+  const behaviours = [
+    { image: 'web:broken', exit: { code: 3 } },
+    { image: '*', start: '0s' },
+  ];
   const runWith = (container, timeline) =>
     run({ ...client, behaviours, objects: recreated({ image: 'web:latest', ...container }), timeline });
 

@@ -197,7 +197,7 @@ describe('a Go guest', requires('go'), () => {
         { program, image: 'example/app', args: ['web', broken], env: { ADDRESS: ':8080', ...env } },
         {
           objects: [...account, db, service('db'), deployment(probes), service('app')],
-          workload: { service: [{ name: 'app' }] },
+          workload: { service: [{ name: 'app', delay: '0s' }] },
           duration: '10s',
           ...others,
         },

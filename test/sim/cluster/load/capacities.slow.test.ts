@@ -119,10 +119,10 @@ describe('a growing amount', () => {
 
 describe("a node's disk", () => {
   it.each([
-    [limited({ 'ephemeral-storage': '1Gi' }), '100Mi', 'ephemeral local storage'],
-    [{}, '4Gi', 'DiskPressure'],
-  ])('makes the kubelet evict (%#)', async (container, growth, link) => {
-    const behaviours = [{ image: 'web', start: '1s', uses: { disk: [{ use: 0, 'per-second': growth }] } }];
+    [limited({ 'ephemeral-storage': '1Gi' }), 0, '100Mi', 'ephemeral local storage'],
+    [{}, '85Gi', '400Mi', 'DiskPressure'],
+  ])('makes the kubelet evict (%#)', async (container, use, growth, link) => {
+    const behaviours = [{ image: 'web', start: '1s', uses: { disk: [{ use, 'per-second': growth }] } }];
     const report = await runWeb(served('web', container), behaviours, { duration: '35s' });
     expect(chainOf(report)).toContain(link);
     expect(messageOf(report)).toContain('evicted');
@@ -207,7 +207,7 @@ describe('a counter', () => {
   });
 
   it.each(['wait', 'fail'])('holds a start back until another container ends: %s', async (exhausted) => {
-    const behaviours = [{ image: '*', uses: { slots: 1 } }];
+    const behaviours = [{ image: '*', start: '0s', uses: { slots: 1 } }];
     const scale = (at, name, replicas) => ({ at, scale: { deployment: name, replicas } });
     const timeline = [
       scale('8s', 'web', 0),
