@@ -13,6 +13,7 @@ import { outOfServiceKey, outOfServiceTaint } from '../../api/nodes/node-state.t
 import { isPlannedStop } from '../../api/nodes/planned-stop.ts';
 import type { Node } from '../../api/types/node.ts';
 import type { CachedObjects } from '../../apiserver/admission/cached-objects.ts';
+import { defineLimit } from '../../base/limits.ts';
 import { inParallel } from '../../base/parallel.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import { EventRecorder } from '../../client/event-recorder.ts';
@@ -42,9 +43,9 @@ const passMillis = 1000;
 const retryMillis = 30_000;
 /** A problem is reported again at each pass, so this only bridges a slow one. */
 const reportMillis = 10_000;
-const concurrentCommandsMax = 8;
+const concurrentCommandsMax = defineLimit('cluster.concurrent-fence-commands', 8, [1, 2]);
 /** Other controllers write a lost node at about the same time. After these attempts, the command runs again. */
-const markAttemptsMax = 5;
+const markAttemptsMax = defineLimit('cluster.fence-mark-attempts', 5, [1, 2]);
 
 /** Powers off a node's host. Resolves with undefined once it is off, and otherwise with the cause. */
 export type Fence = (nodeName: string, signal: AbortSignal) => Promise<string | undefined>;
@@ -103,7 +104,7 @@ export class Fencer {
     if (hosts === undefined) return;
     const due = hosts.nodes.filter((node) => awaitsFence(node) && this.#isDue(node, hosts));
     // The others get new evidence in the next pass, because a command can take long.
-    await inParallel(due.slice(0, concurrentCommandsMax), concurrentCommandsMax, async (node) => {
+    await inParallel(due.slice(0, concurrentCommandsMax.value), Infinity, async (node) => {
       const { name, uid } = node.metadata;
       this.#platform.logger.info('running the fence command', { node: name });
       const cause = await fence(name, signal);
@@ -149,7 +150,7 @@ export class Fencer {
   }
 
   async #mark(fenced: Node): Promise<void> {
-    for (let attempt = 0; attempt < markAttemptsMax; attempt++) {
+    for (let attempt = 0; attempt < markAttemptsMax.value; attempt++) {
       const node = await this.#options.client.resource(nodes).get(fenced.metadata.name);
       if (node.metadata.uid !== fenced.metadata.uid || bootOf(node) !== bootOf(fenced) || !awaitsFence(node))
         return;
