@@ -12,9 +12,15 @@ export function quoteAll(words: readonly string[]): string {
  * numbers, because shells do not accept their names.
  */
 export function signalWord(signal: string): string {
+  const name = signalNameOf(signal);
+  return name === signal.toUpperCase().replace(/^SIG/, '') ? quote(name) : name;
+}
+
+/** Like `signalWord`, without the quotes for a shell. */
+export function signalNameOf(signal: string): string {
   const name = signal.toUpperCase().replace(/^SIG/, '');
   const [, end, distance = '0'] = /^RT(MIN|MAX)(?:[+-](\d+))?$/.exec(name) ?? [];
-  if (end === undefined) return quote(name);
+  if (end === undefined) return name;
   return String(end === 'MIN' ? 34 + Number(distance) : 64 - Number(distance));
 }
 

@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import { cpus, freemem, totalmem } from 'node:os';
 
 import type { MachineUsage } from '../kubelet/node/usage.ts';
+import { readHostMemory, readHostPids } from './host-cgroup.ts';
 
 const nanosPerMilli = 1e6;
 
@@ -11,22 +12,31 @@ export function readMachineUsage(): MachineUsage {
     (sum, { times: { user, nice, sys, irq } }) => sum + user + nice + sys + irq,
     0,
   );
-  return {
+  const machine = {
     cpuUsageNanos: busyMillis * nanosPerMilli,
     memoryTotalBytes: totalmem(),
     ...readMemory(),
     ...readProcessCounts(),
   };
+  const host = readHostMemory();
+  if (host === undefined || host.max >= machine.memoryTotalBytes) return machine;
+  const { memory: _ofMachine, ...rest } = machine;
+  const memoryAvailableBytes = Math.max(0, Math.min(machine.memoryAvailableBytes, host.max - host.used));
+  return { ...rest, memoryTotalBytes: host.max, memoryAvailableBytes };
 }
 
-/** Returns the number of threads and its limit, which is the lower of pid_max and threads-max. */
+/** Returns the number of threads and its limit, which is the lowest of pid_max, threads-max and that of the host's cgroup. */
 function readProcessCounts(): Pick<MachineUsage, 'processes'> {
   try {
     const running = Number(/\/(\d+) /.exec(readFileSync('/proc/loadavg', 'utf8'))?.[1]);
     const bounds = ['pid_max', 'threads-max'].map((name) =>
       Number(readFileSync(`/proc/sys/kernel/${name}`, 'utf8')),
     );
-    return { processes: { running, max: Math.min(...bounds) } };
+    const [max, host] = [Math.min(...bounds), readHostPids()];
+    return {
+      processes:
+        host !== undefined && host.max < max ? { running: host.used, max: host.max } : { running, max },
+    };
   } catch {
     return {};
   }

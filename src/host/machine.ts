@@ -4,6 +4,7 @@ import { arch, cpus, release, totalmem, type } from 'node:os';
 import { canonicalQuantity, formatQuantity, mustParseQuantity } from '../api/formats/quantity.ts';
 import type { KubeletOptions } from '../kubelet/kubelet-options.ts';
 import type { Reserved } from '../kubelet/node/allocatable.ts';
+import { readHostMemory } from './host-cgroup.ts';
 
 /** The kubelet version that nodes report: the Kubernetes release whose behavior the kubelet implements. */
 const kubeletVersion = 'v1.36.0+drydock';
@@ -23,7 +24,7 @@ export function describeMachine(
   return {
     capacity: {
       cpu: String(cpus().length),
-      memory: inKi(totalmem()),
+      memory: inKi(hostMemoryBytes()),
       'ephemeral-storage': inKi(blocks * bsize),
       pods: String(maxPods),
     },
@@ -39,6 +40,11 @@ export function describeMachine(
       kubeProxyVersion: '',
     },
   };
+}
+
+/** Returns the memory of the machine, or the limit of the host's cgroup if that is lower. */
+export function hostMemoryBytes(): number {
+  return Math.min(totalmem(), readHostMemory()?.max ?? Infinity);
 }
 
 /** Adds the host's huge pages to the reserved memory, because the kernel never uses them for ordinary pages. */

@@ -120,12 +120,19 @@ export interface KubeletOptions {
   /** Reports whether the cluster has stopped relying on these pods. If absent, a shutdown does not wait for that. */
   readonly isWithdrawn?: (pods: readonly Pod[]) => boolean;
   readonly imageCollection?: ImageCollection;
-  /** The limit on the processes and threads of each pod. By default, there is none. */
+  /** The limit on the processes and threads of each pod. -1 means none, also with `defaultLimits`. */
   readonly podPidsLimit?: number | undefined;
+  /**
+   * Whether pods get the PID limits of node/default-limits.ts, and whether `reserved.memory` is its default. The
+   * operator has not chosen these, so they wait for pods that are already running beyond them.
+   */
+  readonly defaultLimits?: { readonly pids: boolean; readonly memory: boolean };
   /** The sysctls that pods may set besides the safe ones, as results of `parseSysctlPattern`. */
   readonly allowedUnsafeSysctls?: readonly string[] | undefined;
   /** The node-pressure eviction policy. If unset, pods are never evicted. */
   readonly eviction?: EvictionPolicy;
+  /** Whether disk pressure stops the pods that cause it (eviction/disk-guard.ts), instead of those that Kubernetes would. */
+  readonly guardsDisk?: boolean;
   readonly timing: KubeletTiming;
   /** Maps a ClusterIP to the address at which this node's proxy serves it. */
   readonly serviceAddress: (clusterIP: string) => string;

@@ -19,6 +19,7 @@
  * - K8: Admission is decided once per pod, before anything is created for it.
  */
 
+import { isPodTerminal } from '../api/pods/state.ts';
 import { TaskScope } from '../base/task-scope.ts';
 import { EventRecorder } from '../client/event-recorder.ts';
 import { nodes, pods, services } from '../client/resources.ts';
@@ -26,7 +27,9 @@ import { createInformer, shareWatch } from '../client/shared-informer.ts';
 import type { Listener } from '../platform/network.ts';
 import type { Platform } from '../platform/platform.ts';
 import { ImageAccess } from './credentials/image-access.ts';
+import { DiskGuard } from './eviction/disk-guard.ts';
 import { Evictor } from './eviction/evictor.ts';
+import { requestedBytes } from './eviction/ranking.ts';
 import { containFailure } from './failures.ts';
 import { ActivityMeter } from './node/activity.ts';
 import { NodeCgroups } from './node/cgroups.ts';
@@ -104,6 +107,11 @@ export class Kubelet {
     const { client, informers, nodeName, timing } = this.#options;
     const runtime = measureRuntime(this.#platform, this.#options.runtime ?? (await this.#openRuntime()));
     const cgroups = await NodeCgroups.open(this.#platform, this.#options);
+    const { eviction: policy, machineUsage, dataDirectory: directory, guardsDisk = false } = this.#options;
+    const diskGuard =
+      guardsDisk && policy !== undefined
+        ? await DiskGuard.open(this.#platform, directory, policy.hard)
+        : undefined;
     const podInformer = createInformer(client, this.#platform, pods, {
       fieldSelector: `spec.nodeName=${nodeName}`,
     });
@@ -202,6 +210,15 @@ export class Kubelet {
     const syncAllPods = (): void => {
       for (const worker of workers.list()) worker.wake();
     };
+    if (cgroups !== undefined) {
+      cgroups.podLimitChanged = syncAllPods;
+      cgroups.requestedMemory = () =>
+        podInformer.synced
+          ? podLister
+              .list()
+              .reduce((sum, pod) => sum + (isPodTerminal(pod) ? 0 : requestedBytes(pod, 'memory')), 0)
+          : undefined;
+    }
     const context: PodWorkerContext = {
       platform: this.#platform,
       pods: client.resource(pods),
@@ -232,6 +249,7 @@ export class Kubelet {
       directories: this.#directories,
       filesMayVanish: this.#options.filesMayVanish,
       usedDirectories: new UsedDirectories(this.#platform, `${dataDirectory}/used-volumes`),
+      diskGuard,
       timing,
     };
     const workers = new PodWorkers(context, scope);
@@ -241,7 +259,6 @@ export class Kubelet {
     server.workers = () => workers.list();
     server.emptyDirsOf = (uid) => workers.get(uid)?.emptyDirs() ?? [];
     const unsubscribe = runtime.subscribe((podUid) => workers.wake(podUid));
-    const { eviction: policy, machineUsage, dataDirectory: directory } = this.#options;
     if (policy !== undefined) {
       const evictor = new Evictor(this.#platform, {
         policy,
@@ -249,7 +266,9 @@ export class Kubelet {
         pressureMillis: timing.evictionPressureMillis,
         machineUsage,
         podsMemory: cgroups && (() => cgroups.podsMemory()),
+        pidsOf: cgroups && ((path) => cgroups.pidsOf(path)),
         directory,
+        diskGuard,
         runtime,
         pods: podLister,
         workers,

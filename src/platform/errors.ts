@@ -58,14 +58,36 @@ export function isValidityFailure(message: string): boolean {
 /** The remedy for wall clocks that disagree. */
 export const clockRemedy = 'synchronize the clocks of all hosts (timedatectl set-ntp true)';
 
+/** `EAGAIN` means that the host has no free PIDs. */
+export type ProcessErrorCode = 'ENOENT' | 'EACCES' | 'EAGAIN' | 'EOTHER';
+
 export class ProcessError extends Error {
   override readonly name = 'ProcessError';
-  readonly code: 'ENOENT' | 'EACCES' | 'EOTHER';
+  readonly code: ProcessErrorCode;
 
-  constructor(code: 'ENOENT' | 'EACCES' | 'EOTHER', message: string, options?: ErrorOptions) {
+  constructor(code: ProcessErrorCode, message: string, options?: ErrorOptions) {
     super(message, options);
     this.code = code;
   }
+}
+
+const shortageRemedies: Readonly<Record<string, string>> = {
+  ENOSPC:
+    'free space on that disk: `du -xsh /var/lib/drydock/volumes/* /var/lib/drydock/* /var/log` shows what uses it',
+  EAGAIN:
+    'stop the program that uses the PIDs of that host: `ps -eo nlwp,cgroup,comm --sort -nlwp` lists the threads',
+};
+
+/** Returns the code of an error or of its causes, if it means that the host has run out of something. */
+export function shortageCodeOf(error: unknown): string | undefined {
+  if (!(error instanceof Error)) return undefined;
+  const code = 'code' in error ? String(error.code) : '';
+  return Object.hasOwn(shortageRemedies, code) ? code : shortageCodeOf(error.cause);
+}
+
+/** Returns the remedy for a result of `shortageCodeOf`. It applies whichever operation has failed. */
+export function shortageRemedyOf(code: string | undefined): string | undefined {
+  return code === undefined ? undefined : shortageRemedies[code];
 }
 
 /**

@@ -17,6 +17,11 @@ export interface Processes {
   /** Signals the process group identified as in `isAlive`. Has no effect if it has exited. */
   signal(pid: number, startId: string, signal: Signal): Promise<void>;
   /**
+   * Signals one process, if it exists. `signal` is a name without `SIG`, or a number. It starts no process, so it
+   * works on a host without free PIDs. It is absent if containers have no processes of their own, as in a simulation.
+   */
+  readonly signalProcess?: (pid: number, signal: string) => void;
+  /**
    * Returns the resource usage of process groups, keyed by leader PID. A group is omitted if it has no
    * running process or the system does not report usage.
    */

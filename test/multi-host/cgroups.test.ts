@@ -13,6 +13,7 @@ import { pods } from '../../src/client/resources.ts';
 import { cgroupParentOf } from '../../src/kubelet/container/resources.ts';
 import { requires } from '../requirements.ts';
 import { findTool } from '../tools.ts';
+import { testRunawayWorkloads } from './runaway-workloads.ts';
 import { TestCluster } from './test-cluster.ts';
 
 const isUnified = existsSync('/sys/fs/cgroup/cgroup.controllers');
@@ -128,3 +129,7 @@ describe('pods with limits on two hosts', { ...requires('test-hosts', 'kubectl')
     await expect.poll(() => hostsWithCgroupOf(pod), patiently).toEqual([]);
   });
 });
+
+describe('a server with runaway pods', { ...requires('test-hosts', 'kubectl'), timeout: 300_000 }, () =>
+  testRunawayWorkloads(['h1']),
+);

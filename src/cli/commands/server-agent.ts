@@ -16,6 +16,7 @@ import { readServerConfig } from '../../host/server/open-server.ts';
 import { recordSetup, rejectMissingData } from '../../host/setup-record.ts';
 import { shutdownMillisOf } from '../../kubelet/kubelet-options.ts';
 import { configureProcessLogging } from '../../platform/os/console-logger.ts';
+import { useReservedSpace } from '../../platform/os/disk/reserved-space.ts';
 import type { GivenValue } from '../settings/setting.ts';
 import { nodeTable } from '../settings/tables.ts';
 
@@ -33,6 +34,7 @@ export function addServerAgentCommand(program: Command): void {
     process.stdin.unref();
     const server = must(readServerConfig(serverDirectory), 'the server has created its directory');
     const directory = agentDirectoryOf(serverDirectory);
+    useReservedSpace(directory);
     const prepare = () => prepareServerAgent(directory, server);
     await withProcessRecord('agent', directory, async (willListen) => {
       rejectMissingData('agent', directory, { canRejoin: false });

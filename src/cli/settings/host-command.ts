@@ -19,6 +19,7 @@ import {
 } from '../../host/files/configuration-file.ts';
 import { usageError } from '../../host/options.ts';
 import { withProcessRecord } from '../../host/process-record.ts';
+import { useReservedSpace } from '../../platform/os/disk/reserved-space.ts';
 import {
   checkSystemd,
   environmentPath,
@@ -130,6 +131,7 @@ export function configureHostCommand<Settings extends { readonly logging: Loggin
     const flags = parsedFlags();
     if (options.systemd === true || options.checkConfig === true) return start(options, flags, () => {});
     const directory = resolve(flags.get('data-dir')?.at(-1)?.text ?? expectedDataDirectory(role));
+    useReservedSpace(directory);
     return withProcessRecord(role, directory, (willListen) => start(options, flags, willListen));
   });
 }

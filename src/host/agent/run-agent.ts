@@ -1,6 +1,6 @@
 /** Runs an agent on this host: prepares its files, certificates and container runtime, and calls `startAgent`. */
 
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 
 import { equalJson } from '../../api/formats/json.ts';
 import { followNodeAddress, type AddressAdapters } from '../../cluster/agent/address-change.ts';
@@ -15,6 +15,7 @@ import type { EvictionPolicy } from '../../kubelet/eviction/eviction.ts';
 import type { KubeletTiming, ShutdownGrace } from '../../kubelet/kubelet-options.ts';
 import type { ImageCollection } from '../../kubelet/node/image-collector.ts';
 import type { Reserved } from '../../kubelet/node/allocatable.ts';
+import { defaultReservedMebibytes } from '../../kubelet/node/default-limits.ts';
 import { proxyComponent } from '../../cluster/settings.ts';
 import type { PodNetworkBackend } from '../../kubelet/network/backend.ts';
 import { searchPath } from '../../linux/network-commands.ts';
@@ -27,17 +28,18 @@ import type { Address } from '../../platform/network.ts';
 import { limitYoungGeneration, tuneForService } from '../../platform/os/engine-limits.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { createComponentPlatform } from '../component.ts';
-import { localHostVariable } from '../data-directory.ts';
+import { holds, localHostVariable } from '../data-directory.ts';
 import { DiskProbe } from '../disk-probe.ts';
 import { examineFirewalls } from '../firewall/find-firewalls.ts';
 import { detectAddress, isOwnAddress } from '../machine-address.ts';
 import { isMachineStopping } from '../machine-stopping.ts';
 import { readMachineUsage } from '../machine-usage.ts';
-import { describeMachine, withHugePages } from '../machine.ts';
+import { describeMachine, hostMemoryBytes, withHugePages } from '../machine.ts';
 import { addNodeCertificateMetrics } from '../pki/certificate-metrics.ts';
 import { finishRenewals } from '../pki/certificates.ts';
 import { readNodeCertificate, nodeCertificateFiles } from '../pki/node-certificate-files.ts';
 import { checkPortsFree } from '../ports.ts';
+import { keepReservedSpace } from '../reserved-space.ts';
 import { credentialIn } from '../revocation/certificate-files.ts';
 import { configureContainerdHosts, openContainerd, type RuntimeChoice } from '../runtime/agent-runtime.ts';
 import { updateCniPodCidr } from '../runtime/cni-pod-cidr.ts';
@@ -136,6 +138,10 @@ export async function runAgent(
       accepted,
       opened: (found) => recordIsolation(directory, config, { ...found, proxy: proxyMode }),
     });
+    // The nodes of a local cluster share the machine, and its servers run no pods.
+    const hasDefaultLimits = config.registration !== 'planned';
+    const reservesMemory =
+      hasDefaultLimits && (options.reserved.memory ?? config.reserved?.memory) === undefined;
     const adapters: AgentAdapters = {
       ...runtime,
       dataDirectory: directory,
@@ -152,6 +158,7 @@ export async function runAgent(
         ...describeMachine(directory, options.maxPods),
         ...(await openMemoryDirectory(platform, directory)),
         filesMayVanish: true,
+        guardsDisk: true,
         logRoot,
         rootDirectory: await openKubeletRoot(platform, directory, config),
         providerId: options.providerId,
@@ -167,6 +174,7 @@ export async function runAgent(
         shutdownGrace: options.shutdownGrace,
         imageCollection: options.imageCollection,
         podPidsLimit: options.podPidsLimit,
+        defaultLimits: { pids: hasDefaultLimits, memory: reservesMemory },
         allowedUnsafeSysctls: options.allowedUnsafeSysctls,
         resolvConf: options.resolvConf,
       },
@@ -195,7 +203,13 @@ export async function runAgent(
       checkStaticPod: async (manifest) =>
         (await import('../../kubelet/pod/static-pod-validation.ts')).checkStaticPod(manifest),
     };
-    await startAgent(platform, withResources(config, options), adapters, stopping).finally(() => probed);
+    const reserved = {
+      ...(reservesMemory && { memory: defaultReservedMemory(directory) }),
+      ...options.reserved,
+    };
+    await startAgent(platform, withResources(config, { ...options, reserved }), adapters, stopping).finally(
+      () => probed,
+    );
   };
   const servers = (): readonly Address[] => new KnownServers(readAgentConfig(directory) ?? first).all;
   const addresses: AddressAdapters = {
@@ -215,6 +229,7 @@ export async function runAgent(
   await withDirectoryLocked(platform, directory, () => {
     migrateDirectory('agent', directory);
     void diskProbe.run(signal);
+    void keepReservedSpace(platform, 'agent', directory, signal);
     void runContained(
       platform,
       'address-ranges',
@@ -235,6 +250,13 @@ function recordIsolation(directory: string, config: AgentConfig, isolation: Isol
     if (!(error instanceof DiskError)) throw error;
     new ConsoleLogger().warn('failed to record the isolation of this node', { problem: error.message });
   }
+}
+
+function defaultReservedMemory(directory: string): string {
+  // These are the places from which `agentDirectoryOf` leads to `directory`.
+  const servers = [dirname(directory), join(dirname(directory), 'server'), join(directory, 'server')];
+  const hasServer = servers.some((each) => holds('server', each));
+  return `${defaultReservedMebibytes(hostMemoryBytes(), hasServer)}Mi`;
 }
 
 function withResources(config: AgentConfig, { reserved, eviction }: AgentStartOptions): AgentConfig {

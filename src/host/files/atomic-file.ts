@@ -7,13 +7,13 @@ import {
   openSync,
   renameSync,
   statSync,
-  writeFileSync,
 } from 'node:fs';
 import { dirname } from 'node:path';
 
 import { diskError } from '../../platform/os/system-errors.ts';
 import { UserError } from '../../base/user-error.ts';
 import { removeTreeSync } from '../../platform/os/disk/remove-tree.ts';
+import { withBallastSync, writeStartFile } from '../../platform/os/disk/reserved-space.ts';
 
 /**
  * Replaces a file atomically. The write is durable on return, because keys and the host's
@@ -25,7 +25,7 @@ export function writeFileAtomically(path: string, text: string, mode = 0o600): v
   makeDirectory(dirname(path));
   const temporary = `${path}.tmp`;
   try {
-    writeFileSync(temporary, text, { mode: 0o600 });
+    writeStartFile(temporary, text);
     chmodSync(temporary, mode);
     syncPath(temporary);
     renameDurably(temporary, path);
@@ -84,7 +84,7 @@ export function makeDirectory(path: string): void {
 /** Another process may create the same directory at the same time. */
 function createUnlessPresent(path: string): void {
   try {
-    mkdirSync(path, { mode: 0o700 });
+    withBallastSync(path, () => mkdirSync(path, { mode: 0o700 }));
   } catch (error) {
     if (statSync(path, { throwIfNoEntry: false })?.isDirectory() !== true) throw error;
   }

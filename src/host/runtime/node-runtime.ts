@@ -1,5 +1,6 @@
 import { delimiter, dirname, join } from 'node:path';
 
+import { fnv1a64 } from '../../base/hash.ts';
 import type { LogBounds } from '../../kubelet/runtime/container-log.ts';
 import type { CriRuntime } from '../../kubelet/runtime/cri/cri-runtime.ts';
 import { EmbeddedRuntime } from '../../kubelet/runtime/embedded-runtime.ts';
@@ -67,7 +68,7 @@ export function hasOciRuntime(): boolean {
 }
 
 /** Probes the host for the isolation of the embedded runtime. Rejects with a ProcessError. */
-export function chooseNodeIsolation(
+export async function chooseNodeIsolation(
   platform: Platform,
   {
     directory,
@@ -76,13 +77,25 @@ export function chooseNodeIsolation(
   }: { readonly directory: string; readonly choice: RuntimeName; readonly onlyStops?: boolean },
 ): Promise<IsolationChoice> {
   const level = isolationLevels.find((each) => each === choice);
-  return (onlyStops === true ? isolationForStopping : chooseIsolation)(platform, {
+  return await (onlyStops === true ? isolationForStopping : chooseIsolation)(platform, {
     directory: join(directory, 'isolation'),
+    probeDirectory: await probeDirectoryOf(platform, directory),
     toolPath: hostToolPath(),
     bundledRuntime,
     ...hostImagePaths(directory),
     ...(level !== undefined && { level }),
   });
+}
+
+/** The space that the probe container needs, with a margin for pods that keep writing. */
+const probeSpace = { bytes: 256 * 1024 * 1024, files: 2000 };
+
+/** On a nearly full disk the probe runs in memory, because the agent must start in order to free the disk. */
+async function probeDirectoryOf({ files }: Platform, directory: string): Promise<string | undefined> {
+  if (process.getuid?.() !== 0 || (await files.describe(directory)) === undefined) return undefined;
+  const { freeBytes, totalFiles, freeFiles } = await files.space(directory);
+  const hasRoom = freeBytes >= probeSpace.bytes && (totalFiles === 0 || freeFiles >= probeSpace.files);
+  return hasRoom ? undefined : `/run/drydock/probe-${fnv1a64(directory).toString(16)}`;
 }
 
 /** Opens the embedded runtime in an agent's data directory. */

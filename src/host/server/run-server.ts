@@ -38,6 +38,7 @@ import { hasUntimelyCertificate, isDue } from '../pki/node-certificate-files.ts'
 import { openTokenKeyRing, requireTokenKey } from '../pki/token-key.ts';
 import { checkPortsFree } from '../ports.ts';
 import { reportOverlaps } from '../range-overlap.ts';
+import { keepReservedSpace } from '../reserved-space.ts';
 import { revocationFileAdapters } from '../revocation/server-adapters.ts';
 import { recordIfReplaced, rejectReplacedStore } from '../store/replaced-store.ts';
 import { relayStoreErrors } from '../store/store-errors.ts';
@@ -137,6 +138,7 @@ export async function runServer(
           ),
     (each: AbortSignal) => backups.run(listening.promise, each),
     (each: AbortSignal) => new DiskProbe(platform, 'server', directory).run(each),
+    (each: AbortSignal) => keepReservedSpace(platform, 'server', directory, each),
     contained('manifests', (each) =>
       runManifestLoop(platform, client, join(directory, manifestsDirectory), each, {
         addonFiles: options.addons.map(addonManifestPath),

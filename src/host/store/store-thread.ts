@@ -1,4 +1,5 @@
 import { once } from 'node:events';
+import { dirname } from 'node:path';
 import { parentPort } from 'node:worker_threads';
 
 import { must } from '../../base/assert.ts';
@@ -11,9 +12,11 @@ import { serveEtcdLink } from '../../etcd/server/link-server.ts';
 import { startMeasuredMember } from '../../etcd/member/measured-member.ts';
 import { serverCommitMillis, type MemberOptions } from '../../etcd/member/options.ts';
 import { CredentialGate } from '../../platform/credential-gate.ts';
+import { shortageCodeOf } from '../../platform/errors.ts';
 import type { LinkEvents } from '../../platform/links.ts';
 import { configureProcessLogging } from '../../platform/os/console-logger.ts';
 import { LmdbBackends } from '../../platform/os/disk/lmdb-backend.ts';
+import { useReservedSpace } from '../../platform/os/disk/reserved-space.ts';
 import { storeMemoryQuotaBytes } from '../../platform/os/memory-limits.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';
 import { addConnectionMetric } from '../../platform/os/net/connection-limits.ts';
@@ -36,6 +39,7 @@ async function main(): Promise<void> {
   const [data] = (await once(must(parentPort), 'message')) as [StoreThreadData];
   const { hostname, pkiDirectory } = data;
   configureProcessLogging(data.logging);
+  useReservedSpace(dirname(data.member.dataDirectory));
   const platform =
     pkiDirectory === undefined
       ? createOsPlatform({ hostname, plainLinks: true })
@@ -100,6 +104,6 @@ async function handleRequest(
 main().catch((error: unknown) => {
   // Rethrow bugs, so that the thread exits and the parent prints the stack.
   if (!(error instanceof UserError) && !isEnvironmentError(error)) throw error;
-  report({ type: 'start-failed', message: error.message });
+  report({ type: 'start-failed', message: error.message, code: shortageCodeOf(error) });
   process.exit(1);
 });

@@ -42,7 +42,7 @@ export type StoreThreadCommand = { readonly type: 'stop' } | StoreRequest;
 export type StoreThreadReport =
   | { readonly type: 'loaded' }
   | { readonly type: 'started' }
-  | { readonly type: 'start-failed'; readonly message: string }
+  | { readonly type: 'start-failed'; readonly message: string; readonly code: string | undefined }
   | { readonly type: 'failed'; readonly message: string }
   | {
       readonly type: 'response';
@@ -78,7 +78,12 @@ export async function startStoreWorker(
   await new Promise<void>((resolve, reject) => {
     worker.on('message', (report: StoreThreadReport) => {
       if (report.type === 'started') resolve();
-      else if (report.type === 'start-failed') reject(new UserError(report.message));
+      else if (report.type === 'start-failed')
+        reject(
+          new UserError(report.message, {
+            cause: Object.assign(new Error(report.message), { code: report.code }),
+          }),
+        );
       else if (report.type === 'response') {
         const { id, value, error } = report;
         if (error === undefined) pending.get(id)?.resolve(value);

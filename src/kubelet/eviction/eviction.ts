@@ -10,7 +10,7 @@ import { formatQuantity } from '../../api/formats/quantity.ts';
  * (ranking.ts), and terminates pods through their workers.
  *
  * Invariants:
- * - E1: Pods are evicted one at a time, and usage is measured again before the next is chosen.
+ * - E1: Pods are evicted one at a time, unless they share a volume, and usage is measured again before the next is chosen.
  * - E2: Static pods and pods with system priorities are never evicted.
  * - E3: A pressure condition is reported until `pressureMillis` after the pressure ends, so that pods are not
  *   scheduled back immediately.

@@ -2,6 +2,7 @@ import type { Condition } from '../../api/types/meta.ts';
 import type { Pod } from '../../api/types/pod.ts';
 import type { Lister } from '../../client/informer.ts';
 import type { Platform } from '../../platform/platform.ts';
+import { cgroupParentOf } from '../container/resources.ts';
 import { containFailure } from '../failures.ts';
 import { KubeletMetrics } from '../kubelet-metrics.ts';
 import { podUsages } from '../node/usage.ts';
@@ -12,6 +13,7 @@ import { measureEmptyDirs, podStorageOf } from '../pod/storage.ts';
 import type { ContainerStorage, EmptyDirUsage } from '../pod/storage.ts';
 import type { PodWorkers } from '../pod/workers.ts';
 import type { Runtime } from '../runtime/runtime.ts';
+import type { DiskGuard } from './disk-guard.ts';
 import { formatBytes, disruptionCondition, isEvictable } from './eviction.ts';
 import type { EvictionPolicy, EvictionSignal, Pressure } from './eviction.ts';
 import { hasStorageLimit, storageExcessOf } from './local-storage.ts';
@@ -19,6 +21,7 @@ import { shortagesOf } from './signals.ts';
 import type { Measure, Shortage } from './signals.ts';
 import { rankForEviction } from './ranking.ts';
 import type { Consumer } from './ranking.ts';
+import { deleteWorkloadCommand } from './workload-command.ts';
 
 export interface EvictorOptions {
   readonly policy: EvictionPolicy;
@@ -29,6 +32,10 @@ export interface EvictorOptions {
   readonly directory: string;
   /** Measures the memory of all pods against their common limit, if they have one. */
   readonly podsMemory?: (() => Promise<Measure>) | undefined;
+  /** Measures the PIDs of a pod's cgroup, or of all pods, against its limit. */
+  readonly pidsOf?: ((path?: string) => Promise<Measure>) | undefined;
+  /** If set, it chooses the pods to evict for disk pressure. */
+  readonly diskGuard?: DiskGuard | undefined;
   readonly runtime: Runtime;
   readonly pods: Lister<Pod>;
   readonly workers: PodWorkers;
@@ -45,6 +52,10 @@ interface EvictionTrigger extends Shortage {
 /** A hard eviction allows one second between SIGTERM and SIGKILL. */
 const hardGraceMillis = 1_000;
 const softGracePeriodSeconds = 90;
+/** A pod with less than this part of its PID limit left is reported. */
+const pidsFreeShareMin = 0.05;
+/** The interval at which a guarded disk is polled between checks. A pod can write gigabytes in one check interval. */
+const diskPollMillis = 500;
 /** The task name under which this loop's unexpected exceptions are logged. */
 const task = 'eviction';
 const memoryTaint = 'node.kubernetes.io/memory-pressure';
@@ -59,6 +70,8 @@ export class Evictor {
   readonly #softSince = new Map<EvictionSignal, number>();
   /** The pod last evicted for node pressure, and the monotonic time at which its grace period expires. */
   #last: { readonly uid: string; readonly untilMillis: number } | undefined;
+  /** The monotonic time before which no check comes early, because an evicted pod has yet to free its space. */
+  #settledMillis = 0;
 
   constructor(platform: Platform, options: EvictorOptions) {
     this.#platform = platform;
@@ -66,7 +79,7 @@ export class Evictor {
   }
 
   async run(signal: AbortSignal): Promise<void> {
-    const { clock, logger } = this.#platform;
+    const { logger } = this.#platform;
     do {
       try {
         await this.#check();
@@ -76,8 +89,23 @@ export class Evictor {
         this.#platform.lastingErrors?.publish({ component: 'kubelet', object: 'eviction', cause: problem });
         logger.warn('eviction check failed, retrying', { problem });
       }
-    } while (await clock.sleep(this.#options.checkMillis, signal));
+    } while (await this.#waitForCheck(signal));
     this.#platform.lastingErrors?.clear('kubelet', 'eviction');
+  }
+
+  /** Waits for the next check, which comes early if the disk is filling up. Returns false if `signal` aborts. */
+  async #waitForCheck(signal: AbortSignal): Promise<boolean> {
+    const { clock } = this.#platform;
+    const { checkMillis, diskGuard } = this.#options;
+    if (diskGuard === undefined) return await clock.sleep(checkMillis, signal);
+    const dueMillis = clock.monotonicMillis() + checkMillis;
+    while (await clock.sleep(Math.min(diskPollMillis, checkMillis), signal)) {
+      const nowMillis = clock.monotonicMillis();
+      if (nowMillis >= dueMillis) return true;
+      // The next regular check reports a disk that cannot be measured.
+      if (nowMillis >= this.#settledMillis && (await diskGuard.needsCheck().catch(() => false))) return true;
+    }
+    return false;
   }
 
   /** Returns the pressure conditions for the node's status. */
@@ -133,7 +161,9 @@ export class Evictor {
 
   async #check(): Promise<void> {
     const { clock } = this.#platform;
+    await this.#options.diskGuard?.refresh();
     const emptyDirUsages = await this.#enforceStorageLimits();
+    await this.#reportPidLimits();
     const nowMillis = clock.monotonicMillis();
     const shortages = await this.#shortages(nowMillis);
     const before = [...this.#pressures.keys()].join();
@@ -142,10 +172,32 @@ export class Evictor {
     for (const [pressure, untilMillis] of this.#pressures)
       if (untilMillis <= nowMillis) this.#pressures.delete(pressure);
     if ([...this.#pressures.keys()].join() !== before) this.#options.changed();
-    const [first] = shortages;
-    if (first === undefined) return;
-    if (first.graceMillisMax === hardGraceMillis || !this.#isLastTerminating(nowMillis))
-      await this.#evictOne(first, emptyDirUsages);
+    // A guarded disk can stay under pressure with no pod to evict, which must not hide another shortage.
+    for (const trigger of shortages) {
+      if (trigger.graceMillisMax !== hardGraceMillis && this.#isLastTerminating(nowMillis)) return;
+      const { diskGuard } = this.#options;
+      if (diskGuard === undefined || trigger.pressure !== 'disk')
+        return await this.#evictOne(trigger, emptyDirUsages);
+      if (await this.#evictDiskUser(diskGuard, trigger, emptyDirUsages)) return;
+    }
+  }
+
+  /** Names the pods that are at their PID limits. They harm no other pod, so they are not evicted. */
+  async #reportPidLimits(): Promise<void> {
+    const { pidsOf, pods } = this.#options;
+    if (pidsOf === undefined) return;
+    const failures = [];
+    for (const pod of pods.list().filter((each) => !this.#isTerminated(each))) {
+      const { total, available } = await pidsOf(cgroupParentOf(pod));
+      if (available >= total * pidsFreeShareMin) continue;
+      failures.push({
+        object: `Pod ${pod.metadata.namespace}/${pod.metadata.name}`,
+        cause: `it uses ${total - available} of the ${total} processes and threads that a pod may have`,
+        remedy: `to stop it, run \`${deleteWorkloadCommand(pod)}\`; if it needs more, raise --pod-max-pids`,
+        isImmediate: true,
+      });
+    }
+    this.#platform.lastingErrors?.replace('PID usage', failures);
   }
 
   #isLastTerminating(nowMillis: number): boolean {
@@ -163,8 +215,9 @@ export class Evictor {
     const machine = machineUsage?.();
     const diskSpace = await this.#platform.files.space(directory);
     const podsMemory = await this.#options.podsMemory?.();
-    const hard = shortagesOf(policy.hard, machine, diskSpace, podsMemory);
-    const soft = shortagesOf(policy.soft ?? {}, machine, diskSpace, podsMemory);
+    const podsPids = await this.#options.pidsOf?.();
+    const hard = shortagesOf(policy.hard, machine, diskSpace, podsMemory, podsPids);
+    const soft = shortagesOf(policy.soft ?? {}, machine, diskSpace, podsMemory, podsPids);
     for (const signal of this.#softSince.keys())
       if (!soft.some((each) => each.signal === signal)) this.#softSince.delete(signal);
     const { softGracePeriodSeconds: waitSeconds = softGracePeriodSeconds, maxPodGracePeriodSeconds } = policy;
@@ -221,9 +274,10 @@ export class Evictor {
 
   /** Evicts the highest-ranked pod. Only one pod is evicted per check (E1 in eviction.ts). */
   async #evictOne(
-    { signal, pressure, resource, threshold, available, graceMillisMax }: EvictionTrigger,
+    trigger: EvictionTrigger,
     emptyDirUsages: ReadonlyMap<Pod, readonly EmptyDirUsage[]>,
   ): Promise<void> {
+    const { pressure, resource } = trigger;
     const { runtime, pods } = this.#options;
     const usages = pressure === 'disk' ? [] : await podUsages(runtime, pods);
     const storage = pressure === 'disk' ? await this.#containerStorage() : undefined;
@@ -246,16 +300,64 @@ export class Evictor {
     );
     const [chosen] = ranked;
     if (chosen === undefined) return;
-    const lowResourceMessage = `The node was low on resource: ${resource}. Threshold quantity: ${threshold}, available: ${available}. `;
     const used = pressure === 'pid' ? `${chosen.used} processes` : formatBytes(chosen.used);
-    const ownGraceMillis = (chosen.pod.spec.terminationGracePeriodSeconds ?? 30) * 1000;
+    this.#evictFor(trigger, chosen.pod, `The pod was using ${used}.`);
+    this.#reportEviction(trigger, chosen.pod, `The pod was using ${used}.`);
+  }
+
+  /** Evicts the pods that the guard chooses. Returns whether there were any. */
+  async #evictDiskUser(
+    guard: DiskGuard,
+    trigger: EvictionTrigger,
+    emptyDirUsages: ReadonlyMap<Pod, readonly EmptyDirUsage[]>,
+  ): Promise<boolean> {
+    const { policy, workers } = this.#options;
+    const storage = await this.#containerStorage();
+    const running = [...emptyDirUsages]
+      .filter(([pod]) => isEvictable(pod) && !this.#isTerminated(pod))
+      .map(([pod, emptyDirs]) => ({
+        pod,
+        hasContainers: storage.has(pod.metadata.uid),
+        volumes: workers.get(pod.metadata.uid)?.volumeStates() ?? [],
+        ephemeral: podStorageOf(emptyDirs, storage.get(pod.metadata.uid) ?? []),
+      }));
+    const thresholds = trigger.graceMillisMax === hardGraceMillis ? policy.hard : policy.soft;
+    const { pods, usage, isVolume } = await guard.choose(
+      trigger.resource === 'inodes' ? 'inodes' : 'ephemeral-storage',
+      thresholds?.[trigger.signal] ?? '0',
+      running,
+    );
+    for (const pod of pods) {
+      this.#evictFor(trigger, pod, usage);
+      if (!isVolume) this.#reportEviction(trigger, pod, usage);
+    }
+    if (pods.length > 0)
+      this.#settledMillis =
+        this.#platform.clock.monotonicMillis() + (isVolume ? 2 * hardGraceMillis : this.#options.checkMillis);
+    await guard.publish();
+    return pods.length > 0;
+  }
+
+  #evictFor(trigger: EvictionTrigger, pod: Pod, usage: string): void {
+    const { signal, resource, threshold, available, graceMillisMax } = trigger;
+    const ownGraceMillis = (pod.spec.terminationGracePeriodSeconds ?? 30) * 1000;
     const graceMillis = Math.min(ownGraceMillis, graceMillisMax ?? Infinity);
-    this.#last = {
-      uid: chosen.pod.metadata.uid,
-      untilMillis: this.#platform.clock.monotonicMillis() + graceMillis,
-    };
-    const message = `${lowResourceMessage}The pod was using ${used}. `;
-    this.#evict(chosen.pod, signal, { message, condition: disruptionCondition(message) }, graceMillis);
+    const { clock } = this.#platform;
+    this.#last = { uid: pod.metadata.uid, untilMillis: clock.monotonicMillis() + graceMillis };
+    const message = `The node was low on resource: ${resource}. Threshold quantity: ${threshold}, available: ${available}. ${usage} `;
+    this.#evict(pod, signal, { message, condition: disruptionCondition(message) }, graceMillis);
+  }
+
+  /** Names the pod in `drydock status` for as long as the node reports the pressure. */
+  #reportEviction({ resource }: Shortage, pod: Pod, usage: string): void {
+    this.#platform.lastingErrors?.publish({
+      component: 'eviction',
+      object: `Pod ${pod.metadata.namespace}/${pod.metadata.name}`,
+      cause: `it was evicted, because the node was low on ${resource}. ${usage}`,
+      remedy: `correct the workload or set its limits; to stop it, run \`${deleteWorkloadCommand(pod)}\``,
+      isImmediate: true,
+      lifetimeMillis: this.#options.pressureMillis,
+    });
   }
 
   #isTerminated({ metadata, status }: Pod): boolean {

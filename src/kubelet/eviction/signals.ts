@@ -28,14 +28,15 @@ const resources: Readonly<Record<EvictionSignal, Pick<Shortage, 'pressure' | 're
 };
 
 /**
- * Returns the thresholds that are crossed. Signals without a measurement are ignored. The memory threshold applies to
- * the machine and to `podsMemory`, the common limit of all pods.
+ * Returns the thresholds that are crossed. Signals without a measurement are ignored. The thresholds for memory and
+ * PIDs apply to the machine and to the common limits of all pods, `podsMemory` and `podsPids`.
  */
 export function shortagesOf(
   thresholds: EvictionThresholds,
   machine: MachineUsage | undefined,
   diskSpace: DiskSpace,
   podsMemory?: Measure,
+  podsPids?: Measure,
 ): readonly Shortage[] {
   const measures: Readonly<Record<EvictionSignal, Measure | undefined>> = {
     'memory.available': machine && {
@@ -49,10 +50,11 @@ export function shortagesOf(
       available: machine.processes.max - machine.processes.running,
     },
   };
+  const ofPods: Partial<typeof measures> = { 'memory.available': podsMemory, 'pid.available': podsPids };
   return (Object.keys(resources) as EvictionSignal[]).flatMap((signal) => {
     const threshold = thresholds[signal];
     if (threshold === undefined) return [];
-    const measure = [measures[signal], signal === 'memory.available' ? podsMemory : undefined].find(
+    const measure = [measures[signal], ofPods[signal]].find(
       (each) => each !== undefined && each.available < thresholdAmount(threshold, each.total),
     );
     if (measure === undefined) return [];

@@ -1,6 +1,7 @@
 import { Batcher } from '../../base/batcher.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { bytesOf, cpuSharesOf, milliOf, qosCgroups } from '../container/resources.ts';
+import type { Measure } from '../eviction/signals.ts';
 import { containFailure, problemOf } from '../failures.ts';
 import type { KubeletOptions } from '../kubelet-options.ts';
 import { Cgroups } from '../runtime/isolation/cgroups.ts';
@@ -8,22 +9,41 @@ import type { GroupResources } from '../runtime/isolation/cgroups.ts';
 import { readIdMaps } from '../runtime/isolation/id-maps.ts';
 import { RuntimeError } from '../runtime/runtime.ts';
 import { allocatableOf } from './allocatable.ts';
+import { defaultPidLimits } from './default-limits.ts';
 import { readContainerCounters, type ContainerCounters } from './container-counters.ts';
 import { sliceCgroupOf, SystemdSlices } from './systemd-slices.ts';
 
 /** How often `kubepods` and the QoS classes are written again, as in the upstream kubelet. */
 const reconcileMillis = 60_000;
+/** How often the host's PID limit is read, because its administrator can change it at any time. */
+const pidsPollMillis = 2000;
+/** A default limit is not applied to a cgroup that already uses more than this part of it. */
+const usedShareMax = 0.8;
+/** The kernel's upper bound for PIDs, which lifts a limit. */
+const unlimitedPids = 2 ** 22;
+/** The default threshold of `memory.available`. */
+const evictionMarginBytes = 100 * 1024 * 1024;
 const allPods = qosCgroups.Guaranteed;
 const writableRemedy = 'run the agent as root, with /sys/fs/cgroup mounted writable';
 
-type NodeCgroupOptions = Pick<KubeletOptions, 'cgroupDriver' | 'capacity' | 'reserved' | 'podPidsLimit'>;
+type NodeCgroupOptions = Pick<
+  KubeletOptions,
+  'cgroupDriver' | 'capacity' | 'reserved' | 'podPidsLimit' | 'defaultLimits' | 'machineUsage'
+>;
 
 /**
  * Manages the cgroups above containers: `kubepods`, its QoS classes and the pods. The kernel compares CPU weights
  * only among siblings, so a request has an effect only if every level is weighted.
  */
 export class NodeCgroups {
-  readonly podPidsLimit: number | undefined;
+  /** Called when the PID limit of each pod has changed. */
+  podLimitChanged = (): void => {};
+  /** Returns the memory requests of the node's pods in bytes, or undefined until they are known. */
+  requestedMemory = (): number | undefined => undefined;
+  readonly #options: NodeCgroupOptions;
+  #defaultPids: ReturnType<typeof defaultPidLimits> | undefined;
+  /** The memory limit that stays in effect while the running pods need more than the default reservation leaves. */
+  #formerMemory: { readonly limitBytes: number | undefined } | undefined;
   readonly #platform: Platform;
   readonly #cgroups: Cgroups;
   readonly #slices: SystemdSlices | undefined;
@@ -41,7 +61,7 @@ export class NodeCgroups {
   /** Returns undefined if the runtime uses no cgroups, or if the agent cannot write them. */
   static async open(platform: Platform, options: NodeCgroupOptions): Promise<NodeCgroups | undefined> {
     const cgroups = options.cgroupDriver && (await Cgroups.detect(platform));
-    if (options.podPidsLimit !== undefined && (cgroups?.missingControllers.includes('pids') ?? true))
+    if ((options.podPidsLimit ?? 0) > 0 && (cgroups?.missingControllers.includes('pids') ?? true))
       platform.logger.warn(
         'ignoring --pod-max-pids, because this node cannot use the pids cgroup controller',
       );
@@ -51,6 +71,7 @@ export class NodeCgroups {
     if (cgroups === undefined) return undefined;
     const node = new NodeCgroups(platform, cgroups, options);
     try {
+      await node.#findFormerMemoryLimit();
       // A failure of systemd can be temporary, so it does not disable the slices.
       if (options.cgroupDriver === 'cgroupfs')
         await node.set(qosCgroups.BestEffort, { cpuShares: cpuSharesOf(0) });
@@ -67,14 +88,12 @@ export class NodeCgroups {
     }
   }
 
-  private constructor(
-    platform: Platform,
-    cgroups: Cgroups,
-    { cgroupDriver, capacity, reserved, podPidsLimit }: NodeCgroupOptions,
-  ) {
+  private constructor(platform: Platform, cgroups: Cgroups, options: NodeCgroupOptions) {
+    const { cgroupDriver, capacity, reserved } = options;
+    this.#options = options;
     this.#platform = platform;
     this.#cgroups = cgroups;
-    this.podPidsLimit = podPidsLimit;
+    this.#readDefaultPids();
     this.#slices =
       cgroupDriver === 'systemd' ? new SystemdSlices(platform.processes, cgroups.isUnified) : undefined;
     // The eviction threshold is not subtracted, so that eviction begins before the kernel kills a container.
@@ -91,9 +110,67 @@ export class NodeCgroups {
   }
 
   async run(signal: AbortSignal): Promise<void> {
-    do await this.reconcile();
-    while (await this.#platform.clock.sleep(reconcileMillis, signal));
-    this.#platform.lastingErrors?.clear('cgroups');
+    const { clock, lastingErrors } = this.#platform;
+    const pollMillis = this.#defaultPids === undefined ? reconcileMillis : pidsPollMillis;
+    let dueMillis = 0;
+    do {
+      const isChanged = this.#readDefaultPids();
+      if (isChanged || pollMillis === reconcileMillis || clock.monotonicMillis() >= dueMillis) {
+        // The first passes after an upgrade wait for the list of pods.
+        const isWaiting = this.#formerMemory !== undefined && this.requestedMemory() === undefined;
+        dueMillis = clock.monotonicMillis() + (isWaiting ? 0 : reconcileMillis);
+        await this.reconcile();
+      }
+      if (isChanged) this.podLimitChanged();
+    } while (await clock.sleep(pollMillis, signal));
+    lastingErrors?.clear('cgroups');
+  }
+
+  /** The limit on the processes and threads of each pod. */
+  get podPidsLimit(): number | undefined {
+    const limit = this.#options.podPidsLimit ?? this.#defaultPids?.eachPod;
+    return limit === -1 ? unlimitedPids : limit;
+  }
+
+  /** Returns whether the limits have changed. */
+  #readDefaultPids(): boolean {
+    const { defaultLimits, machineUsage } = this.#options;
+    const hostPids = defaultLimits?.pids === true ? machineUsage?.().processes?.max : undefined;
+    const before = this.#defaultPids;
+    if (hostPids !== undefined) this.#defaultPids = defaultPidLimits(hostPids);
+    return this.#defaultPids?.allPods !== before?.allPods;
+  }
+
+  /** Pods that were started without the default reservation, as before an upgrade, must not be evicted for it. */
+  async #findFormerMemoryLimit(): Promise<void> {
+    if (this.#options.defaultLimits?.memory !== true) return;
+    const limitBytes = await this.#cgroups.memoryLimit(this.#cgroupOf(allPods));
+    const isHigher = (limitBytes ?? Infinity) > (this.#total.memoryLimitBytes ?? Infinity);
+    const usage = await this.#cgroups.usage(this.#cgroupOf(allPods));
+    if (isHigher && usage !== undefined && usage.processCount !== 0) this.#formerMemory = { limitBytes };
+  }
+
+  /** Returns the memory limit of all pods. The former one ends once their usage and requests fit the new one. */
+  async #memoryLimitOfAll(): Promise<number | undefined> {
+    const { memoryLimitBytes = Infinity } = this.#total;
+    const former = this.#formerMemory;
+    if (former === undefined) return this.#total.memoryLimitBytes;
+    const requestedBytes = this.requestedMemory();
+    if (requestedBytes === undefined) return former.limitBytes;
+    const usedBytes = await this.#workingSetOf(allPods);
+    const fits =
+      requestedBytes <= memoryLimitBytes &&
+      usedBytes + evictionMarginBytes <= memoryLimitBytes * usedShareMax;
+    const object = 'the memory reservation is not enforced yet';
+    if (fits) {
+      this.#formerMemory = undefined;
+      this.#platform.lastingErrors?.clear('pod limits', object);
+      return this.#total.memoryLimitBytes;
+    }
+    const cause = 'the pods that ran before it was introduced use or request more than it leaves them';
+    const remedy = 'move pods to other nodes, or choose a reservation with --kube-reserved';
+    this.#platform.lastingErrors?.publish({ component: 'pod limits', object, cause, remedy });
+    return former.limitBytes;
   }
 
   /** Writes `kubepods` and the QoS classes. A failure is logged, and `run` retries. */
@@ -104,12 +181,13 @@ export class NodeCgroups {
   async #writeClasses(): Promise<void> {
     const burstableMillis = [...this.#burstableMillis.values()].reduce((sum, each) => sum + each, 0);
     for (const [path, resources] of [
-      [allPods, this.#total],
+      [allPods, { ...this.#total, pidsMax: this.#defaultPids?.allPods }],
       [qosCgroups.Burstable, { cpuShares: cpuSharesOf(burstableMillis) }],
       [qosCgroups.BestEffort, { cpuShares: cpuSharesOf(0) }],
     ] as const) {
       try {
-        await this.set(path, resources);
+        const memoryLimitBytes = path === allPods ? await this.#memoryLimitOfAll() : undefined;
+        await this.set(path, { ...resources, memoryLimitBytes });
         this.#platform.lastingErrors?.clear('cgroups', path);
       } catch (error) {
         const problem = containFailure(this.#platform, 'background-task', error, { task: 'QoS cgroups' });
@@ -132,7 +210,10 @@ export class NodeCgroups {
    * Creates or updates a cgroup. If it uses more memory than its new limit, this rejects and leaves the limit as it
    * is, because on cgroup v2 the kernel would kill containers.
    */
-  async set(path: string, resources: GroupResources): Promise<void> {
+  async set(path: string, wanted: GroupResources): Promise<void> {
+    const resources = (await this.#outgrowsDefaultPids(path, wanted))
+      ? { ...wanted, pidsMax: undefined }
+      : wanted;
     const driver = this.#slices ?? this.#cgroups;
     const { memoryLimitBytes } = resources;
     const usedBytes = memoryLimitBytes === undefined ? 0 : await this.#workingSetOf(path);
@@ -141,6 +222,23 @@ export class NodeCgroups {
     await driver.ensureGroup(path, { ...resources, memoryLimitBytes: current });
     const message = `cannot set the memory limit (${memoryLimitBytes}) below current usage`;
     throw new RuntimeError('Unavailable', message);
+  }
+
+  /** Reports whether a default PID limit would be new to a cgroup, and keep its processes from forking. */
+  async #outgrowsDefaultPids(path: string, { pidsMax }: GroupResources): Promise<boolean> {
+    if (pidsMax === undefined || (path !== allPods && this.#options.podPidsLimit !== undefined)) return false;
+    const { total } = await this.pidsOf(path);
+    return total > pidsMax && (await this.#countPids(path)) > pidsMax * usedShareMax;
+  }
+
+  /** Measures the PIDs of a cgroup, by default that of all pods, against its limit. */
+  async pidsOf(path: string = allPods): Promise<Measure> {
+    const total = Number(await this.#cgroups.read(this.#cgroupOf(path), 'pids.max')) || Infinity;
+    return { total, available: Math.max(0, total - (await this.#countPids(path))) };
+  }
+
+  async #countPids(path: string): Promise<number> {
+    return Number((await this.#cgroups.read(this.#cgroupOf(path), 'pids.current')) ?? 0);
   }
 
   async exists(path: string): Promise<boolean> {
@@ -161,8 +259,10 @@ export class NodeCgroups {
   }
 
   /** Measures the memory of all pods against their common limit (upstream's `allocatableMemory.available`). */
-  async podsMemory(): Promise<{ readonly total: number; readonly available: number }> {
-    const total = this.#total.memoryLimitBytes ?? Infinity;
+  async podsMemory(): Promise<Measure> {
+    const total =
+      (this.#formerMemory === undefined ? this.#total.memoryLimitBytes : this.#formerMemory.limitBytes) ??
+      Infinity;
     return { total, available: Math.max(0, total - (await this.#workingSetOf(allPods))) };
   }
 
@@ -191,7 +291,7 @@ function reportMissingControllers(
     ['cpu', 'CPU requests and limits', 'boot a kernel with CONFIG_CFS_BANDWIDTH'],
     ['pids', 'the limits of --pod-max-pids', 'boot a kernel with CONFIG_CGROUP_PIDS'],
   ] as const) {
-    if (cgroups.missingControllers.includes(name) && (name !== 'pids' || podPidsLimit !== undefined))
+    if (cgroups.missingControllers.includes(name) && (name !== 'pids' || (podPidsLimit ?? 0) > 0))
       reportUnenforced(platform, limits, `the ${name} cgroup controller is missing`, remedy);
   }
 }

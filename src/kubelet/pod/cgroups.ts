@@ -87,12 +87,13 @@ export class PodCgroup {
   }
 
   /** Returns the error message if the cgroup cannot be written. */
-  async #set(resources: GroupResources): Promise<string | undefined> {
-    const keys = ['cpuShares', 'cpuQuotaMicros', 'memoryLimitBytes'] as const;
+  async #set(wanted: GroupResources): Promise<string | undefined> {
+    const resources = { ...wanted, pidsMax: this.#node.podPidsLimit };
+    const keys = ['cpuShares', 'cpuQuotaMicros', 'memoryLimitBytes', 'pidsMax'] as const;
     if (this.#state === 'written' && keys.every((key) => resources[key] === this.#resources[key]))
       return undefined;
     try {
-      await this.#node.set(this.#path, { ...resources, pidsMax: this.#node.podPidsLimit });
+      await this.#node.set(this.#path, resources);
       this.#resources = resources;
       this.#state = 'written';
       return undefined;

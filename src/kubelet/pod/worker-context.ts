@@ -7,6 +7,7 @@ import type { Lister } from '../../client/informer.ts';
 import type { Platform } from '../../platform/platform.ts';
 import type { ImageAccess } from '../credentials/image-access.ts';
 import type { DeviceManager } from '../devices/manager.ts';
+import type { DiskGuard } from '../eviction/disk-guard.ts';
 import type { KubeletTiming } from '../kubelet-options.ts';
 import type { NodeCgroups } from '../node/cgroups.ts';
 import type { Runtime, RuntimeVersion } from '../runtime/runtime.ts';
@@ -58,5 +59,6 @@ export interface PodWorkerContext {
   readonly directories: { readonly disk: string; readonly memory: string; readonly formerMemory?: string };
   readonly filesMayVanish: boolean | undefined;
   readonly usedDirectories: UsedDirectories;
+  readonly diskGuard?: Pick<DiskGuard, 'holdFor' | 'isShort'> | undefined;
   readonly timing: KubeletTiming;
 }

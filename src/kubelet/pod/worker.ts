@@ -486,7 +486,8 @@ export class PodWorker {
     const message = target === undefined ? undefined : await checkRemovable(this.#context.platform, target);
     if (message !== undefined) return this.fail({ reason: 'VolumeFailedDelete', message }, 0);
     if (target !== undefined) await this.#context.usedDirectories.forget(target);
-    const released = this.#isEmbedded ? undefined : directoryCleanedBy(this.#pod);
+    const runsContainer = this.#isEmbedded && this.#context.diskGuard?.isShort !== true;
+    const released = runsContainer ? undefined : directoryCleanedBy(this.#pod);
     if (released !== undefined) return await this.#runCleaner(released);
     if (sandbox !== undefined) return admission.readmit(this, sandbox);
     const rejection = await admission.admit(this);
@@ -501,7 +502,7 @@ export class PodWorker {
     if (unapplied !== undefined) this.#events.record('Warning', 'UnsupportedField', unapplied);
   }
 
-  /** Does the work of a volume's cleaner pod, because only the embedded runtime has the image `host`. */
+  /** Does the work of a volume's cleaner pod, whose container needs the embedded runtime and free disk space. */
   async #runCleaner(directory: string): Promise<void> {
     const message = await removeLocalPath(this.#context.platform, directory);
     if (message !== undefined) return this.fail({ reason: 'VolumeFailedDelete', message }, 0);
@@ -545,10 +546,11 @@ export class PodWorker {
   }
 
   async #setUpVolumes({ containers }: Observation): Promise<void> {
-    const { layout, timing } = this.#context;
-    const missing = await this.#volumes.setUp(this.#pod, (volume) =>
-      historyOf(volume, this.#pod, this.#status, containers),
-    );
+    const { layout, timing, diskGuard } = this.#context;
+    const missing =
+      (await this.#volumes.setUp(this.#pod, (volume) =>
+        historyOf(volume, this.#pod, this.#status, containers),
+      )) ?? diskGuard?.holdFor(this.#volumes.statesOf(this.#pod));
     if (layout !== undefined) await layout.sync(this.#pod, this.#volumes.statesOf(this.#pod));
     this.#reportStep('pod volumes', missing);
     if (missing === undefined) return this.#starts.release(volumesHold);

@@ -1,3 +1,4 @@
+import { mustParseQuantity, quantityValue } from '../../api/formats/quantity.ts';
 import { allContainers } from '../../api/pods/all-containers.ts';
 import { localPathProvisioner, provisionedByAnnotation, usedAnnotation } from '../../api/storage/binding.ts';
 import type { PersistentVolume } from '../../api/types/storage.ts';
@@ -61,7 +62,7 @@ export async function resolveClaim(
 
 /** Prepares a `local` or `hostPath` volume. Its directory is created at most once. */
 async function prepareOnNode(
-  { metadata, spec: { local, hostPath } }: PersistentVolume,
+  { metadata, spec: { local, hostPath, capacity } }: PersistentVolume,
   readOnly: boolean,
   context: VolumeContext,
 ): Promise<VolumeContent> {
@@ -87,7 +88,9 @@ async function prepareOnNode(
   await usedDirectories.record(recorded);
   // Any other hostPath volume holds the node's own files, whose owners a pod must not change.
   const appliesFsGroup = isProvisioned || local !== undefined;
-  return { path, readOnly, appliesFsGroup, volumeName, recorded };
+  const size = appliesFsGroup && !readOnly ? capacity?.['storage'] : undefined;
+  const claimedBytes = size === undefined ? undefined : quantityValue(mustParseQuantity(size));
+  return { path, readOnly, appliesFsGroup, volumeName, recorded, claimedBytes };
 }
 
 function checkVolumeMode({ pod, name }: VolumeContext, mode = 'Filesystem'): void {

@@ -57,7 +57,7 @@ const pluginNames: Readonly<Record<string, string>> = {
   persistentVolumeClaim: 'local-volume',
 };
 
-interface ReadyVolume extends Pick<VolumeState, 'driverStats' | 'volumeName'> {
+interface ReadyVolume extends Pick<VolumeState, 'driverStats' | 'volumeName' | 'claimedBytes'> {
   readonly path: string;
   readonly readOnly: boolean;
   readonly remount?: (() => void) | undefined;
@@ -269,6 +269,7 @@ export class PodVolumes {
       driverStats: this.#ready.get(volume.name)?.driverStats,
       path: this.#ready.get(volume.name)?.path,
       volumeName: this.#ready.get(volume.name)?.volumeName,
+      claimedBytes: this.#ready.get(volume.name)?.claimedBytes,
       mayHang: this.#nfsMounts.has(`${this.#options.directory}/${volume.name}`),
       claimName:
         volume.ephemeral === undefined

@@ -122,6 +122,7 @@ export type VolumeContent =
       readonly recorded?: VolumeDirectory;
       readonly driverStats?: VolumeState['driverStats'];
       readonly volumeName?: VolumeState['volumeName'];
+      readonly claimedBytes?: VolumeState['claimedBytes'];
     }
   /** A CSI volume that its driver has not published yet. */
   | { readonly isPending: true }
@@ -142,6 +143,8 @@ export interface VolumeState {
   readonly claimName: string | undefined;
   /** The name of the claim's PersistentVolume, unless a CSI driver provides it. */
   readonly volumeName?: string | undefined;
+  /** The size of a local PersistentVolume, which no file system enforces. */
+  readonly claimedBytes?: number | undefined;
   /** Set for a CSI volume: returns the driver's last measurement. The kubelet's own could hang on the mount. */
   readonly driverStats?: (() => VolumeStats | undefined) | undefined;
 }

@@ -2,8 +2,10 @@
 import * as fc from 'fast-check';
 import { expect, it, vi } from 'vitest';
 
+import { readHostMemory, readHostPids } from '../../../src/host/host-cgroup.ts';
 import { containerResourcesOf } from '../../../src/kubelet/container/resources.ts';
 import { NodeCgroups } from '../../../src/kubelet/node/cgroups.ts';
+import { defaultReservedMebibytes } from '../../../src/kubelet/node/default-limits.ts';
 import { PodCgroup } from '../../../src/kubelet/pod/cgroups.ts';
 import { resourcesMessage } from '../../../src/kubelet/runtime/cri/configs.ts';
 import { Cgroups } from '../../../src/kubelet/runtime/isolation/cgroups.ts';
@@ -61,6 +63,106 @@ it('lowers the memory limit of a pod only once it uses less, and reports the wai
     'kubepods/burstable/cpu.weight': '39',
   });
   expect(Object.keys(files).join()).not.toContain('oom.group');
+});
+
+const withDefaults = {
+  defaultLimits: { pids: true, memory: true },
+  machineUsage: () => ({ processes: { running: 100, max: 2000 } }),
+  reserved: { memory: '400M' },
+};
+
+it.each([
+  [{}, '750'],
+  [{ podPidsLimit: 9 }, '9'],
+  [{ podPidsLimit: -1 }, '4194304'],
+])('keeps memory and PIDs from all pods, and limits each with %j', async (options, expected) => {
+  const { files, openNode } = fakeHost();
+  files['kubepods/pids.current'] = '0';
+  const [node, pod] = [await openNode({ ...withDefaults, ...options }), podWith('9M')];
+  await new PodCgroup(node, pod, pod.spec, {}).create(pod.spec);
+  expect(files).toMatchObject({
+    'kubepods/memory.max': '600000000',
+    'kubepods/pids.max': '1500',
+    'kubepods/burstable/podu1/pids.max': expected,
+  });
+});
+
+it('applies no default limit that running pods have outgrown, as after an upgrade', async () => {
+  const { files, openNode } = fakeHost();
+  const podPath = 'kubepods/burstable/podu1';
+  Object.assign(files, { 'kubepods/memory.max': '1000000000', 'kubepods/memory.current': '550000000' });
+  for (const path of ['kubepods', podPath])
+    Object.assign(files, { [`${path}/pids.max`]: 'max', [`${path}/pids.current`]: '1450' });
+  const [node, pod] = [await openNode(withDefaults), podWith('9M')];
+  const limitWith = async (requestedBytes, usedBytes) => {
+    node.requestedMemory = () => requestedBytes;
+    files['kubepods/memory.current'] = String(usedBytes);
+    await node.reconcile();
+    expect((await node.podsMemory()).total).toBe(Number(files['kubepods/memory.max']));
+    return files['kubepods/memory.max'];
+  };
+  await new PodCgroup(node, pod, pod.spec, {}).create(pod.spec);
+  expect([files['kubepods/pids.max'], files[`${podPath}/pids.max`]]).toEqual(['max', 'max']);
+  expect(await limitWith(undefined, 1e8)).toBe('1000000000');
+  expect(await limitWith(0, 5.5e8)).toBe('1000000000');
+  expect(await limitWith(7e8, 1e8)).toBe('1000000000');
+  expect(await limitWith(5e8, 1e8)).toBe('600000000');
+  expect(await limitWith(7e8, 5.5e8)).toBe('600000000');
+});
+
+it('reserves more memory beside a server, but never more than half', () => {
+  const reserved = (gibibytes) =>
+    [false, true].map((hasServer) => defaultReservedMebibytes(gibibytes * 2 ** 30, hasServer));
+  expect([1, 2, 64].map(reserved)).toEqual([
+    [256, 512],
+    [256, 768],
+    [256, 2048],
+  ]);
+});
+
+it.each([
+  [
+    {
+      'pids.max': '9\n',
+      'pids.current': '4\n',
+      'memory.max': '90\n',
+      'memory.current': '50\n',
+      'memory.stat': 'inactive_file 10\n',
+    },
+    [
+      { max: 9, used: 4 },
+      { max: 90, used: 40 },
+    ],
+  ],
+  [
+    {
+      'pids/pids.max': '9\n',
+      'pids/pids.current': '4\n',
+      'memory/memory.limit_in_bytes': '90\n',
+      'memory/memory.usage_in_bytes': '50\n',
+    },
+    [
+      { max: 9, used: 4 },
+      { max: 90, used: 50 },
+    ],
+  ],
+  [{ 'pids.max': 'max\n', 'memory/memory.limit_in_bytes': '9223372036854771712\n' }, [undefined, undefined]],
+])("reads the limits of the host's own cgroup from %j", (files, expected) => {
+  const read = (path) => files[path.replace('/sys/fs/cgroup/', '')] ?? '';
+  expect([readHostPids(read), readHostMemory(read)]).toEqual(expected);
+});
+
+it('kills the processes of a cgroup without starting one, also those that fork meanwhile', async () => {
+  const { files, platform } = fakeHost();
+  const cgroups = await Cgroups.detect(platform);
+  await cgroups.kill('/pod/main');
+  expect(files['pod/main/cgroup.kill']).toBe('1');
+  platform.disk.exists = async () => false;
+  files['pod/main/cgroup.procs'] = '7\n8\n';
+  platform.processes.signalProcess = vi.fn(() => (files['pod/main/cgroup.procs'] = '8\n9\n'));
+  await cgroups.kill('/pod/main');
+  expect(platform.processes.signalProcess.mock.calls).toEqual([7, 8, 9].map((pid) => [pid, 'KILL']));
+  expect(platform.processes.spawn).not.toHaveBeenCalled();
 });
 
 it('has the OOM killer kill a whole container, under both runtimes', async () => {

@@ -44,10 +44,9 @@ const sysctlPattern: ValueType<string> = {
 const pidsMax = 2 ** 22;
 
 const settings = {
-  'pod-max-pids': withDefault(
+  'pod-max-pids': optional(
     integer(-1, pidsMax),
-    '-1',
-    'limit on the processes and threads of each pod; -1 or 0 means no limit',
+    'limit on the processes and threads of each pod; -1 or 0 means no limit (default: half of the PIDs that all pods may use)',
   ),
   'allowed-unsafe-sysctls': list(
     sysctlPattern,
@@ -170,7 +169,7 @@ export const kubelet = group(
         values.imageCredentialProviderBinDir,
       ),
       imageCollection,
-      ...(values.podMaxPids > 0 && { podPidsLimit: values.podMaxPids }),
+      ...(values.podMaxPids !== undefined && { podPidsLimit: values.podMaxPids || -1 }),
       ...(values.allowedUnsafeSysctls.length > 0 && { allowedUnsafeSysctls: values.allowedUnsafeSysctls }),
       shutdownGrace: shutdownGraceOf(values.shutdownGracePeriod, values.shutdownGracePeriodCriticalPods),
       kubeletTiming: Object.fromEntries(timing.filter(([, millis]) => millis !== undefined)),

@@ -81,9 +81,13 @@ const settings = {
       pairSeparator: '=',
     },
   ),
-  'kube-reserved': list(reservation, 'resources that are kept for drydock; added to --system-reserved', {
-    pairSeparator: '=',
-  }),
+  'kube-reserved': list(
+    reservation,
+    'resources that are kept for drydock; added to --system-reserved (default: memory=256Mi, and more on a server, unless either flag sets memory)',
+    {
+      pairSeparator: '=',
+    },
+  ),
   'max-pods': optional(integer(1, 250), 'maximum number of pods on this node (default: 110)'),
   'eviction-hard': list(
     threshold,

@@ -16,6 +16,8 @@ export const quotaPeriodMicros = 100_000;
  * process has exited.
  */
 const removalWaitsMillis = [10, 50, 200, 1000];
+/** How often the processes of a cgroup are listed and killed, because they may fork meanwhile. */
+const killRoundsMax = 32;
 
 /** How a runtime creates cgroups: as directories, or as systemd units. */
 export type CgroupDriver = 'cgroupfs' | 'systemd';
@@ -274,6 +276,30 @@ export class Cgroups {
   async countOomKills(path: string): Promise<number> {
     const text = await this.read(path, this.isUnified ? 'memory.events' : 'memory.oom_control');
     return valueOf(text ?? '', 'oom_kill');
+  }
+
+  /** Kills all processes of a cgroup, without starting one. */
+  async kill(path: string): Promise<void> {
+    const { disk, processes } = this.#platform;
+    try {
+      // Linux has this file since 5.14.
+      if (this.isUnified && (await disk.exists(this.#file(path, 'cgroup.kill'))))
+        return await this.#write([{ file: this.#file(path, 'cgroup.kill'), value: '1' }]);
+      const [directory] = this.directories(path);
+      const killed = new Set<string>();
+      for (let round = 0; round < killRoundsMax; round++) {
+        const listed = (await readKernelFile(disk, `${directory}/cgroup.procs`))?.match(/\d+/g) ?? [];
+        const pids = listed.filter((pid) => !killed.has(pid));
+        if (pids.length === 0) return;
+        for (const pid of pids) {
+          processes.signalProcess?.(Number(pid), 'KILL');
+          killed.add(pid);
+        }
+      }
+    } catch (error) {
+      // The runtime removes the cgroup when the container has exited.
+      if (!(error instanceof DiskError) || (await disk.exists(this.directories(path)[0] ?? ''))) throw error;
+    }
   }
 
   /** Removes an empty cgroup. One that stays busy is left behind, which is harmless. */

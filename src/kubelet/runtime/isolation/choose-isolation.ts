@@ -31,6 +31,8 @@ export interface IsolationChoice {
 export interface IsolationRequest extends HostImageOptions {
   /** The absolute path of a directory reserved for the isolation's files. */
   readonly directory: string;
+  /** Where the probe container has its files. Defaults to `probe` in `directory`. */
+  readonly probeDirectory?: string | undefined;
   /** The PATH of the host's tools. */
   readonly toolPath: string;
   /** The path of the release's runc. It need not exist. */
@@ -162,7 +164,13 @@ async function probeOciPrograms(
  */
 async function probeLevel(
   platform: Platform,
-  { directory, toolPath, programDirectories, privatePaths }: IsolationRequest,
+  {
+    directory,
+    probeDirectory = `${directory}/probe`,
+    toolPath,
+    programDirectories,
+    privatePaths,
+  }: IsolationRequest,
   { seccompProblem, ...host }: Host,
   level: NamespaceIsolationOptions['level'],
 ): Promise<ProbedLevel> {
@@ -185,7 +193,7 @@ async function probeLevel(
       privatePaths,
     });
   const probe = (isolation: Isolation, layerCount: number) =>
-    probeIsolation(platform, isolation, { directory: `${directory}/probe`, toolPath, layerCount });
+    probeIsolation(platform, isolation, { directory: probeDirectory, toolPath, layerCount });
 
   const cgroups = hasUserNamespace ? undefined : await findCgroups(platform, host.base);
   const missing = cgroups?.missingControllers ?? [];

@@ -1,5 +1,4 @@
 import { must } from '../../../base/assert.ts';
-import { Batcher } from '../../../base/batcher.ts';
 import { fnv1a64 } from '../../../base/hash.ts';
 import type { Platform } from '../../../platform/platform.ts';
 import type { ChildProcess, DetachedProcess } from '../../../platform/processes.ts';
@@ -15,7 +14,7 @@ import type {
   ExecOptions,
   PodSandboxConfig,
 } from '../runtime.ts';
-import { inTerminal, quoteAll, signalWord } from '../../../base/shell.ts';
+import { inTerminal, quoteAll, signalNameOf } from '../../../base/shell.ts';
 import { boundingSet, hasCapability } from './capabilities.ts';
 import type { ContainerDriver, StartFiles } from './container-driver.ts';
 import { maskFile } from './container-spec.ts';
@@ -38,8 +37,6 @@ import { ProcessIsolation } from './process-isolation.ts';
 import { ScriptDriver } from './script-driver.ts';
 import type { ScriptDriverOptions } from './script-driver.ts';
 
-/** The number of signals that one shell sends. */
-const batchSignalsMax = 256;
 /** Kills the processes whose root is a mount of the source `$1`. It repeats, because they may fork meanwhile. */
 const killByRootScript = `for round in 1 2 3 4 5 6 7 8; do
   pids=$(grep -lsF " - overlay $1 " /proc/[0-9]*/mountinfo | cut -d/ -f3)
@@ -74,10 +71,6 @@ export class NamespaceIsolation implements Isolation {
   readonly #pods: PodNamespaces | undefined;
   readonly #oci: OciDriver;
   readonly #scripts: ScriptDriver;
-  readonly #killCommands = new Batcher<string, void>(batchSignalsMax, async (commands) => {
-    await runScript(this.#platform.processes, this.#options.toolPath, commands.join('\n'));
-    return commands.map(() => undefined);
-  });
 
   constructor(platform: Platform, options: NamespaceIsolationOptions) {
     const { base, cgroups, level, programs, seccomp, toolPath } = options;
@@ -208,8 +201,8 @@ export class NamespaceIsolation implements Isolation {
       await processes.signal(program.pid, program.startId, 'SIGKILL');
       return;
     }
-    const signal = signalWord(action === 'kill' ? 'KILL' : handle.stopSignal);
-    await this.#killCommands.run(`kill -s ${signal} ${first}`);
+    must(processes.signalProcess)(first, action === 'kill' ? 'KILL' : signalNameOf(handle.stopSignal));
+    if (action === 'kill' && handle.cgroup !== undefined) await this.#options.cgroups?.kill(handle.cgroup);
   }
 
   async stats(
@@ -249,6 +242,8 @@ export class NamespaceIsolation implements Isolation {
     const { cgroups, toolPath } = this.#options;
     if (rootSource !== undefined)
       await runScript(this.#platform.processes, toolPath, killByRootScript, rootSource);
+    // With a shared PID namespace, other processes outlive the first one.
+    if (cgroup !== undefined) await cgroups?.kill(cgroup);
     const isOutOfMemory = cgroup !== undefined && (await cgroups?.isOutOfMemory(cgroup)) === true;
     if (oci !== undefined) await this.#oci.delete(oci, cgroup && cgroups?.directories(cgroup)[0]);
     if (cgroup !== undefined) await cgroups?.remove(cgroup);

@@ -5,6 +5,7 @@ import { DiskError } from '../../errors.ts';
 import type { DiskLock } from '../../disk.ts';
 import { isProcessAlive, readProcessStat } from '../process/process-stat.ts';
 import { diskError, systemCode } from '../system-errors.ts';
+import { withBallast, writeSpareFile } from './reserved-space.ts';
 
 /** The contents of a released lock file. */
 const free = 'free\n';
@@ -51,8 +52,8 @@ async function takeLock(directory: string): Promise<DiskLock> {
       held = false;
       const temporary = `${path}.${randomUUID()}.tmp`;
       try {
-        await writeFile(temporary, free, { mode: 0o600, flush: true });
-        await rename(temporary, path);
+        await writeDurably(temporary, free);
+        await withBallast(path, () => rename(temporary, path));
       } catch (error) {
         throw diskError(error, 'unlock', directory);
       }
@@ -111,13 +112,22 @@ async function newestGeneration(directory: string): Promise<number> {
   return Math.max(0, ...(await generations(directory)));
 }
 
+function writeDurably(path: string, text: string): Promise<void> {
+  const mode = 0o600;
+  return withBallast(path, () =>
+    writeFile(path, text, { mode, flush: true }).catch((error: unknown) => {
+      if (!writeSpareFile(error, path, Buffer.from(text), { mode, isForStart: true })) throw error;
+    }),
+  );
+}
+
 /** Atomically creates a file with its contents. Returns false if the file exists. */
 async function createAtomically(path: string, text: string): Promise<boolean> {
   const temporary = `${path}.${randomUUID()}.tmp`;
-  // Sync first, or a power loss could leave an empty lock file, which cannot safely be treated as free.
-  await writeFile(temporary, text, { mode: 0o600, flush: true });
   try {
-    await link(temporary, path);
+    // Sync first, or a power loss could leave an empty lock file, which cannot safely be treated as free.
+    await writeDurably(temporary, text);
+    await withBallast(path, () => link(temporary, path));
     return true;
   } catch (error) {
     if (systemCode(error) === 'EEXIST') return false;

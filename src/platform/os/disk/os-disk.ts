@@ -14,6 +14,7 @@ import { decodeName } from './file-names.ts';
 import { lockDirectory } from './directory-lock.ts';
 import { diskError, onDisk, systemCode } from '../system-errors.ts';
 import { removeTree } from './remove-tree.ts';
+import { withBallast, writeSpareFile } from './reserved-space.ts';
 
 // FileHandle's `write` and `datasync` take 6 µs longer in total, which adds to the latency of a single put.
 const writeAt = promisify(write);
@@ -25,7 +26,12 @@ const openFlags = { read: 'r', update: 'r+', create: 'wx+' } as const;
 export class OsDisk implements Disk {
   open(path: string, access: 'read' | 'update' | 'create', mode = 0o600): Promise<DiskFile> {
     const action = access === 'create' ? 'create' : 'open';
-    return onDisk(action, path, async () => new OsDiskFile(path, await open(path, openFlags[access], mode)));
+    const openFile = (): Promise<FileHandle> => open(path, openFlags[access], mode);
+    return onDisk(
+      action,
+      path,
+      async () => new OsDiskFile(path, await withBallast(path, openFile), access === 'create'),
+    );
   }
 
   list(directory: string): Promise<readonly string[]> {
@@ -48,7 +54,7 @@ export class OsDisk implements Disk {
 
   async makeDirectory(directory: string): Promise<void> {
     try {
-      await createDirectories(directory, 0o700);
+      await withBallast(directory, () => createDirectories(directory, 0o700));
     } catch (error) {
       if (systemCode(error) !== 'EEXIST') throw diskError(error, 'create directory', directory);
       const message = `cannot create directory ${directory}: a file with that name exists; move or remove it`;
@@ -57,7 +63,7 @@ export class OsDisk implements Disk {
   }
 
   rename(from: string, to: string): Promise<void> {
-    return onDisk(`rename to ${to}`, from, () => rename(from, to));
+    return onDisk(`rename to ${to}`, from, () => withBallast(to, () => rename(from, to)));
   }
 
   remove(path: string): Promise<void> {
@@ -106,14 +112,18 @@ export async function syncEntries(directory: string): Promise<void> {
 
 class OsDiskFile implements DiskFile {
   readonly path: string;
-  readonly #handle: FileHandle;
+  #handle: FileHandle;
+  /** Whether this object has created the file, and has not written to it yet. */
+  #isNew: boolean;
   /** The number of operations in progress on the raw file descriptor. */
   #operations = 0;
+  #hasSynced = false;
   /** Resolves when no operation is in progress. `close` waits for it. */
   #idle: Deferred<void> | undefined;
 
-  constructor(path: string, handle: FileHandle) {
+  constructor(path: string, handle: FileHandle, isNew: boolean) {
     this.path = path;
+    this.#isNew = isNew;
     this.#handle = handle;
   }
 
@@ -135,13 +145,38 @@ class OsDiskFile implements DiskFile {
   }
 
   write(offset: number, bytes: Uint8Array): Promise<void> {
-    return this.#attemptOnFd('write', async (fd) => {
+    const writeAll = async (fd: number): Promise<void> => {
       let written = 0;
       while (written < bytes.length) {
         const length = bytes.length - written;
         written += (await writeAt(fd, bytes, written, length, offset + written)).bytesWritten;
       }
+    };
+    const isWholeFile = this.#isNew && offset === 0;
+    this.#isNew = false;
+    return this.#attemptOnFd('write', async (fd) => {
+      // Ballast is for files that are kept durable, because container logs and images would use it up.
+      if (this.#hasSynced) return await withBallast(this.path, () => writeAll(fd));
+      try {
+        await writeAll(fd);
+      } catch (error) {
+        if (!isWholeFile || !(await this.#moveToSpareFile(error, bytes))) throw error;
+      }
     });
+  }
+
+  /** Repeats the first write of a new file in reserved space, if it has failed for lack of space. */
+  async #moveToSpareFile(error: unknown, bytes: Uint8Array): Promise<boolean> {
+    if (systemCode(error) !== 'ENOSPC') return false;
+    const old = this.#handle;
+    const [own, named] = [await old.stat(), await stat(this.path)];
+    // The file must still have its name, and no other operation may be using its descriptor.
+    if (own.ino !== named.ino || this.#operations > 1) return false;
+    if (!writeSpareFile(error, this.path, bytes, { mode: own.mode & 0o7777, isForStart: false }))
+      return false;
+    this.#handle = await open(this.path, 'r+');
+    await old.close();
+    return true;
   }
 
   truncate(length: number): Promise<void> {
@@ -149,6 +184,7 @@ class OsDiskFile implements DiskFile {
   }
 
   sync(): Promise<void> {
+    this.#hasSynced = true;
     return this.#attemptOnFd('sync', datasync);
   }
 

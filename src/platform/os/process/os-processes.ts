@@ -32,6 +32,18 @@ export class OsProcesses implements Processes {
   readonly bootId = currentBootId();
   readonly findListenerOwner = findListenerOwner;
 
+  signalProcess(pid: number, signal: string): void {
+    try {
+      // 0 and negative numbers would select whole groups.
+      if (pid > 0) process.kill(pid, /^\d+$/.test(signal) ? Number(signal) : `SIG${signal}`);
+    } catch (error) {
+      // An image can name any stop signal. Its container is killed after the grace period.
+      if (['ESRCH', 'EINVAL', 'ERR_UNKNOWN_SIGNAL'].includes(systemCode(error))) return;
+      const message = `cannot send the signal ${signal} to process ${pid}: ${messageOf(error)}`;
+      throw new ProcessError('EOTHER', message, { cause: error });
+    }
+  }
+
   async spawn(spec: ProcessSpec): Promise<ChildProcess> {
     const [program, ...programArguments] = spec.command;
     requireDirectory(spec.workingDirectory, program);
@@ -129,6 +141,8 @@ function spawnFailure(error: unknown, program: string): ProcessError {
   if (systemCode(error) === 'EACCES') {
     return new ProcessError('EACCES', `cannot start ${program}: it is not executable`, { cause: error });
   }
+  if (systemCode(error) === 'EAGAIN')
+    return new ProcessError('EAGAIN', `cannot start ${program}: the host has no free PIDs`, { cause: error });
   return new ProcessError('EOTHER', `cannot start ${program}: ${messageOf(error)}`, { cause: error });
 }
 
