@@ -1,6 +1,7 @@
 import { access, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 
+import { shortageCodeOf, shortageRemedyOf } from '../platform/errors.ts';
 import type { Platform } from '../platform/platform.ts';
 import type { HostRole } from './data-directory.ts';
 
@@ -60,18 +61,22 @@ export class DiskProbe {
     } catch (error) {
       const { code, message } = error as NodeJS.ErrnoException;
       const cause = `${code === 'ENOENT' ? 'its data is missing' : 'writes fail'}: ${message}`;
-      if (++this.#failures >= failuresMin) this.#report(cause, !shortages.has(code));
+      if (++this.#failures >= failuresMin)
+        this.#report(cause, !shortages.has(code), shortageRemedyOf(shortageCodeOf(error)));
     }
     this.#isWriting = false;
   }
 
-  #report(cause: string, isUnusable: boolean): void {
+  #report(
+    cause: string,
+    isUnusable: boolean,
+    remedy = 'check the disk with `dmesg`, and mount it writable',
+  ): void {
     const { lastingErrors, logger } = this.#platform;
     const object = this.#directory;
     if (isUnusable && this.problem === undefined)
       logger.error('the data directory is unusable', { directory: object, problem: cause });
     this.problem = isUnusable ? `the data directory ${object} is unusable: ${cause}` : undefined;
-    const remedy = 'check the disk with `dmesg` and `df`, and mount it writable with free space';
     lastingErrors?.publish({ component: 'disk', object, cause, remedy, isImmediate: true });
   }
 }

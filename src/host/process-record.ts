@@ -7,6 +7,7 @@ import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { redact } from '../base/redact.ts';
+import { shortageCodeOf } from '../platform/errors.ts';
 import type { LastingError } from '../platform/lasting-errors.ts';
 import type { Address } from '../platform/network.ts';
 import { ConsoleLogger } from '../platform/os/console-logger.ts';
@@ -27,7 +28,9 @@ export interface ProcessRecord {
   /** Where the process listens once it has started. */
   readonly listen?: Address;
   /** The next process keeps this while it starts, so that a restart loop does not hide it. */
-  readonly failure?: { readonly message: string; readonly timeMillis: number } | undefined;
+  readonly failure?:
+    | { readonly message: string; readonly timeMillis: number; readonly code?: string | undefined }
+    | undefined;
   readonly errors: readonly Omit<LastingError, 'ageSeconds'>[];
 }
 
@@ -85,7 +88,11 @@ export async function withProcessRecord(
     save(role, undefined);
   } catch (error) {
     const message = redact(error instanceof Error ? error.message : String(error));
-    save(role, { directory, errors: [], failure: { message, timeMillis: Date.now() } });
+    save(role, {
+      directory,
+      errors: [],
+      failure: { message, timeMillis: Date.now(), code: shortageCodeOf(error) },
+    });
     throw error;
   } finally {
     clearTimeout(started);

@@ -78,9 +78,9 @@ export function addStatusCommand(program: Command): void {
     });
 }
 
-/** A lost host causes many other warnings, which must not push its remedy out of the printed list. */
+/** A lost host or a runaway pod causes many other warnings, which must not push its remedy out of the printed list. */
 function isUrgent({ verdict, what }: Finding): boolean {
-  return verdict === 'failed' || what === lostHost;
+  return verdict === 'failed' || [lostHost, 'disk usage', 'PID usage', 'eviction'].includes(what);
 }
 
 interface StatusOptions extends ClusterLocation {

@@ -1,8 +1,12 @@
 import type { LostQuorum } from '../../host/admin/backup-status.ts';
 import type { BackupStatus } from '../../host/backup/backup-api.ts';
 
-export function lostQuorumText({ voters, reachable }: LostQuorum): string {
-  return `The API is unavailable, because the quorum is lost: ${reachable} of ${voters} servers ${reachable === 1 ? 'is' : 'are'} reachable, and ${Math.floor(voters / 2) + 1} are needed.
+/** `isRepairable` omits the recovery, which discards the other servers, where a fault of the hosts may explain the loss. */
+export function lostQuorumText({ voters, reachable }: LostQuorum, isRepairable = false): string {
+  const summary = `The API is unavailable, because the quorum is lost: ${reachable} of ${voters} servers ${reachable === 1 ? 'is' : 'are'} reachable, and ${Math.floor(voters / 2) + 1} are needed.`;
+  if (isRepairable)
+    return `${summary}\nCorrect the problems below, and run \`drydock status\` on the other servers, which may have the same.`;
+  return `${summary}
 Start the other servers. If they are permanently lost, stop the remaining ones, and run this on the one with the
 highest revision:
   drydock server recover`;

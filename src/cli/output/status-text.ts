@@ -7,6 +7,8 @@ import type { ClusterStatus } from '../../host/admin/cluster-status.ts';
 /** Maximum number of rows or names in a list. The rest are only counted. */
 const rowsMax = 10;
 const problemsMax = 20;
+/** The components whose faults stop servers without losing their data. */
+const repairableFaults: ReadonlySet<string> = new Set(['disk', 'disk usage', 'startup']);
 
 /** Formats the output of `drydock status`. */
 export function statusText(status: ClusterStatus): string {
@@ -35,13 +37,15 @@ function summaryText({ servers, work, lostQuorum, snapshots = [], problems }: Cl
   // Servers that reject each other's certificates are not lost, so the remedies below would mislead.
   const isUntrusted = problems.some(({ what, verdict }) => verdict === 'failed' && what === 'certificate');
   if (work === undefined && isUntrusted) return members;
-  if (lostQuorum !== undefined) return `${members}\n\n${lostQuorumText(lostQuorum)}`;
+  const isRepairable = problems.some(({ what }) => repairableFaults.has(what));
+  if (lostQuorum !== undefined) return `${members}\n\n${lostQuorumText(lostQuorum, isRepairable)}`;
   if (work === undefined)
     return `${members}\n\nThe API is unavailable: a majority of the servers must be running.`;
   const { nodesReady, nodeCount, suspect, tunnelled, pods, rollouts, needing } = work;
   const counts = podStates
     .filter((state) => pods[state] > 0)
     .map((state) => `${pods[state]} ${podStateLabels[state]}`);
+  if (work.podsOnLostNodes > 0) counts.push(`${work.podsOnLostNodes} on lost nodes`);
   const parts = [
     members,
     `${nodesReady} of ${nodeCount} nodes ready; pods: ${counts.length === 0 ? 'none' : counts.join(', ')}`,

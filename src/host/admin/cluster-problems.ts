@@ -30,9 +30,21 @@ const badConditions = new Map<string, Pick<Finding, 'verdict' | 'remedy'>>([
   ['ClusterDNSUnavailable', { verdict: 'failed', remedy: 'remove that cause; the agent retries by itself' }],
   ['NetworkUnavailable', { verdict: 'failed', remedy: "see the log of the node's network plugin" }],
   [suspectConditionType, { verdict: 'lacking', remedy: "check that host's power, network, load and agent" }],
-  ['DiskPressure', { verdict: 'lacking', remedy: 'free disk space on that host' }],
+  [
+    'DiskPressure',
+    {
+      verdict: 'lacking',
+      remedy: 'stop the workload that is named above, if any, or free disk space on that host',
+    },
+  ],
   ['MemoryPressure', { verdict: 'lacking', remedy: 'add memory to that host, or move pods away' }],
-  ['PIDPressure', { verdict: 'lacking', remedy: 'stop processes on that host, or raise kernel.pid_max' }],
+  [
+    'PIDPressure',
+    {
+      verdict: 'lacking',
+      remedy: 'stop the workload that is named above, if any, or other processes on that host',
+    },
+  ],
 ]);
 
 /**

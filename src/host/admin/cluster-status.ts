@@ -48,6 +48,7 @@ import { queryEviction, type EvictionStatus } from './eviction-delay.ts';
 import type { Finding } from './finding.ts';
 import { checkDirectoryVersion } from '../files/directory-format.ts';
 import { examineObjects } from './examine-objects.ts';
+import { findStrandedPods, withStuckRollouts } from './stranded-pods.ts';
 
 /** Timeout for the tunnel status request. A server may first have to probe its nodes. */
 const tunnelsMillisMax = 3_000;
@@ -78,6 +79,8 @@ interface WorkloadSummary {
   /** Nodes whose kubelet at least one server can reach only through the agent's tunnel. */
   readonly tunnelled: readonly string[];
   readonly pods: Readonly<Record<PodState, number>>;
+  /** The unfinished pods whose node has stopped reporting. Their state is unknown, so `pods` omits them. */
+  readonly podsOnLostNodes: number;
   readonly eviction: EvictionStatus | undefined;
   /** Rollouts that are not complete. */
   readonly rollouts: readonly Rollout[];
@@ -279,6 +282,7 @@ export async function queryWorkloads(
     // The many requests for objects must not make the queries of the hosts time out.
     await hostQueries;
     const { problems, reasonOf } = await examineObjects(client, nodes, pods);
+    const stranded = findStrandedPods(nodes, pods);
     const work = {
       nodesReady: ready.length,
       nodeCount: nodes.length,
@@ -290,9 +294,10 @@ export async function queryWorkloads(
       ),
       // A server also tries the tunnel of a host that is down.
       tunnelled: tunnelled.filter((name) => live.has(name)),
-      pods: countPodStates(pods),
+      pods: countPodStates(pods.filter((pod) => !stranded.has(pod))),
+      podsOnLostNodes: stranded.size,
       eviction,
-      rollouts: rollouts.filter(({ state }) => state !== 'done'),
+      rollouts: withStuckRollouts(rollouts, stranded).filter(({ state }) => state !== 'done'),
       needing: pods.filter(needsAttention).map((pod) => ({ pod: keyOf(pod), why: reasonOf(pod) })),
     };
     return { work, problems };

@@ -5,6 +5,7 @@ import { dirname, resolve } from 'node:path';
 
 import { humanDuration } from '../../api/formats/duration.ts';
 import { UserError } from '../../base/user-error.ts';
+import { shortageRemedyOf } from '../../platform/errors.ts';
 import { agentDirectoryOf, expectedDataDirectory, holds, type HostRole } from '../data-directory.ts';
 import { isEnvironmentError } from '../environment-error.ts';
 import { machineName } from '../machine-address.ts';
@@ -66,7 +67,9 @@ async function exitProblems(role: HostRole, record: ProcessRecord): Promise<read
           ? 'failed'
           : 'lacking',
       found: `the ${role} exited ${humanDuration(Date.now() - failure.timeMillis)} ago: ${failure.message}`,
-      remedy: `correct that and start the ${role}, or delete ${processRecordPath(role)} if this host needs none`,
+      remedy:
+        shortageRemedyOf(failure.code) ??
+        `correct that and start the ${role}, or delete ${processRecordPath(role)} if this host needs none`,
     },
   ];
 }

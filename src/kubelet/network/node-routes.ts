@@ -13,7 +13,8 @@ import { NetworkCommandError } from '../../linux/network-commands.ts';
 import type { SavedState } from '../../linux/saved-state.ts';
 import { SkippedValueLog, skipInto } from '../../linux/skipped-values.ts';
 import type { Skip, SkippedValue } from '../../linux/skipped-values.ts';
-import { ProcessError } from '../../platform/errors.ts';
+import { ProcessError, shortageCodeOf, shortageRemedyOf } from '../../platform/errors.ts';
+import { retriedRemedy, type Failure } from '../../platform/lasting-errors.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { Wakeup } from '../../platform/wakeup.ts';
 import { podCidrProblem } from './address-block.ts';
@@ -25,6 +26,9 @@ import type { NodeRoute } from './route-table.ts';
 const resyncMillis = 60_000;
 /** The delay after the kernel rejects a route. The other node may not be reachable yet. */
 const retryMillis = 5_000;
+/** Applies only if the kernel has rejected a route, and not if the command could not run. */
+const rejectedRouteRemedy =
+  'nodes in different subnets need VXLAN: upgrade both agents, do not start them with --pod-network-backend host-gw, and run `drydock check`';
 const savedRoutesDelayMillis = 2000;
 
 /**
@@ -102,13 +106,8 @@ export class NodeRoutes {
     const applied = JSON.stringify(desired);
     if (isSynced && applied !== this.#applied) this.#saved?.save(() => applied);
     this.#applied = applied;
-    const remedy =
-      'nodes in different subnets need VXLAN: upgrade both agents, do not start them with --pod-network-backend host-gw, and run `drydock check`';
-    this.#platform.lastingErrors?.replace(
-      'pod routes',
-      Array.from(problems, ([object, cause]) => ({ object, cause, remedy })),
-    );
-    for (const [podCidr, problem] of problems) {
+    this.#platform.lastingErrors?.replace('pod routes', problems);
+    for (const { object: podCidr, cause: problem, remedy } of problems) {
       this.#platform.logger.warn("failed to add route to another node's pods, retrying", {
         podCidr,
         problem,
@@ -116,15 +115,17 @@ export class NodeRoutes {
         retryMillis,
       });
     }
-    return problems.size === 0;
+    return problems.length === 0;
   }
 
-  async #apply(desired: readonly NodeRoute[]): Promise<ReadonlyMap<string, string>> {
+  async #apply(desired: readonly NodeRoute[]): Promise<readonly Omit<Failure, 'component'>[]> {
     try {
-      return await this.#network.setRoutes(desired);
+      const rejected = await this.#network.setRoutes(desired);
+      return Array.from(rejected, ([object, cause]) => ({ object, cause, remedy: rejectedRouteRemedy }));
     } catch (error) {
       if (!(error instanceof NetworkCommandError) && !(error instanceof ProcessError)) throw error;
-      return new Map([['all', error.message]]);
+      const remedy = shortageRemedyOf(shortageCodeOf(error)) ?? retriedRemedy;
+      return [{ object: 'all', cause: error.message, remedy }];
     }
   }
 
