@@ -9,7 +9,7 @@ import { fillReservedSpace, releaseBallast } from '../platform/os/disk/reserved-
 import { messageOf } from '../platform/os/system-errors.ts';
 import type { Platform } from '../platform/platform.ts';
 import { segmentNumbers, segmentPath } from '../wal/segment.ts';
-import { isOfLocalCluster, type HostRole } from './data-directory.ts';
+import { holds, isOfLocalCluster, type HostRole } from './data-directory.ts';
 
 const checkMillis = 2000;
 /** The reserve is inspected at every this many checks. */
@@ -32,7 +32,8 @@ export async function keepReservedSpace(
   const isLocal = isOfLocalCluster(directory);
   let reported: string | undefined;
   for (let check = 0; await clock.sleep(checkMillis, signal); check++) {
-    if (isLocal) continue;
+    // The mount point of a disk that was unmounted must stay empty.
+    if (isLocal || !holds(role, directory)) continue;
     try {
       if (check % refillChecks === 0) await fillReservedSpace(directory);
       if (role === 'server') for (const path of await growingFilesOf(directory)) await extendHeadroom(path);

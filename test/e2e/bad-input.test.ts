@@ -50,12 +50,14 @@ const started: ChildProcess[] = [];
 const run = (...args: readonly string[]): ReturnType<typeof runCommand> =>
   runCommand('timeout', ['60', process.execPath, drydock, ...args], directory);
 
-/** Hashes the names and contents of all files except locks, PID files, probes and logs, which are not data. */
+/** Hashes the names and contents of all files except locks, PID files, probes, reserved space and logs, which are not data. */
 function fingerprint(path0: string): string {
   const hash = createHash('sha256');
   const files = statSync(path0, { throwIfNoEntry: false })?.isDirectory()
     ? readdirSync(path0, { recursive: true, withFileTypes: true }).filter(
-        (entry) => entry.isFile() && !/^(LOCK\.|lock\.mdb$|pid$|write-probe$|.*\.log$)/.test(entry.name),
+        (entry) =>
+          entry.isFile() &&
+          !/^(LOCK\.|lock\.mdb$|pid$|write-probe$|(file|ballast)-\d+$|.*\.log$)/.test(entry.name),
       )
     : [];
   for (const path of files.map((entry) => join(entry.parentPath, entry.name)).toSorted()) {

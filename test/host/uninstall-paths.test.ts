@@ -30,7 +30,14 @@ it('keeps the snapshots of a server, and the tokens that unlock them', { timeout
 it("leaves only the operator's files in a configured data directory", { timeout: 120_000 }, () => {
   const directory = mkdtempSync(`${tmpdir()}/drydock-uninstall-`);
   onTestFinished(() => rmSync(directory, { recursive: true }));
-  for (const name of ['agent.json', 'image-pulls.json', 'devices', 'network'])
+  for (const name of [
+    'agent.json',
+    'image-pulls.json',
+    'overfull-volumes.json',
+    'reserved-space',
+    'devices',
+    'network',
+  ])
     writeFileSync(`${directory}/${name}`, '');
   writeFileSync(`${directory}/config.yaml`, `data-dir: ${directory}\n`);
   expect(foreignPathsWith(`${directory}/config.yaml`)).toEqual([`${directory}/config.yaml`]);

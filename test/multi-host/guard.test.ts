@@ -35,7 +35,7 @@ describe('a live cluster', { ...requires('systemd-hosts', 'archive', 'release', 
   }
   const eventually = (host, script) => vi.waitFor(() => succeed(host, script), polling);
   async function expectRefusal(host, script, cause) {
-    const state = `systemctl show -p MainPID drydock-server; ls ${data} 2>&1 | grep -Ev 'tmp$|^(write-probe|LOCK)' || :`;
+    const state = `systemctl show -p MainPID drydock-server; ls ${data} 2>&1 | grep -Ev 'tmp$|^(write-probe|reserved-space|LOCK)' || :`;
     const before = await succeed(host, state);
     const { code, stderr } = await run(host, script);
     expect(stderr).toMatch(cause);

@@ -47,12 +47,12 @@ function programPaths(): readonly string[] {
 /** What a server and an agent create in their data directories, except the snapshots and the server tokens. */
 const ownEntries = [
   /^(server|agent|api-access)\.json$/,
-  /^write-probe$/,
+  /^(write-probe|reserved-space)$/,
   /^revocations\.json(\.next)?$/,
   /^(agent|chosen|restore)-token$/,
   /^(pki|kubeconfig|etcd|manifests|pid|runs-agent|restoring|snapshot\.download|snapshot-[0-9a-f-]{36}|decisions\.jsonl.*)$/,
   /^(agent-id|pods|images|isolation|volumes|memory|addresses|container-logs|LOCK\..+)$/,
-  /^(csi|devices|kubelet|network|used-volumes|image-pulls\.json)$/,
+  /^(csi|devices|kubelet|network|used-volumes|image-pulls\.json|overfull-volumes\.json(\.draft)?)$/,
   /^(\w+-replaced|restored)-\d/,
 ];
 

@@ -10,12 +10,18 @@ import { readTextIfExists, writeConfig } from './config-file.ts';
 /** The last versions that were not stored. They also read all earlier directories, which only lack optional parts. */
 const unstoredVersions = { server: 6, agent: 9 };
 
-/** What a directory declares. Versions 12 and 13 add only fields that 0.5.0 ignores, so a downgrade stays possible. */
+/** What a directory declares. Later versions add only what 0.5.0 ignores, so a downgrade stays possible. */
 const declaredVersions = { server: 7, agent: 11 };
+const copyVersion = 8;
 
 export const directoryFormats = {
-  server: new Format<object>('server directory format', unstoredVersions.server, [unchanged, unchanged]),
+  server: new Format<object>('server directory format', unstoredVersions.server, [
+    unchanged,
+    unchanged,
+    unchanged,
+  ]),
   agent: new Format<object>('agent directory format', unstoredVersions.agent, [
+    unchanged,
     unchanged,
     unchanged,
     unchanged,
@@ -45,7 +51,7 @@ function declaredVersionOf(
   role: HostRole,
   config: { readonly copyOf?: unknown; readonly version?: unknown },
 ): number {
-  return config.copyOf === undefined ? declaredVersions[role] : directoryFormats.server.version;
+  return config.copyOf === undefined ? declaredVersions[role] : copyVersion;
 }
 
 /** Writes server.json or agent.json. */
