@@ -1,7 +1,7 @@
 /** A pool's addresses beside a machine with a firewall, during an upgrade, and on holders that cannot serve them. */
 import { expect, it, onTestFinished, vi } from 'vitest';
 
-import { findHolders, holderFaults, runNft } from '../../sim/live/test-hosts/holder-faults.ts';
+import { findHolders, flushArpCache, holderFaults, runNft } from '../../sim/live/test-hosts/holder-faults.ts';
 import { createWebService, servingWebPods, webPort } from '../../sim/live/test-hosts/service-calls.ts';
 import { TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
 import { isNodeUsable } from '../../src/host/supervisor/verify.ts';
@@ -16,6 +16,10 @@ import { TestCluster } from './test-cluster.ts';
 const [apiIp, strangerIp, poolIp] = ['10.77.0.100', '10.77.0.200', '10.77.0.201'];
 const eventually = (check) => vi.waitFor(check, { timeout: 90_000, interval: 250 });
 const dropAll = 'table inet wall { chain input { type filter hook input priority 0; policy drop; }; }';
+/** Like a slow device, the stranger is found only by the third request. */
+const ignoreTwoProbes = `table arp slow {
+  chain input { type filter hook input priority 0; arp daddr ip ${strangerIp} numgen inc mod 3 != 2 drop; }
+}`;
 
 async function startCluster(program) {
   const hosts = await TestHosts.create(5);
@@ -30,6 +34,7 @@ async function startCluster(program) {
   await createWebService(api);
   await succeed(stranger.run('ip', ['address', 'add', `${strangerIp}/24`, 'dev', 'eth0']));
   await runNft(stranger, dropAll);
+  await runNft(stranger, ignoreTwoProbes);
   const connect = async (port, address = poolIp) =>
     (await outside.run('timeout', ['2', 'bash', '-c', `: </dev/tcp/${address}/${port}`])).code;
   const createPool = (addresses) =>
@@ -95,6 +100,8 @@ it(
         }
         expect(await connect(80)).toBe(0);
       });
+      await flushArpCache(hosts.all[3]);
+      await eventually(async () => expect(await connect(80)).toBe(0));
       if (name in causes)
         await eventually(async () =>
           expect((await cluster.run(holder, 'status')).stdout.replaceAll(/\s+/g, ' ')).toContain(

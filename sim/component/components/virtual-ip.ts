@@ -24,6 +24,7 @@ const rules = defineRules('virtual-ip', {
     'A stalled or full store, or a gateway that fails for all servers, takes no address from its holder.',
   'address-is-free':
     'A server does not take an address at which it has just found another cluster or machine.',
+  'address-announced': 'A holder announces its address within 5 s of a change of its hardware address.',
   'one-holder': 'Two hosts have one address for at most 6 s, or 35 s if the store has been full.',
   'holder-gives-way':
     'A holder gives way within 6 s if its member stalls or only another server can serve its Services, and within 20 s if it alone cannot use the store.',
@@ -79,6 +80,9 @@ class Subnet {
   readonly #run: Run;
   readonly #troubles: { kind: Trouble; instance: number; fromMillis: number; untilMillis: number }[] = [];
   readonly #assignedUntilMillis = new Map<Host, number>();
+  /** How often each host's hardware address has changed, in total and at its last announcement. */
+  readonly #macVersions = [0, 0];
+  readonly #announcedVersions = [0, 0];
   /** When each condition of `#limit` was last false. */
   readonly #falseAtMillis = new Map<string, number>();
   /** When there last was a reason for the address to move. */
@@ -105,6 +109,10 @@ class Subnet {
     const { world, scenario } = this.#run;
     const untilMillis = Math.min(world.now + durationMillis(step.for), durationMillis(scenario.duration));
     this.#troubles.push({ ...step, fromMillis: world.now, untilMillis });
+  }
+
+  changeMac(instance: number): void {
+    this.#macVersions[instance]!++;
   }
 
   start(instance: Instance, signal: AbortSignal): Promise<void> {
@@ -178,6 +186,9 @@ class Subnet {
     for (const host of run.hosts) {
       const isUnheld = healthy.includes(host) && !holders.some((each) => this.#reaches(host, each));
       this.#limit('address-held', `${host.name} reached no holder`, isUnheld, 5000);
+      const isOutdated = this.#announcedVersions[host.index] !== this.#macVersions[host.index];
+      const mustAnnounce = isOutdated && holders.includes(host) && healthy.includes(host);
+      this.#limit('address-announced', `${host.name} did not announce`, mustAnnounce, 5000);
       const rivals = holders.includes(host) ? healthy.filter((each) => each !== host) : [];
       const isWorse = healthy.includes(host) && rivals.some((each) => !this.#has(each, 'no-endpoint'));
       const limitHolding = (kind: Trouble, applies: boolean, millis: number): void =>
@@ -245,7 +256,7 @@ class Subnet {
     return {
       listPeers: () => [thirdServer, ...hosts.filter((each) => each !== host).map(({ name }) => name)],
       inspect: () => ({
-        macs: [host.name],
+        macs: [`${host.name}-${this.#macVersions[host.index]}`],
         assigned: new Set(this.holders.includes(host) ? [virtualAddress.address] : []),
         faultsOf: () => [
           ...(this.#has(host, 'no-carrier') ? [{ rank: ranks.unable }] : []),
@@ -255,7 +266,8 @@ class Subnet {
             : []),
         ],
       }),
-      configure: ({ held }) => {
+      configure: ({ held, announced }) => {
+        if (announced.length > 0) this.#announcedVersions[host.index] = this.#macVersions[host.index]!;
         if (held.length === 0) this.#assignedUntilMillis.delete(host);
         else {
           // The guard waits 20 s after a stranger's last response, so a correct server is well beyond this.
@@ -303,6 +315,7 @@ export const virtualIpComponent: Component = {
   actions: {
     trouble: keysSchema({ kind: { enum: troubles }, instance: instanceSchema, for: durationSchema }),
     'foreign-host': durationSchema,
+    'change-mac': instanceSchema,
   },
   generate(plan) {
     const { random } = plan;
@@ -315,6 +328,7 @@ export const virtualIpComponent: Component = {
     plan.mix(5, troubles.map(add));
     if (random.chance(0.15))
       plan.add(plan.timeOfAnyStep(), 'foreign-host', `${plan.magnitude(1000, 20_000)}ms`);
+    if (random.chance(0.3)) plan.add(plan.timeOfAnyStep(), 'change-mac', random.integer(2));
   },
   setUp(run) {
     const subnet = new Subnet(run);
@@ -324,6 +338,7 @@ export const virtualIpComponent: Component = {
       start: (instance, signal) => subnet.start(instance, signal),
       actions: {
         trouble: subnet.addTrouble.bind(subnet),
+        'change-mac': subnet.changeMac.bind(subnet),
         'foreign-host': (length: string) => (subnet.foreignUntilMillis = run.faults.endOf(length)),
       },
       unsettled: () =>

@@ -36,3 +36,9 @@ export async function findHolders(hosts: readonly TestHost[], address: string): 
   const outputs = await Promise.all(hosts.map((host) => host.run('ip', ['address', 'show', 'to', address])));
   return hosts.filter((_, i) => outputs[i]!.stdout !== '');
 }
+
+/** A proxy forwards without having the address, so a client's ARP entry can hide that no host has it. */
+export async function flushArpCache(client: TestHost): Promise<void> {
+  const { code, stderr } = await client.run('ip', ['neighbor', 'flush', 'all']);
+  assert(code === 0, stderr);
+}

@@ -91,6 +91,8 @@ export class AddressManager {
   /** Whether the silent servers could form a quorum, and so may have chosen other holders. */
   #isCutOff = false;
   #pausedUntilMillis = -Infinity;
+  /** The host's hardware addresses at the last inspection. */
+  #macsKey = '';
 
   constructor(platform: Platform, client: ApiClient, host: AddressHost) {
     const { clock } = platform;
@@ -246,11 +248,13 @@ export class AddressManager {
         : { rank: ranks.impaired, report: { object: 'clock', cause, remedy: clockRemedy } };
     const rankMin = this.#nowMillis < this.#pausedUntilMillis ? ranks.unable : ranks.fit;
     const reports = new Map<string, { object: string; cause: string; remedy: string }>();
+    const hasNewMacs = this.#macsKey !== macs.join();
+    this.#macsKey = macs.join();
     for (const entry of this.#entries) {
       const faults = faultsOf(entry.address).concat(clockFault);
       const rank = Math.max(rankMin, ...faults.map((fault) => fault.rank)) as Rank;
-      // Neighbors may have missed the announcements during a fault.
-      if (rank < entry.rank) [entry.announcements, entry.announceAtMillis] = [0, -Infinity];
+      // Neighbors may have missed the announcements during a fault, or have an outdated hardware address.
+      if (rank < entry.rank || hasNewMacs) [entry.announcements, entry.announceAtMillis] = [0, -Infinity];
       entry.rank = rank;
       if (rank >= this.#recordOf(entry).rank) entry.outrankedAtMillis = this.#nowMillis;
       for (const { report } of faults) if (report !== undefined) reports.set(report.object, report);

@@ -1,4 +1,5 @@
 import { connect as connectTcp } from 'node:net';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { connect } from 'node:tls';
 
 import type { Holder } from '../../../cluster/virtual-ip/address-guard.ts';
@@ -11,6 +12,8 @@ import type { VirtualIp } from './virtual-ip.ts';
 /** A host on the subnet connects much sooner. Every move of the address takes this much longer. */
 const connectMillisMax = 200;
 const handshakeMillisMax = 1000;
+/** The kernel sends three requests, one each second. RFC 5227, section 2.1.1, then waits 2 s for a response. */
+export const thoroughProbeMillis = 4000;
 
 /** How the servers of this cluster are recognized. */
 export interface KnownServers {
@@ -23,15 +26,20 @@ export interface KnownServers {
 
 /**
  * Finds out what responds at each address. Node has no raw sockets, but an attempt to connect makes the kernel send an
- * ARP request, which no IP firewall filters. The response is then in the neighbor table.
+ * ARP request, which no IP firewall filters. The response is then in the neighbor table. It waits at least
+ * `listenMillis` for responses.
  */
 export async function probeAddresses(
   runIp: RunIp,
   targets: readonly VirtualIp[],
   { port, ca, macs, hosts }: KnownServers,
+  listenMillis: number,
 ): Promise<readonly Holder[]> {
   await runIp(targets.map(({ address, device }) => cmd`neighbor flush to ${address} dev ${device}`));
-  const holders = await Promise.all(targets.map(({ address }) => probeHolder({ host: address, port }, ca)));
+  const [holders] = await Promise.all([
+    Promise.all(targets.map(({ address }) => probeHolder({ host: address, port }, ca))),
+    sleep(listenMillis),
+  ]);
   const neighbors = readNeighbors();
   const known = new Set([
     ...macs,

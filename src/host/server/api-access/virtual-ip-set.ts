@@ -35,14 +35,12 @@ import { HostAddresses } from './host-addresses.ts';
 import { HostLinks } from './host-links.ts';
 import { isPeerStalled, surveyPeer } from './peer-survey.ts';
 import { filterTable, portFilterScript } from './port-filter.ts';
-import { probeAddresses } from './probe-holder.ts';
+import { probeAddresses, thoroughProbeMillis } from './probe-holder.ts';
 
 /** The kernel keeps forwarding to Services while the server hangs, so their addresses can stay for longer. */
 const lifetimesSeconds = { api: 5, pool: 10 };
 /** How long a failed command is reported. This server does not try again while another one has the address. */
 const reportedMillis = 5 * 60_000;
-/** A machine may miss one request, so an address is granted only after this many have had no response. */
-const probesBeforeGrant = 2;
 
 export interface HoldingServer {
   readonly config: ServerConfig;
@@ -117,11 +115,8 @@ export class VirtualIpSet {
         return isValid ? undefined : `on ${config.name}, ${located}`;
       },
       findOccupied: async (ips) => {
-        const occupied = new Set<string>();
-        for (let round = 0; round < probesBeforeGrant; round++)
-          for (const [i, holder] of (await this.#probe(ips, [])).entries())
-            if (holder === 'unknown' || holder === 'other-cluster') occupied.add(ips[i]!);
-        return [...occupied];
+        const holders = await this.#probe(ips, [], thoroughProbeMillis);
+        return ips.filter((_, i) => holders[i] === 'unknown' || holders[i] === 'other-cluster');
       },
     };
   }
@@ -260,7 +255,11 @@ export class VirtualIpSet {
   }
 
   /** An address that this host has no link for counts as silent. */
-  async #probe(ips: readonly string[], macs: readonly string[]): Promise<readonly Holder[]> {
+  async #probe(
+    ips: readonly string[],
+    macs: readonly string[],
+    listenMillis = 0,
+  ): Promise<readonly Holder[]> {
     const { access, config, readCa } = this.#server;
     const assigned = new Set(this.#links.read().map(({ address }) => address));
     const targets = ips
@@ -274,7 +273,9 @@ export class VirtualIpSet {
       hosts: access().members.map(({ host }) => host),
     };
     const holders =
-      targets.length === 0 ? [] : await probeAddresses((lines) => this.#runIp(lines), targets, known);
+      targets.length === 0
+        ? []
+        : await probeAddresses((lines) => this.#runIp(lines), targets, known, listenMillis);
     return ips.map((ip) =>
       assigned.has(ip)
         ? 'this-cluster'
