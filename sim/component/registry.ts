@@ -1,5 +1,6 @@
 import type { Component } from './component.ts';
 import { accessControlComponent } from './components/access-control.ts';
+import { addressKeeperComponent } from './components/address-keeper.ts';
 import { apiAggregation, apiAllocation, apiStorage } from './components/api-storage.ts';
 import { apiWebhooks } from './components/api-webhooks.ts';
 import { attachDetachComponent } from './components/attach-detach.ts';
@@ -81,6 +82,7 @@ export const components: readonly Component[] = [
   keyRotation,
   // The network between hosts.
   virtualIpComponent,
+  addressKeeperComponent,
   proberComponent,
   dnsSettingsComponent,
 ];

@@ -40,6 +40,7 @@ const containingCommands = new Set([
   'server',
   'agent',
   'server-agent',
+  'address-keeper',
   'apiserver',
   'scheduler',
   'controller-manager',
@@ -86,6 +87,8 @@ if (requested === 'describe-commands') {
   (await import('./commands/describe-commands.ts')).addDescribeCommandsCommand(program);
 }
 if (requested === 'server-agent') (await import('./commands/server-agent.ts')).addServerAgentCommand(program);
+if (requested === 'address-keeper')
+  (await import('./commands/address-keeper.ts')).addAddressKeeperCommand(program);
 if (requested === 'install-check')
   (await import('./commands/install-check.ts')).addInstallCheckCommand(program);
 

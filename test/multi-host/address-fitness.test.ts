@@ -1,14 +1,20 @@
-/** A pool's addresses beside a machine with a firewall, during an upgrade, and on holders that cannot serve them. */
+/** A pool's addresses beside a machine with a firewall, during an upgrade, on unfit holders, and without servers. */
 import { expect, it, onTestFinished, vi } from 'vitest';
 
 import { findHolders, flushArpCache, holderFaults, runNft } from '../../sim/live/test-hosts/holder-faults.ts';
-import { createWebService, servingWebPods, webPort } from '../../sim/live/test-hosts/service-calls.ts';
+import {
+  Caller,
+  createWebService,
+  servingWebPods,
+  webPort,
+} from '../../sim/live/test-hosts/service-calls.ts';
 import { TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
 import { isNodeUsable } from '../../src/host/supervisor/verify.ts';
 import { configMaps, leases, nodes, services } from '../../src/client/resources.ts';
 import { poolConfigMap } from '../../src/controllers/network/address-pool.ts';
 import { drydock } from '../e2e/live-cluster.ts';
 import { requires } from '../requirements.ts';
+import { oneOf } from '../thorough.ts';
 import { releases } from '../upgrade/builds.ts';
 import { succeed } from './host-commands.ts';
 import { TestCluster } from './test-cluster.ts';
@@ -52,8 +58,50 @@ async function startCluster(program) {
   return { hosts, servers, cluster, api, connect, createPool, expose };
 }
 
+async function expectAddressOutlivesServers({ hosts, servers, cluster, connect }) {
+  const outside = hosts.all[3];
+  const expectHolders = (among, count) =>
+    eventually(async () => expect(await findHolders(among, poolIp)).toHaveLength(count));
+  const caller = new Caller(outside, poolIp, 80);
+  await eventually(() => expect(caller.isSteadySince(0)).toBe(true));
+  const [holder] = await findHolders(servers, poolIp);
+  const stoppedAt = Date.now();
+  for (const host of servers) await cluster.processOf(host).stop();
+  // Each round takes 3 s, so together they outlast the lifetime of an address that is not assigned again.
+  for (let round = 0; round < 4; round++) {
+    await flushArpCache(outside);
+    const flushedAt = Date.now();
+    await eventually(() => expect(caller.isSteadySince(flushedAt)).toBe(true));
+  }
+  await caller.process.stop();
+  expect(caller.failuresSince(stoppedAt)).toEqual([]);
+
+  const mac = '02:00:00:00:00:77';
+  await succeed(holder.run('ip', ['link', 'set', 'eth0', 'address', mac]));
+  await eventually(async () =>
+    expect(await succeed(outside.run('ip', ['neighbor', 'show', poolIp]))).toContain(mac),
+  );
+
+  await hosts.partition(holder);
+  await expectHolders(servers, 2);
+  await hosts.heal();
+  await expectHolders(servers, 1);
+
+  const [lost] = await findHolders(servers, poolIp);
+  await lost.crash({ silently: true });
+  const survivors = servers.filter((host) => host !== lost);
+  await expectHolders(survivors, 1);
+  await flushArpCache(outside);
+  await eventually(async () => expect(await connect(80)).toBe(0));
+
+  const [last] = await findHolders(survivors, poolIp);
+  await succeed(cluster.run(last, 'uninstall', '--yes', '--force'));
+  expect(await findHolders([last], poolIp)).toEqual([]);
+  expect(await runNft(last, 'list tables')).not.toContain('drydock-addresses');
+}
+
 it(
-  'skips an occupied address, and moves the others off an unfit holder',
+  'skips an occupied address, and moves the others off an unfit holder, also while all servers are stopped',
   { ...requires('test-hosts'), timeout: 600_000 },
   async () => {
     const { hosts, servers, cluster, api, connect, createPool, expose } = await startCluster(undefined);
@@ -114,17 +162,16 @@ it(
         expect((await servingWebPods(api)).size).toBe(3);
       });
     }
+    await expectAddressOutlivesServers({ hosts, servers, cluster, connect });
   },
 );
 
-it(
-  'never shares an address with a server of 0.5.0',
+it.for(oneOf(Object.entries({ '0.5.0': '1e4fbdef', '0.6.0': '3f144429' })))(
+  'never shares an address with a server of %s',
   { ...requires('release', 'test-hosts'), timeout: 600_000 },
-  async () => {
-    const installed = [
-      process.execPath,
-      releases.find(({ commit }) => commit.startsWith('1e4fbdef')).program,
-    ];
+  async ([, release]) => {
+    const earlier = releases.find(({ commit }) => commit === release).program;
+    const installed = [process.execPath, earlier];
     const { servers, cluster, api, connect, createPool, expose } = await startCluster(installed);
     await createPool(poolIp);
     await expose('pooled');
@@ -151,13 +198,15 @@ it(
     };
     installed[1] = drydock;
     for (const host of servers.slice(0, 2)) await restart(host);
-    // Only the last server of 0.5.0 is left to compete with, so its restart leaves the addresses to this release.
-    installed[1] = releases.find(({ commit }) => commit.startsWith('1e4fbdef')).program;
+    // Only the last earlier server is left to compete with, so its restart leaves the addresses to this release.
+    installed[1] = earlier;
     await restart(servers[2]);
     const readLease = async () =>
       (await api.resource(leases).get(`drydock-virtual-ip-${poolIp}`, 'kube-system')).spec;
     const before = await readLease();
-    await eventually(async () => expect((await readLease()).renewTime).not.toBe(before.renewTime));
+    expect(before.holderIdentity).toMatch(/^h[12]\.keeper$/);
+    if (release === '1e4fbdef')
+      await eventually(async () => expect((await readLease()).renewTime).not.toBe(before.renewTime));
     installed[1] = drydock;
     await restart(servers[2]);
     expect(overlaps).toEqual([]);

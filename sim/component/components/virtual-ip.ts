@@ -1,9 +1,13 @@
-/** Two servers compete for an address on a modelled subnet. A third server only completes the quorum, and shows its clock. */
+/** Two servers compete for the API's address on a modelled subnet. A third server only completes the quorum, and shows its clock. */
 
 import { serviceUnavailable } from '../../../src/api/meta/errors.ts';
 import { formatMicroTime } from '../../../src/api/formats/time.ts';
 import { leases } from '../../../src/client/resources.ts';
-import { peerResponseMillisMax, type AddressHost } from '../../../src/cluster/virtual-ip/address-host.ts';
+import {
+  lifetimesSeconds,
+  peerResponseMillisMax,
+  type AddressHost,
+} from '../../../src/cluster/virtual-ip/address-host.ts';
 import { apiLeaseName, leaseNamespace } from '../../../src/cluster/virtual-ip/address-leases.ts';
 import { AddressManager } from '../../../src/cluster/virtual-ip/address-manager.ts';
 import { ranks } from '../../../src/cluster/virtual-ip/fitness.ts';
@@ -57,14 +61,13 @@ const lostStoreTroubles = [
   'small-packets',
 ] as const;
 const storeTroubles = [...lostStoreTroubles, 'store-full'] as const;
-const lifetimeSeconds = 5;
 const sampleMillis = 250;
 /**
  * How long a server may still avoid an address after another cluster has left it: the guard's 20 s and a
  * margin.
  */
 const foreignQuietMillis = 25_000;
-const virtualAddress = { address: '192.0.2.100', leaseName: apiLeaseName, lifetimeSeconds };
+const address = '192.0.2.100';
 const thirdServer = 'third';
 /**
  * The second server notices a change of the common gateway this much later than the first. It is within the 4
@@ -149,9 +152,7 @@ class Subnet {
       setTimer: platform.clock.setTimer.bind(platform.clock),
       sleep: platform.clock.sleep.bind(platform.clock),
     };
-    const manager = new AddressManager({ ...platform, clock }, client, this.#hostOf(instance));
-    manager.setAddresses([virtualAddress]);
-    return manager.run(signal);
+    return new AddressManager({ ...platform, clock }, client, this.#hostOf(instance), address).run(signal);
   }
 
   renewThirdServer(): void {
@@ -257,7 +258,7 @@ class Subnet {
       listPeers: () => [thirdServer, ...hosts.filter((each) => each !== host).map(({ name }) => name)],
       inspect: () => ({
         macs: [`${host.name}-${this.#macVersions[host.index]}`],
-        assigned: new Set(this.holders.includes(host) ? [virtualAddress.address] : []),
+        assigned: new Set(this.holders.includes(host) ? [address] : []),
         faultsOf: () => [
           ...(this.#has(host, 'no-carrier') ? [{ rank: ranks.unable }] : []),
           ...(this.#has(host, 'no-endpoint') ? [{ rank: ranks.noCandidate }] : []),
@@ -266,25 +267,25 @@ class Subnet {
             : []),
         ],
       }),
-      configure: ({ held, announced }) => {
+      configure: (held, announced) => {
         if (announced.length > 0) this.#announcedVersions[host.index] = this.#macVersions[host.index]!;
         if (held.length === 0) this.#assignedUntilMillis.delete(host);
         else {
           // The guard waits 20 s after a stranger's last response, so a correct server is well beyond this.
           const isFree = this.holders.includes(host) || world.now > foreignAtMillis + 15_000;
           this.#run.check(rules['address-is-free'], isFree, () => `${host.name} took the address`);
-          this.#assignedUntilMillis.set(host, world.now + lifetimeSeconds * 1000);
+          this.#assignedUntilMillis.set(host, world.now + lifetimesSeconds.api * 1000);
         }
         return clock.sleep(20);
       },
       probe: async () => {
         const holder = this.holders.find((each) => this.#reaches(host, each));
         await clock.sleep(holder === undefined ? 200 : 10);
-        if (holder === undefined && world.now >= this.foreignUntilMillis) return ['none'];
+        if (holder === undefined && world.now >= this.foreignUntilMillis) return 'none';
         foreignAtMillis = holder === undefined ? world.now : -Infinity;
-        if (holder !== undefined) return ['this-cluster'];
+        if (holder !== undefined) return 'this-cluster';
         // The stranger's firewall lets only the first server see its certificate.
-        return [host.index === 0 ? 'other-cluster' : 'unknown'];
+        return host.index === 0 ? 'other-cluster' : 'unknown';
       },
       survey: async (name) => {
         const peer = named(name);

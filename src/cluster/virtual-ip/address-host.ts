@@ -1,4 +1,4 @@
-/** What the address manager needs from its host. A real server and the simulator implement it. */
+/** What the address manager and the address keeper need from their host. Real hosts and the simulator implement it. */
 
 import type { Lease } from '../../api/types/coordination.ts';
 import type { Holder } from './address-guard.ts';
@@ -9,16 +9,22 @@ import type { Fault } from './fitness.ts';
  * from its cache, so a slow store does not delay it.
  */
 export const peerResponseMillisMax = 4000;
+/**
+ * How long a server that failed to configure its addresses leaves them to the others. Only another attempt
+ * shows whether the fault has ended, and one that fails interrupts the clients again.
+ */
+export const failurePauseMillis = 10_000;
+/** Announcements back off from the move on, because only an overlap or a lost packet makes another one necessary. */
+export const announceMillisMin = 1000;
+export const announceMillisMax = 300_000;
+/**
+ * The kernel removes an address after this time, in case its process was killed or hangs. The kernel keeps
+ * forwarding to Services in that case, so their addresses can stay for longer.
+ */
+export const lifetimesSeconds = { api: 5, pool: 10 };
 
 /** The Leases in another server's cache. A server that is stopped or stalled has none. */
 export type PeerReport = readonly Lease[] | 'silent';
-
-export interface VirtualAddress {
-  readonly address: string;
-  readonly leaseName: string;
-  /** The kernel removes the address after this time, in case the server was killed or hangs. */
-  readonly lifetimeSeconds: number;
-}
 
 export interface HostState {
   /** The hardware addresses with which this host responds to ARP. */
@@ -27,23 +33,41 @@ export interface HostState {
   faultsOf(address: string): readonly Fault[];
 }
 
-export interface AddressChanges {
-  /** All addresses that the host must have. Their lifetimes start again, and the others are removed. */
-  readonly held: readonly VirtualAddress[];
-  readonly announced: readonly VirtualAddress[];
-}
-
 export interface AddressHost {
   /** Returns the names of the other servers. */
   listPeers(): readonly string[];
   inspect(): HostState;
-  /** Resolves with false if it has failed. It is also called without addresses, so that the host can test its links. */
-  configure(changes: AddressChanges): Promise<boolean>;
-  /** Returns what responds to ARP at each address. `peerMacs` are those of the other servers. */
-  probe(addresses: readonly string[], peerMacs: readonly string[]): Promise<readonly Holder[]>;
+  /**
+   * Removes all addresses but `held`, whose lifetimes start again. Resolves with false if it has failed. It is also
+   * called without addresses, so that the host can test its links.
+   */
+  configure(held: readonly string[], announced: readonly string[]): Promise<boolean>;
+  /** Returns what responds to ARP at the address. `peerMacs` are those of the other servers. */
+  probe(address: string, peerMacs: readonly string[]): Promise<Holder>;
   /** Resolves with `silent` unless the peer responds within `peerResponseMillisMax`. */
   survey(peer: string): Promise<PeerReport>;
   /** Whether another server reports that its store member is stalled. */
   isStalled(peer: string): Promise<boolean>;
   isStoreLeader(): Promise<boolean>;
+}
+
+export interface KeeperHostState extends HostState {
+  /** Returns this host's hardware address on the link of an address. */
+  macOf(address: string): string;
+  /** Returns the hardware address of another holder of an address, if one has responded since the last `configure`. */
+  rivalOf(address: string): string | undefined;
+}
+
+export interface Responder {
+  readonly mac: string;
+  /** Whether the own address of a server has this hardware address too. */
+  readonly isServer: boolean;
+}
+
+export interface KeeperHost extends Pick<AddressHost, 'configure'> {
+  /** Returns the names of all servers, in the same order on each. */
+  listServers(): readonly string[];
+  inspect(): KeeperHostState;
+  /** Returns what responds to ARP at each address. */
+  probe(addresses: readonly string[]): Promise<readonly (Responder | undefined)[]>;
 }

@@ -1,6 +1,6 @@
 /**
- * The Leases through which the servers share their addresses. Each server renews one Lease of its own, however many
- * addresses it has. An address's Lease only records its holder, and changes by compare-and-swap.
+ * The Leases through which the servers share their addresses. Each server and each keeper renews one Lease of its own,
+ * however many addresses it has. An address's Lease only records its holder, and changes by compare-and-swap.
  *
  * Invariants:
  * - An address's Lease has the name and the fields that 0.5.0 elects with, so both releases agree on its holder.
@@ -9,11 +9,12 @@
  */
 
 import { formatMicroTime } from '../../api/formats/time.ts';
-import { isApiError } from '../../api/meta/status.ts';
+import { ApiError, isApiError } from '../../api/meta/status.ts';
 import type { Lease } from '../../api/types/coordination.ts';
 import type { ApiClient, ResourceClient } from '../../client/api-client.ts';
 import type { Informer } from '../../client/informer.ts';
 import { leases } from '../../client/resources.ts';
+import { NetworkError } from '../../platform/errors.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { PeerClocks } from '../clocks/peer-clocks.ts';
 import { ranks, type Rank } from './fitness.ts';
@@ -21,6 +22,11 @@ import { ranks, type Rank } from './fitness.ts';
 export const leaseNamespace = 'kube-system';
 export const apiLeaseName = 'drydock-virtual-ip';
 const serverLeasePrefix = 'drydock-addresses-';
+const keeperSuffix = '.keeper';
+/** The interval of a holder's renewals. It is half of a Lease's duration. */
+export const renewMillis = 1000;
+/** Without addresses, a renewal only shows the host's clock and its hardware addresses. */
+export const standbyRenewMillis = 5000;
 /** Shorter than other Leases, because clients fail until the address has moved. */
 const leaseDurationSeconds = 2;
 /** Half of a Lease's duration, which leaves time for a second attempt. */
@@ -47,15 +53,17 @@ export interface AddressRecord extends Claim {
   readonly overdueMillis: number;
 }
 
-/** The identity is the server's name, so that a server that was killed resumes at once. Writes reject like any request. */
+/** The identity follows from the server's name, so that a restarted process resumes at once. Writes reject like any request. */
 export class AddressLeases {
   readonly clocks: PeerClocks;
   readonly #platform: Platform;
+  readonly #identity: string;
   readonly #leases: ResourceClient<Lease>;
   readonly #seen = new Map<string, { readonly lease: Lease; readonly atMillis: number }>();
 
-  constructor(platform: Platform, client: ApiClient) {
+  constructor(platform: Platform, client: ApiClient, identity = platform.hostname) {
     this.#platform = platform;
+    this.#identity = identity;
     this.#leases = (client.withTimeout?.(requestMillisMax) ?? client).resource(leases);
     this.clocks = new PeerClocks(platform.clock);
   }
@@ -68,8 +76,9 @@ export class AddressLeases {
     const before = this.#seen.get(name)?.lease;
     if (Number(resourceVersion) <= Number(before?.metadata.resourceVersion ?? 0)) return false;
     this.#seen.set(name, { lease, atMillis: this.#platform.clock.monotonicMillis() });
-    // The first version that a server sees can be of any age.
-    if (isOfServer && before !== undefined && holderOf(lease) !== this.#platform.hostname)
+    // The first version that a server sees can be of any age. A keeper has the clock of its server.
+    const isOfPeer = isOfServer && holderOf(lease) !== this.#identity && !name.endsWith(keeperSuffix);
+    if (isOfPeer && before !== undefined)
       this.clocks.record(holderOf(lease), Date.parse(lease.spec.renewTime ?? ''));
     return !isOfServer && (holderOf(lease) !== holderOf(before) || rankOf(lease) !== rankOf(before));
   }
@@ -85,7 +94,7 @@ export class AddressLeases {
 
   /** Whether a watch still lacks this server's renewal after `millis`, and so could miss a successor too. */
   isBehind(watched: Informer<Lease>['lister'], millis: number): boolean {
-    const name = serverLeasePrefix + this.#platform.hostname;
+    const name = serverLeasePrefix + this.#identity;
     const [written, received] = [this.#seen.get(name)?.lease, watched.get(`${leaseNamespace}/${name}`)];
     return (
       this.#ageOf(name) >= millis && written?.metadata.resourceVersion !== received?.metadata.resourceVersion
@@ -108,9 +117,7 @@ export class AddressLeases {
   /** Returns the names of the address Leases that this server holds. */
   listOwn(): readonly string[] {
     return [...this.#seen]
-      .filter(
-        ([name, { lease }]) => name.startsWith(apiLeaseName) && holderOf(lease) === this.#platform.hostname,
-      )
+      .filter(([name, { lease }]) => name.startsWith(apiLeaseName) && holderOf(lease) === this.#identity)
       .map(([name]) => name);
   }
 
@@ -121,27 +128,44 @@ export class AddressLeases {
       ?.lease.metadata.annotations?.[macsAnnotation]?.split(',');
   }
 
+  /** Whether a server or its keeper has a Lease of its own, which a server of 0.5.0 has not. */
+  hasPublished(server: string): boolean {
+    return [server, keeperIdentityOf(server)].some((each) => this.macsOf(each) !== undefined);
+  }
+
+  /** Returns undefined unless a Lease has the hardware address. The age is that of a keeper's Lease, or else 0. */
+  findOwnerOf(mac: string): { readonly keeperAgeMillis: number } | undefined {
+    const names = [...this.#seen.keys()].filter(
+      (name) =>
+        name.startsWith(serverLeasePrefix) &&
+        this.macsOf(name.slice(serverLeasePrefix.length))?.includes(mac),
+    );
+    if (names.length === 0) return undefined;
+    const ages = names.filter((name) => name.endsWith(keeperSuffix)).map((name) => this.#ageOf(name));
+    return { keeperAgeMillis: ages.length === 0 ? 0 : Math.min(...ages) };
+  }
+
   /** Renews this server's Lease, unless it is younger than `ageMillisMax`. */
   async renew(macs: readonly string[], ageMillisMax: number): Promise<void> {
-    const { hostname } = this.#platform;
-    const name = serverLeasePrefix + hostname;
+    const identity = this.#identity;
+    const name = serverLeasePrefix + identity;
     if (this.#ageOf(name) >= ageMillisMax)
-      await this.#write(name, hostname, { [macsAnnotation]: macs.join(',') });
+      await this.#write(name, identity, { [macsAnnotation]: macs.join(',') });
   }
 
   /** Acquires or updates an address's Lease, unless it has changed since it was last seen. */
   claim(name: string, { rank, isOccupied }: Claim): Promise<void> {
-    const { hostname } = this.#platform;
-    return this.#write(name, hostname, {
-      [fallbackAnnotation]: rank === ranks.fit ? '' : hostname,
-      [rankAnnotation]: `${hostname} ${rank}`,
-      [occupiedAnnotation]: isOccupied ? hostname : '',
+    const identity = this.#identity;
+    return this.#write(name, identity, {
+      [fallbackAnnotation]: rank === ranks.fit ? '' : identity,
+      [rankAnnotation]: `${identity} ${rank}`,
+      [occupiedAnnotation]: isOccupied ? identity : '',
     });
   }
 
   async release(name: string): Promise<void> {
     // The first write conflicts if the response to an earlier one was lost.
-    for (let attempt = 0; attempt < 2 && this.recordOf(name).holder === this.#platform.hostname; attempt++)
+    for (let attempt = 0; attempt < 2 && this.recordOf(name).holder === this.#identity; attempt++)
       await this.#write(name, '', {});
   }
 
@@ -153,7 +177,7 @@ export class AddressLeases {
     const renewTime = formatMicroTime(this.#platform.clock.wallMillis());
     const stored = this.#seen.get(name)?.lease;
     const { acquireTime = renewTime, leaseTransitions = 0 } = stored?.spec ?? {};
-    const isTakeover = stored !== undefined && holderOf(stored) !== this.#platform.hostname;
+    const isTakeover = stored !== undefined && holderOf(stored) !== this.#identity;
     const spec = {
       holderIdentity,
       leaseDurationSeconds,
@@ -174,6 +198,21 @@ export class AddressLeases {
       if (!isApiError(error, 'Conflict') && !isApiError(error, 'AlreadyExists')) throw error;
       this.observe(await this.#leases.get(name, leaseNamespace));
     }
+  }
+}
+
+export function keeperIdentityOf(server: string): string {
+  return server + keeperSuffix;
+}
+
+/** Resolves with the message of a failed API request, or with undefined after a success. */
+export async function failureOf(request: Promise<void>): Promise<string | undefined> {
+  try {
+    await request;
+    return undefined;
+  } catch (error) {
+    if (error instanceof ApiError || error instanceof NetworkError) return error.message;
+    throw error;
   }
 }
 

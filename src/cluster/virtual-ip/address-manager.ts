@@ -1,14 +1,12 @@
 /**
- * Decides which virtual IPs this server has: that of the API, and those of load balancers. One manager serves all of
- * them, so an idle server's work does not grow with their number. docs/design/virtual-ips.md explains the rules.
+ * Decides whether this server has the API's virtual IP. docs/design/virtual-ips.md explains the rules.
  *
  * Invariants:
- * - An address is assigned only after a probe has found it silent, whatever its Lease states.
- * - A failing store alone removes no address. Only a successor, a lost link or the silence of the peers does.
+ * - The address is assigned only after a probe has found it silent, whatever its Lease states.
+ * - A failing store alone does not remove it. Only a successor, a lost link or the silence of the peers does.
  * - The loop that configures the host never waits for the store.
  */
 
-import { ApiError } from '../../api/meta/status.ts';
 import type { Lease } from '../../api/types/coordination.ts';
 import { exponentialDelayMillis } from '../../base/exponential-delay.ts';
 import type { ApiClient } from '../../client/api-client.ts';
@@ -18,123 +16,101 @@ import { leases } from '../../client/resources.ts';
 import { runTogether } from '../../client/run-together.ts';
 import { createInformer } from '../../client/shared-informer.ts';
 import { noSpaceError } from '../../etcd/errors.ts';
-import { clockRemedy, NetworkError } from '../../platform/errors.ts';
+import { clockRemedy } from '../../platform/errors.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { Wakeup } from '../../platform/wakeup.ts';
 import { AddressGuard } from './address-guard.ts';
-import { peerResponseMillisMax, type AddressHost, type VirtualAddress } from './address-host.ts';
-import { AddressLeases, leaseNamespace, type AddressRecord } from './address-leases.ts';
-import { ranks, type Rank } from './fitness.ts';
+import {
+  announceMillisMax,
+  announceMillisMin,
+  failurePauseMillis,
+  peerResponseMillisMax,
+  type AddressHost,
+} from './address-host.ts';
+import {
+  AddressLeases,
+  apiLeaseName,
+  failureOf,
+  leaseNamespace,
+  renewMillis,
+  standbyRenewMillis,
+  type AddressRecord,
+} from './address-leases.ts';
+import { headStartMillis, impairedMillisMin, rankOf, ranks, reportFaults, type Rank } from './fitness.ts';
 
 const component = 'virtual IPs';
-/**
- * The interval of a holder's renewals, and of the inspections of the host. It is half of a Lease's duration.
- */
-const passMillis = 1000;
-/** The interval while an address is about to move. It is short, because clients fail until then. */
+/** The interval while the address is about to move. It is short, because clients fail until then. */
 const hurriedMillis = 200;
-/** A server without addresses renews only to show its clock and its hardware addresses. */
-const standbyRenewMillis = 5000;
 /**
- * The head start of a server over those of the next rank, when an address has no holder. It covers two
- * hurried passes, so that the address moves only once.
- */
-const headStartMillis = 500;
-/** Servers notice a common fault, and its end, up to this far apart. The address must not move in between. */
-const impairedMillisMin = 4000;
-/**
- * A holder that still responds loses its addresses once it has not renewed for this long, while the store
+ * A holder that still responds loses the address once it has not renewed for this long, while the store
  * works. It is five times a Lease's duration, because a late renewal may only show a busy host.
  */
 const overdueMillisMax = 10_000;
-/**
- * How long a server that failed to configure its addresses leaves them to the others. Only another attempt
- * shows whether the fault has ended, and one that fails interrupts the clients again.
- */
-const failurePauseMillis = 10_000;
 /** A server without the Lease drops the address this often, because only then can it detect a second holder. */
 const standInMillis = 30_000;
-/**
- * An address is assigned again this often within its lifetime, so that a few late passes do not remove it.
- */
-const refreshesPerLifetime = 5;
-/** A host without addresses is configured this often too, because that tests its gateways. */
-const refreshMillisMax = 2000;
-/** Announcements back off from the move on, because only an overlap or a lost packet makes another one necessary. */
-const announceMillisMin = 1000;
-const announceMillisMax = 300_000;
-
-interface Entry extends VirtualAddress {
-  readonly guard: AddressGuard;
-  readonly addedAtMillis: number;
-  rank: Rank;
-  /** When this server's rank last was no better than the holder's. */
-  outrankedAtMillis: number;
-  standsInUntilMillis: number;
-  announcements: number;
-  announceAtMillis: number;
-}
+/** A holder assigns the address again this often, so that a few late passes do not outlast its lifetime. */
+const heldRefreshMillis = 1000;
+/** A host without the address is configured this often, because that tests its gateways. */
+const idleRefreshMillis = 2000;
 
 export class AddressManager {
   readonly #platform: Platform;
   readonly #host: AddressHost;
+  readonly #address: string;
+  readonly #guard: AddressGuard;
   readonly #leases: AddressLeases;
   readonly #informer: Informer<Lease>;
   readonly #wakeups: Readonly<Record<'claims' | 'survey' | 'host', Wakeup>>;
-  #entries: readonly Entry[] = [];
-  #held: readonly Entry[] = [];
-  /** The addresses for which the host was last configured or probed. */
-  #wanted: readonly Entry[] = [];
+  readonly #startedAtMillis: number;
+  #rank: Rank = ranks.unable;
+  /** When this server's rank last was no better than the holder's. */
+  #outrankedAtMillis: number;
+  #standsInUntilMillis = -Infinity;
+  #announcements = 0;
+  #announceAtMillis = -Infinity;
+  #isHeld = false;
+  /** Whether the address was wanted when the host was last configured or probed. */
+  #wasWanted = false;
   #isStoreFailing = true;
   #storeFailedAtMillis = -Infinity;
   #storeWorkedAtMillis = -Infinity;
-  /** Whether the silent servers could form a quorum, and so may have chosen other holders. */
+  /** Whether the silent servers could form a quorum, and so may have chosen another holder. */
   #isCutOff = false;
   #pausedUntilMillis = -Infinity;
   /** The host's hardware addresses at the last inspection. */
-  #macsKey = '';
+  #macs: readonly string[] = [];
 
-  constructor(platform: Platform, client: ApiClient, host: AddressHost) {
+  constructor(platform: Platform, client: ApiClient, host: AddressHost, address: string) {
     const { clock } = platform;
     this.#platform = platform;
     this.#host = host;
+    this.#address = address;
+    this.#guard = new AddressGuard(platform, address);
     this.#leases = new AddressLeases(platform, client);
     this.#informer = createInformer(client, platform, leases, { namespace: leaseNamespace });
     this.#wakeups = { claims: new Wakeup(clock), survey: new Wakeup(clock), host: new Wakeup(clock) };
+    this.#startedAtMillis = this.#outrankedAtMillis = this.#nowMillis;
   }
 
-  /** The addresses at which their holders have found a machine outside the cluster. */
-  get occupiedIps(): readonly string[] {
-    return this.#entries.filter((entry) => this.#recordOf(entry).isOccupied).map(({ address }) => address);
-  }
-
-  /** Sets the addresses of the cluster. Call it also when their faults may have changed. */
-  setAddresses(addresses: readonly VirtualAddress[]): void {
-    const electors = this.#platform.metrics?.group(LeaderElectionMetrics).electors;
-    const known = new Map(this.#entries.map((entry) => [entry.leaseName + entry.address, entry]));
-    for (const { leaseName } of this.#entries) electors?.delete(leaseName);
-    this.#entries = addresses.map(
-      (each) => known.get(each.leaseName + each.address) ?? this.#createEntry(each),
-    );
-    for (const entry of this.#entries) {
-      const isOwn = (): boolean => this.#isOwn(entry);
-      electors?.set(entry.leaseName, {
-        get isLeader() {
-          return isOwn();
-        },
-      });
-    }
+  /** Call this when the host's faults may have changed. */
+  notify(): void {
     this.#wakeups.claims.notify();
-    this.#notifyHost();
   }
 
-  /** Runs until `signal` aborts, and then gives up the addresses and their Leases. */
+  /** Runs until `signal` aborts, and then gives up the address and its Lease. */
   async run(signal: AbortSignal): Promise<void> {
     const observe = (lease: Lease): void => this.#observe(lease);
     this.#informer.addHandler({
       added: observe,
       updated: (_before, lease) => observe(lease),
       deleted: (lease) => this.#leases.forget(lease),
+    });
+    const electors = this.#platform.metrics?.group(LeaderElectionMetrics).electors;
+    const isOwn = (): boolean => this.#isOwn;
+    electors?.set(apiLeaseName, {
+      get isLeader() {
+        return isOwn();
+      },
     });
     await runTogether(
       [
@@ -145,7 +121,7 @@ export class AddressManager {
       ],
       signal,
     );
-    this.setAddresses([]);
+    electors?.delete(apiLeaseName);
     this.#platform.lastingErrors?.clear(component);
   }
 
@@ -153,43 +129,30 @@ export class AddressManager {
     return this.#platform.clock.monotonicMillis();
   }
 
-  #createEntry(address: VirtualAddress): Entry {
-    return {
-      ...address,
-      guard: new AddressGuard(this.#platform, address.address),
-      addedAtMillis: this.#nowMillis,
-      rank: ranks.unable,
-      outrankedAtMillis: this.#nowMillis,
-      standsInUntilMillis: -Infinity,
-      announcements: 0,
-      announceAtMillis: -Infinity,
-    };
+  get #record(): AddressRecord {
+    return this.#leases.recordOf(apiLeaseName);
   }
 
-  #recordOf({ leaseName }: Entry): AddressRecord {
-    return this.#leases.recordOf(leaseName);
+  get #isOwn(): boolean {
+    return this.#record.holder === this.#platform.hostname;
   }
 
-  #isOwn(entry: Entry): boolean {
-    return this.#recordOf(entry).holder === this.#platform.hostname;
+  get #standsIn(): boolean {
+    return this.#nowMillis < this.#standsInUntilMillis && this.#record.overdueMillis >= 0;
   }
 
-  #standsIn(entry: Entry): boolean {
-    return this.#nowMillis < entry.standsInUntilMillis && this.#recordOf(entry).overdueMillis >= 0;
+  get #isWanted(): boolean {
+    return !this.#isCutOff && this.#rank !== ranks.unable && (this.#isOwn || this.#standsIn);
   }
 
-  #listWanted(): readonly Entry[] {
-    if (this.#isCutOff) return [];
-    return this.#entries.filter(
-      (each) => each.rank !== ranks.unable && (this.#isOwn(each) || this.#standsIn(each)),
-    );
+  /** Whether this server lacks the Lease, but could assign the address. */
+  get #isStandby(): boolean {
+    return this.#rank !== ranks.unable && !this.#isOwn;
   }
 
-  /** Returns the addresses that this server could assign, and whose holders are absent or overdue. */
-  #listOrphans(): readonly Entry[] {
-    return this.#entries.filter(
-      (each) => each.rank !== ranks.unable && !this.#isOwn(each) && this.#recordOf(each).overdueMillis >= 0,
-    );
+  /** Whether this server is a standby, and the holder is absent or overdue. */
+  get #isOrphan(): boolean {
+    return this.#isStandby && this.#record.overdueMillis >= 0;
   }
 
   #observe(lease: Lease): void {
@@ -199,14 +162,13 @@ export class AddressManager {
   }
 
   #notifyHost(): void {
-    const wanted = this.#listWanted();
-    if (wanted.length !== this.#wanted.length || wanted.some((each, i) => each !== this.#wanted[i]))
-      this.#wakeups.host.notify();
+    if (this.#isWanted !== this.#wasWanted) this.#wakeups.host.notify();
   }
 
   async #keepClaiming(signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
-      const failure = await failureOf(this.#updateLeases(this.#rankAddresses()));
+      this.#updateRank();
+      const failure = await failureOf(this.#updateLeases());
       this.#isStoreFailing = failure !== undefined;
       if (failure === undefined) [this.#isCutOff, this.#storeWorkedAtMillis] = [false, this.#nowMillis];
       else {
@@ -217,132 +179,96 @@ export class AddressManager {
       this.#notifyHost();
       await this.#wakeups.claims.wait(this.#millisUntilPass(), signal);
     }
-    await Promise.all(
-      this.#leases.listOwn().map(async (lease) => {
-        const error = await failureOf(this.#leases.release(lease));
-        if (error !== undefined) this.#platform.logger.info('could not release the lease', { lease, error });
-      }),
-    );
+    const error = await failureOf(this.#leases.release(apiLeaseName));
+    if (error !== undefined)
+      this.#platform.logger.info('could not release the lease', { lease: apiLeaseName, error });
   }
 
   #millisUntilPass(): number {
     if (this.#isStoreFailing) return hurriedMillis;
-    const others = this.#entries.filter((each) => each.rank !== ranks.unable && !this.#isOwn(each));
-    const untilOverdue = others.map((each) => -this.#recordOf(each).overdueMillis);
-    // A server of 0.5.0 expects the renewals in the addresses' Leases, and twice as often.
-    const intervalMillis = this.#hasEarlierPeer() ? passMillis / 2 : passMillis;
-    return Math.max(hurriedMillis, Math.min(intervalMillis, ...untilOverdue));
+    const untilOverdueMillis = this.#isStandby ? -this.#record.overdueMillis : Infinity;
+    // A server of 0.5.0 expects the renewals in the address's Lease, and twice as often.
+    const intervalMillis = this.#hasEarlierPeer() ? renewMillis / 2 : renewMillis;
+    return Math.max(hurriedMillis, Math.min(intervalMillis, untilOverdueMillis));
   }
 
   #hasEarlierPeer(): boolean {
     return this.#host.listPeers().some((peer) => this.#leases.macsOf(peer) === undefined);
   }
 
-  /** Sets the ranks, and reports their causes. Returns the host's hardware addresses. */
-  #rankAddresses(): readonly string[] {
+  /** Inspects the host, and reports the causes of its rank. */
+  #updateRank(): void {
     const { macs, faultsOf } = this.#host.inspect();
     const cause = this.#leases.clocks.findFault();
-    const clockFault =
+    const faults = faultsOf(this.#address).concat(
       cause === undefined
         ? []
-        : { rank: ranks.impaired, report: { object: 'clock', cause, remedy: clockRemedy } };
-    const rankMin = this.#nowMillis < this.#pausedUntilMillis ? ranks.unable : ranks.fit;
-    const reports = new Map<string, { object: string; cause: string; remedy: string }>();
-    const hasNewMacs = this.#macsKey !== macs.join();
-    this.#macsKey = macs.join();
-    for (const entry of this.#entries) {
-      const faults = faultsOf(entry.address).concat(clockFault);
-      const rank = Math.max(rankMin, ...faults.map((fault) => fault.rank)) as Rank;
-      // Neighbors may have missed the announcements during a fault, or have an outdated hardware address.
-      if (rank < entry.rank || hasNewMacs) [entry.announcements, entry.announceAtMillis] = [0, -Infinity];
-      entry.rank = rank;
-      if (rank >= this.#recordOf(entry).rank) entry.outrankedAtMillis = this.#nowMillis;
-      for (const { report } of faults) if (report !== undefined) reports.set(report.object, report);
-    }
-    const failures = [...reports.values()].map((report) => ({
-      ...report,
-      cause: `this server leaves its addresses to any fitter one, because ${report.cause}`,
-      isImmediate: true,
-    }));
-    this.#platform.lastingErrors?.replace(component, failures);
+        : { rank: ranks.impaired, report: { object: 'clock', cause, remedy: clockRemedy } },
+    );
+    const rank = this.#nowMillis < this.#pausedUntilMillis ? ranks.unable : rankOf(faults);
+    // Neighbors may have missed the announcements during a fault, or have an outdated hardware address.
+    if (rank < this.#rank || macs.join() !== this.#macs.join()) this.#restartAnnouncements();
+    [this.#rank, this.#macs] = [rank, macs];
+    if (rank >= this.#record.rank) this.#outrankedAtMillis = this.#nowMillis;
+    reportFaults(this.#platform, component, faults);
     this.#notifyHost();
-    return macs;
   }
 
-  async #updateLeases(macs: readonly string[]): Promise<void> {
-    const hasOrphans = this.#listOrphans().length > 0;
-    const isBehind = this.#leases.isBehind(this.#informer.lister, passMillis / 2);
-    if (this.#isStoreFailing || hasOrphans || isBehind) await this.#leases.refresh();
+  #restartAnnouncements(): void {
+    [this.#announcements, this.#announceAtMillis] = [0, -Infinity];
+  }
+
+  async #updateLeases(): Promise<void> {
+    const isInDoubt = this.#isStoreFailing || this.#isOrphan;
+    if (isInDoubt || this.#leases.isBehind(this.#informer.lister, renewMillis / 2))
+      await this.#leases.refresh();
     // Only its own writes show a server that an overdue holder could have renewed.
-    const isActive = hasOrphans || this.#isStoreFailing || this.#leases.listOwn().length > 0;
-    await this.#leases.renew(macs, isActive ? passMillis / 2 : standbyRenewMillis);
-    const ageMillisMax = this.#hasEarlierPeer() ? hurriedMillis : Infinity;
-    const taken = await this.#findTakeable();
-    const outdated = this.#entries.filter((entry) => {
-      const { rank, isOccupied, ageMillis } = this.#recordOf(entry);
-      const isChanged = rank !== entry.rank || isOccupied !== entry.guard.isOccupied;
-      return this.#isOwn(entry) && (isChanged || ageMillis > ageMillisMax);
-    });
-    const unused = this.#leases
-      .listOwn()
-      .filter((name) => !this.#entries.some((each) => each.leaseName === name));
-    const results = await Promise.allSettled([
-      ...[...taken, ...outdated].map(({ leaseName, rank, guard }) =>
-        this.#leases.claim(leaseName, { rank, isOccupied: guard.isOccupied }),
-      ),
-      ...unused.map((name) => this.#leases.release(name)),
-    ]);
-    for (const result of results) if (result.status === 'rejected') throw result.reason;
+    await this.#leases.renew(this.#macs, isInDoubt || this.#isOwn ? renewMillis / 2 : standbyRenewMillis);
+    const isTaken = await this.#decideToTake();
+    const { rank, ageMillis } = this.#record;
+    const isOutdated = rank !== this.#rank || (this.#hasEarlierPeer() && ageMillis > hurriedMillis);
+    if (isTaken || (this.#isOwn && isOutdated))
+      await this.#leases.claim(apiLeaseName, { rank: this.#rank, isOccupied: false });
+    // A server of 0.6.0 that was killed leaves the Leases of load balancers, which its renewals would keep valid.
+    for (const name of this.#leases.listOwn()) if (name !== apiLeaseName) await this.#leases.release(name);
   }
 
-  async #findTakeable(): Promise<readonly Entry[]> {
-    const doubtful = this.#listOrphans().filter(
-      (entry) => !this.#mayTake(entry, false) && this.#mayTake(entry, true),
-    );
-    const holders = doubtful.map((entry) => this.#recordOf(entry).holder);
-    const free = await this.#probe(doubtful);
-    const stalled = new Set<string>();
+  async #decideToTake(): Promise<boolean> {
+    if (!this.#isOrphan || this.#mayTake(false) || !this.#mayTake(true)) return this.#mayTake(false);
+    const { holder } = this.#record;
     // A stalled holder keeps the address until this claim has succeeded, because all disks may be stalled.
-    for (const holder of new Set(holders.filter((_, i) => !free.includes(doubtful[i]!))))
-      if (await this.#host.isStalled(holder)) stalled.add(holder);
-    // The Leases may have changed in the meantime.
-    return this.#entries.filter((entry) =>
-      this.#mayTake(entry, free.includes(entry) || stalled.has(this.#recordOf(entry).holder)),
-    );
+    const hasFailed = (await this.#isFree()) || (await this.#host.isStalled(holder));
+    // The Lease may have changed in the meantime.
+    return this.#mayTake(hasFailed && this.#record.holder === holder);
   }
 
-  #mayTake(entry: Entry, hasHolderFailed: boolean): boolean {
-    if (entry.rank === ranks.unable || this.#isOwn(entry)) return false;
-    const { holder, rank, overdueMillis } = this.#recordOf(entry);
+  #mayTake(hasHolderFailed: boolean): boolean {
+    if (!this.#isStandby) return false;
+    const { holder, rank, overdueMillis } = this.#record;
     const nowMillis = this.#nowMillis;
-    const isFitter = holder !== '' && entry.rank < rank;
+    const isFitter = holder !== '' && this.#rank < rank;
     // A holder could not withdraw its rank while the store failed.
-    const fitterMillis = nowMillis - Math.max(entry.outrankedAtMillis, this.#storeFailedAtMillis);
+    const fitterMillis = nowMillis - Math.max(this.#outrankedAtMillis, this.#storeFailedAtMillis);
     if (isFitter && (rank !== ranks.impaired || fitterMillis >= impairedMillisMin)) return true;
-    if (Math.min(overdueMillis, nowMillis - entry.addedAtMillis) < entry.rank * headStartMillis) return false;
-    if (holder === '' || hasHolderFailed || this.#standsIn(entry)) return true;
+    if (Math.min(overdueMillis, nowMillis - this.#startedAtMillis) < this.#rank * headStartMillis)
+      return false;
+    if (holder === '' || hasHolderFailed || this.#standsIn) return true;
     return Math.min(overdueMillis, nowMillis - this.#storeFailedAtMillis) >= overdueMillisMax;
   }
 
-  /** Returns the entries whose addresses are free. */
-  async #probe(entries: readonly Entry[]): Promise<readonly Entry[]> {
-    if (entries.length === 0) return [];
+  async #isFree(): Promise<boolean> {
     const peerMacs = this.#host.listPeers().flatMap((peer) => this.#leases.macsOf(peer) ?? []);
-    const addresses = entries.map(({ address }) => address);
-    const holders = await this.#host.probe(addresses, peerMacs);
-    return entries.filter(({ guard }, i) => guard.admits(holders[i]!));
+    return this.#guard.admits(await this.#host.probe(this.#address, peerMacs));
   }
 
   /** A full store rejects every claim. Its leader then replaces a lost holder, so that clients can delete objects. */
   async #standIn(): Promise<void> {
-    const orphans = this.#listOrphans().filter((entry) => !this.#held.includes(entry));
-    if (orphans.length === 0 || !(await this.#host.isStoreLeader())) return;
-    for (const entry of await this.#probe(orphans)) {
-      entry.standsInUntilMillis = this.#nowMillis + standInMillis;
-      this.#platform.logger.info('assigning the virtual IP while the store is full', {
-        address: entry.address,
-      });
-    }
+    if (!this.#isOrphan || this.#isHeld || !(await this.#host.isStoreLeader()) || !(await this.#isFree()))
+      return;
+    this.#standsInUntilMillis = this.#nowMillis + standInMillis;
+    this.#platform.logger.info('assigning the virtual IP while the store is full', {
+      address: this.#address,
+    });
   }
 
   /** While this server cannot use the store, finds out from the others whether they can. */
@@ -355,71 +281,50 @@ export class AddressManager {
     const { clock } = this.#platform;
     do {
       await this.#wakeups.survey.wait(Infinity, signal);
-      if (signal.aborted || !this.#isStoreFailing || this.#leases.listOwn().length + this.#held.length === 0)
-        continue;
+      if (signal.aborted || !this.#isStoreFailing || !(this.#isOwn || this.#isHeld)) continue;
       const [startMillis, peers] = [this.#nowMillis, this.#host.listPeers()];
       const silentCount = (await Promise.all(peers.map(isSilent))).filter(Boolean).length;
       // After a stall of this process, the responses may be waiting in its sockets.
-      const hasStalled = this.#nowMillis - startMillis > peerResponseMillisMax + passMillis;
+      const hasStalled = this.#nowMillis - startMillis > peerResponseMillisMax + renewMillis;
       if (hasStalled || this.#storeWorkedAtMillis > startMillis) continue;
       this.#isCutOff = silentCount > (peers.length + 1) / 2;
       this.#notifyHost();
-    } while (await clock.sleep(passMillis, signal));
+    } while (await clock.sleep(renewMillis, signal));
   }
 
   async #keepConfiguring(signal: AbortSignal): Promise<void> {
+    // The kernel may have removed the address during a pause of this process, so `#isHeld` proves nothing.
+    const isAssigned = (): boolean => this.#host.inspect().assigned.has(this.#address);
     let configuredAtMillis = -Infinity;
-    while (!signal.aborted || this.#held.length > 0) {
-      this.#wanted = signal.aborted ? [] : this.#listWanted();
-      // The kernel may have removed an address during a pause of this process, so `#held` proves nothing.
-      let { assigned } = this.#host.inspect();
-      const missing = this.#wanted.filter(({ address }) => !assigned.has(address));
-      const free = await this.#probe(missing);
-      if (missing.length > 0) ({ assigned } = this.#host.inspect());
-      const held = (signal.aborted ? [] : this.#listWanted()).filter(
-        (entry) => assigned.has(entry.address) || free.includes(entry),
-      );
-      const refreshMillis = Math.min(
-        refreshMillisMax,
-        ...held.map(({ lifetimeSeconds }) => (lifetimeSeconds * 1000) / refreshesPerLifetime),
-      );
-      const isChanged =
-        held.length !== this.#held.length || held.some((entry) => !this.#held.includes(entry));
-      if (isChanged || free.length > 0 || this.#nowMillis >= configuredAtMillis + refreshMillis) {
+    while (!signal.aborted || this.#isHeld) {
+      this.#wasWanted = !signal.aborted && this.#isWanted;
+      const isMissing = this.#wasWanted && !isAssigned();
+      const isFree = isMissing && (await this.#isFree());
+      const isHeld = !signal.aborted && this.#isWanted && (isFree || isAssigned());
+      const refreshMillis = isHeld ? heldRefreshMillis : idleRefreshMillis;
+      if (isHeld !== this.#isHeld || isFree || this.#nowMillis >= configuredAtMillis + refreshMillis) {
         configuredAtMillis = this.#nowMillis;
-        await this.#configure(held, free);
+        await this.#configure(isHeld, isFree);
       }
-      const awaitsRelease = missing.some((entry) => !free.includes(entry) && !entry.guard.isBlocked);
+      const awaitsRelease = isMissing && !isFree && !this.#guard.isBlocked;
       const untilRefreshMillis = configuredAtMillis + refreshMillis - this.#nowMillis;
       await this.#wakeups.host.wait(awaitsRelease ? hurriedMillis : untilRefreshMillis, signal);
     }
   }
 
-  async #configure(held: readonly Entry[], free: readonly Entry[]): Promise<void> {
-    const { logger } = this.#platform;
-    const removed = this.#held.filter((entry) => !held.includes(entry));
-    for (const entry of held.filter((each) => !this.#held.includes(each) || free.includes(each))) {
-      logger.info('assigning the virtual IP', { address: entry.address });
-      [entry.announcements, entry.announceAtMillis] = [0, -Infinity];
+  async #configure(isHeld: boolean, isFree: boolean): Promise<void> {
+    const [{ logger }, address, wasHeld] = [this.#platform, this.#address, this.#isHeld];
+    if (isHeld && (isFree || !wasHeld)) {
+      logger.info('assigning the virtual IP', { address });
+      this.#restartAnnouncements();
     }
-    const announced = held.filter(({ announceAtMillis }) => announceAtMillis <= this.#nowMillis);
-    for (const entry of announced)
-      entry.announceAtMillis =
-        this.#nowMillis + exponentialDelayMillis(announceMillisMin, announceMillisMax, entry.announcements++);
-    this.#held = held;
-    if (!(await this.#host.configure({ held, announced })) && held.length > 0)
+    const announces = isHeld && this.#announceAtMillis <= this.#nowMillis;
+    if (announces)
+      this.#announceAtMillis =
+        this.#nowMillis + exponentialDelayMillis(announceMillisMin, announceMillisMax, this.#announcements++);
+    this.#isHeld = isHeld;
+    if (!(await this.#host.configure(isHeld ? [address] : [], announces ? [address] : [])) && isHeld)
       this.#pausedUntilMillis = this.#nowMillis + failurePauseMillis;
-    for (const { address } of removed) logger.info('released the virtual IP', { address });
-  }
-}
-
-/** Resolves with the message of a failed API request, or with undefined after a success. */
-async function failureOf(request: Promise<void>): Promise<string | undefined> {
-  try {
-    await request;
-    return undefined;
-  } catch (error) {
-    if (error instanceof ApiError || error instanceof NetworkError) return error.message;
-    throw error;
+    if (wasHeld && !isHeld) logger.info('released the virtual IP', { address });
   }
 }

@@ -11,6 +11,7 @@ import { findMountPoints } from '../files/mount-points.ts';
 import { configuredText } from '../files/configuration-file.ts';
 import { readAgentConfig } from '../agent/open-agent.ts';
 import { installDirectory, isInstalledFromArchive, scriptPath } from '../program.ts';
+import { dismissKeeper } from '../server/address-keeper/keeper-socket.ts';
 import { requireStopped } from '../server/server-files.ts';
 import { systemctl } from '../service.ts';
 import { setupRecordPaths } from '../setup-record.ts';
@@ -140,6 +141,7 @@ export async function uninstall(options: UninstallOptions): Promise<void> {
   const units = isSystemdRunning() ? roles.filter((role) => existsSync(unitPath(role))).map(unitName) : [];
   for (const unit of units) await systemctl('disable', '--now', unit);
   for (const role of roles) await requireStopped(defaultDataDirectory(role), role);
+  await dismissKeeper(defaultDataDirectory('server'), 'release');
   const agent = readAgentConfig(agentDirectory);
   const endpoint = options.containerRuntimeEndpoint ?? configuredText('container-runtime-endpoint');
   if (agent !== undefined) await cleanUpNode(agentDirectory, agent, endpoint);

@@ -87,7 +87,12 @@ export class AccessSync {
   }
 
   virtualIps(platform: Platform): VirtualIpSet {
-    const server = { config: this.#config, access: () => this.#access, readCa: () => this.#readCa() };
+    const server = {
+      directory: this.#directory,
+      config: this.#config,
+      access: () => this.#access,
+      readCa: () => this.#readCa(),
+    };
     return (this.#virtualIps ??= new VirtualIpSet(platform, server));
   }
 
@@ -124,7 +129,7 @@ export class AccessSync {
         const holding = eitherSignal(each, adapters.handover);
         // The copy on disk may be outdated.
         await applied.wait(Infinity, holding);
-        await this.virtualIps(platform).run(adapters.client, applied, holding);
+        await this.virtualIps(platform).run(adapters, applied, holding);
         await aborted(each);
       } finally {
         stop();

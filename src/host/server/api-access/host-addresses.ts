@@ -5,41 +5,63 @@
  * names the address as the sender only if that has link scope. Such an address also becomes the source of
  * multicast and of routes without a gateway, so it has that scope only during the announcement.
  *
+ * With global scope, the same request names the host's own address as the sender, so another holder responds. The
+ * kernel sends it three times, one each second, and records a response to the last two.
+ *
  * Invariants:
- * - Every assignment has a lifetime, so the kernel removes the addresses of a server that was killed or
+ * - Every assignment has a lifetime, so the kernel removes the addresses of a process that was killed or
  *   hangs.
  * - Removals run before assignments, and a failed removal prevents none.
  */
 
-import type { AddressChanges, VirtualAddress } from '../../../cluster/virtual-ip/address-host.ts';
 import { cmd, type CommandText } from '../../../linux/command-text.ts';
 import { hostPrefixOf } from '../../../linux/command-values.ts';
 import type { Clock } from '../../../platform/clock.ts';
+import type { RunIp } from './address-commands.ts';
 import type { HostLinks } from './host-links.ts';
+import { readNeighbors } from './kernel-tables.ts';
 import type { VirtualIp } from './virtual-ip.ts';
 
 /** The kernel sends the request at its next timer tick. */
 const announceMillis = 20;
+const broadcastMac = cmd`ff:ff:ff:ff:ff:ff`;
 
-/** Runs one batch of `ip` commands. Resolves with false if it has failed. */
-export type RunIp = (lines: readonly CommandText[]) => Promise<boolean>;
+type Placed = VirtualIp & { readonly lifetimeSeconds: number };
 
-type Placed = VirtualIp & Pick<VirtualAddress, 'lifetimeSeconds'>;
+export interface AddressOptions {
+  readonly lifetimeSeconds: number;
+  /** Whether each `configure` starts a search for other holders. */
+  readonly seeksRivals: boolean;
+}
 
 export class HostAddresses {
   readonly #clock: Clock;
   readonly #links: HostLinks;
   readonly #runIp: RunIp;
+  readonly #options: AddressOptions;
   #placed: readonly Placed[] = [];
 
-  constructor(clock: Clock, links: HostLinks, runIp: RunIp) {
+  constructor(clock: Clock, links: HostLinks, runIp: RunIp, options: AddressOptions) {
+    this.#options = options;
     this.#clock = clock;
     this.#links = links;
     this.#runIp = runIp;
   }
 
-  async configure({ held, announced }: AddressChanges): Promise<boolean> {
-    const placed = held.flatMap(({ address, lifetimeSeconds }) => {
+  /** Returns the hardware addresses of the other holders that have responded since the last `configure`, by address. */
+  findRivals(): ReadonlyMap<string, string> {
+    const rivals = (this.#placed.length === 0 ? [] : readNeighbors()).filter(
+      ({ address, device, mac }) =>
+        String(mac) !== broadcastMac &&
+        this.#placed.some((each) => each.address === address && each.device === device),
+    );
+    return new Map(rivals.map(({ address, mac }) => [address, mac]));
+  }
+
+  async configure(held: readonly string[], announced: readonly string[]): Promise<boolean> {
+    const { lifetimeSeconds, seeksRivals } = this.#options;
+    const searchLines = (each: Placed): readonly CommandText[] => (seeksRivals ? [requestLine(each)] : []);
+    const placed = held.flatMap((address) => {
       const located = this.#links.locate(address);
       return typeof located === 'string' ? [] : [{ ...located, lifetimeSeconds }];
     });
@@ -49,16 +71,24 @@ export class HostAddresses {
     this.#placed = placed;
     // A separate batch, because it fails if the link has been deleted.
     if (removed.length > 0) await this.#runIp(removed.flatMap(removalLines));
-    const announcing = placed.filter(({ address }) => announced.some((each) => each.address === address));
+    const announcing = placed.filter(({ address }) => announced.includes(address));
     const lines = [
-      ...announcing.flatMap((each) => [...scopeLines(each, cmd`link`), announcementLine(each)]),
-      ...placed.filter((each) => !announcing.includes(each)).map((each) => assignmentLine(each, cmd`global`)),
+      ...announcing.flatMap((each) => [...scopeLines(each, cmd`link`), requestLine(each)]),
+      ...placed
+        .filter((each) => !announcing.includes(each))
+        .flatMap((each) => [assignmentLine(each, cmd`global`), ...searchLines(each)]),
       ...this.#links.listGatewayProbes(),
     ];
     if (lines.length > 0 && !(await this.#runIp(lines))) return false;
     if (announcing.length === 0) return true;
     await this.#clock.sleep(announceMillis);
-    return this.#runIp(announcing.flatMap((each) => [forgetLine(each), ...scopeLines(each, cmd`global`)]));
+    return this.#runIp(
+      announcing.flatMap((each) => [
+        forgetLine(each),
+        ...scopeLines(each, cmd`global`),
+        ...searchLines(each),
+      ]),
+    );
   }
 }
 
@@ -77,8 +107,8 @@ function scopeLines(placed: Placed, scope: CommandText): readonly CommandText[] 
   ];
 }
 
-function announcementLine({ address, device }: VirtualIp): CommandText {
-  return cmd`neighbor replace ${address} dev ${device} lladdr ff:ff:ff:ff:ff:ff nud probe`;
+function requestLine({ address, device }: VirtualIp): CommandText {
+  return cmd`neighbor replace ${address} dev ${device} lladdr ${broadcastMac} nud probe`;
 }
 
 function forgetLine({ address, device }: VirtualIp): CommandText {

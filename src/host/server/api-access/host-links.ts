@@ -23,7 +23,7 @@ const discardPort = 9;
 
 export class HostLinks {
   readonly #clock: Clock;
-  readonly #config: ServerConfig;
+  readonly #config: Pick<ServerConfig, 'bindHost'>;
   #readAtMillis = -Infinity;
   #interfaces = networkInterfaces();
   #subnetsKey = '';
@@ -33,7 +33,7 @@ export class HostLinks {
   /** For each link that has had a virtual IP located on it: since when its gateway has had no hardware address. */
   readonly #unresolvedSinceMillis = new Map<Name, number | undefined>();
 
-  constructor(clock: Clock, config: ServerConfig) {
+  constructor(clock: Clock, config: Pick<ServerConfig, 'bindHost'>) {
     this.#clock = clock;
     this.#config = config;
   }
@@ -58,6 +58,12 @@ export class HostLinks {
     const located = this.#located.get(ip) ?? locateForServer(this.#config, ip, this.#interfaces);
     this.#located.set(ip, located);
     return located;
+  }
+
+  /** Returns the hardware address of the link for an address, or an empty string if there is none. */
+  macOf(ip: string): string {
+    const located = this.locate(ip);
+    return typeof located === 'string' ? '' : (this.#interfaces[located.device]?.[0]?.mac ?? '');
   }
 
   /** Returns the link of an address's subnet, if that link is down. */
@@ -105,7 +111,7 @@ export class HostLinks {
         gateway !== undefined &&
         !neighbors.some((each) => each.address === gateway && each.device === device);
       this.#unresolvedSinceMillis.set(device, isUnresolved ? (sinceMillis ?? nowMillis) : undefined);
-      if (isUnresolved) requestResolution(gateway);
+      if (isUnresolved) void requestResolution(gateway);
     }
   }
 
@@ -119,8 +125,9 @@ export class HostLinks {
 }
 
 /** Sends an empty datagram, for which the kernel needs the hardware address. Only the neighbor table shows the outcome. */
-function requestResolution(gateway: string): void {
+export function requestResolution(address: string): Promise<void> {
   const socket = createSocket('udp4');
   socket.once('error', () => socket.close());
-  socket.send('', discardPort, gateway, () => socket.close());
+  socket.send('', discardPort, address, () => socket.close());
+  return new Promise((resolve) => socket.once('close', resolve));
 }

@@ -3,9 +3,11 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { connect } from 'node:tls';
 
 import type { Holder } from '../../../cluster/virtual-ip/address-guard.ts';
+import type { Responder } from '../../../cluster/virtual-ip/address-host.ts';
 import { cmd } from '../../../linux/command-text.ts';
 import type { Address } from '../../../platform/network.ts';
-import type { RunIp } from './host-addresses.ts';
+import type { RunIp } from './address-commands.ts';
+import { requestResolution } from './host-links.ts';
 import { readNeighbors } from './kernel-tables.ts';
 import type { VirtualIp } from './virtual-ip.ts';
 
@@ -35,7 +37,7 @@ export async function probeAddresses(
   { port, ca, macs, hosts }: KnownServers,
   listenMillis: number,
 ): Promise<readonly Holder[]> {
-  await runIp(targets.map(({ address, device }) => cmd`neighbor flush to ${address} dev ${device}`));
+  await forgetNeighbors(runIp, targets);
   const [holders] = await Promise.all([
     Promise.all(targets.map(({ address }) => probeHolder({ host: address, port }, ca))),
     sleep(listenMillis),
@@ -51,6 +53,30 @@ export async function probeAddresses(
     if (mac === undefined || holder === 'this-cluster' || holder === 'other-cluster') return holder;
     return known.has(mac) ? 'this-cluster' : 'unknown';
   });
+}
+
+/** Like `probeAddresses`, but only with ARP, because the addresses of load balancers do not serve the API. */
+export async function findResponders(
+  runIp: RunIp,
+  targets: readonly VirtualIp[],
+  serverHosts: readonly string[],
+): Promise<ReadonlyMap<string, Responder>> {
+  await forgetNeighbors(runIp, targets);
+  await Promise.all(targets.map(({ address }) => requestResolution(address)));
+  await sleep(connectMillisMax);
+  const neighbors = readNeighbors();
+  const ofServers = neighbors.filter(({ address }) => serverHosts.includes(address)).map(({ mac }) => mac);
+  return new Map(
+    neighbors
+      .filter(({ address, device }) =>
+        targets.some((each) => each.address === address && each.device === device),
+      )
+      .map(({ address, mac }) => [address, { mac, isServer: ofServers.includes(mac) }]),
+  );
+}
+
+function forgetNeighbors(runIp: RunIp, targets: readonly VirtualIp[]): Promise<boolean> {
+  return runIp(targets.map(({ address, device }) => cmd`neighbor flush to ${address} dev ${device}`));
 }
 
 /** Tests a port without its program, which may be busy. */

@@ -1,104 +1,84 @@
 /**
- * Connects the address manager to this host and to the cluster's Services and nodes. The manager runs only while the
- * cluster has a virtual IP, so that other clusters pay nothing for it.
+ * Runs the manager of the API's virtual IP, and the keeper of the load balancers' addresses. Each runs only while the
+ * cluster has such an address, so that other clusters pay nothing for it.
  */
 
-import { podPathFaultOf } from '../../../api/nodes/node-state.ts';
-import { acceptsHolder, grantedIpOf, poolAddressesMax } from '../../../api/services/virtual-ips.ts';
-import type { Node } from '../../../api/types/node.ts';
 import type { Service } from '../../../api/types/service.ts';
-import { must } from '../../../base/assert.ts';
 import { eitherSignal } from '../../../base/either-signal.ts';
 import type { ApiClient } from '../../../client/api-client.ts';
 import type { Informer } from '../../../client/informer.ts';
-import { nodes, services } from '../../../client/resources.ts';
 import { runTogether } from '../../../client/run-together.ts';
-import { createInformer } from '../../../client/shared-informer.ts';
 import { fetchMemberStatus } from '../../../cluster/server/member-status.ts';
 import type { Holder } from '../../../cluster/virtual-ip/address-guard.ts';
-import type { AddressHost, HostState, VirtualAddress } from '../../../cluster/virtual-ip/address-host.ts';
-import { apiLeaseName } from '../../../cluster/virtual-ip/address-leases.ts';
+import { lifetimesSeconds, type AddressHost } from '../../../cluster/virtual-ip/address-host.ts';
 import { AddressManager } from '../../../cluster/virtual-ip/address-manager.ts';
-import { ranks, type Fault } from '../../../cluster/virtual-ip/fitness.ts';
 import type { VirtualIpHosts } from '../../../controllers/controller.ts';
-import type { CommandText } from '../../../linux/command-text.ts';
-import { NetworkCommandError, NetworkCommands } from '../../../linux/network-commands.ts';
-import { NftMonitor } from '../../../linux/nft-monitor.ts';
 import { runContained } from '../../../platform/containment.ts';
-import { ProcessError } from '../../../platform/errors.ts';
 import type { Address } from '../../../platform/network.ts';
 import type { Platform } from '../../../platform/platform.ts';
-import type { Wakeup } from '../../../platform/wakeup.ts';
+import { Wakeup } from '../../../platform/wakeup.ts';
 import type { ServerConfig } from '../../supervisor/cluster-plan.ts';
-import { parseVirtualIp, serversOf, virtualIpOf, type ApiAccess } from './api-access.ts';
+import { KeeperSupervisor } from '../address-keeper/keeper-supervisor.ts';
+import { addressCommandsOf, type RunIp } from './address-commands.ts';
+import { serversOf, virtualIpOf, type ApiAccess } from './api-access.ts';
 import { HostAddresses } from './host-addresses.ts';
+import { followLoadBalancers, followNodeFaults, inspectHost, listPoolAddresses } from './host-fitness.ts';
 import { HostLinks } from './host-links.ts';
 import { isPeerStalled, surveyPeer } from './peer-survey.ts';
-import { filterTable, portFilterScript } from './port-filter.ts';
 import { probeAddresses, thoroughProbeMillis } from './probe-holder.ts';
 
-/** The kernel keeps forwarding to Services while the server hangs, so their addresses can stay for longer. */
-const lifetimesSeconds = { api: 5, pool: 10 };
-/** How long a failed command is reported. This server does not try again while another one has the address. */
-const reportedMillis = 5 * 60_000;
-
 export interface HoldingServer {
+  readonly directory: string;
   readonly config: ServerConfig;
   readonly access: () => ApiAccess;
   readonly readCa: () => string;
 }
 
-function byVirtualIp(service: Service): readonly string[] {
-  const ip = parseVirtualIp(grantedIpOf(service) ?? '');
-  return ip === undefined ? [] : [ip];
-}
-
-/** Indexes the nodes that reach no pods by their names and addresses. */
-function byFaultyHost(node: Node): readonly string[] {
-  if (podPathFaultOf(node) === undefined) return [];
-  return [...new Set([node.metadata.name, ...(node.status?.addresses ?? []).map(({ address }) => address)])];
-}
-
 export class VirtualIpSet {
   readonly #platform: Platform;
   readonly #server: HoldingServer;
-  readonly #commands: NetworkCommands;
+  readonly #runIp: RunIp;
   readonly #links: HostLinks;
-  #services: Informer<Service>['lister'] | undefined;
-  #manager: AddressManager | undefined;
-  /** The filter's script, once it is in the kernel. */
-  #filter: CommandText | undefined = portFilterScript([], []);
+  readonly #keeper: KeeperSupervisor;
 
   constructor(platform: Platform, server: HoldingServer) {
     this.#platform = platform;
     this.#server = server;
-    this.#commands = new NetworkCommands(platform);
+    this.#runIp = addressCommandsOf(platform).runIp;
     this.#links = new HostLinks(platform.clock, server.config);
+    this.#keeper = new KeeperSupervisor(platform, server);
   }
 
-  /** Notify `changed` when `server.access` changes. */
-  async run(client: ApiClient, changed: Wakeup, signal: AbortSignal): Promise<void> {
-    const informer = createInformer(client, this.#platform, services, {
-      fieldSelector: 'spec.type=LoadBalancer',
-    });
-    this.#services = informer.lister;
-    const notify = (): void => changed.notify();
-    informer.addHandler({ added: notify, updated: notify, deleted: notify });
-    const follow = async (stopping: AbortSignal): Promise<void> => {
-      // Without the Services, the manager would release their addresses.
-      await informer.waitForSync(stopping);
+  /** Notify `changed` when `server.access` changes. `handover` has aborted if the host is shutting down. */
+  async run(
+    { client, handover }: { readonly client: ApiClient; readonly handover: AbortSignal },
+    changed: Wakeup,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const platform = this.#platform;
+    const apiChanged = new Wakeup(platform.clock);
+    const services = followLoadBalancers(platform, client, () => changed.notify());
+    const dispatch = async (stopping: AbortSignal): Promise<void> => {
+      // Without the Services, the keeper would be told to release their addresses.
+      await services.waitForSync(stopping);
       while (!stopping.aborted) {
-        if (this.#listAddresses().length === 0) await changed.wait(Infinity, stopping);
-        else
-          await runContained(
-            this.#platform,
-            'virtual-ip',
-            (each) => this.#manage(client, changed, each),
-            stopping,
-          );
+        this.#keeper.update(!this.#isCopy && listPoolAddresses(services, this.#server.access()).length > 0);
+        apiChanged.notify();
+        await changed.wait(Infinity, stopping);
       }
     };
-    await runTogether([(each) => informer.run(each), follow], signal);
+    const manage = async (stopping: AbortSignal): Promise<void> => {
+      await services.waitForSync(stopping);
+      const task = (each: AbortSignal): Promise<void> => this.#manage(client, services, apiChanged, each);
+      while (!stopping.aborted) {
+        if (this.#apiIp === undefined) await apiChanged.wait(Infinity, stopping);
+        else await runContained(platform, 'virtual-ip', task, stopping);
+      }
+    };
+    await runTogether(
+      [(each) => services.run(each), dispatch, manage, (each) => this.#keeper.run(handover, each)],
+      signal,
+    );
   }
 
   /** Returns what the load balancer controller needs to grant virtual IPs. */
@@ -108,7 +88,7 @@ export class VirtualIpSet {
     return {
       apiIp: virtualIpOf(access()),
       servers: access().members,
-      occupiedIps: this.#manager?.occupiedIps ?? [],
+      occupiedIps: this.#keeper.occupiedIps,
       problemOf: (ip) => {
         const located = this.#links.locate(ip);
         const isValid = typeof located !== 'string' || this.#links.findDownLink(ip) !== undefined;
@@ -121,84 +101,54 @@ export class VirtualIpSet {
     };
   }
 
-  #listAddresses(): readonly VirtualAddress[] {
-    // The addresses in a restored copy's objects belong to its original.
-    if (this.#server.config.copyOf !== undefined) return [];
-    const access = this.#server.access();
-    const apiIp = virtualIpOf(access);
-    const ofPool = [...new Set(must(this.#services).list().flatMap(byVirtualIp))]
-      .filter((ip) => ip !== apiIp && !access.members.some(({ host }) => host === ip))
-      .slice(0, poolAddressesMax)
-      .map((address) => ({
-        address,
-        leaseName: `${apiLeaseName}-${address}`,
-        lifetimeSeconds: lifetimesSeconds.pool,
-      }));
-    if (apiIp === undefined) return ofPool;
-    return [{ address: apiIp, leaseName: apiLeaseName, lifetimeSeconds: lifetimesSeconds.api }, ...ofPool];
+  /** The addresses in a restored copy's objects belong to its original. */
+  get #isCopy(): boolean {
+    return this.#server.config.copyOf !== undefined;
   }
 
-  /** Returns once the cluster has no virtual IP. */
-  async #manage(client: ApiClient, changed: Wakeup, signal: AbortSignal): Promise<void> {
-    const platform = this.#platform;
-    const nodeInformer = createInformer(client, platform, nodes);
-    nodeInformer.addHandler({
-      updated(before, node) {
-        if (podPathFaultOf(before) !== podPathFaultOf(node)) changed.notify();
-      },
-    });
-    const manager = new AddressManager(platform, client, this.#createHost(nodeInformer));
-    const monitor = new NftMonitor(platform, this.#commands);
-    monitor.watch(filterTable, () => {
-      this.#filter = undefined;
-      changed.notify();
-    });
-    const poolOf = (all: readonly VirtualAddress[]): readonly string[] =>
-      all.filter(({ leaseName }) => leaseName !== apiLeaseName).map(({ address }) => address);
+  get #apiIp(): string | undefined {
+    return this.#isCopy ? undefined : virtualIpOf(this.#server.access());
+  }
+
+  /** Returns once the API's virtual IP has changed. */
+  async #manage(
+    client: ApiClient,
+    services: Informer<Service>,
+    changed: Wakeup,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const [platform, { access, config }, address] = [this.#platform, this.#server, this.#apiIp];
+    if (address === undefined) return;
+    const nodes = followNodeFaults(platform, client, () => changed.notify());
+    const host = this.#createHost(() =>
+      inspectHost({ config, access: access(), links: this.#links, services, nodes }),
+    );
+    const manager = new AddressManager(platform, client, host, address);
     const done = new AbortController();
-    let monitoring: Promise<void> | undefined;
-    const update = async (): Promise<boolean> => {
-      const all = this.#listAddresses();
-      if (process.getuid?.() === 0 && (monitoring !== undefined || poolOf(all).length > 0)) {
-        monitoring ??= monitor.run(done.signal);
-        await this.#applyFilter(portFilterScript(poolOf(all), must(this.#services).list()));
-      }
-      manager.setAddresses(all);
-      return all.length > 0;
-    };
     const follow = async (stopping: AbortSignal): Promise<void> => {
-      do await changed.wait(Infinity, stopping);
-      while (!stopping.aborted && (await update()));
+      while (!stopping.aborted && this.#apiIp === address) {
+        manager.notify();
+        await changed.wait(Infinity, stopping);
+      }
       done.abort();
     };
-    try {
-      // A manager without addresses would release those that this server had before a restart.
-      if (!(await update())) return;
-      this.#manager = manager;
-      const tasks = [
-        follow,
-        (each: AbortSignal) => nodeInformer.run(each),
-        (each: AbortSignal) => manager.run(each),
-      ];
-      await runTogether(tasks, eitherSignal(signal, done.signal));
-    } finally {
-      this.#manager = undefined;
-      done.abort();
-      await monitoring;
-      await this.#applyFilter(portFilterScript([], []));
-    }
+    await runTogether(
+      [follow, (each) => nodes.run(each), (each) => manager.run(each)],
+      eitherSignal(signal, done.signal),
+    );
   }
 
-  #createHost(nodeInformer: Informer<Node>): AddressHost {
+  #createHost(inspect: AddressHost['inspect']): AddressHost {
     const [platform, { access, config }] = [this.#platform, this.#server];
-    const addresses = new HostAddresses(platform.clock, this.#links, (lines) => this.#runIp(lines));
+    const options = { lifetimeSeconds: lifetimesSeconds.api, seeksRivals: false };
+    const addresses = new HostAddresses(platform.clock, this.#links, this.#runIp, options);
     const apiOf = (peer: string): Address | undefined =>
       serversOf(access(), config).find(({ name }) => name === peer)?.apiListen;
     return {
       listPeers: () => access().members.flatMap(({ name }) => (name === config.name ? [] : name)),
-      inspect: () => this.#inspect(nodeInformer),
-      configure: async (changes) => process.getuid?.() !== 0 || addresses.configure(changes),
-      probe: (ips, peerMacs) => this.#probe(ips, peerMacs),
+      inspect,
+      configure: async (held, announced) => process.getuid?.() !== 0 || addresses.configure(held, announced),
+      probe: async (ip, peerMacs) => (await this.#probe([ip], peerMacs))[0]!,
       async survey(peer) {
         const api = apiOf(peer);
         return api === undefined ? [] : surveyPeer(platform, api);
@@ -212,46 +162,6 @@ export class VirtualIpSet {
         return member !== undefined && member.leader === member.memberId;
       },
     };
-  }
-
-  #inspect(nodeInformer: Informer<Node>): HostState {
-    const { name, apiListen } = this.#server.config;
-    const assigned = this.#links.read();
-    const [node] = [name, apiListen.host].flatMap((key) => nodeInformer.lister.byIndex(byFaultyHost, key));
-    const remedy = 'run `drydock check` on this host, and check its firewall and its network';
-    const podFault = node && {
-      rank: ranks.impaired,
-      report: { object: 'path to pods', cause: `on its node, ${podPathFaultOf(node)}`, remedy },
-    };
-    return {
-      macs: [...new Set(assigned.map(({ mac }) => mac))],
-      assigned: new Set(assigned.map(({ address }) => address)),
-      faultsOf: (ip) => {
-        const isCandidate = must(this.#services)
-          .byIndex(byVirtualIp, ip)
-          .every((each) => acceptsHolder(each, name));
-        const faults = [
-          this.#findLinkFault(ip),
-          podFault,
-          isCandidate ? undefined : { rank: ranks.noCandidate },
-        ];
-        return faults.filter((fault) => fault !== undefined);
-      },
-    };
-  }
-
-  #findLinkFault(ip: string): Fault | undefined {
-    const located = this.#links.locate(ip);
-    if (typeof located !== 'string') return this.#links.findGatewayFault(located.device);
-    const [rank, link] = [ranks.unable, this.#links.findDownLink(ip)];
-    if (link !== undefined) {
-      const remedy = `check the cable and the switch port, and \`ip link show ${link}\``;
-      return { rank, report: { object: `link ${link}`, cause: `${link} is down or has no carrier`, remedy } };
-    }
-    // A server on another subnet than the API's address is usual, and logs a warning.
-    if (ip === virtualIpOf(this.#server.access())) return { rank };
-    const remedy = 'remove that cause, or give the Service an address on the subnet of all servers';
-    return { rank, report: { object: ip, cause: `it cannot have the address: ${located}`, remedy } };
   }
 
   /** An address that this host has no link for counts as silent. */
@@ -273,43 +183,11 @@ export class VirtualIpSet {
       hosts: access().members.map(({ host }) => host),
     };
     const holders =
-      targets.length === 0
-        ? []
-        : await probeAddresses((lines) => this.#runIp(lines), targets, known, listenMillis);
+      targets.length === 0 ? [] : await probeAddresses(this.#runIp, targets, known, listenMillis);
     return ips.map((ip) =>
       assigned.has(ip)
         ? 'this-cluster'
         : (holders[targets.findIndex(({ address }) => address === ip)] ?? 'none'),
     );
-  }
-
-  async #applyFilter(script: CommandText): Promise<void> {
-    if (script === this.#filter) return;
-    this.#filter = (await this.#attempt('port filter', this.#commands.nft(script))) ? script : undefined;
-  }
-
-  #runIp(lines: readonly CommandText[]): Promise<boolean> {
-    return this.#attempt(`ip ${lines[0]!.split(' ', 2).join(' ')}`, this.#commands.ip(lines));
-  }
-
-  async #attempt(object: string, command: Promise<void>): Promise<boolean> {
-    const { lastingErrors, logger } = this.#platform;
-    try {
-      await command;
-      lastingErrors?.clear('virtual-ip', object);
-      return true;
-    } catch (error) {
-      if (!(error instanceof NetworkCommandError || error instanceof ProcessError)) throw error;
-      const cause = error.message;
-      lastingErrors?.publish({
-        component: 'virtual-ip',
-        object,
-        cause,
-        isImmediate: true,
-        lifetimeMillis: reportedMillis,
-      });
-      logger.warn('failed to configure the virtual IP', { problem: cause });
-      return false;
-    }
   }
 }

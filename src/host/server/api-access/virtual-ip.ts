@@ -20,7 +20,7 @@ export interface VirtualIp {
 
 /** Like `locateVirtualIp`, but also checks how the server runs. */
 export function locateForServer(
-  { bindHost = '' }: ServerConfig,
+  { bindHost = '' }: Pick<ServerConfig, 'bindHost'>,
   text: string,
   interfaces = networkInterfaces(),
 ): VirtualIp | string {
