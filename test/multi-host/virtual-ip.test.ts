@@ -3,6 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 
+import { flushArpCache } from '../../sim/live/test-hosts/holder-faults.ts';
 import { TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
 import { drydock } from '../e2e/live-cluster.ts';
 import { requires } from '../requirements.ts';
@@ -36,15 +37,10 @@ describe('the kubeconfig', { ...requires('test-hosts', 'kubectl'), timeout: 600_
       const outputs = await Promise.all(up.map((host) => succeed(host.run('ip', ['address']))));
       return up.filter((_, i) => outputs[i].includes(virtualIp));
     };
-    // A busy holder can lose the address, which then has no holder for a moment. It must never have two.
     async function soleHolder() {
-      const [holder, ...others] = await eventually(async () => {
-        const found = await holders();
-        expect(found).not.toEqual([]);
-        return found;
-      });
-      expect(others).toEqual([]);
-      return holder;
+      const found = await holders();
+      expect(found.map(({ name }) => name)).toHaveLength(1);
+      return found[0];
     }
     // A server's own snapshots do not follow the address.
     for (const host of servers.slice(1)) {
@@ -70,6 +66,8 @@ describe('the kubeconfig', { ...requires('test-hosts', 'kubectl'), timeout: 600_
       await eventually(() => succeed(write('--request-timeout=5s')));
       const holder = await soleHolder();
       await holder.crash({ silently: true });
+      await eventually(() => succeed(write('--request-timeout=5s')));
+      await flushArpCache(client);
       await eventually(() => succeed(write('--request-timeout=5s')));
       await holder.boot();
       // Only the first server has the flag.

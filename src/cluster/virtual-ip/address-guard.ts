@@ -1,7 +1,7 @@
 import type { Platform } from '../../platform/platform.ts';
 
 const component = 'virtual-ip';
-/** A server of this cluster that was killed or hangs has lost the address by this time, even if it is not recognized. */
+/** A server of this cluster that was killed or hangs has lost the address by this time, unless its host was busy. */
 const lingerMillisMax = 15_000;
 /** A machine may miss a probe, and another cluster's address is unassigned for a few seconds whenever it moves. */
 const quietMillis = 20_000;

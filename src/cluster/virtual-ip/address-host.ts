@@ -19,7 +19,8 @@ export const announceMillisMin = 1000;
 export const announceMillisMax = 300_000;
 /**
  * The kernel removes an address after this time, in case its process was killed or hangs. The kernel keeps
- * forwarding to Services in that case, so their addresses can stay for longer.
+ * forwarding to Services in that case, so their addresses can stay for longer. `AddressLifetime` extends both on a
+ * busy host.
  */
 export const lifetimesSeconds = { api: 5, pool: 10 };
 

@@ -14,6 +14,7 @@
  * - Removals run before assignments, and a failed removal prevents none.
  */
 
+import { AddressLifetime } from '../../../cluster/virtual-ip/address-lifetime.ts';
 import { cmd, type CommandText } from '../../../linux/command-text.ts';
 import { hostPrefixOf } from '../../../linux/command-values.ts';
 import type { Clock } from '../../../platform/clock.ts';
@@ -29,6 +30,7 @@ const broadcastMac = cmd`ff:ff:ff:ff:ff:ff`;
 type Placed = VirtualIp & { readonly lifetimeSeconds: number };
 
 export interface AddressOptions {
+  /** The lifetime on a host that is not busy. */
   readonly lifetimeSeconds: number;
   /** Whether each `configure` starts a search for other holders. */
   readonly seeksRivals: boolean;
@@ -38,11 +40,13 @@ export class HostAddresses {
   readonly #clock: Clock;
   readonly #links: HostLinks;
   readonly #runIp: RunIp;
-  readonly #options: AddressOptions;
+  readonly #seeksRivals: boolean;
+  readonly #lifetime: AddressLifetime;
   #placed: readonly Placed[] = [];
 
   constructor(clock: Clock, links: HostLinks, runIp: RunIp, options: AddressOptions) {
-    this.#options = options;
+    this.#seeksRivals = options.seeksRivals;
+    this.#lifetime = new AddressLifetime(options.lifetimeSeconds);
     this.#clock = clock;
     this.#links = links;
     this.#runIp = runIp;
@@ -59,8 +63,10 @@ export class HostAddresses {
   }
 
   async configure(held: readonly string[], announced: readonly string[]): Promise<boolean> {
-    const { lifetimeSeconds, seeksRivals } = this.#options;
-    const searchLines = (each: Placed): readonly CommandText[] => (seeksRivals ? [requestLine(each)] : []);
+    const lifetimeSeconds = this.#lifetime.renew(this.#clock.monotonicMillis());
+    if (held.length === 0) this.#lifetime.suspend();
+    const searchLines = (each: Placed): readonly CommandText[] =>
+      this.#seeksRivals ? [requestLine(each)] : [];
     const placed = held.flatMap((address) => {
       const located = this.#links.locate(address);
       return typeof located === 'string' ? [] : [{ ...located, lifetimeSeconds }];
@@ -100,7 +106,7 @@ function assignmentLine({ address, device, lifetimeSeconds }: Placed, scope: Com
 function scopeLines(placed: Placed, scope: CommandText): readonly CommandText[] {
   const prefix = hostPrefixOf(placed.address);
   return [
-    cmd`address replace ${prefix} dev lo scope host valid_lft 1 preferred_lft 1`,
+    cmd`address replace ${prefix} dev lo scope host valid_lft ${placed.lifetimeSeconds} preferred_lft ${placed.lifetimeSeconds}`,
     cmd`address flush dev ${placed.device} to ${prefix}`,
     assignmentLine(placed, scope),
     cmd`address flush dev lo to ${prefix}`,
@@ -117,5 +123,10 @@ function forgetLine({ address, device }: VirtualIp): CommandText {
 
 /** Unlike `delete`, `flush` succeeds if there is nothing to remove. */
 function removalLines(placed: VirtualIp): readonly CommandText[] {
-  return [cmd`address flush dev ${placed.device} to ${hostPrefixOf(placed.address)}`, forgetLine(placed)];
+  const prefix = hostPrefixOf(placed.address);
+  return [
+    cmd`address flush dev lo to ${prefix}`,
+    cmd`address flush dev ${placed.device} to ${prefix}`,
+    forgetLine(placed),
+  ];
 }
