@@ -9,6 +9,7 @@ import { createInterface } from 'node:readline';
 
 import { exponentialDelayMillis } from '../../../base/exponential-delay.ts';
 import { transientMillisMax, type LastingError } from '../../../platform/lasting-errors.ts';
+import { processLogging, type Logging } from '../../../platform/os/console-logger.ts';
 import { writeLines } from '../../../platform/os/standard-streams.ts';
 import type { Platform } from '../../../platform/platform.ts';
 import { Wakeup } from '../../../platform/wakeup.ts';
@@ -27,6 +28,7 @@ const restartMillisMax = 30_000;
 export interface KeeperSettings {
   readonly config: Pick<ServerConfig, 'name' | 'apiListen' | 'bindHost' | 'pkiDirectory'>;
   readonly access: ApiAccess;
+  readonly logging: Logging;
   /** Whether the host is shutting down, so that its addresses should move. */
   readonly isLeaving: boolean;
 }
@@ -120,7 +122,12 @@ export class KeeperSupervisor {
     const { name, apiListen, bindHost, pkiDirectory } = config;
     const own = { name, apiListen, pkiDirectory, ...(bindHost !== undefined && { bindHost }) };
     for (let sent = ''; keeper.exitStatus === undefined; await this.#changed.wait(Infinity, signal)) {
-      const settings: KeeperSettings = { config: own, access: access(), isLeaving: handover.aborted };
+      const settings: KeeperSettings = {
+        config: own,
+        access: access(),
+        logging: processLogging(),
+        isLeaving: handover.aborted,
+      };
       const line = `${JSON.stringify(settings)}\n`;
       if (line !== sent) stdin?.write((sent = line));
       if (signal.aborted) break;

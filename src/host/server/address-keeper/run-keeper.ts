@@ -1,15 +1,16 @@
 /** Connects the address keeper to this host, to the API of any server, and to the server that has started it. */
 
 import { eitherSignal } from '../../../base/either-signal.ts';
+import { compareStrings } from '../../../base/order.ts';
 import { createApiClient } from '../../../client/http-api-client.ts';
 import { runTogether } from '../../../client/run-together.ts';
 import { lifetimesSeconds, type KeeperHost } from '../../../cluster/virtual-ip/address-host.ts';
 import { AddressKeeper } from '../../../cluster/virtual-ip/address-keeper.ts';
 import { ranks } from '../../../cluster/virtual-ip/fitness.ts';
-import { compareStrings } from '../../../base/order.ts';
 import type { CommandText } from '../../../linux/command-text.ts';
 import { NetworkCommands } from '../../../linux/network-commands.ts';
 import { NftMonitor } from '../../../linux/nft-monitor.ts';
+import { configureProcessLogging } from '../../../platform/os/console-logger.ts';
 import { limitYoungGeneration, tuneForService } from '../../../platform/os/engine-limits.ts';
 import type { Platform } from '../../../platform/platform.ts';
 import { Wakeup } from '../../../platform/wakeup.ts';
@@ -50,7 +51,8 @@ export async function runKeeper(
 ): Promise<void> {
   tuneForService();
   limitYoungGeneration();
-  const { config } = server.settings();
+  const { config, logging } = server.settings();
+  configureProcessLogging(logging);
   const platform = await createComponentPlatform(config.name, config.pkiDirectory);
   const client = createApiClient(platform, {
     servers: () => serversOf(server.settings().access, config).map(({ apiListen }) => apiListen),

@@ -80,9 +80,9 @@ export class HostAddresses {
     const announcing = placed.filter(({ address }) => announced.includes(address));
     const lines = [
       ...announcing.flatMap((each) => [...scopeLines(each, cmd`link`), requestLine(each)]),
-      ...placed
-        .filter((each) => !announcing.includes(each))
-        .flatMap((each) => [assignmentLine(each, cmd`global`), ...searchLines(each)]),
+      ...placed.flatMap((each) =>
+        announcing.includes(each) ? [] : [assignmentLine(each, cmd`global`), ...searchLines(each)],
+      ),
       ...this.#links.listGatewayProbes(),
     ];
     if (lines.length > 0 && !(await this.#runIp(lines))) return false;

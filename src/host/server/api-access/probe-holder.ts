@@ -65,13 +65,15 @@ export async function findResponders(
   await Promise.all(targets.map(({ address }) => requestResolution(address)));
   await sleep(connectMillisMax);
   const neighbors = readNeighbors();
-  const ofServers = neighbors.filter(({ address }) => serverHosts.includes(address)).map(({ mac }) => mac);
+  const ofServers = new Set(
+    neighbors.filter(({ address }) => serverHosts.includes(address)).map(({ mac }) => mac),
+  );
   return new Map(
     neighbors
       .filter(({ address, device }) =>
         targets.some((each) => each.address === address && each.device === device),
       )
-      .map(({ address, mac }) => [address, { mac, isServer: ofServers.includes(mac) }]),
+      .map(({ address, mac }) => [address, { mac, isServer: ofServers.has(mac) }]),
   );
 }
 
