@@ -2,6 +2,7 @@
 
 import { serviceUnavailable } from '../../../src/api/meta/errors.ts';
 import { formatMicroTime } from '../../../src/api/formats/time.ts';
+import { sum } from '../../../src/base/lists.ts';
 import { leases } from '../../../src/client/resources.ts';
 import {
   lifetimesSeconds,
@@ -25,7 +26,7 @@ const rules = defineRules('virtual-ip', {
   'address-held':
     'While a server can use the store, an address is without a reachable holder for at most 5 s.',
   'address-stays':
-    'A stalled or full store, or a gateway that fails for all servers, takes no address from its holder.',
+    'A stalled or full store, peers that are slow for 20 s, or a gateway that fails for all servers, takes no address from its holder.',
   'address-is-free':
     'A server does not take an address at which it has just found another cluster or machine.',
   'address-announced': 'A holder announces its address within 5 s of a change of its hardware address.',
@@ -37,10 +38,11 @@ const rules = defineRules('virtual-ip', {
 });
 
 const unfitTroubles = ['no-carrier', 'small-packets', 'no-forwarding', 'no-gateway', 'wrong-clock'] as const;
-/** The first three affect all servers. `half-cut` separates a server from the store's leader and from its rival. */
+/** The first four affect all servers. `half-cut` separates a server from the store's leader and from its rival. */
 const troubles = [
   'store-stalled',
   'store-full',
+  'peers-slow',
   'gateway-down',
   'member-stalled',
   'no-store',
@@ -50,9 +52,10 @@ const troubles = [
   ...unfitTroubles,
 ] as const;
 type Trouble = (typeof troubles)[number];
-const [commonTroubles, ownTroubles] = [troubles.slice(0, 3), troubles.slice(3)];
+const [commonTroubles, ownTroubles] = [troubles.slice(0, 4), troubles.slice(4)];
 const lostStoreTroubles = [
   'store-stalled',
+  'peers-slow',
   'member-stalled',
   'no-store',
   'cut-off',
@@ -177,6 +180,11 @@ class Subnet {
       Math.max(run.calls.faultyUntilMillis, this.foreignUntilMillis + foreignQuietMillis) > now;
     const hasOwnTrouble = run.hosts.some((host) => this.#has(host, ...ownTroubles));
     if (isHindered || hasOwnTrouble || running.length < run.hosts.length) this.#disturb();
+    const slow = this.#troubles.filter(({ kind }) => kind === 'peers-slow');
+    const slowMillis = sum(
+      slow.map(({ fromMillis, untilMillis }) => Math.min(now, untilMillis) - fromMillis),
+    );
+    if (slowMillis > 20_000 && slow.some(({ untilMillis }) => untilMillis > now)) this.#disturb();
     const steady = this.#steadyHolder;
     if (steady !== undefined)
       run.check(rules['address-stays'], holders.includes(steady), () => `${steady.name} lost the address`);
@@ -294,8 +302,10 @@ class Subnet {
             ? !this.#has(host, 'cut-off', 'no-carrier')
             : peer.isUp && this.#reaches(host, peer);
         const isMute = isReached && [host, peer ?? host].some((each) => this.#has(each, 'small-packets'));
-        await clock.sleep(isMute ? peerResponseMillisMax : 200);
+        const isSlow = isReached && this.#has(host, 'peers-slow');
+        await clock.sleep(isMute || isSlow ? peerResponseMillisMax : 200);
         if (isMute || !isReached) return 'silent';
+        if (isSlow) return 'slow';
         return peer === undefined ? api.list(leases) : [];
       },
       isStalled: (name) =>

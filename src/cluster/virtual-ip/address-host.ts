@@ -4,10 +4,7 @@ import type { Lease } from '../../api/types/coordination.ts';
 import type { Holder } from './address-guard.ts';
 import type { Fault } from './fitness.ts';
 
-/**
- * A peer that accepts connections, but sends no response for this long, is as good as silent. It responds
- * from its cache, so a slow store does not delay it.
- */
+/** The time that a peer has to respond. It responds from its cache, so a slow store does not delay it. */
 export const peerResponseMillisMax = 4000;
 /**
  * How long a server that failed to configure its addresses leaves them to the others. Only another attempt
@@ -24,8 +21,11 @@ export const announceMillisMax = 300_000;
  */
 export const lifetimesSeconds = { api: 5, pool: 10 };
 
-/** The Leases in another server's cache. A server that is stopped or stalled has none. */
-export type PeerReport = readonly Lease[] | 'silent';
+/**
+ * The Leases in another server's cache. A server that is stopped or stalled has none. A `slow` one has not responded,
+ * but its kernel has received a large packet.
+ */
+export type PeerReport = readonly Lease[] | 'slow' | 'silent';
 
 export interface HostState {
   /** The hardware addresses with which this host responds to ARP. */
@@ -45,7 +45,7 @@ export interface AddressHost {
   configure(held: readonly string[], announced: readonly string[]): Promise<boolean>;
   /** Returns what responds to ARP at the address. `peerMacs` are those of the other servers. */
   probe(address: string, peerMacs: readonly string[]): Promise<Holder>;
-  /** Resolves with `silent` unless the peer responds within `peerResponseMillisMax`. */
+  /** Resolves with `slow` or `silent` unless the peer responds within `peerResponseMillisMax`. */
   survey(peer: string): Promise<PeerReport>;
   /** Whether another server reports that its store member is stalled. */
   isStalled(peer: string): Promise<boolean>;

@@ -26,6 +26,7 @@ import {
   failurePauseMillis,
   peerResponseMillisMax,
   type AddressHost,
+  type PeerReport,
 } from './address-host.ts';
 import {
   AddressLeases,
@@ -46,6 +47,8 @@ const hurriedMillis = 200;
  * works. It is five times a Lease's duration, because a late renewal may only show a busy host.
  */
 const overdueMillisMax = 10_000;
+/** Slow peers count as silent after this time, because a link may also drop only their large responses. */
+const slowMillisMax = 30_000;
 /** A server without the Lease drops the address this often, because only then can it detect a second holder. */
 const standInMillis = 30_000;
 /** A holder assigns the address again this often, so that a few late passes do not outlast its lifetime. */
@@ -273,21 +276,28 @@ export class AddressManager {
 
   /** While this server cannot use the store, finds out from the others whether they can. */
   async #keepSurveying(signal: AbortSignal): Promise<void> {
-    const isSilent = async (peer: string): Promise<boolean> => {
+    const survey = async (peer: string): Promise<PeerReport> => {
       const report = await this.#host.survey(peer);
-      if (report !== 'silent') for (const lease of report) this.#observe(lease);
-      return report === 'silent';
+      if (typeof report !== 'string') for (const lease of report) this.#observe(lease);
+      return report;
     };
+    /** When the peers that did not respond last were too few for a quorum. */
+    let connectedAtMillis = -Infinity;
     const { clock } = this.#platform;
     do {
       await this.#wakeups.survey.wait(Infinity, signal);
       if (signal.aborted || !this.#isStoreFailing || !(this.#isOwn || this.#isHeld)) continue;
       const [startMillis, peers] = [this.#nowMillis, this.#host.listPeers()];
-      const silentCount = (await Promise.all(peers.map(isSilent))).filter(Boolean).length;
+      const reports = await Promise.all(peers.map(survey));
       // After a stall of this process, the responses may be waiting in its sockets.
       const hasStalled = this.#nowMillis - startMillis > peerResponseMillisMax + renewMillis;
       if (hasStalled || this.#storeWorkedAtMillis > startMillis) continue;
-      this.#isCutOff = silentCount > (peers.length + 1) / 2;
+      const isQuorum = (...kinds: readonly PeerReport[]): boolean =>
+        reports.filter((report) => kinds.includes(report)).length > (peers.length + 1) / 2;
+      if (!isQuorum('silent', 'slow')) connectedAtMillis = this.#nowMillis;
+      const slowMillis =
+        this.#nowMillis - Math.max(connectedAtMillis, this.#storeWorkedAtMillis, this.#startedAtMillis);
+      this.#isCutOff = isQuorum('silent') || slowMillis > slowMillisMax;
       this.#notifyHost();
     } while (await clock.sleep(renewMillis, signal));
   }
@@ -325,6 +335,11 @@ export class AddressManager {
     this.#isHeld = isHeld;
     if (!(await this.#host.configure(isHeld ? [address] : [], announces ? [address] : [])) && isHeld)
       this.#pausedUntilMillis = this.#nowMillis + failurePauseMillis;
-    if (wasHeld && !isHeld) logger.info('released the virtual IP', { address });
+    if (wasHeld && !isHeld)
+      logger.info('released the virtual IP', {
+        address,
+        holder: this.#record.holder,
+        isCutOff: this.#isCutOff,
+      });
   }
 }

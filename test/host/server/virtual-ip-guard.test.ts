@@ -1,11 +1,12 @@
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
+import { createServer as createTcpServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { createServer } from 'node:tls';
 import { expect, it, onTestFinished } from 'vitest';
 
 import { AddressGuard } from '../../../src/cluster/virtual-ip/address-guard.ts';
-import { probeHolder } from '../../../src/host/server/api-access/probe-holder.ts';
+import { probeHolder, receivesLargePackets } from '../../../src/host/server/api-access/probe-holder.ts';
 import { LastingErrors } from '../../../src/platform/lasting-errors.ts';
 import { createAuthority, issueCertificate } from '../../../src/platform/os/crypto/pki.ts';
 
@@ -60,4 +61,18 @@ it('recognizes a cluster by its CA', async () => {
   await expect
     .poll(() => probeHolder(address, other.certificatePem), { timeout: 30_000 })
     .toBe('other-cluster');
+});
+
+it('tells a busy server from one that packets do not reach', async () => {
+  const accepted = [];
+  const server = createTcpServer({ pauseOnConnect: true }, (socket) => accepted.push(socket)).listen(
+    0,
+    '127.0.0.1',
+  );
+  await once(server, 'listening');
+  const address = { host: '127.0.0.1', port: server.address().port };
+  await expect.poll(() => receivesLargePackets(address), { timeout: 30_000 }).toBe(true);
+  for (const socket of accepted) socket.destroy();
+  await once(server.close(), 'close');
+  expect(await receivesLargePackets(address)).toBe(false);
 });

@@ -1,4 +1,4 @@
-/** Reads the kernel's IPv4 neighbors and routes from /proc, which is much cheaper than starting `ip`. */
+/** Reads the kernel's IPv4 neighbors, routes and connections from /proc, which is much cheaper than starting `ip`. */
 
 import { readFileSync } from 'node:fs';
 import { endianness } from 'node:os';
@@ -13,6 +13,7 @@ import {
   type MacAddress,
   type Name,
 } from '../../../linux/command-values.ts';
+import type { Address } from '../../../platform/network.ts';
 
 /** ATF_COM and ATF_PERM. */
 const [completeFlag, permanentFlag] = [0x2, 0x4];
@@ -51,6 +52,16 @@ export function readRoutes(): readonly Route[] {
   });
 }
 
+/** Returns the bytes that a TCP connection has yet to deliver, or undefined if there is no such connection. */
+export function readUnacknowledgedBytes(localPort: number, remote: Address): number | undefined {
+  const portOf = (text = ''): number => Number.parseInt(text.slice(9), 16);
+  const row = readRows('/proc/net/tcp').find(
+    ([, from, to = '']) =>
+      portOf(from) === localPort && portOf(to) === remote.port && addressOf(to.slice(0, 8)) === remote.host,
+  );
+  return row && Number.parseInt(row[4] ?? '', 16);
+}
+
 function addressOf(hex: string): string {
   const bytes = [...Buffer.from(hex, 'hex')];
   return (endianness() === 'LE' ? bytes.toReversed() : bytes).join('.');
@@ -58,5 +69,5 @@ function addressOf(hex: string): string {
 
 function readRows(path: string): readonly (readonly string[])[] {
   const [, ...rows] = readFileSync(path, 'latin1').trim().split('\n');
-  return rows.map((row) => row.split(/\s+/));
+  return rows.map((row) => row.trim().split(/\s+/));
 }

@@ -12,7 +12,7 @@ import { peerResponseMillisMax, type PeerReport } from '../../../cluster/virtual
 import { leaseNamespace } from '../../../cluster/virtual-ip/address-leases.ts';
 import type { Address } from '../../../platform/network.ts';
 import type { Platform } from '../../../platform/platform.ts';
-import { probePort } from './probe-holder.ts';
+import { probePort, receivesLargePackets } from './probe-holder.ts';
 
 /**
  * Allows many attempts within `peerResponseMillisMax`, so that one failed request is not taken for silence.
@@ -31,10 +31,14 @@ export async function surveyPeer(platform: Platform, peer: Address): Promise<Pee
     const port = await probePort(peer);
     if (port !== 'open') return port === 'closed' ? [] : 'silent';
     const timeoutMillis = Math.max(retryMillis, endMillis - clock.monotonicMillis());
+    const startMillis = clock.monotonicMillis();
     const response = await tryHttpGet(platform, peer, leasesPath, { tls: 'mutual', timeoutMillis });
     if (response?.status === 200) return (JSON.parse(response.text) as { items: readonly Lease[] }).items;
     // A peer that rejects this server's certificate would not report a successor.
     if (response !== undefined && response.status !== 401) return [];
+    const hasTimedOut =
+      response === undefined && clock.monotonicMillis() - startMillis > timeoutMillis - retryMillis / 2;
+    if (hasTimedOut) return (await receivesLargePackets(peer)) ? 'slow' : 'silent';
   } while (clock.monotonicMillis() + retryMillis < endMillis && (await clock.sleep(retryMillis)));
   return 'silent';
 }

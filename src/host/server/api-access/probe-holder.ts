@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import { connect as connectTcp } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connect } from 'node:tls';
@@ -8,7 +9,7 @@ import { cmd } from '../../../linux/command-text.ts';
 import type { Address } from '../../../platform/network.ts';
 import type { RunIp } from './address-commands.ts';
 import { requestResolution } from './host-links.ts';
-import { readNeighbors } from './kernel-tables.ts';
+import { readNeighbors, readUnacknowledgedBytes } from './kernel-tables.ts';
 import type { VirtualIp } from './virtual-ip.ts';
 
 /** A host on the subnet connects much sooner. Every move of the address takes this much longer. */
@@ -16,6 +17,9 @@ const connectMillisMax = 200;
 const handshakeMillisMax = 1000;
 /** The kernel sends three requests, one each second. RFC 5227, section 2.1.1, then waits 2 s for a response. */
 export const thoroughProbeMillis = 4000;
+
+/** The start of a TLS record of 16 KiB, for whose rest a server waits. It fills even a jumbo frame. */
+const largePayload = Buffer.concat([Buffer.of(0x16, 3, 1, 0x40, 0), Buffer.alloc(10_000)]);
 
 /** How the servers of this cluster are recognized. */
 export interface KnownServers {
@@ -98,6 +102,27 @@ export function probePort(address: Address): Promise<'open' | 'closed' | 'silent
       resolve('silent');
     });
   });
+}
+
+/** Tests the path to a TLS port without its program, which may be busy: the kernel acknowledges what it receives. */
+export async function receivesLargePackets(address: Address): Promise<boolean> {
+  const socket = connectTcp(address).on('error', () => {});
+  const timer = setTimeout(
+    () => setImmediate(() => socket.connecting && socket.destroy(new Error())),
+    connectMillisMax,
+  );
+  try {
+    await once(socket, 'connect');
+    const { localPort = 0 } = socket;
+    socket.write(largePayload);
+    await sleep(connectMillisMax);
+    return readUnacknowledgedBytes(localPort, address) === 0;
+  } catch {
+    return false;
+  } finally {
+    clearTimeout(timer);
+    socket.destroy();
+  }
 }
 
 /** Finds out what responds at `address`, with a TLS handshake that the cluster CA `ca` verifies. Sends no request. */
