@@ -39,7 +39,8 @@ it.each([
 
 it.each([
   ['it has the Lease, and the address is silent', probed('silent', { lease: own }), 0],
-  ['it has the Lease, but a server of 0.6.0 responds', probed('in-use', { lease: own }), Infinity],
+  ['it has the Lease, but a stranger responds', probed('blocked', { lease: own }), Infinity],
+  ['it has the Lease, but a server does not yield', probed('server', { lease: own }), 6000],
   ['it has the Lease, and a lost keeper responds', probed('lost-keeper', { lease: own }), 0],
   ['another host has the Lease', probed('silent', { lease: ofOther }), Infinity],
   ['it has no store, and is the first server', probed('silent'), 3500],
@@ -48,7 +49,7 @@ it.each([
   ['it has no store, and a keeper responds', probed('lost-keeper'), Infinity],
   [
     'it has no store, and some probes are lost',
-    (at) => probed(at % 3000 ? 'silent' : 'in-use')(at),
+    (at) => probed(at % 3000 ? 'silent' : 'server')(at),
     Infinity,
   ],
 ])('decides when a host takes the address if %s', (_name, observe, millis) => {

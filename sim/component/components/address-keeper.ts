@@ -1,6 +1,7 @@
 /** The keepers of two hosts share the address of a load balancer on a modelled subnet, with and without the store. */
 
 import { serviceUnavailable } from '../../../src/api/meta/errors.ts';
+import { leases } from '../../../src/client/resources.ts';
 import { lifetimesSeconds, type KeeperHost } from '../../../src/cluster/virtual-ip/address-host.ts';
 import { AddressKeeper } from '../../../src/cluster/virtual-ip/address-keeper.ts';
 import { ranks } from '../../../src/cluster/virtual-ip/fitness.ts';
@@ -75,9 +76,15 @@ class Subnet {
   readonly #falseAtMillis = new Map<string, number>();
   #disturbedAtMillis = 0;
   #steadyHolder: Host | undefined;
+  /** A holder whose Lease a fitter host has taken. An outage can delay that move for any time. */
+  #outgoingHolder: Host | undefined;
 
   constructor(run: Run) {
     this.#run = run;
+    run.onChange(leases, ({ key }, call) => {
+      if (key.endsWith(address))
+        this.#outgoingHolder = this.holders.find((host) => host !== call?.instance.host);
+    });
     this.#kernels = run.hosts.map(({ name }) => ({
       assignedUntilMillis: 0,
       mac: name,
@@ -147,7 +154,9 @@ class Subnet {
     const isHindered = run.calls.faultyUntilMillis > now;
     const isCalm = !isHindered && running.length === run.hosts.length;
     if (!isCalm || run.hosts.some((host) => this.#has(host, ...ownTroubles))) this.#disturb();
-    if (now > this.#disturbedAtMillis + calmMillis) this.#steadyHolder ??= holders[0];
+    if (!holders.some((host) => host === this.#outgoingHolder)) this.#outgoingHolder = undefined;
+    if (now > this.#disturbedAtMillis + calmMillis && this.#outgoingHolder === undefined)
+      this.#steadyHolder ??= holders[0];
     const steady = this.#steadyHolder;
     if (steady !== undefined)
       run.check(rules['site-stays'], holders.includes(steady), () => `${steady.name} lost the address`);

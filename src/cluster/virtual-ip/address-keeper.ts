@@ -146,8 +146,9 @@ export class AddressKeeper {
         const owner = responder && this.#leases.findOwnerOf(responder.mac);
         const known = owner !== undefined || responder?.isServer === true ? 'this-cluster' : 'unknown';
         const isFree = entry.guard.admits(responder === undefined ? 'none' : known);
-        const inUse = (owner?.keeperAgeMillis ?? 0) >= lostMillis ? 'lost-keeper' : 'in-use';
-        return [entry, { startedAtMillis, result: isFree ? 'silent' : inUse }];
+        const inUse = (owner?.keeperAgeMillis ?? 0) >= lostMillis ? 'lost-keeper' : 'server';
+        const result = entry.guard.isBlocked ? 'blocked' : inUse;
+        return [entry, { startedAtMillis, result: isFree ? 'silent' : result }];
       }),
     );
   }

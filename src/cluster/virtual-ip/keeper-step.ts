@@ -4,7 +4,7 @@
  *
  * Invariants:
  * - A holder needs no store. It yields only to a successor in the Lease, or to another holder that ARP shows.
- * - A host takes an address only after a probe has found it silent, or has found a keeper that the cluster has lost.
+ * - A host takes an address only after a probe has found it silent, or has found a host that the cluster has lost.
  * - While the store works, a host takes an address only with its Lease, as servers of 0.6.0 do.
  */
 
@@ -14,6 +14,8 @@ import { headStartMillis, impairedMillisMin, ranks, type Rank } from './fitness.
 
 /** A keeper that has not renewed its Lease for this long, while the store works, has outdated proxy rules too. */
 export const lostMillis = 10_000;
+/** A server of 0.6.0 finds its successor within this time, also without the store. Only a lost keeper holds on. */
+const yieldMillisMax = 6000;
 /** Without the store, an address must be silent for this long, so that a host that has the store acts first. */
 const silenceMillisMin = 3500;
 /** The time between the turns of two hosts without the store. It covers a probe and an assignment. */
@@ -37,7 +39,8 @@ export interface LeaseView {
 
 export interface Probe {
   readonly startedAtMillis: number;
-  readonly result: 'silent' | 'lost-keeper' | 'in-use';
+  /** `server` is any other host of this cluster. `blocked` is a machine outside it, now or recently. */
+  readonly result: 'silent' | 'lost-keeper' | 'server' | 'blocked';
 }
 
 export interface Observation {
@@ -156,10 +159,11 @@ function mustYield({ hadLease, sightings }: KeeperState, { lease, mac, rivalMac 
 
 function mayTake(state: KeeperState, seen: Observation): boolean {
   const { nowMillis, rank, lease, probe } = seen;
-  if (probe === undefined || probe.result === 'in-use') return false;
+  if (probe === undefined || probe.result === 'blocked') return false;
   if (lease !== undefined) {
     // A lost keeper cannot read the Lease, so only a second holder makes it yield.
-    const isFree = probe.result === 'silent' || lease.workingMillis >= lostMillis;
+    const isLost = probe.result === 'lost-keeper' || nowMillis - state.ownSinceMillis >= yieldMillisMax;
+    const isFree = probe.result === 'silent' || (isLost && lease.workingMillis >= lostMillis);
     return isFree && probe.startedAtMillis >= state.ownSinceMillis;
   }
   // Without the store, no fitter host could take the address from one that cannot serve it.
