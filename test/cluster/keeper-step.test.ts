@@ -39,7 +39,8 @@ it.each([
 
 it.each([
   ['it has the Lease, and the address is silent', probed('silent', { lease: own }), 0],
-  ['it has the Lease, but a stranger responds', probed('blocked', { lease: own }), Infinity],
+  ['it has the Lease, but a stranger responds', probed('stranger', { lease: own }), Infinity],
+  ['it has the Lease, but a working keeper responds', probed('keeper', { lease: own }), Infinity],
   ['it has the Lease, but a server does not yield', probed('server', { lease: own }), 6000],
   ['it has the Lease, and a lost keeper responds', probed('lost-keeper', { lease: own }), 0],
   ['another host has the Lease', probed('silent', { lease: ofOther }), Infinity],

@@ -146,8 +146,7 @@ export class AddressKeeper {
         const owner = responder && this.#leases.findOwnerOf(responder.mac);
         const known = owner !== undefined || responder?.isServer === true ? 'this-cluster' : 'unknown';
         const isFree = entry.guard.admits(responder === undefined ? 'none' : known);
-        const inUse = (owner?.keeperAgeMillis ?? 0) >= lostMillis ? 'lost-keeper' : 'server';
-        const result = entry.guard.isBlocked ? 'blocked' : inUse;
+        const result = entry.guard.isBlocked ? 'stranger' : classifyHost(owner?.keeperAgeMillis);
         return [entry, { startedAtMillis, result: isFree ? 'silent' : result }];
       }),
     );
@@ -256,4 +255,9 @@ export class AddressKeeper {
     if (claimable.size > 0) this.#wakeups.host.notify();
     for (const result of results) if (result.status === 'rejected') throw result.reason;
   }
+}
+
+function classifyHost(keeperAgeMillis: number | undefined): Probe['result'] {
+  if (keeperAgeMillis === undefined) return 'server';
+  return keeperAgeMillis < lostMillis ? 'keeper' : 'lost-keeper';
 }

@@ -133,8 +133,8 @@ export class AddressLeases {
     return [server, keeperIdentityOf(server)].some((each) => this.macsOf(each) !== undefined);
   }
 
-  /** Returns undefined unless a Lease has the hardware address. The age is that of a keeper's Lease, or else 0. */
-  findOwnerOf(mac: string): { readonly keeperAgeMillis: number } | undefined {
+  /** Returns undefined unless a Lease has the hardware address. The age is undefined unless a keeper's has it. */
+  findOwnerOf(mac: string): { readonly keeperAgeMillis: number | undefined } | undefined {
     const names = [...this.#seen.keys()].filter(
       (name) =>
         name.startsWith(serverLeasePrefix) &&
@@ -142,7 +142,7 @@ export class AddressLeases {
     );
     if (names.length === 0) return undefined;
     const ages = names.filter((name) => name.endsWith(keeperSuffix)).map((name) => this.#ageOf(name));
-    return { keeperAgeMillis: ages.length === 0 ? 0 : Math.min(...ages) };
+    return { keeperAgeMillis: ages.length === 0 ? undefined : Math.min(...ages) };
   }
 
   /** Renews this server's Lease, unless it is younger than `ageMillisMax`. */

@@ -39,8 +39,8 @@ export interface LeaseView {
 
 export interface Probe {
   readonly startedAtMillis: number;
-  /** `server` is any other host of this cluster. `blocked` is a machine outside it, now or recently. */
-  readonly result: 'silent' | 'lost-keeper' | 'server' | 'blocked';
+  /** `server` is a host of this cluster that no keeper's Lease names. `stranger` includes one that has just left. */
+  readonly result: 'silent' | 'keeper' | 'lost-keeper' | 'server' | 'stranger';
 }
 
 export interface Observation {
@@ -159,7 +159,7 @@ function mustYield({ hadLease, sightings }: KeeperState, { lease, mac, rivalMac 
 
 function mayTake(state: KeeperState, seen: Observation): boolean {
   const { nowMillis, rank, lease, probe } = seen;
-  if (probe === undefined || probe.result === 'blocked') return false;
+  if (probe === undefined || probe.result === 'stranger' || probe.result === 'keeper') return false;
   if (lease !== undefined) {
     // A lost keeper cannot read the Lease, so only a second holder makes it yield.
     const isLost = probe.result === 'lost-keeper' || nowMillis - state.ownSinceMillis >= yieldMillisMax;
