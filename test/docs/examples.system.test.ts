@@ -61,6 +61,8 @@ describe('the manual', { timeout }, () => {
 
   it('tunes a score, and runs it on a local cluster', requires('test-hosts', 'kubectl'), async () => {
     await using hosts = await TestHosts.create(1);
+    // A test host covers parts of its /proc, and a user namespace may mount its own only beside an uncovered one.
+    await runOn(hosts.all[0], 'mkdir /run/proc && mount -t proc proc /run/proc');
     const stdout = await runOn(hosts.all[0], joinSteps(readSteps('docs/guides/scoring.md')));
     const [without, weighted] = [...stdout.matchAll(/\),(?:0|16),(.+),(.+)/g)].map((row) =>
       row.slice(1).map(Number),

@@ -68,7 +68,11 @@ describe('a scenario on real processes', { timeout: 120_000 }, () => {
     const { violations } = await runScenario(parse(short), {
       storeClient: (etcd) => skipEvents(repeatReads(etcd)),
     });
-    expect(violations.map(({ checker }) => checker).toSorted()).toEqual(['linearizable', 'watch-guarantees']);
+    expect(violations.map(({ checker }) => checker).toSorted()).toEqual([
+      'linearizable',
+      'no-time-travel',
+      'watch-guarantees',
+    ]);
   });
 
   it('fails immediately if a member exits unexpectedly, and reports its last output', async () => {
@@ -112,7 +116,7 @@ describe('a scenario on real processes', { timeout: 120_000 }, () => {
       expect(result.stderr).toContain('run started');
       const text = await run([file, '--real', '--log']);
       expect(text.stdout).toMatch(/passed {2}short on real processes, seed 1\n/);
-      expect(text.stdout).toContain('unchecked  log-matching (');
+      expect(text.stdout).toMatch(/unchecked {2}log-matching, .* \(these need/);
       expect(text.stderr).toMatch(/server-1 \{"time".*ready to serve/);
       writeFileSync(file, short.replace('modes: [sim, real]\n', ''));
       const rejected = await run([file, '--real']);

@@ -40,7 +40,7 @@ duration: 6s
 /** The only replica of a Service is lost, and its replacement violates an assertion. */
 const lostReplica = `
 name: lost-replica
-cluster: {servers: 1, agents: 2}
+cluster: {servers: 1, agents: 2, timing: fast-failover}
 objects:
   - apiVersion: apps/v1
     kind: Deployment
