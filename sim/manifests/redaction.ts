@@ -21,7 +21,7 @@ const addressList = /^[\w.-]+(?::\d+)?(?:,[\w.-]+(?::\d+)?)*\n?$/;
 const addressLine = /\b(?:host|port|server|address)\s*[=:]\s*[\w.-]+(?::\d+)?(?![\w:/@])/gi;
 const url = /\b([a-z][\w+.:-]{0,40}:\/\/)(?:(\S*)@)?([\w.-]+(?::\d+)?)(?![\w.:-]*@)/gi;
 const assignment = /(?<![\w.-])([\w.-]+)=([^\s,&"']+)/g;
-/** A reference to another variable or to a file is no credential. */
+/** A reference to another variable or to a file is not a credential. */
 const reference = /^(?:\$[({]|\/|$)/;
 const appliedAnnotation = 'kubectl.kubernetes.io/last-applied-configuration';
 /** The API server validates these keys as JSON. */

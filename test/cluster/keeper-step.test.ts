@@ -46,7 +46,7 @@ it.each([
   ['another host has the Lease', probed('silent', { lease: ofOther }), Infinity],
   ['it has no store, and is the first server', probed('silent'), 3500],
   ['it has no store, and is the third server', probed('silent', { position: 2 }), 5000],
-  ['it has no store, and is no candidate', probed('silent', { rank: ranks.noCandidate }), Infinity],
+  ['it has no store, and is not a candidate', probed('silent', { rank: ranks.noCandidate }), Infinity],
   ['it has no store, and a keeper responds', probed('lost-keeper'), Infinity],
   [
     'it has no store, and some probes are lost',

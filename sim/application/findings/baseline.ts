@@ -104,7 +104,7 @@ export function baselineText(
   return formatBaseline(entries);
 }
 
-/** Of the entries with one ID, it keeps the first that has a `change` and the first that has none. */
+/** Of the entries with one ID, it keeps the first that has a `change` and the first without one. */
 export function formatBaseline(entries: Baseline): string {
   const keys = entries.map(({ id, change }) => `${id} ${change === undefined}`);
   const accepted = entries

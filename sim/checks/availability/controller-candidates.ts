@@ -2,7 +2,7 @@
  * Finds the workloads that may be a client's ingress controller although none was recognized, and whose state would then
  * have affected its requests.
  *
- * Invariant: names and images play no part. A workload is ruled out only if a route or a simulated request reaches it.
+ * Invariant: names and images do not matter. A workload is ruled out only if a route or a simulated request reaches it.
  */
 
 import type { ApiObject } from '../../../src/api/types/meta.ts';

@@ -21,7 +21,7 @@ export interface Usage {
 
 export type Described = Partial<Pick<Resource, 'kind' | 'isCustom' | 'selectableFields'>>;
 
-/** Reports whether an object is decoded anew for each use. Selectors must not need more than its outline. */
+/** Reports whether an object is decoded again for each use. Selectors must not need more than its outline. */
 export function isBulky({ kind = '', isCustom, selectableFields = [] }: Described, bytes: number): boolean {
   return (
     bytes > decodedBytesMax.value && (isCustom === true ? selectableFields.length === 0 : dataKinds.has(kind))

@@ -37,7 +37,8 @@ export function findObstacle(node: Node, { nodes, servers, hasPlannedStop }: Hos
     nodes.filter((each) => isNodeLost(each) || isOutOfService(each)).length +
     ownHosts.filter(({ responds }) => !responds).length;
   const hostCount = nodes.length + ownHosts.length;
-  if (2 * lostCount >= hostCount) return `${lostCount} of ${hostCount} hosts are lost, which is no minority`;
+  if (2 * lostCount >= hostCount)
+    return `${lostCount} of ${hostCount} hosts are lost, which is not a minority`;
   return nodes.some(isNodeReady) ? undefined : 'no node is ready for its pods';
 }
 

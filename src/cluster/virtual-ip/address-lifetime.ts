@@ -33,7 +33,7 @@ export class AddressLifetime {
     return Math.min(lifetimeSecondsMax, Math.max(this.#secondsMin, seconds));
   }
 
-  /** Records that the host has no address, so that the time until the next assignment is no delay. */
+  /** Records that the host has no address, so that the time until the next assignment does not count as a delay. */
   suspend(): void {
     this.#assignedAtMillis = undefined;
   }

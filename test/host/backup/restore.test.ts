@@ -176,7 +176,7 @@ describe('a restore beside the original', () => {
   const replacedIn = (directory) => withStore(directory, ({ backend }) => readReplaced(backend).has('c1'));
   const versionOf = (directory) => JSON.parse(readFileSync(join(directory, 'server.json'), 'utf8')).version;
 
-  /** Lets a program that is no server listen at the peer address of the original. */
+  /** Lets a program that is not a server listen at the peer address of the original. */
   async function occupyOriginal() {
     const listener = createServer((socket) => socket.destroy()).listen(oldPeerPort, '127.0.0.1');
     onTestFinished(() => new Promise((resolve) => listener.close(resolve)));

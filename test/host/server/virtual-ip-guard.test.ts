@@ -63,7 +63,7 @@ it('recognizes a cluster by its CA', async () => {
     .toBe('other-cluster');
 });
 
-it('tells a busy server from one that packets do not reach', async () => {
+it('distinguishes a busy server from one that packets do not reach', async () => {
   const accepted = [];
   const server = createTcpServer({ pauseOnConnect: true }, (socket) => accepted.push(socket)).listen(
     0,

@@ -59,7 +59,7 @@ export class VirtualIpSet {
     const apiChanged = new Wakeup(platform.clock);
     const services = followLoadBalancers(platform, client, () => changed.notify());
     const dispatch = async (stopping: AbortSignal): Promise<void> => {
-      // Without the Services, the keeper would be told to release their addresses.
+      // Without the Services, the keeper would release their addresses.
       await services.waitForSync(stopping);
       while (!stopping.aborted) {
         this.#keeper.update(!this.#isCopy && listPoolAddresses(services, this.#server.access()).length > 0);
