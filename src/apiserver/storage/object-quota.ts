@@ -117,7 +117,7 @@ export class ObjectQuota {
     const [place, flag] =
       namespace === '' ? ['', ''] : [` in the namespace ${namespace}`, ` -n ${namespace}`];
     // With --all, kubectl would read every object into its memory.
-    const command = `kubectl get ${resource}${flag} --no-headers | cut -d' ' -f1 | xargs kubectl delete ${resource}${flag}`;
+    const command = `kubectl get ${resource}${flag} --no-headers | cut -d' ' -f1 | xargs kubectl delete ${resource}${flag} --wait=false`;
     const limit =
       this.#usage().storedBytes / this.options.storedBytes === share
         ? 'restart the servers one at a time with a larger --etcd-quota-backend-bytes'
