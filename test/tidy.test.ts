@@ -29,7 +29,7 @@ const allButCli = [...hostAndBelow, ...simLayers, 'bench/scheduling'];
 const allowedImports: Readonly<Record<string, readonly string[]>> = {
   'src/base': [],
   'src/platform': [],
-  'src/platform/os': inSrc('platform platform/browser mvcc'),
+  'src/platform/os': inSrc('platform platform/browser'),
   'src/platform/browser': inSrc('platform'),
   'src/page': [],
   'src/console': inSrc('page scheduler client api platform platform/browser'),

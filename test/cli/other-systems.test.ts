@@ -11,7 +11,7 @@ import { requireSupportedSystem } from '../../src/cli/system-support.ts';
 import { commandLine } from '../../src/host/command-line.ts';
 import { pythonCommand } from '../../src/host/policies/python.ts';
 import { scriptPath } from '../../src/host/program.ts';
-import { LmdbBackends } from '../../src/platform/os/disk/lmdb-backend.ts';
+import { LmdbBackends } from '../../src/host/store/lmdb/lmdb-backend.ts';
 
 const { platform } = process;
 const setPlatform = (value: string) => Object.defineProperty(process, 'platform', { value });

@@ -8,7 +8,7 @@ import { EtcdService } from '../../src/etcd/server/etcd-service.ts';
 import type { Member } from '../../src/etcd/member/member.ts';
 import type { Logger } from '../../src/platform/logger.ts';
 import type { Address } from '../../src/platform/network.ts';
-import { LmdbBackends } from '../../src/platform/os/disk/lmdb-backend.ts';
+import { LmdbBackends } from '../../src/host/store/lmdb/lmdb-backend.ts';
 import { createOsPlatform } from '../../src/platform/os/os-platform.ts';
 import type { Platform } from '../../src/platform/platform.ts';
 import { EtcdProcess, freePorts, type Flavour, type Ports } from '../e2e/etcd-process.ts';

@@ -14,7 +14,7 @@ import { openServer, readServerConfig } from '../../src/host/server/open-server.
 import { directoryFormats } from '../../src/host/files/directory-format.ts';
 import { loadOrPlan, savePlan, planFormat } from '../../src/host/supervisor/cluster-files.ts';
 import { recordingVersion } from '../../src/scheduler/driver/recording.ts';
-import { storeDirectoryFormat } from '../../src/platform/os/disk/lmdb-backend.ts';
+import { storeDirectoryFormat } from '../../src/host/store/lmdb/lmdb-backend.ts';
 
 let root;
 const directoryOf = (role) => join(root, `${role}-1`);

@@ -18,7 +18,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { decodeUtf8, encodeUtf8 } from '../../src/base/bytes.ts';
 import type { Backend, BackendReader } from '../../src/mvcc/backend.ts';
 import { DiskError } from '../../src/platform/errors.ts';
-import { LmdbBackends } from '../../src/platform/os/disk/lmdb-backend.ts';
+import { LmdbBackends } from '../../src/host/store/lmdb/lmdb-backend.ts';
 import { backendCompliance } from './backend.compliance.ts';
 
 backendCompliance(
@@ -43,7 +43,7 @@ const kept = 50;
  */
 const program = `
 import { writeSync } from 'node:fs';
-import { LmdbBackends } from ${JSON.stringify(pathToFileURL(join(build, 'platform/os/disk/lmdb-backend.js')).href)};
+import { LmdbBackends } from ${JSON.stringify(pathToFileURL(join(build, 'host/store/lmdb/lmdb-backend.js')).href)};
 const report = (message) => writeSync(1, JSON.stringify(message) + '\\n');
 const backend = await new LmdbBackends({ commitMillis: 1 }).open(process.argv[1]);
 void backend.failed.then((error) => report({ failed: error.message }));

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 
-import { LmdbBackends } from '../../src/platform/os/disk/lmdb-backend.ts';
+import { LmdbBackends } from '../../src/host/store/lmdb/lmdb-backend.ts';
 import { ownLimits } from '../../src/platform/os/process/own-limits.ts';
 
 const mebibyte = 1024 * 1024;

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 
 import type { Backend, BackendReader } from '../../src/mvcc/backend.ts';
-import { LmdbBackends } from '../../src/platform/os/disk/lmdb-backend.ts';
+import { LmdbBackends } from '../../src/host/store/lmdb/lmdb-backend.ts';
 
 let directory: string;
 let backend: Backend;

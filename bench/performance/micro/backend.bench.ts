@@ -2,7 +2,7 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-import { LmdbBackends, type LmdbBackend } from '../../../src/platform/os/disk/lmdb-backend.ts';
+import { LmdbBackends, type LmdbBackend } from '../../../src/host/store/lmdb/lmdb-backend.ts';
 
 /**
  * Measures the backend. Usage: `node bench/performance/micro/backend.bench.ts [records] [bytes]`, by default

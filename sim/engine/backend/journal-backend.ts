@@ -2,7 +2,7 @@
  * The simulator's Backend. It holds all data in memory and journals every step (one commit) to the platform's
  * disk.
  *
- * It replaces platform/os/disk/lmdb-backend.ts in the simulator and in crash tests. The journal is a Wal,
+ * It replaces host/store/lmdb/lmdb-backend.ts in the simulator and in crash tests. The journal is a Wal,
  * which provides the framing, checksums, torn-write recovery and file naming.
  *
  * Invariants:

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { LocalEtcdClient } from '../../../src/etcd/client/local-client.ts';
 import { Member } from '../../../src/etcd/member/member.ts';
 import { ConsoleLogger } from '../../../src/platform/os/console-logger.ts';
-import { LmdbBackends } from '../../../src/platform/os/disk/lmdb-backend.ts';
+import { LmdbBackends } from '../../../src/host/store/lmdb/lmdb-backend.ts';
 import { createOsPlatform } from '../../../src/platform/os/os-platform.ts';
 import { MaelstromLinks } from './links.ts';
 import { errorCodes, type Envelope, MaelstromError, MaelstromNode } from './node.ts';

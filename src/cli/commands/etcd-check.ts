@@ -3,7 +3,7 @@ import { resolve } from 'node:path';
 import type { Command } from 'commander';
 
 import { formatReport, verifyDataDirectory } from '../../etcd/storage/check.ts';
-import { LmdbBackends } from '../../platform/os/disk/lmdb-backend.ts';
+import { LmdbBackends } from '../../host/store/lmdb/lmdb-backend.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';
 import { UserError } from '../../base/user-error.ts';
 

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 
 import { UserError } from '../../base/user-error.ts';
-import { LmdbBackends } from '../../platform/os/disk/lmdb-backend.ts';
+import { LmdbBackends } from '../store/lmdb/lmdb-backend.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';
 import { loadCertificate } from '../pki/certificates.ts';
 import { readServerConfig } from '../server/open-server.ts';

@@ -10,7 +10,7 @@ import { isAmbiguous } from '../../etcd/migration/ambiguous-requests.ts';
 import { findEtcdData } from '../../etcd/storage/foreign-data.ts';
 import { restoreDataDirectory, type RestoreSource } from '../../etcd/storage/restore.ts';
 import { revisionMax } from '../../mvcc/types.ts';
-import { LmdbBackends } from '../../platform/os/disk/lmdb-backend.ts';
+import { LmdbBackends } from '../store/lmdb/lmdb-backend.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';
 import { diskError } from '../../platform/os/system-errors.ts';
 import { findMemberDirectory, readEtcdDirectory, type EtcdState } from './etcd-directory.ts';

@@ -44,7 +44,7 @@ import {
 import { SnapshotFacts } from './snapshot-facts.ts';
 import { readEntries, verifySnapshot, withLabel, type VerifiedSnapshot } from './snapshot-reader.ts';
 import { stoppedServerIn } from './stopped-server.ts';
-import { LmdbBackends } from '../../platform/os/disk/lmdb-backend.ts';
+import { LmdbBackends } from '../store/lmdb/lmdb-backend.ts';
 import { makeDirectory } from '../files/atomic-file.ts';
 import { removeTreeSync } from '../../platform/os/disk/remove-tree.ts';
 import { alignRotation, isAtLeastAsRecent } from './restore-rotation.ts';

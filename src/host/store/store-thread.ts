@@ -15,7 +15,7 @@ import { CredentialGate } from '../../platform/credential-gate.ts';
 import { shortageCodeOf } from '../../platform/errors.ts';
 import type { LinkEvents } from '../../platform/links.ts';
 import { configureProcessLogging } from '../../platform/os/console-logger.ts';
-import { LmdbBackends } from '../../platform/os/disk/lmdb-backend.ts';
+import { LmdbBackends } from './lmdb/lmdb-backend.ts';
 import { useReservedSpace } from '../../platform/os/disk/reserved-space.ts';
 import { storeMemoryQuotaBytes } from '../../platform/os/memory-limits.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';

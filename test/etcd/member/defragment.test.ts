@@ -5,7 +5,7 @@ import { expect, it, onTestFinished } from 'vitest';
 
 import { LocalEtcdClient } from '../../../src/etcd/client/local-client.ts';
 import { Member } from '../../../src/etcd/member/member.ts';
-import { LmdbBackends } from '../../../src/platform/os/disk/lmdb-backend.ts';
+import { LmdbBackends } from '../../../src/host/store/lmdb/lmdb-backend.ts';
 import { createOsPlatform } from '../../../src/platform/os/os-platform.ts';
 
 it('returns compacted space to the file system, and keeps the data', async () => {

@@ -20,7 +20,7 @@ import type { Backend } from '../../../src/mvcc/backend.ts';
 import { KeyHistory } from '../../../src/mvcc/key-index.ts';
 import { RecordCache } from '../../../src/mvcc/record-cache.ts';
 import type { LeaseId, RequestOp } from '../../../src/mvcc/types.ts';
-import { LmdbBackends } from '../../../src/platform/os/disk/lmdb-backend.ts';
+import { LmdbBackends } from '../../../src/host/store/lmdb/lmdb-backend.ts';
 import { createOsPlatform } from '../../../src/platform/os/os-platform.ts';
 import { TestCall, TestServices } from '../services/single-member.ts';
 import { StoreCluster } from '../store-cluster.ts';

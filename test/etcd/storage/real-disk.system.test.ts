@@ -21,7 +21,7 @@ const program = `
 import { writeSync } from 'node:fs';
 import { createOsPlatform } from ${from('platform/os/os-platform.js')};
 import { Member } from ${from('etcd/member/member.js')};
-import { LmdbBackends } from ${from('platform/os/disk/lmdb-backend.js')};
+import { LmdbBackends } from ${from('host/store/lmdb/lmdb-backend.js')};
 import { LocalEtcdClient } from ${from('etcd/client/local-client.js')};
 import { encodeUtf8, decodeUtf8 } from ${from('base/bytes.js')};
 

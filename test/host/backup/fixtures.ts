@@ -7,7 +7,7 @@ import { onTestFinished } from 'vitest';
 import { decodeUtf8 } from '../../../src/base/bytes.ts';
 import { DurableLog } from '../../../src/etcd/storage/durable-log.ts';
 import { Store } from '../../../src/mvcc/store.ts';
-import { LmdbBackends } from '../../../src/platform/os/disk/lmdb-backend.ts';
+import { LmdbBackends } from '../../../src/host/store/lmdb/lmdb-backend.ts';
 import { createOsPlatform } from '../../../src/platform/os/os-platform.ts';
 
 /** Returns a directory that is removed when the current test ends. */

@@ -7,7 +7,7 @@ import { Membership } from '../../../src/etcd/membership/membership.ts';
 import { restoreDataDirectory } from '../../../src/etcd/storage/restore.ts';
 import { recoverServer } from '../../../src/host/backup/recover.ts';
 import { openServer } from '../../../src/host/server/open-server.ts';
-import { LmdbBackends } from '../../../src/platform/os/disk/lmdb-backend.ts';
+import { LmdbBackends } from '../../../src/host/store/lmdb/lmdb-backend.ts';
 import { createOsPlatform } from '../../../src/platform/os/os-platform.ts';
 import { contentsOf, scratch, withStore } from './fixtures.ts';
 

@@ -1,6 +1,6 @@
 import type { ClusterConfig, ConfiguredMember } from '../../../etcd/membership/cluster.ts';
 import type { EtcdServiceOptions, ListenAddress } from '../../../etcd/server/etcd-service.ts';
-import { LmdbBackends } from '../../../platform/os/disk/lmdb-backend.ts';
+import { LmdbBackends } from '../../../host/store/lmdb/lmdb-backend.ts';
 import { storeMemoryQuotaBytes } from '../../../platform/os/memory-limits.ts';
 import { createBcrypt } from '../../../platform/os/crypto/bcrypt.ts';
 import { openTokenSigner } from '../../../platform/os/crypto/token-signer.ts';

@@ -5,10 +5,10 @@ import { createRequire } from 'node:module';
 
 import type { Database, RootDatabase } from 'lmdb';
 
-import type { DiskFile } from '../../disk.ts';
-import { DiskError, replaceMemberRemedy } from '../../errors.ts';
+import type { DiskFile } from '../../../platform/disk.ts';
+import { DiskError, replaceMemberRemedy } from '../../../platform/errors.ts';
 import { checkMapGrowth, chooseMapBytes, type MapStats } from './lmdb-map.ts';
-import { OsDisk } from './os-disk.ts';
+import { OsDisk } from '../../../platform/os/disk/os-disk.ts';
 
 // The CommonJS build is one file, which loads faster than the 20 files of the ES module.
 const { open } = createRequire(import.meta.url)('lmdb') as typeof import('lmdb');

@@ -37,8 +37,8 @@ import type {
 } from '../../../mvcc/backend.ts';
 import { recordKeyBytes } from '../../../mvcc/memory-backend.ts';
 
-import type { DiskLock } from '../../disk.ts';
-import { DiskError } from '../../errors.ts';
+import type { DiskLock } from '../../../platform/disk.ts';
+import { DiskError } from '../../../platform/errors.ts';
 import { Block, blockPosition, scanBlocks, withViews } from './lmdb-block-list.ts';
 import { BlockReader, encodeBlocks } from './lmdb-block.ts';
 import type { RevisionRecord } from './lmdb-block.ts';
@@ -56,7 +56,7 @@ import {
 } from './lmdb-environment.ts';
 import { LmdbValues, type ValueChanges } from './lmdb-values.ts';
 import { LmdbView } from './lmdb-view.ts';
-import { OsDisk } from './os-disk.ts';
+import { OsDisk } from '../../../platform/os/disk/os-disk.ts';
 
 export interface LmdbBackendOptions {
   /** The longest delay before committed data is written to disk. etcd uses 100 ms. */

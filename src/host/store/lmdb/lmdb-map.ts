@@ -4,8 +4,8 @@
  * SIGSEGV, so the address space is checked before each one.
  */
 
-import { DiskError } from '../../errors.ts';
-import { ownLimits } from '../process/own-limits.ts';
+import { DiskError } from '../../../platform/errors.ts';
+import { ownLimits } from '../../../platform/os/process/own-limits.ts';
 
 const mebibyte = 1024 * 1024;
 /** Most stores never outgrow this. */
