@@ -224,15 +224,14 @@ describe('the sources', () => {
   });
 
   it('have no import cycles', () => {
-    // An HTTP/2 stream holds its connection, and imports only the type.
-    const allowed = 'src/grpc/http2-stream.ts → src/grpc/http2-connection.ts → src/grpc/http2-stream.ts';
-    expect(findCycles(sources)).toEqual([allowed]);
+    expect(findCycles(sources)).toEqual([]);
   });
 });
 
 describe('the checks', () => {
   it.each([
     ['src/raft/a.ts', "import { Store } from '../mvcc/store.ts';"],
+    ['src/platform/os/a.ts', "import type { Backend } from '../../mvcc/backend.ts';"],
     ['src/raft/a.ts', "import { readFile } from 'node:fs';"],
     ['src/raft/a.ts', "import { Ajv } from 'ajv';"],
     ['src/api/a.ts', "import { parse } from 'yaml';"],

@@ -1,10 +1,11 @@
 import { assert } from '../base/assert.ts';
 import { Fifo } from '../base/fifo.ts';
+import type { ByteStream } from '../platform/streams.ts';
 import { errorCode } from './frame.ts';
+import type { FrameWriter } from './frame-writer.ts';
 import type { HeaderBlock } from './header-block.ts';
-import type { Http2Connection } from './http2-connection.ts';
 import type { Message } from './message.ts';
-import type { ResponseQueue } from './unread-responses.ts';
+import type { ResponseQueue, UnreadResponses } from './unread-responses.ts';
 
 /** Receives the events of a stream. */
 export interface StreamOwner {
@@ -16,6 +17,20 @@ export interface StreamOwner {
   drained(): void;
   /** Called when this side of the stream has been sent completely, or has been reset by its owner. */
   finished?(): void;
+}
+
+/** What a stream and its owner use of their connection. Http2Connection documents the members. */
+export interface StreamConnection {
+  readonly transport: ByteStream;
+  readonly writer: FrameWriter;
+  readonly unread: UnreadResponses | undefined;
+  heldMessages: number;
+  reserve(bytes: number): boolean;
+  scheduleStream(stream: Http2Stream): void;
+  sendQueued(stream: Http2Stream): boolean;
+  streamSent(stream: Http2Stream): void;
+  resetStream(stream: Http2Stream, code: number): void;
+  evict(stream: Http2Stream): void;
 }
 
 /** An item in a stream's send queue: pieces of DATA, or a header block. */
@@ -32,7 +47,7 @@ interface Queued {
 /** One HTTP/2 stream (RFC 9113 §5), with its flow-control windows and send queue. */
 export class Http2Stream implements ResponseQueue {
   readonly id: number;
-  readonly connection: Http2Connection;
+  readonly connection: StreamConnection;
   owner: StreamOwner | undefined;
   /** The send window (§6.9). It can be negative after the peer shrinks its initial window. */
   sendWindow: number;
@@ -46,13 +61,15 @@ export class Http2Stream implements ResponseQueue {
   /** Whether the stream is in the connection's send queue. */
   isScheduled = false;
   queuedBytes = 0;
+  readonly #writer: FrameWriter;
   readonly #queue = new Fifo<Queued>();
   /** The send position within the first queued item. */
   #piece = 0;
   #offset = 0;
 
-  constructor(connection: Http2Connection, id: number, sendWindow: number) {
+  constructor(connection: StreamConnection, id: number, sendWindow: number) {
     this.connection = connection;
+    this.#writer = connection.writer;
     this.id = id;
     this.sendWindow = sendWindow;
   }
@@ -62,7 +79,7 @@ export class Http2Stream implements ResponseQueue {
   }
 
   get progress(): number {
-    return this.sendWindow > 0 ? this.connection.sentBytes : this.sentBytes;
+    return this.sendWindow > 0 ? this.#writer.sentBytes : this.sentBytes;
   }
 
   evict(): void {
@@ -76,8 +93,8 @@ export class Http2Stream implements ResponseQueue {
   sendHeaders(block: Uint8Array, endStream: boolean): void {
     if (this.localClosed) return;
     if (endStream) this.localClosed = true;
-    if (this.#queue.size === 0 && this.connection.mayWrite) {
-      this.connection.writeHeaders(this.id, block, endStream);
+    if (this.#queue.size === 0 && this.#writer.mayWrite) {
+      this.#writer.writeHeaders(this.id, block, endStream);
       if (endStream) this.connection.streamSent(this);
     } else {
       this.#enqueue({ pieces: [block], isHeaders: true, endStream, left: 0, isHeld: false });
@@ -89,8 +106,8 @@ export class Http2Stream implements ResponseQueue {
     if (this.localClosed) return true;
     if (endStream) this.localClosed = true;
     const length = prefix.length + message.length;
-    if (this.#queue.size === 0 && this.connection.mayWriteData(this, length)) {
-      this.connection.writeData(this, prefix, message, length, endStream);
+    if (this.#queue.size === 0 && this.#writer.mayWriteData(this, length)) {
+      this.#writer.writeData(this, prefix, message, length, endStream);
       if (endStream) this.connection.streamSent(this);
       return true;
     }
@@ -128,11 +145,11 @@ export class Http2Stream implements ResponseQueue {
 
   /** Sends as much of the queue as the windows allow. Returns false if data remains. */
   flushQueue(): boolean {
-    const { connection } = this;
-    while (this.#queue.size > 0 && connection.mayWrite) {
+    const writer = this.#writer;
+    while (this.#queue.size > 0 && writer.mayWrite) {
       const head = this.#queue.peek()!;
       if (head.isHeaders) {
-        connection.writeHeaders(this.id, head.pieces[0]!, head.endStream);
+        writer.writeHeaders(this.id, head.pieces[0]!, head.endStream);
         this.#queue.shift();
       } else if (!this.#sendHead(head)) {
         return false;
@@ -151,21 +168,21 @@ export class Http2Stream implements ResponseQueue {
 
   /** Sends one DATA frame from the first queued item. Returns false if a window is exhausted. */
   #sendHead(head: Queued): boolean {
-    const { connection } = this;
+    const writer = this.#writer;
     const { left } = head;
-    const allowed = connection.dataAllowance(this);
+    const allowed = writer.dataAllowance(this);
     const count = Math.min(left, allowed);
     if (count <= 0 && left > 0) return false;
-    connection.expectData(left);
+    writer.expectData(left);
     const last = count === left;
-    connection.writeDataHeader(this, count, last && head.endStream);
+    writer.writeDataHeader(this, count, last && head.endStream);
     this.queuedBytes -= count;
     head.left -= count;
     let rest = count;
     while (rest > 0) {
       const piece = head.pieces[this.#piece]!;
       const take = Math.min(rest, piece.length - this.#offset);
-      connection.writeDataRange(piece, this.#offset, this.#offset + take);
+      writer.writeDataRange(piece, this.#offset, this.#offset + take);
       rest -= take;
       this.#offset += take;
       if (this.#offset === piece.length) {
@@ -175,7 +192,7 @@ export class Http2Stream implements ResponseQueue {
     }
     if (last) {
       this.#release(head);
-      connection.queuedMessageSent();
+      writer.queuedMessageSent();
       this.#queue.shift();
       this.#piece = 0;
       this.#offset = 0;

@@ -88,8 +88,8 @@ export class PingEnforcement {
     const nowMillis = this.#clock.monotonicMillis();
     const sinceMillis = nowMillis - this.#lastPingMillis;
     this.#lastPingMillis = nowMillis;
-    if (connection.sentSincePing) {
-      connection.sentSincePing = false;
+    if (connection.writer.sentSincePing) {
+      connection.writer.sentSincePing = false;
       this.#strikes = 0;
       return;
     }
