@@ -54,7 +54,7 @@ const libraryEntries = {
 /** The modules with public types that library entries may refer to, by output name. */
 const sharedTypes = {
   'placement-types': 'bench/scheduling/placement/placement-types.ts',
-  'plan-types': 'bench/scheduling/plan/plan-types.ts',
+  'plan-types': 'bench/plan/plan-types.ts',
   'queue-policy': 'src/scheduler/jobs/queue-policy.ts',
   'sim-extension': 'sim/scenario/extensions/extension.ts',
 };
@@ -94,7 +94,7 @@ const program = {
     'store-thread': 'src/host/store/store-thread.ts',
     'testing-process': 'sim/envtest/testing/testing-process.ts',
     'sim-worker': 'sim/runner/sim-worker.ts',
-    'controller-worker': 'sim/runner/controller-worker.ts',
+    'controller-worker': 'sim/controller-test/runner/controller-worker.ts',
     'bench-worker': 'bench/scheduling/bench-worker.ts',
     ...libraryEntries,
   },

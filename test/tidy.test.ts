@@ -59,7 +59,7 @@ const allowedImports: Readonly<Record<string, readonly string[]>> = {
   'sim/cluster': [...simBelow('sim/cluster'), ...simulated],
   'sim/checks': [...simBelow('sim/checks'), ...simulated],
   'sim/scenario': [...simBelow('sim/scenario'), ...simulated],
-  'sim/component': [...simBelow('sim/component'), ...simulated],
+  'sim/swarm/component': [...simBelow('sim/swarm/component'), ...simulated],
   'sim/search': [...simBelow('sim/search'), ...simulated],
   'sim/application': [...simBelow('sim/application'), ...simulated],
   'sim/view': [...simBelow('sim/view'), ...simulated, 'src/page'],
@@ -68,7 +68,7 @@ const allowedImports: Readonly<Record<string, readonly string[]>> = {
   'sim/live': [...simBelow('sim/live'), ...hostAndBelow],
   'bench/scheduling': [...simBelow('sim/runner'), ...inSrc('scheduler controllers client api platform host')],
   'bench/performance': allButCli,
-  'bench/coverage': ['src/api', 'sim/component', 'sim/runner'],
+  'bench/coverage': ['src/api', 'sim/swarm/component', 'sim/runner'],
   'bench/mutants': [...simBelow('sim/envtest'), 'src/host'],
 };
 

@@ -4,7 +4,7 @@ import { isMap, mapOf } from '../../src/api/formats/json.ts';
 import type { Resource } from '../../src/api/meta/resource.ts';
 import { builtinResources } from '../../src/api/meta/resources.ts';
 import type { Struct } from '../../src/api/schema/schema.ts';
-import { fieldsOf, type FieldNode } from '../../sim/component/objects/fields.ts';
+import { fieldsOf, type FieldNode } from '../../sim/swarm/component/objects/fields.ts';
 
 /** A field counts once for its type, wherever that type occurs. */
 export class FieldCoverage {

@@ -64,7 +64,7 @@ await session.post('Profiler.startPreciseCoverage', { callCount: true, detailed:
 // V8 counts blocks only in code that it compiles after coverage has started.
 const { loadAnyScenario, selectSource } = await import('../../sim/runner/source.ts');
 const { runTimedSimulation } = await import('../../sim/runner/scenario-run.ts');
-const { orderSeeds } = await import('../../sim/runner/seed-order.ts');
+const { orderSeeds } = await import('../../sim/swarm/runner/seed-order.ts');
 const { violationLines } = await import('../../sim/runner/report-text.ts');
 const { FieldCoverage } = await import('./fields.ts');
 

@@ -21,14 +21,14 @@ import type {
 } from '../../src/scheduler/jobs/queue-policy.ts';
 import { builtInPolicyNames, linkPolicyObject } from '../../src/scheduler/loading/link-policy.ts';
 import type { RunPlacements, UsageStep } from './placement/placement-types.ts';
-import type { PlanOptions, PlanResult } from './plan/plan-types.ts';
+import type { PlanOptions, PlanResult } from '../plan/plan-types.ts';
 import { failureSettings, faultsOf, type FailurePlan } from './replay/failure-options.ts';
 import { parseModelOptions } from './replay/model-options.ts';
 import { replay } from './replay/replay.ts';
 import { readTraceToRun } from './traces/registry.ts';
 
 export type { NodeResult, PodPlacement, RunningJob, RunPlacements } from './placement/placement-types.ts';
-export type { PlanOptions, PlanResult, PlanRow } from './plan/plan-types.ts';
+export type { PlanOptions, PlanResult, PlanRow } from '../plan/plan-types.ts';
 export type {
   BatchInfo,
   Candidate,
@@ -356,7 +356,7 @@ export async function runReplay(options: RunReplayOptions = {}): Promise<ReplayR
  * blocks the calling thread. The promise rejects if an input is invalid or unreadable.
  */
 export async function runPlan(options: PlanOptions): Promise<PlanResult> {
-  const { checkPlanOptions, computePlan } = await import('./plan/plan.ts');
+  const { checkPlanOptions, computePlan } = await import('../plan/plan.ts');
   checkPlanOptions(options);
   return (await computePlan(options)).result;
 }

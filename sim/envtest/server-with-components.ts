@@ -1,8 +1,12 @@
 import { ApiServer, type ApiServerOptions } from '../../src/apiserver/api-server.ts';
 import type { ServerTls } from '../../src/platform/http.ts';
 import type { Platform } from '../../src/platform/platform.ts';
-import { componentServerOptions, startComponents, type Components } from './control-plane/components.ts';
-import { rejectingFakeAddresses } from './control-plane/fake-nodes.ts';
+import {
+  componentServerOptions,
+  startComponents,
+  type Components,
+} from '../test-control-plane/components.ts';
+import { rejectingFakeAddresses } from '../test-control-plane/fake-nodes.ts';
 
 /** Returns an API server that also runs controllers, a scheduler and fake nodes. It is healthy once they are ready. */
 export function createServerWithComponents(

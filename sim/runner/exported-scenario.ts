@@ -1,9 +1,9 @@
 /** Prepares a scenario for a file or a page, which its readers may pass on. */
 
 import { Redaction } from '../manifests/redaction.ts';
-import type { ComponentScenario } from '../component/component-scenario.ts';
+import type { ComponentScenario } from '../swarm/component/component-scenario.ts';
 import type { RawScenario } from '../scenario/raw-scenario.ts';
-import { scenarioText } from '../search/swarm/generate-scenario.ts';
+import { scenarioText } from '../swarm/generate-scenario.ts';
 
 export interface SecretsFlag {
   readonly includeSecrets?: boolean | undefined;

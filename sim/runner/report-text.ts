@@ -6,9 +6,9 @@ import { healthLines, serviceLines } from '../checks/availability/service-text.t
 import type { Probe } from '../checks/probes/probe.ts';
 import { probesByScope } from '../checks/probes/registry.ts';
 import { exemptionTable } from '../cluster/exemptions.ts';
-import { isReplacedRule } from '../component/released-rules.ts';
+import { isReplacedRule } from '../swarm/component/released-rules.ts';
 import { currentName, withoutAliases } from '../scenario/aliases.ts';
-import { swarmScopes } from '../search/swarm/scopes.ts';
+import { swarmScopes } from '../swarm/scopes.ts';
 import type { CheckerOutcome } from '../scenario/report.ts';
 import type { Scenario } from '../scenario/scenario.ts';
 import { stdoutColors } from '../../src/host/terminal/colors.ts';

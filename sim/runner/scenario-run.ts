@@ -1,12 +1,12 @@
-import { isComponentScenario, type ComponentScenario } from '../component/component-scenario.ts';
-import { ComponentSimulation } from '../component/simulation.ts';
+import { isComponentScenario, type ComponentScenario } from '../swarm/component/component-scenario.ts';
+import { ComponentSimulation } from '../swarm/component/simulation.ts';
 import { runTwice } from '../scenario/determinism.ts';
 import { runPair, type Paired } from '../scenario/remedy/pair.ts';
 import type { Scenario } from '../scenario/scenario.ts';
 import { simulate, simulateTwice } from '../scenario/simulation.ts';
 import type { SimulationOptions } from '../scenario/simulation-options.ts';
 import type { SimulationReport } from '../scenario/report.ts';
-import { componentNamed } from '../search/swarm/component-seeds.ts';
+import { componentNamed } from '../swarm/component-seeds.ts';
 import { nodeEngine } from './node-engine.ts';
 import { readScenarioPolicy } from './read-policy.ts';
 

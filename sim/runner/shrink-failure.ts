@@ -2,7 +2,7 @@ import { UserError } from '../../src/base/user-error.ts';
 import { neverHeld } from '../checks/assertions/always.ts';
 import { checkers } from '../checks/checkers/registry.ts';
 import { currentName } from '../scenario/aliases.ts';
-import { isComponentScenario } from '../component/component-scenario.ts';
+import { isComponentScenario } from '../swarm/component/component-scenario.ts';
 import { shrink, type Shrinkable, type Shrunk } from '../search/shrink/shrink.ts';
 import type { TimedReport } from './scenario-run.ts';
 

@@ -1,9 +1,9 @@
 import { basename, dirname, resolve } from 'node:path';
 
 import { currentName } from '../scenario/aliases.ts';
-import { isComponentScenario } from '../component/component-scenario.ts';
+import { isComponentScenario } from '../swarm/component/component-scenario.ts';
 import type { Shrinkable } from '../search/shrink/shrink.ts';
-import { scenarioText } from '../search/swarm/generate-scenario.ts';
+import { scenarioText } from '../swarm/generate-scenario.ts';
 import { runTimedSimulation, type TimedReport } from './scenario-run.ts';
 import { shrinkFailure } from './shrink-failure.ts';
 import {

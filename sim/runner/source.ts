@@ -3,15 +3,10 @@ import { dirname, isAbsolute, relative, resolve } from 'node:path';
 
 import { quoteArgument } from '../../src/host/command-line.ts';
 import type { FileReference } from '../manifests/object-catalog.ts';
-import type { ComponentScenario } from '../component/component-scenario.ts';
-import { generateComponentScenario } from '../component/generate.ts';
-import { parseComponentScenario } from '../component/parse-scenario.ts';
-import {
-  componentOf,
-  requireScheduler,
-  scopeIn,
-  type SwarmSelection,
-} from '../search/swarm/component-seeds.ts';
+import type { ComponentScenario } from '../swarm/component/component-scenario.ts';
+import { generateComponentScenario } from '../swarm/component/generate.ts';
+import { parseComponentScenario } from '../swarm/component/parse-scenario.ts';
+import { componentOf, requireScheduler, scopeIn, type SwarmSelection } from '../swarm/component-seeds.ts';
 import { applicationScenario } from '../application/application-scenario.ts';
 import type { Application } from '../application/application.ts';
 import type { LoadExtension } from '../scenario/extensions/extensions.ts';
@@ -19,12 +14,12 @@ import { formatErrors, parseScenario, type ParsedScenario } from '../scenario/pa
 import type { PairRun } from '../scenario/remedy/pair.ts';
 import type { RawScenario } from '../scenario/raw-scenario.ts';
 import type { Scenario } from '../scenario/scenario.ts';
-import { scenarioText } from '../search/swarm/generate-scenario.ts';
-import { generateScenario, swarmScopes } from '../search/swarm/scopes.ts';
+import { scenarioText } from '../swarm/generate-scenario.ts';
+import { generateScenario, swarmScopes } from '../swarm/scopes.ts';
 import { UserError } from '../../src/base/user-error.ts';
 import { readInput } from '../../src/host/files/input-file.ts';
 import { prepareGuest, prepareGuestLazily } from './guest-programs.ts';
-import { fileReader } from './application/manifest-files.ts';
+import { fileReader } from './rendering/manifest-files.ts';
 import { readExtension } from './read-extension.ts';
 import { readScenarioPolicy, rebasePolicy } from './read-policy.ts';
 import {

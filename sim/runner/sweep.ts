@@ -8,11 +8,11 @@ import { crashPoints, rareBranches } from '../../src/platform/fault-points.ts';
 import { tuneEngineForGuests } from './engine-tuning.ts';
 import { SimulationThread } from './simulation-thread.ts';
 import type { TimedReport } from './scenario-run.ts';
-import { orderSeeds } from './seed-order.ts';
+import { orderSeeds } from '../swarm/runner/seed-order.ts';
 import { seedCount, type Seeds } from './seeds.ts';
 import type { ScenarioSource } from './source.ts';
 import { Progress } from './sweep-progress.ts';
-import { scopeOf, type SwarmScope } from '../search/swarm/scopes.ts';
+import { scopeOf, type SwarmScope } from '../swarm/scopes.ts';
 import { SweepOutcome, type ScenarioThresholds } from './run-outcome.ts';
 
 export interface SweepOptions {

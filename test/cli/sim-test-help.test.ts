@@ -1,8 +1,8 @@
 import { Command } from 'commander';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 
-import { addTestCommand } from '../../src/cli/commands/sim/test.ts';
-import { rejectForeignFlags } from '../../src/cli/commands/sim/test-help.ts';
+import { addTestCommand } from '../../src/cli/commands/sim/test/test.ts';
+import { rejectForeignFlags } from '../../src/cli/commands/sim/test/help.ts';
 
 afterEach(() => vi.restoreAllMocks());
 

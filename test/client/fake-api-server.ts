@@ -1,6 +1,6 @@
-import type { Draft } from '../../sim/component/api/api-model.ts';
-import { createModelClient } from '../../sim/component/api/model-client.ts';
-import type { ObjectHistory } from '../../sim/component/api/object-history.ts';
+import type { Draft } from '../../sim/swarm/component/api/api-model.ts';
+import { createModelClient } from '../../sim/swarm/component/api/model-client.ts';
+import type { ObjectHistory } from '../../sim/swarm/component/api/object-history.ts';
 import { concatBytes, decodeUtf8, encodeUtf8 } from '../../src/base/bytes.ts';
 import { deferred } from '../../src/base/deferred.ts';
 import { ApiError, type Status, type StatusReason } from '../../src/api/meta/status.ts';

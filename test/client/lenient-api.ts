@@ -1,4 +1,4 @@
-import { ApiModel } from '../../sim/component/api/api-model.ts';
+import { ApiModel } from '../../sim/swarm/component/api/api-model.ts';
 import type { Strategy } from '../../src/api/meta/resource.ts';
 import { builtinResources } from '../../src/api/meta/resources.ts';
 

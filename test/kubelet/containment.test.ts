@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, it, vi } from 'vitest';
 
-import { ApiModel } from '../../sim/component/api/api-model.ts';
+import { ApiModel } from '../../sim/swarm/component/api/api-model.ts';
 import { EmbeddedRuntime } from '../../src/kubelet/runtime/embedded-runtime.ts';
 import { ProcessIsolation } from '../../src/kubelet/runtime/isolation/process-isolation.ts';
 import { LineSplitter } from '../../src/kubelet/runtime/log-format.ts';

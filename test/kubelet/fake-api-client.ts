@@ -1,5 +1,5 @@
-import type { Request } from '../../sim/component/api/connection.ts';
-import { createModelClient } from '../../sim/component/api/model-client.ts';
+import type { Request } from '../../sim/swarm/component/api/connection.ts';
+import { createModelClient } from '../../sim/swarm/component/api/model-client.ts';
 import type { ApiObject, NewObject } from '../../src/api/types/meta.ts';
 import type { Pod } from '../../src/api/types/pod.ts';
 import type { ApiClient, ResourceClient, ResourceRef } from '../../src/client/api-client.ts';

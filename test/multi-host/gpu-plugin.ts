@@ -5,7 +5,7 @@ import { existsSync, writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 import { createOsPlatform } from '../../src/platform/os/os-platform.ts';
-import { serveDevicePlugin } from '../../sim/component/kubelet/device-plugin.ts';
+import { serveDevicePlugin } from '../../sim/swarm/component/kubelet/device-plugin.ts';
 
 const kind = 'drydock.test/gpu';
 const platform = createOsPlatform({ hostname: 'gpus' });

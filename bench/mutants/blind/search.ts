@@ -1,8 +1,8 @@
 /** The process that runs the swarm against a blind set. Its argument is a BlindSearch as JSON. */
 
-import { orderSeeds, type SeedRun } from '../../../sim/runner/seed-order.ts';
-import { scopeOf } from '../../../sim/search/swarm/scopes.ts';
-import { componentOf, type SwarmSelection } from '../../../sim/search/swarm/component-seeds.ts';
+import { orderSeeds, type SeedRun } from '../../../sim/swarm/runner/seed-order.ts';
+import { scopeOf } from '../../../sim/swarm/scopes.ts';
+import { componentOf, type SwarmSelection } from '../../../sim/swarm/component-seeds.ts';
 import { must } from '../../../src/base/assert.ts';
 import { cpuSeconds } from '../trial-process.ts';
 import { Score, type Outcome } from './score.ts';

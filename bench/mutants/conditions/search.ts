@@ -3,7 +3,7 @@
 import { json } from 'node:stream/consumers';
 
 import { RandomStream } from '../../../sim/engine/core/random-streams.ts';
-import { selectComponents } from '../../../sim/search/swarm/component-seeds.ts';
+import { selectComponents } from '../../../sim/swarm/component-seeds.ts';
 import { SwitchedThread } from '../blind/switched-thread.ts';
 import { cpuSeconds } from '../trial-process.ts';
 

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 
 import { Command } from 'commander';
 
-import type { SearchReport } from '../../../sim/search/controller-test/search-report.ts';
+import type { SearchReport } from '../../../sim/controller-test/search-report.ts';
 import { buildGoPackage } from '../../../sim/runner/go-build.ts';
 import { integerOption } from '../../../src/host/options.ts';
 import { scriptPath } from '../../../src/host/program.ts';

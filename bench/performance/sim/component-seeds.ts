@@ -1,5 +1,5 @@
-import { generateComponentScenario } from '../../../sim/component/generate.ts';
-import { components } from '../../../sim/component/registry.ts';
+import { generateComponentScenario } from '../../../sim/swarm/component/generate.ts';
+import { components } from '../../../sim/swarm/component/registry.ts';
 import { runTimedSimulation } from '../../../sim/runner/scenario-run.ts';
 import { assert } from '../../../src/base/assert.ts';
 import type { BenchCase } from './bench-case.ts';

@@ -6,10 +6,10 @@ import { UserError } from '../../../src/base/user-error.ts';
 import { ScenarioError } from '../../cluster/input/scenario-error.ts';
 import { RandomStreams } from '../../engine/core/random-streams.ts';
 import { ObjectCatalog, type RawObject } from '../../manifests/object-catalog.ts';
-import { fileReader } from '../../runner/application/manifest-files.ts';
+import { fileReader } from '../../runner/rendering/manifest-files.ts';
 import { applyManifests } from '../../cluster/admin/apply-manifests.ts';
 import { Task } from '../../cluster/admin/task.ts';
-import type { TestControlPlane } from '../control-plane/control-plane.ts';
+import type { TestControlPlane } from '../../test-control-plane/control-plane.ts';
 
 const installMillisMax = 30_000;
 /** A CRD is established almost at once, because the server is in the same thread. */

@@ -5,8 +5,8 @@ import { suggestion } from '../../../src/base/nearest.ts';
 import { UserError } from '../../../src/base/user-error.ts';
 import type { LogLevel } from '../../../src/platform/logger.ts';
 import type { Identity } from '../../../src/platform/network.ts';
-import type { FakeNodes } from '../control-plane/components.ts';
-import { fakeNodesDefault, fakeNodesMax } from '../control-plane/fake-nodes.ts';
+import type { FakeNodes } from '../../test-control-plane/components.ts';
+import { fakeNodesDefault, fakeNodesMax } from '../../test-control-plane/fake-nodes.ts';
 
 const optionNames = ['manifests', 'controllers', 'nodes', 'logLevel'];
 const logLevels = ['debug', 'info', 'warn', 'error'] as const;

@@ -9,12 +9,12 @@ import { UserError } from '../../../src/base/user-error.ts';
 import { httpsUrl } from '../../../src/cluster/address.ts';
 import { ConsoleLogger } from '../../../src/platform/os/console-logger.ts';
 import { containUnhandledRejections } from '../../../src/platform/os/os-containment.ts';
-import { startTestControlPlane, type TestControlPlane } from '../control-plane/control-plane.ts';
+import { startTestControlPlane, type TestControlPlane } from '../../test-control-plane/control-plane.ts';
 import {
   issueAccountCredentials,
   issueUserCredentials,
   kubeconfigText,
-} from '../control-plane/kubeconfigs.ts';
+} from '../../test-control-plane/kubeconfigs.ts';
 import { parseOptions, parseSubject } from './options.ts';
 import type { Call, Reply, Results } from './protocol.ts';
 

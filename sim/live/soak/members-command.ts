@@ -8,7 +8,7 @@ import { usageError } from '../../../src/host/options.ts';
 import { scriptPath } from '../../../src/host/program.ts';
 import { RandomStreams } from '../../engine/core/random-streams.ts';
 import { readScenario } from '../../runner/source.ts';
-import { scenarioText } from '../../search/swarm/generate-scenario.ts';
+import { scenarioText } from '../../swarm/generate-scenario.ts';
 import type { RealReport } from '../real-report.ts';
 import { renderReal } from '../report-text.ts';
 import { runLive } from '../run-live.ts';

@@ -2,7 +2,7 @@ import { join } from 'node:path';
 
 import type { Command } from 'commander';
 
-import { scenarioText } from '../../search/swarm/generate-scenario.ts';
+import { scenarioText } from '../../swarm/generate-scenario.ts';
 import { runLive } from '../run-live.ts';
 import { renderReal } from '../report-text.ts';
 import { readScenario } from '../../runner/source.ts';

@@ -1,5 +1,5 @@
 /**
- * sim/search/controller-test searches for bugs in a user's controller without an oracle, after Sieve (Sun et al., OSDI
+ * sim/controller-test searches for bugs in a user's controller without an oracle, after Sieve (Sun et al., OSDI
  * 2022). search.ts decides which runs to perform, an Executor provides a cluster for each, and run/ drives it.
  */
 

@@ -1,4 +1,4 @@
-import { isComponentScenario, type ComponentScenario } from '../../component/component-scenario.ts';
+import { isComponentScenario, type ComponentScenario } from '../../swarm/component/component-scenario.ts';
 import type { RawScenario } from '../../scenario/raw-scenario.ts';
 import { clusterSimplifications } from './cluster-simplifications.ts';
 import { simplificationsOf } from './simplifications.ts';

@@ -1,6 +1,6 @@
 import { durationMillis } from '../../cluster/input/schema.ts';
 import type { RawScenario } from '../../scenario/raw-scenario.ts';
-import { formatMillis } from '../swarm/fault.ts';
+import { formatMillis } from '../../swarm/fault.ts';
 import { clusterSettings } from '../../scenario/cluster-settings.ts';
 
 /** Returns a slightly simpler scenario, or undefined if this simplification no longer applies. */

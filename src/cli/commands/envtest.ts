@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 
-import { fakeNodesDefault, fakeNodesMax } from '../../../sim/envtest/control-plane/fake-nodes.ts';
+import { fakeNodesDefault, fakeNodesMax } from '../../../sim/test-control-plane/fake-nodes.ts';
 import { writeAssets } from '../../../sim/envtest/assets.ts';
 import { createServerWithComponents } from '../../../sim/envtest/server-with-components.ts';
 import { integerOption, usageError } from '../../host/options.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
 
-import { componentServerOptions, startComponents } from '../../../sim/envtest/control-plane/components.ts';
+import { componentServerOptions, startComponents } from '../../../sim/test-control-plane/components.ts';
 import { simulatedKeyRing } from '../../../sim/engine/core/simulated-key-ring.ts';
 import { encodeUtf8 } from '../../../src/base/bytes.ts';
 import { podSpecForNode } from '../../../src/controllers/workloads/daemonset-decision.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 
-import { renderPlanText } from '../../../bench/scheduling/report/plan/plan-text.ts';
+import { renderPlanText } from '../../../bench/plan/report/plan-text.ts';
 import { bench, workspace } from '../bench-command.ts';
 import { budget, fileOf, hostname, nodes, plan, pods, workload, zone } from './clusters.ts';
 import { rulesOf } from './exhaustive-search.ts';

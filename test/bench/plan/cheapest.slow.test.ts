@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 
-import { computePlan } from '../../../bench/scheduling/plan/plan.ts';
+import { computePlan } from '../../../bench/plan/plan.ts';
 import { writePage } from '../../../bench/scheduling/report/page.ts';
-import { planPage } from '../../../bench/scheduling/report/plan/plan-page.ts';
-import { renderPlanText } from '../../../bench/scheduling/report/plan/plan-text.ts';
+import { planPage } from '../../../bench/plan/report/plan-page.ts';
+import { renderPlanText } from '../../../bench/plan/report/plan-text.ts';
 import { isThorough } from '../../thorough.ts';
 import { workspace } from '../bench-command.ts';
 import { budget, database, fileOf, node, nodes, plan, pods, workload, zone } from './clusters.ts';

@@ -1,11 +1,11 @@
 /** Compares `--cheapest` with a search of all sets of nodes, which uses none of the code in plan/cheapest. */
-import { createAlternatives } from '../../../bench/scheduling/plan/alternatives.ts';
-import { withRun } from '../../../bench/scheduling/plan/arrange.ts';
-import { carryOut } from '../../../bench/scheduling/plan/carry-out.ts';
-import { priceOf } from '../../../bench/scheduling/plan/nodes.ts';
-import { readCluster } from '../../../bench/scheduling/plan/read-cluster.ts';
-import { assessLosses } from '../../../bench/scheduling/plan/risk.ts';
-import { parseShape } from '../../../bench/scheduling/plan/shape-nodes.ts';
+import { createAlternatives } from '../../../bench/plan/alternatives.ts';
+import { withRun } from '../../../bench/plan/arrange.ts';
+import { carryOut } from '../../../bench/plan/carry-out.ts';
+import { priceOf } from '../../../bench/plan/nodes.ts';
+import { readCluster } from '../../../bench/plan/read-cluster.ts';
+import { assessLosses } from '../../../bench/plan/risk.ts';
+import { parseShape } from '../../../bench/plan/shape-nodes.ts';
 import { RandomStream } from '../../../bench/scheduling/statistics/random-stream.ts';
 import { sum } from '../../../src/base/lists.ts';
 import { listedAmounts } from '../../../src/scheduler/state/amounts.ts';

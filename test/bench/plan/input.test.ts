@@ -4,7 +4,7 @@ import { gzipSync } from 'node:zlib';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { stringify } from 'yaml';
 
-import { readCluster } from '../../../bench/scheduling/plan/read-cluster.ts';
+import { readCluster } from '../../../bench/plan/read-cluster.ts';
 import { withoutLogs } from '../../../sim/manifests/dumps/container-logs.ts';
 import { ClusterExport } from '../../../sim/manifests/cluster-export.ts';
 import { failure } from '../../../src/api/meta/status.ts';

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 
-import { parsePrices } from '../../../bench/scheduling/plan/prices.ts';
-import { parseShape } from '../../../bench/scheduling/plan/shape-nodes.ts';
+import { parsePrices } from '../../../bench/plan/prices.ts';
+import { parseShape } from '../../../bench/plan/shape-nodes.ts';
 import { node, nodes, plan, pods, zone } from './clusters.ts';
 
 const sized = (name, capacity, allocatable, others = {}) =>

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
-import { componentOf } from '../../../sim/search/swarm/component-seeds.ts';
+import { componentOf } from '../../../sim/swarm/component-seeds.ts';
 import { parseOptions } from './options.ts';
 import { ReleaseCheck } from './release-check.ts';
 import { Results } from './results.ts';

@@ -1,5 +1,5 @@
 /** The seeds of a release's swarm. They follow from the version alone, so that another attempt repeats a failure. */
-import { firstComponentSeed } from '../../../sim/search/swarm/component-seeds.ts';
+import { firstComponentSeed } from '../../../sim/swarm/component-seeds.ts';
 
 const seedsPerVersion = 1e6;
 const componentSeeds = 10_000;

@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, it } from 'vitest';
 
-import { widgetDefinition, widgets } from '../../../sim/component/stand-ins/widgets.ts';
+import { widgetDefinition, widgets } from '../../../sim/swarm/component/stand-ins/widgets.ts';
 import { formatTime } from '../../../src/api/formats/time.ts';
 import type { ApiObject, ObjectMeta, OwnerReference } from '../../../src/api/types/meta.ts';
 import { garbageCollector } from '../../../src/controllers/housekeeping/garbage-collector.ts';

@@ -2,7 +2,7 @@ import { encodeUtf8 } from '../../../src/base/bytes.ts';
 import { resolveCdi } from '../../../src/kubelet/devices/cdi.ts';
 import { writeFileAtomically } from '../../../src/kubelet/runtime/files.ts';
 import { root, withPlugins } from '../plugin-fixture.ts';
-import { serveDevicePlugin } from '../../../sim/component/kubelet/device-plugin.ts';
+import { serveDevicePlugin } from '../../../sim/swarm/component/kubelet/device-plugin.ts';
 
 export const gpu = 'example.com/gpu';
 export const healthy = (ids: Iterable<string>) =>

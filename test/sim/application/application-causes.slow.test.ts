@@ -3,9 +3,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 
-import { ApplicationInput } from '../../../sim/runner/application/application-input.ts';
-import { runApplicationTest } from '../../../sim/runner/application/application-test.ts';
-import { loadGroups } from '../../../src/cli/commands/sim/test-application.ts';
+import { ApplicationInput } from '../../../sim/application/runner/application-input.ts';
+import { runApplicationTest } from '../../../sim/application/runner/application-test.ts';
+import { loadGroups } from '../../../src/cli/commands/sim/test/application.ts';
 import { service, workload } from './application-manifests.ts';
 
 const graceful = { lifecycle: { preStop: { sleep: { seconds: 2 } } } };

@@ -8,14 +8,14 @@ import { planApplication, type TestPlan } from '../../../sim/application/plan-ap
 import { TestSummary, type TestReport } from '../../../sim/application/test-report.ts';
 import type { Outage, ServiceReport } from '../../../sim/cluster/service-report.ts';
 import { ObjectCatalog, type RawObject } from '../../../sim/manifests/object-catalog.ts';
-import { renderTest } from '../../../sim/runner/application/application-text.ts';
+import { renderTest } from '../../../sim/application/runner/application-text.ts';
 import { loadScenario } from '../../../sim/runner/source.ts';
 import {
   argumentsText,
   parseCluster,
   parseSettings,
   type ScenarioFlags,
-} from '../../../src/cli/commands/sim/test-options.ts';
+} from '../../../src/cli/commands/sim/test/options.ts';
 import { service, workload } from './application-manifests.ts';
 import { fileWith, root, run } from '../scenario/outage-examples.ts';
 import { defaultSeeds } from '../../../sim/application/trials.ts';

@@ -5,7 +5,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 
 import { ObjectCatalog } from '../../../sim/manifests/object-catalog.ts';
 import { templateLocation } from '../../../sim/manifests/template-location.ts';
-import { renderTest } from '../../../sim/runner/application/application-text.ts';
+import { renderTest } from '../../../sim/application/runner/application-text.ts';
 import { faultKinds } from '../../../sim/application/application.ts';
 import { baselineText, parseBaseline } from '../../../sim/application/findings/baseline.ts';
 import { junitText } from '../../../sim/application/junit.ts';
@@ -15,9 +15,9 @@ import { verifyRemedies } from '../../../sim/application/remedies/verify.ts';
 import { withRemedies } from '../../../sim/application/remedies/with-remedies.ts';
 import { sarifText } from '../../../sim/application/sarif.ts';
 import { TestSummary } from '../../../sim/application/test-report.ts';
-import { parseCluster, parseSettings } from '../../../src/cli/commands/sim/test-options.ts';
+import { parseCluster, parseSettings } from '../../../src/cli/commands/sim/test/options.ts';
 import { readInput } from '../../../src/host/files/input-file.ts';
-import { checkTestOutputs, writeOutputs } from '../../../src/cli/commands/sim/test-outputs.ts';
+import { checkTestOutputs, writeOutputs } from '../../../src/cli/commands/sim/test/outputs.ts';
 import { service, workload } from './application-manifests.ts';
 
 const zone = 'topology.kubernetes.io/zone';

@@ -2,9 +2,9 @@ import { dirname } from 'node:path';
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 
-import { runApplicationTest } from '../../../sim/runner/application/application-test.ts';
-import { TestCache } from '../../../sim/runner/application/test-cache.ts';
-import { loadGroups } from '../../../src/cli/commands/sim/test-application.ts';
+import { runApplicationTest } from '../../../sim/application/runner/application-test.ts';
+import { TestCache } from '../../../sim/runner/test-cache.ts';
+import { loadGroups } from '../../../src/cli/commands/sim/test/application.ts';
 import { fileWith, load, separableExamples } from '../scenario/outage-examples.ts';
 
 async function reportOf(objects, cache) {

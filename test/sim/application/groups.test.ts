@@ -3,16 +3,16 @@ import { dirname, join } from 'node:path';
 import * as fc from 'fast-check';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 
-import { ApplicationRunner } from '../../../sim/runner/application/application-runner.ts';
-import { runApplicationTest } from '../../../sim/runner/application/application-test.ts';
-import { renderTest } from '../../../sim/runner/application/application-text.ts';
+import { ApplicationRunner } from '../../../sim/application/runner/application-runner.ts';
+import { runApplicationTest } from '../../../sim/application/runner/application-test.ts';
+import { renderTest } from '../../../sim/application/runner/application-text.ts';
 import { hashOf, pruneEntries, writeEntry } from '../../../sim/runner/cache-files.ts';
-import { TestCache } from '../../../sim/runner/application/test-cache.ts';
+import { TestCache } from '../../../sim/runner/test-cache.ts';
 import { loadScenario } from '../../../sim/runner/source.ts';
 import { baselineText, parseBaseline } from '../../../sim/application/findings/baseline.ts';
 import { junitText } from '../../../sim/application/junit.ts';
 import { mergeChanges } from '../../../sim/application/remedies/merge-changes.ts';
-import { loadGroups } from '../../../src/cli/commands/sim/test-application.ts';
+import { loadGroups } from '../../../src/cli/commands/sim/test/application.ts';
 import { service, workload } from './application-manifests.ts';
 import { fileWith, load, separableExamples } from '../scenario/outage-examples.ts';
 

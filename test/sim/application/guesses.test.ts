@@ -5,7 +5,7 @@ import { causeFindings, findingOf } from '../../../sim/application/findings/run-
 import { behavioursText } from '../../../sim/application/guesses/guess-text.ts';
 import { ServiceSummary } from '../../../sim/application/service-summary.ts';
 import { figuresText, findingLines } from '../../../sim/application/test-text.ts';
-import { writeBehaviours } from '../../../src/cli/commands/sim/test-outputs.ts';
+import { writeBehaviours } from '../../../src/cli/commands/sim/test/outputs.ts';
 import { service, workload } from './application-manifests.ts';
 import { fileWith, load } from '../scenario/outage-examples.ts';
 

@@ -5,9 +5,9 @@ import { join } from 'node:path';
 import * as fc from 'fast-check';
 import { onTestFinished } from 'vitest';
 
-import { ApplicationInput } from '../../../sim/runner/application/application-input.ts';
-import { runApplicationTest } from '../../../sim/runner/application/application-test.ts';
-import { loadGroups } from '../../../src/cli/commands/sim/test-application.ts';
+import { ApplicationInput } from '../../../sim/application/runner/application-input.ts';
+import { runApplicationTest } from '../../../sim/application/runner/application-test.ts';
+import { loadGroups } from '../../../src/cli/commands/sim/test/application.ts';
 
 export const plain = (kind, name, fields = {}) => ({ apiVersion: 'v1', kind, metadata: { name }, ...fields });
 export const documentsOf = (objects) => objects.map((one) => JSON.stringify(one)).join('\n---\n');

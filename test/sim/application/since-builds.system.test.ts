@@ -7,10 +7,10 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 
 import { junitText } from '../../../sim/application/junit.ts';
 import { sarifText } from '../../../sim/application/sarif.ts';
-import { renderMarkdown } from '../../../sim/runner/application/application-markdown.ts';
-import { runApplicationTest } from '../../../sim/runner/application/application-test.ts';
-import { renderTest } from '../../../sim/runner/application/application-text.ts';
-import { loadGroups } from '../../../src/cli/commands/sim/test-application.ts';
+import { renderMarkdown } from '../../../sim/application/runner/application-markdown.ts';
+import { runApplicationTest } from '../../../sim/application/runner/application-test.ts';
+import { renderTest } from '../../../sim/application/runner/application-text.ts';
+import { loadGroups } from '../../../src/cli/commands/sim/test/application.ts';
 import { requires } from '../../requirements.ts';
 import { findTool } from '../../tools.ts';
 import { application, object, repoURL, repository, settings } from '../runner/repository-files.ts';

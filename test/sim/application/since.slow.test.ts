@@ -7,11 +7,11 @@ import { beforeEach, expect, it } from 'vitest';
 import { blockedReleases } from '../../../sim/application/change/definitions.ts';
 import { faultKinds } from '../../../sim/application/application.ts';
 import { baselineText, parseBaseline } from '../../../sim/application/findings/baseline.ts';
-import { renderMarkdown } from '../../../sim/runner/application/application-markdown.ts';
-import { runApplicationTest } from '../../../sim/runner/application/application-test.ts';
-import { renderTest } from '../../../sim/runner/application/application-text.ts';
+import { renderMarkdown } from '../../../sim/application/runner/application-markdown.ts';
+import { runApplicationTest } from '../../../sim/application/runner/application-test.ts';
+import { renderTest } from '../../../sim/application/runner/application-text.ts';
 import { releaseAnnotation } from '../../../sim/manifests/manifest.ts';
-import { loadGroups } from '../../../src/cli/commands/sim/test-application.ts';
+import { loadGroups } from '../../../src/cli/commands/sim/test/application.ts';
 import { fileWith, load } from '../scenario/outage-examples.ts';
 import { object, podSpec } from '../runner/repository-files.ts';
 

@@ -5,7 +5,7 @@ import { objectionTo } from '../../../sim/application/remedies/harm.ts';
 import { lifecycles } from '../../../sim/manifests/api-lifecycle.ts';
 import { ObjectCatalog } from '../../../sim/manifests/object-catalog.ts';
 import { loadScenario } from '../../../sim/runner/source.ts';
-import { loadGroups } from '../../../src/cli/commands/sim/test-application.ts';
+import { loadGroups } from '../../../src/cli/commands/sim/test/application.ts';
 import { service, workload } from './application-manifests.ts';
 import { fileWith, load } from '../scenario/outage-examples.ts';
 import { object } from '../runner/repository-files.ts';

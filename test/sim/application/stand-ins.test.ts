@@ -4,7 +4,7 @@ import { titleOf } from '../../../sim/manifests/manifest.ts';
 import { ObjectCatalog } from '../../../sim/manifests/object-catalog.ts';
 import { exportedNodeGroups } from '../../../sim/application/exported-nodes.ts';
 import { planApplication } from '../../../sim/application/plan-application.ts';
-import { parseCluster, parseSettings } from '../../../src/cli/commands/sim/test-options.ts';
+import { parseCluster, parseSettings } from '../../../src/cli/commands/sim/test/options.ts';
 import { service, workload } from './application-manifests.ts';
 
 function load(

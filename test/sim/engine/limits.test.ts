@@ -8,7 +8,7 @@ import { World } from '../../../sim/engine/world.ts';
 import { readScenario } from '../../../sim/runner/source.ts';
 import { simulate } from '../../../sim/scenario/simulation.ts';
 import { shrink } from '../../../sim/search/shrink/shrink.ts';
-import { generateEnvironment } from '../../../sim/search/swarm/environment.ts';
+import { generateEnvironment } from '../../../sim/swarm/environment.ts';
 import { sliceUnits } from '../../../src/etcd/member/slice-pacer.ts';
 import { engine } from './engine.ts';
 

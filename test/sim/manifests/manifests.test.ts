@@ -8,7 +8,7 @@ import { defaultClassesFor } from '../../../sim/manifests/storage-classes.ts';
 import { titleOf } from '../../../sim/manifests/manifest.ts';
 import { ObjectCatalog } from '../../../sim/manifests/object-catalog.ts';
 import type { ReadFile } from '../../../sim/manifests/read-files.ts';
-import { fileReader } from '../../../sim/runner/application/manifest-files.ts';
+import { fileReader } from '../../../sim/runner/rendering/manifest-files.ts';
 import { rebaseManifests } from '../../../sim/runner/source.ts';
 import { parseScenario } from '../../../sim/scenario/parse-scenario.ts';
 

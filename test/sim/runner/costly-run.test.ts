@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { costHint } from '../../../sim/runner/costly-run.ts';
 import { parseScenario } from '../../../sim/scenario/parse-scenario.ts';
 import { simulate } from '../../../sim/scenario/simulation.ts';
-import { scenarioText } from '../../../sim/search/swarm/generate-scenario.ts';
+import { scenarioText } from '../../../sim/swarm/generate-scenario.ts';
 import { workload } from '../application/application-manifests.ts';
 import { engine } from '../engine/engine.ts';
 import { storeCheckers } from '../../../sim/checks/checkers/registry.ts';

@@ -15,11 +15,11 @@ import { Worker } from 'node:worker_threads';
 import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 
 import { ObjectCatalog } from '../../../sim/manifests/object-catalog.ts';
-import { fileReader } from '../../../sim/runner/application/manifest-files.ts';
+import { fileReader } from '../../../sim/runner/rendering/manifest-files.ts';
 import { requires } from '../../requirements.ts';
 import { findTool } from '../../tools.ts';
 import { execFileSync } from 'node:child_process';
-import { inTemplates } from '../../../sim/runner/application/chart-sources.ts';
+import { inTemplates } from '../../../sim/runner/rendering/chart-sources.ts';
 import { gatewayDefinitionOf } from '../../../sim/manifests/gateway-api.ts';
 import { helmConflicts } from '../../../sim/application/release-checks.ts';
 import { application, loadFrom, object, podSpec, repository, repoURL, settings } from './repository-files.ts';

@@ -3,11 +3,11 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 
 import { workloadsOf } from '../../../sim/manifests/workloads.ts';
-import { matchesGlob } from '../../../sim/runner/application/repository/checkout.ts';
-import { inOrder } from '../../../sim/runner/application/repository/release-order.ts';
-import { substitute } from '../../../sim/runner/application/repository/substitute.ts';
+import { matchesGlob } from '../../../sim/runner/rendering/repository/checkout.ts';
+import { inOrder } from '../../../sim/runner/rendering/repository/release-order.ts';
+import { substitute } from '../../../sim/runner/rendering/repository/substitute.ts';
 import { blockedWaves } from '../../../sim/application/input-checks/sync-waves.ts';
-import { satisfies } from '../../../sim/runner/application/repository/chart-store.ts';
+import { satisfies } from '../../../sim/runner/rendering/repository/chart-store.ts';
 import { application, loadFrom, object, podSpec, repository, repoURL, settings } from './repository-files.ts';
 
 const load = (...objects) => loadFrom(repository({ 'cluster/all.yaml': objects }));

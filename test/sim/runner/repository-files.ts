@@ -6,7 +6,7 @@ import { onTestFinished } from 'vitest';
 import { formatYaml } from '../../../src/api/yaml/format.ts';
 import { ObjectCatalog } from '../../../sim/manifests/object-catalog.ts';
 import { readerFindings } from '../../../sim/application/input-checks/reader-findings.ts';
-import { fileReader } from '../../../sim/runner/application/manifest-files.ts';
+import { fileReader } from '../../../sim/runner/rendering/manifest-files.ts';
 
 export const object = (apiVersion, kind, name, fields = {}, annotations = undefined) => ({
   apiVersion,

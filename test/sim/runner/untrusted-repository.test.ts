@@ -4,16 +4,16 @@ import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
 import { describe, expect, it } from 'vitest';
 
-import { loadBehaviours } from '../../../sim/runner/application/application-input.ts';
-import { renderTest } from '../../../sim/runner/application/application-text.ts';
-import { withTimeLimit } from '../../../sim/runner/application/repository/limits.ts';
-import { substitute } from '../../../sim/runner/application/repository/substitute.ts';
-import { TestCache } from '../../../sim/runner/application/test-cache.ts';
+import { loadBehaviours } from '../../../sim/application/runner/application-input.ts';
+import { renderTest } from '../../../sim/application/runner/application-text.ts';
+import { withTimeLimit } from '../../../sim/runner/rendering/repository/limits.ts';
+import { substitute } from '../../../sim/runner/rendering/repository/substitute.ts';
+import { TestCache } from '../../../sim/runner/test-cache.ts';
 import { emptyReport } from '../../../sim/application/test-report.ts';
 import { markdownText, printableLines } from '../../../src/base/printable.ts';
-import { parseSettings } from '../../../src/cli/commands/sim/test-options.ts';
-import { writeTestOutput } from '../../../src/cli/commands/sim/test-output.ts';
-import { loadBaseline } from '../../../src/cli/commands/sim/test-baseline.ts';
+import { parseSettings } from '../../../src/cli/commands/sim/test/options.ts';
+import { writeTestOutput } from '../../../src/cli/commands/sim/test/output.ts';
+import { loadBaseline } from '../../../src/cli/commands/sim/test/baseline.ts';
 import { application, loadFrom, repository, settings } from './repository-files.ts';
 
 const chart = { 'cluster/Chart.yaml': 'apiVersion: v2\nname: web\nversion: 1.0.0\n' };

@@ -5,9 +5,9 @@ import { join, resolve } from 'node:path';
 import { onTestFinished } from 'vitest';
 import { parseAllDocuments } from 'yaml';
 
-import { ApplicationInput } from '../../../sim/runner/application/application-input.ts';
-import { runApplicationTest } from '../../../sim/runner/application/application-test.ts';
-import { loadGroups, loadTest } from '../../../src/cli/commands/sim/test-application.ts';
+import { ApplicationInput } from '../../../sim/application/runner/application-input.ts';
+import { runApplicationTest } from '../../../sim/application/runner/application-test.ts';
+import { loadGroups, loadTest } from '../../../src/cli/commands/sim/test/application.ts';
 
 export const root = resolve(import.meta.dirname, '../../../examples/outages');
 const page = readFileSync(join(root, 'README.md'), 'utf8');

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 
 import { loadRawScenario, loadScenario, readScenario } from '../../../sim/runner/source.ts';
 import { simulate } from '../../../sim/scenario/simulation.ts';
-import { scenarioText } from '../../../sim/search/swarm/generate-scenario.ts';
+import { scenarioText } from '../../../sim/swarm/generate-scenario.ts';
 import { engine } from '../engine/engine.ts';
 
 const source = { type: 'file', file: `${import.meta.dirname}/printed-scenario.yaml` } as const;

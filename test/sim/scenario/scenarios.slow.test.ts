@@ -67,7 +67,7 @@ const cases: Readonly<Record<string, { seeds: readonly number[]; reaches: readon
   'zone-outage.yaml': { seeds: [1], reaches: ['crash'] },
 };
 
-/** A sample has one of these. Other scenarios and test/sim/search/swarm.slow.test.ts have the same faults. */
+/** A sample has one of these. Other scenarios and test/sim/swarm/swarm.slow.test.ts have the same faults. */
 const longest = ['api-races.yaml', 'agent-loss.yaml', 'relist-herd.yaml', 'rolling-restart.yaml'];
 
 const directory = 'scenarios';

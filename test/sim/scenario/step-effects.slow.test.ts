@@ -5,7 +5,7 @@ import { readScenario } from '../../../sim/runner/source.ts';
 import { actions } from '../../../sim/scenario/action-registry.ts';
 import { currentName } from '../../../sim/scenario/aliases.ts';
 import { simulate } from '../../../sim/scenario/simulation.ts';
-import { scenarioText } from '../../../sim/search/swarm/generate-scenario.ts';
+import { scenarioText } from '../../../sim/swarm/generate-scenario.ts';
 import { engine } from '../engine/engine.ts';
 
 const run = (scenario) =>
@@ -165,7 +165,7 @@ describe('a step without effect', () => {
     const missing = actions
       .map(({ name }) => currentName('steps', name))
       .filter((name) => !covered.has(name));
-    // A controller test needs a program. test/sim/search/controller-test covers its plans without effect.
+    // A controller test needs a program. test/sim/controller-test covers its plans without effect.
     expect(missing).toEqual(['test-controller']);
   });
 

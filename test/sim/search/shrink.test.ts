@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 
 import type { RawScenario } from '../../../sim/scenario/raw-scenario.ts';
 import { shrink } from '../../../sim/search/shrink/shrink.ts';
-import { generateSwarmScenario } from '../../../sim/search/swarm/generate-scenario.ts';
+import { generateSwarmScenario } from '../../../sim/swarm/generate-scenario.ts';
 
 /** Returns a predicate that fails whenever the timeline contains these actions. */
 function needs(...names: readonly string[]): (scenario: RawScenario) => Promise<boolean> {

@@ -3,22 +3,22 @@ import { dirname, join, resolve } from 'node:path';
 
 import type { Command } from 'commander';
 
-import { dumpCommand } from '../../../../bench/scheduling/plan/missing-kinds.ts';
-import type { PlanOptions } from '../../../../bench/scheduling/plan/plan-types.ts';
+import { dumpCommand } from '../../../../bench/plan/missing-kinds.ts';
+import type { PlanOptions } from '../../../../bench/plan/plan-types.ts';
 import {
   computePlan,
   nodeLossesDefault,
   seedsMax,
   smallClusterPodsMax,
   type Plan,
-} from '../../../../bench/scheduling/plan/plan.ts';
-import { parsePrices } from '../../../../bench/scheduling/plan/prices.ts';
-import { renderSavedRow } from '../../../../bench/scheduling/plan/saved-row.ts';
-import { renderScript } from '../../../../bench/scheduling/plan/script/render-script.ts';
+} from '../../../../bench/plan/plan.ts';
+import { parsePrices } from '../../../../bench/plan/prices.ts';
+import { renderSavedRow } from '../../../../bench/plan/saved-row.ts';
+import { renderScript } from '../../../../bench/plan/script/render-script.ts';
 import { writePage } from '../../../../bench/scheduling/report/page.ts';
-import { planPage } from '../../../../bench/scheduling/report/plan/plan-page.ts';
-import { numberedRows } from '../../../../bench/scheduling/report/plan/plan-table.ts';
-import { renderPlanText } from '../../../../bench/scheduling/report/plan/plan-text.ts';
+import { planPage } from '../../../../bench/plan/report/plan-page.ts';
+import { numberedRows } from '../../../../bench/plan/report/plan-table.ts';
+import { renderPlanText } from '../../../../bench/plan/report/plan-text.ts';
 import { parseSeeds, seedCount, seedsIn } from '../../../../sim/runner/seeds.ts';
 import { commandLine } from '../../../host/command-line.ts';
 import { collect, integerOption, usageError } from '../../../host/options.ts';

@@ -4,7 +4,7 @@ import { Option, type Command } from 'commander';
 
 import { objectSchema } from '../../../../sim/cluster/input/schema.ts';
 import { parseYaml } from '../../../api/yaml/document.ts';
-import { strategies, type Strategy } from '../../../../sim/search/controller-test/generate-plans.ts';
+import { strategies, type Strategy } from '../../../../sim/controller-test/generate-plans.ts';
 import {
   changesOf,
   changesUnder,

@@ -3,7 +3,7 @@ import { availableParallelism } from 'node:os';
 import { Option, type Command } from 'commander';
 
 import { loadGuests } from '../../../../sim/cluster/guests/guests.ts';
-import { isComponentScenario } from '../../../../sim/component/component-scenario.ts';
+import { isComponentScenario } from '../../../../sim/swarm/component/component-scenario.ts';
 import { runPair } from '../../../../sim/scenario/remedy/pair.ts';
 import type { Scenario } from '../../../../sim/scenario/scenario.ts';
 import { UserError } from '../../../base/user-error.ts';
@@ -41,7 +41,7 @@ import {
   type SwarmFlags,
 } from '../../../../sim/runner/source.ts';
 import { sweep } from '../../../../sim/runner/sweep.ts';
-import { addTestCommand } from './test.ts';
+import { addTestCommand } from './test/test.ts';
 import { addViewCommand } from './view.ts';
 import { published, sourceThresholds, withOutcome } from '../../../../sim/runner/run-outcome.ts';
 import { failLevels, gapLevels, type FailLevel, type GapLevel } from '../../../../sim/search/fail-on.ts';

@@ -1,6 +1,6 @@
 import { onTestFinished, vi } from 'vitest';
 
-import { Serving } from '../../../../sim/component/stand-ins/remote-calls.ts';
+import { Serving } from '../../../../sim/swarm/component/stand-ins/remote-calls.ts';
 import { WebhookTokens } from '../../../../src/apiserver/authentication/tokens/webhook-tokens.ts';
 import { configMaps } from '../../../../src/client/resources.ts';
 import { StoredRevocations } from '../../../../src/cluster/revocation/stored-revocations.ts';

@@ -3,12 +3,12 @@ import { vi } from 'vitest';
 import { NoHotLoop } from '../../../../sim/checks/checkers/no-hot-loop.ts';
 import { kubeletRules } from '../../../../sim/checks/rules/kubelet.ts';
 import { WriteChecker } from '../../../../sim/checks/rules/write-rule.ts';
-import { Machine } from '../../../../sim/component/kubelet/machine.ts';
+import { Machine } from '../../../../sim/swarm/component/kubelet/machine.ts';
 import { ForcedRestarts } from '../../../../src/kubelet/pod/forced-restarts.ts';
 import { EmbeddedRuntime } from '../../../../src/kubelet/runtime/embedded-runtime.ts';
 import { firstViolation } from '../checker-facts.ts';
 import { nodeOf, podOf, sampled, stored } from '../cluster-facts.ts';
-import { createPod, runKubelet, stubborn } from '../../component/kubelet-runs.ts';
+import { createPod, runKubelet, stubborn } from '../../swarm/component/kubelet-runs.ts';
 import type { CasesOfExemptions } from './cases.ts';
 
 /** Runs the kubelet while a spy makes it misbehave. */

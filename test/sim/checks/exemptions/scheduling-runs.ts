@@ -1,7 +1,7 @@
 /** Builds and runs the small component scenarios of scheduling.ts. */
 import { vi } from 'vitest';
 
-import { parseComponentScenario } from '../../../../sim/component/parse-scenario.ts';
+import { parseComponentScenario } from '../../../../sim/swarm/component/parse-scenario.ts';
 import { runTimedSimulation } from '../../../../sim/runner/scenario-run.ts';
 
 /** Runs a component with the spies that are installed, which it then removes, and returns the violations. */

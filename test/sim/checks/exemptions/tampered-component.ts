@@ -1,6 +1,6 @@
 /** Runs a real component in a small scenario, optionally with changes that make it misbehave. */
-import { components } from '../../../../sim/component/registry.ts';
-import { ComponentSimulation } from '../../../../sim/component/simulation.ts';
+import { components } from '../../../../sim/swarm/component/registry.ts';
+import { ComponentSimulation } from '../../../../sim/swarm/component/simulation.ts';
 import { nodeEngine } from '../../../../sim/runner/node-engine.ts';
 
 /**

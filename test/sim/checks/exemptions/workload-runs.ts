@@ -1,5 +1,5 @@
 /** Small scenarios for the real workload controllers. */
-import { parseComponentScenario } from '../../../../sim/component/parse-scenario.ts';
+import { parseComponentScenario } from '../../../../sim/swarm/component/parse-scenario.ts';
 import { runTimedSimulation } from '../../../../sim/runner/scenario-run.ts';
 
 const labels = { app: 'web' };

@@ -7,7 +7,7 @@ import { duesOf, overdueText } from '../../../../sim/checks/rules/goal.ts';
 import { goals } from '../../../../sim/checks/rules/registry.ts';
 import { controllerUser } from '../../../../sim/cluster/api-request.ts';
 import { ObservationBus } from '../../../../sim/cluster/observations.ts';
-import { ApiModel } from '../../../../sim/component/api/api-model.ts';
+import { ApiModel } from '../../../../sim/swarm/component/api/api-model.ts';
 import type { Fact } from '../checker-facts.ts';
 import { caughtUp, sampled, stored } from '../cluster-facts.ts';
 import { object } from '../workloads/workload-facts.ts';

@@ -4,11 +4,14 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 
-import { loadTestScenario, simulateRequest } from '../../../../sim/runner/controller-simulation.ts';
+import {
+  loadTestScenario,
+  simulateRequest,
+} from '../../../../sim/controller-test/runner/controller-simulation.ts';
 import { runTimedSimulation } from '../../../../sim/runner/scenario-run.ts';
 import { loadRawScenario, readScenario } from '../../../../sim/runner/source.ts';
 import { requires } from '../../../requirements.ts';
-import { request, testWithWebhook } from '../../search/controller-test/webhook-manifests.ts';
+import { request, testWithWebhook } from '../../controller-test/webhook-manifests.ts';
 import { scriptedDatabase } from './scripted-database.ts';
 import { account, deployment, scenarioWith } from './scripted-guest.ts';
 

@@ -4,10 +4,13 @@ import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 import { stringify } from 'yaml';
 
-import { loadTestScenario, simulateRequest } from '../../../../sim/runner/controller-simulation.ts';
+import {
+  loadTestScenario,
+  simulateRequest,
+} from '../../../../sim/controller-test/runner/controller-simulation.ts';
 import { runTimedSimulation } from '../../../../sim/runner/scenario-run.ts';
 import { readScenario } from '../../../../sim/runner/source.ts';
-import { request as testRequest, testWithWebhook } from '../../search/controller-test/webhook-manifests.ts';
+import { request as testRequest, testWithWebhook } from '../../controller-test/webhook-manifests.ts';
 import { runScripted } from './scripted-guest.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'drydock-program-traffic-'));

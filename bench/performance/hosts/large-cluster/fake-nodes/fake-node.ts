@@ -1,5 +1,5 @@
 import { RandomStream } from '../../../../../sim/engine/core/random-streams.ts';
-import { FakePod } from '../../../../../sim/envtest/control-plane/fake-pod.ts';
+import { FakePod } from '../../../../../sim/test-control-plane/fake-pod.ts';
 import { formatTime } from '../../../../../src/api/formats/time.ts';
 import { isNodeReady } from '../../../../../src/api/nodes/node-state.ts';
 import { isPodReady, isPodTerminating } from '../../../../../src/api/pods/state.ts';

@@ -3,7 +3,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 
 import { apiPort } from '../../../../../sim/live/test-hosts/hosted-cluster.ts';
-import { fakeNodeOf } from '../../../../../sim/envtest/control-plane/fake-nodes.ts';
+import { fakeNodeOf } from '../../../../../sim/test-control-plane/fake-nodes.ts';
 import { nodeUser } from '../../../../../src/apiserver/authentication/well-known-users.ts';
 import { inParallel } from '../../../../../src/base/parallel.ts';
 import { createApiClient } from '../../../../../src/client/http-api-client.ts';

@@ -1,0 +1,53 @@
+/** The gaps of a controller test. Their IDs do not depend on seeds or on how far a search got. */
+
+import { errorKeyOf } from '../scenario/controller-run/reconcile-errors.ts';
+
+/** An error with which reconciles keep failing, even without faults. */
+export interface SearchWarning {
+  readonly type: 'keeps-failing';
+  readonly message: string;
+  /** The numbers of the changes after which it occurs. */
+  readonly changes: readonly number[];
+}
+
+export interface SearchGap {
+  /** A baseline accepts the gap by this ID. */
+  readonly id: string;
+  readonly text: string;
+  /** Set for a gap that `--fail-on-gaps major` allows. */
+  readonly isMinor?: true;
+  readonly isAccepted?: true;
+}
+
+/** The name of the gap for faults that no run reached, or for which the time ran out. */
+export const untriedFaults = 'some-faults';
+
+export function minorGap(name: string, text: string): SearchGap {
+  return { id: `untested/${name}`, text, isMinor: true };
+}
+
+/** A warning is also a gap, because the code after a step that always fails has not been tested. */
+export function warningGap({ type, message, changes }: SearchWarning): SearchGap {
+  return minorGap(
+    `${type}/${errorKeyOf(message).replaceAll(/\W+/g, '-')}`,
+    `${type}: ${message}\n  reconciles keep failing after change ${changes.join(', ')} even without faults, so the code after that step is not tested`,
+  );
+}
+
+export function untriedGaps(
+  faults: readonly { readonly kind: string; readonly tried: number; readonly total: number }[],
+): readonly SearchGap[] {
+  const sum = (key: 'tried' | 'total'): number => faults.reduce((count, one) => count + one[key], 0);
+  const counts = faults.map(({ kind, tried, total }) => `${kind} ${tried} of ${total}`).join(', ');
+  return sum('tried') < sum('total')
+    ? [minorGap(untriedFaults, `tried only ${sum('tried')} of ${sum('total')} faults (${counts})`)]
+    : [];
+}
+
+export function openSearchGaps({
+  namedGaps,
+}: {
+  readonly namedGaps: readonly SearchGap[];
+}): readonly SearchGap[] {
+  return namedGaps.filter(({ isAccepted }) => isAccepted !== true);
+}

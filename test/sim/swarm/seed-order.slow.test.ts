@@ -1,0 +1,65 @@
+import { expect, it } from 'vitest';
+
+import { components } from '../../../sim/swarm/component/registry.ts';
+import { orderSeeds } from '../../../sim/swarm/runner/seed-order.ts';
+import { chooseFirstSeed, parseSeeds } from '../../../sim/runner/seeds.ts';
+import { loadAnyScenario, selectSource } from '../../../sim/runner/source.ts';
+import { componentOf } from '../../../sim/swarm/component-seeds.ts';
+
+/** Returns the seeds in the order of their starts. With several threads, runs finish in another order. */
+async function search(selection, count, resultOf, { threads = 1, shard = '0/1' } = {}) {
+  const order = orderSeeds({ type: 'swarm', ...selection }, parseSeeds(undefined, shard, 4711));
+  const started = [];
+  const work = async (_, thread) => {
+    for await (const { seed, record } of order) {
+      if (started.length === count) return;
+      started.push(seed);
+      for (let i = (thread * seed) % 300; i > 0; i--) await Promise.resolve();
+      record({ events: 0, probes: {}, points: {}, branches: {}, ...resultOf(seed) });
+    }
+  };
+  await Promise.all(Array.from({ length: threads }, work));
+  return started;
+}
+
+const varied = (seed) => ({ events: 500 * (seed % 7), probes: { [`p${seed % 5}`]: 1 } });
+
+it.each([
+  [{}, 300],
+  [{ scope: 'store' }, 60],
+  [{ scope: 'component' }, 300],
+])('chooses the seeds of %j by their results, whenever the runs finish', async (selection, count) => {
+  const alone = await search(selection, count, varied);
+  expect(await search(selection, count, varied, { threads: 40 })).toEqual(alone);
+  expect(await search(selection, count, () => ({}))).not.toEqual(alone);
+});
+
+it('divides the events between components by weight, whatever a seed costs', async () => {
+  const eventsOf = (seed) => 1000 * (1 + ((seed % components.length) % 4));
+  const seeds = await search({ scope: 'component' }, 5000, (seed) => ({ events: eventsOf(seed) }));
+  const shares = components.map(
+    ({ weight = 1 }, i) =>
+      (seeds.filter((seed) => seed % components.length === i).length * eventsOf(i)) / weight,
+  );
+  expect(Math.max(...shares) / Math.min(...shares)).toBeLessThan(1.3);
+});
+
+it('runs every scope and component, with distinct seeds in each shard', async () => {
+  const seeds = [];
+  for (const shard of ['0/2', '1/2'])
+    seeds.push(...(await search({}, 200, () => ({ events: 250 }), { shard })));
+  const chosen = seeds.flatMap((seed) => componentOf({}, seed) ?? []);
+  expect([new Set(seeds).size, new Set(chosen).size]).toEqual([400, components.length]);
+  // A store or cluster is assumed to cost as much as 100 of these seeds, so half of the time is one seed in 100.
+  expect(seeds.filter((seed) => seed < 5000).toSorted()).toEqual([4711, 4712, 4713, 4714]);
+  const named = selectSource(undefined, { swarm: true, component: chosen[0].name });
+  expect(loadAnyScenario(named, seeds[0])).toEqual(loadAnyScenario({ type: 'swarm' }, seeds[0]));
+});
+
+it('starts only a timed search at a fresh seed', () => {
+  expect(chooseFirstSeed({ minutes: '1' })).not.toBe(chooseFirstSeed({ minutes: '1' }));
+  expect(chooseFirstSeed({ minutes: '1', firstSeed: '0' })).toBe(0);
+  expect(chooseFirstSeed({ minutes: '1', seeds: '1..2' })).toBeUndefined();
+  expect(() => chooseFirstSeed({ firstSeed: '7' })).toThrow('requires --minutes');
+  expect(() => chooseFirstSeed({ minutes: '1', firstSeed: '1000000000000' })).toThrow('--first-seed');
+});
