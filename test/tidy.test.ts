@@ -16,14 +16,25 @@ const components = inSrc(
 );
 const hostAndBelow = [...components, ...inSrc('cluster host console platform/os kubelet/runtime/cri')];
 
-/** The layers of sim/, lowest first. */
-const simLayers =
-  'engine manifests cluster checks scenario component search application view runner envtest live'
-    .split(' ')
-    .map((name) => `sim/${name}`);
+/** The core layers of sim/, lowest first. */
+const simLayers = 'engine manifests cluster checks scenario search view runner test-control-plane live'
+  .split(' ')
+  .map((name) => `sim/${name}`);
 const simBelow = (layer: string) => simLayers.slice(0, simLayers.indexOf(layer));
 const simulated = [...components, 'src/cluster'];
-const allButCli = [...hostAndBelow, ...simLayers, 'bench/scheduling'];
+const core = [...hostAndBelow, ...simLayers, 'bench/scheduling'];
+
+/** The features, and their parts that use Node.js. A feature imports the core, but no other feature. */
+const features = ['sim/application', 'sim/controller-test', 'sim/swarm', 'sim/envtest', 'bench/plan'];
+const featureRunners = [
+  'sim/application/runner',
+  'sim/controller-test/runner',
+  'sim/controller-test/native',
+  'sim/swarm/runner',
+];
+const allButCli = [...core, ...features, ...featureRunners];
+/** An entry point of the package, which may import features as the command line does. */
+const schedulingEntry = 'bench/scheduling/api.ts';
 
 /** The layers that each layer may import, besides itself and src/base. */
 const allowedImports: Readonly<Record<string, readonly string[]>> = {
@@ -59,24 +70,34 @@ const allowedImports: Readonly<Record<string, readonly string[]>> = {
   'sim/cluster': [...simBelow('sim/cluster'), ...simulated],
   'sim/checks': [...simBelow('sim/checks'), ...simulated],
   'sim/scenario': [...simBelow('sim/scenario'), ...simulated],
-  'sim/swarm/component': [...simBelow('sim/swarm/component'), ...simulated],
   'sim/search': [...simBelow('sim/search'), ...simulated],
-  'sim/application': [...simBelow('sim/application'), ...simulated],
   'sim/view': [...simBelow('sim/view'), ...simulated, 'src/page'],
   'sim/runner': [...simBelow('sim/runner'), ...inSrc('api host platform')],
-  'sim/envtest': [...simBelow('sim/envtest'), ...hostAndBelow],
+  'sim/test-control-plane': [...simBelow('sim/test-control-plane'), ...hostAndBelow],
   'sim/live': [...simBelow('sim/live'), ...hostAndBelow],
   'bench/scheduling': [...simBelow('sim/runner'), ...inSrc('scheduler controllers client api platform host')],
+  ...Object.fromEntries(
+    ['sim/application', 'sim/controller-test', 'sim/swarm'].map((feature) => [
+      feature,
+      [...simBelow('sim/view'), ...simulated],
+    ]),
+  ),
+  ...Object.fromEntries(featureRunners.map((runner) => [runner, [...core, dirname(runner)]])),
+  'sim/envtest': core,
+  'bench/plan': core,
   'bench/performance': allButCli,
-  'bench/coverage': ['src/api', 'sim/swarm/component', 'sim/runner'],
-  'bench/mutants': [...simBelow('sim/envtest'), 'src/host'],
+  'bench/coverage': ['src/api', 'sim/runner', 'sim/swarm', 'sim/swarm/runner'],
+  'bench/mutants': [...simBelow('sim/test-control-plane'), 'sim/swarm', 'sim/swarm/runner', 'src/host'],
 };
 
 /** The layers that may use Node.js, the browser and any package directly. */
 const nondeterministicLayers = new Set([
   ...inSrc('platform/os platform/browser host cli tools'),
+  ...featureRunners,
   'sim/runner',
+  'sim/test-control-plane',
   'sim/envtest',
+  'bench/plan',
   'sim/live',
   'bench/scheduling',
   'bench/performance',
@@ -97,7 +118,7 @@ const allowedPackages: Readonly<Record<string, readonly string[]>> = {
   'sim/cluster': ['@noble/hashes'],
   'sim/checks': ['csv-parse'],
   'sim/scenario': ['ajv'],
-  'sim/search': ['ajv'],
+  'sim/controller-test': ['ajv'],
   'sim/application': ['ajv'],
 };
 
@@ -126,7 +147,7 @@ const banned: readonly (readonly [RegExp, string])[] = [
 
 /** The code that reads users' objects. A search of their text also matches keys, comments and other fields. */
 const readsUserObjects =
-  /^sim\/(?:application|checks\/(?:availability|operations)|manifests|cluster\/(?:admin|traffic|containers))\//;
+  /^sim\/(?:application(?!\/runner)|checks\/(?:availability|operations)|manifests|cluster\/(?:admin|traffic|containers))\//;
 const search = String.raw`\s*\.(?:includes|indexOf|match|matchAll|search)\(`;
 const textSearches = [
   String.raw`JSON\.stringify\((?:[^()]|\([^()]*\))*\)${search}`,
@@ -136,7 +157,7 @@ const textSearches = [
 ].map((pattern) => new RegExp(pattern));
 /** The code that decides findings. It may quote a message, but another wording must not change the result. */
 const decidesFindings =
-  /^sim\/(?:application\/(?!test-text)|checks\/(?:availability|operations)\/|cluster\/traffic\/)/;
+  /^sim\/(?:application\/(?!test-text|runner)|checks\/(?:availability|operations)\/|cluster\/traffic\/)/;
 const messageSearch =
   /\bmessage\)?[?!]?\s*\.(?:includes|indexOf|match|matchAll|search|split|startsWith|endsWith)\(|\.(?:test|exec)\([^)]*\bmessage\b/;
 
@@ -169,7 +190,12 @@ function importsOf(file: string, text: string) {
 function findViolations(file: string, text: string): string[] {
   const layer = layerOf(file);
   if (layer === '') return [`${file} is in no known layer: add its directory to allowedImports`];
-  const allowed = [layer, 'src/base', ...allowedImports[layer]!];
+  const allowed = [
+    layer,
+    'src/base',
+    ...allowedImports[layer]!,
+    ...(file === schedulingEntry ? features : []),
+  ];
   const { files, modules } = importsOf(file, text);
   const violations: string[] = [];
   for (const target of files) {
@@ -248,6 +274,10 @@ describe('the checks', () => {
     ['sim/checks/availability/a.ts', '/quota: (.+)/.exec(warning.message);'],
     ['sim/checks/availability/a.ts', "message.split('preemption:');"],
     ['sim/cluster/traffic/a.ts', 'names.test(text + JSON.stringify(selector));'],
+    ['sim/runner/a.ts', "import { generateScenario } from '../swarm/scopes.ts';"],
+    ['sim/runner/a.ts', "import type { ApplicationSource } from '../application/runner/source.ts';"],
+    ['sim/envtest/a.ts', "import type { Application } from '../application/application.ts';"],
+    ['bench/scheduling/a.ts', "import { computePlan } from '../plan/plan.ts';"],
     ['sim/unknown/a.ts', ''],
     ['sim/engine/a.ts', "import { Relay } from '../live/relay.ts';"],
     ['src/unknown/a.ts', ''],

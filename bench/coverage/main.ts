@@ -62,8 +62,8 @@ session.connect();
 await session.post('Profiler.enable');
 await session.post('Profiler.startPreciseCoverage', { callCount: true, detailed: true });
 // V8 counts blocks only in code that it compiles after coverage has started.
-const { loadAnyScenario, selectSource } = await import('../../sim/runner/source.ts');
-const { runTimedSimulation } = await import('../../sim/runner/scenario-run.ts');
+const { loadAnyScenario, selectSource } = await import('../../sim/swarm/runner/source.ts');
+const { runAnyScenario } = await import('../../sim/swarm/runner/scenario-run.ts');
 const { orderSeeds } = await import('../../sim/swarm/runner/seed-order.ts');
 const { violationLines } = await import('../../sim/runner/report-text.ts');
 const { FieldCoverage } = await import('./fields.ts');
@@ -89,7 +89,7 @@ async function runSeeds(): Promise<readonly number[]> {
     try {
       const scenario = loadAnyScenario(source, seed);
       fields.add('component' in scenario ? scenario : scenario.raw);
-      report = await runTimedSimulation(scenario, { seed });
+      report = await runAnyScenario(scenario, { seed });
       if (report.verdict === 'failed') fail(seed, violationLines(report));
     } catch (error) {
       // A bug in a generator or a checker must not discard the coverage of the other seeds.

@@ -2,11 +2,11 @@ import { execFile, execFileSync } from 'node:child_process';
 import { promisify } from 'node:util';
 
 import type { Violation } from '../../sim/cluster/observations.ts';
-import type { ScenarioSource } from '../../sim/runner/source.ts';
+import type { AnySource } from '../../sim/swarm/runner/source.ts';
 
 /** A sweep that ends at its first failure. */
 export interface Trial {
-  readonly source: ScenarioSource;
+  readonly source: AnySource;
   readonly firstSeed: number;
   /** Without it, only the budget ends the sweep. */
   readonly lastSeed?: number;

@@ -4,8 +4,8 @@ import { writeSync } from 'node:fs';
 
 import { must } from '../../src/base/assert.ts';
 import type { TimedReport } from '../../sim/runner/scenario-run.ts';
-import { sweep } from '../../sim/runner/sweep.ts';
 import { cpuSeconds, runTrialSync, type Trial, type TrialResult } from './trial-process.ts';
+import { sweepAny } from '../../sim/swarm/runner/sweep.ts';
 
 /** The budget is also checked during a run, because a mutant may loop forever. */
 const budgetCheckMillis = 250;
@@ -43,7 +43,7 @@ setInterval(() => {
   if (cpuSeconds() >= cpuSecondsMax) finish();
 }, budgetCheckMillis);
 
-await sweep({
+await sweepAny({
   source,
   seeds: { from: firstSeed, to: lastSeed, index: 0, of: 1 },
   jobs: 1,

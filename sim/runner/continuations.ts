@@ -1,4 +1,4 @@
-import { runTimedSimulation, type AnyScenario, type TimedReport } from './scenario-run.ts';
+import type { RunOptions, TimedReport } from './scenario-run.ts';
 
 /** How many of the continuations that were reseeded at `atMillis` failed. */
 export interface FailureRate {
@@ -14,7 +14,7 @@ export interface FailureRate {
  * A continuation counts as failed if it violates the same checker, or any checker if `original` passed.
  */
 export async function* failureRates(
-  scenario: AnyScenario,
+  run: (options: RunOptions) => Promise<TimedReport>,
   original: TimedReport,
   { continuations, intervals }: { readonly continuations: number; readonly intervals: number },
 ): AsyncGenerator<FailureRate> {
@@ -26,7 +26,7 @@ export async function* failureRates(
     let failed = 0;
     for (let n = 1; n <= continuations; n++) {
       const reseed = { atMillis, seed: (seed % 2 ** 32) * 1_000_003 + n };
-      const { violations } = await runTimedSimulation(scenario, { seed, reseed });
+      const { violations } = await run({ seed, reseed });
       if (violations.some(({ checker }) => first === undefined || checker === first.checker)) failed++;
     }
     yield { atMillis, failed, of: continuations };

@@ -1,9 +1,8 @@
 /** Prepares a scenario for a file or a page, which its readers may pass on. */
 
 import { Redaction } from '../manifests/redaction.ts';
-import type { ComponentScenario } from '../swarm/component/component-scenario.ts';
-import type { RawScenario } from '../scenario/raw-scenario.ts';
-import { scenarioText } from '../swarm/generate-scenario.ts';
+import { scenarioText } from '../scenario/scenario-text.ts';
+import type { Shrinkable } from '../search/shrink/shrink.ts';
 
 export interface SecretsFlag {
   readonly includeSecrets?: boolean | undefined;
@@ -15,10 +14,7 @@ export const includeSecretsOption = [
 ] as const;
 
 /** Returns undefined if the user has asked for the real values. */
-export function redactionFor(
-  scenario: RawScenario | ComponentScenario,
-  { includeSecrets }: SecretsFlag,
-): Redaction | undefined {
+export function redactionFor(scenario: Shrinkable, { includeSecrets }: SecretsFlag): Redaction | undefined {
   if (includeSecrets === true) return undefined;
   const behaviours = 'behaviours' in scenario ? (scenario.behaviours ?? []) : [];
   return new Redaction(behaviours.flatMap(({ setting }) => setting ?? []));
@@ -28,7 +24,7 @@ export const redactedNotice =
   'Credentials are replaced with placeholders, so a run of this copy can differ; --include-secrets keeps them.';
 
 /** Formats a scenario as YAML. A last comment states if values were replaced, so that no line number changes. */
-export function exportedText(scenario: RawScenario | ComponentScenario, flag: SecretsFlag): string {
+export function exportedText(scenario: Shrinkable, flag: SecretsFlag): string {
   const redaction = redactionFor(scenario, flag);
   const text = scenarioText(redaction?.data(scenario) ?? scenario);
   return (redaction?.count ?? 0) === 0 ? text : `${text}# ${redactedNotice}\n`;

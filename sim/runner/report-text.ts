@@ -6,9 +6,8 @@ import { healthLines, serviceLines } from '../checks/availability/service-text.t
 import type { Probe } from '../checks/probes/probe.ts';
 import { probesByScope } from '../checks/probes/registry.ts';
 import { exemptionTable } from '../cluster/exemptions.ts';
-import { isReplacedRule } from '../swarm/component/released-rules.ts';
+import { isReplacedRule } from '../scenario/released-rules.ts';
 import { currentName, withoutAliases } from '../scenario/aliases.ts';
-import { swarmScopes } from '../swarm/scopes.ts';
 import type { CheckerOutcome } from '../scenario/report.ts';
 import type { Scenario } from '../scenario/scenario.ts';
 import { stdoutColors } from '../../src/host/terminal/colors.ts';
@@ -133,7 +132,7 @@ export function renderSweep(
       ? source.file
       : `swarm (${report.scopes.store} store, ${report.scopes.cluster} cluster and ${report.scopes.component} component seeds)`;
   const exemptions = Object.keys(exemptionTable)
-    .filter((one) => source.type === 'swarm' && one in report.probes)
+    .filter((one) => source.type === 'generated' && one in report.probes)
     .map((one) => `${one} ${report.probes[one]!.times}`);
   const components = Object.entries(report.components).map((entry) => entry.join(' '));
   const lines = [
@@ -201,9 +200,8 @@ export function renderFailures(
 ): readonly string[] {
   const lines: string[] = [];
   for (const run of failed.slice(0, shownMax)) {
-    const { component } = run;
     const only = run.remedy && (run.remedy.verdict === 'failed' ? 'remedy' : 'outage');
-    const where = `${sourceText({ ...source, ...(component !== undefined && { component }), ...(only && { only }) })} --seed ${run.seed}`;
+    const where = `${sourceText({ ...source, ...(only && { only }) }, run.component)} --seed ${run.seed}`;
     lines.push(
       stdoutColors.red(`✘ seed ${run.seed}${only === 'remedy' ? ', with the remedy' : ''}`),
       ...violationLines(only === 'remedy' ? run.remedy! : run),
@@ -220,11 +218,11 @@ export function renderFailures(
 /** Returns the probes that a large swarm sweep should have hit but did not. Each one is a gap in coverage. */
 export function missedProbes(
   { scopes, probes: seen }: SweepReport,
-  source?: ScenarioSource,
+  source?: Pick<ScenarioSource, 'replace'>,
 ): readonly Probe[] {
   // With --replace, the swarm generates only part of its workloads.
   if (source?.replace !== undefined) return [];
-  return swarmScopes
+  return (['store', 'cluster'] as const)
     .flatMap((scope) => (scopes[scope] < fullCoverageSeedsMin ? [] : probesByScope[scope]))
     .filter(({ name }) => seen[name]!.runs === 0);
 }

@@ -11,7 +11,6 @@ import {
   type Outcome,
   type Thresholds,
 } from '../search/fail-on.ts';
-import type { ScenarioSource } from './source.ts';
 
 type SingleRun = Pick<
   SimulationReport,
@@ -47,15 +46,6 @@ export function scenarioThresholds(
 ): ScenarioThresholds {
   const { severity, gaps } = thresholdsOf(flags, expect?.complete === false ? 'none' : 'all');
   return { severity, gaps: gaps === 'none' ? gaps : 'all', accepted: expect?.accept ?? [] };
-}
-
-/** The swarm generates steps at random, so its scenarios do not have to be complete. */
-export function sourceThresholds(
-  source: ScenarioSource,
-  flags: FailFlags,
-  scenario: Parameters<typeof scenarioThresholds>[1],
-): ScenarioThresholds {
-  return scenarioThresholds(flags, source.type === 'swarm' ? { expect: { complete: false } } : scenario);
 }
 
 /** Returns the lines that end the report of a test which fails only for its gaps. */

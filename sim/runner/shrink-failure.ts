@@ -2,8 +2,7 @@ import { UserError } from '../../src/base/user-error.ts';
 import { neverHeld } from '../checks/assertions/always.ts';
 import { checkers } from '../checks/checkers/registry.ts';
 import { currentName } from '../scenario/aliases.ts';
-import { isComponentScenario } from '../swarm/component/component-scenario.ts';
-import { shrink, type Shrinkable, type Shrunk } from '../search/shrink/shrink.ts';
+import { isBare, shrink, type Shrinkable, type Shrunk } from '../search/shrink/shrink.ts';
 import type { TimedReport } from './scenario-run.ts';
 
 /** The names under which a run reports that drydock's own code threw. */
@@ -44,8 +43,7 @@ export async function shrinkFailure<S extends Shrinkable>(
     }
   };
   const keepsCluster =
-    !isComponentScenario(original) &&
-    !(currentName('checkers', checker) in checkers || internalFailures.has(checker));
+    !isBare(original) && !(currentName('checkers', checker) in checkers || internalFailures.has(checker));
   const shrunk = await shrink(original, stillFails, {
     runsMax,
     keepsCluster,

@@ -1,23 +1,21 @@
 import { basename, dirname, resolve } from 'node:path';
 
 import { currentName } from '../scenario/aliases.ts';
-import { isComponentScenario } from '../swarm/component/component-scenario.ts';
 import type { Shrinkable } from '../search/shrink/shrink.ts';
-import { scenarioText } from '../swarm/generate-scenario.ts';
 import { runTimedSimulation, type TimedReport } from './scenario-run.ts';
 import { shrinkFailure } from './shrink-failure.ts';
+import { checkOutputs, writeOutput } from '../../src/host/files/output-path.ts';
+import { exportedText, type SecretsFlag } from './exported-scenario.ts';
+import { scenarioText } from '../scenario/scenario-text.ts';
 import {
   baseDirectoryOf,
-  locateScenario,
-  loadComponentScenario,
   loadRawScenario,
+  locateScenario,
   readScenario,
-  rebaseComponent,
   rebaseManifests,
   type ScenarioSource,
 } from './source.ts';
-import { checkOutputs, writeOutput } from '../../src/host/files/output-path.ts';
-import { exportedText, type SecretsFlag } from './exported-scenario.ts';
+import type { RawScenario } from '../scenario/raw-scenario.ts';
 
 interface ShrinkToFileOptions extends SecretsFlag {
   readonly seed: number;
@@ -25,6 +23,24 @@ interface ShrinkToFileOptions extends SecretsFlag {
   /** Defaults to a file next to the scenario, or in the current directory if the scenario is shipped or generated. */
   readonly out: string | undefined;
   readonly onProgress: (line: string) => void;
+}
+
+/** The scenario of a failing seed. */
+export interface ShrinkTarget<S extends Shrinkable> {
+  readonly original: S;
+  /** `path` names the scenario in errors. */
+  run(scenario: S, path: string): Promise<TimedReport>;
+  /** Rewrites the scenario's relative paths for a file in `directory`. */
+  rebase(scenario: S, directory: string): S;
+}
+
+export function shrinkTargetOf(source: ScenarioSource, seed: number): ShrinkTarget<RawScenario> {
+  const from = baseDirectoryOf(source);
+  return {
+    original: loadRawScenario(source, seed),
+    run: async (raw, path) => await runTimedSimulation(readScenario(scenarioText(raw), path, from), { seed }),
+    rebase: (raw, directory) => rebaseManifests(raw, from, directory),
+  };
 }
 
 interface ShrinkResult {
@@ -46,24 +62,18 @@ interface ShrinkResult {
  */
 export async function shrinkToFile(
   source: ScenarioSource,
+  target: ShrinkTarget<Shrinkable>,
   options: ShrinkToFileOptions,
 ): Promise<ShrinkResult> {
   const { seed, runsMax, includeSecrets, onProgress } = options;
   const path = options.out ?? defaultPath(source, seed);
-  const directory = baseDirectoryOf(source);
-  const run = async (raw: Shrinkable): Promise<TimedReport> =>
-    await runTimedSimulation(
-      isComponentScenario(raw) ? raw : readScenario(scenarioText(raw), path, directory),
-      { seed },
-    );
-  const original = loadComponentScenario(source, seed) ?? loadRawScenario(source, seed);
+  const { original } = target;
+  const run = (scenario: Shrinkable): Promise<TimedReport> => target.run(scenario, path);
   const output = { flag: '--out', path };
   checkOutputs(output);
   const { scenario, ...result } = await shrinkFailure(original, run, runsMax, (smallest, checker, runs) => {
     const comment = `# Seed ${seed} violates ${currentName('checkers', checker)}: drydock sim ${basename(path)} --seed ${seed}`;
-    const moved = isComponentScenario(smallest)
-      ? rebaseComponent(smallest, process.cwd(), dirname(path))
-      : rebaseManifests(smallest, directory, dirname(path));
+    const moved = target.rebase(smallest, dirname(path));
     writeOutput(output, `${comment}\n${exportedText(moved, { includeSecrets })}`);
     onProgress(
       runs === 0
@@ -75,7 +85,7 @@ export async function shrinkToFile(
 }
 
 function defaultPath(source: ScenarioSource, seed: number): string {
-  if (source.type !== 'file') return resolve(`${source.type}-${seed}-min.yaml`);
+  if (source.type !== 'file') return resolve(`${source.name}-${seed}-min.yaml`);
   const { path, isShipped } = locateScenario(source.file);
   const name = `${basename(path).replace(/\.ya?ml$/, '')}-${seed}-min.yaml`;
   return isShipped ? resolve(name) : resolve(dirname(path), name);

@@ -1,31 +1,36 @@
-import { scriptPath } from '../../src/host/program.ts';
+import { scriptPath, type ScriptName } from '../../src/host/program.ts';
 import { WorkerPool } from '../../src/host/worker-pool.ts';
 import type { PairRun } from '../scenario/remedy/pair.ts';
 import type { TimedReport } from './scenario-run.ts';
-import type { ScenarioSource } from './source.ts';
+import type { FileSource } from './source.ts';
 
-/** What sim-worker.ts runs. */
-export interface SimulationJob {
-  readonly source:
-    | ScenarioSource
-    /** The arguments of `readScenario`, for a scenario that is not in a file. */
-    | {
-        readonly type: 'text';
-        readonly text: string;
-        readonly file: string;
-        readonly directory: string;
-        readonly only?: PairRun;
-      };
+/** What sim-worker.ts reads a scenario from. */
+export type WrittenSource =
+  | FileSource
+  /** The arguments of `readScenario`, for a scenario that is not in a file. */
+  | {
+      readonly type: 'text';
+      readonly text: string;
+      readonly file: string;
+      readonly directory: string;
+      readonly only?: PairRun;
+    };
+
+/** What a worker runs. It is plain data. */
+export interface SimulationJob<Source = WrittenSource> {
+  /** The script that reads this kind of source. Defaults to `sim-worker`. A thread keeps its first one. */
+  readonly script?: ScriptName;
+  readonly source: Source;
   /** Whether to run each seed twice and require identical results. */
   readonly twice: boolean;
   /** Whether the report includes the run's log. */
   readonly log?: boolean;
 }
 
-export interface WorkerRequest {
+export interface WorkerRequest<Source> {
   readonly seed: number;
   /** Replaces the job that the worker was started with. */
-  readonly job: SimulationJob | undefined;
+  readonly job: SimulationJob<Source> | undefined;
 }
 
 /** The worker's response to a seed. */
@@ -45,15 +50,15 @@ const youngGenerationMegabytes = 192;
 const retainedBytesMaxDefault = 640 * 2 ** 20;
 
 /** Runs simulations on a worker thread, one seed at a time. */
-export class SimulationThread {
-  #job: SimulationJob;
-  readonly #pool: WorkerPool<WorkerRequest, WorkerResponse>;
+export class SimulationThread<Source = WrittenSource> {
+  #job: SimulationJob<Source>;
+  readonly #pool: WorkerPool<WorkerRequest<Source>, WorkerResponse>;
   #workersStarted = 0;
 
-  constructor(job: SimulationJob, retainedBytesMax = retainedBytesMaxDefault) {
+  constructor(job: SimulationJob<Source>, retainedBytesMax = retainedBytesMaxDefault) {
     this.#job = job;
     this.#pool = new WorkerPool({
-      script: scriptPath('sim-worker'),
+      script: scriptPath(job.script ?? 'sim-worker'),
       threadsMax: 1,
       workerOptions: () => {
         this.#workersStarted++;
@@ -71,7 +76,7 @@ export class SimulationThread {
   }
 
   /** Rejects if the thread throws. An idle thread does not keep the process alive. */
-  async run(seed: number, job?: SimulationJob): Promise<TimedReport> {
+  async run(seed: number, job?: SimulationJob<Source>): Promise<TimedReport> {
     const isNewJob = job !== undefined && job !== this.#job;
     this.#job = job ?? this.#job;
     return (await this.#pool.run({ seed, job: isNewJob ? job : undefined })).report;

@@ -3,19 +3,11 @@ import { dirname, isAbsolute, relative, resolve } from 'node:path';
 
 import { quoteArgument } from '../../src/host/command-line.ts';
 import type { FileReference } from '../manifests/object-catalog.ts';
-import type { ComponentScenario } from '../swarm/component/component-scenario.ts';
-import { generateComponentScenario } from '../swarm/component/generate.ts';
-import { parseComponentScenario } from '../swarm/component/parse-scenario.ts';
-import { componentOf, requireScheduler, scopeIn, type SwarmSelection } from '../swarm/component-seeds.ts';
-import { applicationScenario } from '../application/application-scenario.ts';
-import type { Application } from '../application/application.ts';
 import type { LoadExtension } from '../scenario/extensions/extensions.ts';
 import { formatErrors, parseScenario, type ParsedScenario } from '../scenario/parse-scenario.ts';
 import type { PairRun } from '../scenario/remedy/pair.ts';
 import type { RawScenario } from '../scenario/raw-scenario.ts';
 import type { Scenario } from '../scenario/scenario.ts';
-import { scenarioText } from '../swarm/generate-scenario.ts';
-import { generateScenario, swarmScopes } from '../swarm/scopes.ts';
 import { UserError } from '../../src/base/user-error.ts';
 import { readInput } from '../../src/host/files/input-file.ts';
 import { prepareGuest, prepareGuestLazily } from './guest-programs.ts';
@@ -31,72 +23,36 @@ import {
   type ReplaceFlags,
 } from './replace-flags.ts';
 import { findShippedScenario } from './shipped-scenarios.ts';
+import { scenarioText } from '../scenario/scenario-text.ts';
 
 /** The flags that change a scenario. Their paths are relative to the working directory. */
-interface Overrides extends ReplaceFlags {
+export interface Overrides extends ReplaceFlags {
   readonly policy?: string;
   /** Selects one run of a pair. */
   readonly only?: PairRun;
 }
 
-/** Where the scenario for a seed comes from. It is plain data, so that it can be sent to a worker thread. */
-export type ScenarioSource = Overrides &
-  /** `file` is a path or the name of a shipped scenario, as the user wrote it. */
-  (
-    | { readonly type: 'file'; readonly file: string }
-    /** Each seed generates its own scenario. Without `scope`, the seed also decides the scope. */
-    | ({ readonly type: 'swarm' } & SwarmSelection)
-    /** Each seed generates a scenario for the application. `words` are the arguments of `drydock sim test`. */
-    | {
-        readonly type: 'application';
-        readonly application: Application;
-        readonly words: string;
-        readonly trustsCluster?: boolean;
-      }
-  );
-
-/** The flags that select generated scenarios, and the overrides. */
-export interface SwarmFlags extends Overrides {
-  readonly swarm?: boolean;
-  readonly scope?: string;
-  readonly component?: string;
+/** A scenario file. It is plain data, so that it can be sent to a worker thread. */
+export interface FileSource extends Overrides {
+  readonly type: 'file';
+  /** A path or the name of a shipped scenario, as the user wrote it. */
+  readonly file: string;
 }
 
-/** @throws UserError (exit code 2) unless exactly one of `file` and `swarm` is given, or for an invalid `scope` */
-export function selectSource(file: string | undefined, flags: SwarmFlags): ScenarioSource {
-  const { swarm, component, scope = component === undefined ? undefined : 'component' } = flags;
-  const overrides = parseOverrides(flags);
-  if (flags.only !== undefined) {
-    const { only, ...others } = flags;
-    if (file === undefined)
-      throw new UserError('--only requires a scenario with a `remedy`', { exitCode: 2 });
-    return { ...selectSource(file, others), only };
-  }
-  if (component !== undefined && (scope !== 'component' || swarm !== true))
-    throw new UserError('--component requires --swarm, and no --scope other than component', { exitCode: 2 });
-  if (scope === 'component')
-    return {
-      ...selectPlainSource(file, swarm, scope),
-      ...(component !== undefined && { component }),
-      ...overrides,
-    };
-  const [flag] = Object.keys(overrides);
-  if (flag === undefined) return selectPlainSource(file, swarm, scope);
-  if (scope === 'store') {
-    throw new UserError(
-      `--${flag} cannot be combined with --scope store, which has no scheduler or controllers`,
-      { exitCode: 2 },
-    );
-  }
-  return {
-    ...selectPlainSource(
-      file,
-      swarm,
-      file === undefined && overrides.replace !== undefined ? (scope ?? 'cluster') : scope,
-    ),
-    ...overrides,
-  };
+/** Scenarios that a feature generates, one for each seed. */
+export interface GeneratedSource extends Overrides {
+  readonly type: 'generated';
+  /** The first part of the names of files, such as `swarm`. */
+  readonly name: string;
+  /** Turns off the checkers of drydock's own components, and the chain of events. */
+  readonly trustsCluster?: boolean | undefined;
+  /** Returns the arguments of `drydock sim` that repeat a run. `component` is that of the run's report. */
+  words(component?: string): string;
+  generate(seed: number): RawScenario;
 }
+
+/** Where the scenario for a seed comes from. */
+export type ScenarioSource = FileSource | GeneratedSource;
 
 /** Returns only the overrides among a command's flags. @throws UserError (exit code 2) */
 export function parseOverrides(flags: Overrides): Overrides {
@@ -109,81 +65,19 @@ export function parseOverrides(flags: Overrides): Overrides {
   return { ...(policy !== undefined && { policy }), ...parseReplaceFlags(flags) };
 }
 
-function selectPlainSource(
-  file: string | undefined,
-  swarm: boolean | undefined,
-  scope: string | undefined,
-): ScenarioSource {
-  if ((file === undefined) !== (swarm === true)) {
-    throw new UserError(
-      'expected either a scenario (a file, or a name from `drydock sim list`) or --swarm, which generates one from each seed',
-      { exitCode: 2 },
-    );
-  }
-  if (scope === undefined) return file === undefined ? { type: 'swarm' } : { type: 'file', file };
-  if (file !== undefined) {
-    throw new UserError('--scope selects what --swarm generates, and cannot be combined with a scenario', {
-      exitCode: 2,
-    });
-  }
-  const known = [...swarmScopes, 'component' as const].find((each) => each === scope);
-  if (known !== undefined) return { type: 'swarm', scope: known };
-  throw new UserError(`invalid --scope ${JSON.stringify(scope)}: expected store, cluster or component`, {
-    exitCode: 2,
-  });
+/** Returns the command-line arguments that select the source. */
+export function sourceText(source: ScenarioSource, component?: string): string {
+  const words = source.type === 'file' ? quoteArgument(source.file) : source.words(component);
+  return words + overridesText(source);
 }
 
-/** Returns the command-line argument that selects the source. */
-export function sourceText(
-  source:
-    | Exclude<ScenarioSource, { type: 'application' }>
-    | Omit<Extract<ScenarioSource, { type: 'application' }>, 'application'>,
-): string {
-  const policy = source.policy === undefined ? '' : ` --policy ${quoteArgument(source.policy)}`;
-  const overrides =
-    policy + replaceFlagsText(source) + (source.only === undefined ? '' : ` --only ${source.only}`);
-  if (source.type === 'file') return quoteArgument(source.file) + overrides;
-  if (source.type === 'application') return `test ${source.words}${overrides}`;
-  if (source.component !== undefined) return `--swarm --component ${source.component}${overrides}`;
-  return source.scope === undefined ? `--swarm${overrides}` : `--swarm --scope ${source.scope}${overrides}`;
-}
-
-/** Returns the seed's scenario if it runs one component, and otherwise undefined. @throws UserError */
-export function loadComponentScenario(source: ScenarioSource, seed: number): ComponentScenario | undefined {
-  const component = source.type === 'swarm' ? componentOf(source, seed) : undefined;
-  const scenario =
-    source.type === 'file'
-      ? parseComponentScenario(readText(locateScenario(source.file).path), source.file)
-      : component && generateComponentScenario(component, seed);
-  if (scenario === undefined) return undefined;
-  if ((source.replace ?? source.only) !== undefined)
-    throw new UserError(
-      `--${source.only ? 'only' : 'replace'} needs a cluster, but this scenario runs one component`,
-      { exitCode: 2 },
-    );
-  const policy = source.policy ?? rebaseComponent(scenario, baseDirectoryOf(source), '.').policy;
-  if (policy === undefined) return scenario;
-  requireScheduler(scenario.component);
-  // Report an invalid policy before the scenario is printed, or a sweep starts its threads.
-  readScenarioPolicy(policy, process.cwd());
-  return { ...scenario, policy };
-}
-
-/** Rewrites the relative paths of the policy, so that the scenario also runs from the directory `to`. */
-export function rebaseComponent(scenario: ComponentScenario, from: string, to: string): ComponentScenario {
-  const { policy } = scenario;
-  return policy === undefined ? scenario : { ...scenario, policy: rebasePolicy(policy, from, to) };
-}
-
-export function loadAnyScenario(source: ScenarioSource, seed: number): ComponentScenario | ParsedScenario {
-  return loadComponentScenario(source, seed) ?? loadScenario(source, seed);
-}
-
-function rejectComponent(source: ScenarioSource, seed: number): void {
-  if (loadComponentScenario(source, seed) === undefined) return;
-  throw new UserError(
-    'this needs a store or a cluster, but the scenario runs one component; inspect it with `drydock sim replay`',
-    { exitCode: 2 },
+/** Returns the flags, each after a space. */
+export function overridesText(overrides: Overrides): string {
+  const { policy, only } = overrides;
+  return (
+    (policy === undefined ? '' : ` --policy ${quoteArgument(policy)}`) +
+    replaceFlagsText(overrides) +
+    (only === undefined ? '' : ` --only ${only}`)
   );
 }
 
@@ -211,8 +105,7 @@ export function selectRun(scenario: ParsedScenario, only: PairRun | undefined): 
 }
 
 /** For a command that examines one run. Of a pair, it selects the first unless the source names the other. */
-export function singleRunOf(source: ScenarioSource): ScenarioSource {
-  if (source.type !== 'file' || loadComponentScenario(source, 1) !== undefined) return source;
+export function singleRunOf(source: FileSource): FileSource {
   return loadScenario(source, 1, prepareGuestLazily).remedy === undefined
     ? source
     : { ...source, only: 'outage' };
@@ -220,7 +113,7 @@ export function singleRunOf(source: ScenarioSource): ScenarioSource {
 
 function withOverrides(scenario: ParsedScenario, source: ScenarioSource): ParsedScenario {
   if (source.policy === undefined)
-    return source.type === 'application' && source.trustsCluster === true
+    return source.type === 'generated' && source.trustsCluster === true
       ? { ...scenario, trustsCluster: true }
       : scenario;
   if (scenario.cluster.agents === undefined) {
@@ -251,13 +144,12 @@ function loadWithOwnPolicy(
   if (source.type !== 'file') {
     const raw = generate(source, seed);
     // Only a run with a chain of events cites the lines of `--print`.
-    const citesLines = source.type === 'swarm' || source.trustsCluster !== true;
-    return readScenario(citesLines ? scenarioText(raw) : raw, `${source.type}-${seed}.yaml`, process.cwd());
+    const citesLines = source.trustsCluster !== true;
+    return readScenario(citesLines ? scenarioText(raw) : raw, `${source.name}-${seed}.yaml`, process.cwd());
   }
-  rejectComponent(source, seed);
   const { path, isShipped } = locateScenario(source.file);
   const file = isShipped ? source.file : relative(process.cwd(), path);
-  const scenario = readScenario(readText(path), file, dirname(path), undefined, prepare);
+  const scenario = readScenario(readScenarioText(path), file, dirname(path), undefined, prepare);
   if (source.replace === undefined) return scenario;
   // Guests run only in simulation.
   checkMode(scenario, 'sim');
@@ -272,13 +164,8 @@ function withReplacement(scenario: RawScenario, source: ScenarioSource): RawScen
     : { ...scenario, controllers: [...(scenario.controllers ?? []), ...added] };
 }
 
-function generate(source: Exclude<ScenarioSource, { type: 'file' }>, seed: number): RawScenario {
-  rejectComponent(source, seed);
-  const scenario =
-    source.type === 'swarm'
-      ? generateScenario(seed, scopeIn(source, seed))
-      : applicationScenario(source.application, seed);
-  return withReplacement(adaptToReplacement(scenario, source), source);
+function generate(source: GeneratedSource, seed: number): RawScenario {
+  return withReplacement(adaptToReplacement(source.generate(seed), source), source);
 }
 
 /** Returns the validated scenario as plain data, for printing and shrinking. @throws UserError */
@@ -404,7 +291,7 @@ export function rebaseManifests(scenario: RawScenario, from: string, to: string)
 /** A pipe can be read only once, but the kind of a scenario is decided before it is loaded. */
 const pipeTexts = new Map<string, string>();
 
-function readText(path: string): string {
+export function readScenarioText(path: string): string {
   if (statSync(path).isDirectory())
     throw new UserError(
       `cannot read ${path}: it is a directory, not a scenario; test manifests with \`drydock sim test\``,

@@ -1,22 +1,21 @@
 import { tallyServices, type ServiceTally } from '../checks/availability/service-tally.ts';
 import { compareStrings } from '../../src/base/order.ts';
 import { faultKinds } from '../engine/core/fault-hits.ts';
-import { probes } from '../checks/probes/registry.ts';
+import { probes, type probesByScope } from '../checks/probes/registry.ts';
 import { aliases } from '../scenario/aliases.ts';
 import type { Counts } from '../scenario/report.ts';
 import { crashPoints, rareBranches } from '../../src/platform/fault-points.ts';
 import { tuneEngineForGuests } from './engine-tuning.ts';
 import { SimulationThread } from './simulation-thread.ts';
 import type { TimedReport } from './scenario-run.ts';
-import { orderSeeds } from '../swarm/runner/seed-order.ts';
-import { seedCount, type Seeds } from './seeds.ts';
-import type { ScenarioSource } from './source.ts';
+import { seedCount, seedsIn, type Seeds } from './seeds.ts';
+import type { FileSource } from './source.ts';
 import { Progress } from './sweep-progress.ts';
-import { scopeOf, type SwarmScope } from '../swarm/scopes.ts';
 import { SweepOutcome, type ScenarioThresholds } from './run-outcome.ts';
+import type { ScriptName } from '../../src/host/program.ts';
 
-export interface SweepOptions {
-  readonly source: ScenarioSource;
+export interface SweepOptions<Source = FileSource> {
+  readonly source: Source;
   readonly seeds: Seeds | readonly number[];
   /** The number of threads. Each runs one seed at a time. */
   readonly jobs: number;
@@ -35,6 +34,24 @@ export interface SweepOptions {
   readonly quiet?: boolean;
 }
 
+/** What a generated scenario tests. */
+type Scope = keyof typeof probesByScope | 'component';
+
+export interface SeedRun {
+  readonly seed: number;
+  /** Later choices wait for this call. A run that did not finish has no result. Only the first call counts. */
+  record(result?: Pick<TimedReport, 'events' | 'probes' | 'points' | 'branches'>): void;
+}
+
+/** How a sweep runs a source that sim/runner does not read itself. */
+interface SweepDriver {
+  readonly script?: ScriptName;
+  /** All threads share it. Defaults to the seeds of the options. */
+  readonly order?: AsyncGenerator<SeedRun, void>;
+  /** Present if each seed has its own scenario. */
+  readonly scopeOf?: (report: TimedReport) => Scope;
+}
+
 /** For each name, the number of runs in which it occurred and its total number of occurrences. */
 export type OccurrenceCounts = Readonly<Record<string, { readonly runs: number; readonly times: number }>>;
 
@@ -43,7 +60,7 @@ export interface SweepReport extends ReturnType<SweepOutcome['result']> {
   readonly seeds: number;
   readonly passed: number;
   /** The number of seeds of each scope. All are 0 unless the swarm generated the scenarios. */
-  readonly scopes: Readonly<Record<SwarmScope | 'component', number>>;
+  readonly scopes: Readonly<Record<Scope, number>>;
   /** The number of seeds of each component that ran alone. */
   readonly components: Counts;
   /** The reports of the lowest failed seeds, up to a limit. `seeds` minus `passed` is the full count. */
@@ -73,11 +90,11 @@ export interface SweepReport extends ReturnType<SweepOutcome['result']> {
 const failureReportsMax = 100;
 const noticesMax = 50;
 
-/**
- * Runs a scenario, or generated swarm scenarios, with many seeds in parallel. A swarm sweep without a last seed
- * is steered by coverage, and skips seeds.
- */
-export async function sweep(options: SweepOptions): Promise<SweepReport> {
+/** Runs many seeds in parallel. */
+export async function sweep<Source = FileSource>(
+  options: SweepOptions<Source>,
+  { script = 'sim-worker', order = inOrder(options.seeds), scopeOf }: SweepDriver = {},
+): Promise<SweepReport> {
   tuneEngineForGuests();
   const startedAt = performance.now();
   const cpuBefore = process.cpuUsage();
@@ -86,20 +103,18 @@ export async function sweep(options: SweepOptions): Promise<SweepReport> {
   const total = seedCount(options.seeds);
   const progress = options.quiet === true ? undefined : new Progress(total, options.millisMax);
   const { source } = options;
-  const order = orderSeeds(source, options.seeds);
   const isOver = (): boolean =>
     performance.now() - startedAt >= (options.millisMax ?? Infinity) ||
     (options.failFast === true && totals.failures > 0);
   const work = async (): Promise<void> => {
-    const thread = new SimulationThread({ source, twice: options.twice });
+    const thread = new SimulationThread({ script, source, twice: options.twice });
     try {
       for await (const { seed, record } of order) {
         if (isOver()) return;
         const report = outcome.add(await thread.run(seed));
         totals.add(report);
-        if (options.source.type === 'file') totals.addDetails(report);
-        if (source.type === 'swarm')
-          totals.scopes[report.component === undefined ? (source.scope ?? scopeOf(seed)) : 'component']++;
+        if (scopeOf === undefined) totals.addDetails(report);
+        else totals.scopes[scopeOf(report)]++;
         record(report);
         options.onReport?.(report);
         if (report.verdict === 'failed') progress?.failed(report);
@@ -117,6 +132,10 @@ export async function sweep(options: SweepOptions): Promise<SweepReport> {
   }
   const { user, system } = process.cpuUsage(cpuBefore);
   return { ...outcome.result(), ...totals.report((user + system) / 1000, performance.now() - startedAt) };
+}
+
+export async function* inOrder(seeds: Seeds | readonly number[]): AsyncGenerator<SeedRun, void> {
+  for (const seed of seedsIn(seeds)) yield { seed, record() {} };
 }
 
 class Totals {

@@ -11,7 +11,6 @@ import { readKeyOf, type ReadFile } from '../manifests/read-files.ts';
 import { parseScenario } from '../scenario/parse-scenario.ts';
 import { pairVerdictOf } from '../scenario/remedy/pair.ts';
 import { recordSimulation } from '../scenario/simulation.ts';
-import { scenarioText } from '../swarm/generate-scenario.ts';
 import { style } from '../view/style.ts';
 import { prepareGuest } from './guest-programs.ts';
 import { fileReader } from './rendering/manifest-files.ts';
@@ -26,6 +25,7 @@ import {
   type ScenarioSource,
 } from './source.ts';
 import { redactedNotice, redactionFor, type SecretsFlag } from './exported-scenario.ts';
+import { scenarioText } from '../scenario/scenario-text.ts';
 
 /** Simulates one seed and returns the recording that the viewer displays. @throws UserError */
 async function recordRun(source: ScenarioSource, seed: number): Promise<Recording> {

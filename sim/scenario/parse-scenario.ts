@@ -86,6 +86,10 @@ export function parseScenario(
   const document = documentOf(text, file);
   if (!document.ok) return err([document.error]);
   const { root, value } = document.value;
+  if ('component' in mapOf(value))
+    return err([
+      `${file}: this needs a store or a cluster, but the scenario runs one component; inspect it with \`drydock sim replay\``,
+    ]);
   const read = ({ value: content, locate }: Located<YamlPath>, unused?: Unused[]): Parsed => {
     const lineAt = (path: YamlPath, key?: string): number =>
       key === undefined ? lineOf(root, locate(path)) : lineOf(root, locate([...path, key]).slice(0, -1), key);

@@ -2,8 +2,9 @@ import { RandomStreams } from '../engine/core/random-streams.ts';
 import type { RawScenario } from '../scenario/raw-scenario.ts';
 import type { RawStep } from '../scenario/read-timeline.ts';
 import { generateEnvironment } from './environment.ts';
-import { formatMillis, step } from './fault.ts';
 import { pickServerFault, inOrder } from './server-operations.ts';
+import { step } from './fault.ts';
+import { formatMillis } from '../scenario/scenario-text.ts';
 
 const endMillis = 22_000;
 

@@ -1,5 +1,6 @@
 import type { RawStep } from '../scenario/read-timeline.ts';
 import type { RandomStream } from '../engine/core/random-streams.ts';
+import { formatMillis } from '../scenario/scenario-text.ts';
 
 /** The inputs for generating one fault. */
 export interface SwarmContext {
@@ -32,11 +33,6 @@ export function pickPair({ random, servers }: SwarmContext): readonly [string, s
   const first = random.pick(servers);
   const others = servers.filter((name) => name !== first);
   return [first, others.length === 0 ? first : random.pick(others)];
-}
-
-/** Formats a time or duration in the timeline's syntax. */
-export function formatMillis(millis: number): string {
-  return `${Math.round(millis)}ms`;
 }
 
 /** Returns a step at `atMillis` that is skipped if it cannot be performed. */

@@ -1,20 +1,19 @@
-import { formatYaml } from '../../src/api/yaml/format.ts';
 import { storeCheckers } from '../checks/checkers/registry.ts';
 import type { Workloads } from '../scenario/workloads/registry.ts';
 import { RandomStreams, type RandomStream } from '../engine/core/random-streams.ts';
 import type { MembershipWorkload } from '../scenario/workloads/membership-workload.ts';
 import type { RawCluster } from '../scenario/cluster-settings.ts';
-import type { ComponentScenario } from './component/component-scenario.ts';
 import type { RawScenario } from '../scenario/raw-scenario.ts';
 import type { RawStep } from '../scenario/read-timeline.ts';
 import { generateEnvironment } from './environment.ts';
-import { formatMillis, type SwarmContext, type SwarmFault } from './fault.ts';
 import { consensusFaults } from './faults/consensus.ts';
 import { manyRareBranches, standingFaults } from './faults/standing.ts';
 import { swarmFaults } from './registry.ts';
 import { storeFocuses, type StoreFocus } from './store-focus.ts';
 import { pickWeighted } from './weights.ts';
 import { timingOf } from '../../src/cluster/timing.ts';
+import type { SwarmContext, SwarmFault } from './fault.ts';
+import { formatMillis } from '../scenario/scenario-text.ts';
 
 /** Duration of the fault phase of a generated scenario. */
 const swarmMillis = 10_000;
@@ -102,11 +101,6 @@ function generateMembershipSettings(
     // The strict check rejects most changes until all members have been connected for five seconds.
     ...(random.chance(0.8) && { 'strict-reconfig-check': false }),
   };
-}
-
-/** Formats a scenario as YAML, with one line per timeline step and per short collection. */
-export function scenarioText(scenario: RawScenario | ComponentScenario): string {
-  return formatYaml(scenario, { isInline: (depth, size) => depth >= 2 || (depth === 1 && size <= 8) });
 }
 
 /** Generates the workloads: always `kv`, those of the focus, and a random subset of the others. */

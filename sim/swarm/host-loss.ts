@@ -3,8 +3,9 @@ import { RandomStreams, type RandomStream } from '../engine/core/random-streams.
 import type { RawScenario } from '../scenario/raw-scenario.ts';
 import { manifest, type Actions, type Fields, type Manifest } from './cluster/application.ts';
 import { count, sometimes } from './cluster/features.ts';
-import { formatMillis, step } from './fault.ts';
 import { inOrder } from './server-operations.ts';
+import { step } from './fault.ts';
+import { formatMillis } from '../scenario/scenario-text.ts';
 
 /** By then the pods run, and `suspicion-timely` applies. */
 const startMillis = 9000;

@@ -2,12 +2,13 @@ import { RandomStreams, type RandomStream } from '../engine/core/random-streams.
 import type { RawScenario } from '../scenario/raw-scenario.ts';
 import type { RawStep } from '../scenario/read-timeline.ts';
 import { generateEnvironment } from './environment.ts';
-import { formatMillis, step, type SwarmFault } from './fault.ts';
 import { backupFaults, gracefulRestart } from './faults/maintenance.ts';
 import { laggingMember } from './faults/network.ts';
 import { recoveryFaults } from './faults/recovery.ts';
 import { releaseFaults } from './faults/release.ts';
 import { swarmFaults } from './registry.ts';
+import { step, type SwarmFault } from './fault.ts';
+import { formatMillis } from '../scenario/scenario-text.ts';
 
 const endMillis = 14_000;
 /** The older release cannot read encrypted Secrets, and a lost disk together with a removal can cost the quorum. */

@@ -6,7 +6,6 @@
 import type { RandomStream } from '../engine/core/random-streams.ts';
 import type { RawCluster } from '../scenario/cluster-settings.ts';
 import type { Workloads } from '../scenario/workloads/registry.ts';
-import { formatMillis, type SwarmFault } from './fault.ts';
 import { consensusFaults, deposedLeaderFaults } from './faults/consensus.ts';
 import { lostDiskFaults } from './faults/lost-disk.ts';
 import { laggingMember } from './faults/network.ts';
@@ -15,6 +14,8 @@ import * as standing from './faults/standing.ts';
 import type { Weighted } from './weights.ts';
 import { backupFaults, gracefulRestart } from './faults/maintenance.ts';
 import { requestGroups } from '../scenario/workloads/requests/requests-workload.ts';
+import type { SwarmFault } from './fault.ts';
+import { formatMillis } from '../scenario/scenario-text.ts';
 
 export interface StoreFocus extends Weighted {
   /** The store's size is one of these. */

@@ -34,9 +34,17 @@ export function packageCommit(): string {
   return existsSync(file) ? readFileSync(file, 'utf8').trim() : 'unknown';
 }
 
+export type ScriptName =
+  | 'drydock'
+  | 'testing-process'
+  | 'sim-worker'
+  | 'swarm-worker'
+  | 'application-worker'
+  | 'controller-worker'
+  | 'bench-worker'
+  | 'store-thread';
+
 /** Returns the path of a bundled script that runs as a process or a worker thread. */
-export function scriptPath(
-  name: 'drydock' | 'testing-process' | 'sim-worker' | 'controller-worker' | 'bench-worker' | 'store-thread',
-): string {
+export function scriptPath(name: ScriptName): string {
   return join(packageDirectory, 'dist/program/cli', `${name}.js`);
 }

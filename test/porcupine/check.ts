@@ -10,6 +10,7 @@ import { join } from 'node:path';
 import { exportHistory } from '../../sim/runner/history-export.ts';
 import { loadScenario, type ScenarioSource } from '../../sim/runner/source.ts';
 import { toolCache } from '../tools.ts';
+import { scenarioSourceOf } from '../../sim/swarm/runner/source.ts';
 
 interface Operation {
   readonly Input: { Op: string; Key: unknown; Value: unknown; Serializable?: boolean; Revision?: number };
@@ -22,7 +23,7 @@ interface Operation {
 const shipped = ['leader-crash', 'leader-partition', 'power-loss', 'inconsistent-revision'];
 const sources: readonly ScenarioSource[] = [
   ...shipped.map((file) => ({ type: 'file', file }) as const),
-  ...Array.from({ length: 8 }, () => ({ type: 'swarm', scope: 'store' }) as const),
+  ...Array.from({ length: 8 }, () => scenarioSourceOf({ type: 'swarm', scope: 'store' })),
 ];
 /** The step fails if more histories than this share are too hard, because it would then show little. */
 const undecidedShareMax = 0.5;

@@ -1,12 +1,13 @@
 /** The process that runs the swarm against a blind set. Its argument is a BlindSearch as JSON. */
 
-import { orderSeeds, type SeedRun } from '../../../sim/swarm/runner/seed-order.ts';
 import { scopeOf } from '../../../sim/swarm/scopes.ts';
 import { componentOf, type SwarmSelection } from '../../../sim/swarm/component-seeds.ts';
 import { must } from '../../../src/base/assert.ts';
 import { cpuSeconds } from '../trial-process.ts';
 import { Score, type Outcome } from './score.ts';
 import { SwitchedThread } from './switched-thread.ts';
+import { orderSeeds } from '../../../sim/swarm/runner/seed-order.ts';
+import type { SeedRun } from '../../../sim/runner/sweep.ts';
 
 export interface BlindSearch {
   readonly names: readonly string[];
@@ -20,11 +21,10 @@ const runCpuSecondsMax = { store: 60, cluster: 60, component: 15 };
 const repeatsShownMax = 3;
 
 const { names, firstSeed, cpuSecondsMax, scope } = JSON.parse(must(process.argv[2])) as BlindSearch;
-const job = { source: { type: 'swarm', ...(scope && { scope }) }, twice: false } as const;
-const order = orderSeeds(job.source, { from: firstSeed, to: Infinity, index: 0, of: 1 });
-const scopeOfSeed = (seed: number) =>
-  componentOf(job.source, seed) ? 'component' : (scope ?? scopeOf(seed));
-const thread = new SwitchedThread(job, names);
+const source = { type: 'swarm', ...(scope && { scope }) } as const;
+const order = orderSeeds(source, { from: firstSeed, to: Infinity, index: 0, of: 1 });
+const scopeOfSeed = (seed: number) => (componentOf(source, seed) ? 'component' : (scope ?? scopeOf(seed)));
+const thread = new SwitchedThread(source, names);
 
 async function run({ seed, record }: SeedRun, bugs: readonly string[]): Promise<Outcome> {
   const secondsMax = runCpuSecondsMax[scopeOfSeed(seed)];
@@ -41,7 +41,7 @@ const repeats = new Map<string, number>();
 for await (const next of order) {
   if (score.remaining.size === 0 || cpuSeconds() >= cpuSecondsMax) break;
   const { seed } = next;
-  const component = componentOf(job.source, seed)?.name;
+  const component = componentOf(source, seed)?.name;
   seeds[scopeOfSeed(seed)]++;
   const result = await score.test((bugs) => run(next, bugs), component === undefined ? undefined : Infinity);
   if (result === undefined) continue;

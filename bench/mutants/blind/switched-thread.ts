@@ -3,6 +3,7 @@ import { setEnvironmentData } from 'node:worker_threads';
 import { SimulationThread, type SimulationJob } from '../../../sim/runner/simulation-thread.ts';
 import { cpuSeconds } from '../trial-process.ts';
 import { switchesKey, type Switches } from './switches.ts';
+import type { AnySource } from '../../../sim/swarm/runner/source.ts';
 
 interface SwitchedRun {
   /** Missing if the run was stopped, or if the thread threw. */
@@ -14,19 +15,19 @@ interface SwitchedRun {
 
 /** Runs seeds with some of the planted bugs turned on. */
 export class SwitchedThread {
-  readonly #job: SimulationJob;
+  readonly #job: SimulationJob<AnySource>;
   readonly #switches: Switches;
-  #thread: SimulationThread;
+  #thread: SimulationThread<AnySource>;
 
-  constructor(job: SimulationJob, names: readonly string[]) {
-    this.#job = job;
+  constructor(source: AnySource, names: readonly string[]) {
+    this.#job = { script: 'swarm-worker', source, twice: false };
     this.#switches = {
       names,
       enabled: new Int32Array(new SharedArrayBuffer(4 * names.length)),
       lastEffects: new Float64Array(new SharedArrayBuffer(8 * names.length)),
     };
     setEnvironmentData(switchesKey, this.#switches);
-    this.#thread = new SimulationThread(job);
+    this.#thread = new SimulationThread(this.#job);
   }
 
   /** A bug may make a run loop forever. Such a run is stopped, and does not count as a failure. */

@@ -23,7 +23,7 @@ const runCpuSecondsMax = 5;
 const { names, component, firstSeed, cpuSecondsMax } = (await json(process.stdin)) as ConditionSearch;
 const source = { type: 'swarm', scope: 'component', component } as const;
 selectComponents(source);
-const thread = new SwitchedThread({ source, twice: false }, names);
+const thread = new SwitchedThread(source, names);
 
 const seedsOf = new Map(names.map((name) => [name, [] as number[]]));
 const hashes = new Map<number, string>();

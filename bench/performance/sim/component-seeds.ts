@@ -1,10 +1,10 @@
 import { generateComponentScenario } from '../../../sim/swarm/component/generate.ts';
 import { components } from '../../../sim/swarm/component/registry.ts';
-import { runTimedSimulation } from '../../../sim/runner/scenario-run.ts';
 import { assert } from '../../../src/base/assert.ts';
 import type { BenchCase } from './bench-case.ts';
 import { CpuTime } from './cpu-time.ts';
 import { describeFailure } from './runs.ts';
+import { runAnyScenario } from '../../../sim/swarm/runner/scenario-run.ts';
 
 const cpuSecondsEach = 2;
 
@@ -22,7 +22,7 @@ export const componentSeeds: BenchCase = {
       const cpu = new CpuTime();
       let seed = 0;
       do {
-        const report = await runTimedSimulation(generateComponentScenario(component, ++seed), { seed });
+        const report = await runAnyScenario(generateComponentScenario(component, ++seed), { seed });
         assert(report.verdict === 'passed', () => describeFailure(report));
       } while (cpu.seconds < (quick ? 0 : cpuSecondsEach));
       rates[component.name] = (60 * seed) / cpu.seconds;

@@ -8,12 +8,13 @@ import { tuneEngineForGuests } from '../../../sim/runner/engine-tuning.ts';
 import type { ReplaceFlags } from '../../../sim/runner/replace-flags.ts';
 import { runTimedSimulation } from '../../../sim/runner/scenario-run.ts';
 import { parseSeeds, seedsIn } from '../../../sim/runner/seeds.ts';
-import { loadRawScenario, loadScenario, selectSource } from '../../../sim/runner/source.ts';
 import { packageDirectory } from '../../../src/host/program.ts';
 import { runAndExit } from '../report.ts';
 import { compareFinalStates } from './final-state.ts';
 import { explain, upstreamBugs } from './known-differences.ts';
 import { StoredRuns, type StoredRun } from './stored-runs.ts';
+import { loadRawScenario, loadScenario } from '../../../sim/runner/source.ts';
+import { scenarioSourceOf, selectSource } from '../../../sim/swarm/runner/source.ts';
 
 interface Options extends ReplaceFlags {
   readonly seeds: string;
@@ -45,7 +46,10 @@ const program = new Command('npm run bench -- upstream')
 async function checkFindings(flags: ReplaceFlags): Promise<void> {
   for (const [name, symptom] of Object.entries(upstreamBugs)) {
     const file = join(packageDirectory, 'examples/upstream-controllers/findings', `${name}.yaml`);
-    const { violations } = await runTimedSimulation(loadScenario(selectSource(file, flags), 1), { seed: 1 });
+    const { violations } = await runTimedSimulation(
+      loadScenario(scenarioSourceOf(selectSource(file, flags)), 1),
+      { seed: 1 },
+    );
     const message = violations[0]?.message ?? 'no violation';
     if (!symptom.test(message)) throw new Error(`${file} no longer shows its bug: ${message}`);
     console.log(`${name}: ${message}`);
@@ -95,7 +99,7 @@ const unknownViolation = 'unknown violation';
 async function main(): Promise<void> {
   const options = program.parse().opts<Options>();
   const seeds = parseSeeds(options.seeds, undefined);
-  const source = selectSource(undefined, { ...options, swarm: true });
+  const source = scenarioSourceOf(selectSource(undefined, { ...options, swarm: true }));
   tuneEngineForGuests();
   if (options.findings === true) await checkFindings(options);
   const runs = new StoredRuns(options.results, options.resume === true);

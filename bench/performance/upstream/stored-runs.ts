@@ -10,10 +10,10 @@ import type { Checker, Observation } from '../../../sim/cluster/observations.ts'
 import { runTimedSimulation, type TimedReport } from '../../../sim/runner/scenario-run.ts';
 import { readScenario } from '../../../sim/runner/source.ts';
 import type { RawScenario } from '../../../sim/scenario/raw-scenario.ts';
-import { scenarioText } from '../../../sim/swarm/generate-scenario.ts';
 import type { ApiObject } from '../../../src/api/types/meta.ts';
 import { CpuTime } from '../sim/cpu-time.ts';
 import { isStall } from '../sim/runs.ts';
+import { scenarioText } from '../../../sim/scenario/scenario-text.ts';
 
 type Change = Observation & { readonly type: 'object-changed' };
 

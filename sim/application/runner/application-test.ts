@@ -40,13 +40,13 @@ import { defaultSeeds, trialOf, upgradeSeed } from '../trials.ts';
 import { ApplicationRunner } from './application-runner.ts';
 import type { TestCache } from '../../runner/test-cache.ts';
 import { seedCount, seedsIn, type Seeds } from '../../runner/seeds.ts';
-import { sourceText, type ScenarioSource } from '../../runner/source.ts';
+import { testText, type ApplicationSource } from './source.ts';
 
 /** `rest` has the notes and gaps that belong to no group. */
 export interface ApplicationTest extends Planned {
   /** Whether the input has several groups, so that a replay command has to name one. */
   readonly isSplit: boolean;
-  readonly source: Omit<Extract<ScenarioSource, { type: 'application' }>, 'application'>;
+  readonly source: Omit<ApplicationSource, 'application'>;
 }
 
 /** What has finished so far. */
@@ -275,7 +275,7 @@ class GroupTest {
   ): Promise<TestSummary> {
     const { jobs, progress, onProgress } = this.#options;
     const source = { ...this.#source, application: plan.application };
-    const replayOf = (seed: number) => `${invocation()} sim ${sourceText(source)} --seed ${seed}`;
+    const replayOf = (seed: number) => `${invocation()} sim ${testText(source)} --seed ${seed}`;
     const summary = earlier ?? new TestSummary(plan, replayOf, this.#options, this.#group);
     const pending = seedsIn(seeds);
     // Leaving one loop closes the generator, which ends the loops of the other jobs.
@@ -297,7 +297,7 @@ class GroupTest {
     return summary;
   }
 
-  async #simulate(source: ScenarioSource, seed: number): Promise<RunReport> {
+  async #simulate(source: ApplicationSource, seed: number): Promise<RunReport> {
     const { cache, runner } = this.#options;
     // The source has the objects themselves, so the paths on the command line do not matter.
     const input = { ...source, words: undefined, seed };

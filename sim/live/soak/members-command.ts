@@ -8,12 +8,12 @@ import { usageError } from '../../../src/host/options.ts';
 import { scriptPath } from '../../../src/host/program.ts';
 import { RandomStreams } from '../../engine/core/random-streams.ts';
 import { readScenario } from '../../runner/source.ts';
-import { scenarioText } from '../../swarm/generate-scenario.ts';
 import type { RealReport } from '../real-report.ts';
 import { renderReal } from '../report-text.ts';
 import { runLive } from '../run-live.ts';
 import { generateKills } from './generate-kills.ts';
 import { positive } from './options.ts';
+import { scenarioText } from '../../scenario/scenario-text.ts';
 
 interface Options {
   readonly cycles: number;

@@ -2,12 +2,12 @@ import { join } from 'node:path';
 
 import type { Command } from 'commander';
 
-import { scenarioText } from '../../swarm/generate-scenario.ts';
 import { runLive } from '../run-live.ts';
 import { renderReal } from '../report-text.ts';
 import { readScenario } from '../../runner/source.ts';
 import { generateWeek } from './generate-week.ts';
 import { drydock, positive } from './options.ts';
+import { scenarioText } from '../../scenario/scenario-text.ts';
 
 interface Options {
   readonly minutes: number;

@@ -1,9 +1,21 @@
-import { isComponentScenario, type ComponentScenario } from '../../swarm/component/component-scenario.ts';
+import type { LimitValues } from '../../../src/base/limits.ts';
 import type { RawScenario } from '../../scenario/raw-scenario.ts';
 import { clusterSimplifications } from './cluster-simplifications.ts';
 import { simplificationsOf } from './simplifications.ts';
 
-export type Shrinkable = RawScenario | ComponentScenario;
+/** A scenario of hosts that form no cluster. */
+interface BareScenario {
+  readonly instances?: number;
+  readonly limits?: LimitValues;
+  readonly timeline: readonly object[];
+  readonly duration: string;
+}
+
+export type Shrinkable = RawScenario | BareScenario;
+
+export function isBare(scenario: Shrinkable): scenario is BareScenario {
+  return !('cluster' in scenario);
+}
 
 /** Reports whether a candidate scenario still has the failure being shrunk. */
 export type StillFails<S> = (candidate: S) => Promise<boolean>;
@@ -53,16 +65,16 @@ export async function shrink<S extends Shrinkable>(
   };
   const lists: readonly ListKey[] = keepsCluster ? ['timeline'] : ['timeline', 'objects', 'behaviours'];
   const applicable = (
-    isComponentScenario(failing)
-      ? componentSimplifications
+    isBare(failing)
+      ? bareSimplifications
       : [...(keepsCluster ? [] : clusterSimplifications), ...simplificationsOf(failing)]
   ) as readonly ((scenario: Shrinkable) => S | undefined)[];
   for (;;) {
     const before: Shrinkable = smallest;
-    const { limits = {} } = isComponentScenario(before) ? before : before.cluster;
+    const { limits = {} } = isBare(before) ? before : before.cluster;
     await dropItems(Object.entries(limits), (rest) =>
       attempt(
-        isComponentScenario(before)
+        isBare(before)
           ? withLimits(smallest, rest)
           : { ...smallest, cluster: withLimits(before.cluster, rest) },
       ),
@@ -89,8 +101,9 @@ function withLimits<T extends object>(holder: T, limits: readonly [string, numbe
   return { ...rest, ...(limits.length > 0 && { limits: Object.fromEntries(limits) }) } as T;
 }
 
-const componentSimplifications: readonly ((scenario: ComponentScenario) => ComponentScenario | undefined)[] =
-  [({ instances, ...rest }) => (instances === undefined ? undefined : rest)];
+const bareSimplifications: readonly ((scenario: BareScenario) => BareScenario | undefined)[] = [
+  ({ instances, ...rest }) => (instances === undefined ? undefined : rest),
+];
 
 /** The actions that change the desired state of the cluster. */
 const changes = ['apply', 'patch', 'scale', 'rollout', 'delete', 'join'];

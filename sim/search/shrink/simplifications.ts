@@ -1,7 +1,7 @@
 import { durationMillis } from '../../cluster/input/schema.ts';
 import type { RawScenario } from '../../scenario/raw-scenario.ts';
-import { formatMillis } from '../../swarm/fault.ts';
 import { clusterSettings } from '../../scenario/cluster-settings.ts';
+import { formatMillis } from '../../scenario/scenario-text.ts';
 
 /** Returns a slightly simpler scenario, or undefined if this simplification no longer applies. */
 export type Simplification = (scenario: RawScenario) => RawScenario | undefined;

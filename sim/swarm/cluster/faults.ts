@@ -2,7 +2,6 @@
 
 import { crashPoints } from '../../../src/platform/fault-points.ts';
 import type { RandomStream } from '../../engine/core/random-streams.ts';
-import { formatMillis } from '../fault.ts';
 import { pickWeighted } from '../weights.ts';
 import type { Actions, Fields, Writer } from './application.ts';
 import { count, type Features } from './features.ts';
@@ -14,6 +13,7 @@ import {
   type ClusterFault,
   type FaultContext,
 } from './perturbations.ts';
+import { formatMillis } from '../../scenario/scenario-text.ts';
 
 /** The writes that follow the loss of a node, or a taint that evicts its pods. */
 export const evictionWriters: readonly Writer[] = [

@@ -6,7 +6,6 @@ import { canBeLean } from '../../scenario/lean-control-plane.ts';
 import type { RawScenario } from '../../scenario/raw-scenario.ts';
 import { topics } from '../../scenario/workloads/api-topics/topics.ts';
 import { generateEnvironment } from '../environment.ts';
-import { formatMillis } from '../fault.ts';
 import { inNamespace, type Fields, type Manifest } from './application.ts';
 import { generateApplications } from './applications.ts';
 import { hasDisks } from './disk-users.ts';
@@ -17,6 +16,7 @@ import { generateNodeGroups, generateShape, nodeOperations } from './nodes.ts';
 import { hasProbes, initImage } from './pod-template.ts';
 import { brokenTag } from './running.ts';
 import { faultsEndMillis, generateTimeline } from './timeline.ts';
+import { formatMillis } from '../../scenario/scenario-text.ts';
 
 /** Checked in addition to the checkers that every cluster run has. */
 const always: readonly CheckerName[] = [

@@ -2,10 +2,10 @@
 
 import { builtinResources } from '../../../src/api/meta/resources.ts';
 import type { RandomStream } from '../../engine/core/random-streams.ts';
-import { formatMillis } from '../fault.ts';
 import type { Weighted } from '../weights.ts';
 import { podWriters, type Actions, type ClusterShape, type Fields, type Writer } from './application.ts';
 import { count, sometimes } from './features.ts';
+import { formatMillis } from '../../scenario/scenario-text.ts';
 
 /** More writes than a component sends during an outage. */
 const rejectedWritesMax = 200;

@@ -1,6 +1,5 @@
 /** The pods of a generated application: what nodes, behaviours and steps need of them. */
 
-import { formatMillis } from '../fault.ts';
 import {
   inNamespace,
   operation,
@@ -10,6 +9,7 @@ import {
 } from './application.ts';
 import { generateConfigurationUse } from './configuration.ts';
 import { count, sometimes, type Features } from './features.ts';
+import { formatMillis } from '../../scenario/scenario-text.ts';
 
 export const zoneLabel = 'topology.kubernetes.io/zone';
 /** A node label and a taint key that the generated nodes may have, and that operations change. */

@@ -1,7 +1,6 @@
 import { actions } from '../../scenario/action-registry.ts';
 import type { RandomStream, RandomStreams } from '../../engine/core/random-streams.ts';
 import type { RawStep } from '../../scenario/read-timeline.ts';
-import { formatMillis, step } from '../fault.ts';
 import { swarmFaults } from '../registry.ts';
 import { pickWeighted, variedPicker } from '../weights.ts';
 import { podWriters, type Actions, type Application, type ClusterShape, type Fields } from './application.ts';
@@ -18,6 +17,8 @@ import {
   type ClusterFault,
   type FaultContext,
 } from './perturbations.ts';
+import { step } from '../fault.ts';
+import { formatMillis } from '../../scenario/scenario-text.ts';
 
 /** Operations start in this period. By its start, the first pods are usually running. */
 const operationsMillis = { from: 3500, until: 19_000 };

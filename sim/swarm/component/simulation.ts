@@ -11,7 +11,7 @@ import { commonActions } from './actions.ts';
 import type { ComponentScenario, Step } from './component-scenario.ts';
 import type { Actions, Component, Contract } from './component.ts';
 import { generalRules } from './general-rules.ts';
-import { withReleasedRules } from './released-rules.ts';
+import { withReleasedRules } from '../../scenario/released-rules.ts';
 import { changeText, logActivity } from './run-log.ts';
 import { Run, type RunOptions } from './run.ts';
 import { Supervisor } from './supervisor.ts';

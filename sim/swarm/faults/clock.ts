@@ -1,4 +1,5 @@
-import { pickHost, formatMillis, step, type SwarmFault } from '../fault.ts';
+import { pickHost, step, type SwarmFault } from '../fault.ts';
+import { formatMillis } from '../../scenario/scenario-text.ts';
 
 /** Faults of host clocks. */
 export const clockFaults: readonly SwarmFault[] = [

@@ -2,7 +2,8 @@ import { timingOf } from '../../../src/cluster/timing.ts';
 import { crashPoints } from '../../../src/platform/fault-points.ts';
 import { pointFaults } from '../../scenario/actions/at-point.ts';
 import type { RandomStream } from '../../engine/core/random-streams.ts';
-import { formatMillis, pickHost, step, type SwarmContext, type SwarmFault } from '../fault.ts';
+import { pickHost, step, type SwarmContext, type SwarmFault } from '../fault.ts';
+import { formatMillis } from '../../scenario/scenario-text.ts';
 
 const { tickMillis, electionTicks } = timingOf.default.store;
 const raftPoints = crashPoints.filter((point) => point.startsWith('raft.'));

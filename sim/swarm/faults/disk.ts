@@ -1,4 +1,5 @@
-import { formatMillis, step, type SwarmFault, type SwarmContext } from '../fault.ts';
+import { step, type SwarmContext, type SwarmFault } from '../fault.ts';
+import { formatMillis } from '../../scenario/scenario-text.ts';
 
 /** Returns steps that inject a disk fault and clear it after a random time. */
 function transient(context: SwarmContext, fault: object, healed: object): readonly ReturnType<typeof step>[] {

@@ -1,5 +1,6 @@
 import { crashPoints } from '../../../src/platform/fault-points.ts';
-import { pickHost, formatMillis, step, type SwarmFault, type SwarmContext } from '../fault.ts';
+import { pickHost, step, type SwarmContext, type SwarmFault } from '../fault.ts';
+import { formatMillis } from '../../scenario/scenario-text.ts';
 
 /** Returns the step that restarts a host, or none if the host stays down until all faults are cleared. */
 export function restartSteps(

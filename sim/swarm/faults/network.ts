@@ -1,4 +1,5 @@
-import { pickHost, pickPair, formatMillis, step, type SwarmFault } from '../fault.ts';
+import { pickHost, pickPair, step, type SwarmFault } from '../fault.ts';
+import { formatMillis } from '../../scenario/scenario-text.ts';
 
 /** One member falls behind, while clients that have seen newer data can still reach it. */
 export const laggingMember: SwarmFault = {

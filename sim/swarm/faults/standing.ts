@@ -1,7 +1,8 @@
 /** Faults that last until the end of a run, or until another fault's recovery clears them. */
 
 import { crashPoints, rareBranches, type CrashPoint } from '../../../src/platform/fault-points.ts';
-import { formatMillis, step, type SwarmContext, type SwarmFault } from '../fault.ts';
+import { step, type SwarmContext, type SwarmFault } from '../fault.ts';
+import { formatMillis } from '../../scenario/scenario-text.ts';
 
 /** The steps that a healthy store does not take. A fault after each of them cannot starve the run. */
 const rarePoints = crashPoints.filter((point) =>

@@ -3,15 +3,11 @@ import type { SimulationReport } from '../../scenario/report.ts';
 import { firstComponentSeed, scopeIn, selectComponents } from '../component-seeds.ts';
 import { Steering } from '../steering.ts';
 import { seedCount, seedsIn, type Seeds } from '../../runner/seeds.ts';
-import { loadRawScenario, type ScenarioSource } from '../../runner/source.ts';
+import { loadRawScenario } from '../../runner/source.ts';
+import { inOrder, type SeedRun } from '../../runner/sweep.ts';
+import { scenarioSourceOf, type AnySource, type SwarmSource } from './source.ts';
 
 type Result = Pick<SimulationReport, 'events' | 'probes' | 'points' | 'branches'>;
-
-export interface SeedRun {
-  readonly seed: number;
-  /** Later choices wait for this call. A run that did not finish has no result. Only the first call counts. */
-  record(result?: Result): void;
-}
 
 /** The seeds of one component, or those of stores and clusters. */
 interface Share {
@@ -48,13 +44,10 @@ const lagMax = 500;
  * results, not on when they are recorded. Several threads can share the generator.
  */
 export async function* orderSeeds(
-  source: ScenarioSource,
+  source: AnySource,
   seeds: Seeds | readonly number[],
 ): AsyncGenerator<SeedRun, void> {
-  if (source.type !== 'swarm' || Number.isFinite(seedCount(seeds))) {
-    for (const seed of seedsIn(seeds)) yield { seed, record() {} };
-    return;
-  }
+  if (source.type === 'file' || Number.isFinite(seedCount(seeds))) return yield* inOrder(seeds);
   const shares = sharesOf(source, seeds).map((share) => ({
     ...share,
     runs: 0,
@@ -82,7 +75,7 @@ export async function* orderSeeds(
   }
 }
 
-function sharesOf(source: ScenarioSource & { type: 'swarm' }, seeds: Seeds | readonly number[]): Share[] {
+function sharesOf(source: SwarmSource, seeds: Seeds | readonly number[]): Share[] {
   const weights = selectComponents(source).map(({ weight = 1 }) => weight);
   const firstRound = source.scope === undefined ? Math.ceil(firstComponentSeed / weights.length) : 0;
   const components = weights.map((weight, i): Share => {
@@ -98,7 +91,7 @@ function sharesOf(source: ScenarioSource & { type: 'swarm' }, seeds: Seeds | rea
   if (source.scope === 'component') return components;
   const steering = new Steering(
     seedsIn(seeds),
-    (seed) => loadRawScenario(source, seed),
+    (seed) => loadRawScenario(scenarioSourceOf(source), seed),
     (seed) => scopeIn(source, seed),
   );
   const learn = (seed: number, result: Result): number => {

@@ -19,6 +19,7 @@ import {
 import { service, workload } from './application-manifests.ts';
 import { fileWith, root, run } from '../scenario/outage-examples.ts';
 import { defaultSeeds } from '../../../sim/application/trials.ts';
+import { generatedSourceOf } from '../../../sim/application/runner/source.ts';
 
 function manifestsOf(objects: readonly RawObject[]) {
   const catalog = new ObjectCatalog({ readFile: () => '', directory: '' });
@@ -117,7 +118,7 @@ describe('the scenarios of an application', () => {
   it('are valid, and cover the faults that can affect it in the default seeds', () => {
     const actionsOf = ({ application }: TestPlan) =>
       defaultSeeds(application).map((seed) => {
-        const { timeline } = loadScenario({ type: 'application', application, words: '' }, seed);
+        const { timeline } = loadScenario(generatedSourceOf({ application, words: '' }), seed);
         return timeline.flatMap(({ action }) => (action.name === 'heal' ? [] : action.name)).join(' ');
       });
     const common = [
@@ -166,7 +167,7 @@ describe('the scenarios of an application', () => {
     };
     const old = [...web, service('legacy'), autoscaler];
     const { application } = planOf(web, {}, old);
-    const { objects, timeline } = loadScenario({ type: 'application', application, words: '' }, 4).raw;
+    const { objects, timeline } = loadScenario(generatedSourceOf({ application, words: '' }), 4).raw;
     expect([objects, applicationScenario(application, 1).objects]).toEqual([old, web]);
     expect(timeline?.slice(1, 3)).toMatchObject([
       { delete: { horizontalpodautoscaler: 'web' } },

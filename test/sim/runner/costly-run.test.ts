@@ -3,10 +3,10 @@ import { expect, it } from 'vitest';
 import { costHint } from '../../../sim/runner/costly-run.ts';
 import { parseScenario } from '../../../sim/scenario/parse-scenario.ts';
 import { simulate } from '../../../sim/scenario/simulation.ts';
-import { scenarioText } from '../../../sim/swarm/generate-scenario.ts';
 import { workload } from '../application/application-manifests.ts';
 import { engine } from '../engine/engine.ts';
 import { storeCheckers } from '../../../sim/checks/checkers/registry.ts';
+import { scenarioText } from '../../../sim/scenario/scenario-text.ts';
 
 const lean = { servers: 1, agents: 1, 'control-plane': 'lean', timing: 'default' };
 const off = { 'internal-rules': false };

@@ -2,21 +2,21 @@ import { join, relative } from 'node:path';
 
 import { describe, expect, it } from 'vitest';
 
-import { runTimedSimulation } from '../../../sim/runner/scenario-run.ts';
 import { shrinkToFile } from '../../../sim/runner/shrink-to-file.ts';
-import {
-  loadAnyScenario,
-  loadRawScenario,
-  loadScenario,
-  readScenario,
-  rebaseManifests,
-  selectSource,
-  sourceText,
-} from '../../../sim/runner/source.ts';
 import { simulate } from '../../../sim/scenario/simulation.ts';
 import { gangLabels } from '../../../src/scheduler/cycle/gang.ts';
 import { directoryWith } from '../../host/policies/policy-directory.ts';
 import { engine } from '../engine/engine.ts';
+import {
+  loadRawScenario,
+  loadScenario,
+  readScenario,
+  rebaseManifests,
+  sourceText,
+} from '../../../sim/runner/source.ts';
+import { loadAnyScenario, scenarioSourceOf, selectSource } from '../../../sim/swarm/runner/source.ts';
+import { runAnyScenario } from '../../../sim/swarm/runner/scenario-run.ts';
+import { anyShrinkTargetOf } from '../../../sim/swarm/runner/shrink-target.ts';
 
 const pod = (name: string) => ({
   apiVersion: 'v1',
@@ -178,8 +178,13 @@ describe('a policy in a simulation', () => {
     const policy = relative(process.cwd(), join(directory, 'p.ts'));
     const source = selectSource(undefined, { swarm: true, scope: 'component', policy });
     const file = join(directory, 'small.yaml');
-    await shrinkToFile(source, { seed: 1, runsMax: 5, out: file, onProgress() {} });
-    const { violations } = await runTimedSimulation(loadAnyScenario({ type: 'file', file }, 1), { seed: 1 });
+    await shrinkToFile(scenarioSourceOf(source), anyShrinkTargetOf(source, 1), {
+      seed: 1,
+      runsMax: 5,
+      out: file,
+      onProgress() {},
+    });
+    const { violations } = await runAnyScenario(loadAnyScenario({ type: 'file', file }, 1), { seed: 1 });
     expect(violations).toMatchObject([
       { checker: 'settles', message: expect.stringContaining('did not start') },
     ]);
@@ -187,9 +192,9 @@ describe('a policy in a simulation', () => {
 
   it('restricts --swarm to clusters and schedulers', () => {
     const source = selectSource(undefined, { swarm: true, policy: 'fcfs' });
-    expect(sourceText(source)).toBe('--swarm --policy fcfs');
+    expect(sourceText(scenarioSourceOf(source))).toBe('--swarm --policy fcfs');
     expect(loadRawScenario(source, 1)).toEqual(
-      loadRawScenario({ type: 'swarm', scope: 'cluster', policy: 'fcfs' }, 1),
+      loadRawScenario(scenarioSourceOf({ type: 'swarm', scope: 'cluster', policy: 'fcfs' }), 1),
     );
     expect(loadAnyScenario(source, 1e12)).toMatchObject({ component: 'scheduler', policy: 'fcfs' });
     expect(() =>

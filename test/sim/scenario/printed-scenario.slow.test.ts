@@ -2,8 +2,8 @@ import { expect, it } from 'vitest';
 
 import { loadRawScenario, loadScenario, readScenario } from '../../../sim/runner/source.ts';
 import { simulate } from '../../../sim/scenario/simulation.ts';
-import { scenarioText } from '../../../sim/swarm/generate-scenario.ts';
 import { engine } from '../engine/engine.ts';
+import { scenarioText } from '../../../sim/scenario/scenario-text.ts';
 
 const source = { type: 'file', file: `${import.meta.dirname}/printed-scenario.yaml` } as const;
 

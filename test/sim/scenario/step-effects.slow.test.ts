@@ -5,8 +5,8 @@ import { readScenario } from '../../../sim/runner/source.ts';
 import { actions } from '../../../sim/scenario/action-registry.ts';
 import { currentName } from '../../../sim/scenario/aliases.ts';
 import { simulate } from '../../../sim/scenario/simulation.ts';
-import { scenarioText } from '../../../sim/swarm/generate-scenario.ts';
 import { engine } from '../engine/engine.ts';
+import { scenarioText } from '../../../sim/scenario/scenario-text.ts';
 
 const run = (scenario) =>
   simulate(

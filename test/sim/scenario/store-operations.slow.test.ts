@@ -4,7 +4,6 @@ import { SimulatedDisk } from '../../../sim/engine/disk/simulated-disk.ts';
 import { parseScenario } from '../../../sim/scenario/parse-scenario.ts';
 import { simulate, simulateTwice } from '../../../sim/scenario/simulation.ts';
 import { RpcClient } from '../../../sim/scenario/workloads/requests/rpc-client.ts';
-import { scenarioText } from '../../../sim/swarm/generate-scenario.ts';
 import { generateServerOperations } from '../../../sim/swarm/server-operations.ts';
 import { LeaseTracker } from '../../../src/etcd/member/lease-tracker.ts';
 import { Member } from '../../../src/etcd/member/member.ts';
@@ -15,6 +14,7 @@ import { JournalBackend } from '../../../sim/engine/backend/journal-backend.ts';
 import { leasePrefix } from '../../../src/mvcc/lease-codec.ts';
 import { generateCaRotation } from '../../../sim/swarm/ca-rotation.ts';
 import { ServerKeys } from '../../../src/cluster/ca-rotation/server-keys.ts';
+import { scenarioText } from '../../../sim/scenario/scenario-text.ts';
 
 afterEach(() => vi.restoreAllMocks());
 

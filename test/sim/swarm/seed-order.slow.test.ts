@@ -3,8 +3,8 @@ import { expect, it } from 'vitest';
 import { components } from '../../../sim/swarm/component/registry.ts';
 import { orderSeeds } from '../../../sim/swarm/runner/seed-order.ts';
 import { chooseFirstSeed, parseSeeds } from '../../../sim/runner/seeds.ts';
-import { loadAnyScenario, selectSource } from '../../../sim/runner/source.ts';
 import { componentOf } from '../../../sim/swarm/component-seeds.ts';
+import { loadAnyScenario, selectSource } from '../../../sim/swarm/runner/source.ts';
 
 /** Returns the seeds in the order of their starts. With several threads, runs finish in another order. */
 async function search(selection, count, resultOf, { threads = 1, shard = '0/1' } = {}) {

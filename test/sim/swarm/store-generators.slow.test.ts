@@ -5,6 +5,7 @@ import { loadScenario } from '../../../sim/runner/source.ts';
 import { services } from '../../../src/etcd/proto/services.ts';
 import { GrpcChannel } from '../../../src/grpc/channel.ts';
 import type { MessageType } from '../../../src/grpc/message-type.ts';
+import { scenarioSourceOf } from '../../../sim/swarm/runner/source.ts';
 
 /** What no workload of the swarm sends, each with the reason. A method stands for its options too. */
 const notSent: Record<string, string> = {
@@ -104,7 +105,7 @@ it('sends every RPC of the store and every option of a request, or states why no
   for (let seed = 1; seed <= 2000 && missing().some((name) => !(name in notSent)); seed++) {
     // One run may not choose a rare call, so each option gets further runs until nothing is missing.
     if (seed % 500 === 0) features.clear();
-    const scenario = loadScenario({ type: 'swarm', scope: 'store' }, seed);
+    const scenario = loadScenario(scenarioSourceOf({ type: 'swarm', scope: 'store' }), seed);
     const added = featuresOf(scenario.workload).filter((feature) => !features.has(feature));
     if (added.length === 0) continue;
     for (const feature of added) features.add(feature);

@@ -2,15 +2,16 @@ import { describe, expect, it } from 'vitest';
 
 import { perturbationActions } from '../../../sim/scenario/action-registry.ts';
 import { missedProbes } from '../../../sim/runner/report-text.ts';
-import { loadScenario, selectSource, sourceText } from '../../../sim/runner/source.ts';
 import type { SweepReport } from '../../../sim/runner/sweep.ts';
 import { probes, probesByScope } from '../../../sim/checks/probes/registry.ts';
 import { simulateTwice } from '../../../sim/scenario/simulation.ts';
 import { generateScenario, scopeOf } from '../../../sim/swarm/scopes.ts';
 import { engine } from '../engine/engine.ts';
+import { loadScenario, sourceText } from '../../../sim/runner/source.ts';
+import { scenarioSourceOf, selectSource } from '../../../sim/swarm/runner/source.ts';
 
 const seedsUpTo = (last: number): number[] => Array.from({ length: last }, (_, i) => i + 1);
-const clusters = { type: 'swarm', scope: 'cluster' } as const;
+const clusters = scenarioSourceOf({ type: 'swarm', scope: 'cluster' });
 
 describe('the cluster swarm', () => {
   const generated = seedsUpTo(100).map((seed) => generateScenario(seed, 'cluster'));
@@ -78,7 +79,7 @@ describe('swarm scopes', () => {
   });
 
   it('validates --scope and repeats it in printed commands', () => {
-    expect(sourceText(selectSource(undefined, { swarm: true, scope: 'cluster' }))).toBe(
+    expect(sourceText(scenarioSourceOf(selectSource(undefined, { swarm: true, scope: 'cluster' })))).toBe(
       '--swarm --scope cluster',
     );
     expect(() => selectSource(undefined, { swarm: true, scope: 'pods' })).toThrow(

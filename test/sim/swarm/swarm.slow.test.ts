@@ -3,10 +3,11 @@ import { describe, expect, it } from 'vitest';
 import { parseScenario } from '../../../sim/scenario/parse-scenario.ts';
 import type { Scenario } from '../../../sim/scenario/scenario.ts';
 import { simulate, simulateTwice } from '../../../sim/scenario/simulation.ts';
-import { generateSwarmScenario, scenarioText } from '../../../sim/swarm/generate-scenario.ts';
 import { engine } from '../engine/engine.ts';
 import { timingOf } from '../../../src/cluster/timing.ts';
 import { generateScenario } from '../../../sim/swarm/scopes.ts';
+import { generateSwarmScenario } from '../../../sim/swarm/generate-scenario.ts';
+import { scenarioText } from '../../../sim/scenario/scenario-text.ts';
 
 function scenarioOf(seed: number): Scenario {
   const parsed = parseScenario(scenarioText(generateScenario(seed, 'store')), `swarm-${seed}.yaml`, () => {

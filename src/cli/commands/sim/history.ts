@@ -1,9 +1,10 @@
 import { Option, type Command } from 'commander';
 
 import { exportHistory, historyFormats, type HistoryFormat } from '../../../../sim/runner/history-export.ts';
-import { loadScenario, selectSource, singleRunOf, type SwarmFlags } from '../../../../sim/runner/source.ts';
 import { addScenarioArguments, parseSeed } from './scenario-arguments.ts';
 import { checkOutputs, writeOutput } from '../../../host/files/output-path.ts';
+import { loadScenario } from '../../../../sim/runner/source.ts';
+import { scenarioSourceOf, selectSingleRun, type SwarmFlags } from '../../../../sim/swarm/runner/source.ts';
 
 interface HistoryOptions extends SwarmFlags {
   readonly seed: string;
@@ -34,7 +35,7 @@ Examples:
     )
     .action(async (file: string | undefined, options: HistoryOptions) => {
       const seed = parseSeed(options.seed);
-      const scenario = loadScenario(singleRunOf(selectSource(file, options)), seed);
+      const scenario = loadScenario(scenarioSourceOf(selectSingleRun(file, options)), seed);
       checkOutputs({ flag: '--out', path: options.out });
       const text = await exportHistory(scenario, seed, options.format);
       if (options.out === undefined) process.stdout.write(text);

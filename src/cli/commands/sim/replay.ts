@@ -5,17 +5,17 @@ import { durationMillis } from '../../../../sim/cluster/input/schema.ts';
 import { UserError } from '../../../base/user-error.ts';
 import { integerOption } from '../../../host/options.ts';
 import { failureRates, type FailureRate } from '../../../../sim/runner/continuations.ts';
-import { acceptLines, sourceThresholds, withOutcome } from '../../../../sim/runner/run-outcome.ts';
 import { renderRun } from '../../../../sim/runner/report-text.ts';
-import { runTimedSimulation, type AnyScenario } from '../../../../sim/runner/scenario-run.ts';
-import {
-  loadAnyScenario,
-  selectSource,
-  singleRunOf,
-  type SwarmFlags,
-} from '../../../../sim/runner/source.ts';
 import { renamedOption } from '../../flags/renamed-option.ts';
 import { addScenarioArguments, parseSeed } from './scenario-arguments.ts';
+import { acceptLines, withOutcome } from '../../../../sim/runner/run-outcome.ts';
+import {
+  loadAnyScenario,
+  selectSingleRun,
+  sourceThresholds,
+  type SwarmFlags,
+} from '../../../../sim/swarm/runner/source.ts';
+import { runAnyScenario, type AnyScenario } from '../../../../sim/swarm/runner/scenario-run.ts';
 
 interface ReplayOptions extends SwarmFlags {
   readonly seed: string;
@@ -59,7 +59,7 @@ Examples:
   drydock sim replay --swarm --seed 4711 --continuations 20`,
     )
     .action(async (file: string | undefined, options: ReplayOptions) => {
-      const source = singleRunOf(selectSource(file, options));
+      const source = selectSingleRun(file, options);
       const seed = parseSeed(options.seed);
       const scenario = loadAnyScenario(source, seed);
       if (options.continuations !== undefined) {
@@ -71,7 +71,7 @@ Examples:
       const onLog = (line: string): void => {
         if (Number.parseFloat(line) * 1000 >= fromMillis) process.stderr.write(`${line}\n`);
       };
-      const report = await runTimedSimulation(scenario, { seed, onLog, untilMillis });
+      const report = await runAnyScenario(scenario, { seed, onLog, untilMillis });
       const hasStoppedEarly = report.simulatedMillis >= untilMillis;
       const stopped = `the run stopped at ${options.until}, before the final expectations and availability bounds`;
       // --until asks for a part of the run, so it accepts the gaps.
@@ -100,11 +100,14 @@ function parseTime(flag: string, text: string): number {
 async function printFailureRates(scenario: AnyScenario, seed: number, options: ReplayOptions): Promise<void> {
   const continuations = integerOption('--continuations', options.continuations!, 1, 10_000);
   const intervals = integerOption('--points', options.points, 1, 1000);
-  const original = await runTimedSimulation(scenario, { seed });
+  const original = await runAnyScenario(scenario, { seed });
   if (original.verdict === 'passed')
     process.stderr.write(`seed ${seed} passes; searching for continuations that fail\n`);
   const points: FailureRate[] = [];
-  for await (const point of failureRates(scenario, original, { continuations, intervals })) {
+  for await (const point of failureRates((each) => runAnyScenario(scenario, each), original, {
+    continuations,
+    intervals,
+  })) {
     points.push(point);
     if (options.json !== true) process.stdout.write(`${barLine(point)}\n`);
   }

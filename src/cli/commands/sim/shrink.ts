@@ -2,11 +2,12 @@ import type { Command } from 'commander';
 
 import { violationLines } from '../../../../sim/runner/report-text.ts';
 import { shrinkToFile } from '../../../../sim/runner/shrink-to-file.ts';
-import { selectSource, singleRunOf, type SwarmFlags } from '../../../../sim/runner/source.ts';
 import { integerOption } from '../../../host/options.ts';
 import { stdoutColors } from '../../../host/terminal/colors.ts';
 import { addScenarioArguments, parseSeed } from './scenario-arguments.ts';
 import { includeSecretsOption, type SecretsFlag } from '../../../../sim/runner/exported-scenario.ts';
+import { scenarioSourceOf, selectSingleRun, type SwarmFlags } from '../../../../sim/swarm/runner/source.ts';
+import { anyShrinkTargetOf } from '../../../../sim/swarm/runner/shrink-target.ts';
 
 interface ShrinkOptions extends SwarmFlags, SecretsFlag {
   readonly seed: string;
@@ -37,14 +38,20 @@ Examples:
   drydock sim shrink leader-crash --seed 12 --runs 100 --out smaller.yaml`,
     )
     .action(async (file: string | undefined, options: ShrinkOptions) => {
-      const source = singleRunOf(selectSource(file, options));
-      const { path, stepsBefore, stepsAfter, runs, minimal, report } = await shrinkToFile(source, {
-        seed: parseSeed(options.seed),
-        runsMax: integerOption('--runs', options.runs, 1, 1_000_000),
-        out: options.out,
-        includeSecrets: options.includeSecrets,
-        onProgress: (line) => process.stderr.write(`${line}\n`),
-      });
+      const source = selectSingleRun(file, options);
+      const seed = parseSeed(options.seed);
+      const target = anyShrinkTargetOf(source, seed);
+      const { path, stepsBefore, stepsAfter, runs, minimal, report } = await shrinkToFile(
+        scenarioSourceOf(source),
+        target,
+        {
+          seed,
+          runsMax: integerOption('--runs', options.runs, 1, 1_000_000),
+          out: options.out,
+          includeSecrets: options.includeSecrets,
+          onProgress: (line) => process.stderr.write(`${line}\n`),
+        },
+      );
       const note = minimal ? '' : ' (more --runs may shrink it further)';
       const summary = `${path}: ${stepsAfter} of ${stepsBefore} steps are left after ${runs} runs${note}`;
       process.stdout.write(`${stdoutColors.green('✔')} ${summary}\n${violationLines(report).join('\n')}\n`);

@@ -21,35 +21,41 @@ import { tuneEngineForGuests } from '../../../../sim/runner/engine-tuning.ts';
 import { missedProbes, renderRuns, renderRun, renderSweep } from '../../../../sim/runner/report-text.ts';
 import type { RealReport } from '../../../../sim/live/real-report.ts';
 import { renderReal } from '../../../../sim/live/report-text.ts';
-import { runTimedSimulation, type TimedReport } from '../../../../sim/runner/scenario-run.ts';
+import type { TimedReport } from '../../../../sim/runner/scenario-run.ts';
 import { addScenarioArguments, parseSeed } from './scenario-arguments.ts';
 import { renamedOption } from '../../flags/renamed-option.ts';
 import { addSchemaCommand } from './schema.ts';
 import { announceSearch, chooseFirstSeed, parseMinutes, parseSeeds } from '../../../../sim/runner/seeds.ts';
 import { addShrinkCommand } from './shrink.ts';
-import {
-  baseDirectoryOf,
-  checkMode,
-  locateScenario,
-  rebaseManifests,
-  loadComponentScenario,
-  loadRawScenario,
-  loadScenario,
-  selectSource,
-  sourceText,
-  type ScenarioSource,
-  type SwarmFlags,
-} from '../../../../sim/runner/source.ts';
-import { sweep } from '../../../../sim/runner/sweep.ts';
 import { addTestCommand } from './test/test.ts';
 import { addViewCommand } from './view.ts';
-import { published, sourceThresholds, withOutcome } from '../../../../sim/runner/run-outcome.ts';
 import { failLevels, gapLevels, type FailLevel, type GapLevel } from '../../../../sim/search/fail-on.ts';
 import {
   exportedText,
   includeSecretsOption,
   type SecretsFlag,
 } from '../../../../sim/runner/exported-scenario.ts';
+import { published, withOutcome } from '../../../../sim/runner/run-outcome.ts';
+import {
+  loadAnyScenario,
+  loadComponentScenario,
+  scenarioSourceOf,
+  selectSource,
+  sourceThresholds,
+  type AnySource,
+  type SwarmFlags,
+} from '../../../../sim/swarm/runner/source.ts';
+import {
+  baseDirectoryOf,
+  checkMode,
+  loadRawScenario,
+  loadScenario,
+  locateScenario,
+  rebaseManifests,
+  sourceText,
+} from '../../../../sim/runner/source.ts';
+import { runAnyScenario } from '../../../../sim/swarm/runner/scenario-run.ts';
+import { sweepAny } from '../../../../sim/swarm/runner/sweep.ts';
 
 interface SimOptions extends SecretsFlag, SwarmFlags {
   readonly seed?: string;
@@ -173,14 +179,14 @@ Exit codes:
   addSchemaCommand(sim);
 }
 
-async function runOne(source: ScenarioSource, options: SimOptions): Promise<void> {
+async function runOne(source: AnySource, options: SimOptions): Promise<void> {
   if (options.details === true)
     throw new UserError('--details applies to a sweep; add --seeds or --minutes', { exitCode: 2 });
   const seed = parseSeed(options.seed ?? '1');
   const component = loadComponentScenario(source, seed);
   if (options.print === true) {
     if (component !== undefined) return void process.stdout.write(exportedText(component, options));
-    const raw = loadRawScenario(source, seed);
+    const raw = loadRawScenario(scenarioSourceOf(source), seed);
     // The printed copy of a shipped scenario must find its manifests when it is saved in this directory.
     const isShipped = source.type === 'file' && locateScenario(source.file).isShipped;
     process.stdout.write(
@@ -196,7 +202,7 @@ async function runOne(source: ScenarioSource, options: SimOptions): Promise<void
     throw new UserError('--real and --decisions need a cluster, but this scenario runs one component', {
       exitCode: 2,
     });
-  const scenario = component ?? loadScenario(source, seed);
+  const scenario = component ?? loadScenario(scenarioSourceOf(source), seed);
   const mode = options.real === true ? 'real' : 'sim';
   if (!isComponentScenario(scenario)) checkMode(scenario, mode);
   if (mode === 'real' && options.checkDeterminism === true) {
@@ -219,7 +225,7 @@ async function runOne(source: ScenarioSource, options: SimOptions): Promise<void
   const isLong = source.type === 'file' && !isComponentScenario(scenario) && isCostly(scenario);
   if (isLong) process.stderr.write(costHint(scenario));
   const bar = isLong && onLog === undefined ? startProgressBar(scenario) : undefined;
-  const run = await runTimedSimulation(scenario, {
+  const run = await runAnyScenario(scenario, {
     seed,
     twice: options.checkDeterminism === true,
     ...(onLog === undefined ? {} : { onLog }),
@@ -237,7 +243,7 @@ async function runOne(source: ScenarioSource, options: SimOptions): Promise<void
 }
 
 async function runReal(
-  source: ScenarioSource,
+  source: AnySource,
   scenario: Scenario,
   seed: number,
   options: SimOptions,
@@ -261,7 +267,7 @@ async function runReal(
   process.exit(report.verdict === 'failed' ? 1 : 0);
 }
 
-async function runSweep(source: ScenarioSource, options: SimOptions): Promise<void> {
+async function runSweep(source: AnySource, options: SimOptions): Promise<void> {
   const firstSeed = chooseFirstSeed(options);
   for (const flag of ['seed', 'print', 'log', 'real'] as const) {
     if (options[flag] !== undefined)
@@ -276,7 +282,7 @@ async function runSweep(source: ScenarioSource, options: SimOptions): Promise<vo
   const minutes = options.minutes === undefined ? undefined : parseMinutes(options.minutes);
   const jobs = integerOption('--jobs', options.jobs ?? String(availableParallelism()), 1, 1024);
   // Report an invalid scenario before any thread starts.
-  const scenario = loadComponentScenario(source, seeds.from) ?? loadScenario(source, seeds.from);
+  const scenario = loadAnyScenario(source, seeds.from);
   if (!isComponentScenario(scenario)) await loadGuests(scenario.guests);
   if (source.type === 'file' && !isComponentScenario(scenario)) process.stderr.write(costHint(scenario));
   const flags = flagsText(options, [
@@ -287,7 +293,7 @@ async function runSweep(source: ScenarioSource, options: SimOptions): Promise<vo
     'failOnGaps',
     'failFast',
   ]);
-  const command = `${invocation()} sim ${sourceText(source)} ${flags}`;
+  const command = `${invocation()} sim ${sourceText(scenarioSourceOf(source))} ${flags}`;
   const start = firstSeed === undefined ? {} : announceSearch(firstSeed, command);
   let isInterrupted = false;
   const interruption = new Promise<void>((resolve) => {
@@ -296,7 +302,7 @@ async function runSweep(source: ScenarioSource, options: SimOptions): Promise<vo
   }).then(() => {
     isInterrupted = true;
   });
-  const swept = await sweep({
+  const swept = await sweepAny({
     interruption,
     source,
     seeds,
@@ -313,7 +319,7 @@ async function runSweep(source: ScenarioSource, options: SimOptions): Promise<vo
   process.stdout.write(
     options.json === true
       ? `${JSON.stringify({ ...start, ...report }, null, 2)}\n`
-      : renderSweep(source, report, { details: options.details === true, isInterrupted }),
+      : renderSweep(scenarioSourceOf(source), report, { details: options.details === true, isInterrupted }),
     () => void interruption.then(() => process.exit(130)),
   );
   if (report.verdict === 'failed') process.exitCode = 1;

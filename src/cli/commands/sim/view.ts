@@ -1,6 +1,5 @@
 import type { Command } from 'commander';
 
-import { selectSource, type SwarmFlags } from '../../../../sim/runner/source.ts';
 import { recordPage, renderViewPage, servePage } from '../../../../sim/runner/view-page.ts';
 import { shownVerdict } from '../../../../sim/scenario/shown-verdict.ts';
 import { integerOption } from '../../../host/options.ts';
@@ -9,6 +8,7 @@ import { addScenarioArguments, parseSeed } from './scenario-arguments.ts';
 import { checkOutputs, writeOutput } from '../../../host/files/output-path.ts';
 import { recordInput } from '../../../host/files/recorded-inputs.ts';
 import { includeSecretsOption, type SecretsFlag } from '../../../../sim/runner/exported-scenario.ts';
+import { scenarioSourceOf, selectSource, type SwarmFlags } from '../../../../sim/swarm/runner/source.ts';
 
 interface ViewOptions extends SwarmFlags, SecretsFlag {
   readonly seed: string;
@@ -39,7 +39,7 @@ Examples:
 }
 
 async function view(file: string | undefined, options: ViewOptions): Promise<void> {
-  const source = selectSource(file, options);
+  const source = scenarioSourceOf(selectSource(file, options));
   if (file !== undefined) recordInput(file);
   checkOutputs({ flag: '--out', path: options.out });
   const page = await recordPage(source, parseSeed(options.seed), options);

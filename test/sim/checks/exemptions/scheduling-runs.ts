@@ -2,13 +2,13 @@
 import { vi } from 'vitest';
 
 import { parseComponentScenario } from '../../../../sim/swarm/component/parse-scenario.ts';
-import { runTimedSimulation } from '../../../../sim/runner/scenario-run.ts';
+import { runAnyScenario } from '../../../../sim/swarm/runner/scenario-run.ts';
 
 /** Runs a component with the spies that are installed, which it then removes, and returns the violations. */
 export async function violationsOf(scenario: object, ...spies: readonly { mockRestore(): void }[]) {
   try {
     const text = JSON.stringify({ name: 'case', duration: '20s', ...scenario });
-    const { violations } = await runTimedSimulation(parseComponentScenario(text, 'case.json'), { seed: 1 });
+    const { violations } = await runAnyScenario(parseComponentScenario(text, 'case.json'), { seed: 1 });
     return violations.map(({ message }) => message);
   } finally {
     for (const spy of spies) spy.mockRestore();

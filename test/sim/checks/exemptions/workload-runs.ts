@@ -1,6 +1,6 @@
 /** Small scenarios for the real workload controllers. */
 import { parseComponentScenario } from '../../../../sim/swarm/component/parse-scenario.ts';
-import { runTimedSimulation } from '../../../../sim/runner/scenario-run.ts';
+import { runAnyScenario } from '../../../../sim/swarm/runner/scenario-run.ts';
 
 const labels = { app: 'web' };
 export const selector = { matchLabels: labels };
@@ -28,6 +28,6 @@ export async function runComponent(component: string, ...timeline: object[]): Pr
   const settings = component === 'replicaset' ? { isLegacy: false, stepMillisMax: 10 } : { variant: 0 };
   const fields = { name: component, component, settings, timeline, duration: '60s' };
   const scenario = parseComponentScenario(JSON.stringify(fields), 'case.json')!;
-  const { violations } = await runTimedSimulation(scenario, { seed: 1 });
+  const { violations } = await runAnyScenario(scenario, { seed: 1 });
   return violations.map(({ message }) => message);
 }

@@ -5,8 +5,9 @@ import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 
 import { runTimedSimulation } from '../../../../sim/runner/scenario-run.ts';
-import { loadRawScenario, loadScenario, selectSource, sourceText } from '../../../../sim/runner/source.ts';
 import { configMapsPath, parseScripted, runScripted, scenarioWith, send } from './scripted-guest.ts';
+import { loadRawScenario, loadScenario, sourceText } from '../../../../sim/runner/source.ts';
+import { scenarioSourceOf, selectSource } from '../../../../sim/swarm/runner/source.ts';
 
 const lean = { servers: 1, agents: 1, 'control-plane': 'lean' };
 const replacing = (replaces: string[], others: object = {}): string =>
@@ -176,7 +177,7 @@ describe('--replace', () => {
   });
 
   it('is part of generated scenarios and of replay commands', () => {
-    const source = selectSource(undefined, { swarm: true, ...flags });
+    const source = scenarioSourceOf(selectSource(undefined, { swarm: true, ...flags }));
     expect(sourceText(source)).toBe(`--swarm --scope cluster --replace scheduler --with ${program}`);
     for (let seed = 1; seed <= 10; seed++) {
       const { cluster, controllers } = loadRawScenario(source, seed);

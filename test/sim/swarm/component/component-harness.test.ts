@@ -7,9 +7,10 @@ import { ComponentSimulation } from '../../../../sim/swarm/component/simulation.
 import { nodeEngine } from '../../../../sim/runner/node-engine.ts';
 import { violationLines } from '../../../../sim/runner/report-text.ts';
 import { shrinkFailure } from '../../../../sim/runner/shrink-failure.ts';
-import { loadScenario, selectSource } from '../../../../sim/runner/source.ts';
 import { createInformer } from '../../../../src/client/shared-informer.ts';
 import { configMaps } from '../../../../src/client/resources.ts';
+import { loadScenario } from '../../../../sim/runner/source.ts';
+import { scenarioSourceOf, selectSource } from '../../../../sim/swarm/runner/source.ts';
 
 const base = { name: 'toy', component: 'toy', timeline: [], duration: '10s' };
 const fault = (effect: string, more = {}) => ({ at: '0s', fault: { effect, for: '5s', ...more } });
@@ -199,7 +200,9 @@ describe('the component scope', () => {
     [{ component: 'replicaset', scope: 'store' }, 'no --scope other than component'],
     [{ scope: 'component' }, 'needs a store or a cluster'],
   ])('does not load a cluster for %j', (flags, message) => {
-    expect(() => loadScenario(selectSource(undefined, { swarm: true, ...flags }), 1)).toThrow(message);
+    expect(() =>
+      loadScenario(scenarioSourceOf(selectSource(undefined, { swarm: true, ...flags })), 1),
+    ).toThrow(message);
   });
 
   it.each([

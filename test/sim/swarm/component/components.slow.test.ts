@@ -5,9 +5,9 @@ import { expect, it } from 'vitest';
 import { generateComponentScenario } from '../../../../sim/swarm/component/generate.ts';
 import { parseComponentScenario } from '../../../../sim/swarm/component/parse-scenario.ts';
 import { components } from '../../../../sim/swarm/component/registry.ts';
-import { runTimedSimulation } from '../../../../sim/runner/scenario-run.ts';
-import { loadAnyScenario } from '../../../../sim/runner/source.ts';
-import { scenarioText } from '../../../../sim/swarm/generate-scenario.ts';
+import { scenarioText } from '../../../../sim/scenario/scenario-text.ts';
+import { loadAnyScenario } from '../../../../sim/swarm/runner/source.ts';
+import { runAnyScenario } from '../../../../sim/swarm/runner/scenario-run.ts';
 
 it.each(components)(
   '$name passes its first seeds, and a printed seed gives the same run',
@@ -16,10 +16,10 @@ it.each(components)(
       const scenario = generateComponentScenario(component, seed);
       const printed = parseComponentScenario(scenarioText(scenario), 'printed.yaml')!;
       expect(printed).toEqual(scenario);
-      const { violations, checkers, traceHash } = await runTimedSimulation(scenario, { seed });
+      const { violations, checkers, traceHash } = await runAnyScenario(scenario, { seed });
       expect(violations).toEqual([]);
       expect(checkers).toMatchObject({ settles: 'held', 'fresh-instance': 'held' });
-      if (seed === 1) expect((await runTimedSimulation(printed, { seed })).traceHash).toBe(traceHash);
+      if (seed === 1) expect((await runAnyScenario(printed, { seed })).traceHash).toBe(traceHash);
     }
   },
 );
@@ -38,5 +38,5 @@ const found = join(import.meta.dirname, '../../found-components');
 it.each(readdirSync(found))('%s passes', async (name) => {
   const seed = Number(/(\d+)\.yaml$/.exec(name)![1]);
   const scenario = loadAnyScenario({ type: 'file', file: join(found, name) }, seed);
-  expect((await runTimedSimulation(scenario, { seed })).violations).toEqual([]);
+  expect((await runAnyScenario(scenario, { seed })).violations).toEqual([]);
 });

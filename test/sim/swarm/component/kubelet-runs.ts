@@ -1,6 +1,6 @@
 /** Builds and runs small scenarios of the kubelet's components. */
 import { parseComponentScenario } from '../../../../sim/swarm/component/parse-scenario.ts';
-import { runTimedSimulation } from '../../../../sim/runner/scenario-run.ts';
+import { runAnyScenario } from '../../../../sim/swarm/runner/scenario-run.ts';
 
 /** The settings of a container that ignores SIGTERM. */
 export const stubborn = { env: [{ name: 'STOP_MILLIS', value: '3600000' }] };
@@ -14,7 +14,7 @@ export function createPod(at: string, name: string, spec = {}, container = {}) {
 /** Returns the messages of the violations. Throws if a step had no effect. */
 export async function runKubelet(timeline: readonly object[], component = 'kubelet'): Promise<string[]> {
   const text = JSON.stringify({ name: 'case', component, timeline, duration: '30s' });
-  const report = await runTimedSimulation(parseComponentScenario(text, 'case.json'), { seed: 1 });
+  const report = await runAnyScenario(parseComponentScenario(text, 'case.json'), { seed: 1 });
   if (report.untested !== undefined) throw new Error(report.untested.join('; '));
   return report.violations.map(({ message }) => message);
 }

@@ -19,8 +19,6 @@ import {
   loadScenario,
   parseOverrides,
   rebaseManifests,
-  sourceText,
-  type ScenarioSource,
 } from '../../../../../sim/runner/source.ts';
 import { behavioursText } from '../../../../../sim/application/guesses/guess-text.ts';
 import { workloadId } from '../../../../../sim/cluster/containers/behaviour.ts';
@@ -53,6 +51,11 @@ import { groupProgress } from './progress.ts';
 import { loadVersions } from './versions.ts';
 import { writeTestOutput } from './output.ts';
 import { exportedText } from '../../../../../sim/runner/exported-scenario.ts';
+import {
+  generatedSourceOf,
+  testText,
+  type ApplicationSource,
+} from '../../../../../sim/application/runner/source.ts';
 
 const placementNotice =
   'The scheduler is replaced, so no run tests the worst placement that the manifests allow';
@@ -101,7 +104,7 @@ export async function testApplication(
     cache,
   }).finally(progress.stop);
   baseline.save(tested.untested, test.acceptance?.digestOf);
-  const command = `${invocation()} sim ${sourceText(test.source)} ${flagsText(options, runFlags)}`;
+  const command = `${invocation()} sim ${testText(test.source)} ${flagsText(options, runFlags)}`;
   // The gaps that --fail-fast leaves close once the failure is gone.
   const gaps = options.failFast === true && tested.outcome === 'failed' ? [] : openGaps(tested);
   const report = { ...tested, ...baseline.acceptField(command, gaps, tested.failOnGaps) };
@@ -140,7 +143,6 @@ function loadInput(
   };
   const notices = [...current.notices, ...(replacesScheduler(options) ? [placementNotice] : [])];
   const source: ApplicationTest['source'] = {
-    type: 'application',
     words: argumentsText(input.paths, { ...options, ...(from && { from: oldInput.paths[0]! }) }),
     ...parseOverrides(options),
   };
@@ -275,10 +277,10 @@ function selectGroups(
 }
 
 /** Reports an invalid scenario or policy before any thread starts. */
-function validateScenarios(source: Extract<ScenarioSource, { type: 'application' }>, seed: number): void {
+function validateScenarios(source: ApplicationSource, seed: number): void {
   const { previous, settings } = source.application;
-  loadScenario(source, seed);
-  if (previous !== undefined) loadScenario(source, settings.faults.indexOf('rollout') + 1);
+  loadScenario(generatedSourceOf(source), seed);
+  if (previous !== undefined) loadScenario(generatedSourceOf(source), settings.faults.indexOf('rollout') + 1);
 }
 
 function groupSource({ groups: [group, other], source }: ApplicationTest) {
@@ -300,7 +302,11 @@ function exportScenario(
       ? loadTest(input, oldInput, options, true).source
       : groupSource(loadGroups(input, oldInput, options));
   validateScenarios(source, seed);
-  const scenario = rebaseManifests(loadRawScenario(source, seed), '.', dirname(file ?? '.'));
+  const scenario = rebaseManifests(
+    loadRawScenario(generatedSourceOf(source), seed),
+    '.',
+    dirname(file ?? '.'),
+  );
   const text = `# Run this scenario with --seed ${seed}.\n${exportedText(scenario, options)}`;
   if (file === undefined) process.stdout.write(text);
   else writeTestOutput('--save', file, text);

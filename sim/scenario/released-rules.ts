@@ -1,7 +1,7 @@
 /** The names that release 0.3.0 gave to rules of components. JSON keeps them, but text omits them. */
 
-import { checkerTable } from '../../checks/rules/checker-table.ts';
-import type { SimulationReport } from '../../scenario/report.ts';
+import { checkerTable } from '../checks/rules/checker-table.ts';
+import type { SimulationReport } from './report.ts';
 
 /** By component, the rule that now includes each of them. `kubelet` stands for all of its components. */
 const successors: Readonly<Record<string, Readonly<Record<string, string>>>> = {

@@ -1,0 +1,170 @@
+/**
+ * sim/swarm/runner is the Node.js side of the swarm. The commands of `drydock sim` accept a scenario file, a file with
+ * a component scenario, and `--swarm`. This directory adds the last two to what sim/runner does for the first.
+ */
+
+import { UserError } from '../../../src/base/user-error.ts';
+import { readScenarioPolicy, rebasePolicy } from '../../runner/read-policy.ts';
+import { scenarioThresholds, type ScenarioThresholds } from '../../runner/run-outcome.ts';
+import {
+  baseDirectoryOf,
+  loadScenario,
+  locateScenario,
+  parseOverrides,
+  readScenarioText,
+  singleRunOf,
+  type FileSource,
+  type Overrides,
+  type ScenarioSource,
+} from '../../runner/source.ts';
+import type { ParsedScenario } from '../../scenario/parse-scenario.ts';
+import type { FailFlags } from '../../search/fail-on.ts';
+import { componentOf, requireScheduler, scopeIn, type SwarmSelection } from '../component-seeds.ts';
+import type { ComponentScenario } from '../component/component-scenario.ts';
+import { generateComponentScenario } from '../component/generate.ts';
+import { parseComponentScenario } from '../component/parse-scenario.ts';
+import { generateScenario, swarmScopes } from '../scopes.ts';
+
+/** Each seed generates its own scenario. Without `scope`, the seed also decides the scope. */
+export type SwarmSource = Overrides & SwarmSelection & { readonly type: 'swarm' };
+
+/** Plain data, so that it can be sent to a worker thread. */
+export type AnySource = FileSource | SwarmSource;
+
+/** The flags that select generated scenarios, and the overrides. */
+export interface SwarmFlags extends Overrides {
+  readonly swarm?: boolean;
+  readonly scope?: string;
+  readonly component?: string;
+}
+
+/** @throws UserError (exit code 2) unless exactly one of `file` and `swarm` is given, or for an invalid `scope` */
+export function selectSource(file: string | undefined, flags: SwarmFlags): AnySource {
+  const { swarm, component, scope = component === undefined ? undefined : 'component' } = flags;
+  const overrides = parseOverrides(flags);
+  if (flags.only !== undefined) {
+    const { only, ...others } = flags;
+    if (file === undefined)
+      throw new UserError('--only requires a scenario with a `remedy`', { exitCode: 2 });
+    return { ...selectSource(file, others), only };
+  }
+  if (component !== undefined && (scope !== 'component' || swarm !== true))
+    throw new UserError('--component requires --swarm, and no --scope other than component', { exitCode: 2 });
+  if (scope === 'component')
+    return {
+      ...selectPlainSource(file, swarm, scope),
+      ...(component !== undefined && { component }),
+      ...overrides,
+    };
+  const [flag] = Object.keys(overrides);
+  if (flag === undefined) return selectPlainSource(file, swarm, scope);
+  if (scope === 'store') {
+    throw new UserError(
+      `--${flag} cannot be combined with --scope store, which has no scheduler or controllers`,
+      { exitCode: 2 },
+    );
+  }
+  return {
+    ...selectPlainSource(
+      file,
+      swarm,
+      file === undefined && overrides.replace !== undefined ? (scope ?? 'cluster') : scope,
+    ),
+    ...overrides,
+  };
+}
+
+function selectPlainSource(
+  file: string | undefined,
+  swarm: boolean | undefined,
+  scope: string | undefined,
+): AnySource {
+  if ((file === undefined) !== (swarm === true)) {
+    throw new UserError(
+      'expected either a scenario (a file, or a name from `drydock sim list`) or --swarm, which generates one from each seed',
+      { exitCode: 2 },
+    );
+  }
+  if (scope === undefined) return file === undefined ? { type: 'swarm' } : { type: 'file', file };
+  if (file !== undefined) {
+    throw new UserError('--scope selects what --swarm generates, and cannot be combined with a scenario', {
+      exitCode: 2,
+    });
+  }
+  const known = [...swarmScopes, 'component' as const].find((each) => each === scope);
+  if (known !== undefined) return { type: 'swarm', scope: known };
+  throw new UserError(`invalid --scope ${JSON.stringify(scope)}: expected store, cluster or component`, {
+    exitCode: 2,
+  });
+}
+
+/** Like `selectSource`, for a command that examines one run. */
+export function selectSingleRun(file: string | undefined, flags: SwarmFlags): AnySource {
+  const source = selectSource(file, flags);
+  return source.type === 'file' && loadComponentScenario(source, 1) === undefined
+    ? singleRunOf(source)
+    : source;
+}
+
+/** Returns the source for sim/runner, which rejects a seed that runs a component. */
+export function scenarioSourceOf(source: AnySource): ScenarioSource {
+  if (source.type === 'file') return source;
+  const { scope } = source;
+  return {
+    ...source,
+    type: 'generated',
+    name: 'swarm',
+    words(component = source.component) {
+      if (component !== undefined) return `--swarm --component ${component}`;
+      return scope === undefined ? '--swarm' : `--swarm --scope ${scope}`;
+    },
+    generate(seed) {
+      if (componentOf(source, seed) === undefined) return generateScenario(seed, scopeIn(source, seed));
+      throw new UserError(
+        'this needs a store or a cluster, but the scenario runs one component; inspect it with `drydock sim replay`',
+        { exitCode: 2 },
+      );
+    },
+  };
+}
+
+/** Returns the seed's scenario if it runs one component, and otherwise undefined. @throws UserError */
+export function loadComponentScenario(source: AnySource, seed: number): ComponentScenario | undefined {
+  const component = source.type === 'swarm' ? componentOf(source, seed) : undefined;
+  const scenario =
+    source.type === 'file'
+      ? parseComponentScenario(readScenarioText(locateScenario(source.file).path), source.file)
+      : component && generateComponentScenario(component, seed);
+  if (scenario === undefined) return undefined;
+  if ((source.replace ?? source.only) !== undefined)
+    throw new UserError(
+      `--${source.only ? 'only' : 'replace'} needs a cluster, but this scenario runs one component`,
+      { exitCode: 2 },
+    );
+  const policy =
+    source.policy ?? rebaseComponent(scenario, baseDirectoryOf(scenarioSourceOf(source)), '.').policy;
+  if (policy === undefined) return scenario;
+  requireScheduler(scenario.component);
+  // Report an invalid policy before the scenario is printed, or a sweep starts its threads.
+  readScenarioPolicy(policy, process.cwd());
+  return { ...scenario, policy };
+}
+
+/** Rewrites the relative paths of the policy, so that the scenario also runs from the directory `to`. */
+export function rebaseComponent(scenario: ComponentScenario, from: string, to: string): ComponentScenario {
+  const { policy } = scenario;
+  return policy === undefined ? scenario : { ...scenario, policy: rebasePolicy(policy, from, to) };
+}
+
+export function loadAnyScenario(source: AnySource, seed: number): ComponentScenario | ParsedScenario {
+  return loadComponentScenario(source, seed) ?? loadScenario(scenarioSourceOf(source), seed);
+}
+
+/** The swarm generates steps at random, so its scenarios do not have to be complete. */
+export function sourceThresholds(
+  source: AnySource,
+  flags: FailFlags,
+  scenario: Parameters<typeof scenarioThresholds>[1],
+): ScenarioThresholds {
+  return scenarioThresholds(flags, source.type === 'swarm' ? { expect: { complete: false } } : scenario);
+}
