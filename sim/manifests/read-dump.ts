@@ -13,7 +13,7 @@ import { isExported } from './cluster-export.ts';
 /** @throws UserError if the syntax is invalid */
 export function valuesIn(text: string, file: string): Iterable<Located> {
   const source = { name: file, lengthMax: Infinity };
-  const lists = [...withoutLogs([text.replace(/^\uFEFF/, '')], file)].join('');
+  const lists = [...withoutLogs([text], file)].join('');
   return /^\s*[{[]/.test(lists) ? jsonObjects([lists], source) : yamlObjects(lists.split(/\r?\n/), source);
 }
 

@@ -1,13 +1,12 @@
-import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 
 import { UserError } from '../../../src/base/user-error.ts';
+import { readUserText } from '../../../src/host/files/input-file.ts';
 import { YamlField } from '../../../src/host/files/yaml-field.ts';
 import { readModuleGraph } from '../../../src/host/policies/read-bundle.ts';
 import { fields, list, text, type Decoder } from '../../../src/scheduler/config/decoders.ts';
 import { ConfigurationError } from '../../../src/scheduler/framework.ts';
 import type { SpeedCurve, SpeedModel } from '../../../src/scheduler/jobs/speed-model.ts';
-import { recordInput } from '../../../src/host/files/recorded-inputs.ts';
 
 export const factorMax = 1000;
 
@@ -60,8 +59,7 @@ export function readSpeedModel(path: string): SpeedModel {
   let root: YamlField | undefined;
   try {
     if (/\.m?[jt]s$/i.test(path)) return { module: readModuleGraph(resolve(path)) };
-    recordInput(path);
-    root = YamlField.parse(label, readFileSync(path, 'utf8'));
+    root = YamlField.parse(label, readUserText(path));
     return speedModel(root.plain() ?? null, '');
   } catch (error) {
     if (root !== undefined && error instanceof ConfigurationError)

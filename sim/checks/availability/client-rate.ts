@@ -143,7 +143,7 @@ function readRateFile(
   try {
     const text = readFile(file);
     if (typeof text !== 'string') return err(`.file: ${file} is not a file; name a CSV file`);
-    rows = parse(text.replace(/^\uFEFF/, ''), {
+    rows = parse(text, {
       delimiter: delimiterOf(text),
       record_delimiter: ['\r\n', '\n', '\r'],
       relax_column_count: true,

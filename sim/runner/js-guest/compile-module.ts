@@ -51,7 +51,7 @@ export function compileModule(
   isModule: boolean | undefined,
   project: TypeScriptProject,
 ): CompiledModule {
-  const source = text.replace(/^\uFEFF?(#!.*)?/, '');
+  const source = text.replace(/^#!.*/, '');
   const compile = (code: string): CompiledModule =>
     compileJavaScript(path, isDependency(path) ? code : withMemoryChecks(code), isModule);
   try {

@@ -5,6 +5,7 @@ import { fileURLToPath, pathToFileURL } from 'node:url';
 
 import { moduleResolve } from 'import-meta-resolve';
 
+import { decodeText } from '../../../src/base/decode-text.ts';
 import { isFile } from '../../../src/host/files/is-file.ts';
 import { callAs } from '../../engine/core/user-code.ts';
 import { compileModule, type CompiledModule } from './compile-module.ts';
@@ -57,7 +58,7 @@ export class ProgramFiles {
 
   /** Reports whether the program's own files are unchanged. A test may rewrite them between two runs. */
   isCurrent(): boolean {
-    return [...this.#ownTexts].every(([path, text]) => isFile(path) && readFileSync(path, 'utf8') === text);
+    return [...this.#ownTexts].every(([path, text]) => isFile(path) && readSource(path) === text);
   }
 
   get paths(): readonly string[] {
@@ -72,7 +73,7 @@ export class ProgramFiles {
     let module = this.#modules.get(path);
     if (module === undefined) {
       if (path.endsWith('.node')) throw new Error(`cannot load ${path}: native addons cannot be simulated`);
-      const text = callAs(undefined, () => readFileSync(path, 'utf8'));
+      const text = callAs(undefined, () => readSource(path));
       module = callAs(undefined, () => compileModule(path, text, this.#isModule(path), this.#project));
       if (!isDependency(path)) {
         this.#ownTexts.set(path, text);
@@ -117,12 +118,16 @@ export class ProgramFiles {
     if (!this.#packageTypes.has(directory)) {
       const file = join(directory, 'package.json');
       const type = isFile(file)
-        ? (JSON.parse(readFileSync(file, 'utf8').replace(/^\uFEFF/, '')) as { readonly type?: unknown }).type
+        ? (JSON.parse(readSource(file)) as { readonly type?: unknown }).type
         : directory === dirname(directory) || this.#packageType(dirname(directory));
       this.#packageTypes.set(directory, type);
     }
     return this.#packageTypes.get(directory);
   }
+}
+
+function readSource(path: string): string {
+  return decodeText(path, readFileSync(path));
 }
 
 function resolveFile(

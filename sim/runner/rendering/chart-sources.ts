@@ -4,9 +4,11 @@ import { readdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 
-import { forbiddenLink, readConfined, readConfinedInput } from '../../../src/host/files/confined-file.ts';
+import { confine, forbiddenLink, readConfined } from '../../../src/host/files/confined-file.ts';
+import { readInputBytes } from '../../../src/host/files/input-file.ts';
 import type { Manifest } from '../../manifests/manifest.ts';
 import { templateLocation, type Sources } from '../../manifests/template-location.ts';
+import { readManifestText } from './manifest-text.ts';
 
 /** Helm's limit. */
 const archiveBytesMax = 100 * 1024 ** 2;
@@ -19,11 +21,16 @@ export function chartSources(root: string, path: string): Sources {
   const files = root.endsWith('.tgz')
     ? templatesIn(path).map(([file, text]) => [file.slice(file.indexOf('/')), text] as const)
     : [...filesBelow(path)].flatMap((file) => {
-        if (isTemplate(file)) return [[file, readConfinedInput(join(path, file)) ?? ''] as const];
+        if (isTemplate(file)) return [[file, searchableText(join(path, file))] as const];
         const packed = /\bcharts[/\\][^/\\]+\.tgz$/.test(file) ? templatesIn(join(path, file)) : [];
         return packed.map(([name, text]) => [join(dirname(file), name), text] as const);
       });
   return Object.fromEntries(files.map(([file, text]) => [join(root, file), text]));
+}
+
+/** Helm accepts any bytes in a template's comments. The text only serves to find lines, so they do no harm. */
+function searchableText(path: string): string {
+  return readInputBytes(confine(path))?.toString() ?? '';
 }
 
 /** Yields relative paths, the nearest first. */
@@ -92,7 +99,7 @@ export function inTemplates(
   file: string,
   isPipe: boolean,
 ): readonly Manifest[] {
-  const lines = (readConfinedInput(file) ?? '').split('\n');
+  const lines = (readManifestText(confine(file)) ?? '').split('\n');
   const charts = new Map<string, ReturnType<typeof findChart>>();
   return manifests.map((manifest) => {
     if (!manifest.location.startsWith(`${file}:`)) return manifest;
@@ -112,10 +119,7 @@ export function inTemplates(
 
 function findChart(name: string): { readonly root: string; readonly sources: Sources } | undefined {
   for (const file of filesBelow('.'))
-    if (
-      file.endsWith('Chart.yaml') &&
-      /^name: *["']?([\w.-]+)/m.exec(readConfinedInput(file) ?? '')?.[1] === name
-    )
+    if (file.endsWith('Chart.yaml') && /^name: *["']?([\w.-]+)/m.exec(searchableText(file))?.[1] === name)
       return { root: dirname(file), sources: chartSources(dirname(file), dirname(file)) };
   return undefined;
 }

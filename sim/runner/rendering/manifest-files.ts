@@ -1,18 +1,14 @@
-import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { getEnvironmentData, setEnvironmentData } from 'node:worker_threads';
-import { gunzipSync } from 'node:zlib';
 
 import { confine } from '../../../src/host/files/confined-file.ts';
-import { readInput } from '../../../src/host/files/input-file.ts';
 import { isDirectory, manifestsBelow } from '../../../src/host/files/manifest-directory.ts';
 import { readKeyOf, type ReadFile } from '../../manifests/read-files.ts';
 import type { Rendering } from '../../manifests/rendering.ts';
+import { readManifestText } from './manifest-text.ts';
 import { needsRendering, render, toolFor } from './render-manifests.ts';
 import { renderingSecondsMax, withTimeLimit } from './repository/limits.ts';
 import type { HostOptions } from './repository/workspace.ts';
-
-const contentBytesMax = 256 * 2 ** 20;
 
 /**
  * Returns a function that reads the manifests of a scenario in `directory`. With `sharesRenderings`, later readers
@@ -46,10 +42,7 @@ export function fileReader(
       return rendering;
     }
     if (isDirectory(path)) return listManifests(path, options.follows === true);
-    const text = readInput(path);
-    if (text?.startsWith('\x1F\uFFFD') === true) return decompress(path);
-    // Windows PowerShell redirects output as UTF-16, whose byte order mark is two invalid UTF-8 bytes.
-    if (text?.startsWith('\uFFFD\uFFFD') === true) return readFileSync(path, 'utf16le');
+    const text = readManifestText(path);
     if (text !== undefined) return text;
     throw new Error(`cannot read ${name}: it does not exist; paths are relative to the scenario's directory`);
   };
@@ -66,12 +59,4 @@ function listManifests(root: string, isConfined: boolean): readonly string[] {
   });
   if (isConfined) for (const name of names) confine(resolve(root, name));
   return names;
-}
-
-function decompress(path: string): string {
-  try {
-    return gunzipSync(readFileSync(path), { maxOutputLength: contentBytesMax }).toString();
-  } catch (error) {
-    throw new Error(`cannot decompress ${path}: ${(error as Error).message}`, { cause: error });
-  }
 }

@@ -4,6 +4,7 @@ import { existsSync, statSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 
 import { parseLocatedManifests } from '../../../src/api/manifests/manifest.ts';
+import { InvalidTextError } from '../../../src/base/decode-text.ts';
 import { forbiddenLink, readConfinedInput, realPathOf } from '../../../src/host/files/confined-file.ts';
 import { isDirectory } from '../../../src/host/files/manifest-directory.ts';
 import { UserError } from '../../../src/base/user-error.ts';
@@ -41,11 +42,21 @@ function hasDeployers(path: string): boolean {
     : [path];
   return files.some((file) => {
     if (forbiddenLink(file) !== undefined) return false;
-    const text = existsSync(file) && statSync(file).isFile() ? (readConfinedInput(file) ?? '') : '';
+    const text = existsSync(file) && statSync(file).isFile() ? textIfValid(file) : '';
     if (!/(?:fluxcd|argoproj)\.io\/v\d/.test(text)) return false;
     const parsed = parseLocatedManifests(text, file, () => undefined);
     return parsed.ok && parsed.value.some((one) => rendererOf(one) !== undefined);
   });
+}
+
+/** The reader of the manifests reports an invalid file, unless the test does not use it. */
+function textIfValid(file: string): string {
+  try {
+    return readConfinedInput(file) ?? '';
+  } catch (error) {
+    if (error instanceof InvalidTextError) return '';
+    throw error;
+  }
 }
 
 /** `name` and the paths in `options` are relative to `directory`. @throws an Error with the cause and a remedy */

@@ -26,6 +26,7 @@ export class Scanner {
     // oxlint-disable-next-line no-control-regex
     if (/[\0-\x08\v\f\x0e-\x1f\x7f-\x84\x86-\x9f\ufffe\uffff]/.test(text))
       this.fail('control characters are not allowed');
+    // YAML's grammar allows a byte order mark, and kube-apiserver accepts one in a request.
     this.#text = text.replace(/^\ufeff/, '').replaceAll(/\r\n?|\x85/g, '\n') + terminator;
   }
 

@@ -1,6 +1,6 @@
 /** What the identity settings of a server and of an agent have in common. */
 
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { dirname } from 'node:path';
 
 import { dnsSubdomainProblems } from '../../api/validation/names.ts';
@@ -13,7 +13,7 @@ import {
   standardDataDirectory,
   type HostRole,
 } from '../../host/data-directory.ts';
-import { decodeText } from '../../host/files/decode-text.ts';
+import { readUserText } from '../../host/files/input-file.ts';
 import { usageError } from '../../host/options.ts';
 import { validateToken } from '../../host/pki/shared-secret.ts';
 import { systemCode } from '../../platform/os/system-errors.ts';
@@ -89,14 +89,12 @@ export function loadIdentity(
 }
 
 export function readTokenFile(file: string): string {
-  try {
-    return decodeText(readFileSync(file)).trim();
-  } catch (error) {
+  return readUserText(file, (error) => {
     // An operator may have written the token in place of its path.
     const name = /[a-z0-9]{6}\.[a-z0-9]{16}/.test(file) ? '' : ` ${file}`;
     const code = systemCode(error);
-    throw usageError(
+    return usageError(
       `failed to read --token-file${name}: ${code === 'ENOENT' ? 'it does not exist' : code}; specify a file that contains the token`,
     );
-  }
+  }).trim();
 }

@@ -3,10 +3,15 @@ import { readFileSync } from 'node:fs';
 import { diskError, systemCode } from '../../platform/os/system-errors.ts';
 import { writeFileAtomically } from './atomic-file.ts';
 
-/** Reads a text file. Returns undefined if it does not exist. @throws DiskError */
+/** Reads a text file of drydock or the system. `readInput` reads those of users. @throws DiskError */
 export function readTextIfExists(path: string): string | undefined {
+  return readBytesIfExists(path)?.toString();
+}
+
+/** Returns undefined if the file does not exist. @throws DiskError */
+export function readBytesIfExists(path: string): Buffer | undefined {
   try {
-    return readFileSync(path, 'utf8');
+    return readFileSync(path);
   } catch (error) {
     if (['ENOENT', 'ENOTDIR'].includes(systemCode(error))) return undefined;
     throw diskError(error, 'read', path);

@@ -3,16 +3,15 @@
  * The file may hold secrets, so no error here quotes its text.
  */
 
-import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 
 import { isNullNode, YamlError, type YamlTree } from '../../api/yaml/node.ts';
 import { parseStandardSyntax } from '../../api/yaml/standard-parser.ts';
+import { InvalidTextError } from '../../base/decode-text.ts';
 import { systemCode } from '../../platform/os/system-errors.ts';
 import { usageError } from '../options.ts';
-import { decodeText } from './decode-text.ts';
+import { readUserText } from './input-file.ts';
 import { YamlField } from './yaml-field.ts';
-import { recordInput } from './recorded-inputs.ts';
 
 export const configurationFileDefault = '/etc/drydock/config.yaml';
 export const configurationFileVariable = 'DRYDOCK_CONFIG_FILE';
@@ -49,11 +48,11 @@ export function readConfigurationFile(
   if (selected === false) return undefined;
   const explicit = explicitConfigurationFile();
   const path = explicit ?? configurationFileDefault;
-  recordInput(path);
-  let bytes: Buffer;
+  let text: string;
   try {
-    bytes = readFileSync(path);
+    text = readUserText(path);
   } catch (error) {
+    if (error instanceof InvalidTextError) throw error;
     const code = systemCode(error);
     if (explicit === undefined && code === 'ENOENT') return undefined;
     if (explicit === undefined && code === 'EACCES' && process.getuid?.() !== 0) {
@@ -63,7 +62,7 @@ export function readConfigurationFile(
     const reason = readFailures[code] ?? code;
     throw usageError(`failed to read the configuration file ${path}: ${reason}`);
   }
-  return parseConfigurationFile(path, decodeText(bytes));
+  return parseConfigurationFile(path, text);
 }
 
 /** Returns the scalar value of a key, for a command that needs no other setting. @throws UserError */

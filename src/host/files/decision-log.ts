@@ -2,7 +2,7 @@ import { readdirSync } from 'node:fs';
 import { dirname } from 'node:path';
 
 import type { DecisionRecord } from '../../scheduler/cycle/decision-record.ts';
-import { readInput } from './input-file.ts';
+import { readInputBytes } from './input-file.ts';
 import { selectBackups } from './log-backups.ts';
 import { RotatingFile } from './rotating-file.ts';
 import { checkOutputs, writeOutput } from './output-path.ts';
@@ -65,7 +65,8 @@ export function findDecision(paths: readonly string[], pod: string): LoggedDecis
   const found = paths.map((path) => {
     const backups = selectBackups(path, readdirSync(dirname(path)));
     for (const file of [path, ...backups.map((backup) => backup.path)]) {
-      const decision = findLastDecision(readInput(file) ?? '', pod);
+      // A log that is being written may end within a character.
+      const decision = findLastDecision(readInputBytes(file)?.toString() ?? '', pod);
       if (decision !== undefined) return decision;
     }
     return undefined;

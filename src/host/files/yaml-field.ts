@@ -1,4 +1,3 @@
-import { readFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 
 import { readDocument } from '../../api/yaml/document.ts';
@@ -15,8 +14,7 @@ import { suggestion } from '../../base/nearest.ts';
 import { UserError } from '../../base/user-error.ts';
 import { diskError } from '../../platform/os/system-errors.ts';
 import { usageError } from '../options.ts';
-import { decodeText } from './decode-text.ts';
-import { recordInput } from './recorded-inputs.ts';
+import { readUserText } from './input-file.ts';
 
 const needsQuotes = 'not valid YAML (unknown alias or tag): put text that starts with * or ! in quotes';
 
@@ -44,7 +42,7 @@ export class YamlField {
 
   /** Parses a file in UTF-8 or UTF-16. `allowsDuplicates` lets the last of two equal keys win. */
   static read(path: string, { allowsDuplicates = false } = {}): YamlField {
-    const text = readUserText(path, usageError);
+    const text = readUserText(path, (error) => usageError(diskError(error, 'read', path).message));
     const onDuplicate = allowsDuplicates ? () => {} : undefined;
     const document = readDocument(text, 'core', { onDuplicate, rejectsUnknownTags: true });
     if (document.ok) return new YamlField(path, document.value.root);
@@ -188,7 +186,10 @@ export class YamlField {
   /** Reads the file that this field names, or returns '' if it names none. */
   fileText(): string {
     if (this.text() === '') return '';
-    return readUserText(this.path(), (message) => this.error(`invalid ${this.name}: ${message}`));
+    const path = this.path();
+    return readUserText(path, (error) =>
+      this.error(`invalid ${this.name}: ${diskError(error, 'read', path).message}`),
+    );
   }
 }
 
@@ -202,13 +203,4 @@ function pasteProblem(text: string): string | undefined {
   return /(^ *|:)\u00a0/m.test(text)
     ? 'not valid YAML (a no-break space): replace it with a space'
     : undefined;
-}
-
-function readUserText(path: string, fail: (message: string) => UserError): string {
-  recordInput(path);
-  try {
-    return decodeText(readFileSync(path));
-  } catch (error) {
-    throw fail(diskError(error, 'read', path).message);
-  }
 }

@@ -2,7 +2,7 @@ import { toHex } from '../../base/bytes.ts';
 import { derValues } from '../../base/der.ts';
 import type { Reloadable } from '../../base/reloadable.ts';
 import { loadReloadable } from '../../platform/os/disk/reloaded-files.ts';
-import { readTextFile } from '../files/input-file.ts';
+import { readBinaryFile } from '../files/input-file.ts';
 import { checkTlsParts, type FlagFile } from './tls-files.ts';
 
 const sequenceTag = 0x30;
@@ -19,12 +19,9 @@ export function loadCrl({
 }: FlagFile): Reloadable<{ readonly revokedSerials?: ReadonlySet<string> }> {
   if (path === '') return {};
   return loadReloadable([path], () => {
-    const text = readTextFile(flag, path, 'latin1');
-    const blocks = [...text.matchAll(/-----BEGIN X509 CRL-----([^-]+)/g)];
-    const lists =
-      blocks.length === 0
-        ? [Buffer.from(text, 'latin1')]
-        : blocks.map(([, body]) => Buffer.from(body!, 'base64'));
+    const bytes = readBinaryFile(flag, path);
+    const blocks = [...bytes.toString('latin1').matchAll(/-----BEGIN X509 CRL-----([^-]+)/g)];
+    const lists = blocks.length === 0 ? [bytes] : blocks.map(([, body]) => Buffer.from(body!, 'base64'));
     const values = lists.flatMap(splitValues);
     checkTlsParts([[flag, { crl: values.map(pemOf) }]]);
     return { revokedSerials: new Set(values.flatMap(serialsIn)) };

@@ -1,6 +1,6 @@
 /** Reads and compiles the files of a policy. */
 
-import { readFileSync, statSync } from 'node:fs';
+import { statSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname, isAbsolute, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
@@ -16,8 +16,8 @@ import type {
   PolicyBundle,
 } from '../../scheduler/loading/bundle.ts';
 import { whileLoading } from '../../scheduler/loading/link-policy.ts';
+import { readUserText } from '../files/input-file.ts';
 import { isFile } from '../files/is-file.ts';
-import { decodeText } from '../files/decode-text.ts';
 import { readClusterQueues } from './cluster-queues.ts';
 import {
   isFileArgument,
@@ -151,7 +151,7 @@ function compile(path: string, source: string): string {
       JSON.parse(source);
       return `exports.__esModule = true; exports.default = JSON.parse(${JSON.stringify(source)});`;
     }
-    const { code } = transform(source.replace(/^\uFEFF?(#!.*)?/, ''), {
+    const { code } = transform(source.replace(/^#!.*/, ''), {
       transforms: /ts$/i.test(path) ? ['typescript', 'imports'] : ['imports'],
       disableESTransforms: true,
     });
@@ -169,6 +169,5 @@ function readText(path: string): string {
   if (status === undefined) throw new Error(`${path} does not exist`);
   if (status.isDirectory()) throw new Error(`${path} is a directory: name the policy file`);
   if (status.size > fileBytesMax) throw new Error(`${path} is larger than ${fileBytesMax / 2 ** 20} MiB`);
-  recordInput(path);
-  return decodeText(readFileSync(path));
+  return readUserText(path);
 }

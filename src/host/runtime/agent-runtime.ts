@@ -6,7 +6,7 @@ import { noRegistries, type Registries } from '../../kubelet/runtime/images/regi
 import { RuntimeError } from '../../kubelet/runtime/runtime.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { UserError } from '../../base/user-error.ts';
-import { readInput } from '../files/input-file.ts';
+import { readInputBytes } from '../files/input-file.ts';
 import { writeContainerdHosts } from './containerd-hosts.ts';
 import type { RuntimeName } from './runtime-name.ts';
 
@@ -81,7 +81,7 @@ export function configureContainerdHosts(
 ): void {
   const directory = resolve(dataDirectory, 'containerd', 'certs.d');
   if (!writeContainerdHosts(directory, registries)) return;
-  if (readInput('/etc/containerd/config.toml')?.includes(directory) === true) return;
+  if (readInputBytes('/etc/containerd/config.toml')?.includes(directory) === true) return;
   logger.warn('containerd uses the mirrors and CAs of registries.yaml only if it is configured to', {
     remedy: `set config_path = "${directory}" in the registry section of its config.toml, and restart it`,
   });

@@ -2,11 +2,12 @@ import { statSync } from 'node:fs';
 import { basename, relative } from 'node:path';
 
 import { ApiError } from '../../api/meta/status.ts';
+import { decodeText, InvalidTextError } from '../../base/decode-text.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import { DiskError, NetworkError } from '../../platform/errors.ts';
 import { causeOf } from '../../platform/lasting-errors.ts';
 import type { Platform } from '../../platform/platform.ts';
-import { readTextIfExists } from '../files/config-file.ts';
+import { readBytesIfExists } from '../files/config-file.ts';
 import { selectManifests, type ManifestFailure, type ManifestSelection } from './manifest-files.ts';
 import { applyObjects, ManifestError, parseObjects } from './manifest-objects.ts';
 import { hashOf, isOutdated, ManifestRecords, type ManifestCopy } from './manifest-records.ts';
@@ -48,7 +49,11 @@ export async function runManifestLoop(
         failures.push(...file.differences(await records));
       } catch (error) {
         // A failure in one file must not block the later ones.
-        if (![ApiError, NetworkError, DiskError, ManifestError].some((type) => error instanceof type))
+        if (
+          ![ApiError, NetworkError, DiskError, ManifestError, InvalidTextError].some(
+            (type) => error instanceof type,
+          )
+        )
           platform.containment.contain('background-task', error, { task: 'manifests', path });
         const remedy = `the file's later objects are not applied either: correct it, or create ${basename(path)}.skip`;
         failures.push({ object: path, cause: causeOf(error), remedy });
@@ -127,11 +132,14 @@ class ManifestFile {
     const modifiedMillis = statSync(this.#path, { throwIfNoEntry: false })?.mtimeMs;
     if (modifiedMillis === undefined) return undefined;
     if (modifiedMillis === this.#copy?.modifiedMillis) return this.#copy;
-    const text = readTextIfExists(this.#path);
-    if (text === undefined) return undefined;
+    const bytes = readBytesIfExists(this.#path);
+    if (bytes === undefined) return undefined;
+    const text = decodeText(this.#path, bytes);
     if (this.#copy !== undefined) this.#state = 'edited';
     this.#text = text;
-    this.#copy = { file: this.#name, server: this.#platform.hostname, hash: hashOf(text), modifiedMillis };
+    // The stored records have the hash of the file with its byte order mark.
+    const hash = hashOf(bytes.toString());
+    this.#copy = { file: this.#name, server: this.#platform.hostname, hash, modifiedMillis };
     return this.#copy;
   }
 }

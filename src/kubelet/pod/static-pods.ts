@@ -6,6 +6,7 @@ import type { ApiObject, NewObject } from '../../api/types/meta.ts';
 import type { Node } from '../../api/types/node.ts';
 import type { Pod } from '../../api/types/pod.ts';
 import { decodeUtf8 } from '../../base/bytes.ts';
+import { decodeText, InvalidTextError } from '../../base/decode-text.ts';
 import { fnv1a64 } from '../../base/hash.ts';
 import type { Result } from '../../base/result.ts';
 import type { ResourceClient } from '../../client/api-client.ts';
@@ -118,7 +119,11 @@ export class StaticPods implements Lister<Pod> {
       try {
         byFile.set(path, await this.#readFile(path));
       } catch (error) {
-        this.#logErrorOnce(path, containFailure(this.#platform, 'background-task', error, { path }));
+        const problem =
+          error instanceof InvalidTextError
+            ? error.message
+            : containFailure(this.#platform, 'background-task', error, { path });
+        this.#logErrorOnce(path, problem);
         // The file may be unchanged, so its pods keep running.
         byFile.set(path, this.#byFile.get(path) ?? []);
       }
@@ -140,8 +145,7 @@ export class StaticPods implements Lister<Pod> {
     if ((await files.describe(path))?.type !== 'file') return [];
     const bytes = await readFileIfExists(disk, path);
     if (bytes === undefined) return [];
-    const text = decodeUtf8(bytes);
-    const parsed = parseManifests(text, path);
+    const parsed = parseManifests(decodeText(path, bytes), path);
     if (!parsed.ok) {
       this.#logErrorOnce(path, parsed.error);
       return [];
@@ -157,7 +161,8 @@ export class StaticPods implements Lister<Pod> {
         this.#logErrorOnce(path, `${path}: ${checked.error}`);
         continue;
       }
-      const pod = this.#podOf(checked.value, `${path}\n${text}`);
+      // A byte order mark is part of the pod's UID.
+      const pod = this.#podOf(checked.value, `${path}\n${decodeUtf8(bytes)}`);
       const before = this.#pods.get(keyOf(pod));
       pods.push(before?.metadata.uid === pod.metadata.uid ? before : pod);
     }

@@ -1,6 +1,7 @@
 import { readFileSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 
+import { decodeText } from '../../base/decode-text.ts';
 import { UserError } from '../../base/user-error.ts';
 
 /** A checkout of kubernetes/kubernetes. Paths are relative to its root, and every error names the file. */
@@ -12,9 +13,7 @@ export class SourceTree {
   }
 
   read<T>(path: string, parse: (text: string) => T): T {
-    return this.#access(path, (file) =>
-      parse(new TextDecoder().decode(readFileSync(file)).replaceAll('\r\n', '\n')),
-    );
+    return this.#access(path, (file) => parse(decodeText(file, readFileSync(file)).replaceAll('\r\n', '\n')));
   }
 
   list(path: string): readonly string[] {

@@ -39,7 +39,7 @@ describe('a table', () => {
       'mixed line ends': 'submit_time,run,cpu,user\r\n0,100,1.5,Zoë\r10,1200,2,bo\n',
       'a byte order mark': `\uFEFF${plain}`,
       'UTF-16': Buffer.from(`\uFEFF${plain}`, 'utf16le'),
-      'Latin-1': Buffer.from(plain, 'latin1'),
+      'UTF-16BE': Buffer.from(`\uFEFF${plain}`, 'utf16le').swap16(),
       'decomposed accents': plain.normalize('NFD'),
       tabs: plain.replaceAll(',', '\t'),
       'an unusual delimiter': plain.replaceAll(',', '^|^'),
@@ -63,6 +63,10 @@ describe('a table', () => {
   });
 
   it.each([
+    ['it is not valid UTF-8; save it as UTF-8', Buffer.from(plain, 'latin1')],
+    ['it is not valid UTF-8', Buffer.from(`${plain}20,1,1,ë`).subarray(0, -1)],
+    ['it is not valid UTF-16LE', Buffer.from(`\uFEFF${plain}`, 'utf16le').subarray(0, -1)],
+    ['as UTF-16 without a byte order mark does', Buffer.from(plain.replace('ë', 'e'), 'utf16le')],
     ['it is a tar archive', gzipSync(`${'a'.repeat(257)}ustar`)],
     ['the compressed data is truncated', gzipSync(plain).subarray(0, -9)],
     ['the zip archive is truncated or damaged', zip({ a: plain }).subarray(0, -30)],
@@ -79,6 +83,18 @@ describe('a table', () => {
     ['line 4: submit_time is "2024-01-01", not a number like the earlier', `${plain}2024-01-01,1,1,a\n`],
   ])('is rejected with "%s"', (message, content) => {
     expect(() => read(csv, content)).toThrow(message);
+  });
+
+  it.each([
+    ['plain', (bytes) => bytes],
+    ['gzipped', gzipSync],
+    ['zipped', (bytes) => zip({ 'a.csv': bytes })],
+  ])('keeps one tenant over many chunks, and is rejected for one invalid byte, if %s', (_, pack) => {
+    const rows = '0,10,1,Zürichüüüüüüüüüüüüüüüüüüüü\n'.repeat(4000);
+    const bytes = Buffer.from(`submit_time,run,cpu,user\n${rows}`);
+    expect(new Set(read(csv, pack(bytes)).jobs.map(({ tenant }) => tenant)).size).toBe(1);
+    bytes[bytes.indexOf('Z', 2 * chunkBytes)] = 0xe9;
+    expect(() => read(csv, pack(bytes))).toThrow(/cannot read the trace \S+\/trace: it is not valid UTF-8/);
   });
 
   it('is read without a header if the columns are named', () => {

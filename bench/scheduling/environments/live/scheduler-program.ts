@@ -1,8 +1,9 @@
-import { readFileSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { basename, join, resolve } from 'node:path';
 
 import type { JsonMap } from '../../../../src/api/formats/json.ts';
 import type { Pod } from '../../../../src/api/types/pod.ts';
+import { readUserText } from '../../../../src/host/files/input-file.ts';
 import { isFile } from '../../../../src/host/files/is-file.ts';
 import { usageError } from '../../../../src/host/options.ts';
 import { splitWords } from '../../../../src/host/policies/policy-text.ts';
@@ -58,7 +59,7 @@ export function parseSchedulerProgram(text: string, policy: string, schedulerNam
   const path = args[at]?.replace(/^--config=/, '') ?? '';
   // A scheduler that is not built on kube-scheduler may have a `--config` in another format.
   recordInput(path);
-  if (isFile(path) && readFileSync(path, 'utf8').includes(configurationKind)) {
+  if (isFile(path) && readUserText(path).includes(configurationKind)) {
     bundle = {
       name: path,
       parts: [whileLoading(path, () => readYamlPart(path, { name: path, values: {} }))],

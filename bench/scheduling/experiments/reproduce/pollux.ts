@@ -1,7 +1,8 @@
-import { readdirSync, readFileSync } from 'node:fs';
+import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { UserError } from '../../../../src/base/user-error.ts';
+import { readUserText } from '../../../../src/host/files/input-file.ts';
 import { meanOf } from '../../statistics/summary.ts';
 import { polluxSource } from '../../traces/formats/pollux/pollux.ts';
 import { statOf } from '../../traces/input/files.ts';
@@ -103,11 +104,12 @@ function publishedMeans(
     return new Map(rows?.flat());
   }
   try {
-    const { jcts } = JSON.parse(readFileSync(path, 'utf8')) as {
+    const { jcts } = JSON.parse(readUserText(path)) as {
       jcts: Record<string, Record<string, number>>;
     };
     return new Map(Object.entries(jcts).map(([workload, byJob]) => [workload, meanOf(Object.values(byJob))]));
   } catch (error) {
+    if (error instanceof UserError) throw error;
     throw new UserError(`cannot use ${path}: expected JSON with the field jcts`, { cause: error });
   }
 }

@@ -1,5 +1,4 @@
-import { TextDecoder } from 'node:util';
-
+import { decodeChunks } from '../../../../src/base/decode-text.ts';
 import { readBytes } from './bytes.ts';
 import { unreadable } from './files.ts';
 
@@ -17,36 +16,29 @@ const binaryFormats: readonly (readonly [offset: number, magic: string, cause: s
   [0, 'SQLite format 3', 'it is an SQLite database; export its tables as CSV'],
 ];
 
-/**
- * Yields the text of a file in chunks, without a byte order mark. The encoding is UTF-16 if the first bytes
- * show it, and otherwise UTF-8, or Latin-1 from the first chunk that is not valid UTF-8.
- * @throws UserError
- */
+/** Yields the text of a file in chunks. @throws UserError */
 export function* readText(path: string, content?: Iterable<Uint8Array>): Generator<string> {
-  let decoder: TextDecoder | undefined;
-  let isLatin1 = false;
-  for (const bytes of content ?? readBytes(path)) {
-    const chunk = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
-    decoder ??= decoderFor(path, chunk.toString('latin1', 0, 512));
-    let text: string | undefined;
-    try {
-      if (!isLatin1) text = decoder.decode(chunk, { stream: true });
-    } catch {
-      isLatin1 = true;
-    }
-    yield text ?? chunk.toString('latin1');
+  let isFirst = true;
+  for (const text of decodeChunks(`the trace ${path}`, unlessBinary(path, content ?? readBytes(path)))) {
+    if (isFirst && text.slice(0, 512).includes('\0'))
+      throw unreadable(
+        path,
+        'it has NUL characters, as UTF-16 without a byte order mark does; save it as UTF-8',
+      );
+    isFirst = false;
+    yield text;
   }
 }
 
-function decoderFor(path: string, start: string): TextDecoder {
-  const binary = binaryFormats.find(([offset, magic]) => start.startsWith(magic, offset));
-  if (binary !== undefined) throw unreadable(path, binary[2]);
-  const zeros = Array.from(start.slice(0, 4), (byte) => (byte === '\0' ? '0' : 'x')).join('');
-  if (zeros !== 'xx00' && (start.startsWith('\xff\xfe') || zeros === 'x0x0'))
-    return new TextDecoder('utf-16le');
-  if (start.startsWith('\xfe\xff') || zeros === '0x0x') return new TextDecoder('utf-16be');
-  if (start.includes('\0')) throw unreadable(path, 'it is not text in UTF-8, UTF-16 or Latin-1');
-  return new TextDecoder('utf-8', { fatal: true });
+function* unlessBinary(path: string, chunks: Iterable<Uint8Array>): Generator<Uint8Array> {
+  let isFirst = true;
+  for (const chunk of chunks) {
+    const start = isFirst ? String.fromCharCode(...chunk.subarray(0, 512)) : '';
+    const binary = binaryFormats.find(([offset, magic]) => start.startsWith(magic, offset));
+    if (binary !== undefined) throw unreadable(path, binary[2]);
+    isFirst = false;
+    yield chunk;
+  }
 }
 
 /** Yields the lines of a file. LF, CRLF and CR end a line, in any mixture. @throws UserError */

@@ -151,7 +151,7 @@ function renderHelm(
     try {
       const path = valuesPath(deployer, chart, name);
       file = path ?? file;
-      return path === undefined ? fileOfChart(chart, name) : workspace.readPlain('/', path).toString();
+      return path === undefined ? fileOfChart(chart, name) : workspace.readText('/', path);
     } catch (error) {
       if (helm['ignoreMissingValueFiles'] !== true) throw error;
       const { message } = error as Error;

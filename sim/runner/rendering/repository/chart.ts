@@ -3,6 +3,7 @@
 import { join, relative, resolve } from 'node:path';
 
 import { listOf, mapOf, textOf } from '../../../../src/api/formats/json.ts';
+import { decodeText } from '../../../../src/base/decode-text.ts';
 import { belongsTo, confine, readConfined, repositoryOf } from '../../../../src/host/files/confined-file.ts';
 import { isDirectory } from '../../../../src/host/files/manifest-directory.ts';
 import { repeatedKey } from '../../../manifests/notices.ts';
@@ -48,10 +49,10 @@ function inStore(chart: string, name: string): string {
 /** Returns a file that a remote chart contains. */
 export function fileOfChart({ path }: Chart, name: string): string {
   const wanted = join('/', name);
-  if (isDirectory(path)) return readConfined(inStore(path, `.${wanted}`)).toString();
+  if (isDirectory(path)) return decodeText(name, readConfined(inStore(path, `.${wanted}`)));
   const found = [...unpack(readConfined(path))].find(([file]) => file.slice(file.indexOf('/')) === wanted);
   if (found === undefined) throw new Rejection(`${name} does not exist in the chart`, true);
-  return found[1].toString();
+  return decodeText(name, found[1]);
 }
 
 /** `location` is where the values are. Objects point there if their template is not in the repository. */

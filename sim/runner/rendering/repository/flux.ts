@@ -301,6 +301,6 @@ function chartOf(deployer: Deployer): { readonly chart: Chart; readonly values: 
   const chart = { path: pathIn(deployer, source, name), isLocal: true };
   return {
     chart,
-    values: files.map((file) => workspace.readPlain('/', pathIn(deployer, source, file)).toString()),
+    values: files.map((file) => workspace.readText('/', pathIn(deployer, source, file))),
   };
 }

@@ -6,6 +6,7 @@ import { basename, dirname, join, relative, resolve } from 'node:path';
 import { isMap, listOf, mapOf, textOf, type JsonMap } from '../../../../src/api/formats/json.ts';
 import { parseLocatedManifests } from '../../../../src/api/manifests/manifest.ts';
 import { parseYaml, readDocuments } from '../../../../src/api/yaml/document.ts';
+import { decodeText } from '../../../../src/base/decode-text.ts';
 import { isDirectory } from '../../../../src/host/files/manifest-directory.ts';
 import { fieldAt, withoutFields } from '../../../manifests/fields.ts';
 import type { Release } from '../../../manifests/manifest.ts';
@@ -214,8 +215,9 @@ class Build {
     const directory = dirname(file);
     workspace.used.add(directory);
     if (existsSync(file)) {
-      const text = (workspace.sources[workspace.shown(file)] = workspace.read('/', file).toString());
-      return parseMaps(text, workspace.shown(file))[0] ?? {};
+      const shown = workspace.shown(file);
+      const text = (workspace.sources[shown] = decodeText(shown, workspace.read('/', file)));
+      return parseMaps(text, shown)[0] ?? {};
     }
     if (directory !== this.#top)
       throw workspace.checkout.missing(file, `${workspace.shown(directory)} has no kustomization.yaml`);
@@ -306,7 +308,7 @@ class Build {
     const plugins =
       path !== undefined && isDirectory(path)
         ? new Build(workspace, path, this.#nesting + 1).run({}).map(({ object }) => mapOf(object))
-        : parseMaps(path === undefined ? entry : workspace.read(directory, entry).toString(), entry);
+        : parseMaps(path === undefined ? entry : decodeText(entry, workspace.read(directory, entry)), entry);
     return plugins.flatMap((plugin) => {
       const kind = textOf(plugin['kind']);
       if (plugin['apiVersion'] === 'builtin' && !/^Helm|List$/.test(kind))
@@ -345,7 +347,7 @@ class Build {
         local === undefined
           ? remoteChart(workspace, { name, version, url: textOf(fields['repo']) }, subject.location)
           : { path: workspace.checkout.resolve(directory, local), isLocal: true };
-      const read = (path: unknown): string => workspace.readPlain(directory, textOf(path)).toString();
+      const read = (path: unknown): string => workspace.readText(directory, textOf(path));
       const { valuesFile, valuesInline = {}, valuesMerge } = fields;
       const values = [
         valuesFile === undefined || valuesMerge === 'replace' ? '' : read(valuesFile),

@@ -3,6 +3,7 @@
 import { existsSync } from 'node:fs';
 import { join, relative } from 'node:path';
 
+import { decodeText } from '../../../../src/base/decode-text.ts';
 import { matchesGlob } from './checkout.ts';
 import type { Workspace } from './workspace.ts';
 
@@ -28,7 +29,9 @@ export function isIgnored(workspace: Workspace, ignore: string, file: string): b
     text.split('\n').map((line) => ({ line: line.trimEnd(), path: names.slice(depth).join('/') }));
   const rules = names.flatMap((_, depth) => {
     const list = join(root, ...names.slice(0, depth), '.sourceignore');
-    return existsSync(list) ? rulesIn(workspace.read('/', list).toString(), depth) : [];
+    return existsSync(list)
+      ? rulesIn(decodeText(workspace.shown(list), workspace.read('/', list)), depth)
+      : [];
   });
   const last = [...rules, ...rulesIn(ignore, 0)].findLast(({ line, path }) => {
     const pattern = join(

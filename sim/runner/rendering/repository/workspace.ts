@@ -15,6 +15,7 @@ import { mapOf, type JsonMap } from '../../../../src/api/formats/json.ts';
 import { parseLocatedManifests } from '../../../../src/api/manifests/manifest.ts';
 import { readDocuments } from '../../../../src/api/yaml/document.ts';
 import type { YamlPath } from '../../../../src/api/yaml/node.ts';
+import { decodeText } from '../../../../src/base/decode-text.ts';
 import { nearest } from '../../../../src/base/nearest.ts';
 import { forbiddenLink, readConfined } from '../../../../src/host/files/confined-file.ts';
 import { isDirectory } from '../../../../src/host/files/manifest-directory.ts';
@@ -138,11 +139,16 @@ export class Workspace {
     return Buffer.alloc(0);
   }
 
+  /** Like `readPlain`, for a file that drydock parses itself or passes on as text. */
+  readText(directory: string, name: string): string {
+    return decodeText(this.shown(this.checkout.resolve(directory, name)), this.readPlain(directory, name));
+  }
+
   /** Returns the objects of a file in a directory. It may have another purpose, unless the Kustomization `flux` reads it. */
   readManifests(path: string, flux?: Release): readonly Document[] {
     const file = this.shown(path);
     return this.attempt(this.subjectAt('File', path), () => {
-      const text = this.readPlain('/', path).toString();
+      const text = this.readText('/', path);
       const parsed = parseLocatedManifests(text, file, (at) => this.notices.add(repeatedKey(at)));
       if (!parsed.ok && hasKind(text))
         throw new (isTemplate(text) && flux === undefined ? Error : Rejection)(parsed.error);

@@ -1,4 +1,4 @@
-import { existsSync, readFileSync, statSync } from 'node:fs';
+import { existsSync, statSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 
 import { describeConditions } from '../../../../bench/scheduling/experiments/sweep/experiment.ts';
@@ -9,8 +9,10 @@ import { counted } from '../../../../bench/scheduling/report/tables.ts';
 import { failureOf, type TaskOutcome } from '../../../../bench/scheduling/runs/task.ts';
 import { mergeWarnings, summarizeWarnings } from '../../../../bench/scheduling/runs/warnings.ts';
 import { parseSeeds, seedsIn } from '../../../../sim/runner/seeds.ts';
+import { InvalidTextError } from '../../../base/decode-text.ts';
 import { groupedBy } from '../../../base/lists.ts';
 import { UserError } from '../../../base/user-error.ts';
+import { readUserText } from '../../../host/files/input-file.ts';
 import { usageError } from '../../../host/options.ts';
 import { packageCommit, packageVersion } from '../../../host/program.ts';
 import { parseExperiment } from './experiment-file.ts';
@@ -18,7 +20,6 @@ import { printJson, printTable } from './print-results.ts';
 import { provenance } from './provenance.ts';
 import { runTasks } from './run-options.ts';
 import { inOutDirectory, withOutDirectory } from './out-directory.ts';
-import { recordInput } from '../../../host/files/recorded-inputs.ts';
 
 export interface SweepOptions {
   readonly out: string;
@@ -172,10 +173,10 @@ function openShard(directory: string): ResultStore {
 }
 
 function readExperiment(file: string): string {
-  recordInput(file);
   try {
-    if (statSync(file).size <= experimentBytesMax) return readFileSync(file, 'utf8');
+    if (statSync(file).size <= experimentBytesMax) return readUserText(file);
   } catch (error) {
+    if (error instanceof InvalidTextError) throw error;
     throw usageError(`cannot read the experiment file ${file}: ${(error as Error).message}`);
   }
   throw usageError(`cannot read the experiment file ${file}: it is larger than ${experimentBytesMax} bytes`);

@@ -1,12 +1,10 @@
-import { readFileSync } from 'node:fs';
-
 import { Option, type Command } from 'commander';
 
 import { readYaml } from '../../../api/yaml/request-body.ts';
 import type { AutoCompaction } from '../../../etcd/member/auto-compaction.ts';
 import { addressOf } from '../../../etcd/membership/cluster.ts';
+import { readTextFile } from '../../../host/files/input-file.ts';
 import type { Address } from '../../../platform/network.ts';
-import { UserError } from '../../../base/user-error.ts';
 import type { Flag } from '../flag.ts';
 import { featureGates, flagGroups, type FlagName } from './flag-table.ts';
 import {
@@ -18,7 +16,6 @@ import {
   type ExplicitFlags,
 } from '../flag-set.ts';
 import { usageError, integerOption } from '../../../host/options.ts';
-import { recordInput } from '../../../host/files/recorded-inputs.ts';
 
 /** Flag values by name. */
 export type EtcdFlags = FlagValues<FlagName>;
@@ -123,15 +120,7 @@ const sections: Readonly<Record<string, (name: string) => string>> = {
 
 /** Reads etcd's configuration file, which has flags as top-level keys and in `sections`. */
 function readConfigFile(path: string): ExplicitFlags<FlagName> {
-  recordInput(path);
-  let text: string;
-  try {
-    text = readFileSync(path, 'utf8');
-  } catch (error) {
-    throw new UserError(`failed to read --config-file ${path}: ${(error as Error).message}`, {
-      cause: error,
-    });
-  }
+  const text = readTextFile('config-file', path);
   // This reader does not load the `yaml` package, which would slow every start.
   const read = readYaml(text, 'core');
   if (!read.ok) throw usageError(`${path}: ${read.error}`);

@@ -1,14 +1,12 @@
 import { X509Certificate } from 'node:crypto';
-import { readFileSync } from 'node:fs';
 
 import { nextRun } from '../../../api/jobs/next-run.ts';
 import { parseSchedule } from '../../../api/jobs/schedule.ts';
 import { parseIp } from '../../../base/ip.ts';
 import { UserError } from '../../../base/user-error.ts';
 import type { S3Settings, SnapshotSettings } from '../../../host/backup/snapshot-settings.ts';
-import { decodeText } from '../../../host/files/decode-text.ts';
+import { readUserText } from '../../../host/files/input-file.ts';
 import { usageError } from '../../../host/options.ts';
-import { messageOf } from '../../../platform/os/system-errors.ts';
 import { group, optional, toggle, withDefault, type SettingGroup } from '../setting.ts';
 import { choice, duration, integer, path, secret, text, type ValueType } from '../value-types.ts';
 
@@ -220,11 +218,7 @@ function credentialsOf(values: LocationValues): S3Settings['credentials'] {
 }
 
 function readText(flag: string, file: string): string {
-  try {
-    return decodeText(readFileSync(file));
-  } catch (error) {
-    throw usageError(`failed to read --${flag} ${file}: ${messageOf(error)}`);
-  }
+  return readUserText(file, (error) => usageError(`failed to read --${flag} ${file}: ${error.message}`));
 }
 
 function readCa(file: string): string {

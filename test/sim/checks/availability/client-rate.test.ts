@@ -11,7 +11,7 @@ describe('a rate', () => {
 
   it('counts the rows of each second of a log', () => {
     const log =
-      '\uFEFFTIMESTAMP,Tokens\r\n2023-11-16 18:17:03.9799600,1\r\n2023-11-16 18:17:04.03,1\r\n2023-11-16T19:17:06+01:00,1\r\n';
+      'TIMESTAMP,Tokens\r\n2023-11-16 18:17:03.9799600,1\r\n2023-11-16 18:17:04.03,1\r\n2023-11-16T19:17:06+01:00,1\r\n';
     expect(stepsOf({ ...file, column: 'none', scale: 10 }, log)).toEqual([
       [0, 20],
       [1000, 0],
