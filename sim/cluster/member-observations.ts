@@ -1,6 +1,7 @@
 import type { CoreEvent } from '../../src/api/types/core.ts';
 import type { ApiObject } from '../../src/api/types/meta.ts';
 import { decodeUtf8 } from '../../src/base/bytes.ts';
+import { groupedBy } from '../../src/base/lists.ts';
 import type { MemberObserver } from '../../src/etcd/member/observer.ts';
 import { decodeProposal } from '../../src/etcd/member/proposal-codec.ts';
 import type { Store } from '../../src/mvcc/store.ts';
@@ -195,13 +196,7 @@ function emitHashKv(bus: ObservationBus, member: MemberId, store: Store): void {
 }
 
 function byRevision(events: readonly Event[]): Map<number, Event[]> {
-  const revisions = new Map<number, Event[]>();
-  for (const event of events) {
-    const list = revisions.get(event.kv.modRevision);
-    if (list === undefined) revisions.set(event.kv.modRevision, [event]);
-    else list.push(event);
-  }
-  return revisions;
+  return groupedBy(events, ({ kv }) => kv.modRevision);
 }
 
 /**

@@ -2,7 +2,6 @@
 
 import { createHash } from 'node:crypto';
 import {
-  accessSync,
   closeSync,
   constants,
   lstatSync,
@@ -10,13 +9,13 @@ import {
   openSync,
   readSync,
   renameSync,
-  statSync,
   writeFileSync,
 } from 'node:fs';
 import { delimiter, isAbsolute, join, resolve } from 'node:path';
 
 import { UserError } from '../../src/base/user-error.ts';
 import { cacheDirectory } from '../../src/host/files/cache-directory.ts';
+import { isExecutable } from '../../src/host/files/is-file.ts';
 import { scriptPath } from '../../src/host/program.ts';
 import { quote } from '../../src/base/shell.ts';
 
@@ -76,15 +75,6 @@ function findKubectl(): string | undefined {
     .filter(isAbsolute)
     .map((directory) => join(directory, 'kubectl'))
     .find((path) => isExecutable(path) && !isOwnScript(path));
-}
-
-function isExecutable(path: string): boolean {
-  try {
-    accessSync(path, constants.X_OK);
-    return statSync(path).isFile();
-  } catch {
-    return false;
-  }
 }
 
 function isOwnScript(path: string): boolean {

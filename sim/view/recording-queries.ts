@@ -1,3 +1,4 @@
+import { partitionPoint } from '../../src/base/lists.ts';
 import type { RecordedProgress, RecordedRole, Recording } from '../scenario/recording/recording.ts';
 
 /** The state of a member at one time. */
@@ -25,15 +26,7 @@ export function lowerBound(
   at: number,
   inclusive = false,
 ): number {
-  let low = 0;
-  let high = records.length;
-  while (low < high) {
-    const middle = (low + high) >> 1;
-    const before = inclusive ? records[middle]!.at <= at : records[middle]!.at < at;
-    if (before) low = middle + 1;
-    else high = middle;
-  }
-  return low;
+  return partitionPoint(records, (record) => (inclusive ? record.at <= at : record.at < at));
 }
 
 export function memberAt(recording: Recording, host: number, at: number): MemberState {

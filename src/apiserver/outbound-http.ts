@@ -1,4 +1,5 @@
 import { decodeUtf8, readAllBytes } from '../base/bytes.ts';
+import { cleanPath } from '../base/paths.ts';
 import type { HttpResponse } from '../platform/http.ts';
 import type { Address } from '../platform/network.ts';
 
@@ -19,12 +20,7 @@ export function httpsTarget(url: string): { readonly address: Address; readonly 
  */
 export function webhookPath(pathAndQuery: string): string {
   const [path = ''] = pathAndQuery.split('?', 1);
-  const segments: string[] = [];
-  for (const segment of path.split('/')) {
-    if (segment === '..') segments.pop();
-    else if (segment !== '' && segment !== '.') segments.push(segment);
-  }
-  return `/${segments.join('/')}${pathAndQuery.slice(path.length)}`;
+  return `${cleanPath(path)}${pathAndQuery.slice(path.length)}`;
 }
 
 /** Reads at most `bytesMax` of a response body as text. */

@@ -3,7 +3,8 @@ import { posix } from 'node:path';
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 
-import { cleanPath, resolvePath } from '../../src/kubelet/runtime/images/file-tree.ts';
+import { pathNames } from '../../src/base/paths.ts';
+import { resolvePath } from '../../src/kubelet/runtime/images/file-tree.ts';
 import { parseReference } from '../../src/kubelet/runtime/images/reference.ts';
 import { boundingSet, ociCapabilities } from '../../src/kubelet/runtime/isolation/capabilities.ts';
 import { findMountOf } from '../../src/kubelet/runtime/isolation/mount-table.ts';
@@ -21,7 +22,7 @@ it("resolves a layer's paths and links as a process in its root would", () => {
       const root = directory('a', directory('link', { type: 'symlink', linkTarget }));
       const { names } = resolvePath(root, ['a', 'link', ...rest.split('/')]);
       expect(`/${names.join('/')}`).toBe(posix.resolve('/a', linkTarget, rest));
-      expect(`/${cleanPath(linkTarget).join('/')}`).toBe(posix.resolve('/', linkTarget));
+      expect(`/${pathNames(linkTarget).join('/')}`).toBe(posix.resolve('/', linkTarget));
     }),
   );
 });

@@ -3,6 +3,7 @@ import { delimiter, join, resolve } from 'node:path';
 
 import { Command, InvalidArgumentError, Option } from 'commander';
 
+import { positive } from '../../../sim/live/soak/options.ts';
 import { progress, renderTable, results, runAndExit, saveResults } from '../report.ts';
 import { cases, preloadedStore, type Figures, type Fixture } from './cases.ts';
 import { Workspace } from './processes.ts';
@@ -73,12 +74,6 @@ const program = new Command('npm run bench -- etcd')
 function collectCase(name: string, before: readonly string[]): string[] {
   if (!names.includes(name)) throw new InvalidArgumentError(`choose from ${names.join(', ')}`);
   return [...before, name];
-}
-
-function positive(text: string): number {
-  const value = Number(text);
-  if (!Number.isInteger(value) || value < 1) throw new InvalidArgumentError('expected a positive integer');
-  return value;
 }
 
 /** Resolves a program name or path as a shell would. Returns undefined if it does not exist. */

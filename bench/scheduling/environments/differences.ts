@@ -6,6 +6,7 @@
  * going beyond the idle limit.
  */
 
+import { partitionPoint } from '../../../src/base/lists.ts';
 import type { LoggedDecision } from '../replay/decision-log.ts';
 import type { JobRecord } from '../replay/metrics.ts';
 import type { ReplayReport } from '../replay/run-recorder.ts';
@@ -124,13 +125,7 @@ function firstStartOf({ runs, startMillis }: JobRecord): number | null {
 function longestAscending(values: readonly number[]): number {
   const tops: number[] = [];
   for (const value of values) {
-    let [low, high] = [0, tops.length];
-    while (low < high) {
-      const middle = (low + high) >> 1;
-      if (tops[middle]! <= value) low = middle + 1;
-      else high = middle;
-    }
-    tops[low] = value;
+    tops[partitionPoint(tops, (top) => top <= value)] = value;
   }
   return tops.length;
 }

@@ -1,3 +1,4 @@
+import { equalItems } from '../../../src/base/lists.ts';
 import { gpuCountOf, wholeGpuMilli } from '../../../src/scheduler/state/gpus.ts';
 import { runsOf, type JobRecord } from '../replay/metrics.ts';
 import type { NodeShare } from '../replay/utilization.ts';
@@ -45,7 +46,7 @@ export class PlacementLog {
       while (
         end < groups.length &&
         continues(groups[end - 1]!, groups[end]!) &&
-        areEqual(devices, shares[end]!.devices)
+        equalItems(devices, shares[end]!.devices)
       )
         end++;
       const group = groups[first]!;
@@ -142,10 +143,6 @@ export class PlacementLog {
     this.#bytes[this.#length++] = value < 128 ? value : 128 + (value % 128);
     if (value >= 128) this.#write(value >>> 7);
   }
-}
-
-function areEqual(devices: readonly number[], others: readonly number[]): boolean {
-  return devices.length === others.length && devices.every((device, i) => device === others[i]);
 }
 
 function continues(group: PodGroup, next: PodGroup): boolean {

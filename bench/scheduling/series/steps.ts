@@ -3,6 +3,7 @@
  * increase strictly. Only `at` distinguishes the time before the first value: the other methods extend that value.
  */
 
+import { partitionPoint } from '../../../src/base/lists.ts';
 import type { SeriesStep } from '../../../src/scheduler/jobs/queue-policy.ts';
 
 export class Steps {
@@ -57,11 +58,5 @@ export function constant(value: number): Steps {
 
 /** Returns the index of the last of the sorted times that is not after `millis`, or -1. */
 export function lastIndexUpTo(times: readonly number[], millis: number): number {
-  let [low, high] = [0, times.length];
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (times[middle]! <= millis) low = middle + 1;
-    else high = middle;
-  }
-  return low - 1;
+  return partitionPoint(times, (time) => time <= millis) - 1;
 }

@@ -1,3 +1,4 @@
+import { sum } from '../../../src/base/lists.ts';
 import { isConstant, roundingTolerance, type Estimate } from './estimate.ts';
 import { RandomStream } from './random-stream.ts';
 import { meanOf } from './summary.ts';
@@ -49,9 +50,9 @@ function splitMeans(
   flipsMax: number,
 ): { lows: Float64Array; highs: Float64Array } {
   const n = differences.length;
-  const total = sumOf(differences);
-  const tolerance = roundingTolerance * sumOf(differences.map(Math.abs));
-  const mean = (sum: number, count: number): number => (Math.abs(sum) <= tolerance ? 0 : sum / count);
+  const total = sum(differences);
+  const tolerance = roundingTolerance * sum(differences.map(Math.abs));
+  const mean = (part: number, count: number): number => (Math.abs(part) <= tolerance ? 0 : part / count);
   const flips = Math.min(2 ** (n - 1) - 1, flipsMax);
   const [lows, highs] = [new Float64Array(flips), new Float64Array(flips)];
   const random = new RandomStream('sign flips');
@@ -67,10 +68,6 @@ function splitMeans(
     highs[flip++] = Math.max(mean(sum, count), mean(total - sum, n - count));
   }
   return { lows, highs };
-}
-
-function sumOf(values: readonly number[]): number {
-  return values.reduce((sum, value) => sum + value, 0);
 }
 
 /**

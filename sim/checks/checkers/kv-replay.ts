@@ -1,3 +1,4 @@
+import { partitionPoint } from '../../../src/base/lists.ts';
 import { compareStrings } from '../../../src/base/order.ts';
 import type { KvFound, KvPair, KvWrite } from '../../cluster/kv-history.ts';
 import type { KvView } from './kv-model.ts';
@@ -42,13 +43,6 @@ export class KvReplay implements KvView {
 
   /** Returns the index at which `key` is, or would be inserted. */
   #indexOf(key: string): number {
-    let low = 0;
-    let high = this.#order.length;
-    while (low < high) {
-      const middle = (low + high) >> 1;
-      if (compareStrings(this.#order[middle]!, key) < 0) low = middle + 1;
-      else high = middle;
-    }
-    return low;
+    return partitionPoint(this.#order, (other) => compareStrings(other, key) < 0);
   }
 }

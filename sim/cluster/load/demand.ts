@@ -7,6 +7,7 @@
  * - No rate exceeds `perSecondMax`.
  */
 
+import { partitionPoint } from '../../../src/base/lists.ts';
 import { err, ok, type Result } from '../../../src/base/result.ts';
 
 export interface DemandStep {
@@ -28,13 +29,7 @@ const timeColumn = /^(?:time|timestamp|date|datetime|seconds?|at|ts)$/i;
 
 /** Returns the index of the step that applies at a time, or -1 before the first. */
 export function stepAt(demand: Demand, millis: number): number {
-  let [low, high] = [0, demand.length];
-  while (low < high) {
-    const middle = (low + high) >> 1;
-    if (demand[middle]!.fromMillis <= millis) low = middle + 1;
-    else high = middle;
-  }
-  return low - 1;
+  return partitionPoint(demand, ({ fromMillis }) => fromMillis <= millis) - 1;
 }
 
 /** Returns the parts of an interval in which the rate is constant. */

@@ -1,4 +1,5 @@
 import { compareStrings } from '../../../src/base/order.ts';
+import { pathNames } from '../../../src/base/paths.ts';
 import { DiskError } from '../../../src/platform/errors.ts';
 import type { DiskUsage, FileAccess } from '../../../src/platform/files.ts';
 import type { RandomStream } from '../core/random-streams.ts';
@@ -90,7 +91,7 @@ export class FileSystem {
   makeDirectory(path: string): void {
     let directory = this.#root;
     let at = '';
-    for (const name of parts(path)) {
+    for (const name of pathNames(path)) {
       at = `${at}/${name}`;
       let next = directory.entries.get(name);
       if (next?.type === 'link') next = this.find(at);
@@ -301,7 +302,7 @@ export class FileSystem {
     path: string,
     links: 'followed' | 'shown',
   ): { readonly inode: Inode | undefined; readonly names: readonly string[] } {
-    let names = parts(path);
+    let names = pathNames(path);
     let inode: Inode = this.#root;
     let linksLeft = linksMax;
     for (let i = 0; i < names.length; i++) {
@@ -314,7 +315,7 @@ export class FileSystem {
       if (linksLeft-- === 0)
         throw new DiskError('EOTHER', path, `too many levels of symbolic links: ${path}`);
       const parent = next.target.startsWith('/') ? '' : names.slice(0, i).join('/');
-      names = parts([parent, next.target, ...names.slice(i + 1)].join('/'));
+      names = pathNames([parent, next.target, ...names.slice(i + 1)].join('/'));
       inode = this.#root;
       i = -1;
     }
@@ -322,7 +323,7 @@ export class FileSystem {
   }
 
   #parentAndName(path: string): { directory: DirectoryInode; name: string } {
-    const names = parts(path);
+    const names = pathNames(path);
     const name = names.pop();
     if (name === undefined)
       throw new DiskError('EISDIR', path, 'the root cannot be created, renamed or removed');
@@ -346,16 +347,6 @@ function selectLostSubset(pending: readonly PendingNames[], isKept: () => boolea
       keptNames.set(directory, (keptNames.get(directory) ?? new Set<string>()).add(name));
     return false;
   });
-}
-
-/** Splits a path into components, resolving `.` and `..`. Relative paths also start at the root. */
-export function parts(path: string): string[] {
-  const names: string[] = [];
-  for (const name of path.split('/')) {
-    if (name === '..') names.pop();
-    else if (name !== '' && name !== '.') names.push(name);
-  }
-  return names;
 }
 
 function join(directory: string, name: string): string {

@@ -1,8 +1,9 @@
 import { assert } from '../../../src/base/assert.ts';
+import { pathNames } from '../../../src/base/paths.ts';
 import type { Disk, DiskFile, DiskLock } from '../../../src/platform/disk.ts';
 import { DiskError } from '../../../src/platform/errors.ts';
 import type { Incarnation } from '../core/incarnation.ts';
-import { parts, type FileSystem } from './file-system.ts';
+import type { FileSystem } from './file-system.ts';
 import type { HostDisk } from './host-disk.ts';
 import type { FileInode } from './inode.ts';
 
@@ -70,7 +71,7 @@ export class SimulatedDisk implements Disk {
   lock(directory: string): Promise<DiskLock> {
     return this.#metadataOperation('lock', (fs) => {
       fs.directory(directory);
-      const name = parts(directory).join('/');
+      const name = pathNames(directory).join('/');
       const holder = this.#host.locks.get(name);
       if (holder?.alive === true)
         throw new DiskError('ELOCKED', directory, `${directory} is locked by ${holder.name}`);

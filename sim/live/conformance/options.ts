@@ -1,10 +1,10 @@
-import { accessSync, constants, statSync } from 'node:fs';
 import { delimiter, dirname, join, resolve } from 'node:path';
 
 import { Command } from 'commander';
 
 import { parseDurationMillis } from '../../../src/base/duration.ts';
 import { UserError } from '../../../src/base/user-error.ts';
+import { isExecutable } from '../../../src/host/files/is-file.ts';
 import { specSets } from './sets.ts';
 
 export const nodeCount = 3;
@@ -140,13 +140,4 @@ function findProgram(name: string, suite: string): string {
   if (path === undefined)
     throw new UserError(`failed to find ${name}: put it in ${dirname(suite)} or on the PATH`);
   return resolve(path);
-}
-
-function isExecutable(path: string): boolean {
-  try {
-    accessSync(path, constants.X_OK);
-    return statSync(path).isFile();
-  } catch {
-    return false;
-  }
 }

@@ -1,3 +1,4 @@
+import { isMap } from '../formats/json.ts';
 import { resolveAmbiguities } from '../yaml/ambiguous-scalars.ts';
 import { readDocuments } from '../yaml/document.ts';
 import { lineOf, type YamlPath } from '../yaml/node.ts';
@@ -120,8 +121,4 @@ export function manifestsIn(
 
 function isName(value: unknown): boolean {
   return typeof value === 'string' && value !== '';
-}
-
-function isMap(value: unknown): value is Readonly<Record<string, unknown>> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }

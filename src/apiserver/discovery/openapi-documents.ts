@@ -7,7 +7,7 @@ import { openApiV2ProtobufRange, openApiV2ProtobufType, v2Protobuf } from '../..
 import type { ServedResource } from '../../api/meta/resource.ts';
 import { must } from '../../base/assert.ts';
 import { defineLimit } from '../../base/limits.ts';
-import { groupedBy } from '../../base/lists.ts';
+import { equalItems, groupedBy } from '../../base/lists.ts';
 import type { Sliced } from '../../base/sliced.ts';
 import type { HttpRequest, HttpResponse } from '../../platform/http.ts';
 import { runSliced } from '../../platform/step-pacer.ts';
@@ -54,7 +54,7 @@ export class OpenApiDocuments {
       const document = known?.document ?? new SlicedDocument(v3Json, this.#cache);
       v3.set(
         path,
-        known !== undefined && isSame(known.resources, served) ? known : { document, resources: served },
+        known !== undefined && equalItems(known.resources, served) ? known : { document, resources: served },
       );
     }
     for (const [path, { document }] of this.#v3)
@@ -166,10 +166,6 @@ function respondIfModified(
 
 function urlOf(path: string, { hash }: DocumentVersion): string {
   return `/openapi/v3/${path}?hash=${hash}`;
-}
-
-function isSame(a: readonly ServedResource[], b: readonly ServedResource[]): boolean {
-  return a.length === b.length && a.every((resource, index) => resource === b[index]);
 }
 
 function httpDate(millis: number): string {

@@ -6,8 +6,8 @@ import type { Node, Toleration } from '../../api/types/node.ts';
 import type { Pod, PodSpec } from '../../api/types/pod.ts';
 import type { DaemonSet, DaemonSetStatus } from '../../api/types/apps.ts';
 import { groupedBy } from '../../base/lists.ts';
-import { compareStrings } from '../../base/order.ts';
 import { isPodReady, isPodTerminal, isPodTerminating, millisUntilAvailable } from '../../api/pods/state.ts';
+import { oldestFirst } from './rollout.ts';
 import { revisionLabel } from './template-hash.ts';
 
 /** Decides which pods of a DaemonSet to create and delete (daemon_controller.go, update.go). */
@@ -230,11 +230,4 @@ export function calculateStatus(
 
 function groupByNode(pods: readonly Pod[]): Map<string, Pod[]> {
   return groupedBy(pods, (pod) => nodeOf(pod) ?? '');
-}
-
-function oldestFirst(a: Pod, b: Pod): number {
-  return (
-    compareStrings(a.metadata.creationTimestamp, b.metadata.creationTimestamp) ||
-    compareStrings(a.metadata.name, b.metadata.name)
-  );
 }

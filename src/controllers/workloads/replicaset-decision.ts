@@ -4,6 +4,7 @@ import type { ReplicationController } from '../../api/types/core.ts';
 import type { Condition } from '../../api/types/meta.ts';
 import type { Pod } from '../../api/types/pod.ts';
 import type { ReplicaSet, ReplicaSetStatus } from '../../api/types/apps.ts';
+import { equalItems } from '../../base/lists.ts';
 import { selectsLabels } from '../ownership.ts';
 import { originalUidOf } from '../../api/pods/extra-pods.ts';
 import { isPodReady, millisUntilAvailable } from '../../api/pods/state.ts';
@@ -109,7 +110,7 @@ export function nextStatus(
     status?.observedGeneration,
   ];
   const unchanged = JSON.stringify(counts(before)) === JSON.stringify(counts(after));
-  return unchanged && sameConditions(before?.conditions ?? [], conditions) ? undefined : after;
+  return unchanged && equalItems(before?.conditions ?? [], conditions) ? undefined : after;
 }
 
 function withReplicaFailure(
@@ -122,10 +123,6 @@ function withReplicaFailure(
   const before = conditions.find(({ type }) => type === 'ReplicaFailure');
   if (before?.status === 'True' && before.reason === failure.reason) return conditions;
   return [...others, { type: 'ReplicaFailure', status: 'True', lastTransitionTime: nowTime, ...failure }];
-}
-
-function sameConditions(a: readonly Condition[], b: readonly Condition[]): boolean {
-  return a.length === b.length && a.every((condition, i) => condition === b[i]);
 }
 
 /** Returns the time until the next ready pod becomes available, or undefined if none is waiting. */

@@ -1,5 +1,6 @@
 import { boundsOf } from '../../api/pods/rollout-bounds.ts';
 import type { Deployment, ReplicaSet } from '../../api/types/apps.ts';
+import type { Pod } from '../../api/types/pod.ts';
 import { compareStrings } from '../../base/order.ts';
 
 /**
@@ -12,7 +13,7 @@ export const desiredReplicasAnnotation = 'deployment.kubernetes.io/desired-repli
 export const maxReplicasAnnotation = 'deployment.kubernetes.io/max-replicas';
 
 /** Sorts by creation time. Ties are broken by name, so that the order is deterministic. */
-export function oldestFirst(a: ReplicaSet, b: ReplicaSet): number {
+export function oldestFirst(a: ReplicaSet | Pod, b: ReplicaSet | Pod): number {
   return (
     compareStrings(a.metadata.creationTimestamp, b.metadata.creationTimestamp) ||
     compareStrings(a.metadata.name, b.metadata.name)

@@ -1,3 +1,4 @@
+import { equalItems } from '../../base/lists.ts';
 import { noMember } from '../../raft/types.ts';
 import { EtcdError } from '../errors.ts';
 import type { EtcdServer } from '../member/etcd-server.ts';
@@ -28,11 +29,7 @@ export async function publish(
       // retried quickly and a lost proposal is not.
       await member.linearizableRead();
       const known = member.members().find(({ id }) => id === member.id);
-      if (
-        known?.started !== true ||
-        known.name !== member.name ||
-        !equalStrings(known.clientUrls, clientUrls)
-      )
+      if (known?.started !== true || known.name !== member.name || !equalItems(known.clientUrls, clientUrls))
         await member.propose({
           type: 'member-attributes',
           memberId: member.id,
@@ -47,8 +44,4 @@ export async function publish(
     }
   }
   return false;
-}
-
-function equalStrings(a: readonly string[], b: readonly string[]): boolean {
-  return a.length === b.length && a.every((text, i) => text === b[i]);
 }

@@ -4,7 +4,7 @@ import { lstat, readdir, rm, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
 
 import { UserError } from '../../base/user-error.ts';
-import { diskError, systemCode } from '../../platform/os/system-errors.ts';
+import { onDisk, diskError, systemCode } from '../../platform/os/system-errors.ts';
 import { findExpired, parseSnapshotName, type StoredSnapshot } from '../../cluster/backup/snapshot-names.ts';
 import { isIntact } from './snapshot-reader.ts';
 
@@ -68,12 +68,4 @@ async function namesIn(directory: string): Promise<readonly string[]> {
 
 function remove(path: string): Promise<void> {
   return onDisk('delete', path, () => rm(path, { force: true }));
-}
-
-async function onDisk<T>(action: string, path: string, run: () => Promise<T>): Promise<T> {
-  try {
-    return await run();
-  } catch (error) {
-    throw diskError(error, action, path);
-  }
 }

@@ -1,8 +1,8 @@
 import { allContainers, allContainerStatuses } from '../../api/pods/all-containers.ts';
 import type { Container, Pod, PodStatus } from '../../api/types/pod.ts';
 import { concatBytes, decodeUtf8, emptyBytes } from '../../base/bytes.ts';
+import { cleanPath } from '../../base/paths.ts';
 import type { Platform } from '../../platform/platform.ts';
-import { normalizeContainerPath } from '../pod/paths.ts';
 import { openEmpty, readTail } from '../runtime/files.ts';
 import { RuntimeError } from '../runtime/runtime.ts';
 import type { Mount, Runtime, RuntimeContainer } from '../runtime/runtime.ts';
@@ -50,7 +50,7 @@ export class TerminationMessages {
     await files.setAccess(hostPath, { mode: fileMode });
     return {
       hostPath,
-      containerPath: normalizeContainerPath(terminationMessagePath),
+      containerPath: cleanPath(terminationMessagePath),
       readOnly: false,
       fallbackVariable: 'DRYDOCK_TERMINATION_LOG',
     };

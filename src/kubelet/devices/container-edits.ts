@@ -1,8 +1,8 @@
 /** The changes that device plugins and CDI specs make to a container's configuration. */
 
+import { cleanPath } from '../../base/paths.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { PluginError } from '../plugins/plugin-client.ts';
-import { normalizeContainerPath } from '../pod/paths.ts';
 import type { ContainerConfig, Device } from '../runtime/runtime.ts';
 import type { Allocation } from './messages.ts';
 
@@ -70,7 +70,7 @@ export function checkPaths<T extends Pick<Device, 'hostPath' | 'containerPath'>>
     : hostPath;
   if (invalid !== undefined)
     throw new PluginError(`invalid path ${JSON.stringify(invalid)}: expected an absolute path`);
-  return { ...item, containerPath: normalizeContainerPath(containerPath || hostPath) };
+  return { ...item, containerPath: cleanPath(containerPath || hostPath) };
 }
 
 function mergeByPath<T extends Pick<Device, 'containerPath'>>(

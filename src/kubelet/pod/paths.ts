@@ -48,15 +48,3 @@ export function checkRelativePath(path: string): string | undefined {
   if (path.includes('\0')) return 'must not contain a NUL character';
   return undefined;
 }
-
-/**
- * Makes a path in a container absolute and removes `.` and `..`, so that it stays below the container's root.
- */
-export function normalizeContainerPath(path: string): string {
-  const segments: string[] = [];
-  for (const segment of path.split('/')) {
-    if (segment === '..') segments.pop();
-    else if (segment !== '' && segment !== '.') segments.push(segment);
-  }
-  return `/${segments.join('/')}`;
-}

@@ -1,10 +1,11 @@
 import { allContainers } from '../../api/pods/all-containers.ts';
 import type { Pod } from '../../api/types/pod.ts';
 import type { Volume } from '../../api/types/volumes.ts';
+import { cleanPath } from '../../base/paths.ts';
 import { DiskError } from '../../platform/errors.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { problemOf } from '../failures.ts';
-import { checkRelativePath, normalizeContainerPath, uidSegmentOf } from '../pod/paths.ts';
+import { checkRelativePath, uidSegmentOf } from '../pod/paths.ts';
 import { listIfExists } from '../runtime/files.ts';
 import { runTool } from './host-tools.ts';
 import { unmountBelow } from './removal.ts';
@@ -118,7 +119,7 @@ export class PodLayout {
     const mounts = allContainers(spec).flatMap(({ volumeMounts = [] }) => volumeMounts);
     if (mounts.some(({ mountPropagation }) => mountPropagation === 'Bidirectional')) return false;
     return ((spec.volumes ?? []) as readonly Volume[]).some(({ hostPath }) => {
-      const path = hostPath && normalizeContainerPath(hostPath.path);
+      const path = hostPath && cleanPath(hostPath.path);
       return path === this.#directory || `${path}/pods` === this.#directory;
     });
   }

@@ -3,11 +3,12 @@ import type { ResourceList } from '../../api/types/node.ts';
 import type { Container, Pod } from '../../api/types/pod.ts';
 import type { Volume } from '../../api/types/volumes.ts';
 import { must } from '../../base/assert.ts';
+import { cleanPath } from '../../base/paths.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { problemOf } from '../failures.ts';
 import { KubeletMetrics } from '../kubelet-metrics.ts';
 import type { PodEvents } from '../pod/events.ts';
-import { checkRelativePath, normalizeContainerPath } from '../pod/paths.ts';
+import { checkRelativePath } from '../pod/paths.ts';
 import type { EmptyDir } from '../pod/storage.ts';
 import type { Device, Mount } from '../runtime/runtime.ts';
 import { MountProbes } from './mount-probes.ts';
@@ -169,7 +170,7 @@ export class PodVolumes {
       if (volume.remount !== undefined) await this.#requireMount(mount.name, volume.path, volume.remount);
       if (volume.recorded !== undefined) await this.#requireData(mount.name, volume.recorded);
       const subPath = expandSubPath(mount, environment);
-      const containerPath = normalizeContainerPath(mount.mountPath);
+      const containerPath = cleanPath(mount.mountPath);
       if (volume.image !== undefined) {
         const imageRef = must(
           imageRefs.get(mount.name),
@@ -236,7 +237,7 @@ export class PodVolumes {
       const { path, readOnly } = this.#require(name);
       return {
         hostPath: path,
-        containerPath: normalizeContainerPath(devicePath),
+        containerPath: cleanPath(devicePath),
         permissions: readOnly ? 'r' : 'rwm',
       };
     });

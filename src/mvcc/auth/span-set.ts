@@ -1,3 +1,4 @@
+import { partitionPoint } from '../../base/lists.ts';
 import { compareStrings } from '../../base/order.ts';
 import { endOf } from '../key-range.ts';
 import type { Key, KeyRange } from '../types.ts';
@@ -41,13 +42,6 @@ export class SpanSet {
 
   /** Returns the last span that starts at or before `key`. */
   #lastFrom(key: Key): Span | undefined {
-    let low = 0;
-    let high = this.#spans.length;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if (this.#spans[middle]!.from <= key) low = middle + 1;
-      else high = middle;
-    }
-    return this.#spans[low - 1];
+    return this.#spans[partitionPoint(this.#spans, ({ from }) => from <= key) - 1];
   }
 }

@@ -1,3 +1,4 @@
+import { groupedBy } from '../../../../src/base/lists.ts';
 import type { EtcdClient, Watch } from '../../../../src/etcd/client/client.ts';
 import type { Event } from '../../../../src/mvcc/types.ts';
 import type { Clock } from '../../../../src/platform/clock.ts';
@@ -75,11 +76,5 @@ export class HistoryCollector {
 }
 
 function byRevision(events: readonly Event[]): ReadonlyMap<number, readonly Event[]> {
-  const revisions = new Map<number, Event[]>();
-  for (const event of events) {
-    const found = revisions.get(event.kv.modRevision);
-    if (found === undefined) revisions.set(event.kv.modRevision, [event]);
-    else found.push(event);
-  }
-  return revisions;
+  return groupedBy(events, ({ kv }) => kv.modRevision);
 }

@@ -1,8 +1,8 @@
 /** The objects through which Go's package syscall uses a guest's files and writes its output. */
 
 import { encodeUtf8 } from '../../../../src/base/bytes.ts';
+import { pathNames } from '../../../../src/base/paths.ts';
 import type { OutputStream } from '../../../../src/platform/processes.ts';
-import { parts } from '../../../engine/disk/file-system.ts';
 import { FileCalls, FileError, openFlags } from '../file-calls.ts';
 import type { GuestEnvironment } from '../guest.ts';
 
@@ -31,7 +31,7 @@ export function goFileSystem(
   });
   let directory = '/';
   const resolve = (path: string): string =>
-    `/${parts(path.startsWith('/') ? path : `${directory}/${path}`).join('/')}`;
+    `/${pathNames(path.startsWith('/') ? path : `${directory}/${path}`).join('/')}`;
   const link = (_target: string, path: string): never => {
     environment.deny(`create the link ${path}`);
     throw new FileError('EPERM', path);

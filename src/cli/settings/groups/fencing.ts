@@ -1,5 +1,4 @@
-import { accessSync, constants, statSync } from 'node:fs';
-
+import { isExecutable } from '../../../host/files/is-file.ts';
 import { usageError } from '../../../host/options.ts';
 import { group, optional } from '../setting.ts';
 import { path } from '../value-types.ts';
@@ -13,19 +12,10 @@ export const fencing = group(
     ),
   },
   ({ fenceCommand }) => {
-    if (fenceCommand !== undefined && !isProgram(fenceCommand))
+    if (fenceCommand !== undefined && !isExecutable(fenceCommand))
       throw usageError(
         `invalid --fence-command "${fenceCommand}": expected an executable file, without arguments`,
       );
     return { fenceCommand };
   },
 );
-
-function isProgram(file: string): boolean {
-  try {
-    accessSync(file, constants.X_OK);
-    return statSync(file).isFile();
-  } catch {
-    return false;
-  }
-}

@@ -15,16 +15,6 @@ const symlinksMax = 255;
 /** PATH_MAX of Linux, without the terminating NUL. */
 export const pathBytesMax = 4095;
 
-/** Splits a path into names and removes `.` and `..` lexically. `..` at the root stays at the root. */
-export function cleanPath(path: string): string[] {
-  const names: string[] = [];
-  for (const name of path.split('/')) {
-    if (name === '..') names.pop();
-    else if (name !== '' && name !== '.') names.push(name);
-  }
-  return names;
-}
-
 /**
  * Resolves the symbolic links in a path as if `root` were the root of the file system, so that no link leads
  * out of the tree. Names that do not exist are retained, and `node` is then undefined.

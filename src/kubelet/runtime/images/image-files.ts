@@ -1,10 +1,10 @@
 /** Reads the files of a saved image from a directory or a tar archive. An archive is never extracted. */
+import { pathNames } from '../../../base/paths.ts';
 import type { Disk } from '../../../platform/disk.ts';
 import type { Platform } from '../../../platform/platform.ts';
 import { openIfExists } from '../files.ts';
 import { ArchiveFile } from './archive-file.ts';
 import { chunksOf } from './blob-download.ts';
-import { cleanPath } from './file-tree.ts';
 import { blockBytes, InvalidLayerError, type Extent } from './tar-format.ts';
 import { readTarEntries } from './tar-reader.ts';
 
@@ -29,7 +29,7 @@ export async function withImageFiles<T>(
   work: (found: ImageFiles) => Promise<T>,
 ): Promise<T> {
   if ((await files.describe(path, 'followed'))?.type === 'directory')
-    return await work((name) => findInDirectory(disk, [path, ...cleanPath(name)].join('/')));
+    return await work((name) => findInDirectory(disk, [path, ...pathNames(name)].join('/')));
   const file = await disk.open(path, 'read');
   try {
     return await work(await listArchive(new ArchiveFile(file, await file.size())));
@@ -52,7 +52,7 @@ async function listArchive(archive: ArchiveFile): Promise<ImageFiles> {
   /** A string is the path that a link points to. */
   const entries = new Map<string, ImageFile | string>();
   for await (const { type, path, linkTarget = '', extents = [] } of readTarEntries(archive)) {
-    const name = cleanPath(path).join('/');
+    const name = pathNames(path).join('/');
     const size = extents.reduce((sum, { length }) => sum + length, 0);
     if (type === 'file') entries.set(name, { size, read: (start) => readExtents(archive, extents, start) });
     else if (type === 'hardlink') entries.set(name, linkTarget);
@@ -64,7 +64,7 @@ async function listArchive(archive: ArchiveFile): Promise<ImageFiles> {
   return (path) => {
     let found: ImageFile | string | undefined = path;
     for (let links = 0; typeof found === 'string' && links <= linksMax; links++)
-      found = entries.get(cleanPath(found).join('/'));
+      found = entries.get(pathNames(found).join('/'));
     return Promise.resolve(typeof found === 'string' ? undefined : found);
   };
 }

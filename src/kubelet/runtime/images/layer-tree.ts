@@ -1,4 +1,5 @@
-import { cleanPath, pathBytesMax, resolvePath } from './file-tree.ts';
+import { pathNames } from '../../../base/paths.ts';
+import { pathBytesMax, resolvePath } from './file-tree.ts';
 import { isWhiteout } from './layer-index.ts';
 import type { MergedDirectory, MergedNode } from './layer-index.ts';
 import { displayName, InvalidLayerError } from './tar-format.ts';
@@ -58,7 +59,7 @@ export class LayerTree {
   add(entry: TarEntry): void {
     const { type, path, linkTarget = '' } = entry;
     if (path.length > pathBytesMax || linkTarget.length > pathBytesMax) throw pathTooLong(path);
-    const names = cleanPath(path);
+    const names = pathNames(path);
     const name = names.pop();
     // The root directory always has the default attributes, as in containerd.
     if (name === undefined) return;
@@ -134,7 +135,7 @@ export class LayerTree {
   }
 
   #addHardLink(parent: LayerDirectory, name: string, { path, linkTarget = '', attributes }: TarEntry): void {
-    const names = cleanPath(linkTarget);
+    const names = pathNames(linkTarget);
     const targetName = names.pop() ?? '';
     const { node } = resolvePath<LayerNode>(this.#root, names);
     const directory = node?.type === 'directory' ? node : undefined;

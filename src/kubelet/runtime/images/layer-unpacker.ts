@@ -6,6 +6,7 @@
  * as mknod and setxattr.
  */
 
+import { byteStringOf } from '../../../base/protobuf.ts';
 import { parentOf } from '../../../platform/durable-directory.ts';
 import type { Platform } from '../../../platform/platform.ts';
 import { removeIfExists } from '../files.ts';
@@ -15,7 +16,7 @@ import { ArchiveFile } from './archive-file.ts';
 import { indexPathOf, readMergedTree, writeLayerIndex } from './layer-index.ts';
 import type { LayerTools, ToolResult } from './layer-tools.ts';
 import { LayerTree } from './layer-tree.ts';
-import { InvalidLayerError, toByteString } from './tar-format.ts';
+import { InvalidLayerError } from './tar-format.ts';
 import { readTarEntries } from './tar-reader.ts';
 import { writeTar } from './tar-writer.ts';
 
@@ -51,7 +52,7 @@ const commandNotFound = 127;
 
 /** Identifies the compression of a file by its first bytes, because media types and file names can be wrong. */
 export function findDecompressor(start: Uint8Array): Decompressor | undefined {
-  const text = toByteString(start.subarray(0, magicBytesMax));
+  const text = byteStringOf(start.subarray(0, magicBytesMax));
   return decompressors.find(({ magic }) => magic.some((each) => text.startsWith(each)));
 }
 

@@ -6,6 +6,7 @@
  */
 
 import { decodeUtf8 } from '../../../base/bytes.ts';
+import { byteStringOf, bytesOfByteString } from '../../../base/protobuf.ts';
 
 export const blockBytes = 512;
 
@@ -74,27 +75,11 @@ export class InvalidLayerError extends Error {
   override readonly name = 'InvalidLayerError';
 }
 
-/** How many bytes are converted per call, which keeps the argument list within the stack's size. */
-const conversionBytesMax = 8192;
 const displayLengthMax = 200;
-
-export function toByteString(bytes: Uint8Array): string {
-  let text = '';
-  for (let from = 0; from < bytes.length; from += conversionBytesMax) {
-    text += Reflect.apply(String.fromCharCode, undefined, bytes.subarray(from, from + conversionBytesMax));
-  }
-  return text;
-}
-
-export function fromByteString(text: string): Uint8Array {
-  const bytes = new Uint8Array(text.length);
-  for (let i = 0; i < text.length; i++) bytes[i] = text.charCodeAt(i);
-  return bytes;
-}
 
 /** Quotes a byte string for an error message. */
 export function displayName(name: string): string {
-  return JSON.stringify(decodeUtf8(fromByteString(name.slice(0, displayLengthMax))));
+  return JSON.stringify(decodeUtf8(bytesOfByteString(name.slice(0, displayLengthMax))));
 }
 
 /** Returns the number of zeros that follow `length` bytes of data, up to the next block boundary. */
@@ -122,7 +107,7 @@ export function readNumber(header: Uint8Array, [from, length]: HeaderField): num
   const first = bytes[0]!;
   if (first >= 0xc0) return -1;
   if (first >= 0x80) return bytes.subarray(1).reduce((value, byte) => value * 256 + byte, first & 0x3f);
-  const digits = toByteString(bytes).replaceAll('\0', ' ').trim();
+  const digits = byteStringOf(bytes).replaceAll('\0', ' ').trim();
   if (!/^[0-7]*$/.test(digits)) throw new InvalidLayerError('not a tar archive: a header is malformed');
   return digits === '' ? 0 : Number.parseInt(digits, 8);
 }

@@ -1,4 +1,5 @@
 import { isZero } from '../../../base/bytes.ts';
+import { byteStringOf } from '../../../base/protobuf.ts';
 import type { ArchiveFile } from './archive-file.ts';
 import {
   blockBytes,
@@ -9,7 +10,6 @@ import {
   paddingOf,
   parseDecimal,
   readNumber,
-  toByteString,
   typeFlags,
   xattrKeyPrefix,
 } from './tar-format.ts';
@@ -51,7 +51,7 @@ export async function* readTarEntries(archive: ArchiveFile): AsyncGenerator<TarE
       const data = await archive.read(offset, size);
       offset += size;
       // Global headers (g) are ignored, as in containerd.
-      if (flag === 'x') records = records.concat(parsePaxRecords(toByteString(data)));
+      if (flag === 'x') records = records.concat(parsePaxRecords(byteStringOf(data)));
       else if (flag !== 'g') records.push([flag === 'L' ? 'path' : 'linkpath', readText(data, [0, size])]);
       continue;
     }
@@ -165,5 +165,5 @@ function readSize(header: Uint8Array): number {
 function readText(header: Uint8Array, [from, length]: HeaderField): string {
   const bytes = header.subarray(from, from + length);
   const end = bytes.indexOf(0);
-  return toByteString(end < 0 ? bytes : bytes.subarray(0, end));
+  return byteStringOf(end < 0 ? bytes : bytes.subarray(0, end));
 }

@@ -1,7 +1,8 @@
 /** Reads the maps of sparse files in the four formats of GNU tar: old GNU, and pax 0.0, 0.1 and 1.0. */
 
+import { byteStringOf } from '../../../base/protobuf.ts';
 import type { ArchiveFile } from './archive-file.ts';
-import { blockBytes, InvalidLayerError, parseDecimal, readNumber, toByteString } from './tar-format.ts';
+import { blockBytes, InvalidLayerError, parseDecimal, readNumber } from './tar-format.ts';
 import type { Extent } from './tar-format.ts';
 
 export interface SparseMap {
@@ -60,7 +61,7 @@ export async function readPaxMap(
   const lines: string[] = [];
   let partialLine = '';
   for (let dataOffset = offset; dataOffset - offset < mapBytesMax;) {
-    lines.push(...(partialLine + toByteString(await archive.read(dataOffset, blockBytes))).split('\n'));
+    lines.push(...(partialLine + byteStringOf(await archive.read(dataOffset, blockBytes))).split('\n'));
     partialLine = lines.pop()!;
     dataOffset += blockBytes;
     const count = 2 * parse(lines[0] ?? '');

@@ -1,9 +1,9 @@
 import { concatBytes } from '../../../base/bytes.ts';
+import { bytesOfByteString } from '../../../base/protobuf.ts';
 import type { ArchiveFile } from './archive-file.ts';
 import {
   blockBytes,
   computeChecksum,
-  fromByteString,
   headerFields,
   paddingOf,
   typeFlags,
@@ -93,7 +93,7 @@ function encodeExtendedHeader(typeFlag: string, data: string): readonly Uint8Arr
     mtime: 0,
     typeFlag,
   });
-  return [header, fromByteString(data), new Uint8Array(paddingOf(data.length))];
+  return [header, bytesOfByteString(data), new Uint8Array(paddingOf(data.length))];
 }
 
 function encodePaxRecord(key: string, value: string): string {

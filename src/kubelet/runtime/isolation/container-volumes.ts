@@ -1,4 +1,5 @@
 import { decodeUtf8 } from '../../../base/bytes.ts';
+import { cleanPath } from '../../../base/paths.ts';
 import type { Platform } from '../../../platform/platform.ts';
 import { readFileIfExists } from '../files.ts';
 import { RuntimeError } from '../runtime.ts';
@@ -11,18 +12,6 @@ import { findMountOf, readMountTable } from './mount-table.ts';
 import type { HostMount } from './mount-table.ts';
 
 const restrictingFlags = new Set(['ro', 'nosuid', 'nodev', 'noexec']);
-
-/**
- * Returns an absolute path without `.`, `..` and empty segments. Like containerd, it does not consider links.
- */
-export function cleanPath(path: string): string {
-  const names: string[] = [];
-  for (const name of path.split('/')) {
-    if (name === '..') names.pop();
-    else if (name !== '' && name !== '.') names.push(name);
-  }
-  return `/${names.join('/')}`;
-}
 
 /** Returns whether a volume at this path would cover the root, /proc or the tools. */
 export function isReservedPath(containerPath: string): boolean {

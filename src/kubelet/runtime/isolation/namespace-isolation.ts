@@ -1,5 +1,6 @@
 import { must } from '../../../base/assert.ts';
 import { fnv1a64 } from '../../../base/hash.ts';
+import { cleanPath } from '../../../base/paths.ts';
 import type { Platform } from '../../../platform/platform.ts';
 import type { ChildProcess, DetachedProcess } from '../../../platform/processes.ts';
 import { OciDriver } from '../oci/oci-driver.ts';
@@ -19,7 +20,7 @@ import { boundingSet, hasCapability } from './capabilities.ts';
 import type { ContainerDriver, StartFiles } from './container-driver.ts';
 import { maskFile } from './container-spec.ts';
 import type { ContainerSpec } from './container-spec.ts';
-import { cleanPath, isReservedPath, prepareVolumes } from './container-volumes.ts';
+import { isReservedPath, prepareVolumes } from './container-volumes.ts';
 import { runScript, writeText } from './host-access.ts';
 import { inspectHostImage, type HostImageOptions } from './host-image.ts';
 import { explainMissingId, hasId } from './id-maps.ts';

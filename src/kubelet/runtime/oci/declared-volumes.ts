@@ -1,5 +1,5 @@
+import { cleanPath } from '../../../base/paths.ts';
 import type { ContainerSpec, HostVolume } from '../isolation/container-spec.ts';
-import { cleanPath } from '../isolation/container-volumes.ts';
 import { RuntimeError } from '../runtime.ts';
 
 /** Each path is compared with all others in the agent, and copied outside the container's cgroup. */

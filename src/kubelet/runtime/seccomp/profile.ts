@@ -1,3 +1,4 @@
+import { isMap } from '../../../api/formats/json.ts';
 import { RuntimeError } from '../runtime.ts';
 
 /**
@@ -76,7 +77,7 @@ export function parseProfile(text: string, path: string): SeccompProfile {
   } catch (error) {
     fail(`invalid JSON: ${(error as SyntaxError).message}`);
   }
-  if (!isRecord(profile)) return fail('expected a JSON object');
+  if (!isMap(profile)) return fail('expected a JSON object');
   rejectUnknownKeys(profile, profileKeys, '');
   const checkAction = (action: unknown, at: string): void => {
     if (typeof action !== 'string' || !Object.hasOwn(actions, action))
@@ -87,7 +88,7 @@ export function parseProfile(text: string, path: string): SeccompProfile {
   if (!Array.isArray(syscalls)) return fail('syscalls must be a list');
   for (const [i, rule] of (syscalls as unknown[]).entries()) {
     const at = `syscalls[${i}].`;
-    if (!isRecord(rule)) return fail(`syscalls[${i}] must be an object`);
+    if (!isMap(rule)) return fail(`syscalls[${i}] must be an object`);
     rejectUnknownKeys(rule, ruleKeys, at);
     checkAction(rule['action'], `${at}action`);
     const { names, args } = rule;
@@ -101,7 +102,7 @@ export function parseProfile(text: string, path: string): SeccompProfile {
 }
 
 function isArgument(value: unknown): boolean {
-  if (!isRecord(value)) return false;
+  if (!isMap(value)) return false;
   const { index, op, value: first, valueTwo = 0 } = value;
   const isNumber = (number: unknown): boolean => Number.isSafeInteger(number) && Number(number) >= 0;
   return (
@@ -110,8 +111,4 @@ function isArgument(value: unknown): boolean {
     (comparisons as readonly unknown[]).includes(op) &&
     [first, valueTwo].every(isNumber)
   );
-}
-
-function isRecord(value: unknown): value is Record<string, unknown> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }

@@ -1,4 +1,4 @@
-import { appended } from '../../../base/lists.ts';
+import { appended, sum } from '../../../base/lists.ts';
 
 /** One measurement of a job's throughput. */
 interface Point {
@@ -62,7 +62,7 @@ export class ThroughputProfile {
       throw invalid('is not of the form 4=300, 8@2=500, 3+1=250 or A100:4=700');
     const counts = pods.split('+').map(Number);
     const point: Point = {
-      podCount: sumOf(counts),
+      podCount: sum(counts),
       nodeCount: counts.length > 1 ? counts.length : nodes === undefined ? undefined : Number(nodes),
       layout: counts.length > 1 ? layoutKey(counts) : undefined,
       throughput: Number(value),
@@ -86,7 +86,7 @@ export function layoutKey(podsPerNode: readonly number[]): string {
 
 /** Interpolates linearly between the nearest sizes. No pods do no work, and pods beyond the largest size add none. */
 function interpolate(bySize: ReadonlyMap<number, readonly Point[]>, podsPerNode: readonly number[]): number {
-  const podCount = sumOf(podsPerNode);
+  const podCount = sum(podsPerNode);
   const at = (size: number): number => (size === 0 ? 0 : closest(bySize.get(size)!, podsPerNode));
   if (bySize.has(podCount)) return at(podCount);
   let [below, above] = [0, Infinity];
@@ -109,9 +109,5 @@ function closest(points: readonly Point[], podsPerNode: readonly number[]): numb
   });
   const least = Math.min(...distances);
   const best = points.filter((_, i) => distances[i] === least);
-  return sumOf(best.map(({ throughput }) => throughput)) / best.length;
-}
-
-function sumOf(numbers: readonly number[]): number {
-  return numbers.reduce((sum, each) => sum + each, 0);
+  return sum(best.map(({ throughput }) => throughput)) / best.length;
 }
