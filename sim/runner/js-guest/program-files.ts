@@ -126,8 +126,10 @@ export class ProgramFiles {
   }
 }
 
+/** A dependency is decoded as Node does it, because the user cannot correct an invalid byte in its comments. */
 function readSource(path: string): string {
-  return decodeText(path, readFileSync(path));
+  const bytes = readFileSync(path);
+  return isDependency(path) ? new TextDecoder().decode(bytes) : decodeText(path, bytes);
 }
 
 function resolveFile(
