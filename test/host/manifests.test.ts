@@ -88,8 +88,11 @@ it('drops only those nulls of a custom resource that its schema does not allow',
   expect((await h.must('GET', `${odds}/a`))['spec']).toEqual({ values: { b: null } });
 });
 
-it('does not publish the text of an invalid Secret', async () => {
-  const directory = directoryWith(['a.yaml'], 'kind: Secret\nstringData: {password: *hunter2}');
+it.each([
+  ['a.yaml:2 is invalid', 'kind: Secret\nstringData: {password: *hunter2}'],
+  ['a.yaml: it is not valid UTF-8', Buffer.from('kind: Secret\nstringData: {password: hunter2é}', 'latin1')],
+])('publishes "%s" without the text of the Secret', async (cause, text) => {
+  const directory = directoryWith(['a.yaml'], text);
   const { platform, client } = fakeCluster();
   const stop = new AbortController();
   const published = [];
@@ -105,7 +108,7 @@ it('does not publish the text of an invalid Secret', async () => {
     directory,
     stop.signal,
   );
-  expect(published).toMatchObject([{ cause: expect.stringContaining('a.yaml:2 is invalid') }]);
+  expect(published).toMatchObject([{ cause: expect.stringContaining(cause) }]);
   expect(published[0].cause).not.toContain('hunter2');
 });
 

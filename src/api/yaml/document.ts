@@ -45,7 +45,7 @@ export function readDocuments(
       .filter(({ root }) => !isNullNode(root))
       .map(({ root, line }) => ({ root, line, value: builder.build(root), rounded: rounded.splice(0) })),
   );
-  return documents.ok ? documents : err(withRemedy(documents.error));
+  return documents.ok ? documents : err(pasteError(text, documents.error) ?? withRemedy(documents.error));
 }
 
 /** Like `readDocuments`, for a file with one document. The value of an empty file is null. */
@@ -107,6 +107,25 @@ const remedies: Readonly<Record<string, string>> = {
   TAB_AS_INDENT: 'indent with spaces',
   UNEXPECTED_TOKEN: 'put a value that has brackets, commas or colons in quotes',
 };
+
+/** Names the causes of syntax errors that text from a web page brings, and that the parser's message hides. */
+function pasteError(text: string, cause: YamlError): YamlError | undefined {
+  const { code, line } = cause;
+  const nearby = text
+    .split('\n')
+    .slice(Math.max(0, line - 2), line + 1)
+    .join('\n');
+  if (/^```/m.test(nearby))
+    return new YamlError(
+      code,
+      line,
+      'not valid YAML (a Markdown fence): remove the lines that start with ```',
+      { cause },
+    );
+  if (/(^ *|:)\u00a0/m.test(nearby))
+    return new YamlError(code, line, 'not valid YAML (a no-break space): replace it with a space', { cause });
+  return undefined;
+}
 
 function withRemedy(cause: YamlError): YamlError {
   const { code, line, message } = cause;

@@ -47,7 +47,7 @@ export class YamlField {
     const document = readDocument(text, 'core', { onDuplicate, rejectsUnknownTags: true });
     if (document.ok) return new YamlField(path, document.value.root);
     const { code, line, message } = document.error;
-    throw usageError(`${path}:${line}: ${messages[code] ?? pasteProblem(text) ?? message}`);
+    throw usageError(`${path}:${line}: ${messages[code] ?? message}`);
   }
 
   /** Parses the text of a file without secrets, which a syntax error may therefore quote. */
@@ -195,12 +195,4 @@ export class YamlField {
 
 function isListShape(shape: Shape): shape is readonly [Shape] {
   return Array.isArray(shape);
-}
-
-/** Names the causes of syntax errors that text from a web page brings, and that the parser's message hides. */
-function pasteProblem(text: string): string | undefined {
-  if (/^```/m.test(text)) return 'not valid YAML (a Markdown fence): remove the lines that start with ```';
-  return /(^ *|:)\u00a0/m.test(text)
-    ? 'not valid YAML (a no-break space): replace it with a space'
-    : undefined;
 }
