@@ -165,6 +165,7 @@ export const requirements = {
     remedy: installHostTools,
   },
   dnsmasq: { probe: () => areOnPath('dnsmasq'), description: 'dnsmasq', remedy: installHostTools },
+  faketime: { probe: () => areOnPath('faketime'), description: 'faketime', remedy: installHostTools },
   setcap: { probe: () => areOnPath('setcap'), description: 'setcap', remedy: installHostTools },
   compressors: {
     probe: () => areOnPath('gzip', 'zstd', 'xz', 'bzip2'),
