@@ -52,7 +52,7 @@ jobs:
           node-version: 24
           cache: npm
       - run: npm ci && npm pack && npm install -g ./drydock-*.tgz
-      - run: drydock sim leader-crash --seed 7 --twice
+      - run: drydock sim leader-crash --seed 7 --check-determinism
       - run: drydock sim test examples/outages/no-budget/fixed.yaml --faults drain
       - run: drydock policy new mine
       - run: drydock bench compare --policies kube-default,./mine.ts --seeds 1..2 --out results

@@ -2,7 +2,6 @@
 
 import { percentText } from '../checks/availability/service-text.ts';
 import { secondsText } from '../engine/core/seconds-text.ts';
-import { currentName } from '../scenario/aliases.ts';
 import type { Effect, Finding } from './findings/finding.ts';
 import type { ServiceResult } from './service-summary.ts';
 import type { TestReport } from './test-report.ts';
@@ -74,7 +73,7 @@ function changeText(finding: Finding): string {
 export function drydockViolationLines(violation: TestReport['drydockViolations'][number]): readonly string[] {
   const { checker, atMillis, message, trial, replay } = violation;
   return [
-    `drydock violated its own check ${currentName('checkers', checker)} at ${secondsText(atMillis, 1)}; this is a bug in drydock, not in the application`,
+    `drydock violated its own check ${checker} at ${secondsText(atMillis, 1)}; this is a bug in drydock, not in the application`,
     ...indented([message, `run:    ${trial}`, `replay: ${replay}`]),
   ];
 }

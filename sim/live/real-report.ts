@@ -14,8 +14,6 @@ export interface RealReport extends Omit<SimulationReport, 'podProblems'> {
   readonly realMillis: number;
   /** The checkers that were skipped because they need the members' internal state. */
   readonly skippedCheckers: readonly CheckerName[];
-  /** An alias of `skippedCheckers`. */
-  readonly notJudged: readonly CheckerName[];
   /** The scenario settings that have no effect on real processes. */
   readonly notes: readonly string[];
   /** The directory with the data and logs of a failed run. */

@@ -9,7 +9,6 @@ import { ScenarioError } from '../cluster/input/scenario-error.ts';
 import type { Checker, Violation } from '../cluster/observations.ts';
 import { OfflineChecker } from '../checks/checkers/offline/offline-checker.ts';
 import { checkersForRealRun } from '../checks/checkers/offline/supported-checkers.ts';
-import { withAliases } from '../scenario/aliases.ts';
 import { LiveObjects } from './live-objects.ts';
 import { HistoryCollector } from '../checks/checkers/offline/history-collector.ts';
 import { coverageOf } from '../scenario/run-coverage.ts';
@@ -38,6 +37,7 @@ import type { ItemEffect } from '../scenario/effects.ts';
 import { gapOf } from '../scenario/gaps.ts';
 import { detectionMillisOf, quietMillis } from '../scenario/reaction.ts';
 import { StoreResponseCount, writtenEffects } from '../scenario/written-effects.ts';
+import { withCheckerRequirement } from '../checks/rules/checker-table.ts';
 
 export interface RealOptions {
   readonly seed: number;
@@ -188,12 +188,12 @@ class LiveRun {
     const passed = violations.length === 0;
     if (passed && this.#options.directory === undefined)
       rmSync(this.#directory, { recursive: true, force: true });
-    return withAliases<RealReport>({
+    return {
       mode: 'real',
       scenario: this.#scenario.name,
       seed,
       verdict: passed ? 'passed' : 'failed',
-      violations,
+      violations: violations.map(withCheckerRequirement),
       ...coverageOf(all, violations, new Map(), this.#scenario, {
         effects: expect.checksEffects ? this.#effects(all, skippedCheckers) : undefined,
         gaps: [...this.#gaps, ...this.#live.bus.state.gaps].map((text) => gapOf(text, this.#scenario.file)),
@@ -209,11 +209,10 @@ class LiveRun {
       realMillis: performance.now() - startedAt,
       notices: [...this.#scenario.notices, ...this.#notices],
       skippedCheckers,
-      notJudged: skippedCheckers,
       notes: [...privileges.notes, ...notes],
       ...this.#measured,
       ...(passed ? {} : { folder: this.#directory }),
-    });
+    };
   }
 
   /**

@@ -103,7 +103,7 @@ export interface ShrinkResult {
 
 /** A violated invariant or expectation. */
 export interface Violation {
-  /** The checker's name, as in the scenario's `expect` section. A renamed checker has its original name. */
+  /** The checker's name, as in the scenario's `expect` section. */
   readonly checker: string;
   /** The host, client or Raft member on which it was observed, if there is a single one. */
   readonly where?: string;

@@ -6,8 +6,6 @@ import { healthLines, serviceLines } from '../checks/availability/service-text.t
 import type { Probe } from '../checks/probes/probe.ts';
 import { probesByScope } from '../checks/probes/registry.ts';
 import { exemptionTable } from '../cluster/exemptions.ts';
-import { isReplacedRule } from '../scenario/released-rules.ts';
-import { currentName, withoutAliases } from '../scenario/aliases.ts';
 import type { CheckerOutcome } from '../scenario/report.ts';
 import type { Scenario } from '../scenario/scenario.ts';
 import { stdoutColors } from '../../src/host/terminal/colors.ts';
@@ -171,8 +169,8 @@ function differenceLines({
 
 function summaryLine(report: SweepReport): string {
   const shares = Object.entries({
-    checkers: currentCheckers(report.checkers, report.scopes.component > 0),
-    'fault kinds': withoutAliases('faults', report.faults),
+    checkers: report.checkers,
+    'fault kinds': report.faults,
     probes: Object.fromEntries(Object.entries(report.probes).filter(([name]) => !(name in exemptionTable))),
   }).map(([what, counts]) => {
     const all = Object.values(counts);
@@ -183,10 +181,10 @@ function summaryLine(report: SweepReport): string {
 
 function detailLines(report: SweepReport): readonly string[] {
   return [
-    table(['step', 'runs', 'times'], withoutAliases('steps', report.steps)),
-    table(['fault', 'runs', 'times'], withoutAliases('faults', report.faults)),
+    table(['step', 'runs', 'times'], report.steps),
+    table(['fault', 'runs', 'times'], report.faults),
     table(['probe', 'runs', 'times'], report.probes),
-    reachedLine('checkers', currentCheckers(report.checkers, report.scopes.component > 0), 'exercised'),
+    reachedLine('checkers', report.checkers, 'exercised'),
     reachedLine('crash points', report.points),
     reachedLine('rare branches', report.branches),
   ];
@@ -249,9 +247,7 @@ function violatedLines(violations: TimedReport['violations']): readonly string[]
     ({ checker, atMillis, where, message, requirement, objects = [], operations = [] }) => {
       const place = where === undefined ? '' : ` on ${where}`;
       return [
-        stdoutColors.red(
-          `  violated   ${currentName('checkers', checker)} at ${secondsText(atMillis, 3)}${place}: ${message}`,
-        ),
+        stdoutColors.red(`  violated   ${checker} at ${secondsText(atMillis, 3)}${place}: ${message}`),
         ...labelled('requires', requirement === undefined ? [] : [requirement]),
         ...labelled('objects', objects.length === 0 ? [] : [objects.join(', ')]),
         ...labelled(
@@ -266,18 +262,13 @@ function violatedLines(violations: TimedReport['violations']): readonly string[]
   );
 }
 
-function currentCheckers<T>(checkers: Readonly<Record<string, T>>, hasComponents: boolean) {
-  const entries = Object.entries(withoutAliases('checkers', checkers));
-  return Object.fromEntries(entries.filter(([name]) => !hasComponents || !isReplacedRule(name)));
-}
-
 /** Formats the scenario's own steps and expectations with their results, and then the other gaps. */
 export function effectLines({
   effects = [],
   untested = [],
   violations,
 }: Pick<TimedReport, 'effects' | 'untested' | 'violations'>): readonly string[] {
-  const violated = new Set(violations.map(({ checker }) => currentName('checkers', checker)));
+  const violated = new Set(violations.map(({ checker }) => checker));
   const resultOf = ({ kind, name, reason, denial, isOptional }: ItemEffect): string => {
     if (denial !== undefined) return `was denied: ${denial}`;
     if (reason !== undefined && isOptional === true) return `had no effect, and needs none: ${reason}`;
@@ -305,9 +296,7 @@ export function effectLines({
 /** Counts the checkers that the scenario does not name. A component's rules are its test, so they are listed. */
 function outcomeLines({ checkers, component, effects = [] }: TimedReport): readonly string[] {
   if (component === undefined) {
-    const outcomes = Object.entries(currentCheckers(checkers, false)).filter(
-      ([name]) => !effects.some((one) => one.name === name),
-    );
+    const outcomes = Object.entries(checkers).filter(([name]) => !effects.some((one) => one.name === name));
     const counts = ['held', 'violated', 'not-exercised'].flatMap((outcome) => {
       const { length } = outcomes.filter(([, one]) => one === outcome);
       return length === 0 ? [] : `${length} ${outcome.replace('-', ' ')}`;
@@ -318,7 +307,7 @@ function outcomeLines({ checkers, component, effects = [] }: TimedReport): reado
     );
   }
   const line = (outcome: CheckerOutcome, label: string): readonly string[] => {
-    const names = Object.keys(currentCheckers(checkers, true)).filter((name) => checkers[name] === outcome);
+    const names = Object.keys(checkers).filter((name) => checkers[name] === outcome);
     return labelled(label, names.length === 0 ? [] : [names.join(', ')]);
   };
   return [...line('held', 'held'), ...line('not-exercised', 'not exercised:')];

@@ -3,7 +3,6 @@ import { basename, join } from 'node:path';
 
 import { parseYaml } from '../../src/api/yaml/document.ts';
 import { packageDirectory } from '../../src/host/program.ts';
-import type { PairRun } from '../scenario/remedy/pair.ts';
 import type { RawScenario } from '../scenario/raw-scenario.ts';
 
 /** The scenarios of the first directory pass. The second has public outages, each with its remedy. */
@@ -24,17 +23,9 @@ export function shippedScenarios(): ShippedScenario[] {
   });
 }
 
-/**
- * Finds the shipped scenario `name`. The file `outage-NAME.yaml` is the pair `pair-NAME`, because releases have
- * `outage-NAME` as the name of its first run, and `outage-NAME-remedy` as that of its second.
- */
-export function findShippedScenario(
-  name: string,
-): { readonly path: string; readonly only?: PairRun } | undefined {
-  const [, outage, suffix] = /^outage-(.*?)(-remedy)?$/.exec(name) ?? [];
-  const file = shippedFiles().find((one) => one.name === (outage === undefined ? name : `pair-${outage}`));
-  const only = suffix === undefined ? 'outage' : 'remedy';
-  return file && { path: file.path, ...(outage !== undefined && { only }) };
+/** Returns the path of the shipped scenario `name`. */
+export function findShippedScenario(name: string): string | undefined {
+  return shippedFiles().find((one) => one.name === name)?.path;
 }
 
 function shippedFiles(): Pick<ShippedScenario, 'name' | 'path'>[] {
@@ -42,6 +33,6 @@ function shippedFiles(): Pick<ShippedScenario, 'name' | 'path'>[] {
     .map((directory) => join(packageDirectory, directory))
     .flatMap((directory) => readdirSync(directory).map((file) => join(directory, file)))
     .filter((path) => path.endsWith('.yaml'))
-    .map((path) => ({ name: basename(path, '.yaml').replace(/^outage-/, 'pair-'), path }))
+    .map((path) => ({ name: basename(path, '.yaml'), path }))
     .toSorted((a, b) => (a.name < b.name ? -1 : 1));
 }

@@ -1,7 +1,6 @@
 import { UserError } from '../../src/base/user-error.ts';
 import { neverHeld } from '../checks/assertions/always.ts';
 import { checkers } from '../checks/checkers/registry.ts';
-import { currentName } from '../scenario/aliases.ts';
 import { isBare, shrink, type Shrinkable, type Shrunk } from '../search/shrink/shrink.ts';
 import type { TimedReport } from './scenario-run.ts';
 
@@ -42,8 +41,7 @@ export async function shrinkFailure<S extends Shrinkable>(
       throw error;
     }
   };
-  const keepsCluster =
-    !isBare(original) && !(currentName('checkers', checker) in checkers || internalFailures.has(checker));
+  const keepsCluster = !isBare(original) && !(checker in checkers || internalFailures.has(checker));
   const shrunk = await shrink(original, stillFails, {
     runsMax,
     keepsCluster,

@@ -1,6 +1,5 @@
 import { basename, dirname, resolve } from 'node:path';
 
-import { currentName } from '../scenario/aliases.ts';
 import type { Shrinkable } from '../search/shrink/shrink.ts';
 import { runTimedSimulation, type TimedReport } from './scenario-run.ts';
 import { shrinkFailure } from './shrink-failure.ts';
@@ -72,12 +71,12 @@ export async function shrinkToFile(
   const output = { flag: '--out', path };
   checkOutputs(output);
   const { scenario, ...result } = await shrinkFailure(original, run, runsMax, (smallest, checker, runs) => {
-    const comment = `# Seed ${seed} violates ${currentName('checkers', checker)}: drydock sim ${basename(path)} --seed ${seed}`;
+    const comment = `# Seed ${seed} violates ${checker}: drydock sim ${basename(path)} --seed ${seed}`;
     const moved = target.rebase(smallest, dirname(path));
     writeOutput(output, `${comment}\n${exportedText(moved, { includeSecrets })}`);
     onProgress(
       runs === 0
-        ? `seed ${seed} violates ${currentName('checkers', checker)}; shrinking the scenario; ${path} always has the best result so far`
+        ? `seed ${seed} violates ${checker}; shrinking the scenario; ${path} always has the best result so far`
         : `run ${runs}: ${stepCount(smallest)} steps, ${smallest.duration}`,
     );
   });

@@ -83,8 +83,7 @@ export function overridesText(overrides: Overrides): string {
 
 /** @throws UserError (exit code 2) that lists the first validation errors with their line numbers */
 export function loadScenario(source: ScenarioSource, seed: number, prepare = prepareGuest): ParsedScenario {
-  const only = source.only ?? (source.type === 'file' ? locateScenario(source.file).only : undefined);
-  const scenario = withOverrides(selectRun(loadWithOwnPolicy(source, seed, prepare), only), source);
+  const scenario = withOverrides(selectRun(loadWithOwnPolicy(source, seed, prepare), source.only), source);
   const { remedy } = scenario;
   return remedy === undefined
     ? scenario
@@ -188,13 +187,12 @@ export function baseDirectoryOf(source: ScenarioSource): string {
 export function locateScenario(file: string): {
   readonly path: string;
   readonly isShipped: boolean;
-  readonly only?: PairRun;
 } {
   const path = resolve(file);
   const shipped = findShippedScenario(file);
   const exists = existsSync(path);
   if (shipped !== undefined && (!exists || statSync(path).isDirectory()))
-    return { ...shipped, isShipped: true };
+    return { path: shipped, isShipped: true };
   // readInput throws a more specific error if the path cannot be accessed.
   if (exists || readInput(path) !== undefined) return { path, isShipped: false };
   throw new UserError(

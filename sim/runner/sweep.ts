@@ -2,7 +2,6 @@ import { tallyServices, type ServiceTally } from '../checks/availability/service
 import { compareStrings } from '../../src/base/order.ts';
 import { faultKinds } from '../engine/core/fault-hits.ts';
 import { probes, type probesByScope } from '../checks/probes/registry.ts';
-import { aliases } from '../scenario/aliases.ts';
 import type { Counts } from '../scenario/report.ts';
 import { crashPoints, rareBranches } from '../../src/platform/fault-points.ts';
 import { tuneEngineForGuests } from './engine-tuning.ts';
@@ -150,7 +149,7 @@ class Totals {
   readonly #notices = new Set<string>();
   readonly #steps: Tally = new Map();
   readonly #checkers: Tally = new Map();
-  readonly #faults: Tally = tallyOf([...faultKinds, ...aliases.faults.keys()]);
+  readonly #faults: Tally = tallyOf(faultKinds);
   readonly #points: Tally = tallyOf(crashPoints);
   readonly #branches: Tally = tallyOf(Object.keys(rareBranches));
   readonly #probes: Tally = tallyOf(probes.map(({ name }) => name));

@@ -39,7 +39,6 @@ import { rollout } from './actions/rollout.ts';
 import { scale } from './actions/scale.ts';
 import { slowBackend } from './actions/slow-backend.ts';
 import { swizzle } from './actions/swizzle.ts';
-import { aliasesOf } from './aliases.ts';
 import { testController } from './controller-run/test-controller.ts';
 import { rollBack, upgrade } from './actions/upgrade.ts';
 import { deploy } from './actions/deploy.ts';
@@ -57,7 +56,7 @@ import { apiLoad } from './actions/api-load.ts';
 
 export const perturbationActions: readonly Action[] = [...writePerturbations, ...informerPerturbations];
 
-/** All actions that a timeline can use, each followed by its aliases. */
+/** All actions that a timeline can use. */
 export const actions: readonly Action[] = [
   crash,
   crashPoint,
@@ -121,4 +120,4 @@ export const actions: readonly Action[] = [
   takeDown,
   chaos,
   testController,
-].flatMap((action) => [action, ...aliasesOf('steps', action.name).map((name) => ({ ...action, name }))]);
+];

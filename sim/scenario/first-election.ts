@@ -15,8 +15,8 @@ const latestMillis = 4 * timingOf.default.store.tickMillis * timingOf.default.st
  * Returns a function for the timeline to await before each step. It delays the first step that may expect a
  * leader until the first election is over.
  *
- * With the default Raft timing that election takes 1.2 to 2.4 s. Scenario files from earlier releases, which
- * elected a leader within a second, contain steps such as `{at: 1s, crash: leader}`.
+ * With the default Raft timing that election takes 1.2 to 2.4 s, so a step such as `{at: 1s, crash: leader}` would
+ * otherwise find no leader.
  */
 export function firstElectionGate(clock: Clock, world: World, store: StoreHosts): () => Promise<void> {
   let isOpen = false;

@@ -6,7 +6,7 @@ import { validateLabels, type ScenarioScope } from '../cluster/input/scenario-sc
 
 /**
  * Returns the settings that have no effect, each with the reason. They are notices instead of errors, because
- * earlier releases accepted them.
+ * the run still tests everything else that the scenario states.
  */
 export function* ineffectiveSettings(
   { cluster, workload = {}, timeline = [], expect }: RawScenario,

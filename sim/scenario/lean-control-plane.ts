@@ -5,7 +5,6 @@ import { storeCheckers } from '../checks/checkers/registry.ts';
 import type { Report } from '../cluster/input/schema.ts';
 import { leaseRoles, type Role } from '../cluster/roles.ts';
 import { actions } from './action-registry.ts';
-import { currentName } from './aliases.ts';
 import type { RawScenario } from './raw-scenario.ts';
 import { clusterSettings } from './cluster-settings.ts';
 
@@ -58,7 +57,7 @@ function* needsOf(raw: RawScenario): Iterable<Need> {
   yield* needsOfTimeline(raw);
   const ofStore = new Set<string>([...storeCheckers, 'watch-gap-free']);
   for (const [i, name] of (expect.always ?? []).entries()) {
-    if (typeof name === 'string' && ofStore.has(currentName('checkers', name)))
+    if (typeof name === 'string' && ofStore.has(name))
       yield [['expect', 'always', i], `${name} checks the store`];
   }
   for (const name of ['leader-changes', 'write-gap'] as const)

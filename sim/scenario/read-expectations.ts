@@ -13,7 +13,6 @@ import {
   type Report,
 } from '../cluster/input/schema.ts';
 import type { Checker } from '../cluster/observations.ts';
-import { aliases, currentName } from './aliases.ts';
 import { withinMillisDefault } from './read-timeline.ts';
 import type { ScenarioScope } from '../cluster/input/scenario-scope.ts';
 import type { Expectations, FinalExpectation, WrittenExpectation } from './scenario.ts';
@@ -67,7 +66,7 @@ const finalChoices =
 
 /** Returns the schema of `expect`. `added` are the names of the extensions' checkers. */
 export function expectationsSchemaWith(added: readonly string[]): Schema {
-  const checkerNames = [...Object.keys(checkers), ...aliases.checkers.keys(), ...added];
+  const checkerNames = [...Object.keys(checkers), ...added];
   const checkerSchema: Schema = { enum: checkerNames, description: `one of ${checkerNames.join(', ')}` };
   return objectSchema({
     always: { type: 'array', items: either({ type: 'object' }, alwaysSchema, checkerSchema) },
@@ -127,7 +126,7 @@ export function readExpectations(
   const invariants = (raw.always ?? []).flatMap((one, i) => {
     if (typeof one === 'string') {
       written.push({
-        name: added.has(one) ? one : currentName('checkers', one),
+        name: one,
         path: ['always', i],
         isChecker: true,
       });
@@ -163,9 +162,7 @@ export function readExpectations(
       ['expect', 'internal-rules'],
       ` is false, but \`always\` names the built-in checker ${builtIn}; remove one`,
     );
-  const named = names
-    .filter((name) => !added.has(name))
-    .map((name) => currentName('checkers', name) as CheckerName);
+  const named = names.filter((name) => !added.has(name)) as CheckerName[];
   return {
     always: [...new Set([...named, ...(isStoreOnly && hasRules ? storeCheckers : [])])],
     extensionCheckers: [...new Set(names)].flatMap((name) => added.get(name) ?? []),

@@ -1,6 +1,5 @@
 import { outsideHost } from '../checks/availability/service-workload.ts';
 import type { Platform } from '../../src/platform/platform.ts';
-import { aliasesOf, currentName } from './aliases.ts';
 import type { RunExpectations } from './run-expectations.ts';
 import { awaitProgress, healCore, healAllMembers, restartDownHosts } from '../checks/checkers/liveness.ts';
 import { checkFaultyMinority } from '../checks/checkers/store/faulty-minority.ts';
@@ -111,11 +110,8 @@ export class ScenarioOperator {
 
   #record(action: string, hosts: readonly Host[]): void {
     const { world, recorder } = this.#options;
-    // The trace has the released name, so that both names of an action give the same hash.
-    const [traced = action] = aliasesOf('steps', action);
-    world.trace('step', undefined, `${traced} ${hosts.map(({ name }) => name).join(' ')}`);
-    const name = currentName('steps', action);
-    this.steps.set(name, (this.steps.get(name) ?? 0) + 1);
+    world.trace('step', undefined, `${action} ${hosts.map(({ name }) => name).join(' ')}`);
+    this.steps.set(action, (this.steps.get(action) ?? 0) + 1);
     recorder?.step(action, hosts);
     this.#options.chain?.stepCompleted(action, hosts);
   }

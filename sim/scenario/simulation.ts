@@ -1,7 +1,6 @@
 import { must } from '../../src/base/assert.ts';
 import { Member } from '../../src/etcd/member/member.ts';
 import { perturbationActions } from './action-registry.ts';
-import { withAliases } from './aliases.ts';
 import { isControllerTest } from './controller-run/test-controller.ts';
 import { RunExpectations } from './run-expectations.ts';
 import { ApplicationMonitor } from '../checks/availability/application-monitor.ts';
@@ -50,6 +49,7 @@ import { StoreResponseCount, writtenEffects } from './written-effects.ts';
 import { defaultsOf } from './run-defaults.ts';
 import { differencesAndGaps } from './run-differences.ts';
 import { labelsText } from '../cluster/input/scenario-scope.ts';
+import { withCheckerRequirement } from '../checks/rules/checker-table.ts';
 
 /**
  * Interval between checks of the members' internal invariants. They read the whole store, so it grows with
@@ -315,11 +315,11 @@ class Simulation {
     };
     const { differences, gaps } = differencesAndGaps(finished);
     const defaults = defaultsOf(finished);
-    return withAliases<SimulationReport>({
+    return {
       scenario: this.#scenario.name,
       seed: this.#seed,
       verdict: violations.length === 0 ? 'passed' : 'failed',
-      violations,
+      violations: violations.map(withCheckerRequirement),
       ...(defaults.length > 0 && { defaults }),
       ...(chain && { chain }),
       ...coverageOf(this.#checkers, violations, this.#expectations.emptySelections, this.#scenario, {
@@ -352,7 +352,7 @@ class Simulation {
       ...application,
       ...(apiLoads.length > 0 && { apiLoads }),
       ...(controllers.length > 0 && { controllers }),
-    });
+    };
   }
 
   #effects(application: ApplicationReport): readonly ItemEffect[] {

@@ -27,7 +27,6 @@ import {
 } from './effects.ts';
 import type { DumpPlacement } from './dump/dump-placement.ts';
 import { findMisspelling } from '../checks/assertions/cel-spelling.ts';
-import { currentName } from './aliases.ts';
 
 /** Interval at which a waiting step polls its condition. */
 const pollMillis = 20;
@@ -133,7 +132,7 @@ export class Timeline<H extends TargetHost> {
       return itemEffect(
         {
           kind: 'step',
-          name: currentName('steps', action.name),
+          name: action.name,
           line,
           ...(step.expect === 'any' && { isOptional: true }),
           ...(denial !== undefined && { denial }),

@@ -1,4 +1,3 @@
-import { currentName } from '../scenario/aliases.ts';
 import type { Recording } from '../scenario/recording/recording.ts';
 import type { Colors } from './colors.ts';
 import type { Span } from './lanes.ts';
@@ -59,7 +58,7 @@ export class Overview {
       }
     context.fillStyle = colors.fault;
     for (const { at, action } of steps) {
-      const clearsFault = ['heal', 'clear-faults', 'restart'].includes(currentName('steps', action));
+      const clearsFault = ['heal', 'clear-faults', 'restart'].includes(action);
       context.globalAlpha = clearsFault ? 0.35 : 0.9;
       context.fillRect(x(at), clearsFault ? 28 : 4, 2, 12);
     }

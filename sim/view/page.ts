@@ -6,7 +6,6 @@
  * It uses only sim/ and the browser, never Node. It displays a Recording and runs recordSimulation.
  */
 
-import { currentName } from '../scenario/aliases.ts';
 import type { PageData, Recording } from '../scenario/recording/recording.ts';
 import { secondsText } from '../engine/core/seconds-text.ts';
 import { colorsOf } from './colors.ts';
@@ -385,9 +384,7 @@ class Page {
     this.#otherSection.dataset['trace'] = traceHash;
     this.#otherSection.hidden = false;
     this.#lanes.canvas.closest('details')!.open = true;
-    const found = other.violations
-      .map(({ checker, message }) => `${currentName('checkers', checker)}: ${message}`)
-      .join(' ');
+    const found = other.violations.map(({ checker, message }) => `${checker}: ${message}`).join(' ');
     this.#status.textContent =
       divergence === undefined
         ? `${what}: the same history, to the last packet.`

@@ -1,4 +1,3 @@
-import { currentName } from '../scenario/aliases.ts';
 import type { RecordedObject, Recording } from '../scenario/recording/recording.ts';
 import { secondsText } from '../engine/core/seconds-text.ts';
 import { termColor, type Colors } from './colors.ts';
@@ -113,7 +112,7 @@ export function violationsPanel(
       element(
         'div',
         { className: 'violation' },
-        element('b', {}, currentName('checkers', checker)),
+        element('b', {}, checker),
         ' at ',
         time(atMillis),
         `${where === undefined ? '' : ` on ${where}`}: ${message}`,

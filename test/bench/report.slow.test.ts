@@ -93,7 +93,7 @@ describe('the results directory', () => {
       trace,
       '--cluster',
       '1x2c16g',
-      '--policy',
+      '--policies',
       'fcfs',
       '--seeds',
       '1..4',

@@ -48,7 +48,6 @@ describe('a scenario on real processes', { timeout: 120_000 }, () => {
       faults: { kill: 1, pause: 1 },
     });
     expect(report.skippedCheckers).toContain('log-matching');
-    expect(report.notJudged).toEqual(report.skippedCheckers);
     expect(report.events).toBeGreaterThan(200);
     expect(report.faults['packet-cut']).toBeGreaterThan(0);
     expect(report.faults['connection-reset']).toBeGreaterThan(0);

@@ -132,7 +132,17 @@ describe('drydock sim', () => {
   });
 
   it('replays reseeded continuations, and shows when the failure became inevitable', async () => {
-    const { stdout } = await sim('replay', file, '--seed', '1', '--futures', '2', '--points', '2', '--json');
+    const { stdout } = await sim(
+      'replay',
+      file,
+      '--seed',
+      '1',
+      '--continuations',
+      '2',
+      '--points',
+      '2',
+      '--json',
+    );
     expect(JSON.parse(stdout)).toMatchObject({
       checker: 'leader-changes',
       points: [{ of: 2 }, { of: 2 }, { of: 2, failed: 2 }],

@@ -129,26 +129,18 @@ describe('shipped scenarios', () => {
   });
 });
 
-describe('renamed flags and commands', () => {
+describe('invalid flags', () => {
   writeFileSync(join(directory, 'tiny.yaml'), `${tinyScenario}modes: [sim, real]\n`);
 
   it.each([
-    ['sim tiny.yaml --real', ['--check-determinism', '--twice'], 'cannot be combined with --real'],
-    ['sim replay tiny.yaml --seed 1', ['--continuations=0', '--futures=0'], '--continuations'],
-    ['bench replay', ['--late-after=x', '--patience=x'], '--late-after'],
-    ['bench perf', ['--setups=x', '--rows=x'], 'invalid --setups "x"'],
-  ])('`%s` accepts %j alike', async (command, flags, message) => {
-    for (const flag of flags) {
-      await expect(drydock(...command.split(' '), flag)).rejects.toMatchObject({
-        code: 2,
-        stderr: expect.stringContaining(message),
-      });
-    }
-  });
-
-  it('accepts `bench again` for `bench replay-recording`', async () => {
-    expect(await drydock('bench', 'again', '--help')).toMatch(
-      /^Usage: drydock bench replay-recording\|again /,
-    );
+    ['sim tiny.yaml --real', '--check-determinism', 'cannot be combined with --real'],
+    ['sim replay tiny.yaml --seed 1', '--continuations=0', '--continuations'],
+    ['bench replay', '--late-after=x', '--late-after'],
+    ['bench perf', '--setups=x', 'invalid --setups "x"'],
+  ])('`%s` rejects %s', async (command, flag, message) => {
+    await expect(drydock(...command.split(' '), flag)).rejects.toMatchObject({
+      code: 2,
+      stderr: expect.stringContaining(message),
+    });
   });
 });

@@ -157,7 +157,7 @@ describe.each(sampled)('the package installed from $name', { timeout: 120_000 },
   it('lists the shipped scenarios and runs one by name', async () => {
     const names = ['scenarios', 'scenarios/pairs']
       .flatMap((directory) => readdirSync(join(checkout, directory)))
-      .flatMap((file) => /^(.*)\.yaml$/.exec(file)?.[1]?.replace(/^outage-/, 'pair-') ?? []);
+      .flatMap((file) => /^(.*)\.yaml$/.exec(file)?.[1] ?? []);
     const listed = (await drydock('sim', 'list')).trim().split('\n').slice(1);
     expect(listed.map((line) => line.split(' ')[0])).toEqual(names.toSorted());
     expect(await drydock('sim', 'lost-disk')).toMatch(/^✔ passed {2}lost-disk, seed 1\n/);

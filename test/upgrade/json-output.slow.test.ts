@@ -23,9 +23,9 @@ describe('the JSON output of each release', requires('release'), () => {
 
   it.each([
     ['sim', `sim ${scenario}`],
-    ['a sweep', `sim ${scenario} --seeds 1..2 --jobs 1 --twice`],
-    ['sim replay', `sim replay ${scenario} --seed 1 --futures 1 --points 1`],
-    ['bench compare', `bench compare ${trace} --seeds 1..2 --faults --patience 60`],
+    ['a sweep', `sim ${scenario} --seeds 1..2 --jobs 1 --check-determinism`],
+    ['sim replay', `sim replay ${scenario} --seed 1 --continuations 1 --points 1`],
+    ['bench compare', `bench compare ${trace} --seeds 1..2 --faults --late-after 60`],
   ])('has no field that %s has lost', async (_, command) => {
     await expectReleasedFields(workspaces, ...command.split(' '));
   });

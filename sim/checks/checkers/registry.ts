@@ -64,7 +64,6 @@ export const checkers = {
   linearizable: () => new Linearizable(),
   'no-time-travel': () => new NoTimeTravel(),
   'watch-guarantees': () => new WatchGuarantees(),
-  /** An older name, kept as an alias. */
   'watch-gap-free': () => new WatchGuarantees('watch-gap-free'),
   'lease-rules': () => new LeaseRules(),
   'auth-rules': () => new AuthRules(),

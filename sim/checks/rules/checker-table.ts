@@ -1,6 +1,7 @@
 /** The sentences of the checkers in sim/checks/checkers, and the components in which they run. */
 
-import { defineRules } from './rule.ts';
+import { defineRules, withRequirement } from './rule.ts';
+import type { Violation } from '../../cluster/observations.ts';
 
 export const checkerTable = {
   ...defineRules('Store', {
@@ -134,3 +135,8 @@ export const actorsOfCheckers: Partial<Record<keyof typeof checkerTable, readonl
   'no-orphan-containers': ['kubelet'],
   'container-rules': ['kubelet'],
 };
+
+/** Adds the sentence of a built-in checker. A user's assertion gets none, even with the name of an internal rule. */
+export function withCheckerRequirement(violation: Violation): Violation {
+  return violation.checker in checkerTable ? withRequirement(violation) : violation;
+}

@@ -15,7 +15,7 @@ import { drydock, positive } from './options.ts';
 interface Options {
   readonly seeds?: string;
   readonly jobs: number;
-  readonly twice?: boolean;
+  readonly checkDeterminism?: boolean;
   readonly real?: boolean;
   readonly json?: boolean;
 }
@@ -30,7 +30,7 @@ export function addScenariosCommand(program: Command): void {
     .argument('[names...]', 'scenario names, such as leader-crash (default: all)')
     .option('--seeds <from..to>', 'seeds for each scenario (default: 1..50, or 1..1 with --real)')
     .option('--jobs <n>', 'threads', positive, 1)
-    .option('--twice', 'check determinism by running every seed twice')
+    .option('--check-determinism', 'check determinism by running every seed twice')
     .option('--real', 'run the scenarios that support it on real processes, as `drydock sim --real` does')
     .option('--json', 'print the reports as JSON')
     .addHelpText(
@@ -70,7 +70,7 @@ async function soakScenarios(names: readonly string[], options: Options): Promis
       source,
       seeds,
       jobs: options.jobs,
-      twice: options.twice === true,
+      twice: options.checkDeterminism === true,
       millisMax: undefined,
     });
     reports[name] = report;

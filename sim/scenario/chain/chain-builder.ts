@@ -10,7 +10,6 @@ import type { ApplicationReport, Outage } from '../../cluster/service-report.ts'
 import type { LogLine } from '../../engine/core/logger.ts';
 import type { Host } from '../../engine/host.ts';
 import type { World } from '../../engine/world.ts';
-import { currentName } from '../aliases.ts';
 import type { Scenario, Step } from '../scenario.ts';
 import { FaultLog } from './fault-log.ts';
 import { HealthLog } from './health-log.ts';
@@ -134,7 +133,7 @@ export class ChainBuilder implements Checker {
       ...faults,
       ...this.#symptoms.links(firstEndMillis, atMillis),
       ...outageLinks(application, violation),
-      { atMillis, kind: 'violation', text: `${currentName('checkers', checker)}: ${message}` },
+      { atMillis, kind: 'violation', text: `${checker}: ${message}` },
     ];
     return inOrder(links, atMillis).map((link) => ({
       ...link,

@@ -14,7 +14,6 @@ import { actions } from '../action-registry.ts';
 import { bounds } from '../../checks/checkers/bounds.ts';
 import { checkers } from '../../checks/checkers/registry.ts';
 import type { Checker } from '../../cluster/observations.ts';
-import { aliases } from '../aliases.ts';
 import { workloads } from '../workloads/registry.ts';
 import type { Workload } from '../workloads/workload.ts';
 import { adaptAction, adaptChecker, adaptWorkload, checkerProblem } from './adapters.ts';
@@ -33,7 +32,6 @@ type Kind = (typeof kinds)[number];
 const reservedNames: Readonly<Record<Kind, readonly string[]>> = {
   checkers: [
     ...Object.keys({ ...checkers, ...bounds }),
-    ...aliases.checkers.keys(),
     ...'assertion crash determinism extension liveness policy scenario'.split(' '),
   ],
   actions: [...actions.map(({ name }) => name), ...'at when within as else wait timeout'.split(' ')],

@@ -6,7 +6,6 @@
  */
 
 import { neverAnsweredName } from '../../checks/availability/service-bounds.ts';
-import { currentName } from '../aliases.ts';
 import { notCompleteText, notStartedText } from '../effects.ts';
 import type { SimulationReport } from '../report.ts';
 import type { Scenario } from '../scenario.ts';
@@ -44,7 +43,7 @@ export function pairVerdictOf(first: Run, second: Run): PairVerdict {
     ...impliedExpectations,
     ...effects.flatMap(({ kind, name }) => (kind === 'expectation' ? name : [])),
   ]);
-  const error = violations.find(({ checker }) => !own.has(currentName('checkers', checker)));
+  const error = violations.find(({ checker }) => !own.has(checker));
   if (error !== undefined) {
     const reason = `the first run failed, but not by an expectation: ${violationText(error)}`;
     return { outcome: 'not-reproduced', reason, isFatal: true };
@@ -60,7 +59,7 @@ export function pairVerdictOf(first: Run, second: Run): PairVerdict {
     const reason = `the run with the remedy is incomplete: ${second.untested[0]}`;
     return { outcome: 'incomplete', reason, isFatal };
   }
-  const names = new Set(violations.map(({ checker }) => currentName('checkers', checker)));
+  const names = new Set(violations.map(({ checker }) => checker));
   return {
     outcome: 'reproduced',
     reason: `${[...names].join(', ')} is violated only without the remedy`,
@@ -87,5 +86,5 @@ function whyNotReproduced({ violations, effects = [], untested }: Run, second: R
 }
 
 function violationText({ checker, message }: Run['violations'][number]): string {
-  return `${currentName('checkers', checker)}: ${message.split('\n')[0]}`;
+  return `${checker}: ${message.split('\n')[0]}`;
 }

@@ -11,7 +11,6 @@ import { commonActions } from './actions.ts';
 import type { ComponentScenario, Step } from './component-scenario.ts';
 import type { Actions, Component, Contract } from './component.ts';
 import { generalRules } from './general-rules.ts';
-import { withReleasedRules } from '../../scenario/released-rules.ts';
 import { changeText, logActivity } from './run-log.ts';
 import { Run, type RunOptions } from './run.ts';
 import { Supervisor } from './supervisor.ts';
@@ -68,13 +67,13 @@ export class ComponentSimulation {
     const violations = [...(isOver ? bus.finish() : bus.violations).map(withRequirement), ...run.violations];
     const names = [...run.exercised, ...run.rules.goals.map(({ name }) => name)];
     const rules = names.map((name) => ({ name, exercised: run.exercised.has(name) }));
-    const outcomes = outcomesOf([...bus.checkers, ...rules], violations);
     return {
       scenario: run.scenario.name,
       component: run.scenario.component,
       seed,
       verdict: violations.length === 0 ? 'passed' : 'failed',
-      ...withReleasedRules(run.scenario.component, outcomes, violations),
+      violations,
+      checkers: outcomesOf([...bus.checkers, ...rules], violations),
       simulatedMillis: result.nowMillis,
       events: result.events,
       traceHash: result.traceHash,

@@ -21,6 +21,6 @@ timeline:
   - {at: +1500ms, lag-informer: {component: scheduler, resource: persistentvolumeclaims, for: 2s}}
   - {at: +0s, scale: {statefulset: db, replicas: 0}}
   - {at: +500ms, scale: {statefulset: db, replicas: 1}}
-  - {at: +1s, mend: all}
+  - {at: +1s, clear-faults: all}
 expect: {always: [cluster-converges]}
 duration: 8s

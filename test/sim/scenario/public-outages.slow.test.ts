@@ -7,7 +7,7 @@ import { pairVerdictOf, runPair } from '../../../sim/scenario/remedy/pair.ts';
 import { simulate } from '../../../sim/scenario/simulation.ts';
 import { engine } from '../engine/engine.ts';
 
-/** How each `scenarios/pairs/outage-NAME.yaml` fails. A pattern matches "checker: message" of the first violation. */
+/** How each `scenarios/pairs/pair-NAME.yaml` fails. A pattern matches "checker: message" of the first violation. */
 const outages: Readonly<Record<string, RegExp>> = {
   'store-quota': /^write-gap: no write was acknowledged/,
   'api-overload': /^api-latency: a request of kubectl took more than 3s/,
@@ -70,11 +70,5 @@ describe.each(Object.entries(outages))('pair-%s', (name, failure) => {
     const { violations, untested = [] } = report.remedy;
     expect({ violations, untested }).toEqual({ violations: [], untested: [] });
     expect(pairVerdictOf(report, report.remedy).outcome).toBe('reproduced');
-  });
-
-  it('has a name for each of its two runs', () => {
-    const { raw, remedy } = load();
-    expect(load(`outage-${name}`).raw).toEqual({ ...raw, remedy: undefined });
-    expect(load(`outage-${name}-remedy`).raw).toEqual(remedy.scenario.raw);
   });
 });

@@ -2,7 +2,6 @@ import { describe, expect, it } from 'vitest';
 
 import { actions } from '../../../sim/scenario/action-registry.ts';
 import { checkers } from '../../../sim/checks/checkers/registry.ts';
-import { aliases } from '../../../sim/scenario/aliases.ts';
 import { formatErrors, parseScenario } from '../../../sim/scenario/parse-scenario.ts';
 import { scenarioSchema } from '../../../sim/scenario/scenario-schema.ts';
 import { simulate } from '../../../sim/scenario/simulation.ts';
@@ -12,7 +11,7 @@ import { engine } from '../engine/engine.ts';
 const { cluster } = scenarioSchema['properties'] as { readonly cluster: { readonly properties: object } };
 const clusterKeys = Object.keys(cluster.properties).join(', ');
 const actionNames = actions.map(({ name }) => name).join(', ');
-const checkerNames = [...Object.keys(checkers), ...aliases.checkers.keys()].join(', ');
+const checkerNames = Object.keys(checkers).join(', ');
 
 /** The manifest that the scenarios below reference. */
 const hello = `apiVersion: v1

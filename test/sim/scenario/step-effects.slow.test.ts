@@ -3,7 +3,6 @@ import { describe, expect, it } from 'vitest';
 import { renderRun } from '../../../sim/runner/report-text.ts';
 import { readScenario } from '../../../sim/runner/source.ts';
 import { actions } from '../../../sim/scenario/action-registry.ts';
-import { currentName } from '../../../sim/scenario/aliases.ts';
 import { simulate } from '../../../sim/scenario/simulation.ts';
 import { engine } from '../engine/engine.ts';
 import { scenarioText } from '../../../sim/scenario/scenario-text.ts';
@@ -162,9 +161,7 @@ describe('a step without effect', () => {
         steps.flatMap(([step, reason]) => (reason === undefined ? [] : Object.keys(step))),
       ),
     );
-    const missing = actions
-      .map(({ name }) => currentName('steps', name))
-      .filter((name) => !covered.has(name));
+    const missing = actions.map(({ name }) => name).filter((name) => !covered.has(name));
     // A controller test needs a program. test/sim/controller-test covers its plans without effect.
     expect(missing).toEqual(['test-controller']);
   });

@@ -8,7 +8,6 @@ import { usageError } from '../../../host/options.ts';
 import { loadPolicy } from '../../../host/policies/load-policy.ts';
 import { splitPolicies } from '../../../host/policies/policy-text.ts';
 import type { PolicySource, TieBreak } from '../../../scheduler/framework.ts';
-import { renamedOption } from '../../flags/renamed-option.ts';
 import { parseSeeds, seedsIn } from '../../../../sim/runner/seeds.ts';
 import { textTable } from '../../output/tables.ts';
 import { metricFilesOf, parseMetric } from './run-options.ts';
@@ -42,12 +41,10 @@ export function addFgdCommand(bench: Command): void {
       'comma-separated pod lists of the trace, such as default or cpu050, or all',
       'default',
     )
-    .addOption(
-      renamedOption(
-        '--policies <policies>',
-        '--policy',
-        'comma-separated placement policies: names from `drydock policy list`, or files',
-      ).default(gpuPolicies),
+    .option(
+      '--policies <policies>',
+      'comma-separated placement policies: names from `drydock policy list`, or files',
+      gpuPolicies,
     )
     .option(
       '--seeds <range>',

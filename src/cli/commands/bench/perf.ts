@@ -9,7 +9,6 @@ import { loadPolicy } from '../../../host/policies/load-policy.ts';
 import type { PolicySource, Profile } from '../../../scheduler/framework.ts';
 import { kubeDefault } from '../../../scheduler/policies/kube-default.ts';
 import { policySyntaxHelp } from '../../flags/policy-option.ts';
-import { renamedOption } from '../../flags/renamed-option.ts';
 import { textTable } from '../../output/tables.ts';
 import { withControlPlane } from '../../../host/bench/control-plane.ts';
 
@@ -35,13 +34,7 @@ export function addPerfCommand(bench: Command): void {
       'measure scheduling throughput on the workloads of kube-scheduler’s benchmark (scheduler_perf)',
     )
     .option('--workloads <names>', `comma-separated workloads (default: all): ${names.join(', ')}`)
-    .addOption(
-      renamedOption(
-        '--setups <names>',
-        '--rows',
-        `comma-separated setups to measure: ${setups.join(', ')}`,
-      ).default('core'),
-    )
+    .option('--setups <names>', `comma-separated setups to measure: ${setups.join(', ')}`, 'core')
     .option('--policy <policy>', `policy to measure in place of the default plugins: ${policySyntaxHelp}`)
     .option('--all', 'in the core setup, score every node instead of kube-scheduler’s adaptive sample')
     .option('--quick', 'scale the workloads down to a tenth, as a smoke test')

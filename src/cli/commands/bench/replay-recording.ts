@@ -12,11 +12,10 @@ interface ReplayRecordingOptions {
   readonly json?: boolean;
 }
 
-/** Adds `drydock bench replay-recording`, which was released as `drydock bench again`. */
+/** Adds `drydock bench replay-recording`. */
 export function addReplayRecordingCommand(bench: Command): void {
   bench
     .command('replay-recording')
-    .alias('again')
     .description(
       "replay a live scheduler's recording, with the same or another policy, and compare the decisions",
     )

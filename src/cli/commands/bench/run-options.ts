@@ -14,7 +14,6 @@ import { UserError } from '../../../base/user-error.ts';
 import { integerOption, usageError } from '../../../host/options.ts';
 import { splitPolicies } from '../../../host/policies/policy-text.ts';
 import { scriptPath } from '../../../host/program.ts';
-import { renamedOption } from '../../flags/renamed-option.ts';
 import { parseSettings, runSettings } from './run-settings.ts';
 
 /** The flags of all commands that replay traces, besides those of run-settings.ts. */
@@ -37,12 +36,10 @@ export const threadsOption = [
 export function addRunOptions(command: Command): Command {
   for (const setting of runSettings) command.addOption(setting.option());
   return command
-    .addOption(
-      renamedOption(
-        '--policies <names>',
-        '--policy',
-        'comma-separated policies: names from `drydock policy list` or paths of files, as in easy,./mine.ts(k=3)+best-fit',
-      ).default('kube-default,most-allocated'),
+    .option(
+      '--policies <names>',
+      'comma-separated policies: names from `drydock policy list` or paths of files, as in easy,./mine.ts(k=3)+best-fit',
+      'kube-default,most-allocated',
     )
     .option(
       '--seeds <range>',

@@ -7,7 +7,6 @@ import { modelFlags, parseModelOptions } from '../../../../bench/scheduling/repl
 import type { RunPlan } from '../../../../bench/scheduling/replay/run.ts';
 import { parseLoad } from '../../../../bench/scheduling/traces/registry.ts';
 import { integerOption, usageError } from '../../../host/options.ts';
-import { renamedOption } from '../../flags/renamed-option.ts';
 import { parseTieBreak, tieBreakOption } from './tie-break-option.ts';
 
 export type PlanSettings = Omit<RunPlan, 'policy' | 'seed'>;
@@ -68,9 +67,7 @@ export const runSettings: readonly RunSetting[] = [
   })),
   {
     option: () =>
-      renamedOption('--late-after <seconds>', '--patience', 'wait after which a job counts as late').default(
-        '300',
-      ),
+      new Option('--late-after <seconds>', 'wait after which a job counts as late').default('300'),
     apply: (plan, text) => ({ ...plan, lateAfterMillis: integerOption('--late-after', text, 0, 1e9) * 1000 }),
   },
   {

@@ -18,7 +18,6 @@ import {
 import { writePage } from '../../../../bench/scheduling/report/page.ts';
 import { loadPolicy } from '../../../host/policies/load-policy.ts';
 import { splitPolicies } from '../../../host/policies/policy-text.ts';
-import { renamedOption } from '../../flags/renamed-option.ts';
 import { printJson, printTable } from './print-results.ts';
 import { provenance } from './provenance.ts';
 import { renderTable } from './result-tables.ts';
@@ -38,13 +37,7 @@ export function addSuiteCommand(bench: Command): void {
   bench
     .command('suite')
     .description('compare your policies with the built-in ones on a fixed set of generated workloads')
-    .addOption(
-      renamedOption(
-        '--policies <names>',
-        '--policy',
-        'comma-separated policies to add, as in kube-default+./mine.ts',
-      ),
-    )
+    .option('--policies <names>', 'comma-separated policies to add, as in kube-default+./mine.ts')
     .option('--tuning', 'use the seeds for tuning, instead of those for the result')
     .option('--out <dir>', 'directory for the report', 'suite-results')
     .option(...threadsOption)

@@ -6,7 +6,6 @@ import { UserError } from '../../../base/user-error.ts';
 import { integerOption } from '../../../host/options.ts';
 import { failureRates, type FailureRate } from '../../../../sim/runner/continuations.ts';
 import { renderRun } from '../../../../sim/runner/report-text.ts';
-import { renamedOption } from '../../flags/renamed-option.ts';
 import { addScenarioArguments, parseSeed } from './scenario-arguments.ts';
 import { acceptLines, withOutcome } from '../../../../sim/runner/run-outcome.ts';
 import {
@@ -35,12 +34,9 @@ export function addReplayCommand(sim: Command): void {
     .requiredOption('--seed <n>', 'seed of the run')
     .option('--from <time>', 'print the log from this simulated time on, such as 8s')
     .option('--until <time>', 'stop at this simulated time, without checking the final expectations')
-    .addOption(
-      renamedOption(
-        '--continuations <n>',
-        '--futures',
-        'reseed the run n times at each of several points in time, and report how many of these continuations fail',
-      ),
+    .option(
+      '--continuations <n>',
+      'reseed the run n times at each of several points in time, and report how many of these continuations fail',
     )
     .option(
       '--points <n>',

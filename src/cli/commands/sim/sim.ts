@@ -23,7 +23,6 @@ import type { RealReport } from '../../../../sim/live/real-report.ts';
 import { renderReal } from '../../../../sim/live/report-text.ts';
 import type { TimedReport } from '../../../../sim/runner/scenario-run.ts';
 import { addScenarioArguments, parseSeed } from './scenario-arguments.ts';
-import { renamedOption } from '../../flags/renamed-option.ts';
 import { addSchemaCommand } from './schema.ts';
 import { announceSearch, chooseFirstSeed, parseMinutes, parseSeeds } from '../../../../sim/runner/seeds.ts';
 import { addShrinkCommand } from './shrink.ts';
@@ -105,13 +104,7 @@ export function addSimCommand(program: Command): void {
       '--shard <i/n>',
       'run only shard i of n of a sweep: every nth seed, starting at offset i (from 0)',
     )
-    .addOption(
-      renamedOption(
-        '--check-determinism',
-        '--twice',
-        'run each seed twice and fail at the first event that differs',
-      ),
-    )
+    .option('--check-determinism', 'run each seed twice and fail at the first event that differs')
     .addOption(
       new Option(
         '--fail-on <level>',

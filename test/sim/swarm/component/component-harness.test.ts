@@ -229,13 +229,6 @@ describe('the component scope', () => {
     expect(() => parseComponentScenario(JSON.stringify({ ...base, ...keys }), 's.yaml')).toThrow(message);
   });
 
-  it('repeats the outcome of a rule under its released names', async () => {
-    const work = (one, run) => create(one).then(() => run.check({ name: 'job-rules' }, false, () => ''));
-    const { checkers } = await runToy(work, { ...base, component: 'job' });
-    expect(checkers).toMatchObject({ 'keeps-parallelism': 'violated', 'no-hot-loop': 'held' });
-    expect(checkers).not.toHaveProperty('adopts-orphans');
-  });
-
   it('reports the faults that matched no call', async () => {
     const timeline = [fault('slow-response'), { ...fault('fail', { target: 'typo' }), at: '2s' }];
     const { notices, untested } = await runToy((one) => create(one), { ...base, timeline });

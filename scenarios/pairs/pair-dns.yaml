@@ -1,6 +1,8 @@
-# The remedy for outage-dns: a memory limit with room for the spike.
-name: outage-dns-remedy
-about: With a higher memory limit, CoreDNS survives a spike of queries.
+# A spike of queries takes all CoreDNS pods over their memory limit at once, and again after each restart. The
+# application has no DNS cache, so all its requests fail.
+# Source: https://kubernetes-on-aws.readthedocs.io/en/latest/postmortems/jan-2019-dns-outage.html
+name: pair-dns
+about: All CoreDNS pods run out of memory, and no name resolves.
 cluster: {servers: 1, agents: [{zone: a}, {zone: b}], timing: default}
 objects:
   - file: ../manifests/web.yaml
@@ -13,7 +15,7 @@ objects:
       template:
         metadata: {labels: {k8s-app: kube-dns}}
         spec:
-          containers: [{name: coredns, image: coredns, resources: {limits: {memory: 2000Mi}}}]
+          containers: [{name: coredns, image: coredns, resources: {limits: {memory: 100Mi}}}]
   - apiVersion: v1
     kind: Service
     metadata: {name: kube-dns, namespace: kube-system}
@@ -25,3 +27,9 @@ workload: {service: [{name: web}]}
 expect:
   bounds: {longest-outage: 5s}
 duration: 30s
+remedy:
+  about: With a higher memory limit, CoreDNS survives a spike of queries.
+  objects:
+    - kind: Deployment
+      metadata: {name: coredns}
+      spec: {template: {spec: {containers: [{name: coredns, resources: {limits: {memory: 2000Mi}}}]}}}

@@ -1,7 +1,7 @@
 # On 17 October 2017, launches on mybinder.org timed out and left their pods behind. These filled the cluster up to the
 # autoscaler's maximum, so that all further launches failed. The operators deleted the pods and raised the timeout.
 # Source: https://github.com/jupyterhub/mybinder.org-deploy/blob/main/docs/source/incident-reports/2017-10-17-cluster-full.md
-name: outage-pool-maximum
+name: pair-pool-maximum
 about: Orphaned pods fill a node pool up to its maximum, and new pods stay pending.
 cluster:
   servers: 1

@@ -2,7 +2,7 @@
 # Slow requests were retried, and used up each pod's pool of connections. The overload of Redis that followed is not
 # part of this scenario.
 # Source: https://github.com/PostHog/post-mortems/blob/4712e41007b66f9df5230d3fc1fa8588c253d623/2025-10-21-feature-flags-recurring-outages.md
-name: outage-packed-nodes
+name: pair-packed-nodes
 about: Small requests pack all pods on one node, whose CPU runs out, and retries exhaust their connection pools.
 cluster:
   servers: 1

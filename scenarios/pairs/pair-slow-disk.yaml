@@ -1,7 +1,7 @@
 # Users of k3s report that a slow disk under etcd makes the control plane lose its leader elections, and ask for
 # longer timeouts.
 # Source: https://github.com/k3s-io/k3s/issues/8956
-name: outage-slow-disk
+name: pair-slow-disk
 about: The disk is so slow that the controllers cannot keep their Lease, so a Deployment does not scale.
 cluster:
   servers: 1

@@ -1,7 +1,7 @@
 # In November 2023, a Prometheus of the UK's Ministry of Justice kept failing its readiness probe. The team suspected
 # expensive queries, and doubled the probe's timeout. The report also has restarts, which a readiness probe cannot cause.
 # Source: https://github.com/ministryofjustice/cloud-platform/blob/main/runbooks/source/incidents/2023-11-01-prometheus-restarted.html.md.erb
-name: outage-busy-probe
+name: pair-busy-probe
 about: A readiness probe waits behind queries until it times out, and the only server leaves its Service.
 cluster: {servers: 1, control-plane: lean, timing: default, agents: 1}
 objects:

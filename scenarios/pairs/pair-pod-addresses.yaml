@@ -1,7 +1,7 @@
 # In July 2023, nodes of the UK's Ministry of Justice accepted more pods than their network plugin had addresses for,
 # because prefix delegation was off. New pods stayed in ContainerCreating. A pool of one node has that node's addresses.
 # Source: https://github.com/ministryofjustice/cloud-platform/blob/main/runbooks/source/incidents/2023-07-21-vpc-cni-not-allocating-ip-addresses.html.md.erb
-name: outage-pod-addresses
+name: pair-pod-addresses
 about: A node has room for more pods than it has addresses, so new pods never start.
 cluster:
   servers: 1

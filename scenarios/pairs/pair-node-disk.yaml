@@ -1,7 +1,7 @@
 # In September 2023, the UK's Ministry of Justice moved its pods to new nodes, whose disks had 20 GB instead of 100 GB
 # by mistake. The disks filled up, and pods were evicted. Here, the containers' files also stand for their images.
 # Source: https://github.com/ministryofjustice/cloud-platform/blob/main/runbooks/source/incidents/2023-09-18-lack-of-diskspace.html.md.erb
-name: outage-node-disk
+name: pair-node-disk
 about: A drain moves pods to a node with a smaller disk, which fills up.
 cluster:
   servers: 1

@@ -1,8 +1,8 @@
 # The kubelets' client certificates expire before they are renewed. A kubelet needs a valid one to request the next,
 # so all nodes become NotReady and stay so.
 # Source: https://github.com/kubernetes/kubernetes/issues/78758
-name: outage-certificates
-about: 'Fails: the certificates of all kubelets expire, and the nodes stay NotReady.'
+name: pair-certificates
+about: The certificates of all kubelets expire, and the nodes stay NotReady.
 cluster: {servers: 1, agents: 2, timing: fast}
 objects:
   - file: ../manifests/hello.yaml
@@ -13,3 +13,7 @@ expect:
     - cel: "nodes.all(n, n.hasCondition('Ready'))"
   within: 20s
 duration: 40s
+remedy:
+  about: Nodes whose certificates have expired rejoin with a new token.
+  timeline:
+    - {when: {cel: "nodes.all(n, !n.hasCondition('Ready'))"}, rejoin: agents}

@@ -1,7 +1,7 @@
 # In 2020, the notebooks of a class shared their nodes with a JupyterHub that had too small requests. They used up a
 # node's CPU, and the hub froze. The node was also short of memory, which is not part of this scenario.
 # Source: https://github.com/2i2c-org/incident-reports/blob/main/reports/2020-10-28-memory-overload.md
-name: outage-starved-hub
+name: pair-starved-hub
 about: The pods of users take all CPU of a node from a hub that requests none.
 cluster: {servers: 1, control-plane: lean, timing: default, agents: [{capacity: {cpu: 2}}]}
 objects:

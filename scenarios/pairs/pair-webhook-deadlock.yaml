@@ -1,7 +1,7 @@
 # A webhook must admit every new pod, including its own. When the node of its only pod is lost, the API server
 # rejects the replacement, and from then on every other pod.
 # Source: https://github.com/confidential-containers/cloud-api-adaptor/issues/305
-name: outage-webhook-deadlock
+name: pair-webhook-deadlock
 about: A webhook that is down blocks the creation of its own pod.
 cluster: {servers: 1, agents: 2, timing: fast}
 objects:

@@ -1,7 +1,7 @@
 # Milvus ran etcd without automatic compaction. After several days the database reached its quota, and writes failed
 # with "database space exceeded". The quota is small here, so that seconds stand for those days.
 # Source: https://github.com/milvus-io/milvus/issues/5519
-name: outage-store-quota
+name: pair-store-quota
 about: The history of three keys is never compacted, so the store reaches its quota and rejects writes.
 cluster: {store: 3, timing: default, quota-bytes: 16384}
 workload: {kv: {clients: 3, keys: 3}}

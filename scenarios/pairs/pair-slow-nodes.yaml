@@ -1,7 +1,7 @@
 # On 29 August 2025, a class logged in to a JupyterHub at once, and the nodes for its servers took ten minutes to come.
 # The hub's limit on pending starts then rejected further users, which is not part of this scenario.
 # Source: https://github.com/2i2c-org/incident-reports/blob/main/reports/2025-08-29-ucmerced-too-many-users-throttled.pdf
-name: outage-slow-nodes
+name: pair-slow-nodes
 about: A class starts its servers at once, and most wait for nodes that take ten minutes.
 cluster:
   servers: 1

@@ -1,7 +1,7 @@
 # On 31 October 2022, the log of a JupyterHub filled the 10 GB volume that also had its database, and logins failed.
 # The operators compressed the log and expanded the volume. Here, each request logs as much as thousands did.
 # Source: https://github.com/2i2c-org/incident-reports/blob/main/reports/2022-10-31-utoronto-500-errors-db-full.pdf
-name: outage-full-volume
+name: pair-full-volume
 about: A log fills the volume of the hub's database, and the hub fails all requests.
 cluster: {servers: 1, control-plane: lean, timing: default, agents: 1, provider: disks}
 objects:

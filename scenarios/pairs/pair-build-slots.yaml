@@ -1,7 +1,7 @@
 # On 24 March 2019, mybinder.org emptied its image cache. One popular repository took long to build, and the requests
 # for it occupied all build slots, so that other builds did not start. The operators banned it for a night.
 # Source: https://github.com/jupyterhub/mybinder.org-deploy/blob/main/docs/source/incident-reports/2019-03-24-r2d-upgrade.md
-name: outage-build-slots
+name: pair-build-slots
 about: Slow builds of one repository take all build slots, and the quick builds wait.
 cluster:
   servers: 1

@@ -2,7 +2,7 @@
 # servers had to read all pods of the cluster each time. That killed them. Here, lists of all pods stand for those
 # reads, and one server stands for the remaining ones.
 # Source: https://github.com/kubernetes/kubernetes/issues/86483
-name: outage-api-memory
+name: pair-api-memory
 about: All nodes list all pods at once, and the API server runs out of memory.
 cluster:
   servers: 1

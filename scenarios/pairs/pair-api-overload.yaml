@@ -2,7 +2,7 @@
 # servers were saturated, which also kept the operators from removing the agent. Lists of all pods stand for those
 # requests here. The failure of DNS that followed is not part of this scenario.
 # Source: https://failure-modes.dev/library/fm-009
-name: outage-api-overload
+name: pair-api-overload
 about: A new DaemonSet lists all pods from every node, and the API server becomes too slow for kubectl.
 cluster:
   servers: 1

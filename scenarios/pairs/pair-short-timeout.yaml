@@ -2,7 +2,7 @@
 # database was busy. Its retries had no backoff, and turned the delay into an overload. Its pods also crashed at their
 # start, which is not part of this scenario.
 # Source: https://github.com/PostHog/post-mortems/blob/4712e41007b66f9df5230d3fc1fa8588c253d623/2025-09-29-flags-is-down.md
-name: outage-short-timeout
+name: pair-short-timeout
 about: A short timeout and immediate retries keep a database overloaded after a brief peak.
 cluster: {servers: 1, control-plane: lean, timing: default, agents: 1}
 objects:

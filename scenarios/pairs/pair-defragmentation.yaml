@@ -1,7 +1,7 @@
 # In July 2020, the defragmentation of an etcd member stalled the writes of a large cluster for about a minute, because
 # the API servers kept sending requests to that member.
 # Source: https://github.com/kubernetes/kubernetes/issues/93280
-name: outage-defragmentation
+name: pair-defragmentation
 about: A member defragments its database while it has clients, whose writes stall.
 cluster: {servers: 3, agents: 1, timing: default}
 timeline:

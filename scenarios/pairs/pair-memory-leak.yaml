@@ -2,7 +2,7 @@
 # Here it fails at a memory limit, which the report does not have. A script also flooded the hub, but the leak outlasted
 # that script's repair.
 # Source: https://github.com/jupyterhub/mybinder.org-deploy/blob/main/docs/source/incident-reports/2018-04-18-cull-flood.md
-name: outage-memory-leak
+name: pair-memory-leak
 about: A new release leaks memory with each request, until the hub is killed.
 cluster: {servers: 1, control-plane: lean, timing: default, agents: 1}
 objects:
