@@ -6,6 +6,8 @@ import { readFileSync, readdirSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { describe, expect, it } from 'vitest';
 
+import { features as featureTable } from './features.ts';
+
 const root = resolve(import.meta.dirname, '..');
 
 const inSrc = (names: string) => names.split(' ').map((name) => `src/${name}`);
@@ -25,7 +27,7 @@ const simulated = [...components, 'src/cluster'];
 const core = [...hostAndBelow, ...simLayers, 'bench/scheduling'];
 
 /** The features, and their parts that use Node.js. A feature imports the core, but no other feature. */
-const features = ['sim/application', 'sim/controller-test', 'sim/swarm', 'sim/envtest', 'bench/plan'];
+const features = Object.values(featureTable).map(({ directory }) => directory);
 const featureRunners = [
   'sim/application/runner',
   'sim/controller-test/runner',

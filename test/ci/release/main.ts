@@ -37,8 +37,7 @@ async function main(args: readonly string[]): Promise<void> {
     (name) => name in requirements && areMet(name as Requirement),
   );
 
-  if (options.keep !== undefined) check.keep(selected, options.keep);
-  else if (!options.status) {
+  if (!options.status) {
     if (options.retry !== undefined) check.allowRetry(selected, options.retry);
     const pending = selected.filter((step) => check.pendingOf(step).length > 0);
     if (options.archiveFlags.length > 0 && !pending.some(({ name }) => name === 'archive'))
@@ -50,7 +49,7 @@ async function main(args: readonly string[]): Promise<void> {
     await check.run(selected, runner);
     if (pending.length > 0) runner.printSummary();
   }
-  console.log(`Release check of ${version} at ${source.commit}, whose product is ${source.product}:`);
+  console.log(`Release check of ${version} at ${source.commit}:`);
   console.log(statusLines(check, steps).join('\n'));
   if (!selected.every((step) => check.hasPassed(step))) process.exitCode = 1;
 }

@@ -8,10 +8,10 @@ import { listSteps, type Step } from './step-table.ts';
 
 const text = { type: 'string' } as const;
 const flag = { type: 'boolean' } as const;
-const options = { status: flag, help: flag, results: text, retry: text, keep: text };
+const options = { status: flag, help: flag, results: text, retry: text };
 
 export function usageOf(steps: readonly Step[]): string {
-  return `Usage: .ci/release-check [STEP...] [--status | --retry REASON | --keep REASON] [--results FILE] [FLAG...]
+  return `Usage: .ci/release-check [STEP...] [--status | --retry REASON] [--results FILE] [FLAG...]
 
 Runs the steps that have no result for the committed source, and stops after the first that fails. By default, it
 selects all steps but vm-arm64. Further flags go to npm run release.
@@ -22,7 +22,6 @@ A STEP can also be a test file, or one of tests-1 to tests-4 for a quarter of th
 
   --status         show the results, and run nothing
   --retry REASON   run again what failed on this source; the failure and the reason stay in the results
-  --keep REASON    accept the earlier passes of the named steps for this source, and run nothing
   --results FILE   where the results are stored (default: ${defaultResultsFile})
 
 It exits with 0 if all selected steps have passed, with 1 if not, and with 2 for any other error.`;
@@ -61,12 +60,10 @@ export function parseOptions(args: readonly string[], version: string) {
       ? mergeTests(positionals.map((name) => selectStep(name, steps)))
       : steps.filter(({ isOptional }) => !isOptional);
 
-  if ([values.status, values.retry, values.keep].filter((one) => one !== undefined).length > 1)
-    throw new Error('conflicting flags: pass only one of --status, --retry and --keep');
-  if ((values.retry ?? values.keep)?.trim() === '') throw new Error('the reason is empty: give one');
-  if (values.keep !== undefined && positionals.length === 0)
-    throw new Error('--keep needs the steps that the change cannot affect: name them');
-  const runsArchive = !values.status && !values.keep && selected.some(({ name }) => name === 'archive');
+  if (values.status && values.retry !== undefined)
+    throw new Error('conflicting flags: pass only one of --status and --retry');
+  if (values.retry?.trim() === '') throw new Error('the reason is empty: give one');
+  const runsArchive = !values.status && selected.some(({ name }) => name === 'archive');
   if (archiveFlags.length > 0 && !runsArchive)
     throw new Error(`${archiveFlags[0]} has no effect without a run of the step archive`);
   return { ...values, steps, selected, archiveFlags };

@@ -14,9 +14,9 @@ import { swarmSeedsOf } from './swarm-seeds.ts';
 
 describe('the release check', () => {
   const [a, b] = ['test/a/a.test.ts', 'test/b/b.test.ts'];
-  const swarm = { name: 'swarm', commands: [['components'], ['clusters']] };
+  const swarm = { name: 'swarm', features: ['swarm'], commands: [['components'], ['clusters']] };
   const tests = { name: 'tests', files: [a, b] };
-  const vm = { name: 'vm', inputs: ['test/vm/'], setup: [['build-vm']], commands: [['vm']] };
+  const vm = { name: 'vm', features: [], inputs: ['test/vm/'], setup: [['build-vm']], commands: [['vm']] };
   const steps = [swarm, tests, vm];
   const everything = ['components', 'clusters', a, b, 'build-vm', 'vm'];
   let root;
@@ -85,6 +85,11 @@ describe('the release check', () => {
   it.each([
     ['src/raft.ts', everything],
     ['new-directory/file', everything],
+    ['sim/application/trials.ts', [b]],
+    ['src/cli/commands/sim/test/options.ts', [b]],
+    ['bench/plan/plan.ts', [b]],
+    ['sim/swarm/scopes.ts', ['components', 'clusters', b]],
+    ['sim/runner/source.ts', everything],
     ['test/helper.ts', [a]],
     ['test/b/data.yaml', [b]],
     ['docs/guide.md', [b]],
@@ -125,14 +130,15 @@ describe('the release check', () => {
     );
   });
 
-  it('keeps only passes for a later source, and reports that', async () => {
-    await run({ failing: ['vm'] });
-    commit({ 'src/kubelet.ts': 'fixed' });
-    expect(() => open().keep([vm], 'unrelated')).toThrow('--keep has no effect');
-    open().keep(steps, 'only the kubelet changed');
-    expect(await run()).toEqual(['build-vm', 'vm']);
-    expect(status()).toMatch(/swarm +kept; it passed at \w+\n +kept \(only the kubelet changed\)/);
-    expect(status()).toContain('has passed, with results kept from an earlier source.');
+  it.each([
+    ["import '../sim/application/trials.ts';", 'sim/application/trials.ts'],
+    ["drydock('sim', 'test');", 'sim/application/trials.ts'],
+    ['run(`bench plan ${dump}`);', 'bench/plan/plan.ts'],
+  ])('repeats a test whose helper has %s after a change of %s', async (helper, path) => {
+    commit({ 'test/helper.ts': helper });
+    await run();
+    commit({ [path]: '// changed' });
+    expect(await run()).toEqual([a, b]);
   });
 
   it('reports the tests that it left out, and runs them once their data is there', async () => {
@@ -188,7 +194,6 @@ describe('the arguments', () => {
   it.each([
     ['tests-5', 'unknown step "tests-5"'],
     ['swarm --seeds 1..2', '--seeds has no effect'],
-    ['--keep why', '--keep needs the steps'],
     ['swarm --retry=', 'the reason is empty'],
     ['--status --retry why', 'conflicting flags'],
   ])('%s are rejected', (args, message) => {

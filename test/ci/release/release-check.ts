@@ -3,6 +3,7 @@ import type { Steps } from '../steps.ts';
 import type { Check, Result, Results, State } from './results.ts';
 import type { Source } from './source.ts';
 import type { Step } from './step-table.ts';
+import { featureNames } from '../../features.ts';
 
 export class ReleaseCheck {
   readonly results: Results;
@@ -19,10 +20,9 @@ export class ReleaseCheck {
   /** Returns the parts of a step that have their own results. */
   checksOf(step: Step): readonly Check[] {
     const source = this.#source;
-    const { product } = source;
     const checks = this.#checks.get(step) ??
-      step.files?.map((name) => ({ name, product, inputs: source.digestOfTest(name) })) ?? [
-        { name: step.name, product, inputs: source.digestOf(step.inputs ?? []) },
+      step.files?.map((name) => ({ name, ...source.digestsOfTest(name) })) ?? [
+        { name: step.name, ...source.digestsOf(step.inputs ?? [], step.features ?? featureNames) },
       ];
     this.#checks.set(step, checks);
     return checks;
@@ -38,7 +38,7 @@ export class ReleaseCheck {
 
   /** Returns what has no result for this source, or left out tests that this machine can run. */
   pendingOf(step: Step): Check[] {
-    const incomplete = this.select(step, 'passed', 'kept').filter((check) =>
+    const incomplete = this.select(step, 'passed').filter((check) =>
       this.results.currentOf(check)!.leftOut.some(this.#isMet),
     );
     return [...this.select(step, 'out of date', 'not run'), ...incomplete];
@@ -49,17 +49,6 @@ export class ReleaseCheck {
     if (failed.length === 0)
       throw new Error('--retry has no effect: nothing selected has failed on this source');
     for (const check of failed) this.#record(check, 'retry', { reason });
-  }
-
-  /** Carries over the results that are out of date, if the last run of each passed. */
-  keep(steps: readonly Step[], reason: string): void {
-    const lastOf = (check: Check): Result => this.results.historyOf(check).at(-1)!;
-    const kept = steps
-      .flatMap((step) => this.select(step, 'out of date'))
-      .filter((check) => ['passed', 'kept'].includes(lastOf(check).outcome));
-    if (kept.length === 0)
-      throw new Error('--keep has no effect: nothing selected has a pass that is out of date');
-    for (const check of kept) this.#record(check, 'kept', { reason, leftOut: lastOf(check).leftOut });
   }
 
   /** Stops after the first step that has failed, now or earlier on this source. */

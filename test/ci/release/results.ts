@@ -4,24 +4,25 @@ import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 /** A step or a test file, with the digests of the source that it depends on. */
 export interface Check {
   readonly name: string;
+  /** The digest of the core and of the features that it runs. */
   readonly product: string;
   /** The digest of its own files, such as the test and its helpers. */
   readonly inputs: string;
 }
 
 export interface Result extends Check {
-  /** `kept` carries an earlier pass over to this source, and `retry` allows another run after a failure. */
-  readonly outcome: 'passed' | 'failed' | 'kept' | 'retry';
+  /** `retry` allows another run after a failure. */
+  readonly outcome: 'passed' | 'failed' | 'retry';
   readonly commit: string;
   /** The unmet requirements of the tests that were skipped. */
   readonly leftOut: readonly string[];
   readonly reason: string;
 }
 
-export type State = 'passed' | 'kept' | 'failed' | 'out of date' | 'not run';
+export type State = 'passed' | 'failed' | 'out of date' | 'not run';
 
 const header = 'version\tname\toutcome\tcommit\tproduct\tinputs\tleft_out\treason';
-const rowPattern = /^(\S+)\t(\S+)\t(passed|failed|kept|retry)\t(\w+)\t(\w+)\t(\w+)\t(\S+)\t(.+)$/;
+const rowPattern = /^(\S+)\t(\S+)\t(passed|failed|retry)\t(\w+)\t(\w+)\t(\w+)\t(\S+)\t(.+)$/;
 
 export class Results {
   readonly #file: string;

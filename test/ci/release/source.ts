@@ -4,11 +4,14 @@ import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 
+import { featureNames, features, featuresOf, type FeatureName } from '../../features.ts';
+import type { Check } from './results.ts';
+
 export const defaultResultsFile = '.ci/release-results.tsv';
 
 const manual = /^(docs\/|[^/]+\.md$)/;
 /** Every other file belongs to the product, so that a new directory cannot be overlooked. */
-const checks = /^(test\/|bench\/(?!scheduling\/)|\.|knip\.json$|vitest\.config\.ts$)/;
+const checks = /^(test\/|bench\/(?!scheduling\/|plan\/)|\.|knip\.json$|vitest\.config\.ts$)/;
 /** A whole string that is the path of one page. */
 const namedPage = /'((?:docs\/[\w/-]+|[\w-]+)\.md)'/g;
 /** Any other mention of the manual, such as a computed path. */
@@ -17,8 +20,6 @@ const readsManual = /['`/](docs|[\w-]+\.md)['`/]/;
 /** The files of the commit that is checked out. */
 export class Source {
   readonly commit: string;
-  /** The digest of the product. Commits that change only tests or the manual have the same one. */
-  readonly product: string;
   readonly #root: string;
   readonly #blobs = new Map<string, string>();
 
@@ -29,7 +30,15 @@ export class Source {
       const [blob, path] = entry.split('\t') as [string, string];
       if (path !== defaultResultsFile) this.#blobs.set(path, blob);
     }
-    this.product = this.#digest((path) => !manual.test(path) && !checks.test(path));
+  }
+
+  /** Returns the digest of the core and of these features. Changes of tests or of the manual leave it the same. */
+  productOf(used: readonly FeatureName[]): string {
+    return this.#digest((path) => {
+      const owners = featuresOf(path);
+      const isUsed = owners.length === 0 || owners.some((name) => used.includes(name));
+      return isUsed && !manual.test(path) && !checks.test(path);
+    });
   }
 
   /** Returns the files that now differ from the commit. A result would not describe the commit if there are any. */
@@ -40,16 +49,19 @@ export class Source {
   }
 
   /**
-   * Returns the digest of the files whose paths start with one of `prefixes`. It includes the test helpers that they
-   * import, and the pages that any of them names. A path into the manual that is not one page includes all of it.
+   * `inputs` covers the files whose paths start with one of `prefixes`, the test helpers that they import, and the
+   * pages that any of them names. A path into the manual that is not one page includes all of it. `product` covers the
+   * features in `named`, and those that these files import or mention. A page may run any feature.
    */
-  digestOf(prefixes: readonly string[]): string {
+  digestsOf(prefixes: readonly string[], named: readonly FeatureName[] = []): Omit<Check, 'name'> {
+    const used = new Set(named);
     const paths = [...this.#blobs.keys()];
     const inputs = new Set(paths.filter((path) => prefixes.some((prefix) => path.startsWith(prefix))));
     let needsManual = false;
     for (const path of inputs) {
       if (!checks.test(path) || !path.endsWith('.ts')) continue;
       const text = readFileSync(join(this.#root, path), 'utf8');
+      for (const name of featureNames) if (features[name].mention.test(text)) used.add(name);
       for (const [, page] of text.matchAll(namedPage)) {
         if (this.#blobs.has(page!)) inputs.add(page!);
         else needsManual = true;
@@ -57,16 +69,21 @@ export class Source {
       needsManual ||= readsManual.test(text.replaceAll(namedPage, '').replaceAll(/'\.[^']+\.ts'/g, ''));
       for (const [, specifier] of text.matchAll(/(?:from |import\(?) ?'(\.[^']+)'/g)) {
         const imported = join(dirname(path), specifier!);
+        for (const name of featuresOf(imported)) used.add(name);
         if (checks.test(imported) && this.#blobs.has(imported)) inputs.add(imported);
       }
     }
-    return this.#digest((path) => inputs.has(path) || (needsManual && manual.test(path)));
+    const readsPages = needsManual || [...inputs].some((path) => manual.test(path));
+    return {
+      product: this.productOf(readsPages ? featureNames : [...used]),
+      inputs: this.#digest((path) => inputs.has(path) || (needsManual && manual.test(path))),
+    };
   }
 
-  /** Returns the digest of a test file, with the data files in and below its directory. */
-  digestOfTest(file: string): string {
+  /** Returns the digests of a test file, with the data files in and below its directory. */
+  digestsOfTest(file: string): Omit<Check, 'name'> {
     const isData = (path: string): boolean => path.startsWith(`${dirname(file)}/`) && !path.endsWith('.ts');
-    return this.digestOf([file, ...[...this.#blobs.keys()].filter(isData)]);
+    return this.digestsOf([file, ...[...this.#blobs.keys()].filter(isData)]);
   }
 
   #digest(isIncluded: (path: string) => boolean): string {

@@ -4,7 +4,7 @@ import type { ReleaseCheck } from './release-check.ts';
 import type { Result, State } from './results.ts';
 import type { Step } from './step-table.ts';
 
-const states: readonly State[] = ['failed', 'out of date', 'not run', 'kept', 'passed'];
+const states: readonly State[] = ['failed', 'out of date', 'not run', 'passed'];
 const listedNamesMax = 10;
 
 function listNames(checks: readonly { readonly name: string }[]): string {
@@ -37,7 +37,6 @@ function notesOf(check: ReleaseCheck, step: Step): string[] {
       if (result.outcome === 'failed') add(`failed at ${result.commit}`, result);
       if (result.outcome === 'retry') add(`retried (${result.reason})`, result);
     }
-    if (current?.outcome === 'kept') add(`kept (${current.reason})`, current);
     for (const name of current?.leftOut ?? [])
       add(`left out the tests that need ${requirements[name as Requirement]?.description ?? name}`, current!);
   }
@@ -51,11 +50,9 @@ export function statusLines(check: ReleaseCheck, steps: readonly Step[]): string
     return [`  ${step.name.padEnd(12)} ${state}`, ...notes.map((note) => `${' '.repeat(17)}${note}`)];
   });
   const open = steps.filter((step) => !step.isOptional && !check.hasPassed(step));
-  const isKept = steps.some((step) => check.select(step, 'kept').length > 0);
   if (open.length > 0)
     lines.push(`The release check has not passed. These steps remain: ${listNames(open)}.`);
-  else
-    lines.push(`The release check has passed${isKept ? ', with results kept from an earlier source' : ''}.`);
+  else lines.push('The release check has passed.');
   if (steps.some((step) => check.select(step, 'failed').length > 0))
     lines.push('Commit a fix for what failed. If the machine was at fault, pass --retry with the reason.');
   return lines;

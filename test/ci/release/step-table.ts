@@ -7,6 +7,7 @@ import { lastReleaseCommit, toolCache } from '../../tools.ts';
 import { guestTestInputs } from '../../vm/guest-tests.ts';
 import { listTestFiles } from '../projects.ts';
 import { swarmSeedsOf } from './swarm-seeds.ts';
+import type { FeatureName } from '../../features.ts';
 
 type Command = readonly string[];
 
@@ -15,6 +16,8 @@ export interface Step {
   readonly about: string;
   /** The prefixes of the paths that it depends on besides the product. */
   readonly inputs?: readonly string[];
+  /** The features that it runs, besides those that its inputs import or mention. Defaults to all. */
+  readonly features?: readonly FeatureName[];
   /** Returns what this machine lacks for the step, each with its remedy. */
   readonly findMissing?: () => readonly string[];
   /** They install what it needs. Their failure says nothing about the source, so it is not recorded. */
@@ -45,6 +48,7 @@ function machineStep(name: string, arch: string, about: string, setup: Command[]
     name,
     about,
     inputs: machineInputs,
+    features: [],
     findMissing: () => findMissing('root'),
     setup: [...setup, ['.ci/build-vm', arch], build],
     commands: [[...vitest, ...files]],
@@ -66,6 +70,7 @@ function conformanceStep(): Step {
   return {
     name: 'conformance',
     about: "run Kubernetes' conformance suite",
+    features: [],
     findMissing: () => [
       ...findMissing('root'),
       ...variables
@@ -84,12 +89,14 @@ export function listSteps(version: string, archiveFlags: readonly string[]): Ste
   return [
     {
       name: 'swarm',
+      features: ['swarm'],
       about: `run the seeds ${seeds.join(' and ')}`,
       setup: [build],
       commands: seeds.map((range) => words(`node dist/program/cli/drydock.js sim --swarm --seeds ${range}`)),
     },
     {
       name: 'coverage',
+      features: ['swarm'],
       about: 'list the functions that have changed since the last release, and that the search never ran',
       inputs: ['bench/coverage/', '.ci/unsearched-functions.tsv', '.ci/released-commits'],
       findMissing: () => findMissing('release-history'),
@@ -101,6 +108,7 @@ export function listSteps(version: string, archiveFlags: readonly string[]): Ste
     },
     {
       name: 'porcupine',
+      features: ['swarm'],
       about: "check histories of the store with Porcupine's search for a linearization",
       inputs: ['test/porcupine/'],
       setup: [['.ci/fetch-go']],
@@ -108,6 +116,7 @@ export function listSteps(version: string, archiveFlags: readonly string[]): Ste
     },
     {
       name: 'upstream',
+      features: ['swarm'],
       about: "compare with Kubernetes' own controllers",
       inputs: ['bench/performance/upstream/'],
       setup: [['.ci/fetch-go']],
@@ -123,6 +132,7 @@ export function listSteps(version: string, archiveFlags: readonly string[]): Ste
     },
     {
       name: 'witnesses',
+      features: ['swarm'],
       about: 'verify the witness of every mutant',
       inputs: ['bench/mutants/', 'test/sim/found'],
       setup: [build],
