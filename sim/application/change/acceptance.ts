@@ -5,9 +5,18 @@
 
 import { fnv1a64 } from '../../../src/base/hash.ts';
 import type { Baseline } from '../findings/baseline.ts';
-import { culpritLabel, findingId, type Finding } from '../findings/finding.ts';
-import { differencesOf, type Comparison, type History, type LoadedVersion } from './inventory.ts';
+import { culpritLabel, detailOf, splitId, type Finding } from '../findings/finding.ts';
+import {
+  differencesOf,
+  isLabelsOrAnnotations,
+  type Comparison,
+  type FieldPath,
+  type History,
+  type LoadedVersion,
+} from './inventory.ts';
 import { changedInputs } from './unjudged.ts';
+import { isMap } from '../../../src/api/formats/json.ts';
+import type { Culprit } from '../../cluster/service-report.ts';
 
 /** Returns the digest of the change for the ID of a finding or a gap. */
 export type DigestOf = (id: string) => string;
@@ -21,35 +30,53 @@ export function digestsOf(
 ): DigestOf {
   const items = [...change.now.values(), ...change.deleted];
   return (id) => {
-    const isNamed = (one: Parameters<typeof findingId>[1]) =>
-      `${id}/`.startsWith(`${findingId(id.split('/')[0]!, one)}/`);
+    const isNamed = (one: Culprit): boolean => detailOf(id, one) !== undefined;
     const parts = current.unsimulated.filter(isNamed);
     const labels = [
       ...items.filter(isNamed).map(culpritLabel),
       ...parts.flatMap((one) => changedInputs(one, change, current)),
     ];
     // The clients of a workload are set by policies.
-    if (id.endsWith('/clients'))
+    if (items.some((one) => detailOf(id, one)?.[0] === 'clients'))
       labels.push(...items.filter(({ kind }) => kind === 'NetworkPolicy').map(culpritLabel));
     const content = [
       id,
-      labels.flatMap((label) => differencesOf(label, change)).filter(([path]) => !path.includes('.checksum')),
+      labels
+        .flatMap((label) => differencesOf(label, change))
+        .filter(([path]) => !isChecksum(path))
+        .map(([path, ...values]) => [
+          path.map((key) => `.${key}`).join(''),
+          ...values.map((one) => withoutChecksums(path, one)),
+        ]),
       parts.map((one) => [one.kind === 'Resource' && one.reason, ...(history.changedFiles.get(one) ?? [])]),
       findings.find((one) => one.id === id)?.message,
       // An entry that was merged earlier does not accept the same change again.
       history.accepted.flatMap((one) => (one.id === id && one.change) || []),
     ];
-    // A checksum differs in each rendering if it covers a random password.
-    const text = JSON.stringify(content, (key, value: unknown) =>
-      key.startsWith('checksum') ? undefined : value,
-    );
-    return `c${fnv1a64(text).toString(16)}`;
+    return `c${fnv1a64(JSON.stringify(content)).toString(16)}`;
   };
+}
+
+/** A chart's checksum annotation differs in each rendering if it covers a random password. */
+function isChecksum(path: FieldPath): boolean {
+  return isLabelsOrAnnotations(path.slice(0, -1)) && /(?:^|\.)checksum/.test(path.at(-1)!);
+}
+
+function withoutChecksums(path: FieldPath, value: unknown): unknown {
+  if (Array.isArray(value)) return value.map((item) => withoutChecksums(path, item));
+  if (!isMap(value)) return value;
+  return Object.fromEntries(
+    Object.entries(value)
+      .filter(([key]) => !isChecksum([...path, key]))
+      .map(([key, item]) => [key, withoutChecksums([...path, key], item)]),
+  );
 }
 
 /** Returns the entries that apply to this change. Those without a digest accept only what a test of one version has too. */
 export function entriesFor(baseline: Baseline, digestOf: DigestOf, changeIds: ReadonlySet<string>): Baseline {
   return baseline.filter(({ id, change }) =>
-    change === undefined ? !changeIds.has(id) && !id.startsWith('apply-rejected/') : change === digestOf(id),
+    change === undefined
+      ? !changeIds.has(id) && splitId(id).cause !== 'apply-rejected'
+      : change === digestOf(id),
   );
 }

@@ -7,33 +7,85 @@ import { equalJson } from '../../../src/api/formats/json.ts';
 import { fieldAt } from '../../manifests/fields.ts';
 import { faultKinds, type FaultKind } from '../application.ts';
 import type { TestPlan } from '../plan-application.ts';
+import type { FieldPath, Item } from './inventory.ts';
+import { podTemplatePathOf } from '../../manifests/pod-templates.ts';
 
 const hostFaults: readonly FaultKind[] = ['node-loss', 'zone-loss', 'drain', 'placement', 'spot', 'chaos'];
 
-/** The first match for `Kind.path` decides. */
-const faultsByField: readonly (readonly [RegExp, readonly FaultKind[]])[] = [
+const stopFaults: readonly FaultKind[] = ['rollout', 'drain', 'spot'];
+const probeFaults: readonly FaultKind[] = ['rollout', 'drain', 'dependency', 'cluster-restart', 'chaos'];
+
+/** The faults for a field and everything in it, by the field's keys. */
+type FaultTable = readonly (readonly [path: FieldPath, faults: readonly FaultKind[]])[];
+
+/** `paths` is a list of fields, each with dots between its keys. */
+function rows(paths: string, faults: readonly FaultKind[]): FaultTable {
+  return paths.split(' ').map((path) => [path === '' ? [] : path.split('.'), faults]);
+}
+
+const metadataFields = rows('metadata.labels metadata.annotations', []);
+/** Pods read these only when they start. */
+const configurationFields = [...rows('data stringData binaryData', ['rollout']), ...rows('', [])];
+
+const fieldsByKind = new Map<string, FaultTable>([
   // Their labels and annotations decide which pods are admitted, and which volumes are bound.
-  [/^(?:Namespace|StorageClass|PersistentVolume)/, faultKinds],
-  // Pods read these only when they start.
-  [/^(?:ConfigMap|Secret)\.(?:data|stringData|binaryData)\./, ['rollout']],
-  [/^(?:ConfigMap|Secret|ServiceAccount)\b|\.metadata\.(?:annotations|labels)\.|\.revisionHistoryLimit$/, []],
-  [
-    /ontainers\.(?:image|command|args|env|envFrom|resources)(?:\.|$)|\.volumes\.(?:configMap\.name|secret\.secretName)$/,
-    [],
-  ],
-  [/\.(?:securityContext|imagePullSecrets|serviceAccountName|automountServiceAccountToken)\b/, []],
-  [/^PodDisruptionBudget/, ['drain', 'spot']],
-  [/\.(?:replicas|affinity|nodeSelector|tolerations|topologySpreadConstraints)\b/, hostFaults],
-  [/Probe\b/, ['rollout', 'drain', 'dependency', 'cluster-restart', 'chaos']],
-  [
-    /\.(?:lifecycle|terminationGracePeriodSeconds|strategy|updateStrategy|minReadySeconds)\b/,
-    ['rollout', 'drain', 'spot'],
-  ],
+  ...['Namespace', 'StorageClass', 'PersistentVolume', 'PersistentVolumeClaim'].map(
+    (kind) => [kind, []] as const,
+  ),
+  ['ConfigMap', configurationFields],
+  ['Secret', configurationFields],
+  ['ServiceAccount', rows('', [])],
+  ['PodDisruptionBudget', [...metadataFields, ...rows('', ['drain', 'spot'])]],
+]);
+
+const workloadFields = [
+  ...metadataFields,
+  ...rows('spec.revisionHistoryLimit', []),
+  ...rows('spec.replicas', hostFaults),
+  ...rows('spec.strategy spec.updateStrategy spec.minReadySeconds', stopFaults),
 ];
 
-/** `fields` are the paths that differ, each after its kind. `old` is the plan of the old version. */
+const containerFields = [
+  ...rows('image command args env envFrom resources securityContext', []),
+  ...rows('livenessProbe readinessProbe startupProbe', probeFaults),
+  ...rows('lifecycle', stopFaults),
+];
+
+const containerLists = ['containers', 'initContainers'];
+
+const templateFields = [
+  ...metadataFields,
+  ...containerLists.flatMap((list) => below(['spec', list], containerFields)),
+  ...below(
+    ['spec'],
+    [
+      ...rows('volumes.configMap.name volumes.secret.secretName', []),
+      ...rows('securityContext imagePullSecrets serviceAccountName automountServiceAccountToken', []),
+      ...rows('affinity nodeSelector tolerations topologySpreadConstraints', hostFaults),
+      ...rows('terminationGracePeriodSeconds', stopFaults),
+    ],
+  ),
+];
+
+const resourceFields = containerLists.flatMap((list) => rows(`spec.${list}.resources`, faultKinds));
+
+function below(prefix: FieldPath, table: FaultTable): FaultTable {
+  return table.map(([path, faults]) => [[...prefix, ...path], faults]);
+}
+
+/** The first row that contains a field decides. */
+function tableOf({ kind, manifest }: Item, countsRequests: boolean): FaultTable {
+  const template = manifest && podTemplatePathOf(manifest);
+  if (template === undefined) return fieldsByKind.get(kind) ?? metadataFields;
+  return [
+    ...below(template, [...(countsRequests ? resourceFields : []), ...templateFields]),
+    ...workloadFields,
+  ];
+}
+
+/** `fields` are those that differ. `old` is the plan of the old version. */
 export function affectedFaults(
-  fields: readonly string[],
+  fields: readonly { readonly item: Item; readonly path: FieldPath }[],
   plan: TestPlan,
   old: TestPlan | undefined,
   hasNodeCapacity: boolean,
@@ -53,11 +105,10 @@ export function affectedFaults(
     hasFixedNodes ||
     hasNodeCapacity ||
     objects.some(({ kind }) => /^(?:ResourceQuota|LimitRange|HorizontalPodAutoscaler)$/.test(kind));
-  return fields.flatMap((path) => {
-    const label = /\.metadata\.labels\.(.*)/.exec(path)?.[1];
-    if (label !== undefined && selected.has(label)) return faultKinds;
-    if (countsRequests && path.includes('ontainers.resources')) return faultKinds;
-    return faultsByField.find(([field]) => field.test(path))?.[1] ?? faultKinds;
+  return fields.flatMap(({ item, path }) => {
+    if (path.at(-2) === 'labels' && selected.has(path.at(-1)!)) return faultKinds;
+    const row = tableOf(item, countsRequests).find(([prefix]) => prefix.every((key, i) => key === path[i]));
+    return row?.[1] ?? faultKinds;
   });
 }
 

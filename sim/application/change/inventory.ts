@@ -140,24 +140,32 @@ export function releaseOf({ object, manifest }: Item): string {
   return (manifest?.translatedFrom ?? object).metadata.annotations?.[releaseAnnotation] ?? '';
 }
 
-/** A field that differs, with its old and new value. The path has keys, but no positions in lists. */
-type Difference = readonly [path: string, before: unknown, now: unknown];
+/** The keys that lead to a field, without positions in lists. */
+export type FieldPath = readonly string[];
+
+/** A field that differs, with its old and new value. */
+type Difference = readonly [path: FieldPath, before: unknown, now: unknown];
 
 /** An added or deleted object is one difference with an empty path. */
 export function differencesOf(label: string, { now, before }: Comparison): readonly Difference[] {
-  const own = new Set([releaseAnnotation, awaitsAnnotation].map((key) => `.metadata.annotations.${key}`));
+  const own = [releaseAnnotation, awaitsAnnotation].map((key) => ['metadata', 'annotations', key]);
   const [a, b] = [before.get(label)?.object, now.get(label)?.object];
-  if (a === undefined || b === undefined) return a === b ? [] : [['', a, b]];
-  return [...compare('', a, b)].filter(([path]) => !own.has(path));
+  if (a === undefined || b === undefined) return a === b ? [] : [[[], a, b]];
+  return [...compare([], a, b)].filter(([path]) => !own.some((one) => equalJson(one, path)));
 }
 
-function* compare(path: string, a: unknown, b: unknown): Iterable<Difference> {
+/** Reports whether a path leads to the labels or the annotations of an object or of a template. */
+export function isLabelsOrAnnotations(path: FieldPath): boolean {
+  return path.at(-1) === 'labels' || path.at(-1) === 'annotations';
+}
+
+function* compare(path: FieldPath, a: unknown, b: unknown): Iterable<Difference> {
   if (equalJson(a, b)) return;
   const [first, second] = [Object(a ?? {}), Object(b ?? {})] as [JsonMap, JsonMap];
   const keys = [a, b].every((one) => typeof (one ?? {}) === 'object')
     ? Object.keys({ ...first, ...second })
     : [];
-  if (keys.length === 0 && !/\.(?:labels|annotations)$/.test(path)) yield [path, a, b];
+  if (keys.length === 0 && !isLabelsOrAnnotations(path)) yield [path, a, b];
   for (const key of keys)
-    yield* compare(Array.isArray(a ?? b) ? path : `${path}.${key}`, first[key], second[key]);
+    yield* compare(Array.isArray(a ?? b) ? path : [...path, key], first[key], second[key]);
 }

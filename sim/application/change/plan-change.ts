@@ -215,7 +215,7 @@ function changedGroups(
   const differences = new Map(
     [...new Map([...before, ...now])]
       .filter(([, item]) => isUnderstood(item))
-      .map(([label, { kind }]) => [label, differencesOf(label, change).map(([path]) => kind + path)]),
+      .map(([label, item]) => [label, differencesOf(label, change).map(([path]) => ({ item, path }))]),
   );
   const isChanged = (label: string): boolean => (differences.get(label) ?? []).length > 0;
   const known = new Set(oldCauses.map(causeKey));

@@ -59,6 +59,18 @@ export function findingId(cause: string, culprit: Culprit | undefined): string {
     .join('/');
 }
 
+/** Reverses `findingId`, which leaves the kind, the namespace and the name in `subject`. A gap may add a detail there. */
+export function splitId(id: string): { readonly cause: string; readonly subject: readonly string[] } {
+  const [cause = '', ...subject] = id.split('/');
+  return { cause, subject };
+}
+
+/** Returns what follows the culprit in an ID, or undefined if the ID is about another object. */
+export function detailOf(id: string, culprit: Culprit): readonly string[] | undefined {
+  const [{ subject }, own] = [splitId(id), splitId(findingId('', culprit)).subject];
+  return own.every((part, i) => part === subject[i]) ? subject.slice(own.length) : undefined;
+}
+
 export function culpritLabel({ kind, namespace, name }: ObjectName): string {
   return `${kind} ${namespace === undefined ? '' : `${namespace}/`}${name}`;
 }

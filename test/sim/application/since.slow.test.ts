@@ -351,6 +351,20 @@ it.each([
   ],
   ['pods that an upgrade keeps', { web: keeping({}) }, { web: keeping({ args: ['a'] }) }, faultKinds],
   ['an unlisted field', {}, { web: withPod({ hostPID: true }) }, faultKinds],
+  [
+    'a key that only has the name of a listed field',
+    {
+      web: withPod({
+        volumes: [{ name: 'a', csi: { driver: 'a', volumeAttributes: { securityContext: '1' } } }],
+      }),
+    },
+    {
+      web: withPod({
+        volumes: [{ name: 'a', csi: { driver: 'a', volumeAttributes: { securityContext: '2' } } }],
+      }),
+    },
+    faultKinds,
+  ],
   ['a new workload', { web: null }, { web: web() }, faultKinds],
 ])('selects the faults for %s', async (_, before, after, faults) => {
   const { groups } = await change(before, after, { faults: undefined, nodes: undefined, zones: undefined });
@@ -393,6 +407,20 @@ it('fails for a route, and accepts only that change of it', async () => {
   expect(
     await run(await change({ route: route('web', '2s') }, { route: route('wbe', '2s') }), gate),
   ).toMatchObject(rejected);
+});
+
+it('omits only checksums in annotations from the digest of a change', async () => {
+  const filter = (checksum, annotation) =>
+    object('example.com/v1', 'Filter', 'web', { spec: { checksum } }, { 'checksum/secret': annotation });
+  const digestOf = async (...values) =>
+    (await change({ filter: filter('old', 'old') }, { filter: filter(...values) })).acceptance.digestOf(
+      'untested/Filter/default/web',
+    );
+  const digest = await digestOf('a', '1');
+  git('commit', '-am', 'new');
+  expect(await digestOf('a', '2')).toBe(digest);
+  git('commit', '-am', 'new');
+  expect(await digestOf('b', '2')).not.toBe(digest);
 });
 
 it.each([{}, { group: 'web' }])('has a gap for a route only if it has changed (%j)', async (flags) => {
