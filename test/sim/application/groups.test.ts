@@ -15,6 +15,7 @@ import { mergeChanges } from '../../../sim/application/remedies/merge-changes.ts
 import { loadGroups } from '../../../src/cli/commands/sim/test/application.ts';
 import { service, workload } from './application-manifests.ts';
 import { fileWith, load, separableExamples } from '../scenario/outage-examples.ts';
+import { generatedSourceOf } from '../../../sim/application/runner/source.ts';
 
 const split = (objects, flags = {}) => load(fileWith(objects), flags, loadGroups);
 const object = (apiVersion, kind, fields) => ({ apiVersion, kind, metadata: { name: 'shared' }, ...fields });
@@ -128,7 +129,7 @@ describe('groups', () => {
       undefined,
     ]);
     for (const application of applications)
-      expect(() => loadScenario({ ...source, application }, 1)).not.toThrow();
+      expect(() => loadScenario(generatedSourceOf({ ...source, application }), 1)).not.toThrow();
     for (const flags of [{ group: 'b' }, { service: ['b'] }])
       expect((await split(pair(), flags)).groups).toMatchObject([{ name: 'Deployment/default/b' }]);
     await expect(split(pair(), { group: 'c' })).rejects.toThrow('invalid --group');

@@ -8,10 +8,11 @@ import { figuresText, findingLines } from '../../../sim/application/test-text.ts
 import { writeBehaviours } from '../../../src/cli/commands/sim/test/outputs.ts';
 import { service, workload } from './application-manifests.ts';
 import { fileWith, load } from '../scenario/outage-examples.ts';
+import { generatedSourceOf } from '../../../sim/application/runner/source.ts';
 
 async function planOf(objects, behaviours?: string, flags = {}) {
   const test = await load(fileWith(objects), { ...flags, behaviours: behaviours && fileWith(behaviours) });
-  loadScenario(test.source, 1);
+  loadScenario(generatedSourceOf(test.source), 1);
   return test.plan;
 }
 

@@ -9,11 +9,12 @@ import { loadGroups } from '../../../src/cli/commands/sim/test/application.ts';
 import { service, workload } from './application-manifests.ts';
 import { fileWith, load } from '../scenario/outage-examples.ts';
 import { object } from '../runner/repository-files.ts';
+import { generatedSourceOf } from '../../../sim/application/runner/source.ts';
 
 async function read(objects, flags = {}) {
   const { groups, rest, source } = await load(fileWith(objects), flags, loadGroups);
   const plans = groups.map(({ plan }) => plan.value);
-  for (const { application } of plans) loadScenario({ ...source, application }, 1);
+  for (const { application } of plans) loadScenario(generatedSourceOf({ ...source, application }), 1);
   return {
     ids: [...rest.findings, ...rest.untested].flatMap(({ id }) => id?.replace(/\/.*\//, ' ') ?? []).join(),
     text: JSON.stringify(rest),

@@ -193,7 +193,7 @@ describe('a policy in a simulation', () => {
   it('restricts --swarm to clusters and schedulers', () => {
     const source = selectSource(undefined, { swarm: true, policy: 'fcfs' });
     expect(sourceText(scenarioSourceOf(source))).toBe('--swarm --policy fcfs');
-    expect(loadRawScenario(source, 1)).toEqual(
+    expect(loadRawScenario(scenarioSourceOf(source), 1)).toEqual(
       loadRawScenario(scenarioSourceOf({ type: 'swarm', scope: 'cluster', policy: 'fcfs' }), 1),
     );
     expect(loadAnyScenario(source, 1e12)).toMatchObject({ component: 'scheduler', policy: 'fcfs' });
