@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 import { must } from '../../src/base/assert.ts';
-import { inlineBcrypt } from '../../src/etcd/auth/inline-bcrypt.ts';
+import { inlineBcrypt } from './auth/inline-bcrypt.ts';
 import { EtcdService } from '../../src/etcd/server/etcd-service.ts';
 import type { Member } from '../../src/etcd/member/member.ts';
 import type { Logger } from '../../src/platform/logger.ts';

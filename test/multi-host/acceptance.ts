@@ -17,8 +17,8 @@ import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished }
 
 import { isPodReady } from '../../src/api/pods/state.ts';
 import { apiPort, HostedCluster } from '../../sim/live/test-hosts/hosted-cluster.ts';
-import { copyRelease, runInstallScript } from '../../sim/live/test-hosts/release-install.ts';
-import { TenantLoad } from '../../sim/live/test-hosts/tenant-load.ts';
+import { copyRelease, runInstallScript } from './release-install.ts';
+import { TenantLoad } from './tenant-load.ts';
 import { TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
 import { pods } from '../../src/client/resources.ts';
 import { createAuthority, issueCertificate } from '../../src/platform/os/crypto/pki.ts';

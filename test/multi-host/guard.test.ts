@@ -3,7 +3,7 @@ import { copyFileSync } from 'node:fs';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
 
 import { HostedCluster } from '../../sim/live/test-hosts/hosted-cluster.ts';
-import { copyRelease, releaseDirectory } from '../../sim/live/test-hosts/release-install.ts';
+import { copyRelease, releaseDirectory } from './release-install.ts';
 import { TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
 import { archiveOf, currentArchive } from '../package/release-archive.ts';
 import { requires } from '../requirements.ts';

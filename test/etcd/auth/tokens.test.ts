@@ -2,7 +2,7 @@ import { generateKeyPairSync } from 'node:crypto';
 import { describe, expect, test } from 'vitest';
 
 import { Authenticator } from '../../../src/etcd/auth/authenticator.ts';
-import { inlineBcrypt } from '../../../src/etcd/auth/inline-bcrypt.ts';
+import { inlineBcrypt } from './inline-bcrypt.ts';
 import { Passwords } from '../../../src/etcd/auth/passwords.ts';
 import { SignedTokens } from '../../../src/etcd/auth/signed-tokens.ts';
 import { SimpleTokens } from '../../../src/etcd/auth/simple-tokens.ts';

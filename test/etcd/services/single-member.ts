@@ -2,7 +2,7 @@ import { must } from '../../../src/base/assert.ts';
 import { concatBytes } from '../../../src/base/bytes.ts';
 import { apply } from '../../../src/etcd/member/applier.ts';
 import { writeApplied } from '../../../src/etcd/storage/applied-state.ts';
-import { inlineBcrypt } from '../../../src/etcd/auth/inline-bcrypt.ts';
+import { inlineBcrypt } from '../auth/inline-bcrypt.ts';
 import { Authenticator } from '../../../src/etcd/auth/authenticator.ts';
 import { Passwords } from '../../../src/etcd/auth/passwords.ts';
 import { SimpleTokens } from '../../../src/etcd/auth/simple-tokens.ts';

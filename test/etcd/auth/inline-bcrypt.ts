@@ -1,6 +1,6 @@
 import { hashSync } from 'bcryptjs';
 
-import type { Bcrypt } from '../../platform/credentials.ts';
+import type { Bcrypt } from '../../../src/platform/credentials.ts';
 
 /**
  * Runs bcrypt synchronously, for tests. Production uses a worker thread. The simulator needs a substitute,
