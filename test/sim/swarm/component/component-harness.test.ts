@@ -42,7 +42,7 @@ describe('the general rules', () => {
     ['stops', (one) => one.platform.clock.setTimer(1e8, () => {})],
     ['stops', (one) => one.platform.clock.sleep(1e8)],
     [
-      'no-hot-loop',
+      'no-repeated-calls',
       async (one) => {
         for (;;) await create(one);
       },
