@@ -45,7 +45,10 @@ export const podRunnerActions = {
   ),
 };
 
-/** Stands in for the scheduler and the kubelets: it binds, starts and terminates pods after random delays. */
+/**
+ * Stands in for the scheduler and the kubelets: it binds, starts and terminates pods after random delays. It does
+ * not use FakePod, because a scenario must be able to end any pod in any phase, whatever its restart policy.
+ */
 export class PodRunner {
   /** `pod-state` changes the state of a bound pod. */
   readonly actions: Actions = {
