@@ -18,8 +18,8 @@ import {
   findOnPath,
   findTool,
   referenceData,
-  releaseCommits,
-  releaseDirectories,
+  lastReleaseCommit,
+  releaseDirectory,
   slurmRoot,
 } from './tools.ts';
 
@@ -262,15 +262,15 @@ export const requirements = {
   },
   'release-history': {
     probe: () =>
-      areCached(...releaseDirectories) ||
-      succeeds('git', '-C', import.meta.dirname, 'cat-file', '-e', `${releaseCommits[0]}^{commit}`),
-    description: 'the released commits in the git history',
+      areCached(releaseDirectory) ||
+      succeeds('git', '-C', import.meta.dirname, 'cat-file', '-e', `${lastReleaseCommit}^{commit}`),
+    description: 'the last release in the git history',
     remedy: 'use a full clone, or run git fetch --unshallow',
   },
   release: {
     after: ['release-history'],
-    probe: () => areCached(...releaseDirectories),
-    description: 'builds of the released commits',
+    probe: () => areCached(releaseDirectory),
+    description: 'a build of the last release',
     remedy: 'run .ci/build-release',
   },
 } satisfies Record<string, Definition>;

@@ -14,16 +14,16 @@ export const slurmRoot = join(toolCache, 'slurm');
  */
 export const referenceData = resolve(process.env['DRYDOCK_REFERENCE_DATA'] || '/nonexistent');
 
-/** The released commits that the current build must stay compatible with, oldest first. */
-export const releaseCommits = readFileSync(resolve(import.meta.dirname, '../.ci/released-commits'), 'utf8')
+/** The released commits, oldest first. */
+const releaseCommits = readFileSync(resolve(import.meta.dirname, '../.ci/released-commits'), 'utf8')
   .trim()
   .split('\n');
 
 /** The commit of the last release. */
 export const lastReleaseCommit = releaseCommits.at(-1)!;
 
-/** The directories in the tool cache that .ci/build-release builds `releaseCommits` into. */
-export const releaseDirectories = releaseCommits.map((commit) => `release-${commit}`);
+/** The directory in the tool cache that .ci/build-release builds the last release into. */
+export const releaseDirectory = `release-${lastReleaseCommit}`;
 
 /** Returns the path of a program in the tool cache. Use it when a test depends on the exact version. */
 export function findCachedTool(name: string): string | undefined {

@@ -107,7 +107,7 @@ jobs:
     steps:
       - uses: actions/checkout@v4
         with:
-          # The upgrade tests build the released commits.
+          # The upgrade tests build the last release.
           fetch-depth: 0
       - uses: mamba-org/setup-micromamba@v2
         with:

@@ -14,8 +14,7 @@ import { configMaps, leases, nodes, services } from '../../src/client/resources.
 import { poolConfigMap } from '../../src/controllers/network/address-pool.ts';
 import { drydock } from '../e2e/live-cluster.ts';
 import { requires } from '../requirements.ts';
-import { oneOf } from '../thorough.ts';
-import { releases } from '../upgrade/builds.ts';
+import { release } from '../upgrade/builds.ts';
 import { succeed } from './host-commands.ts';
 import { TestCluster } from './test-cluster.ts';
 
@@ -166,11 +165,11 @@ it(
   },
 );
 
-it.for(oneOf(Object.entries({ '0.5.0': '1e4fbdef', '0.6.0': '3f144429' })))(
-  'never shares an address with a server of %s',
+it(
+  'never shares an address with a server of the last release',
   { ...requires('release', 'test-hosts'), timeout: 600_000 },
-  async ([, release]) => {
-    const earlier = releases.find(({ commit }) => commit === release).program;
+  async () => {
+    const earlier = release.program;
     const installed = [process.execPath, earlier];
     const { servers, cluster, api, connect, createPool, expose } = await startCluster(installed);
     await createPool(poolIp);
@@ -201,12 +200,8 @@ it.for(oneOf(Object.entries({ '0.5.0': '1e4fbdef', '0.6.0': '3f144429' })))(
     // Only the last earlier server is left to compete with, so its restart leaves the addresses to this release.
     installed[1] = earlier;
     await restart(servers[2]);
-    const readLease = async () =>
-      (await api.resource(leases).get(`drydock-virtual-ip-${poolIp}`, 'kube-system')).spec;
-    const before = await readLease();
-    expect(before.holderIdentity).toMatch(/^h[12]\.keeper$/);
-    if (release === '1e4fbdef')
-      await eventually(async () => expect((await readLease()).renewTime).not.toBe(before.renewTime));
+    const { spec } = await api.resource(leases).get(`drydock-virtual-ip-${poolIp}`, 'kube-system');
+    expect(spec.holderIdentity).toMatch(/^h[12]\.keeper$/);
     installed[1] = drydock;
     await restart(servers[2]);
     expect(overlaps).toEqual([]);

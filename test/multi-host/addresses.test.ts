@@ -84,7 +84,7 @@ describe('the address of a host', { ...requires('test-hosts'), timeout: 300_000 
       'because the node h3 has it',
     );
 
-    // Earlier releases accept these two agents, which work through their tunnels.
+    // These two agents are accepted, because they work through their tunnels.
     await sh(h1, `ip address add ${balancer}/24 dev eth0`);
     for (const { address } of [h1, h2]) await sh(h5, `ip route add prohibit ${address}`);
     const unreachable = cluster.launchAgent(h4, true, ['--node-ip', '10.0.2.15']);

@@ -9,7 +9,6 @@ import { pods } from '../../src/client/resources.ts';
 import { Containerd } from '../kubelet/runtime/containerd.ts';
 import { requires } from '../requirements.ts';
 import { setUpContainerdNetwork } from './containerd-network.ts';
-import { programs } from '../upgrade/builds.ts';
 import { ExposureCluster, millisMax, until } from './exposure-cluster.ts';
 import { probePorts } from './network-probe.ts';
 
@@ -50,15 +49,12 @@ describe('a changing cluster on two subnets', { ...needs, timeout: 3 * millisMax
     expect(await output(h2, 'ip link; cat /proc/net/udp')).not.toMatch(/drydock0-vx|:2118 /);
   });
 
-  it('tunnels to a node behind the router once its agent is upgraded, also for its running pods', async () => {
-    const flags = ['--server', `https://${h1.address}:6443`, '--token', lab.cluster.token('agent')];
-    const released = h4.start(process.execPath, [programs.released, 'agent', ...flags]);
-    await released.waitForOutput('kubelet runs', millisMax);
+  it('tunnels to a node behind the router once its agent allows VXLAN, also for its running pods', async () => {
+    await lab.cluster.launchAgent(h4, true, ['--pod-network-backend', 'host-gw']).ready;
     four = await lab.startPod('four', h4);
     await lab.cluster.processOf(h2).waitForOutput('nodes in different subnets need VXLAN', millisMax);
     expect([await tunnelsOf(h2), await two.tcp(three.ip)]).toEqual([[], `three ${two.ip} 1`]);
-    await released.stop('SIGTERM');
-    await lab.cluster.launchAgent(h4, false).ready;
+    await restartAgent(h4);
     await until(() => two.tcp(four.ip)).toBe(`four ${two.ip} 1`);
     expect(await four.tcp(two.ip, probePorts.http, 3_000_000)).toBe(`two ${four.ip} 3000000`);
     expect(await tunnelsOf(h2)).toEqual([h4.address]);

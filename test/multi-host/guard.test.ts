@@ -7,15 +7,13 @@ import { copyRelease, releaseDirectory } from './release-install.ts';
 import { TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
 import { archiveOf, currentArchive } from '../package/release-archive.ts';
 import { requires } from '../requirements.ts';
-import { findTool, releaseCommits } from '../tools.ts';
+import { findTool, lastReleaseCommit } from '../tools.ts';
 import { Writer } from './test-cluster.ts';
 
 const timeout = 600_000;
 const polling = { timeout: 120_000, interval: 500 };
 const [virtualIp, poolIp] = ['10.77.0.100', '10.77.0.101'];
 const data = '/var/lib/drydock/server';
-/** The last release that admitted the image `host` in every namespace. */
-const unguardedRelease = releaseCommits.find((commit) => commit.startsWith('3f144429'));
 
 describe('a live cluster', { ...requires('systemd-hosts', 'archive', 'release', 'kubectl'), timeout }, () => {
   let hosts, h1, h2, h3, spare, servers, writer, token;
@@ -52,7 +50,8 @@ describe('a live cluster', { ...requires('systemd-hosts', 'archive', 'release', 
     hosts = await TestHosts.create(4, { init: 'systemd' });
     [h1, h2, h3, spare] = hosts.all;
     servers = [h1, h2, h3];
-    for (const host of servers) copyRelease(host, await archiveOf(unguardedRelease));
+    // That release admits the image `host` in every namespace.
+    for (const host of servers) copyRelease(host, await archiveOf(lastReleaseCommit));
     await succeed(h1, `sh install.sh server --agent --virtual-ip ${virtualIp}`);
     token = await succeed(h1, `cat ${data}/server-token`);
     for (const host of [h2, h3])

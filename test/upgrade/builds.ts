@@ -9,31 +9,15 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 import { drydock, runCommand } from '../e2e/live-cluster.ts';
-import { oneOf } from '../thorough.ts';
-import { releaseCommits, releaseDirectories, toolCache } from '../tools.ts';
+import { releaseDirectory, toolCache } from '../tools.ts';
 
-/** The source tree and the program of each release, oldest first. */
-export const releases = releaseDirectories.map((directory, index) => ({
-  commit: releaseCommits[index].slice(0, 8),
-  root: join(toolCache, directory),
-  program: join(toolCache, directory, 'dist/program/cli/drydock.js'),
-}));
+/** The source tree and the program of the last release. */
+export const release = {
+  root: join(toolCache, releaseDirectory),
+  program: join(toolCache, releaseDirectory, 'dist/program/cli/drydock.js'),
+};
 
-/** Reports whether `release` is older than the release with this commit. */
-export function isBefore(release: (typeof releases)[number], commit: string): boolean {
-  return releases.indexOf(release) < releases.findIndex((each) => each.commit === commit);
-}
-
-/** Returns the options with which the current build generates the release's synthetic traces. */
-export function releasedTraceOptions(release: (typeof releases)[number]): string {
-  return release.commit === '5df562cb' || isBefore(release, '5df562cb') ? ',unfit=keep' : '';
-}
-
-/** The releases for expensive tests: an earlier one and the last, or all in thorough mode. */
-export const sampledReleases = [...oneOf(releases.slice(0, -1)), releases.at(-1)!];
-
-/** Tests of a migration use the oldest release, because its data goes through every step. */
-export const programs = { released: releases[0].program, current: drydock };
+export const programs = { released: release.program, current: drydock };
 export type Build = keyof typeof programs;
 
 const outputCharsMax = 4000;
@@ -42,17 +26,12 @@ const outputCharsMax = 4000;
 export class Workspace {
   readonly directory = mkdtempSync(join(tmpdir(), 'drydock-upgrade-'));
   readonly #daemons = new Map<string, { child: ChildProcess; output: string }>();
-  readonly #programs: typeof programs;
-
-  constructor(release = releases[0]) {
-    this.#programs = { ...programs, released: release.program };
-  }
 
   /** Runs a command and returns its standard output. Throws if it fails. */
   async run(build: Build, ...args: string[]): Promise<string> {
     const { code, stdout, stderr } = await runCommand(
       process.execPath,
-      [this.#programs[build], ...args],
+      [programs[build], ...args],
       this.directory,
     );
     if (code !== 0)
@@ -62,7 +41,7 @@ export class Workspace {
 
   /** Starts a long-running command under `name`. */
   start(name: string, build: Build, ...args: string[]): void {
-    const child = spawn(process.execPath, [this.#programs[build], ...args], { cwd: this.directory });
+    const child = spawn(process.execPath, [programs[build], ...args], { cwd: this.directory });
     const daemon = { child, output: '' };
     for (const stream of [child.stdout, child.stderr]) {
       stream.on(

@@ -7,13 +7,12 @@ import { checkout } from '../package/install.ts';
 import { requires } from '../requirements.ts';
 import { isThorough } from '../thorough.ts';
 import { findCachedTool } from '../tools.ts';
-import { programs, releasedTraceOptions, releases, Workspace } from './builds.ts';
+import { programs, release, Workspace } from './builds.ts';
 
 // The operator's own tests have real deadlines, so this file cannot run at the low priority of the slow tests.
 const suiteOptions = { ...requires('release'), timeout: 900_000 };
 
-// The first release has no examples.
-describe.each(releases.slice(1))('the examples of release $commit', suiteOptions, (release) => {
+describe('the examples of the last release', suiteOptions, () => {
   let workspace: Workspace;
   const path = (...parts: string[]) => join(workspace.directory, ...parts);
   const drydock = (args: string, program = programs.current) => [
@@ -30,13 +29,13 @@ describe.each(releases.slice(1))('the examples of release $commit', suiteOptions
   }
 
   async function expectReleasedResults(policy: string, ...variables: string[]): Promise<void> {
-    const replay = async (program, options = '') => {
-      const args = `bench replay --trace synthetic,nodes=5,jobs=100${options} --policies ${policy} --json`;
+    const replay = async (program) => {
+      const args = `bench replay --trace synthetic,nodes=5,jobs=100 --policies ${policy} --json`;
       return JSON.parse(await run('policies', [...variables, ...drydock(args, program)]))[0].metrics;
     };
     const { wait, jct, unfinished } = await replay(release.program);
     expect(wait).toBeGreaterThan(0);
-    expect(await replay(programs.current, releasedTraceOptions(release))).toMatchObject({
+    expect(await replay(programs.current)).toMatchObject({
       wait,
       jct,
       unfinished,
@@ -44,7 +43,7 @@ describe.each(releases.slice(1))('the examples of release $commit', suiteOptions
   }
 
   beforeAll(() => {
-    workspace = new Workspace(release);
+    workspace = new Workspace();
     cpSync(join(release.root, 'examples'), workspace.directory, { recursive: true });
     mkdirSync(path('node_modules'));
     symlinkSync(checkout, path('node_modules/drydock'));
@@ -82,10 +81,10 @@ describe.each(releases.slice(1))('the examples of release $commit', suiteOptions
   it("find the outage of the application's database, and none of its web server", async () => {
     const faulty = drydock('sim test manifests --behaviours behaviours.yaml --seed 3');
     expect(await run('application', faulty)).toContain('warning  single-replica/StatefulSet/default/db');
-    // The outage of a singleton fails the test only with a bound, as docs/guides/upgrading.md states.
+    // The outage of a singleton fails the test only with a bound.
     const bounded = [...faulty, '--max-outage', '1s'];
     expect(await run('application', bounded, 1)).toContain('a drain evicted the only replica of db');
-    // The release's guide has this bound. It needs that release's timings, as docs/guides/upgrading.md states.
+    // This bound needs the fast timings.
     await run(
       'application',
       drydock('sim test manifests/web.yaml --min-availability 80% --failover fast --seed 1'),

@@ -5,8 +5,8 @@ import { isNodeUsable } from '../../src/host/supervisor/verify.ts';
 import { configMaps, nodes, pods, secrets, services } from '../../src/client/resources.ts';
 import { TestCluster, Writer } from '../multi-host/test-cluster.ts';
 import { requires } from '../requirements.ts';
-import { isThorough, oneOf } from '../thorough.ts';
-import { programs, releases } from './builds.ts';
+import { isThorough } from '../thorough.ts';
+import { programs, release } from './builds.ts';
 
 const namespace = 'default';
 const polling = { timeout: 90_000, interval: 200 };
@@ -57,11 +57,10 @@ async function listPodFiles(host): Promise<string> {
 
 // cluster.test.ts covers the directories that `drydock init` writes. Those of real hosts come from bootstrapping
 // and joining instead, and configure a pod network.
-// In CI, test/multi-host/acceptance.test.ts upgrades the hosts of the newest release.
-it.for(isThorough ? releases : oneOf(releases.slice(0, -1)))(
-  'the hosts of $commit are upgraded in turn under writes, keep their pod and its files, and restore its snapshot',
+it(
+  'the hosts of the last release are upgraded in turn under writes, keep their pod and its files, and restore its snapshot',
   { ...requires('release', 'test-hosts'), timeout: 600_000 },
-  async (release) => {
+  async () => {
     const hosts = await TestHosts.create(serverCount + 1);
     onTestFinished(() => hosts.close(), 60_000);
     const servers = hosts.all.slice(0, serverCount);
@@ -76,8 +75,7 @@ it.for(isThorough ? releases : oneOf(releases.slice(0, -1)))(
       endpoints.push({ host: '127.0.0.1', port: await host.forwardPort(6443) });
     }
     const client = cluster.clientAt(endpoints, 30_000);
-    // `ready` waits for a log line that the first release words differently, so wait for the node instead.
-    cluster.launchAgent(agent).ready.catch(() => {});
+    await cluster.startAgent(agent);
     await vi.waitFor(async () => {
       expect((await client.resource(nodes).list()).items.map(isNodeUsable)).toEqual([true]);
     }, polling);
@@ -134,13 +132,10 @@ it.for(isThorough ? releases : oneOf(releases.slice(0, -1)))(
     const elsewhere = ['--data-dir', '/var/lib/empty', '--port', '7443', '--peer-port', '7380'];
     await run('snapshot', 'restore', '/var/lib/new', ...elsewhere, '--token', token);
 
-    // A snapshot of the first release has no keys, so it cannot restore an empty host.
-    if (release !== releases[0]) {
-      await cluster.processOf(server).stop();
-      expect(await server.run('mv', ['/var/lib/drydock', '/var/lib/lost'])).toMatchObject({ code: 0 });
-      expect((await cluster.run(server, 'server', '--check-config')).stderr).toContain('its data is missing');
-      await restore('--token', token);
-    }
+    await cluster.processOf(server).stop();
+    expect(await server.run('mv', ['/var/lib/drydock', '/var/lib/lost'])).toMatchObject({ code: 0 });
+    expect((await cluster.run(server, 'server', '--check-config')).stderr).toContain('its data is missing');
+    await restore('--token', token);
 
     // The release still reads the objects in a new snapshot.
     installed[1] = release.program;

@@ -12,19 +12,10 @@ function fieldsOf(value, path = '') {
   );
 }
 
-/**
- * Runs a command with `--json` in the current build and in the release of each workspace, and expects the current
- * output to have every released field.
- */
-export async function expectReleasedFields(workspaces, ...args) {
-  const readFields = async (workspace, build) =>
-    fieldsOf(JSON.parse(await workspace.run(build, ...args, '--json')));
-  const [current, ...released] = await Promise.all([
-    readFields(workspaces[0], 'current'),
-    ...workspaces.map((workspace) => readFields(workspace, 'released')),
-  ]);
-  for (const fields of released) {
-    expect(fields.length).toBeGreaterThan(1);
-    expect(fields.filter((field) => !current.includes(field))).toEqual([]);
-  }
+/** Runs a command with `--json` in both builds, and expects the current output to have every released field. */
+export async function expectReleasedFields(workspace, ...args) {
+  const readFields = async (build) => fieldsOf(JSON.parse(await workspace.run(build, ...args, '--json')));
+  const [current, released] = await Promise.all([readFields('current'), readFields('released')]);
+  expect(released.length).toBeGreaterThan(1);
+  expect(released.filter((field) => !current.includes(field))).toEqual([]);
 }

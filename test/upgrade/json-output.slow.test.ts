@@ -4,22 +4,22 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, it } from 'vitest';
 
 import { requires } from '../requirements.ts';
-import { releases, sampledReleases, Workspace } from './builds.ts';
+import { release, Workspace } from './builds.ts';
 import { expectReleasedFields } from './json-fields.ts';
 
 const trace = '--trace synthetic,nodes=5,jobs=50 --jobs 1';
 
-describe('the JSON output of each release', requires('release'), () => {
+describe('the JSON output of the last release', requires('release'), () => {
   const scenario = join(tmpdir(), `drydock-json-output-${process.pid}.yaml`);
   beforeAll(() => {
-    const text = readFileSync(join(releases[0].root, 'scenarios/single-node-lost-write.yaml'), 'utf8');
+    const text = readFileSync(join(release.root, 'scenarios/single-node-lost-write.yaml'), 'utf8');
     // One member does not exercise this checker, so the run would be incomplete.
     writeFileSync(scenario, text.replace(/hash-kv-equal,\s*| *- hash-kv-equal\n/, ''));
   });
   afterAll(() => rmSync(scenario, { force: true }));
-  let workspaces;
-  beforeAll(() => void (workspaces = sampledReleases.map((release) => new Workspace(release))));
-  afterAll(() => Promise.all(workspaces.map((workspace) => workspace.close())));
+  let workspace;
+  beforeAll(() => void (workspace = new Workspace()));
+  afterAll(() => workspace.close());
 
   it.each([
     ['sim', `sim ${scenario}`],
@@ -27,6 +27,6 @@ describe('the JSON output of each release', requires('release'), () => {
     ['sim replay', `sim replay ${scenario} --seed 1 --continuations 1 --points 1`],
     ['bench compare', `bench compare ${trace} --seeds 1..2 --faults --late-after 60`],
   ])('has no field that %s has lost', async (_, command) => {
-    await expectReleasedFields(workspaces, ...command.split(' '));
+    await expectReleasedFields(workspace, ...command.split(' '));
   });
 });

@@ -20,7 +20,7 @@ const polling = { timeout, interval: 200 };
 const namespace = 'default';
 const password = btoa('correct horse battery staple');
 
-// The tests are consecutive steps on one cluster. cluster.test.ts has a shorter version that always runs.
+// The tests are consecutive steps on one cluster.
 describe(
   'Secrets in a cluster of the release',
   { ...requires('release', 'etcdctl'), timeout: 3 * timeout },
@@ -97,23 +97,12 @@ describe(
     beforeEach(({ onTestFailed }) => onTestFailed(() => workspace.printLogs()));
     afterAll(() => workspace.close());
 
-    it('stay unencrypted while a server of that release is a member', async () => {
-      for (const i of [0, 1]) {
+    it('stay readable and encrypted through the upgrade', async () => {
+      for (const i of [0, 1, 2]) {
         await workspace.stop(`s${i}`);
         await start(i, 'current');
+        await create(i, `mixed-${i}`);
       }
-      await expect(command('enable')).rejects.toThrow('no response from s2');
-      await create(0, 'mixed');
-      expect(await storedPrefixes(0)).toEqual(['{']);
-      await expectAllReadable(2);
-    });
-
-    it("are encrypted by one command, which leaves no plaintext in any server's files", async () => {
-      await workspace.stop('s2');
-      await start(2, 'current');
-      for (const i of [0, 1, 2]) expect(filesContaining(path(`s${i}`), password)).not.toEqual([]);
-      await command('enable');
-      await vi.waitFor(async () => expect(await status()).toMatchObject({ stage: 'complete' }), polling);
       expect(await storedPrefixes(1)).toEqual(['k8s:enc:secretbox:v1:key-1:']);
       expect(filesContaining(workspace.directory, password)).toEqual([]);
       for (const i of [0, 1, 2]) await expectAllReadable(i);
@@ -157,7 +146,9 @@ describe(
     });
 
     it('are readable by a server that joins, unless it runs that release', async () => {
-      await expect(workspace.run('released', ...argumentsOf(3))).rejects.toThrow('upgrade it first');
+      await expect(workspace.run('released', ...argumentsOf(3))).rejects.toThrow(
+        'this host runs drydock 0.6.0 or earlier',
+      );
       rmSync(path('s3'), { recursive: true, force: true });
       await start(3, 'current');
       await expectAllReadable(3);

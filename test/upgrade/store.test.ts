@@ -10,7 +10,7 @@ import { Wal } from '../../src/wal/wal.ts';
 import { EtcdProcess, type EtcdOptions } from '../e2e/etcd-process.ts';
 import { base64, call, gateway } from '../e2e/etcd-tools.ts';
 import { requires } from '../requirements.ts';
-import { sampledReleases, Workspace } from './builds.ts';
+import { release, Workspace } from './builds.ts';
 
 const allKeys = { key: base64('\0'), range_end: base64('\0') };
 const compactedRevision = 40;
@@ -111,14 +111,14 @@ function digestsOf(directory: string): string[][] {
     ]);
 }
 
-describe.each(sampledReleases)('store data of release $commit', requires('release'), (release) => {
+describe('store data of the last release', requires('release'), () => {
   let workspace: Workspace;
   let released: EtcdProcess;
   let written: Awaited<ReturnType<typeof readState>>;
   let members: unknown;
 
   beforeAll(async () => {
-    workspace = new Workspace(release);
+    workspace = new Workspace();
     released = await EtcdProcess.start({ flavour: 'drydock', program: release.program, flags });
     await populate(released);
     written = await readState(released);

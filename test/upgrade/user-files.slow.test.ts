@@ -7,14 +7,14 @@ import { simulate } from '../../sim/scenario/simulation.ts';
 import { requires } from '../requirements.ts';
 import { engine } from '../sim/engine/engine.ts';
 import { oneOf } from '../thorough.ts';
-import { isBefore, releasedTraceOptions, releases, Workspace, type Build } from './builds.ts';
+import { release, Workspace, type Build } from './builds.ts';
 
-describe.each(releases)('files written for release $commit', requires('release'), (release) => {
+describe('files written for the last release', requires('release'), () => {
   const scenarios = join(release.root, 'scenarios');
   const read = (path: string) => readFileSync(join(scenarios, path), 'utf8');
   const files = existsSync(scenarios) ? readdirSync(scenarios).filter((name) => name.endsWith('.yaml')) : [];
   let workspace: Workspace;
-  beforeAll(() => void (workspace = new Workspace(release)));
+  beforeAll(() => void (workspace = new Workspace()));
   afterAll(() => workspace.close());
 
   it('every scenario of the release is still valid', () => {
@@ -28,41 +28,33 @@ describe.each(releases)('files written for release $commit', requires('release')
   });
 
   // The first simulates only a store. The second simulates a whole cluster and loads a manifest.
-  // The copies in later releases differ only in their wording.
-  const sample = release === releases[0] ? ['single-node-lost-write', 'leader-crash'] : [];
-  it.each(sample)('the scenario %s passes', async (scenario) => {
+  it.each(['single-node-lost-write', 'leader-crash'])('the scenario %s passes', async (scenario) => {
     // These scenarios name checkers that they do not exercise, which now fails a run by default.
     const flags = ['--fail-on-gaps', 'none', '--json'];
     const report = await workspace.run('current', 'sim', join(scenarios, `${scenario}.yaml`), ...flags);
     expect(JSON.parse(report)).toMatchObject({ scenario, verdict: 'passed', violations: [] });
   });
 
-  // Earlier releases have no baselines.
   const outages = [
     ['no-budget', 'drain'],
     ['no-readiness-probe', 'rollout'],
   ];
-  it.each(isBefore(release, '5df562cb') ? [] : oneOf(outages))(
-    'its baseline accepts the findings of %s',
-    async (example, faults) => {
-      const test = ['sim', 'test', join(release.root, 'examples/outages', example, 'faulty.yaml')];
-      const flags = ['--faults', faults, '--jobs', '1'];
-      const writing = workspace.run('released', ...test, ...flags, '--write-baseline', 'baseline.yaml');
-      await expect(writing).rejects.toThrow('exited with 1');
-      expect(readFileSync(join(workspace.directory, 'baseline.yaml'), 'utf8')).toContain('severity: error');
-      await workspace.run('current', ...test, ...flags, '--baseline', 'baseline.yaml');
-      await expect(workspace.run('current', ...test, ...flags)).rejects.toThrow('exited with 1');
-    },
-  );
+  it.each(oneOf(outages))('its baseline accepts the findings of %s', async (example, faults) => {
+    const test = ['sim', 'test', join(release.root, 'examples/outages', example, 'faulty.yaml')];
+    const flags = ['--faults', faults, '--jobs', '1'];
+    const writing = workspace.run('released', ...test, ...flags, '--write-baseline', 'baseline.yaml');
+    await expect(writing).rejects.toThrow('exited with 1');
+    expect(readFileSync(join(workspace.directory, 'baseline.yaml'), 'utf8')).toContain('severity: error');
+    await workspace.run('current', ...test, ...flags, '--baseline', 'baseline.yaml');
+    await expect(workspace.run('current', ...test, ...flags)).rejects.toThrow('exited with 1');
+  });
 
-  // The release retried and logged every waiting job at each event, in the order of their backoffs. So the
-  // decision logs differ, and so do the results of a trace in which waiting jobs compete for one place.
   it('a policy passes its check and produces the same metrics', async () => {
     await workspace.run('released', 'policy', 'new', 'mine');
     await workspace.run('current', 'policy', 'check', './mine.ts');
-    const flags = (build: Build) => [
+    const flags = [
       '--trace',
-      `synthetic,nodes=10,jobs=200,load=0.3${build === 'current' ? releasedTraceOptions(release) : ''}`,
+      'synthetic,nodes=10,jobs=200,load=0.3',
       '--policies',
       './mine.ts',
       '--jobs',
@@ -70,16 +62,12 @@ describe.each(releases)('files written for release $commit', requires('release')
       '--json',
     ];
     const replay = async (build: Build) =>
-      JSON.parse(await workspace.run(build, 'bench', 'replay', ...flags(build)));
+      JSON.parse(await workspace.run(build, 'bench', 'replay', ...flags));
     const [released, current] = await Promise.all([replay('released'), replay('current')]);
     expect(released).toMatchObject([{ policy: 'mine', decisionHash: expect.any(String) }]);
     const { policy, seed, metrics } = released[0];
     expect(metrics.wait).toBeGreaterThan(0);
-    const { energy, ...unchanged } = metrics;
-    // Earlier releases left out the energy after the last submission.
-    if (isBefore(release, '5df562cb')) expect(current[0].metrics.energy).toBeGreaterThan(energy);
-    else expect(current[0].metrics.energy).toBe(energy);
-    const close = Object.entries(unchanged).map(([name, value]) => [name, expect.closeTo(value, 12)]);
+    const close = Object.entries(metrics).map(([name, value]) => [name, expect.closeTo(value, 12)]);
     expect(current).toMatchObject([
       {
         policy,

@@ -125,7 +125,7 @@ export function listSteps(version: string, archiveFlags: readonly string[]): Ste
     {
       name: 'tests',
       about:
-        'run the system and slow test files with all their cases, including the upgrade of every release',
+        'run the system and slow test files with all their cases, including the upgrade from the last release',
       findMissing: () => findMissing('release-history', ...publicData),
       setup: [installTools, build],
       files: listTestFiles('slow', 'system'),
