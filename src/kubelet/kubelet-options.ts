@@ -61,8 +61,6 @@ export interface KubeletOptions {
    * `dataDirectory`.
    */
   readonly memoryDirectory?: string;
-  /** The `memoryDirectory` of an earlier release, which the pods that it started keep using. */
-  readonly formerMemoryDirectory?: string;
   /** Whether other programs can delete the files of volumes, which the kubelet then checks and restores. */
   readonly filesMayVanish?: boolean;
   /** The host's /var/log, if the kubelet serves it at `/logs`. */

@@ -90,12 +90,7 @@ export class Kubelet {
 
   get #directories(): PodWorkerContext['directories'] {
     const { dataDirectory, memoryDirectory = `${dataDirectory}/memory` } = this.#options;
-    const formerMemory = this.#options.formerMemoryDirectory;
-    return {
-      disk: `${dataDirectory}/volumes`,
-      memory: memoryDirectory,
-      ...(formerMemory !== undefined && { formerMemory }),
-    };
+    return { disk: `${dataDirectory}/volumes`, memory: memoryDirectory };
   }
 
   /**
@@ -311,11 +306,8 @@ export class Kubelet {
       await listener.close();
       await runtime.shutdown();
       // Memory-backed volumes are needed only while pods run. Discard them as a power-off would.
-      if (!(await hasRunningPods(runtime))) {
-        const { memory, formerMemory } = this.#directories;
-        await removePodDirectory(this.#platform, memory);
-        if (formerMemory !== undefined) await removePodDirectory(this.#platform, formerMemory);
-      }
+      if (!(await hasRunningPods(runtime)))
+        await removePodDirectory(this.#platform, this.#directories.memory);
       logger.info('kubelet stopped');
     }
   }

@@ -3,6 +3,7 @@
 import { heartbeatsAnnotation } from '../../api/nodes/node-state.ts';
 import type { Result } from '../../base/result.ts';
 import type { Pod } from '../../api/types/pod.ts';
+import type { Runtime } from '../../kubelet/runtime/runtime.ts';
 import { must } from '../../base/assert.ts';
 import { Metrics } from '../../base/metrics.ts';
 import { UserError } from '../../base/user-error.ts';
@@ -82,7 +83,6 @@ export interface AgentAdapters extends NetworkAdapters, MaintenanceAdapters {
     | 'defaultLimits'
     | 'allowedUnsafeSysctls'
     | 'memoryDirectory'
-    | 'formerMemoryDirectory'
     | 'filesMayVanish'
     | 'guardsDisk'
     | 'logRoot'
@@ -105,6 +105,8 @@ export interface AgentAdapters extends NetworkAdapters, MaintenanceAdapters {
   openContainerd?(): Promise<NodeRuntime | undefined>;
   /** Opens the embedded runtime. If absent, the kubelet runs containers as plain processes. */
   openEmbeddedRuntime?(podCidr: string, network: PodNetwork | undefined): Promise<NodeRuntime>;
+  /** Called with the opened runtime, before the kubelet adopts its pods. */
+  readonly prepareRuntime?: (runtime: Runtime) => Promise<void>;
   readonly stopPods: NodeLifecycle['stopPods'];
   readonly changePodCidr: NodeLifecycle['changePodCidr'];
   /** Validates a static pod. It is an adapter because a real host loads the validation code only when it is needed. */
@@ -286,6 +288,8 @@ async function runNode(
   );
   const thresholds = settings.mode === 'single-host' ? sharedEvictionThresholds : defaultEvictionThresholds;
   const runtime = containerd ?? (await adapters.openEmbeddedRuntime?.(podCidr, network.pods));
+  if (runtime?.runtime !== undefined && adapters.prepareRuntime !== undefined)
+    await adapters.prepareRuntime(runtime.runtime);
   const sandboxes = (network.policies && (await runtime?.runtime?.listPodSandbox()))
     ?.filter(({ state, config }) => state === 'Ready' && config.host?.network !== true)
     .map(({ config, ip }) => ({ uid: config.uid, ip }));

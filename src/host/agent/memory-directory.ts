@@ -3,10 +3,9 @@
  * logind deletes a user's files there at their last logout (`RemoveIPC=` in logind.conf(5)), even in nested mounts.
  */
 
-import { accessSync, constants, existsSync, lstatSync, readdirSync } from 'node:fs';
+import { accessSync, constants, existsSync, lstatSync } from 'node:fs';
 
 import { fnv1a64 } from '../../base/hash.ts';
-import type { KubeletOptions } from '../../kubelet/kubelet-options.ts';
 import { runTool } from '../../kubelet/volumes/host-tools.ts';
 import { removePodDirectory } from '../../kubelet/volumes/removal.ts';
 import type { Platform } from '../../platform/platform.ts';
@@ -32,18 +31,23 @@ const unmountScript = `${lockScript}
 ! ${mountTest} || umount -n -l ${privateRoot}
 rmdir ${privateRoot}`;
 
-/** Prepares the directory of the agent in `directory`. Without `memoryDirectory`, it uses its data directory. */
+/** Prepares and returns the directory of the agent in `directory`. Without one, the agent uses its data directory. */
 export async function openMemoryDirectory(
   platform: Platform,
   directory: string,
-): Promise<Pick<KubeletOptions, 'memoryDirectory' | 'formerMemoryDirectory'>> {
+): Promise<string | undefined> {
   const [own, shared] = memoryDirectoriesOf(directory);
-  const isMounted = process.getuid?.() === 0 && (await mountPrivateRoot(platform, own));
-  if (!isMounted && isSharedRootSafe()) return { memoryDirectory: shared };
-  const isOwn = isOwnDirectory(shared);
-  const hasPods = isOwn && readdirSync(shared).length > 0;
-  if (isOwn && !hasPods) await platform.files.removeDirectory(shared);
-  return { ...(isMounted && { memoryDirectory: own }), ...(hasPods && { formerMemoryDirectory: shared }) };
+  if (process.getuid?.() === 0 && (await mountPrivateRoot(platform, own))) return own;
+  return isSharedRootSafe() ? shared : undefined;
+}
+
+/** Returns the agent's directory in /dev/shm if it has one, but now uses `memoryDirectory` instead. */
+export function findAbandonedMemory(
+  directory: string,
+  memoryDirectory: string | undefined,
+): string | undefined {
+  const [, shared] = memoryDirectoriesOf(directory);
+  return memoryDirectory !== shared && isOwnDirectory(shared) ? shared : undefined;
 }
 
 /** Returns the memory directories that the agent in `directory` may have outside it. */

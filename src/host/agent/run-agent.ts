@@ -60,7 +60,8 @@ import { ensureValidClient, rejoinWithToken } from './reopen-agent.ts';
 import { upstreamServers } from './upstream-dns.ts';
 import { withDirectoryLocked } from '../../platform/locked-directory.ts';
 import { openKubeletRoot } from './kubelet-root.ts';
-import { openMemoryDirectory } from './memory-directory.ts';
+import { findAbandonedMemory, openMemoryDirectory } from './memory-directory.ts';
+import { stopOutdatedPods } from './outdated-pods.ts';
 import { nodeTrustFiles } from '../pki/node-trust-files.ts';
 import { migrateDirectory } from '../files/directory-format.ts';
 
@@ -142,8 +143,14 @@ export async function runAgent(
     const hasDefaultLimits = config.registration !== 'planned';
     const reservesMemory =
       hasDefaultLimits && (options.reserved.memory ?? config.reserved?.memory) === undefined;
+    const memoryDirectory = await openMemoryDirectory(platform, directory);
     const adapters: AgentAdapters = {
       ...runtime,
+      prepareRuntime: (opened) =>
+        stopOutdatedPods(platform, opened, {
+          directory,
+          abandonedMemory: findAbandonedMemory(directory, memoryDirectory),
+        }),
       dataDirectory: directory,
       nodeMetadata: options.nodeMetadata,
       proxyIdentity,
@@ -156,7 +163,7 @@ export async function runAgent(
       },
       machine: {
         ...describeMachine(directory, options.maxPods),
-        ...(await openMemoryDirectory(platform, directory)),
+        ...(memoryDirectory !== undefined && { memoryDirectory }),
         filesMayVanish: true,
         guardsDisk: true,
         logRoot,

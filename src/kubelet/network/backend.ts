@@ -24,8 +24,8 @@ export interface TunnelEnd {
 }
 
 /**
- * Both nodes reach the same result, because it is symmetric and depends only on what they publish. A node of
- * an earlier release has no annotation and cannot receive VXLAN, so it counts as `host-gw`.
+ * Both nodes reach the same result, because it is symmetric and depends only on what they publish. A node with
+ * another kubelet has no annotation and cannot receive VXLAN, so it counts as `host-gw`.
  */
 export function usesVxlan(a: TunnelEnd, b: TunnelEnd): boolean {
   const backends = [a, b].map(({ annotations }) => annotations?.[backendAnnotation]);

@@ -208,7 +208,7 @@ export function planPod(view: PodView): PodPlan {
     return atMillis > view.nowMillis ? plan([], { wakeAtMillis: atMillis }) : plan([{ type: 'runSandbox' }]);
   }
 
-  if (sandbox.state === 'NotReady' || lacksSettings(sandbox, pod)) return plan([{ type: 'removeSandbox' }]);
+  if (sandbox.state === 'NotReady') return plan([{ type: 'removeSandbox' }]);
   const blocking = blockingRestart(containers);
   if (blocking.length > 0) return plan(blocking.map((each) => stop(each, 0, 'restartingAll')));
   const actions: PodAction[] = [];
@@ -309,13 +309,4 @@ function stop(container: Attempt, graceMillis: number, reason: StopReason): PodA
 
 function plan(actions: readonly PodAction[], rest?: Partial<Omit<PodPlan, 'actions'>>): PodPlan {
   return { actions, wakeAtMillis: Number.POSITIVE_INFINITY, terminated: false, gone: false, ...rest };
-}
-
-/** Earlier releases created the sandbox without these settings of the pod, and then started no container in it. */
-function lacksSettings({ config }: PodSandbox, { spec }: Pod): boolean {
-  return (
-    ((spec.securityContext?.sysctls ?? []).length > 0 && config.sysctls === undefined) ||
-    (spec.shareProcessNamespace === true && config.sharesProcesses === undefined) ||
-    (spec.runtimeClassName !== undefined && config.runtimeHandler === undefined)
-  );
 }

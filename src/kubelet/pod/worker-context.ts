@@ -56,7 +56,7 @@ export interface PodWorkerContext {
    * The roots of the per-pod directories, which are named by UID. Files under `memory` are never written to
    * disk.
    */
-  readonly directories: { readonly disk: string; readonly memory: string; readonly formerMemory?: string };
+  readonly directories: { readonly disk: string; readonly memory: string };
   readonly filesMayVanish: boolean | undefined;
   readonly usedDirectories: UsedDirectories;
   readonly diskGuard?: Pick<DiskGuard, 'holdFor' | 'isShort'> | undefined;

@@ -125,7 +125,6 @@ export class PodWorker {
     const volumes = new PodVolumes(platform, {
       directory,
       memoryDirectory: `${directories.memory}/${uid}`,
-      formerMemoryDirectory: directories.formerMemory && `${directories.formerMemory}/${uid}`,
       filesMayVanish: context.filesMayVanish,
       events,
       objects,
@@ -595,9 +594,6 @@ export class PodWorker {
         return await runtime.stopPodSandbox(must(sandbox).id);
       case 'startContainer': {
         if (this.#isHookRunning) return;
-        // Earlier releases created such a pod's sandbox without a user namespace, and started nothing in it.
-        if (this.#pod.spec.hostUsers === false && must(sandbox).config.firstHostId === undefined)
-          return await runtime.removePodSandbox(must(sandbox).id);
         const { attempt } = action;
         // While a resize is pending, the container starts with the resources that it was granted.
         const resources = resourcesIn(this.#context.admission.allocationOf(this), action.container.name);

@@ -16,7 +16,6 @@ import { NewDirectories } from './new-directories.ts';
 import { NfsMounts } from './nfs-mounts.ts';
 import { applyFsGroup, isReplaced, type FsGroupOptions } from './ownership.ts';
 import { hasAllFiles, isSamePayload, writePayload } from './payload-writer.ts';
-import { PodMemory } from './pod-memory.ts';
 import { volumeKinds } from './registry.ts';
 import { removePodDirectory } from './removal.ts';
 import { expandSubPath, resolveSubPath } from './sub-path.ts';
@@ -31,8 +30,6 @@ export interface PodVolumesOptions {
   readonly directory: string;
   /** The pod's own directory on tmpfs, which is created on demand. */
   readonly memoryDirectory: string;
-  /** Replaces `memoryDirectory` if an earlier release has created it. */
-  readonly formerMemoryDirectory?: string | undefined;
   readonly filesMayVanish?: boolean | undefined;
   readonly events: PodEvents;
   readonly objects: VolumeObjects;
@@ -88,7 +85,6 @@ export class PodVolumes {
   #isUnmounting = false;
   readonly #nfsMounts: NfsMounts;
   readonly #probes: MountProbes;
-  readonly #memory: PodMemory;
   #fileCheckAtMillis = -Infinity;
 
   constructor(platform: Platform, options: PodVolumesOptions) {
@@ -98,7 +94,6 @@ export class PodVolumes {
     this.#newDirectories = new NewDirectories(platform, options.directory);
     this.#nfsMounts = new NfsMounts(platform);
     this.#probes = new MountProbes(platform);
-    this.#memory = new PodMemory(platform, options.memoryDirectory, options.formerMemoryDirectory);
   }
 
   /**
@@ -124,7 +119,6 @@ export class PodVolumes {
         await this.#setUp(volume, pod, historyOf);
         const ready = this.#ready.get(volume.name);
         isPending ||= ready === undefined;
-        if (ready !== undefined) this.#memory.reportIfUnsafe(pod, ready.path, mayHaveUserFiles(ready));
         // The workers of CSI volumes measure their own operations.
         if (ready === undefined || ready.driverStats !== undefined) continue;
       } catch (error) {
@@ -283,7 +277,6 @@ export class PodVolumes {
   stop(): void {
     this.#nfsMounts.stop();
     this.#probes.stop();
-    this.#memory.clearReport();
   }
 
   /** Removes all data that belongs to the pod. Idempotent. */
@@ -291,7 +284,7 @@ export class PodVolumes {
     this.stop();
     this.#ready.clear();
     await removePodDirectory(this.#platform, this.#options.directory);
-    await this.#memory.remove();
+    await removePodDirectory(this.#platform, this.#options.memoryDirectory);
     const { csi } = this.#options;
     if (csi !== undefined) this.#isUnmounting = !(await csi.release());
   }
@@ -344,7 +337,7 @@ export class PodVolumes {
     const history = historyOf(volume.name);
     const { objects, usedDirectories, capacity, csi } = this.#options;
     const directory = `${this.#options.directory}/${volume.name}`;
-    const memoryDirectory = `${await this.#memory.locate()}/${volume.name}`;
+    const memoryDirectory = `${this.#options.memoryDirectory}/${volume.name}`;
     const platform = this.#platform;
     const content = await kind.prepare(volume, {
       platform,
@@ -386,11 +379,6 @@ export class PodVolumes {
     }
     this.#ready.set(volume.name, { ...content, readOnly });
   }
-}
-
-/** Reports whether a user other than root may own files of the volume. */
-function mayHaveUserFiles({ payload }: ReadyVolume): boolean {
-  return payload === undefined || [...payload.values()].some(({ owner = 0 }) => owner !== 0);
 }
 
 function checkPayloadPath(path: string): void {

@@ -302,10 +302,6 @@ describe(
       const debug = 'xargs -0n1 </proc/1/environ | grep ROLE >/disk/seen';
       const create = vi.spyOn(node.runtime, 'createContainer');
       onTestFinished(() => create.mockRestore());
-      // The sandbox that an earlier release has left, without a user namespace.
-      vi.spyOn(node.runtime, 'runPodSandbox').mockImplementationOnce((config) =>
-        node.runtime.runPodSandbox({ ...config, firstHostId: undefined }),
-      );
       const { logs, status } = await node.run('mapped', {
         hostUsers: false,
         initContainers: [

@@ -207,13 +207,11 @@ describe('sysctls', () => {
     }),
   );
 
-  it('passes safe ones by dotted name, and replaces a sandbox that an earlier release created without them', () =>
+  it('passes safe ones by dotted name', () =>
     withSimulatedKubelet(async ({ apply, until }) => {
-      const run = vi.spyOn(runtime, 'runPodSandbox').mockImplementationOnce(function (config) {
-        return runPodSandbox.call(this, { ...config, sysctls: undefined });
-      });
+      const run = vi.spyOn(runtime, 'runPodSandbox');
       apply('web', { does: 'run' }, withSysctl('kernel/shm_rmid_forced', { hostNetwork: true }));
-      await until('a second sandbox', () => run.mock.calls.length === 2);
+      await until('a sandbox', () => run.mock.calls.length === 1);
       expect(run.mock.lastCall[0].sysctls).toEqual({ 'kernel.shm_rmid_forced': '1' });
     }));
 });

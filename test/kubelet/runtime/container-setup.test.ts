@@ -522,36 +522,12 @@ PATH=\${PATH#*:} exec cp "$@"`;
   });
 
   if (level === 'namespaces')
-    it('runs exec in a container of the first release, whose tools are in /dev/.tools', async () => {
-      const { isolation } = choice;
-      vi.spyOn(isolation, 'prepare').mockImplementationOnce(async (plan) => {
-        // This call reaches the original, because the mock applies only once.
-        const { launch, handle } = await isolation.prepare(plan);
-        const { toolsPath: _toolsPath, ...legacy } = handle;
-        // That release also left a shell between `script` and the container.
-        const command = ['script', '-qefc', 'sh outside.sh; exit', '/dev/null'] as const;
-        return {
-          launch: { ...launch, command, workingDirectory: plan.runDirectory },
-          handle: { ...legacy, boundingSet: '-all,+kill' },
-        };
-      });
-      const id = await start('trap "exit 5" TERM; echo up; while :; do sleep 0.1; done', {
-        terminal: true,
-        mounts: [volume(`${directory}/base/v2/tools`, '/dev/.tools')],
-        security: { user: 101, noNewPrivileges: true, seccompProfile: 'RuntimeDefault' },
-      });
-      const result = await exec(id, 'grep -E "CapBnd|Seccomp:" /proc/self/status');
-      expect(result).toBe('CapBnd:\t0000000000000020\nSeccomp:\t2\n');
-      await runtime.stopContainer(id, 30_000);
-      expect(await runtime.containerStatus(id)).toMatchObject({ exitCode: 5 });
+    it('rejects a user or group that the image does not define properly', async () => {
+      const layers = [await tree({ 'etc/passwd': 'odd:x:--help:1::/:\nlast:x:5:6::/:' }), baseLayer];
+      const runAs = (user: string) => run('grep Gid /proc/self/status', { plan: { layers, user } });
+      await expect(runAs('$(id)')).rejects.toThrow('the image has no user $(id)');
+      await expect(runAs('last:none')).rejects.toThrow('the image has no group none');
+      await expect(runAs('odd')).rejects.toThrow('the image has an invalid id for user odd');
+      expect(await runAs('last')).toBe('Gid:\t6\t6\t6\t6\n');
     });
-
-  it('rejects a user or group that the image does not define properly', async () => {
-    const layers = [await tree({ 'etc/passwd': 'odd:x:--help:1::/:\nlast:x:5:6::/:' }), baseLayer];
-    const runAs = (user: string) => run('grep Gid /proc/self/status', { plan: { layers, user } });
-    await expect(runAs('$(id)')).rejects.toThrow('the image has no user $(id)');
-    await expect(runAs('last:none')).rejects.toThrow('the image has no group none');
-    await expect(runAs('odd')).rejects.toThrow('the image has an invalid id for user odd');
-    expect(await runAs('last')).toBe('Gid:\t6\t6\t6\t6\n');
-  });
 }

@@ -65,7 +65,6 @@ function volumesSuite(name: string, createWorld: () => Promise<RuntimeWorld>): v
       const volumes = new PodVolumes(platform, {
         directory: `${directory}/volumes/u1`,
         memoryDirectory: `${directory}/memory/u1`,
-        formerMemoryDirectory: `${directory}/former/u1`,
         filesMayVanish: true,
         objects: objectsOf(objects),
         usedDirectories: new UsedDirectories(platform, `${directory}/used`),
@@ -117,16 +116,6 @@ function volumesSuite(name: string, createWorld: () => Promise<RuntimeWorld>): v
         objects.secret = undefined;
         await world.platform.clock.sleep(2100);
         expect(await read(`${await hostPathOf(web)}/key`)).toBe('value');
-      }));
-
-    it('keeps the memory directory of an earlier release until the pod is removed', () =>
-      inWorld(async ({ world: { platform, directory }, objects, volumes, pod, hostPathOf }) => {
-        objects.secret = {};
-        const web = pod({ secret: { secretName: 's' } });
-        await platform.disk.makeDirectory(`${directory}/former/u1`);
-        expect(await hostPathOf(web)).toBe(`${directory}/former/u1/v`);
-        await volumes.tearDown();
-        expect(await hostPathOf(web)).toBe(`${directory}/memory/u1/v`);
       }));
 
     it('finishes an emptyDir that an earlier release had only begun', () =>

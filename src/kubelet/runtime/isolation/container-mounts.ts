@@ -11,7 +11,8 @@
  */
 
 import { cgroupRoot } from './cgroups.ts';
-import { isFileVolume, maskFile, stagePath, toolsPath } from './container-spec.ts';
+import { isFileVolume, maskFile, stagePath } from './container-spec.ts';
+import { toolsPath } from './privileges.ts';
 import type { ContainerSpec, HostVolume, Volume } from './container-spec.ts';
 import { devices } from './isolation-base.ts';
 import type { ImageMount } from './isolation.ts';

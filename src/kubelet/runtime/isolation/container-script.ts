@@ -14,9 +14,9 @@ import { quote, quoteAll } from '../../../base/shell.ts';
 import { cgroupRoot } from './cgroups.ts';
 import { needsNodev } from './container-mounts.ts';
 import type { MountTables } from './container-mounts.ts';
-import { hasBidirectionalVolume, isFileVolume, stagePath, toolsPath } from './container-spec.ts';
+import { hasBidirectionalVolume, isFileVolume, stagePath } from './container-spec.ts';
 import type { ContainerSpec } from './container-spec.ts';
-import { encodeEnvironment, finalSteps, tool } from './privileges.ts';
+import { encodeEnvironment, finalSteps, tool, toolsPath } from './privileges.ts';
 import { findProgramScript, findUserScript } from './lookup-scripts.ts';
 
 type Line = string | false;
@@ -49,9 +49,9 @@ const supervisor = 'trap : HUP INT QUIT TERM; exec 4>&2 2>/dev/null; (exec 2>&4 
 export const supervisorName = 'drydock-wait';
 
 /** -i and -n keep mount from running the image's helpers and from writing to its /run. */
-const mount = `${tool(toolsPath, 'mount')} -i -n`;
-const umount = `${tool(toolsPath, 'umount')} -i -n -l`;
-const mkdir = `${tool(toolsPath, 'mkdir')} -p`;
+const mount = `${tool('mount')} -i -n`;
+const umount = `${tool('umount')} -i -n -l`;
+const mkdir = `${tool('mkdir')} -p`;
 /** Keeps the other flags of the mount, and ignores /etc/fstab. */
 const remountReadOnly = '--options-source mtab -o remount,bind,ro';
 
@@ -175,7 +175,7 @@ export function insideScript(spec: ContainerSpec, tables: MountTables): string {
       `echo ${quote(cgroup.cpuQuota.value)} >&7 || fail cannot write ${quote(cgroup.cpuQuota.file)}`,
     'echo ready >&3',
     'exec 3>&- 5>&- 6>&- 7>&- 8>&-',
-    `exec ${finalSteps(spec.privileges, toolsPath, variables.length, command[0])} ${quoteAll(command)}`,
+    `exec ${finalSteps(spec.privileges, variables.length, command[0])} ${quoteAll(command)}`,
   );
 }
 
@@ -272,7 +272,7 @@ function handOverStreams({ privileges }: ContainerSpec): string {
     'streams="/proc/self/fd/1 /proc/self/fd/2"',
     'if [ -p /proc/self/fd/0 ] || [ -t 0 ]; then streams="/proc/self/fd/0 $streams"; else exec </dev/null; fi',
     !privileges.hasUserNamespace &&
-      `[ "$uid" = 0 ] || ${tool(toolsPath, 'chown')} "+$uid" $streams || fail cannot change the owner of the output`,
+      `[ "$uid" = 0 ] || ${tool('chown')} "+$uid" $streams || fail cannot change the owner of the output`,
   );
 }
 
@@ -283,7 +283,7 @@ function handOverStreams({ privileges }: ContainerSpec): string {
 const createPathFunctions = `resolveDangling() {
   resolved=$1 prefix=$1
   while [ -n "$prefix" ] && ! [ -e "$prefix" ]; do
-    if [ -L "$prefix" ]; then resolved=$(${tool(toolsPath, 'realpath')} -m "$1" 2>&1) || fail $resolved; return 0; fi
+    if [ -L "$prefix" ]; then resolved=$(${tool('realpath')} -m "$1" 2>&1) || fail $resolved; return 0; fi
     prefix=\${prefix%/*}
   done
   return 1

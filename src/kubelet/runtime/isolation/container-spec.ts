@@ -4,7 +4,7 @@ import type { HostImage } from './host-image.ts';
 import type { IsolationBase } from './isolation-base.ts';
 import type { ImageMount } from './isolation.ts';
 import type { PodResources } from './pod-namespaces.ts';
-import type { Privileges } from './privileges.ts';
+import { toolsPath, type Privileges } from './privileges.ts';
 
 /**
  * The inputs from which the mount tables (container-mounts.ts) and scripts (container-script.ts), or the
@@ -81,8 +81,6 @@ export interface HostVolume extends Pick<
 
 export type Volume = HostVolume | ImageMount;
 
-/** Where a container finds the tools that start its processes. Volumes may cover /dev, but not this path. */
-export const toolsPath = '/.drydock';
 /** Where volumes are mounted before `pivot_root`. They are bound to their final places afterwards. */
 export const stagePath = `${toolsPath}/stage`;
 

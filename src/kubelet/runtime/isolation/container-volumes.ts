@@ -4,7 +4,7 @@ import type { Platform } from '../../../platform/platform.ts';
 import { readFileIfExists } from '../files.ts';
 import { RuntimeError } from '../runtime.ts';
 import type { Device, Mount } from '../runtime.ts';
-import { toolsPath } from './container-spec.ts';
+import { toolsPath } from './privileges.ts';
 import type { HostVolume, Volume } from './container-spec.ts';
 import { writeText } from './host-access.ts';
 import type { ContainerPlan } from './isolation.ts';

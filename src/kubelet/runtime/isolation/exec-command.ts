@@ -2,7 +2,7 @@ import type { ProcessSpec } from '../../../platform/processes.ts';
 import type { ExecOptions } from '../runtime.ts';
 import { inTerminal, quote } from '../../../base/shell.ts';
 import type { ContainerHandle } from './isolation.ts';
-import { encodeEnvironment, finalSteps, legacyToolsPath, tool } from './privileges.ts';
+import { encodeEnvironment, finalSteps, tool } from './privileges.ts';
 import type { Privileges } from './privileges.ts';
 
 /** The running container in which `exec` starts a process. */
@@ -47,14 +47,11 @@ export function buildExecCommand(
 ): Pick<ProcessSpec, 'command' | 'environment'> {
   const [ids = '', home = ''] = identity.split('\n');
   const [uid = '', gid = '', groups = ''] = ids.split(' ');
-  const { toolsPath = legacyToolsPath, workingDirectory } = handle;
   const variables = Object.entries({
     ...(home !== '' && { HOME: home }),
     ...(terminal && { TERM: 'xterm' }),
     ...handle.environment,
   });
-  // The tools of an older release may not include perl.
-  const own = handle.toolsPath === undefined ? { ...privileges, capset: undefined } : privileges;
   // nsenter is not given --root, because the container could have moved its first process to tools of its own
   // with chroot. It is not given --wdns either, which util-linux has only from 2.38.
   const script = `uid=${quote(uid)} gid=${quote(gid)} groups=${quote(groups)}
@@ -68,8 +65,8 @@ enter() {
   { read -r score </proc/${pid}/oom_score_adj && echo "$score" >/proc/self/oom_score_adj; } 2>/dev/null
 ${cgroupDirectories.map((directory) => `  echo 0 >${quote(`${directory}/cgroup.procs`)} || exit 125\n`).join('')}\
   exec nsenter --target=${pid} --preserve-credentials --mount $namespaces \\
-    ${tool(toolsPath, 'env')} -C ${quote(workingDirectory)} \\
-    ${finalSteps(own, toolsPath, variables.length, command[0])} "$@"
+    ${tool('env')} -C ${quote(handle.workingDirectory)} \\
+    ${finalSteps(privileges, variables.length, command[0])} "$@"
 }
 ${terminal ? 'enter "$@"' : withPipes}`;
   const shell = ['/bin/sh', '-c', script, 'drydock-exec', ...command] as const;

@@ -95,7 +95,6 @@ fi
 [ -s tools/sleep ] || keep sleep
 # perl is optional (seccomp/seccomp.ts), and may be installed later.
 if ! [ -s tools/perl ] && command -v perl >/dev/null; then keep perl; fi
-# Running containers of earlier releases see these links too, because they have mounted this directory.
 [ -d tools/loaders ] || mkdir tools/loaders
 for tool in ${toolNames.join(' ')}; do
   [ -e "tools/loaders/$tool" ] || ln -sf ../ld.so "tools/loaders/$tool"

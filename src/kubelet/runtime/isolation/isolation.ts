@@ -146,10 +146,7 @@ export interface ContainerHandle {
   readonly filter?: SeccompFilter;
   /** The run directory of the container (`ContainerPlan.runDirectory`), with symbolic links resolved. */
   readonly runFolder?: string;
-  /**
-   * The path of the tools in the container. Absent if an older release started it, in which case they are in
-   * /dev/.tools.
-   */
+  /** The path of the tools in a container that scripts started. */
   readonly toolsPath?: string;
   readonly input?: ContainerConfig['input'];
   /** Whether the main process has a terminal, and so runs under script(1). */

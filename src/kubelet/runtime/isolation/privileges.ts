@@ -24,8 +24,8 @@ export interface Privileges {
   readonly capset: number | undefined;
 }
 
-/** Where the tools are in containers that an older release started. */
-export const legacyToolsPath = '/dev/.tools';
+/** Where a container finds the tools that start its processes. Volumes may cover /dev, but not this path. */
+export const toolsPath = '/.drydock';
 
 /** The programs of the host that run inside containers. */
 export const toolNames = [
@@ -44,9 +44,8 @@ export const toolNames = [
  * Returns the shell words that run a tool inside a container with its own loader and libraries. The loader is called
  * through a link with the tool's name, because the Rust coreutils choose their function by the executed path.
  */
-export function tool(toolsPath: string, name: (typeof toolNames)[number]): string {
-  const loader = toolsPath === legacyToolsPath ? 'ld.so' : `loaders/${name}`;
-  return `${toolsPath}/${loader} --library-path ${toolsPath} ${toolsPath}/${name}`;
+export function tool(name: (typeof toolNames)[number]): string {
+  return `${toolsPath}/loaders/${name} --library-path ${toolsPath} ${toolsPath}/${name}`;
 }
 
 /** Encodes variables as `E0`, `E1` and so on. Later entries override earlier ones with the same name. */
@@ -62,12 +61,7 @@ export function encodeEnvironment(variables: readonly (readonly [string, string]
  * and otherwise first. In the second case the profile must allow the calls of setpriv, as it must allow those
  * of runc. The last step is perl if it is available and no filter is installed yet, and env otherwise.
  */
-export function finalSteps(
-  privileges: Privileges,
-  toolsPath: string,
-  variableCount: number,
-  program: string,
-): string {
+export function finalSteps(privileges: Privileges, variableCount: number, program: string): string {
   const { hasUserNamespace, hasOneUser, boundingSet, noNewPrivileges, filter } = privileges;
   // With no_new_privs, file capabilities apply only if the previous program had them as permitted
   // capabilities, as runc does. Ambient capabilities carry them to the last step, which clears the ambient
@@ -75,7 +69,7 @@ export function finalSteps(
   const capset =
     noNewPrivileges && !hasUserNamespace && boundingSet.startsWith('-all,') ? privileges.capset : undefined;
   const setpriv = [
-    tool(toolsPath, 'setpriv'),
+    tool('setpriv'),
     ...(hasOneUser ? [] : ['--reuid="$uid" --regid="$gid" --groups="$groups"']),
     quoteAll([
       ...(noNewPrivileges ? ['--no-new-privs'] : []),
@@ -85,9 +79,8 @@ export function finalSteps(
         : [`--inh-caps=${boundingSet}`, `--ambient-caps=${boundingSet}`]),
     ]),
   ];
-  const perlFile = toolsPath === legacyToolsPath ? undefined : `${toolsPath}/last-step.pl`;
   const perl = (options: Parameters<typeof lastStepArguments>[0]): string =>
-    `${tool(toolsPath, 'perl')} ${quoteAll(lastStepArguments(options, perlFile))}`;
+    `${tool('perl')} ${quoteAll(lastStepArguments(options, `${toolsPath}/last-step.pl`))}`;
   if (filter === undefined ? privileges.capset !== undefined : noNewPrivileges) {
     return [...setpriv, perl({ filter, capset, variableCount })].join(' ');
   }
@@ -96,9 +89,9 @@ export function finalSteps(
     ...(filter === undefined ? [] : [perl({ filter })]),
     ...setpriv,
     // The Rust coreutils split the value of -S only if it is in the same argument.
-    `${tool(toolsPath, 'env')} ${quote(`-S-i -- ${references.join(' ')}`)}`,
+    `${tool('env')} ${quote(`-S-i -- ${references.join(' ')}`)}`,
     // env would mistake a program whose name contains `=` for a variable, and one that starts with `-`
     // for an option.
-    ...(/^-|=/.test(program) ? [`${tool(toolsPath, 'setpriv')} --`] : []),
+    ...(/^-|=/.test(program) ? [`${tool('setpriv')} --`] : []),
   ].join(' ');
 }

@@ -10,7 +10,7 @@ import type { Cgroups } from './cgroups.ts';
 import type { ContainerDriver, StartFiles } from './container-driver.ts';
 import { buildMountTables } from './container-mounts.ts';
 import { identityFile, insideScript, outsideScript, supervisorName } from './container-script.ts';
-import { toolsPath } from './container-spec.ts';
+import { toolsPath } from './privileges.ts';
 import type { ContainerSpec } from './container-spec.ts';
 import { buildExecCommand } from './exec-command.ts';
 import { readKernelFile } from './host-access.ts';

@@ -2,12 +2,11 @@
 
 import type { Processes } from '../../../platform/processes.ts';
 import { restricted } from '../isolation/container-mounts.ts';
-import { toolsPath } from '../isolation/container-spec.ts';
 import type { ContainerSpec } from '../isolation/container-spec.ts';
 import { runScript } from '../isolation/host-access.ts';
 import { hasId } from '../isolation/id-maps.ts';
 import { kernelPaths } from '../isolation/kernel-paths.ts';
-import { tool } from '../isolation/privileges.ts';
+import { tool, toolsPath } from '../isolation/privileges.ts';
 import { RuntimeError } from '../runtime.ts';
 import type { SeccompProfile } from '../seccomp/profile.ts';
 import { bindMount, filesystemMount, ociVersion } from './bundle-config.ts';
@@ -88,7 +87,7 @@ export function pauseConfig(
   const { base, cgroup, networkPath, pod } = spec;
   const id = hasId(base.ids.users, pauseUser) && hasId(base.ids.groups, pauseUser) ? pauseUser : 0;
   // The kernel reaps the children of a process that ignores SIGCHLD.
-  const command = `${tool(toolsPath, 'env')} --ignore-signal=CHLD ${tool(toolsPath, 'sleep')} infinity`;
+  const command = `${tool('env')} --ignore-signal=CHLD ${tool('sleep')} infinity`;
   return {
     ociVersion,
     root: { path: pod?.users?.pauseRoot ?? 'root', readonly: true },
