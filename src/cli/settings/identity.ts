@@ -4,7 +4,6 @@ import { existsSync } from 'node:fs';
 import { dirname } from 'node:path';
 
 import { dnsSubdomainProblems } from '../../api/validation/names.ts';
-import { parseIp } from '../../base/ip.ts';
 import { UserError } from '../../base/user-error.ts';
 import { parseServerUrl } from '../../cluster/join/discovery.ts';
 import {
@@ -30,16 +29,6 @@ export const serverUrl: ValueType<string> = {
       if (error instanceof UserError) return undefined;
       throw error;
     }
-  },
-};
-
-/** Host names are accepted too, as in earlier releases. */
-export const hostAddress: ValueType<string> = {
-  placeholder: 'ip',
-  expected: 'an IP address such as 10.0.0.1',
-  parse(value) {
-    const isName = /[a-z][^.]*$/i.test(value) && dnsSubdomainProblems(value.toLowerCase()).length === 0;
-    return isName || parseIp(value) !== undefined ? value : undefined;
   },
 };
 

@@ -1,7 +1,7 @@
 import { defaultDataDirectory } from '../../../host/data-directory.ts';
-import { hostAddress, loadIdentity, serverUrl, tokenFile } from '../identity.ts';
+import { loadIdentity, serverUrl, tokenFile } from '../identity.ts';
 import { group, optional } from '../setting.ts';
-import { path, port, secret, text } from '../value-types.ts';
+import { ipAddress, path, port, secret, text } from '../value-types.ts';
 
 const isFirstStartOnly = true;
 
@@ -30,7 +30,7 @@ const settings = {
     aliases: ['node-name'],
   }),
   'advertise-address': optional(
-    hostAddress,
+    ipAddress,
     'IP address at which API servers reach this node (default: the address from which it reaches the servers; if the host loses it, the agent follows to the new one)',
     { isFirstStartOnly, aliases: ['node-ip'] },
   ),

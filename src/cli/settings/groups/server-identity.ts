@@ -4,9 +4,9 @@ import { holds } from '../../../host/data-directory.ts';
 import { isPrimaryAddress, isRoutable, machineAddress } from '../../../host/machine-address.ts';
 import { usageError } from '../../../host/options.ts';
 import { rejectMissingData } from '../../../host/setup-record.ts';
-import { hostAddress, loadIdentity, serverUrl, tokenFile } from '../identity.ts';
+import { loadIdentity, serverUrl, tokenFile } from '../identity.ts';
 import { group, optional, optionalToggle, toggle } from '../setting.ts';
-import { choice, path, port, secret, text, type ValueType } from '../value-types.ts';
+import { choice, ipAddress, path, port, secret, text, type ValueType } from '../value-types.ts';
 
 const isFirstStartOnly = true;
 
@@ -47,11 +47,11 @@ export const serverIdentitySettings = {
     aliases: ['node-name'],
   }),
   'advertise-address': optional(
-    hostAddress,
+    ipAddress,
     'IP address at which other hosts reach this server; a new value moves the server (default: the address from which it reaches the cluster, or on the first server that of the default route)',
     { isFirstStartOnly, aliases: ['node-ip'] },
   ),
-  'bind-address': optional(hostAddress, 'IP address to listen on (default: all addresses)'),
+  'bind-address': optional(ipAddress, 'IP address to listen on (default: all addresses)'),
   port: optional(port, 'port of the Kubernetes API (default: 6443)', {
     isFirstStartOnly,
     aliases: ['https-listen-port'],
