@@ -6,7 +6,7 @@ const realHostCode: Readonly<Record<string, RegExp>> = {
   'container runtimes and images': /^kubelet\/runtime\/(isolation|oci|cri|seccomp|images)\//,
   UDP: /^(proxy\/udp-|dns\/upstream)/,
   tunnels: /^(apiserver\/kubelets|cluster\/agent)\/tunnels/,
-  'X.509': /^(cluster\/certificates\/kubelet-ca-rollout|apiserver\/bootstrap\/client-trust)/,
+  'X.509': /^apiserver\/bootstrap\/client-trust/,
   'socket buffers': /^apiserver\/flow-control\/response-/,
 };
 

@@ -213,10 +213,9 @@ export class AgentHost {
     const adapters: AgentAdapters = {
       ...(hasDriver && { openCsi }),
       dataDirectory: agentDirectory,
-      revocations:
-        this.#revokes && host.release === 'newer'
-          ? { host: await HostRevocations.open(platform, agentDirectory), readCertificate: () => undefined }
-          : undefined,
+      revocations: this.#revokes
+        ? { host: await HostRevocations.open(platform, agentDirectory), readCertificate: () => undefined }
+        : undefined,
       proxyIdentity: host.platformAs(this.#proxyIdentity),
       machine: {
         capacity,
@@ -249,20 +248,19 @@ export class AgentHost {
       upstreamDnsServers: () => differences.upstreamDnsServers.value,
       kubeletTiming: this.#kubeletTiming,
       opensTunnels: this.#opensTunnels,
-      sendsHeartbeats: this.#opensTunnels && host.release === 'newer',
-      probeLinkOf:
-        this.#opensTunnels && host.release === 'newer'
-          ? (podCidr) =>
-              simulatedProbeLink(
-                this.#world,
-                host,
-                platform.clock,
-                podAddressesOf(podCidr).at(-1)!,
-                this.#facts,
-              )
-          : undefined,
+      sendsHeartbeats: this.#opensTunnels,
+      probeLinkOf: this.#opensTunnels
+        ? (podCidr) =>
+            simulatedProbeLink(
+              this.#world,
+              host,
+              platform.clock,
+              podAddressesOf(podCidr).at(-1)!,
+              this.#facts,
+            )
+        : undefined,
       certificates: this.#certificates,
-      trust: host.release === 'newer' ? this.#trust?.open(platform) : undefined,
+      trust: this.#trust?.open(platform),
       agentId: () => host.name,
       saveApiServers: (servers) => {
         this.#settings = { ...this.#settings, ...servers };

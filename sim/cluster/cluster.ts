@@ -82,11 +82,11 @@ export interface ClusterOptions
   readonly kubeletTiming?: Partial<KubeletTiming>;
   /** Defaults to `kube-default`. */
   readonly policy?: PolicySource;
-  /** Whether hosts of the newer release enforce revocations. Defaults to `differences.revocations`. */
+  /** Whether the hosts enforce revocations. Defaults to `differences.revocations`. */
   readonly revokes?: boolean;
   /** Whether API servers log audit events. Defaults to false. */
   readonly audits?: boolean;
-  /** Whether servers of the newer release suspect silent hosts. Defaults to `differences.suspicion`. */
+  /** Whether the servers suspect silent hosts. Defaults to `differences.suspicion`. */
   readonly suspicion?: boolean | undefined;
   /** Whether each agent runs on the machine of the server with its number. Defaults to false. */
   readonly sharesHosts?: boolean;

@@ -33,7 +33,6 @@ export class ContactSampler {
     const ofServers = this.#classify(servers, (server) => this.#ofServer(server, present));
     const sound = servers.filter(({ name }) => ofServers.get(name) === 'sound');
     const peers = present.length > 0 ? present : servers;
-    const older = [...servers, ...agents].filter(({ release }) => release === 'older');
     return {
       servers: ofServers,
       podPaths: new Map(this.#faultyPodPaths(agents)),
@@ -43,7 +42,6 @@ export class ContactSampler {
       timing,
       isSilentNow: (agent) => this.#isSilent(this.#world.host(agent), peers),
       leader: store.leader()?.name,
-      older: new Set(older.map(({ name }) => name)),
     };
   }
 
@@ -76,7 +74,7 @@ export class ContactSampler {
   #ofAgent(agent: Host, peers: readonly Host[], sound: readonly Host[]): Contact {
     const { contact = 'sound' } = this.#previous.get(agent) ?? {};
     const isRestarting = this.#world.now < (agent.stoppedAtMillis ?? -Infinity) + restartMillisMax;
-    const hasExcuse = agent.release === 'older' || (isRestarting && agent.hasPower);
+    const hasExcuse = isRestarting && agent.hasPower;
     if (hasExcuse && (contact === 'sound' || contact === 'excused')) return 'excused';
     if (this.#isSilent(agent, peers)) return 'silent';
     if (!this.#works(agent)) return 'impaired';

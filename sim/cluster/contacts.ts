@@ -7,7 +7,7 @@ import { retentionMillis } from './object-history.ts';
  * - `sound`: it works, and has faultless links to all servers that are not silent.
  * - `silent`: nothing that it sends arrives at another server.
  * - `audible`: an agent that has a faultless link to a sound server, but not to all servers.
- * - `excused`: an agent that is restarting on purpose, or runs the older release, since it was last sound.
+ * - `excused`: an agent that is restarting on purpose since it was last sound.
  * - `cut-off`: a server that does not receive from a majority.
  * - `impaired`: anything else, about which servers may come to either conclusion.
  */
@@ -22,8 +22,6 @@ export interface Contacts {
   readonly working: ReadonlySet<string>;
   /** The store's leader. */
   readonly leader: string | undefined;
-  /** The hosts that run the older release. */
-  readonly older: ReadonlySet<string>;
   /** False while the cluster's setting turns suspicion off. */
   readonly suspects: boolean;
   readonly timing: Timing;

@@ -147,7 +147,10 @@ export async function runServer(
     // A server that was removed cannot join again with its data.
     if (store.hasHadMember(host)) return;
     await server.join.run(platform, signal, async (discovered, token) => {
-      const { cluster, ...keys } = await requestJoin(discovered, token, serverMemberOf(host));
+      const { cluster, ...keys } = await requestJoin(discovered, token, {
+        ...serverMemberOf(host),
+        settings: {},
+      });
       if (keyFiles !== undefined && keys.ca !== undefined) keyFiles.stored = { ...keys, ca: keys.ca };
       store.joined(host, cluster.members);
     });
@@ -166,10 +169,9 @@ export async function runServer(
     clusterCidr: differences.clusterCidr.value,
     failover,
   };
-  const revocations =
-    server.revokes && host.release === 'newer' ? await openRevocations(platform) : undefined;
+  const revocations = server.revokes ? await openRevocations(platform) : undefined;
   const guarded = revocations === undefined ? platform : withGuardedLinks(platform, revocations.host.gate);
-  const rootKeys = host.release === 'newer' ? keyFiles && (await keyFiles.open(platform)) : undefined;
+  const rootKeys = keyFiles && (await keyFiles.open(platform));
   const controlPlane = {
     run: runControlPlane,
     adapters: { ...controlPlaneAdapters(platform, server, rootKeys), revocations },
@@ -262,6 +264,7 @@ function encryptionAdapters(
     ciphers: differences.secretsEncryption.value,
     keyEncryptionKeys: () => rootKeys?.keyEncryptionKeys ?? [{ id: 'simulated', secret: new Uint8Array(32) }],
     keyFile: 'pki/ca.key',
+    startsUnencrypted: store.startsOnOlderRelease,
     recordKeyId: () => {},
     purgeStore: async () => await (store.member(host) as Member | undefined)?.purge(),
   };
@@ -305,13 +308,10 @@ function controlPlaneAdapters(
       'kube-scheduler': identityOf('kube-scheduler'),
       'kube-controller-manager': identityOf('kube-controller-manager'),
     },
-    ...(suspicion && host.release === 'newer' ? { suspectsHosts: true } : { hasKubernetesEviction: true }),
+    ...(suspicion ? { suspectsHosts: true } : { hasKubernetesEviction: true }),
     rootKeys,
     tokenKeys: rootKeys?.tokenKeys ?? differences.tokenKeys.value,
-    secretsEncryption:
-      store.encryptsSecrets && host.release === 'newer'
-        ? encryptionAdapters(host, store, rootKeys)
-        : undefined,
+    secretsEncryption: store.encryptsSecrets ? encryptionAdapters(host, store, rootKeys) : undefined,
     rootCa: rootKeys === undefined ? differences.rootCa.value : caBundleOf(rootKeys.current),
     openTrust: () =>
       Promise.resolve({
@@ -319,7 +319,6 @@ function controlPlaneAdapters(
         bootstrapObjects: [],
         signCertificate: keyFiles?.signCertificate ?? differences.certificates.value,
         verifyRejoinProof: verifySimulatedProof,
-        run: () => Promise.resolve(),
       }),
     readClusterKeys: () => rootKeys?.current ?? differences.clusterKeys.value,
     serveBackups: differences.snapshotDownload.value,

@@ -151,6 +151,10 @@ export class StoreHosts implements MembershipControl {
     return this.all.filter((host) => this.#origins.has(host));
   }
 
+  get startsOnOlderRelease(): boolean {
+    return this.#options.release === 'older';
+  }
+
   get encryptsSecrets(): boolean {
     return this.#options.encryptsSecrets === true;
   }

@@ -87,7 +87,7 @@ export interface ScenarioCluster extends ServerTuning {
   readonly given: RawCluster;
   /** The limits that differ from production, on all hosts. */
   readonly limits?: LimitValues | undefined;
-  /** Whether servers of the newer release can encrypt Secrets. */
+  /** Whether the servers can encrypt Secrets. */
   readonly encryptsSecrets?: boolean;
   /** Number of spare hosts for new members. */
   readonly spares: number;

@@ -11,7 +11,7 @@ import { step, type SwarmFault } from './fault.ts';
 import { formatMillis } from '../scenario/scenario-text.ts';
 
 const endMillis = 14_000;
-/** The older release cannot read encrypted Secrets, and a lost disk together with a removal can cost the quorum. */
+/** A cluster that changes its release must start on the older one, and a lost disk together with a removal can cost the quorum. */
 const anyFaults = swarmFaults.filter(
   (fault) => fault.destroysData !== true && !releaseFaults.includes(fault),
 );

@@ -1,6 +1,6 @@
 /**
  * The heartbeat stream of a tunnel. An agent offers it with a request header, and a server accepts by returning the
- * interval in the same header, so that either side may run an earlier release. The agent then opens one stream and
+ * interval in the same header, because either side may have none. The agent then opens one stream and
  * sends single bytes. The server sends only the line `HOST:PORT`, when it has lost that other server.
  */
 

@@ -1,7 +1,7 @@
 /**
  * Selects the destination of a stream in an agent's tunnel. The server begins the stream with the line
  * `CONNECT HOST PORT`, and the agent replies with an empty line or with an error message. A stream that begins
- * with anything else, such as a TLS handshake, is for the kubelet, as all streams of earlier releases are.
+ * with anything else, such as a TLS handshake, is for the kubelet.
  */
 
 import { concatBytes, decodeUtf8, encodeUtf8 } from '../base/bytes.ts';

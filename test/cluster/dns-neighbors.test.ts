@@ -17,7 +17,7 @@ function nodeOf(state, i) {
     spec: { podCIDR: `10.244.${i}.0/24` },
     status: {
       addresses: [{ type: 'InternalIP', address: `192.0.2.${10 + i}` }],
-      conditions: state === 'earlier' ? [ready] : [dns, ready],
+      conditions: state === 'foreign' ? [ready] : [dns, ready],
     },
   };
 }
@@ -25,8 +25,8 @@ function nodeOf(state, i) {
 it.each([
   ['ok self ok ok ok', [2, 3, 4]],
   ['ok self down broken ok', [4, 0, 2]],
-  ['earlier self ok', [2]],
-  ['earlier self down', [0, 2]],
+  ['foreign self ok', [2]],
+  ['foreign self down', [2]],
   ['broken self', []],
 ])('chooses among the nodes %j the DNS peers %j', (states, expected) => {
   const { peers } = findDnsNeighbors(states.split(' ').map(nodeOf), 'n1', link);
@@ -35,7 +35,7 @@ it.each([
 
 it('uses the addresses of nodes that have no bridge', () => {
   const own = { ...link, isOnBridge: false, nameserver: '10.96.0.10' };
-  expect(findDnsNeighbors(['ok', 'self', 'earlier'].map(nodeOf), 'n1', own)).toEqual({
+  expect(findDnsNeighbors(['ok', 'self', 'foreign'].map(nodeOf), 'n1', own)).toEqual({
     peers: ['192.0.2.10'],
     remoteClients: ['192.0.2.12/32', '192.0.2.10/32'],
   });

@@ -126,10 +126,10 @@ describe('the host monitor', () => {
     ['this server has no quorum', (world) => (world.raftSilence = { s2: 3000, s3: 3000 })],
     ['another server receives heartbeats', (world) => (world.report.contacts = [['a', contactOf(100)]])],
     ['another server has stalled', (world) => (world.report.contacts = undefined)],
-    ['another server is of an earlier release', (world) => (world.report.status = 404)],
+    ['another server has no report', (world) => (world.report.status = 404)],
     ['most nodes are silent', (world) => world.cut.add('b')],
     ['the agent has stopped on purpose', (world) => world.agents.a.abort()],
-    ['the agent is of an earlier release', (world) => world.startAgent('a', false)],
+    ['the agent sends no heartbeats', (world) => world.startAgent('a', false)],
     ['suspicion is off', (world) => (world.data = { suspicion: 'off' })],
   ])('does nothing about a silent node if %s', async (_, arrange) => {
     const world = await start();

@@ -1,8 +1,10 @@
 import { describe, expect, it } from 'vitest';
 
 import { decodeUtf8, encodeUtf8 } from '../../src/base/bytes.ts';
-import { joinPath, joinService } from '../../src/cluster/join/join-service.ts';
+import { joinPath, joinService, oldestPeerHeader } from '../../src/cluster/join/join-service.ts';
 import { fromMembershipError } from '../../src/etcd/errors.ts';
+
+const headers = { [oldestPeerHeader]: '0.6.0' };
 
 /** A server with the learner h2. `connect` stands for the peer port of h2. */
 async function withLearner(connect = () => Promise.reject(new Error('connection refused'))) {
@@ -39,7 +41,7 @@ async function withLearner(connect = () => Promise.reject(new Error('connection 
   async function joinAt(seconds, name) {
     nowMillis = seconds * 1000;
     const request = encodeUtf8(JSON.stringify({ name, peerAddress: { host: name, port: 2380 } }));
-    const { status, body } = await handle({ method: 'POST', path: joinPath, body: request });
+    const { status, body } = await handle({ method: 'POST', path: joinPath, headers, body: request });
     const { cluster, message } = JSON.parse(decodeUtf8(body));
     return `${status} ${message ?? cluster.members.map((each) => each.name).join(' ')}`;
   }
@@ -82,11 +84,10 @@ describe('a learner that blocks a join', () => {
   });
 });
 
-it('rejects a server whose release would ignore the settings of the cluster', async () => {
+it('rejects a server of 0.6.0 or earlier', async () => {
   const platform = { clock: { monotonicMillis: () => 0 } };
-  const settings = { network: { clusterDomain: 'corp.test' } };
-  const handle = joinService({ platform, settings, adapters: { readClusterKeys: () => ({}) } });
+  const handle = joinService({ platform, settings: {}, adapters: { readClusterKeys: () => ({}) } });
   const request = encodeUtf8(JSON.stringify({ name: 'h2', peerAddress: { host: 'h2', port: 2380 } }));
-  const { status, body } = await handle({ method: 'POST', path: joinPath, body: request });
-  expect(`${status} ${decodeUtf8(body)}`).toMatch(/^409 .*upgrade it first/);
+  const { status, body } = await handle({ method: 'POST', path: joinPath, headers: {}, body: request });
+  expect(`${status} ${decodeUtf8(body)}`).toMatch(/^409 .*0.6.0 or earlier.*stop all hosts/);
 });

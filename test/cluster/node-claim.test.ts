@@ -12,7 +12,7 @@ const claim = {
 } as const;
 const { clock } = fakeCluster().platform;
 
-/** A Node as an agent of an earlier release leaves it: without an owner annotation. */
+/** A Node as another kubelet leaves it: without an owner annotation. */
 function withReleasedNode(address: string, ready: string) {
   const cluster = fakeCluster();
   cluster.server.put('/api/v1/nodes', {
@@ -30,7 +30,7 @@ describe('claiming a Node', () => {
     ['10.0.0.1', 'True'],
     ['10.0.0.2', 'Unknown'],
   ])(
-    'adopts one of an earlier release (%s, Ready=%s) with its pod CIDR, for one agent only',
+    'adopts one of another kubelet (%s, Ready=%s) with its pod CIDR, for one agent only',
     async (address, ready) => {
       const client = withReleasedNode(address, ready);
       expect(await claimNode(clock, client, claim)).toBe('10.244.7.0/24');
@@ -38,7 +38,7 @@ describe('claiming a Node', () => {
     },
   );
 
-  it('fails if an agent of an earlier release runs it on another host', async () => {
+  it('fails if another kubelet runs it on another host', async () => {
     await expect(claimNode(clock, withReleasedNode('10.0.0.2', 'True'), claim)).rejects.toThrow(
       NodeNameTakenError,
     );

@@ -73,21 +73,6 @@ describe("an agent's poll for revocations", () => {
       ]);
     },
   );
-
-  it.each([403, 404])(
-    'takes status %i for an earlier release, unless the server had revocations',
-    async (status) => {
-      let response = json(status);
-      const { lines, count, pass } = start(agent, () => response);
-      await pass(9);
-      expect([count(), lines]).toMatchObject([0, [{ message: 'server does not support revocations' }]]);
-      response = healthy;
-      await pass(4);
-      response = json(status);
-      await pass(4);
-      expect([count(), lines[1]]).toMatchObject([1, { level: 'warn', problem: `status ${status}` }]);
-    },
-  );
 });
 
 const unavailable = () => Promise.reject(new EtcdError('unavailable', 'down'));

@@ -114,9 +114,9 @@ describe('the prober', () => {
 
   it.each([
     ['its probes were always dropped', (lab) => (lab.drops = toFirst)],
-    ['it runs an earlier release', (lab) => lab.api.put('nodes', nodeOf(1, 'True', ''))],
+    ['it runs another kubelet', (lab) => lab.api.put('nodes', nodeOf(1, 'True', ''))],
     [
-      'it has booted an earlier release',
+      'it has booted another kubelet',
       (lab) =>
         lab
           .sleep(2000)

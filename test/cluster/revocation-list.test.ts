@@ -97,6 +97,6 @@ describe('a list of revocations', () => {
       { kind: 'certificate', name: 'a' },
       { kind: 'node', name: 'h1' },
     ])
-      expect(() => checkHosts({ ...target, isForced: true }, survey)).toThrow('drydock server remove');
+      expect(() => checkHosts(target, survey)).toThrow('drydock server remove');
   });
 });

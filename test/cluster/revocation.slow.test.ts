@@ -27,8 +27,8 @@ const kim = { user: 'kim', groups: masters, serial: 'c0ffee', issuedAtMillis: 0 
 const node = { user: 'system:node:agent-1', groups: ['system:nodes'], issuedAtMillis: 0 };
 const requests = '/apis/certificates.k8s.io/v1/certificatesigningrequests';
 
-/** Runs `test` on a client's host, beside three servers and two agents. `older` hosts ignore revocations. */
-async function inCluster(test, { older = [], rotatesCa = false } = {}) {
+/** Runs `test` on a client's host, beside three servers and two agents. */
+async function inCluster(test, { rotatesCa = false } = {}) {
   const world = new World({ seed: 1, engine });
   const cluster = new Cluster(world, {
     servers: 3,
@@ -38,7 +38,6 @@ async function inCluster(test, { older = [], rotatesCa = false } = {}) {
     revokes: true,
     rotatesCa,
   });
-  for (const name of older) world.host(name).release = 'older';
   const hosts = [...cluster.servers, ...cluster.agents];
   const operator = world.addHost('operator', { identity: kim });
   const sleep = (millis) => operator.platform.clock.sleep(millis);
@@ -270,7 +269,9 @@ describe('a revocation', () => {
       expect(hosts[2].isUp).toBe(false);
       expect(await statuses(kubeconfigOf('server-3'), others)).toEqual(all(401, 4));
       expect(await statuses(kubeconfigOf('server-2'), others)).toEqual(all(200, 4));
-      expect((await send(admin, 'POST /drydock/join', {})).message).toContain('upgrade it first');
+      expect((await send(admin, 'POST /drydock/join', {})).message).toContain(
+        'runs drydock 0.6.0 or earlier',
+      );
     }),
   );
 
@@ -336,21 +337,5 @@ describe('a revocation', () => {
         await expectRevoked();
       },
       { rotatesCa: true },
-    ));
-
-  it('needs force while hosts run an earlier release', () =>
-    inCluster(
-      async ({ statuses, revoke }) => {
-        expect((await revoke('user', 'kim')).message).toContain(
-          'server server-2, node agent-2: upgrade first',
-        );
-        expect(await statuses(kim)).toEqual(all(200));
-        expect(unconfirmed(await revoke('user', 'kim', { isForced: true }))).toEqual([
-          'server-2 unsupported',
-          'agent-2 unsupported',
-        ]);
-        expect(await statuses(kim)).toEqual([401, 200, 401, 401, 200]);
-      },
-      { older: ['server-2', 'agent-2'] },
     ));
 });

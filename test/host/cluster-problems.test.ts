@@ -28,11 +28,10 @@ async function problemsOf(hosts) {
       metrics,
       error,
       lasting = [],
-      isEarlier = false,
     } = { ...hosts.all, ...hosts[path.includes('/proxy/') ? 'n1' : host] };
     if (error !== undefined) throw new NetworkError('EOTHER', error);
     if (path.endsWith('/errors'))
-      return { status: isEarlier ? 404 : 200, headers: {}, body: Buffer.from(JSON.stringify(lasting)) };
+      return { status: 200, headers: {}, body: Buffer.from(JSON.stringify(lasting)) };
     vi.advanceTimersByTime(slowSeconds * 1000);
     const date = new Date(Date.now() + (aheadSeconds - (staleSeconds.shift() ?? 0)) * 1000).toUTCString();
     const samples = Object.entries({ ...healthy, ...metrics }).filter(([, value]) => value !== undefined);
@@ -77,8 +76,6 @@ it.each([
   ],
   [/^lacking manifests s2: a.yaml: bad $/, { s2: { lasting: [manifest] } }],
   [/^lacking manifests n1/, { n1: { lasting: [manifest] } }],
-  [/^lacking server s2: not asked.*earlier release/, { s2: { isEarlier: true } }],
-  [/^lacking node n1: not asked.*earlier release/, { n1: { isEarlier: true } }],
   [/^lacking node n1: not asked.*invalid/, { n1: { lasting: [null] } }],
   [/^lacking clock n1.*30s behind/, { n1: { aheadSeconds: -30 } }],
   [/^failed clock s1.*120m ahead/, { s1: { aheadSeconds: 7200 } }],

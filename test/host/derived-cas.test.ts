@@ -53,17 +53,14 @@ async function connect(server, ca: string, { policy = {}, tls = 'mutual', isShar
   }
 }
 
-async function signServing(isKubeletCaTrusted: boolean) {
+async function signServing() {
   const { request, key } = await requestCertificate(node);
-  const cert = await createSigner(cluster, async () => isKubeletCaTrusted)(
-    Buffer.from(request.replaceAll(/-----.*/g, ''), 'base64'),
-    {
-      signerName: 'kubernetes.io/kubelet-serving',
-      usages: ['digital signature', 'server auth'],
-      notBeforeMillis: Date.now() - 1000,
-      notAfterMillis: Date.now() + 100 * hourMillis,
-    },
-  );
+  const cert = await createSigner(cluster)(Buffer.from(request.replaceAll(/-----.*/g, ''), 'base64'), {
+    signerName: 'kubernetes.io/kubelet-serving',
+    usages: ['digital signature', 'server auth'],
+    notBeforeMillis: Date.now() - 1000,
+    notAfterMillis: Date.now() + 100 * hourMillis,
+  });
   return { cert, key };
 }
 
@@ -108,20 +105,13 @@ describe('derived CAs', () => {
 
 describe('a kubelet serving certificate', () => {
   it('is accepted by clients of the kubelet serving CA, and rejected by clients of the cluster CA', async () => {
-    const serving = await signServing(true);
+    const serving = await signServing();
     const kubeletCa = await ensureCaCertificate(join(root, 's1'), cluster, derivedCas.kubeletServing);
     expect(await connect(serving, kubeletCa)).toBe('ok');
     expect(await connect(serving, cluster.cert)).toMatch(/^EUNTRUSTED/);
     expect(await connect({ ...serving, cert: serving.cert + kubeletCa }, cluster.cert)).toMatch(
       /^EUNTRUSTED/,
     );
-  });
-
-  it('is signed by the cluster CA for one hour while a server of an earlier release remains', async () => {
-    const serving = await signServing(false);
-    const { validFrom, validTo } = new X509Certificate(serving.cert);
-    expect(Date.parse(validTo) - Date.parse(validFrom)).toBe(hourMillis);
-    expect(await connect(serving, cluster.cert)).toBe('ok');
   });
 
   it.each([
@@ -135,7 +125,9 @@ describe('a kubelet serving certificate', () => {
     const serverAt = (host: string) => issueCertificate(authority, { ...server, hosts: [host] });
     expect(await connect(await serverAt('127.0.0.1'), cluster.cert, options)).toBe('ok');
     expect(await connect(await serverAt('127.0.0.2'), cluster.cert, options)).toMatch(/^EUNTRUSTED/);
-    expect(await connect(await signServing(false), cluster.cert, options)).toMatch(/^EUNTRUSTED/);
+    expect(await connect(await issueCertificate(authority, node), cluster.cert, options)).toMatch(
+      /^EUNTRUSTED/,
+    );
   });
 
   it('signed by the cluster CA is rejected by store members', async () => {

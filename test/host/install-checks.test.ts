@@ -27,6 +27,7 @@ it.each([
   ['workloads', 2, [], true, /^$/],
   ['settings', 1, ['--force'], false, /cannot install 0.5.0: cause/],
   ['directories', 1, [], false, /cannot install 0.5.0: cause/],
+  ['releases', 1, ['--force'], false, /cannot install 0.5.0: cause/],
   ['directories', 2, [], true, /^$/],
 ])('handles a check of the %s that exits with %i, given %j', (check, code, flags, stops, message) => {
   const cwd = mkdtempSync(join(tmpdir(), 'drydock-install-'));

@@ -109,7 +109,7 @@ it.each([
     { directories: ['/v/pvc-1'], persistentvolumes: [object({ local: { path: '/v//pvc-1/' } })] },
   ],
   [
-    'an agent of an earlier release',
+    'a kubelet that does not list its volumes',
     { directories: new ApiError({ code: 404, reason: 'NotFound', message: '' }) },
   ],
 ])('does not warn of %s', async (_, given) => {

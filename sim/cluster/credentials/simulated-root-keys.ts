@@ -89,7 +89,7 @@ export class SimulatedRootKeys {
   }
 }
 
-/** A token's header names its key before a `~`, except for the first key, which the older release shares. */
+/** A token's header names its key before a `~`, except for the first key, which servers without root keys share. */
 function keyRingOf(names: readonly string[]): KeyRing {
   const ring = differences.tokenKeys.value;
   const first = pinOf(differences.rootCa.value);

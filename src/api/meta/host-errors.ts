@@ -30,7 +30,6 @@ export interface HostErrors {
 
 /** Interprets a host's response. With another status than 200, `text` is the cause of the failure. */
 export function parseErrors(status: number, text: string): Pick<HostErrors, 'errors' | 'notAsked'> {
-  if (status === 404) return { errors: [], notAsked: 'it runs an earlier release' };
   if (status !== 200) return { errors: [], notAsked: text.slice(0, textLengthMax) };
   const list = parseJson(text);
   if (!Array.isArray(list) || !list.every(isMap)) return { errors: [], notAsked: 'its response is invalid' };

@@ -2,7 +2,7 @@ import type { Lease } from '../types/coordination.ts';
 
 /**
  * A kubelet that is stopped while its pods keep running, as for an upgrade, renews its Lease once more and repeats the
- * `renewTime` in this annotation. The next renewal thus ends the planned stop, also one by an earlier release.
+ * `renewTime` in this annotation. The next renewal thus ends the planned stop.
  */
 export const plannedStopAnnotation = 'drydock.dev/planned-stop';
 

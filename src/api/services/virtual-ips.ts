@@ -6,7 +6,7 @@ import type { Service } from '../types/service.ts';
 export const virtualIpCondition = 'drydock.dev/VirtualIP';
 /** The Service condition whose message lists the servers that can serve the address, separated by commas. */
 export const candidatesCondition = 'drydock.dev/VirtualIPCandidates';
-/** The limit on the addresses in use from the pool. Beside a server of 0.5.0, each costs two writes per second. */
+/** The limit on the addresses in use from the pool. */
 export const poolAddressesMax = 32;
 
 function messageOf({ spec, status }: Service, condition: string): string | undefined {

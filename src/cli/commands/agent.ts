@@ -5,6 +5,7 @@ import { checkNodeNetwork } from '../../host/agent/node-network-check.ts';
 import { openAgent, readAgentConfig } from '../../host/agent/open-agent.ts';
 import { runAgent } from '../../host/agent/run-agent.ts';
 import { runUntilSignal } from '../../host/component.ts';
+import { guardUpgrade } from '../../host/guard/upgrade.ts';
 import { extendStopTimeout, installService, notifyWhenListening } from '../../host/service.ts';
 import { explainingMissingData, recordSetup, rejectMissingData } from '../../host/setup-record.ts';
 import { shutdownMillisOf } from '../../kubelet/kubelet-options.ts';
@@ -34,6 +35,7 @@ Examples:
     agentTable,
     async (settings, { given, privatePaths, unit, willListen }) => {
       const directory = settings.dataDir;
+      await guardUpgrade('agent', directory);
       // A token in the configuration file is there at every boot, so it does not show the intent to join again.
       const hasTokenFlag = ['token', 'token-file'].some((name) =>
         given.get(name)?.some(({ location }) => location === undefined),

@@ -25,12 +25,9 @@ type TargetFlag = (typeof targetFlags)[number];
 
 interface Options extends AdministratorOptions, Readonly<Partial<Record<TargetFlag, readonly string[]>>> {
   readonly keepCurrent?: boolean;
-  readonly force?: boolean;
   readonly forgetBefore?: string;
   readonly json?: boolean;
 }
-
-/** Keeps every occurrence of a flag, so that a repeated target is rejected instead of ignored. */
 
 /** Adds `drydock certs revoke`, `reinstate` and `revocations`. */
 export function addRevocationCommands(certs: Command): void {
@@ -51,8 +48,7 @@ export function addRevocationCommands(certs: Command): void {
         collect,
       )
       .option('--from <file>', "everything in another host's revocations.json", collect)
-      .option('--keep-current', 'with --user: keep the certificate that this command uses, and later ones')
-      .option('--force', 'revoke even if some hosts run an earlier release, which ignores revocations'),
+      .option('--keep-current', 'with --user: keep the certificate that this command uses, and later ones'),
   )
     .addHelpText(
       'after',
@@ -103,11 +99,11 @@ If a server's kubeconfig has leaked, run this on a server:
 
 async function revoke(options: Options): Promise<void> {
   const [flag, value] = selectTarget(options, targetFlags);
-  const { keepCurrent: keepsCurrent, force: isForced } = options;
+  const { keepCurrent: keepsCurrent } = options;
   if (keepsCurrent === true && flag !== 'user') throw usageError('--keep-current requires --user');
   const admin = connectAsAdministrator(options);
   const send = async (change: RevocationChange, description: string): Promise<RevocationReport> => {
-    const report = await requestRevocations(admin, { ...change, isForced });
+    const report = await requestRevocations(admin, change);
     process.stdout.write(`revoked ${description}\n`);
     return report;
   };
@@ -139,7 +135,7 @@ async function revoke(options: Options): Promise<void> {
   printConfirmation(report);
 }
 
-/** Deletes the revoked join tokens, so that `token list` and servers of earlier releases agree, and prints what is left. */
+/** Deletes the revoked join tokens, so that `token list` agrees, and prints what is left. */
 async function finishNode({ client }: Administrator, name: string, tokens: readonly string[]): Promise<void> {
   for (const id of tokens) await deleteJoinToken(client, id);
   if (tokens.length > 0)

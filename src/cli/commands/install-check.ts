@@ -5,9 +5,10 @@ import type { Command } from 'commander';
 
 import { UserError } from '../../base/user-error.ts';
 import { findHostImageProblem } from '../../host/admin/host-image-check.ts';
-import { agentDirectoryOf, type HostRole } from '../../host/data-directory.ts';
+import { agentDirectoryOf, holds, type HostRole } from '../../host/data-directory.ts';
 import { checkDirectoryVersion } from '../../host/files/directory-format.ts';
 import { findStopRisk } from '../../host/guard/stop-risk.ts';
+import { guardUpgrade } from '../../host/guard/upgrade.ts';
 import { readUnitFlags, unitDirectoryOf } from '../../host/installed-unit.ts';
 import { scriptPath } from '../../host/program.ts';
 import { kubeconfigFile } from '../../host/server/server-files.ts';
@@ -19,6 +20,11 @@ export function addInstallCheckCommand(program: Command): void {
     checkDirectoryVersion('server', unitDirectoryOf('server'));
     checkDirectoryVersion('agent', agentDirectoryOf(unitDirectoryOf('server')));
     checkDirectoryVersion('agent', unitDirectoryOf('agent'));
+  });
+  command.command('releases').action(async () => {
+    const [server, agent] = [unitDirectoryOf('server'), unitDirectoryOf('agent')];
+    // The script stops both units, so neither counts as a running host.
+    await (holds('server', server) ? guardUpgrade('server', server, [agent]) : guardUpgrade('agent', agent));
   });
   command.command('settings <role>').action((role: HostRole) => {
     // With --systemd, the check uses the variables of the unit.

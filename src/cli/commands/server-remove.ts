@@ -38,7 +38,7 @@ and two tolerate none. Remove a lost server before adding its replacement:
         throw new UserError(`cannot remove ${name}. ${lostQuorumText(lostQuorum)}`);
       const report = await requestJson(admin, 'DELETE', `${membersPath}/${encodeURIComponent(name)}`);
       process.stdout.write(
-        `removed server ${name} from the cluster; run \`drydock uninstall\` on it to delete its data\n${removalText(name, report as Partial<RemovalReport>)}`,
+        `removed server ${name} from the cluster; run \`drydock uninstall\` on it to delete its data\n${removalText(name, report as RemovalReport)}`,
       );
     });
 }

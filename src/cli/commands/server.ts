@@ -5,6 +5,7 @@ import { listenAddressesOf } from '../../cluster/server/server.ts';
 import type { NodeNetworkOptions } from '../../host/agent/node-network-check.ts';
 import { runUntilSignal } from '../../host/component.ts';
 import { agentDirectoryOf, holds } from '../../host/data-directory.ts';
+import { guardUpgrade } from '../../host/guard/upgrade.ts';
 import { recordRunsAgent, runsAgent, runWithAgent } from '../../host/server/agent-process.ts';
 import { readProcessRecord } from '../../host/process-record.ts';
 import { Handover } from '../../host/server/handover.ts';
@@ -61,6 +62,7 @@ Examples:
     serverTable,
     async (settings, { given, privatePaths, unit, willListen }) => {
       const directory = settings.dataDir;
+      await guardUpgrade('server', directory);
       const hasAgent = runsAgent(directory, settings.agent);
       const force = command.opts<{ force?: boolean }>().force === true;
       if (!holds('server', directory)) await checkNewServerPorts(directory, settings);

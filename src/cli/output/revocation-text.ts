@@ -6,7 +6,7 @@ import { textTable } from './tables.ts';
 const problems = {
   behind: 'has not saved the current list: see its log',
   unreachable: 'did not respond, and fetches the list when it reconnects',
-  unsupported: 'runs an earlier release, and accepts revoked credentials until it is upgraded',
+  unsupported: "runs another kubelet than drydock's, which accepts revoked certificates",
 };
 
 /** Counts the hosts that have confirmed the list, and names the others. */
@@ -33,11 +33,9 @@ export function revocationsText(revocations: readonly Revocation[]): string {
   return `${textTable(['KIND', 'NAME', 'CHANGED', 'REVOKED CREDENTIALS'], rows)}\n`;
 }
 
-/** Describes what the removal of the server `name` revoked. A server of an earlier release reports nothing. */
-export function removalText(name: string, { revocation }: Partial<RemovalReport>): string {
+/** Describes what the removal of the server `name` revoked. */
+export function removalText(name: string, { revocation }: RemovalReport): string {
   const rotation = `${name} still has the CA key and the server token. Unless its disk is erased, run \`drydock token rotate\` and \`drydock certs rotate-ca\`\n`;
-  if (revocation === undefined)
-    return `its certificates were NOT revoked, because the server that removed it runs an earlier release\n${rotation}`;
   const { includesNode, includesCaller, hosts } = revocation;
   return [
     `revoked its certificates, including every copy of its kubeconfig unless release 0.1.0 issued that\n`,

@@ -5,7 +5,6 @@ import type { ApiClient } from '../../client/api-client.ts';
 import { DiskError, NetworkError } from '../../platform/errors.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { UserError } from '../../base/user-error.ts';
-import { isKubeletCaPublished } from '../certificates/kubelet-ca-rollout.ts';
 import {
   nodeCertificates,
   obtainCertificate,
@@ -67,7 +66,7 @@ export async function runAgentMaintenance(
     if (ensureValidClient !== undefined)
       await ensureValidClient(() => obtainCertificate(requester, 'client', signal));
     const isDue = store.isDue(kind, clock.wallMillis()) || (kind === 'serving' && !store.serves(address));
-    if (!isDue && !(store.isLegacy(kind) && (await isKubeletCaPublished(clients.node)))) return;
+    if (!isDue && !store.isLegacy(kind)) return;
     const expiryMillis = store.expiryMillis('client') ?? Infinity;
     if (expiryMillis <= clock.wallMillis())
       throw invalidCertificateError(nodeName, `expired on ${formatTime(expiryMillis)}`, must(servers.all[0]));

@@ -113,7 +113,7 @@ async function adoptNode(client: ApiClient, node: Node, claim: NodeClaim): Promi
   return client.resource(nodes).patch(name, patch, { type: 'merge' });
 }
 
-/** Agents of earlier releases set no annotation. Their Node belongs to another host if that host reports it Ready. */
+/** Other kubelets set no annotation. Their Node belongs to another host if that host reports it Ready. */
 function isReadyElsewhere({ status }: Node, address: string): boolean {
   const isReady = status?.conditions?.some(({ type, status: value }) => type === 'Ready' && value === 'True');
   const reported = status?.addresses?.find(({ type }) => type === 'InternalIP')?.address;

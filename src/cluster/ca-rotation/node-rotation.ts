@@ -60,7 +60,7 @@ export class NodeRotation {
     try {
       return (await this.#options.client.read(nodeTrustPath)) as NodeTrust;
     } catch (error) {
-      // Servers of earlier releases and those of `drydock up` have neither the path nor its role.
+      // Servers of `drydock up`, and those without the CA's key, have neither the path nor its role.
       if (isApiError(error, 'Forbidden') || isApiError(error, 'NotFound')) return {};
       throw error;
     }

@@ -4,8 +4,8 @@ import { isApiError } from '../../api/meta/status.ts';
 import { encodeBase64 } from '../../base/base64.ts';
 import { encodeUtf8 } from '../../base/bytes.ts';
 import { configMaps } from '../../client/resources.ts';
-import { kubeletCaConfigMap } from '../certificates/kubelet-ca-rollout.ts';
 import { previousPinsKey } from '../join/discovery.ts';
+import { kubeletCaConfigMap } from '../server/bootstrap-objects.ts';
 import { caBundleOf, keySetsOf } from './root-keys.ts';
 import type { RotationContext } from './rotation-context.ts';
 

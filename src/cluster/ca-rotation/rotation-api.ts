@@ -13,7 +13,7 @@ export const nodeTrustPath = '/drydock/cluster-ca';
 export const graceSecondsDefault = 60;
 export const graceSecondsMax = 86_400;
 
-/** The annotation in which an agent reports its progress. Agents of earlier releases do not set it. */
+/** The annotation in which an agent reports its progress. */
 export const progressAnnotation = 'drydock.dev/cluster-ca';
 /** The progress of a node whose cluster has its first CA. */
 export const unrotated = 'initial';

@@ -8,7 +8,7 @@ import type { Stage } from './root-keys.ts';
 
 export const rotationPrefix = '/drydock/ca-rotation/';
 export const rotationKey = `${rotationPrefix}state`;
-/** Written to make every server generate a transport key. Servers of earlier releases ignore it. */
+/** Written to make every server generate a transport key. */
 export const probeKey = `${rotationPrefix}probe`;
 /** Reports are stored by server name, because `drydock server recover` changes the member ID. */
 const reportsPrefix = `${rotationPrefix}servers/`;

@@ -159,11 +159,11 @@ export class RotationService {
       .filter((name) => reports.get(name)?.probe !== probeRevision)
       .map((name) => [name, reports.get(name)?.problem].filter(Boolean).join(': '));
     if (silent.length > 0)
-      return `these servers are down, run an older release or lack pki/ca.key: ${silent.join(', ')}. Upgrade and start them, or remove them with \`drydock server remove\``;
+      return `these servers are down or lack pki/ca.key: ${silent.join(', ')}. Start them, or remove them with \`drydock server remove\``;
     const unreported = await findNodes(this.#context.client, (progress) => progress === undefined);
-    const older = unreported.filter((name) => !this.#context.isNodeRevoked(name));
-    if (older.length > 0)
-      return `these nodes run an older release, or no agent: ${older.join(', ')}. Upgrade and start them, or remove them with \`kubectl delete node\``;
+    const agentless = unreported.filter((name) => !this.#context.isNodeRevoked(name));
+    if (agentless.length > 0)
+      return `no agent has reported for these nodes: ${agentless.join(', ')}. Start their agents, or remove them with \`kubectl delete node\``;
     return undefined;
   }
 

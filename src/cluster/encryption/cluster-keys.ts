@@ -32,6 +32,8 @@ export interface EncryptionAdapters {
   keyEncryptionKeys(): readonly KeyEncryptionKey[];
   /** The file from which that key is derived, for error messages. */
   readonly keyFile: string;
+  /** Leaves a new cluster unencrypted, as the data of 0.1.0 is, so that a simulation can enable encryption. */
+  readonly startsUnencrypted?: boolean;
   /** Records that the store needs the key, so that the next start can check it before it opens the store. */
   recordKeyId(id: string): void;
   /** Removes compacted data from the files of this server's store member. Rejects with EtcdError. */
@@ -69,6 +71,7 @@ export class ClusterKeys implements EncryptionSource {
     const keys = new ClusterKeys(platform, etcd, adapters);
     keys.#adopt(await keys.#readAtStart(keyringKey));
     keys.#mayBeNewCluster =
+      adapters.startsUnencrypted !== true &&
       adapters.keyEncryptionKeys().length > 0 &&
       keys.state.keyring === undefined &&
       (await keys.#readAtStart(bootstrappedKey)) === undefined;
@@ -135,7 +138,7 @@ export class ClusterKeys implements EncryptionSource {
     await this.#write([unchangedSince(state.revision)], keyring, also);
   }
 
-  /** Creates the keyring before the first object. A store that has objects may have older servers. */
+  /** Creates the keyring before the first object. A store that has objects needs `secrets-encrypt enable`. */
   async #encryptNewCluster(): Promise<void> {
     const isEmpty: Compare = { key: bootstrappedKey, target: 'mod', result: 'equal', modRevision: 0 };
     await this.#write(

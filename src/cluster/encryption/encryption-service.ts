@@ -5,13 +5,11 @@ import type { EtcdClient } from '../../etcd/client/client.ts';
 import { EtcdError } from '../../etcd/errors.ts';
 import type { HttpResponse, HttpServerRequest } from '../../platform/http.ts';
 import type { Platform } from '../../platform/platform.ts';
-import { joinPath } from '../join/join-service.ts';
 import { serverNameOf, type StoreMembership } from '../server/store.ts';
 import type { ClusterKeys } from './cluster-keys.ts';
 import {
   enablePath,
   encryptionPath,
-  readsEncryptedHeader,
   rotatePath,
   unencrypted,
   type EncryptionStatus,
@@ -41,25 +39,16 @@ export class EncryptionService {
   }
 
   /** Resolves with undefined for a request that is not for this service. */
-  async handle({ method, path, headers }: HttpServerRequest): Promise<HttpResponse | undefined> {
+  async handle({ method, path }: HttpServerRequest): Promise<HttpResponse | undefined> {
     try {
       if (path === encryptionPath && method === 'GET') return await this.#status();
       if (path === enablePath && method === 'POST') return await this.#enable();
       if (path === rotatePath && method === 'POST') return await this.#rotate();
-      if (path === joinPath && headers[readsEncryptedHeader] === undefined)
-        return await this.#rejectOlderServer();
       return undefined;
     } catch (error) {
       if (!(error instanceof EtcdError)) throw error;
       return valueResponse(503, { message: error.message });
     }
-  }
-
-  async #rejectOlderServer(): Promise<HttpResponse | undefined> {
-    if ((await this.#options.keys.read()).keyring === undefined) return undefined;
-    const message =
-      "the joining server's release cannot read this cluster's encrypted Secrets: upgrade it first";
-    return valueResponse(409, { message });
   }
 
   async #enable(): Promise<HttpResponse> {
@@ -106,7 +95,7 @@ export class EncryptionService {
       }
       if (clock.monotonicMillis() > deadlineMillis) {
         const names = silent.map(serverNameOf).join(', ');
-        return `no response from ${names}. A server that is down or runs an older release may be unable to read encrypted Secrets: upgrade and start it, or remove it with \`drydock server remove\``;
+        return `no response from ${names}. A server that is down may lack the key for encrypted Secrets: start it, or remove it with \`drydock server remove\``;
       }
       await clock.sleep(probePollMillis);
     }

@@ -4,9 +4,6 @@ export const encryptionPath = '/drydock/secrets-encryption';
 export const enablePath = `${encryptionPath}/enable`;
 export const rotatePath = `${encryptionPath}/rotate-keys`;
 
-/** A joining server sends this header unless its release cannot read encrypted Secrets. */
-export const readsEncryptedHeader = 'drydock-reads-encrypted-secrets';
-
 /** The name under which Secrets without encryption are counted, as in an EncryptionConfiguration. */
 export const unencrypted = 'identity';
 

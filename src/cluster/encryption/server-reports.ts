@@ -4,10 +4,7 @@ import { decodeUtf8, encodeUtf8 } from '../../base/bytes.ts';
 import { prefixEnd, type EtcdClient, type KeyRange } from '../../etcd/client/client.ts';
 import { encryptionPrefix } from './keyring.ts';
 
-/**
- * Written to make all running servers report. Servers of a release without encryption ignore it, so a
- * missing report also identifies a server that was upgraded and then downgraded.
- */
+/** Written to make all running servers report. */
 export const probeKey = `${encryptionPrefix}probe`;
 
 const reportsPrefix = `${encryptionPrefix}servers/`;

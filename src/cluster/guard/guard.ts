@@ -5,7 +5,7 @@
  *
  * Invariants:
  * - G1: A step changes nothing before the guard has admitted it.
- * - G2: Only `--force` overrides the guard. The result never depends on a terminal.
+ * - G2: Only `--force` overrides the guard, and not for a host of too old a release. The result never depends on a terminal.
  */
 
 import { UserError } from '../../base/user-error.ts';

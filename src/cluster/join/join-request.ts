@@ -1,14 +1,19 @@
 import { decodeUtf8, encodeUtf8 } from '../../base/bytes.ts';
 import { mapOf, textOf } from '../../api/formats/json.ts';
+import { oldestPeerRelease } from '../../api/nodes/agent-release.ts';
 import { readAll } from '../../client/server-pool.ts';
 import { NetworkError } from '../../platform/errors.ts';
 import type { Address } from '../../platform/network.ts';
 import { UserError } from '../../base/user-error.ts';
 import { httpsUrl } from '../address.ts';
-import { readsEncryptedHeader } from '../encryption/encryption-status.ts';
-import { enforcesRevocationsHeader } from '../revocation/revocation-api.ts';
 import { bearerHeader, tokenRejectedError, type DiscoveredCluster } from './discovery.ts';
-import { joinPath, type JoinResponse, type JoinRequest, type PeersResponse } from './join-service.ts';
+import {
+  joinPath,
+  oldestPeerHeader,
+  type JoinResponse,
+  type JoinRequest,
+  type PeersResponse,
+} from './join-service.ts';
 import type { JoinToken } from './join-token.ts';
 
 /** How long to retry. Servers join one at a time, and only while all voters are up. */
@@ -25,27 +30,21 @@ export async function requestJoin(
   token: JoinToken,
   joinRequest: JoinRequest,
 ): Promise<JoinResponse> {
-  return (await post(cluster, token, joinRequest, [200])) as JoinResponse;
+  return (await post(cluster, token, joinRequest)) as JoinResponse;
 }
 
-/**
- * Returns the peer addresses of the running voters, and changes nothing. Returns undefined if the server is of an
- * earlier release, which rejects the request as invalid.
- *
- * @throws UserError
- */
+/** Returns the peer addresses of the running voters, and changes nothing. @throws UserError */
 export async function requestPeers(
   cluster: DiscoveredCluster,
   token: JoinToken,
-): Promise<readonly Address[] | undefined> {
-  return ((await post(cluster, token, { listPeers: true }, [200, 400])) as Partial<PeersResponse>).peers;
+): Promise<readonly Address[]> {
+  return ((await post(cluster, token, { listPeers: true })) as PeersResponse).peers;
 }
 
 async function post(
   { platform, server }: DiscoveredCluster,
   token: JoinToken,
   body: unknown,
-  acceptedStatuses: readonly number[],
 ): Promise<unknown> {
   const request = {
     method: 'POST',
@@ -53,8 +52,7 @@ async function post(
     headers: {
       authorization: bearerHeader(token),
       'content-type': 'application/json',
-      [readsEncryptedHeader]: 'true',
-      [enforcesRevocationsHeader]: 'true',
+      [oldestPeerHeader]: oldestPeerRelease,
     },
     body: encodeUtf8(JSON.stringify(body)),
   };
@@ -68,7 +66,7 @@ async function post(
         timeoutMillis: 10_000,
       });
       const text = decodeUtf8(await readAll(response));
-      if (acceptedStatuses.includes(response.status)) return JSON.parse(text);
+      if (response.status === 200) return JSON.parse(text);
       if (response.status === 401) throw tokenRejectedError(server, token);
       if (response.status === 403) {
         throw new UserError(

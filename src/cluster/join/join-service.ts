@@ -1,4 +1,5 @@
 import { equalJson, mapOf, textOf, type JsonMap } from '../../api/formats/json.ts';
+import { oldestPeerRelease, upgradeRemedy } from '../../api/nodes/agent-release.ts';
 import { decodeUtf8, encodeUtf8 } from '../../base/bytes.ts';
 import { percentDecoded } from '../../base/percent.ts';
 import { isRequestError } from '../../controllers/request-error.ts';
@@ -12,7 +13,6 @@ import { formatAddress, httpsUrl } from '../address.ts';
 import type { RemovalReport } from '../revocation/revocation-api.ts';
 import { serverNameOf, type StoreMembership } from '../server/store.ts';
 import {
-  hasNewerSettings,
   serverUser,
   sharedSettingsOf,
   type ServerMember,
@@ -39,13 +39,19 @@ import type { RootKeys } from '../ca-rotation/root-keys.ts';
 /** The paths that drydock adds to the API server. RBAC authorizes requests for them. */
 export const joinPath = '/drydock/join';
 export const membersPath = '/drydock/members';
+/** Every client may read `/version`. Releases up to 0.6.0 ignore the query. */
+export const oldestPeerPath = '/version?oldest-peer';
+/** A joining server sends `oldestPeerRelease` in this header. Releases up to 0.6.0 do not. */
+export const oldestPeerHeader = 'drydock-oldest-peer';
+
+const oldJoinerMessage = `this host runs drydock ${oldestPeerRelease} or earlier. Install the cluster's release on it, and join again. ${upgradeRemedy}`;
 
 /** The request of a host that wants to join as a server. */
 export interface JoinRequest {
   readonly name: string;
   readonly peerAddress: Address;
-  /** The host's own settings that cluster-info does not publish. Servers of earlier releases omit the field. */
-  readonly settings?: { readonly admission?: unknown };
+  /** The host's own settings that cluster-info does not publish. */
+  readonly settings: { readonly admission?: unknown };
   /** Set if the host sends `nonce` on its peer port and on `apiPort`, so that the cluster can test its address. */
   readonly probe?: { readonly nonce: string; readonly apiPort: number };
 }
@@ -55,7 +61,7 @@ export interface PeersResponse {
   readonly peers: readonly Address[];
 }
 
-/** Servers of earlier releases omit `ca`, which the joining server has from cluster-info. */
+/** A server of `drydock up` omits `ca`, which the joining server has from cluster-info. */
 type JoinKeys = Omit<RootKeys, 'ca'> & { readonly ca?: string };
 
 /** Everything that a joining server needs, including the cluster's private keys. */
@@ -106,10 +112,13 @@ export function joinService(
   const handle = async ({
     method,
     path,
+    headers,
     body,
     identity,
   }: HttpServerRequest): Promise<HttpResponse | undefined> => {
+    if (path === oldestPeerPath && method === 'GET') return jsonResponse(200, { oldestPeerRelease });
     if (path === joinPath && method === 'POST' && readClusterKeys !== undefined) {
+      if (headers[oldestPeerHeader] === undefined) return errorResponse(409, oldJoinerMessage);
       const fields = parseBody(body);
       if (fields['listPeers'] === true) return jsonResponse(200, await listPeers(options));
       return handleJoin(options, slot, readClusterKeys, readJoinRequest(fields));
@@ -234,9 +243,7 @@ async function handleJoin(
 }
 
 function findSettingsConflict(own: SharedSettings, { settings }: JoinRequest): string | undefined {
-  if (settings === undefined && hasNewerSettings(own))
-    return "the joining server's release would ignore the cluster's network or admission settings: upgrade it first";
-  if (settings?.admission !== undefined && !equalJson(settings.admission, own.admission ?? {}))
+  if (settings.admission !== undefined && !equalJson(settings.admission, own.admission ?? {}))
     return "--admission-control-config-file differs from that server's configuration: use the same file, or remove the setting to adopt that configuration";
   return undefined;
 }
@@ -265,7 +272,7 @@ function readJoinRequest({ name, peerAddress, settings, probe }: JsonMap): JoinR
   return {
     name: textOf(name),
     peerAddress: { host: textOf(host), port },
-    ...(settings !== undefined && { settings: mapOf(settings) }),
+    settings: mapOf(settings),
     ...(isPort(apiPort) && { probe: { nonce: textOf(nonce), apiPort } }),
   };
 }

@@ -37,13 +37,6 @@ interface AgentRevocationOptions extends AgentRevocationAdapters {
   readonly certificates: NodeCertificateStore | undefined;
 }
 
-/** What an agent has observed of one server. */
-interface PolledServer {
-  readonly failures: PollFailures;
-  /** Undefined until the server has responded. */
-  hasRevocations?: boolean;
-}
-
 /** A server responded, but not with its revocations. */
 class ExchangeError extends Error {
   override readonly name = 'ExchangeError';
@@ -57,7 +50,7 @@ export class AgentRevocations {
   readonly #caughtUp: () => void;
   /** Cancels the exchange that is in progress with each server. */
   readonly #exchanges = new Map<string, AbortController>();
-  readonly #polled = new Map<string, PolledServer>();
+  readonly #failures = new Map<string, PollFailures>();
   /** Identifies the last response that was saved. */
   #received = { tag: '', digest: '' };
   #isRejected = false;
@@ -87,8 +80,8 @@ export class AgentRevocations {
     // The servers take turns, because one that is cut off from the others has a stale list.
     for (let turn = 0; await this.#platform.clock.sleep(pollMillis, signal); turn++) {
       const servers = this.#options.servers();
-      for (const name of this.#polled.keys())
-        if (!servers.some((server) => formatAddress(server) === name)) this.#polled.delete(name);
+      for (const name of this.#failures.keys())
+        if (!servers.some((server) => formatAddress(server) === name)) this.#failures.delete(name);
       // A server that has removed itself notifies no kubelet, so its turn must not delay its own revocation.
       this.#startExchange(servers[turn % servers.length]!, () => {
         if (!signal.aborted) this.#exchangeWithAll();
@@ -123,24 +116,24 @@ export class AgentRevocations {
       hasTimedOut = true;
       cancel.abort();
     });
-    const polled = this.#polled.get(name) ?? {
-      failures: new PollFailures(
+    const failures =
+      this.#failures.get(name) ??
+      new PollFailures(
         { ...this.#platform, logger: logger.with({ server: name }) },
         'revocations',
         'failed to poll for revocations, retrying',
-      ),
-    };
-    this.#polled.set(name, polled);
+      );
+    this.#failures.set(name, failures);
     this.#exchanges.set(name, cancel);
-    void this.#exchange(server, polled, cancel.signal)
+    void this.#exchange(server, cancel.signal)
       .then(
-        () => polled.failures.succeeded(),
+        () => failures.succeeded(),
         (error: unknown) => {
           if (!(error instanceof NetworkError || error instanceof ExchangeError)) {
             containment.contain('background-task', error, { task: 'revocations' });
           } else if (hasTimedOut || !cancel.signal.aborted) {
             const problem = hasTimedOut ? `no response within ${requestMillisMax} ms` : error.message;
-            polled.failures.failed(problem, { mayBeTransient: error instanceof NetworkError });
+            failures.failed(problem, { mayBeTransient: error instanceof NetworkError });
             onFailure?.();
           }
         },
@@ -151,7 +144,7 @@ export class AgentRevocations {
       });
   }
 
-  async #exchange(server: Address, polled: PolledServer, signal: AbortSignal): Promise<void> {
+  async #exchange(server: Address, signal: AbortSignal): Promise<void> {
     const { host, settings } = this.#options;
     const send = async (method: string, text: string) => {
       const request = { method, path: agentRevocationsPath, headers: {}, body: encodeUtf8(text) };
@@ -165,18 +158,7 @@ export class AgentRevocations {
         remedy: `run \`kubectl delete node ${settings.nodeName}\`, run \`drydock uninstall\` here, and join with a new token`,
       });
     }
-    // A server of an earlier release has neither the path nor the permission for it.
-    if ([403, 404].includes(current.status) && polled.hasRevocations !== true) {
-      if (polled.hasRevocations === undefined)
-        this.#platform.logger.info('server does not support revocations', {
-          server: formatAddress(server),
-          status: current.status,
-        });
-      polled.hasRevocations = false;
-      return;
-    }
     if (current.status !== 200 || textOf(current.body['tag']) === '') throw exchangeError(current);
-    polled.hasRevocations = true;
     if (current.body['tag'] === this.#received.tag) return;
     const exchanged = await send('POST', JSON.stringify({ signed: host.signed }));
     const { tag, digest, signed, list: value } = exchanged.body;

@@ -11,7 +11,6 @@ import type { Address } from '../../platform/network.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { formatAddress } from '../address.ts';
 import { findApiServers } from '../api-servers.ts';
-import { fetchMemberStatus } from '../server/member-status.ts';
 import { serverNameOf, type StoreMembership } from '../server/store.ts';
 import type { ServerSettings } from '../settings.ts';
 import type { HostRevocations } from './host-revocations.ts';
@@ -79,12 +78,10 @@ export async function surveyHosts(
   };
 
   const queryServer = async (address: Address, signal: AbortSignal): Promise<HostStatus | undefined> => {
-    const { status, body } = await fetchBounded(platform, address, serverStatePath, signal);
-    const state = parseObject(body);
-    const name = status === 404 ? (await fetchMemberStatus(platform, address))?.name : state['name'];
-    const server = servers.find((each) => each.name === name);
+    const state = parseObject((await fetchBounded(platform, address, serverStatePath, signal)).body);
+    const server = servers.find((each) => each.name === state['name']);
     if (server === undefined || isFinal(server)) return server;
-    server.state = status === 404 ? 'unsupported' : stateOf(state['digest']);
+    server.state = stateOf(state['digest']);
     for (const serial of listOf(state['serials'])) serials.set(textOf(serial), server.name);
     return server;
   };

@@ -6,10 +6,8 @@ import type { Revocation } from './revocation-list.ts';
 export const revocationsPath = '/drydock/revocations';
 /** GET returns the ServerState of the server that receives the request. */
 export const serverStatePath = '/drydock/revocations/state';
-/** A joining server sends this header, which earlier releases do not. */
-export const enforcesRevocationsHeader = 'drydock-enforces-revocations';
 
-export type RevocationChange = (
+export type RevocationChange =
   | {
       readonly action: 'revoke';
       readonly kind: 'certificate' | 'user' | 'node';
@@ -19,11 +17,7 @@ export type RevocationChange = (
     }
   | { readonly action: 'reinstate'; readonly kind: 'user' | 'node'; readonly name: string }
   | { readonly action: 'import'; readonly list: unknown }
-  | { readonly action: 'forget'; readonly beforeMillis: number }
-) & {
-  /** Accepts hosts of an earlier release. */
-  readonly isForced?: boolean | undefined;
-};
+  | { readonly action: 'forget'; readonly beforeMillis: number };
 
 export interface ServerState {
   readonly name: string;
@@ -36,6 +30,7 @@ export interface ServerState {
 export interface HostStatus {
   readonly role: 'server' | 'node';
   readonly name: string;
+  /** `unsupported`: the node runs another kubelet than drydock's. */
   readonly state: 'confirmed' | 'behind' | 'unreachable' | 'unsupported';
 }
 

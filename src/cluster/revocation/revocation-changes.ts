@@ -37,15 +37,14 @@ const nameRules = {
 /** Parses the body of a request. @throws UserError */
 export function readChange(body: Uint8Array): RevocationChange {
   const { action, kind, list, beforeMillis, ...rest } = parseObject(body);
-  const [name, isForced] = [textOf(rest['name']), rest['isForced'] === true];
-  if (action === 'import') return { action, list, isForced };
+  const name = textOf(rest['name']);
+  if (action === 'import') return { action, list };
   if (action === 'forget' && isTime(beforeMillis)) return { action, beforeMillis };
   if (kind === 'certificate' || kind === 'user' || kind === 'node') {
     const { expected, test } = nameRules[kind];
     if (!test(name))
       throw new UserError(`invalid ${kind} ${JSON.stringify(name.slice(0, 80))}: expected ${expected}`);
-    if (action === 'revoke')
-      return { action, kind, name, isForced, keepsCurrent: rest['keepsCurrent'] === true };
+    if (action === 'revoke') return { action, kind, name, keepsCurrent: rest['keepsCurrent'] === true };
     if (action === 'reinstate' && kind !== 'certificate') return { action, kind, name };
   }
   throw new UserError(
@@ -140,20 +139,9 @@ export function checkHosts(change: RevocationChange, { hosts, serials }: Survey)
       `cannot revoke a certificate that the server ${serials.get(name)} uses: run \`drydock certs rotate\` there first, or \`drydock server remove\``,
     );
   }
-  const targets = hosts.filter((host) => kind === 'node' && host.name === name);
-  if (targets.some(({ role }) => role === 'server')) {
+  if (kind === 'node' && hosts.some((host) => host.role === 'server' && host.name === name)) {
     throw new UserError(
       `cannot revoke the node ${name}, because its server can issue new certificates: use \`drydock server remove ${name}\``,
     );
   }
-  if (change.isForced === true) return;
-  const older = hosts.filter((host) => host.state === 'unsupported' && !targets.includes(host));
-  if (older.length === 0) return;
-  const proxies =
-    kind === 'node'
-      ? ', and then run `drydock certs rotate` on those nodes, whose service proxy loses its certificate'
-      : '';
-  throw new UserError(
-    `nothing was revoked, because an earlier release, which ignores revocations, runs on ${older.map((host) => `${host.role} ${host.name}`).join(', ')}: upgrade first, or add --force to revoke on the other hosts${proxies}`,
-  );
 }

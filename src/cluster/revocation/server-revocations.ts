@@ -13,7 +13,7 @@ import type { KeyRing, SignCertificate } from '../../platform/credentials.ts';
 import type { HttpResponse, HttpServerRequest } from '../../platform/http.ts';
 import type { Credential } from '../../platform/network.ts';
 import type { Platform } from '../../platform/platform.ts';
-import { errorResponse, joinPath, jsonResponse, type MemberRevocations } from '../join/join-service.ts';
+import { errorResponse, jsonResponse, type MemberRevocations } from '../join/join-service.ts';
 import { serverNameOf, type ServerStore } from '../server/store.ts';
 import { adminUser, serverAgentId, serverUser, type ServerSettings } from '../settings.ts';
 import { guardSigner } from './guarded-signer.ts';
@@ -21,7 +21,6 @@ import { surveyHosts, type Survey, type SurveyOptions } from './host-survey.ts';
 import { ListExchange } from './list-exchange.ts';
 import { replaceRevokedCertificates, untilNextSecond, type OwnCertificate } from './own-certificates.ts';
 import {
-  enforcesRevocationsHeader,
   revocationsPath,
   serverStatePath,
   type RemovalReport,
@@ -96,7 +95,7 @@ export class ServerRevocations implements MemberRevocations {
 
   /** Resolves with undefined for a request that is not for this service. */
   async handle(
-    { method, path, headers, body }: HttpServerRequest,
+    { method, path, body }: HttpServerRequest,
     caller: Credential,
   ): Promise<HttpResponse | undefined> {
     try {
@@ -112,16 +111,6 @@ export class ServerRevocations implements MemberRevocations {
           return jsonResponse(200, await this.#report());
         case `POST ${revocationsPath}`:
           return jsonResponse(200, await this.#change(readChange(body), caller));
-        case `POST ${joinPath}`:
-          if (
-            headers[enforcesRevocationsHeader] !== undefined ||
-            this.#options.host.list.entries.length === 0
-          )
-            return undefined;
-          return errorResponse(
-            409,
-            "the joining server's release would accept revoked credentials: upgrade it first",
-          );
         default:
           return undefined;
       }

@@ -4,7 +4,6 @@ import { dnsConfigMap } from '../../api/services/dns-settings.ts';
 import { localPathProvisioner } from '../../api/storage/binding.ts';
 import type { BootstrapObject } from '../../apiserver/bootstrap/bootstrap-objects.ts';
 import { joinPath } from '../join/join-service.ts';
-import { kubeletCaConfigMap } from '../certificates/kubelet-ca-rollout.ts';
 import { httpsUrl } from '../address.ts';
 import { serverJoinersGroup } from '../join/join-token.ts';
 import type { ServerSettings } from '../settings.ts';
@@ -179,7 +178,19 @@ function clusterInfo(
   ];
 }
 
-/** Agents read the kubelet serving CA, and so may any client that connects to kubelets. */
+/** Holds the certificate of the kubelet serving CA under the key `ca.crt`. */
+export const kubeletCaConfigMap = { name: 'kubelet-serving-ca.crt', namespace: 'kube-public' } as const;
+
+/** `ca` is the kubelet serving CA, as PEM. */
+export function publishedKubeletCa(ca: string): BootstrapObject {
+  return {
+    place: { group: '', version: 'v1', resource: 'configmaps' },
+    metadata: kubeletCaConfigMap,
+    fields: { data: { 'ca.crt': ca } },
+  };
+}
+
+/** Any client that connects to kubelets may read their CA. */
 const kubeletCaReaders: readonly BootstrapObject[] = [
   {
     place: { ...rbac, resource: 'roles' },

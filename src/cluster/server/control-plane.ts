@@ -58,8 +58,6 @@ export interface ServerTrust {
   /** Undefined on a server without the key of the cluster CA. */
   readonly signCertificate: SignCertificate | undefined;
   readonly verifyRejoinProof: VerifyRejoinProof;
-  /** Rolls out the kubelet serving CA. */
-  readonly run: (signal: AbortSignal) => Promise<void>;
 }
 
 /** The options of the API server and of the scheduler that an operator can configure. */
@@ -82,10 +80,8 @@ export interface ControlPlaneAdapters
   readonly rootCa: string;
   /** Undefined if the CA cannot be rotated. */
   readonly rootKeys?: ServerKeys | undefined;
-  /** Undefined if the environment has no X.509 certificates. `listServers` returns the names of the current servers. */
-  readonly openTrust:
-    | ((client: ApiClient, listServers: () => Promise<readonly string[]>) => Promise<ServerTrust>)
-    | undefined;
+  /** Undefined if the environment has no X.509 certificates. */
+  readonly openTrust: (() => Promise<ServerTrust>) | undefined;
   /** Undefined if the server ignores revocations. */
   readonly revocations?: ServerRevocationAdapters | undefined;
   /** Undefined if Secrets are stored unencrypted. */
@@ -285,7 +281,7 @@ async function startApiServer(
     adapters.secretsEncryption && (await openSecretsEncryption(platform, store, adapters.secretsEncryption));
   const listServers = async (): Promise<readonly string[]> =>
     (await administration.members()).map(serverNameOf);
-  const opened = await adapters.openTrust?.(clientOf(platform, settings), listServers);
+  const opened = await adapters.openTrust?.();
   const revocations =
     adapters.revocations &&
     new ServerRevocations(platform, {
@@ -380,7 +376,7 @@ function withRevocations(trust: ServerTrust, revocations: ServerRevocations): Se
   };
 }
 
-/** Runs the scheduler, the controller manager and the rollout of the kubelet serving CA until `signal` aborts. */
+/** Runs the scheduler and the controller manager until `signal` aborts. */
 async function runComponents(
   platform: Platform,
   { settings, store }: Server,
@@ -453,11 +449,7 @@ async function runComponents(
           // A restart makes the controllers publish the current CAs, and request new tokens for themselves.
           run: (all: AbortSignal) => rootKeys.runPerStage((each) => createControllers().run(each), all),
         };
-  await Promise.all([
-    scheduler.run(signal),
-    controllerManager.run(signal),
-    trust && runContained(platform, 'kubelet-ca-rollout', trust.run, signal),
-  ]);
+  await Promise.all([scheduler.run(signal), controllerManager.run(signal)]);
 }
 
 /**

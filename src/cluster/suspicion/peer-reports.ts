@@ -35,7 +35,6 @@ export async function fetchReport(
   const address = apiAddressOf(settings, peer);
   const options = { tls: 'mutual', timeoutMillis: lateMillis, isShared: true } as const;
   const response = await tryHttpGet(platform, address, reportPath, options);
-  if (response?.status === 404) return err(`${peer.name} runs an earlier release`);
   const report = response?.status === 200 ? (JSON.parse(response.text) as PeerReport) : undefined;
   if (report?.server !== peer.name) return err(`${peer.name} does not respond at ${formatAddress(address)}`);
   return report.contacts === undefined ? err(`${peer.name} is overloaded`) : ok(new Map(report.contacts));

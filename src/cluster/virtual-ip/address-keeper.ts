@@ -207,20 +207,18 @@ export class AddressKeeper {
   async #keepClaiming(signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
       const before = this.#store;
-      // A server of 0.5.0 expects the renewals in the addresses' Leases, and twice as often.
-      const hasEarlierPeer = this.#host.listServers().some((name) => !this.#leases.hasPublished(name));
-      const failure = await failureOf(this.#updateLeases(hasEarlierPeer));
+      const failure = await failureOf(this.#updateLeases());
       const atMillis = this.#nowMillis;
       const sinceMillis =
         before !== undefined && atMillis <= before.atMillis + storeSilenceMillisMax
           ? before.sinceMillis
           : atMillis;
       this.#store = failure === undefined ? { sinceMillis, atMillis } : undefined;
-      await this.#wakeups.store.wait(hasEarlierPeer ? renewMillis / 2 : renewMillis, signal);
+      await this.#wakeups.store.wait(renewMillis, signal);
     }
   }
 
-  async #updateLeases(renewsEach: boolean): Promise<void> {
+  async #updateLeases(): Promise<void> {
     const all = this.#leases;
     const own = all.listOwn();
     const isInDoubt =
@@ -240,7 +238,7 @@ export class AddressKeeper {
     const written = this.#entries.filter(({ leaseName, guard, step }) => {
       const [now, before] = [all.recordOf(leaseName), claimable.get(leaseName)];
       if (now.holder === this.#identity)
-        return renewsEach || now.rank !== step.state.rank || now.isOccupied !== guard.isOccupied;
+        return now.rank !== step.state.rank || now.isOccupied !== guard.isOccupied;
       // A step has decided on the Lease as it was before the refresh.
       const isRenewed = before !== undefined && before.overdueMillis >= 0 && now.overdueMillis < 0;
       return step.wantsLease && now.holder === before?.holder && now.rank === before.rank && !isRenewed;

@@ -3,7 +3,6 @@
  * however many addresses it has. An address's Lease only records its holder, and changes by compare-and-swap.
  *
  * Invariants:
- * - An address's Lease has the name and the fields that 0.5.0 elects with, so both releases agree on its holder.
  * - The cache never goes back to an older version, whether a write, the watch or another server supplies it.
  * - Ages come from this server's monotonic clock.
  */
@@ -31,8 +30,9 @@ export const standbyRenewMillis = 5000;
 const leaseDurationSeconds = 2;
 /** Half of a Lease's duration, which leaves time for a second attempt. */
 const requestMillisMax = 1000;
-/** These two name the holder, because a successor of an earlier release leaves annotations in place. */
+/** Servers of 0.6.0 read the rank only if this names the holder. */
 const fallbackAnnotation = 'drydock.dev/fallback-holder';
+/** These two name the holder, because a release of the Lease leaves them in place. */
 const rankAnnotation = 'drydock.dev/holder-rank';
 const occupiedAnnotation = 'drydock.dev/occupied';
 const macsAnnotation = 'drydock.dev/hardware-addresses';
@@ -121,16 +121,11 @@ export class AddressLeases {
       .map(([name]) => name);
   }
 
-  /** Returns undefined for a server that has published none, like one of 0.5.0. */
+  /** Returns undefined for a server that has published none. */
   macsOf(server: string): readonly string[] | undefined {
     return this.#seen
       .get(serverLeasePrefix + server)
       ?.lease.metadata.annotations?.[macsAnnotation]?.split(',');
-  }
-
-  /** Whether a server or its keeper has a Lease of its own, which a server of 0.5.0 has not. */
-  hasPublished(server: string): boolean {
-    return [server, keeperIdentityOf(server)].some((each) => this.macsOf(each) !== undefined);
   }
 
   /** Returns undefined unless a Lease has the hardware address. The age is undefined unless a keeper's has it. */
@@ -220,10 +215,7 @@ function holderOf(lease: Lease | undefined): string {
   return lease?.spec.holderIdentity ?? '';
 }
 
-/** A holder of 0.5.0 can declare only the rank `noCandidate`. */
 function rankOf(lease: Lease | undefined): Rank {
-  const { [fallbackAnnotation]: fallback, [rankAnnotation]: declared } = lease?.metadata.annotations ?? {};
-  if (fallback !== holderOf(lease)) return ranks.fit;
-  const ofFallbacks = [ranks.impaired, ranks.unable];
-  return ofFallbacks.find((rank) => declared === `${fallback} ${rank}`) ?? ranks.noCandidate;
+  const declared = lease?.metadata.annotations?.[rankAnnotation];
+  return Object.values(ranks).find((rank) => declared === `${holderOf(lease)} ${rank}`) ?? ranks.fit;
 }

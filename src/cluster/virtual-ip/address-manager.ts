@@ -190,13 +190,7 @@ export class AddressManager {
   #millisUntilPass(): number {
     if (this.#isStoreFailing) return hurriedMillis;
     const untilOverdueMillis = this.#isStandby ? -this.#record.overdueMillis : Infinity;
-    // A server of 0.5.0 expects the renewals in the address's Lease, and twice as often.
-    const intervalMillis = this.#hasEarlierPeer() ? renewMillis / 2 : renewMillis;
-    return Math.max(hurriedMillis, Math.min(intervalMillis, untilOverdueMillis));
-  }
-
-  #hasEarlierPeer(): boolean {
-    return this.#host.listPeers().some((peer) => this.#leases.macsOf(peer) === undefined);
+    return Math.max(hurriedMillis, Math.min(renewMillis, untilOverdueMillis));
   }
 
   /** Inspects the host, and reports the causes of its rank. */
@@ -228,9 +222,7 @@ export class AddressManager {
     // Only its own writes show a server that an overdue holder could have renewed.
     await this.#leases.renew(this.#macs, isInDoubt || this.#isOwn ? renewMillis / 2 : standbyRenewMillis);
     const isTaken = await this.#decideToTake();
-    const { rank, ageMillis } = this.#record;
-    const isOutdated = rank !== this.#rank || (this.#hasEarlierPeer() && ageMillis > hurriedMillis);
-    if (isTaken || (this.#isOwn && isOutdated))
+    if (isTaken || (this.#isOwn && this.#record.rank !== this.#rank))
       await this.#leases.claim(apiLeaseName, { rank: this.#rank, isOccupied: false });
     // A server of 0.6.0 that was killed leaves the Leases of load balancers, which its renewals would keep valid.
     for (const name of this.#leases.listOwn()) if (name !== apiLeaseName) await this.#leases.release(name);

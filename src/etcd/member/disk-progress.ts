@@ -36,8 +36,6 @@ interface PeerState {
   readonly atMillis: number;
   /** When the peer last responded to a probe. */
   readonly respondedAtMillis: number;
-  /** Whether its last message was that of a follower to its leader. */
-  readonly isFollowing: boolean;
 }
 
 export class DiskProgress {
@@ -57,7 +55,6 @@ export class DiskProgress {
   /** The end of the log when the current wait began. */
   #awaitedIndex = 0;
   #stalledUntilMillis = 0;
-  #stalledSinceMillis = 0;
   /** The length of the wait that has stalled this member. Infinity once that wait has ended. */
   #stallingWaitMillis = Infinity;
 
@@ -83,8 +80,7 @@ export class DiskProgress {
     const atMillis = this.#nowMillis;
     const respondedAtMillis =
       type === 'MsgPreVoteResp' ? atMillis : (this.#peers.get(from)?.respondedAtMillis ?? -Infinity);
-    const isFollowing = type === 'MsgHeartbeatResp' || type === 'MsgAppResp';
-    this.#peers.set(from, { report, atMillis, respondedAtMillis, isFollowing });
+    this.#peers.set(from, { report, atMillis, respondedAtMillis });
   }
 
   isPeerStalled(member: MemberId): boolean {
@@ -111,7 +107,6 @@ export class DiskProgress {
     this.#stallingWaitMillis = isLate ? ownMillis : Infinity;
     if (isLate) this.#stalledUntilMillis = nowMillis + this.#stallMillis;
     const { isStalled } = this;
-    if (!wasStalled) this.#stalledSinceMillis = nowMillis;
     const waitMillis = this.#node.role === 'leader' ? quorumMillis : this.#peak.millis;
     if (this.isPeerStalled(this.#node.leader))
       this.report = { waitMillis, isStalled, canWin: this.#canWin() };
@@ -121,8 +116,7 @@ export class DiskProgress {
 
   /**
    * Returns the messages that a follower sends while it or its leader is stalled. They carry its report without
-   * waiting for its disk, and the responses show whose votes it could get. A pre-vote for term 0 changes no state, and
-   * members of all releases respond to it.
+   * waiting for its disk, and the responses show whose votes it could get. A pre-vote for term 0 changes no state.
    */
   probes(): Message[] {
     const { id: from } = this.#context;
@@ -148,10 +142,7 @@ export class DiskProgress {
   maySucceed(member: MemberId): boolean {
     if (this.isPeerStalled(member)) return false;
     if (!this.isStalled) return true;
-    const peer = this.#peers.get(member);
-    // Releases up to 0.5.0 do not report it. A later one would have done so by now.
-    const isOverdue = this.#nowMillis - this.#stalledSinceMillis >= this.#stallMillis / 2;
-    return peer?.report?.canWin ?? (peer?.isFollowing === true && isOverdue);
+    return this.#peers.get(member)?.report?.canWin === true;
   }
 
   #canWin(): boolean {
@@ -176,7 +167,7 @@ export class DiskProgress {
       .progress.filter(({ learner }) => !learner)
       .map(({ id, match }) => {
         if (id !== this.#context.id && !this.#peers.has(id)) return Infinity;
-        // Earlier releases report no waits, so a follower must also have stored what this member waits for.
+        // A follower that receives nothing reports no wait, so it must also have stored what this member waits for.
         return Math.max(waitOf(id), match < this.#awaitedIndex ? ownMillis : 0);
       })
       .toSorted((a, b) => a - b);

@@ -9,7 +9,7 @@ import type { Backend, BackendReader } from '../../mvcc/backend.ts';
 
 const prefix = 'replaced/';
 
-/** The reason that such a member receives. It includes the remedy, because earlier releases only print it. */
+/** The reason that such a member receives. It includes the remedy, because the member only prints it. */
 export const clusterReplacedReason =
   "the cluster was restored or recovered on another server, so this server's data is obsolete: move its data " +
   'directory away, and join again with the command that `drydock token create --server` prints there';

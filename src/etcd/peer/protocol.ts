@@ -38,7 +38,7 @@ export type WireMessage =
   | Exclude<PeerMessage, { type: 'raft' }>
   | { readonly type: 'raft'; readonly packed: PackedMessage; readonly disk?: DiskReport };
 
-/** Accompanies the Raft messages of a member while disks are slow. Earlier releases ignore it. */
+/** Accompanies the Raft messages of a member while disks are slow. */
 export interface DiskReport {
   /** The longest recent wait for the disk: a follower's own, or from a leader, that of the fastest quorum. */
   readonly waitMillis: number;

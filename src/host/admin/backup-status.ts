@@ -20,15 +20,9 @@ export async function queryMembership(
   admin: Administrator,
 ): Promise<{ readonly members: readonly ListedMember[]; readonly lostQuorum?: LostQuorum }> {
   const queryIfLost = async () => {
-    try {
-      const quorum = await requestJson(admin, 'GET', quorumPath, quorumMillisMax);
-      const { members, voters, reachable, isLost } = quorum as Quorum;
-      return isLost ? { members, lostQuorum: { voters, reachable } } : undefined;
-    } catch (error) {
-      // Earlier releases do not have this path.
-      if (error instanceof UserError) return undefined;
-      throw error;
-    }
+    const quorum = await requestJson(admin, 'GET', quorumPath, quorumMillisMax);
+    const { members, voters, reachable, isLost } = quorum as Quorum;
+    return isLost ? { members, lostQuorum: { voters, reachable } } : undefined;
   };
   try {
     return (

@@ -62,7 +62,7 @@ export class RotationClient {
     } catch (error) {
       if (!(error instanceof ApiError) || error.code !== 404) throw error;
       throw new UserError(
-        'cannot rotate the CA: a server runs an older release, or lacks pki/ca.key. Upgrade and restart all hosts first',
+        'cannot rotate the CA: this server lacks pki/ca.key. Copy that file from another server, and restart this one',
         { cause: error },
       );
     }

@@ -123,7 +123,7 @@ function notAskedProblems(reports: readonly HostReport[]): readonly Finding[] {
       host,
       verdict: 'lacking',
       found: `not asked for its errors: ${notAsked}`,
-      remedy: 'see the log on that host, and upgrade it if it runs an earlier release',
+      remedy: 'see the log on that host',
     }));
 }
 

@@ -44,7 +44,7 @@ export async function examineObjects(
       gaps.set(subject, 'the earlier requests took too long');
     } catch (error) {
       if (!(error instanceof ApiError || error instanceof NetworkError)) throw error;
-      // A kind can be removed at any time, and an agent before 0.5.0 does not list its volumes.
+      // A kind can be removed at any time.
       if (!isApiError(error, 'NotFound')) gaps.set(subject, error.message);
     }
     return undefined;

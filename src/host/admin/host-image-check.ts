@@ -1,4 +1,4 @@
-/** Finds the workloads whose namespace does not admit the image `host`. It uses only paths that all releases serve. */
+/** Finds the workloads whose namespace does not admit the image `host`. */
 
 import { listOf, mapOf } from '../../api/formats/json.ts';
 import { admitsHostImage, hostImage, hostImageUsersOf, labelCommandOf } from '../../api/pods/host-image.ts';

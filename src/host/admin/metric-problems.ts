@@ -51,7 +51,7 @@ function storeProblems(servers: readonly HostReport[]): readonly Finding[] {
     problems.push({
       verdict: 'lacking',
       found: `not examined: no server reports the alarm ${unknown.map((name) => name.toUpperCase()).join(' or ')}`,
-      remedy: 'upgrade the servers if they run an earlier release',
+      remedy: 'see the logs of the servers',
     });
   }
   return problems.map((problem) => ({ what: 'store', ...problem }));

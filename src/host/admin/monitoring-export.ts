@@ -47,8 +47,7 @@ export async function exportMonitoring(serverDirectory: string, target: string):
   const files = {
     'prometheus.yml': configuration,
     'ca.crt': ca,
-    // The cluster CA has signed the serving certificates of agents that are not upgraded yet.
-    'kubelet-ca.crt': kubeletCa + ca,
+    'kubelet-ca.crt': kubeletCa,
     'client.key': key,
     'client.crt': cert,
     'alerts.yml': readShipped('alerts.yml'),

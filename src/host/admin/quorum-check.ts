@@ -1,4 +1,4 @@
-/** Checks whether the store keeps its quorum while one server is stopped. It uses only paths that all releases serve. */
+/** Checks whether the store keeps its quorum while one server is stopped. */
 
 import { setTimeout as sleep } from 'node:timers/promises';
 

@@ -35,7 +35,7 @@ export async function requestRevocations(
   if (status === 200 && 'revocations' in result) return result as unknown as RevocationReport;
   if ([200, 404, 405].includes(status))
     throw new UserError(
-      `${admin.serverUrl()} does not support revocations: upgrade every server and agent first`,
+      `${admin.serverUrl()} does not support revocations: use the kubeconfig of a \`drydock server\``,
     );
   const message = textOf(result['message']) || `status ${status}`;
   throw new UserError(status === 400 ? message : `${admin.serverUrl()} rejected the request: ${message}`);

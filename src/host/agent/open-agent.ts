@@ -13,6 +13,7 @@ import { agentConfigSchema } from '../files/config-schemas.ts';
 import { readTextIfExists } from '../files/config-file.ts';
 import { readConfig } from '../files/read-config.ts';
 import { discoverCluster, parseServerUrl } from '../../cluster/join/discovery.ts';
+import { guardJoin } from '../../cluster/guard/earlier-releases.ts';
 import { joinAsAgent } from '../../cluster/join/agent-join.ts';
 import { completeToken } from '../pki/shared-secret.ts';
 import { ConsoleLogger } from '../../platform/os/console-logger.ts';
@@ -113,6 +114,7 @@ export async function openAgent(directory: string, options: AgentOptions): Promi
   const url = parseServerUrl('--server', options.server);
   const token = await completeToken(options.token, url);
   const cluster = await discoverCluster(url, token, discoveryAdapters);
+  await guardJoin(cluster, token);
   const { server, ca, platform, serviceCidr, clusterCidr, failover, network } = cluster;
   checkNodeNetwork(network, options);
   platform.logger.info('joining cluster', { server: `${server.host}:${server.port}`, node: nodeName });

@@ -35,6 +35,11 @@ export function checkDirectoryVersion(role: HostRole, directory: string): void {
   if (stored !== undefined) directoryFormats[role].check(stored.version, directory);
 }
 
+/** Reports whether an earlier release has last used `directory`. */
+export function isOfEarlierRelease(role: HostRole, directory: string): boolean {
+  return Number(readVersioned(role, directory)?.version) < directoryFormats[role].version;
+}
+
 /** Brings the directory of a starting server or agent to the current version. @throws UserError, DiskError */
 export function migrateDirectory(role: HostRole, directory: string): void {
   const stored = readVersioned(role, directory);

@@ -2,7 +2,6 @@ import { join } from 'node:path';
 
 import { clientTrust } from '../../apiserver/bootstrap/client-trust.ts';
 import { deriveReloadable, latestOf } from '../../base/reloadable.ts';
-import type { ApiClient } from '../../client/api-client.ts';
 import type { Http } from '../../platform/http.ts';
 import type { TlsMaterial } from '../../platform/network.ts';
 import { OsHttp } from '../../platform/os/http/os-http.ts';
@@ -12,7 +11,7 @@ import type { ServerConfig } from '../supervisor/cluster-plan.ts';
 import { readTextIfExists } from '../files/config-file.ts';
 import { derivedCas, ensureCaCertificate, type ClusterCa } from './derived-cas.ts';
 import { ensureFrontProxyCertificate, frontProxyDirectoryOf, requestHeaderOf } from './front-proxy.ts';
-import { KubeletCaRollout } from '../../cluster/certificates/kubelet-ca-rollout.ts';
+import { publishedKubeletCa } from '../../cluster/server/bootstrap-objects.ts';
 import { rejoinProofVerifier } from './rejoin-proof.ts';
 import { createSigner } from './server-signer.ts';
 import type { ServerTrust } from '../../cluster/server/control-plane.ts';
@@ -26,8 +25,6 @@ export interface ServerTrustOptions {
    * certificates that it has stored.
    */
   readonly clusterCa: (() => ClusterCa) | undefined;
-  readonly client: ApiClient;
-  readonly listServers: () => Promise<readonly string[]>;
 }
 
 /**
@@ -35,7 +32,7 @@ export interface ServerTrustOptions {
  * of an earlier release lacks.
  */
 export async function openServerTrust(platform: Platform, options: ServerTrustOptions): Promise<ServerTrust> {
-  const { config, clusterCa, client, listServers } = options;
+  const { config, clusterCa } = options;
   const { name, pkiDirectory } = config;
   if (clusterCa === undefined) {
     const remedy = `copy the cluster's ${authorityKeyFile} to ${pkiDirectory}`;
@@ -50,10 +47,6 @@ export async function openServerTrust(platform: Platform, options: ServerTrustOp
   const serverTls = watchCertificate(name, pkiDirectory, [derivedCas.kubeletServing.file]);
   const kubeletCa = readTextIfExists(join(pkiDirectory, derivedCas.kubeletServing.file));
   const frontProxyCa = readTextIfExists(join(pkiDirectory, derivedCas.frontProxy.file));
-  const rollout =
-    kubeletCa === undefined
-      ? undefined
-      : new KubeletCaRollout(platform, { client, serverName: name, listServers, ca: kubeletCa });
   const authentication = clientTrust(
     serverTls.ca,
     frontProxyCa === undefined ? undefined : requestHeaderOf(frontProxyCa),
@@ -66,24 +59,21 @@ export async function openServerTrust(platform: Platform, options: ServerTrustOp
         proxyClient: watchCertificate(name, frontProxyDirectoryOf(pkiDirectory)),
       }),
     },
-    bootstrapObjects: authentication === undefined ? [] : [authentication],
-    signCertificate:
-      clusterCa &&
-      rollout &&
-      ((request, terms) => createSigner(clusterCa(), () => rollout.advance())(request, terms)),
+    bootstrapObjects: [
+      ...(authentication === undefined ? [] : [authentication]),
+      ...(kubeletCa === undefined ? [] : [publishedKubeletCa(kubeletCa)]),
+    ],
+    signCertificate: clusterCa && ((request, terms) => createSigner(clusterCa())(request, terms)),
     verifyRejoinProof: (proof, request) =>
       rejoinProofVerifier(clusterCa?.().cert ?? serverTls.ca)(proof, request),
-    run: async (signal) => rollout?.run(signal),
   };
 }
 
-/**
- * Returns the HTTP client for kubelets, which is the only client that trusts the kubelet serving CA. It also
- * trusts the cluster CA, for agents of earlier releases.
- */
+/** Returns the HTTP client for kubelets. It is the only client that trusts the kubelet serving CA. */
 function openKubeletHttp(platform: Platform, pkiDirectory: string, serverTls: TlsMaterial): Http {
   const forKubelets = ({ ca, cert, key }: TlsMaterial): TlsMaterial => ({
-    ca: `${ca}\n${readTextIfExists(join(pkiDirectory, derivedCas.kubeletServing.file)) ?? ''}`,
+    // A server that has never had the key of the cluster CA lacks the file.
+    ca: readTextIfExists(join(pkiDirectory, derivedCas.kubeletServing.file)) ?? ca,
     cert,
     key,
   });

@@ -5,7 +5,7 @@ import type { Finding } from '../admin/finding.ts';
 
 /**
  * Checks the runtime that the description of an isolation level names, if any. The description is the input because
- * agents of earlier releases publish only that, without the path.
+ * a Node has only that.
  */
 export function checkOciRuntime(description: string): Finding | undefined {
   const [, program, name = '', version = ''] =

@@ -93,8 +93,7 @@ export function prepareControlPlane(host: ControlPlaneHost): {
     defaultsToExtraPods: true,
     restrictsHostImage: !isLocal,
     rootCa: readPkiFile(tlsFiles.ca),
-    openTrust: (client, listServers) =>
-      openServerTrust(platform, { config, clusterCa: currentCa, client, listServers }),
+    openTrust: () => openServerTrust(platform, { config, clusterCa: currentCa }),
     apiServer: {
       files: consoleFiles(),
       compress: gzipIfLarge,

@@ -25,6 +25,7 @@ import { usageError } from '../options.ts';
 import { checkPortsFree } from '../ports.ts';
 import { saveChosenToken } from './chosen-token.ts';
 import { guardStep } from '../../cluster/guard/guard.ts';
+import { guardJoin } from '../../cluster/guard/earlier-releases.ts';
 import { findFirstStartRisk } from '../guard/first-start.ts';
 import { setAsideServerToken } from '../backup/server-token.ts';
 import { stoppedServerIn } from '../backup/stopped-server.ts';
@@ -210,14 +211,13 @@ async function joinCluster(directory: string, options: ServerOptions): Promise<S
   const server = parseServerUrl('--join', options.join!);
   const token = await completeToken(must(options.token, 'the settings require a token to join'), server);
   const discovered = await discoverCluster(server, token, discoveryAdapters);
+  await guardJoin(discovered, token);
   rejectOtherClusterSettings(discovered, options);
   if (options.node !== undefined) checkNodeNetwork(discovered.network, options.node);
   const { logger } = discovered.platform;
   const peers = await requestPeers(discovered, token);
-  if (peers === undefined)
-    logger.warn('cannot test the peer ports, because the server has an earlier release');
-  const address = await chooseServerAddress(peers ?? [server], await configuredAddress(options));
-  await checkJoinedRanges(discovered.platform, discovered, address, peers ?? [server]);
+  const address = await chooseServerAddress(peers, await configuredAddress(options));
+  await checkJoinedRanges(discovered.platform, discovered, address, peers);
   const { self, local } = await localIdentity(directory, { ...options, advertiseAddress: address });
   logger.info('joining cluster', { server: httpsUrl(server), name: self.name, address });
   const probe = { nonce: randomBytes(16).toString('hex'), apiPort: local.apiListen.port };

@@ -205,7 +205,7 @@ export async function prepareCertificates(dataDirectory: string, plan: ClusterPl
   const prepareAgent = async (agent: ClusterPlan['agents'][number]): Promise<void> => {
     const { nodeName, pkiDirectory, kubeletListen } = agent;
     const commonName = `system:node:${nodeName}`;
-    // The agent replaces the certificates of an earlier release itself, once all servers trust the new CA.
+    // The agent replaces the certificates of an earlier release itself.
     if (!existsSync(join(pkiDirectory, tlsFiles.cert))) {
       const request = {
         commonName,

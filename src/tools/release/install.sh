@@ -22,10 +22,11 @@ The archive is looked for next to this script, unless --archive names it.
 
 The script changes nothing and exits with status 1 if:
   - the new release rejects this host's data or settings;
+  - this is a rolling upgrade from a release before 0.6.0;
   - a cluster of three or more servers would have no quorum while this one restarts;
   - the new release would reject the pods of a workload;
   - a new cluster would start beside a running one.
---force overrides all but the first. --require-quorum names the default.
+--force overrides all but the first two. --require-quorum names the default.
 
 Examples:
   sh install.sh server --agent
@@ -145,7 +146,7 @@ replace_program() {
   rm -rf "$staged" "$target.old"
 }
 
-# Fails if the staged program rejects this host's data or settings. Status 2 is from a release that lacks the check.
+# Fails if the staged program rejects this host's data, settings or peers. Status 2 is from a release that lacks the check.
 require() {
   output=$("$staged/bin/drydock" install-check "$@" 2>&1) || [ $? = 2 ] ||
     fail "cannot install $version: ${output#drydock: }"
@@ -226,6 +227,7 @@ main() {
   # Nothing has changed so far, and a mistake in the flags or the configuration file leaves it that way.
   [ -z "$role" ] || "$staged/bin/drydock" "$role" "$@" --systemd --check-config >/dev/null
   require directories
+  require releases
   sync_disk "$staged"
 
   # A running process loads code on demand, so it must stop before its files are replaced. Its pods keep running.

@@ -39,7 +39,6 @@ function from(millis, faulty = {}, { routed = [], ...rest } = {}) {
     agents: mapOf('a', 'b', 'c'),
     servers: mapOf('s', 't', 'u'),
     leader: 's',
-    older: new Set(),
   };
   const contacts = { ...hosts, suspects: true, isSilentNow: () => true, timing: timingOf.default, ...rest };
   const model = { serviceRulesOf: () => ({ find: () => ({ endpoints: routed.map((ip) => ({ ip })) }) }) };

@@ -110,10 +110,7 @@ function* missingAvoidances(
       (one) => one.suspects && one.working.has(client) && one.podPaths.get(`${client} ${name}`) === path,
     );
   const isCalm = (one: Contacts): boolean =>
-    one.suspects &&
-    one.older.size === 0 &&
-    one.podPaths.size === 0 &&
-    [...one.agents.keys()].every((name) => canWatch(name, one));
+    one.suspects && one.podPaths.size === 0 && [...one.agents.keys()].every((name) => canWatch(name, one));
   for (const name of routed) {
     const blockedMillis = heldMillis(name, 'blocked');
     if (

@@ -1,9 +1,7 @@
 /**
  * Checks that the ReplicaSet controller starts and ends extra pods only as the manual promises.
  *
- * Invariants:
- * - A write is a violation only if no version that the controller's caches could have had justifies it.
- * - Writes from a host with an earlier release are not checked.
+ * Invariant: a write is a violation only if no version that the controller's caches could have had justifies it.
  */
 
 import { isNodeReady, isNodeSuspect } from '../../../../src/api/nodes/node-state.ts';
@@ -37,7 +35,7 @@ export class ExtraPodsJustified extends WorkloadChecker {
     if (!isKind(change.object, pods) || !isFrom(change.request, 'replicaset-controller')) return undefined;
     const write = change as Write<Pod>;
     const { object: pod, previous, isDeletion, request, state } = write;
-    if (state.contacts.at(request.sentAtMillis)?.older.has(request.host) !== false) return undefined;
+    if (state.contacts.at(request.sentAtMillis) === undefined) return undefined;
     if (isDeletion) return checkDeletion(write);
     if (previous !== undefined || !isExtra(pod)) return undefined;
     this.exercised = true;

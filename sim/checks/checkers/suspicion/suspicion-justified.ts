@@ -53,7 +53,7 @@ function checkContacts(
   );
   if (heardMillis > recoveryMillis + sentAtMillis - decidedAfterMillis)
     return contacts.at(sentAtMillis)!.agents.get(node) === 'excused'
-      ? 'its agent was stopped on purpose, or runs the older release'
+      ? 'its agent was stopped on purpose'
       : 'it was not silent';
   if (contacts.heldMillis(decidedAfterMillis, has('servers', host, 'silent', 'cut-off')) > noticeMillis)
     return 'the server was itself cut off or stalled';

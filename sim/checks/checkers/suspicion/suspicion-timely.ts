@@ -55,7 +55,7 @@ function contactsOf({ agents, servers }: Contacts): readonly Contact[] {
 }
 
 function isCalm(sample: Contacts): boolean {
-  return sample.older.size === 0 && contactsOf(sample).every((one) => one === 'sound');
+  return contactsOf(sample).every((one) => one === 'sound');
 }
 
 function isPlainLoss(sample: Contacts): boolean {

@@ -104,14 +104,7 @@ function checkDecrement({ object: budget, previous, request }: Write<PodDisrupti
   return after < before ? undefined : `${action} still allows ${after} disruptions`;
 }
 
-function checkAllowance({
-  object: budget,
-  previous,
-  request,
-  view,
-  state,
-}: Write<PodDisruptionBudget>): Problem {
-  const isOlder = state.contacts.at(request.sentAtMillis)?.older.has(request.host) === true;
+function checkAllowance({ object: budget, previous, view }: Write<PodDisruptionBudget>): Problem {
   const allowed = budget.status?.disruptionsAllowed ?? 0;
   const isDisrupted = ({ metadata }: Pod): boolean => {
     const evictedMillis = parseTime(previous?.status?.disruptedPods?.[metadata.name] ?? '');
@@ -128,9 +121,7 @@ function checkAllowance({
     );
     if (dropped !== undefined && allowed <= 0)
       return `forgot the pending eviction of ${objectLabel(dropped)}`;
-    const healthy = (isOlder ? remaining : withoutSpares(remaining)).filter(
-      (pod) => isPodReady(pod) && !isDisrupted(pod),
-    ).length;
+    const healthy = withoutSpares(remaining).filter((pod) => isPodReady(pod) && !isDisrupted(pod)).length;
     const needed = neededOf(budget, smallestScale(view, selected));
     if (allowed <= Math.max(0, healthy - needed)) return undefined;
     return `allowed ${allowed} disruptions for ${objectLabel(budget)}, which has ${healthy} healthy pods and needs ${needed}`;

@@ -31,7 +31,6 @@ export function leastEvictionDelayMillis(write: Write<Pod>): number {
   if (contacts === undefined)
     return (state.model?.timing.controllers ?? fastControllerTiming).evictionAfterMillis;
   const { evictionAfterMillis } = contacts.timing.controllers;
-  if (contacts.older.has(request.host)) return evictionAfterMillis;
   const seen = view
     .tracks(configMaps)
     .filter(

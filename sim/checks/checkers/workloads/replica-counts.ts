@@ -38,11 +38,8 @@ function checkDeletion(decision: PodDecision<Owner>): Problem {
   if (!active.includes(decision.pod)) return 'does not have it among its active pods';
   if (originalOf(decision.pod, active) ?? active.find((one) => originalOf(one, [decision.pod])))
     return undefined;
-  // The older release counts every pod.
-  const [counted, all] = [countedPods(active), active].map((pods) =>
-    pods.length <= replicas
-      ? `has only ${pods.length} active pods for ${replicas} replicas`
-      : checkDeletionOrder(decision.pod, pods, replicas),
-  );
-  return counted && (decision.state.contacts.at(Infinity)?.older.size ? all : counted);
+  const counted = countedPods(active);
+  return counted.length <= replicas
+    ? `has only ${counted.length} active pods for ${replicas} replicas`
+    : checkDeletionOrder(decision.pod, counted, replicas);
 }

@@ -15,7 +15,7 @@ import {
 import { RotationService } from '../../../../src/cluster/ca-rotation/rotation-service.ts';
 import { ServerKeys } from '../../../../src/cluster/ca-rotation/server-keys.ts';
 import { ServerRotation } from '../../../../src/cluster/ca-rotation/server-rotation.ts';
-import { kubeletCaConfigMap } from '../../../../src/cluster/certificates/kubelet-ca-rollout.ts';
+import { kubeletCaConfigMap } from '../../../../src/cluster/server/bootstrap-objects.ts';
 import { enablePath, rotatePath } from '../../../../src/cluster/encryption/encryption-status.ts';
 import { decodeKeyring, type Keyring, keyringKey } from '../../../../src/cluster/encryption/keyring.ts';
 import type { SecretsEncryption } from '../../../../src/cluster/encryption/secrets-encryption.ts';

@@ -27,12 +27,8 @@ export function findDnsNeighbors(nodes: readonly Node[], ownName: string, link: 
   );
   const serving = others.filter(({ dns }) => dns === 'False');
   const ready = serving.filter(({ isReady }) => isReady);
-  // An agent of an earlier release is the last resort, because another program may respond on its port 53.
-  const earlier = others.filter(
-    ({ dns, isReady }) => dns === undefined && isReady && link.nameserver === gateway,
-  );
   return {
-    peers: [...(ready.length > 0 ? ready : earlier), ...serving.filter(({ isReady }) => !isReady)]
+    peers: [...ready, ...serving.filter(({ isReady }) => !isReady)]
       .slice(0, peersMax)
       .map(({ podCidr, via }) => (isOnBridge ? new AddressBlock(podCidr).gateway : via)),
     remoteClients: others.map(({ podCidr, via }) => (isOnBridge ? podCidr : hostPrefixOf(via))),

@@ -11,7 +11,7 @@ import { dnsPort } from './dns-tables.ts';
 
 /** How long after the start queries wait for the caches. A longer wait is an outage, and they then fail at once. */
 const startupMillisMax = 60_000;
-/** How long they wait for the ConfigMap, which servers before 0.5.0 do not let an agent read. */
+/** How long queries for outside names wait for the ConfigMap, so that they resolve while the API server is down. */
 const settingsMillisMax = 2_000;
 
 interface DnsRecordsOptions {
@@ -56,17 +56,14 @@ export function createDnsRecords(
       const timer = platform.clock.setTimer(startupMillisMax, () => startup.resolve());
       const loaded = new Wakeup(platform.clock);
       void settingsInformer.waitForSync(signal).then(() => loaded.notify());
-      const waitForSettings = async (): Promise<void> => {
-        if (!settingsInformer.synced) await loaded.wait(settingsMillisMax, signal);
-      };
-      // Outside names wait only this once, so that they resolve while the API server is down.
-      await waitForSettings();
+      if (!settingsInformer.synced) await loaded.wait(settingsMillisMax, signal);
       settingsLoaded.resolve();
       const isSynced =
-        (await serviceInformer.waitForSync(signal)) && (await sliceInformer.waitForSync(signal));
+        (await serviceInformer.waitForSync(signal)) &&
+        (await sliceInformer.waitForSync(signal)) &&
+        (await settingsInformer.waitForSync(signal));
       timer.cancel();
       if (!isSynced) return;
-      await waitForSettings();
       isReady = true;
       startup.resolve();
     },

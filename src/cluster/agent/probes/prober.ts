@@ -142,7 +142,7 @@ export class Prober {
 
   async #keepProbing(signal: AbortSignal): Promise<void> {
     const { clock, lastingErrors, logger } = this.#platform;
-    // Servers of earlier releases do not let agents read the setting, which may be off.
+    // The setting may be off.
     await this.#settings.waitForSync(signal);
     while (!signal.aborted) {
       let socket: Socket | undefined;

@@ -14,7 +14,7 @@ import type { IpAddress } from '../../../linux/command-values.ts';
 
 /** The Node annotation with the pod address at which the node's kernel returns probes. */
 const probeAddressAnnotation = 'drydock.dev/probe-address';
-/** The kernel does so until its next boot. An earlier release would then leave both annotations as they are. */
+/** The kernel does so until its next boot. Another kubelet would then leave both annotations as they are. */
 const probeBootAnnotation = 'drydock.dev/probe-boot-id';
 
 export function probeAnnotations(address: string, bootId = ''): Readonly<Record<string, string>> {

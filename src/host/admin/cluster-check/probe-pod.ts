@@ -18,7 +18,7 @@ export function isolationOf({ metadata }: Node): string | undefined {
 
 export function probePod(name: string, node: Node, task: ProbeTask, lifetimeSeconds: number): NewObject<Pod> {
   const isContainerd = isolationOf(node) === 'containerd';
-  // Agents of earlier releases have no annotation, so their Node.js is looked up in the PATH.
+  // A node with another kubelet has no annotation, so its Node.js is looked up in the PATH.
   const nodejs = node.metadata.annotations?.[nodejsAnnotation];
   const path = { name: 'PATH', value: `${installDirectory}/bin:/usr/local/bin:/usr/bin` };
   const hostPaths = hostPathsOf(node, nodejs);

@@ -2,7 +2,7 @@
  * Closes all ports of the pool's addresses except those of their Services, because users forward whole addresses to
  * them. It applies only while an address is local, so it need not follow the moves.
  *
- * Invariant: a closed TCP port sends a reset. Servers of 0.5.0 would take an address that drops their probes.
+ * Invariant: a closed TCP port sends a reset, so that a client fails at once.
  */
 
 import { grantedIpOf } from '../../../api/services/virtual-ips.ts';

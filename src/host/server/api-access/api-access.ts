@@ -186,7 +186,7 @@ export function serversOf({ entries, members }: ApiAccess, self: Self): readonly
   const others = members
     .filter(({ name }) => name !== self.name)
     .toSorted((a, b) => compareStrings(a.name, b.name))
-    // A server of an earlier release publishes no entry.
+    // A server that is still joining has published no entry.
     .map(({ name, host }) => ({
       name,
       apiListen: { host, port: entries[name]?.port ?? self.apiListen.port },

@@ -26,7 +26,7 @@ export interface KnownServers {
   readonly port: number;
   readonly ca: string;
   readonly macs: readonly string[];
-  /** Servers of 0.5.0 publish no hardware addresses, but the neighbor table has those of their own addresses. */
+  /** The servers' own addresses. The neighbor table has their hardware addresses even if no Lease was read. */
   readonly hosts: readonly string[];
 }
 

@@ -88,7 +88,6 @@ function evictionDelayMillis(pod: Pod, snapshot: Snapshot): number {
   const wasStopped = isPlannedStop(state.get(leases, 'kube-node-lease', pod.spec.nodeName ?? ''));
   return Math.max(
     parseFailoverSettings(data).evictionDelayMillis ?? evictionAfterMillis,
-    contacts.older.size > 0 ? evictionAfterMillis : 0,
     fitsElsewhere(pod, snapshot) && !wasStopped ? 0 : 1000 * defaultTolerationSeconds,
   );
 }

@@ -13,15 +13,11 @@ import { availabilityProgress, ownershipDiscrepancies } from './workloads.ts';
 /** How long an extra pod outlasts the return of a node, and that of a node which keeps flapping. */
 const [returnMillis, flappingMillis] = [15_000, 300_000];
 
-function* extraPodDiscrepancies(
-  active: readonly Pod[],
-  { nodes, state, nowMillis }: Snapshot,
-): Iterable<Discrepancy> {
+function* extraPodDiscrepancies(active: readonly Pod[], { nodes, state }: Snapshot): Iterable<Discrepancy> {
   for (const pod of active.filter(isExtra)) {
     const original = originalOf(pod, active);
     const node = nodes.get(original?.spec.nodeName ?? '');
-    // The older release leaves the annotation.
-    if (original === undefined && state.contacts.at(nowMillis)?.older.size === 0)
+    if (original === undefined)
       yield discrepancy(pod, 'is still an extra pod although its original has ended');
     if (node === undefined || isNodeSuspect(node) || !isNodeReady(node)) continue;
     const marks = state.history
