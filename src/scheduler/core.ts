@@ -9,7 +9,6 @@ import type { ExtenderResults } from './extenders/extender-results.ts';
 import type { ClusterEvent, Profile, QueuedPod } from './framework.ts';
 import { gangOf, gangScheduling, mayCompleteGang } from './cycle/gang.ts';
 import { Placer, type Attempt, type PlacerOptions } from './cycle/placer.ts';
-import { hasFix } from './cycle/recorded-fixes.ts';
 import { SchedulerState } from './cycle/scheduler-state.ts';
 import { PodViews, type PodShape, type PodView } from './state/pod-view.ts';
 import {
@@ -184,7 +183,7 @@ export class SchedulerCore {
         this.#emit({ type: 'node-changed', node: must(this.#cache.node(input.node.metadata.name)) }, now);
         return [];
       case 'node-gone':
-        if (hasFix(this.#options, 'wakeups')) this.#wakeWaitersOf(input.name, now);
+        this.#wakeWaitersOf(input.name, now);
         this.#wakeIfSuspect(input.name, now);
         this.#cache.removeNode(input.name);
         this.#emit({ type: 'node-gone', name: input.name }, now);
@@ -230,17 +229,16 @@ export class SchedulerCore {
 
   #helps(event: ClusterEvent, shape: PodShape, rejectors: ReadonlySet<string>): boolean {
     const cycle = this.#state.cycleOf(shape);
-    if (hasFix(this.#options, 'preemptionRetries') && cycle.mayAllowPreemption(event, shape)) return true;
+    if (cycle.mayAllowPreemption(event, shape)) return true;
     // A pod that waits for a suspect node instead of preempting may have lost its room there.
     const filled = event.type === 'pod-placed' ? this.#cache.node(event.pod.nodeName ?? '') : undefined;
     if (shape.preempts && filled?.isSuspect === true) return true;
     if (!rejectors.has(gangScheduling)) return cycle.helps(event, shape, rejectors);
     // A claim that the members cannot share may have stopped the gang's preemption, which names no rejectors.
     const isClaim = event.type === 'object-changed' && event.kind === 'claims';
-    if (isClaim && shape.preempts && hasFix(this.#options, 'wakeups')) return true;
+    if (isClaim && shape.preempts) return true;
     const others = [...rejectors].filter((name) => name !== gangScheduling);
-    const counts = event.type !== 'pod-placed' || hasFix(this.#options, 'wakeups');
-    return (counts && mayCompleteGang(event, shape)) || cycle.helps(event, shape, new Set(others));
+    return mayCompleteGang(event, shape) || cycle.helps(event, shape, new Set(others));
   }
 
   #contain(error: unknown, pod: string | undefined): void {
@@ -266,9 +264,7 @@ export class SchedulerCore {
 
   /** Wakes the pods that wait for room which is no longer reserved for a nominated pod. */
   #notifyReleasedNominations(now: number): void {
-    const released = this.#cache.takeReleasedNominations();
-    if (!hasFix(this.#options, 'preemptionRetries')) return;
-    for (const { pod, nodeName } of released)
+    for (const { pod, nodeName } of this.#cache.takeReleasedNominations())
       this.#emit({ type: 'pod-left', pod, node: this.#cache.node(nodeName), wasNominated: true }, now);
   }
 
@@ -298,7 +294,7 @@ export class SchedulerCore {
 
   /** The rejection clears the pod's nomination in the API, so no room may stay reserved for it. */
   #rejectAfterError(pod: PodView, message: string): Action {
-    if (hasFix(this.#options, 'nominationEndsOnError')) this.#cache.nominate(pod, undefined);
+    this.#cache.nominate(pod, undefined);
     return { type: 'reject', pod, message, nominatedNode: undefined };
   }
 
@@ -310,7 +306,7 @@ export class SchedulerCore {
       this.#queue.remove(uid);
       this.#failedPreemptors.delete(uid);
       // The response to the binding may have ended the reservation already.
-      const wasPending = this.#pending.delete(uid) && hasFix(this.#options, 'wakeups');
+      const wasPending = this.#pending.delete(uid);
       this.#gangs.placed(view);
       const isChange = this.#cache.confirm(view) || this.#placer.reservations.get(uid) !== undefined;
       // Another scheduler bound the pod to a different node, so the assumed resources are free again.
@@ -372,8 +368,10 @@ export class SchedulerCore {
     if (placed === undefined) return;
     this.#placer.reservations.unreserve(placed);
     const pod = this.#pending.get(uid);
-    if (pod !== undefined && hasFix(this.#options, 'gangBackoff')) this.#backOffGang(pod, now);
-    if (pod !== undefined) this.#queue.returnFailed({ ...placed.entry, pod }, now);
+    if (pod !== undefined) {
+      this.#backOffGang(pod, now);
+      this.#queue.returnFailed({ ...placed.entry, pod }, now);
+    }
     // The assumed resources are free again, which may help other pods.
     this.#state.notifyPodLeft(placed.entry.pod, placed.node, now);
   }
@@ -434,8 +432,7 @@ export class SchedulerCore {
   /** Returns the nodes for the extenders. Placing a gang ends its members' nominations, so those exclude no node. */
   #candidatesOf(pod: PodView, { entries }: Attempt): readonly NodeView[] {
     const cycle = this.#state.cycleOf(pod.shape);
-    if (entries.length === 1 || !hasFix(this.#options, 'extenderNominations'))
-      return cycle.feasible(pod, this.snapshot());
+    if (entries.length === 1) return cycle.feasible(pod, this.snapshot());
     return this.#cache.withoutNominations(
       entries.map((each) => each.pod.uid),
       () => cycle.feasible({ ...pod, nominatedNode: undefined }, this.snapshot()),
@@ -444,9 +441,7 @@ export class SchedulerCore {
 
   #onExtenderResponse(results: ExtenderResults, now: number): readonly Action[] {
     const attempt = must(this.#attempt, 'received an extender response without a pending request');
-    const pod = !hasFix(this.#options, 'extenderNominations')
-      ? must(attempt.entries.find((each) => !attempt.extenderResults.has(each.pod.uid))).pod
-      : must(this.#askedPod);
+    const pod = must(this.#askedPod);
     attempt.extenderResults.set(pod.uid, results);
     const message = this.#isOutdated(attempt)
       ? 'the pod or its group changed during the attempt'
@@ -462,7 +457,6 @@ export class SchedulerCore {
 
   /** Reports whether a pod has changed, or its gang has lost a placed member, while the extenders were called. */
   #isOutdated({ entries, needed }: Attempt): boolean {
-    if (!hasFix(this.#options, 'extenderAttempts')) return false;
     const gang = gangOf(must(entries[0]).pod.shape);
     if (gang !== undefined && this.#gangs.state(gang).needed > needed) return true;
     return entries.some(({ pod }) => !equalJson(pod.shape, (this.#pending.get(pod.uid) ?? pod).shape));

@@ -39,32 +39,24 @@ describe('gangs', () => {
     return actions;
   }
 
-  it.each([
-    [true, 2],
-    [false, 0],
-  ])('offer the extenders the nodes of their own nominations: %s', (isFixed, bindings) => {
-    const world = new CoreDriver({ recordedVersion: isFixed ? 7 : 6, needsExtenders: () => true });
+  it('offer the extenders the nodes of their own nominations', () => {
+    const world = new CoreDriver({ needsExtenders: () => true });
     world.node('a', { allocatable: { cpu: '2' } });
     world.pod('victim', { ...oneCpu, nodeName: 'a' });
     for (const name of ['p', 'q']) world.pod(name, { ...oneCpu, priority: 1 }, member(2));
     expect(decideWithExtender(world)).toContain('q evicts victim');
     world.node('b', small);
     world.now = 1000;
-    expect(decideWithExtender(world).filter((action) => action.includes('→'))).toHaveLength(bindings);
+    expect(decideWithExtender(world).filter((action) => action.includes('→'))).toHaveLength(2);
   });
 
-  it.each([
-    [true, ['q asks', 'p → a', 'q → b']],
-    [false, ['q asks', 'q asks', expect.stringContaining('only 1 of 2'), expect.anything()]],
-  ])("apply the extenders' response only to the member that needs them: %s", (isFixed, actions) => {
-    const world = new CoreDriver({
-      recordedVersion: isFixed ? 7 : 6,
-      needsExtenders: ({ name }) => name === 'q',
+  it("apply the extenders' response only to the member that needs them", () => {
+    const world = new CoreDriver({ needsExtenders: ({ name }) => name === 'q',
     });
     for (const name of ['a', 'b']) world.node(name, { labels: { name } });
     world.pod('p', { nodeSelector: { name: 'a' } }, member(2));
     world.pod('q', { nodeSelector: { name: 'b' } }, member(2));
-    expect(decideWithExtender(world)).toEqual(actions);
+    expect(decideWithExtender(world)).toEqual(['q asks', 'p → a', 'q → b']);
   });
 
   it('are retried when the first node arrives', () => {
@@ -98,11 +90,8 @@ describe('gangs', () => {
   });
 });
 
-it.each([
-  [true, ['p → a']],
-  [false, []],
-])('a binding whose response precedes its event wakes pods with affinity: %s', (isFixed, actions) => {
-  const world = new CoreDriver({ recordedVersion: isFixed ? 4 : 3 });
+it('a binding whose response precedes its event wakes pods with affinity', () => {
+  const world = new CoreDriver();
   const labels = { app: 'db' };
   const term = { labelSelector: { matchLabels: labels }, topologyKey: 'zone' };
   world.node('a', { labels: { zone: 'a' } });
@@ -111,16 +100,11 @@ it.each([
   world.decide();
   world.send({ type: 'bound', uid: 'uid-of-q' });
   world.pod('q', { nodeName: 'a' }, { labels });
-  expect(world.decide()).toEqual(actions);
+  expect(world.decide()).toEqual(['p → a']);
 });
 
-it.each([
-  [true, 'q → a'],
-  [false, `q: ${noCpu(1)}`],
-])("an extender's error frees the room of a nominated pod: %s", (isFixed, action) => {
-  const world = new CoreDriver({
-    recordedVersion: isFixed ? 5 : 4,
-    needsExtenders: ({ name }) => name === 'p',
+it("an extender's error frees the room of a nominated pod", () => {
+  const world = new CoreDriver({ needsExtenders: ({ name }) => name === 'p',
   });
   world.node('a', small);
   world.pod('victim', { ...oneCpu, nodeName: 'a' });
@@ -130,7 +114,7 @@ it.each([
   expect(world.decide()).toEqual(['p asks']);
   world.send({ type: 'extended', answer: { nodes: ['a'], extenders: [], error: 'refused' } });
   world.pod('q', oneCpu);
-  expect(world.decide()).toEqual(['p: refused', action]);
+  expect(world.decide()).toEqual(['p: refused', 'q → a']);
 });
 
 describe('Permit', () => {

@@ -59,10 +59,7 @@ describe('a gang that does not fit', () => {
     expect(world.decide()).toEqual(['other: 0/2 nodes are available: 2 Insufficient cpu.']);
   });
 
-  it.each([
-    [undefined, 'a'],
-    [2, null],
-  ])('leaves the free room in a recording of version %s to node %s', (version, expected) => {
+  it.each([undefined, 2])('reserves the free room in the replay of a recording of version %s', (version) => {
     const replayer = new RecordingReplayer({ profiles: new Map([['default-scheduler', defaultPolicy]]) });
     const add = (name: string, options: PodOptions, more = {}): void => {
       const base = pod(name, options);
@@ -79,7 +76,7 @@ describe('a gang that does not fit', () => {
     replayer.replay({ type: 'decide', atMillis: 0 });
     add('late', oneCpu);
     replayer.replay({ type: 'decide', atMillis: 0 });
-    expect(replayer.replay({ type: 'chosen', pod: 'late', node: null })?.second?.node).toBe(expected);
+    expect(replayer.replay({ type: 'chosen', pod: 'late', node: 'a' })).toMatchObject({ first: { node: 'a' }, second: { node: null } });
   });
 });
 

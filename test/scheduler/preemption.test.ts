@@ -181,10 +181,7 @@ describe('preemption', () => {
     expect(world.decide()).toEqual(['p evicts victim', `p: ${noCpu(1)}`]);
   });
 
-  it.each([
-    [2, undefined],
-    [3, null],
-  ])('after an uncordon, a recording of version %s replays the decision %s', (version, expected) => {
+  it.each([2, 3])('is tried after an uncordon in the replay of a recording of version %s', (version) => {
     const replayer = new RecordingReplayer({ profiles: new Map([['default-scheduler', defaultPolicy]]) });
     replayer.replay({ type: 'begun', seed: 1, version });
     replayer.replay({ type: 'node', node: node('a', { ...small, unschedulable: true }), atMillis: 0 });
@@ -193,7 +190,7 @@ describe('preemption', () => {
     replayer.replay({ type: 'decide', atMillis: 0 });
     replayer.replay({ type: 'node', node: node('a', small), atMillis: 20_000 });
     replayer.replay({ type: 'decide', atMillis: 20_000 });
-    expect(replayer.replay({ type: 'chosen', pod: 'p', node: null })?.second?.node).toBe(expected);
+    expect(replayer.replay({ type: 'chosen', pod: 'p', node: null })?.second?.node).toBeNull();
   });
 
   it('spares victims that still fit, most important first', () => {

@@ -9,9 +9,8 @@ import { gangOf, gangScheduling } from './gang.ts';
 import { confinePod, domainsFor, topologyShapeOf } from './required-topology.ts';
 import { Reservations, type FailedPod, type ReservedPod } from './reservations.ts';
 import type { SchedulerState } from './scheduler-state.ts';
-import { hasFix, type FixOptions } from './recorded-fixes.ts';
 
-export interface PlacerOptions extends FixOptions {
+export interface PlacerOptions {
   readonly onDecision?: (record: DecisionRecord) => void;
   /** The number of decisions after which `onDecision` is no longer called. Defaults to no limit. */
   readonly explainedMax?: number;
@@ -105,7 +104,7 @@ export class Placer {
     const nomination =
       decision && this.#state.cycleOf(pod.shape).runPostFilters(pod, snapshot, decision, refusers);
     // A node reports only its first rejection, so the pod must also wait for the filters that prevented preemption.
-    if (nomination === undefined && refusers.size > 0 && hasFix(this.#options, 'preemptionRetries')) {
+    if (nomination === undefined && refusers.size > 0) {
       const rejectors = new Set([...failed.rejectors, ...refusers]);
       return this.#requeue(pod, { entry, message: failed.message, rejectors }, undefined, now);
     }
@@ -130,10 +129,10 @@ export class Placer {
     const rejectors = new Set([gangScheduling, ...failed.flatMap((each) => [...each.rejectors])]);
     for (const each of failedInOtherDomains) for (const name of each.rejectors) rejectors.add(name);
     // No plugin has rejected a pod if there are no nodes, so any event may help.
-    if (rejectors.size === 1 && hasFix(this.#options, 'wakeups')) rejectors.clear();
+    if (rejectors.size === 1) rejectors.clear();
     const entries = [...placed, ...failed].map(({ entry }) => entry);
     const pods = entries.map((entry) => this.#latestOf(entry)!);
-    const plan = hasFix(this.#options, 'gangPreemption') ? this.#planPreemption(pods, attempt) : undefined;
+    const plan = this.#planPreemption(pods, attempt);
     return entries.flatMap((entry, i) =>
       this.#requeue(pods[i]!, { entry, message, rejectors }, plan?.get(entry.pod.uid), now),
     );
@@ -157,8 +156,7 @@ export class Placer {
   /** The extenders have not received the full nodes, which are the ones where preemption helps. */
   #preemptionOptions(pod: PodView, attempt: Attempt): DecideOptions {
     const results = attempt.extenderResults.get(pod.uid);
-    if (results === undefined || !hasFix(this.#options, 'extenderAttempts'))
-      return extenderOptions(pod, attempt);
+    if (results === undefined) return extenderOptions(pod, attempt);
     const nodes = this.#state.cache.snapshot().nodes.map(({ name }) => name);
     return { extraPlugins: pluginsOf({ ...results, nodes }) };
   }

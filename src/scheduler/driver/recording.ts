@@ -45,8 +45,8 @@ export interface ReplayerOptions extends Omit<CoreOptions, 'seed' | 'onDecision'
 }
 
 /**
- * Replays a recording through a new core. With the same options it reproduces the decisions. With other
- * options it shows what would have been decided at each point of the same history.
+ * Replays a recording through a new core. With the same options and release it reproduces the decisions.
+ * Otherwise it shows what would have been decided at each point of the same history.
  */
 export class RecordingReplayer {
   readonly #options: ReplayerOptions;
@@ -78,7 +78,6 @@ export class RecordingReplayer {
         profiles,
         seed: line.seed,
         onDecision,
-        recordedVersion: line.version ?? 1,
       });
       return undefined;
     }

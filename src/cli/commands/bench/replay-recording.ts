@@ -26,7 +26,7 @@ export function addReplayRecordingCommand(bench: Command): void {
     .addHelpText(
       'after',
       `
-With the scheduler's original configuration, all decisions and their hash are identical. With another one,
+With the scheduler's original release and configuration, all decisions and their hash are identical. Otherwise,
 each decision is made on the recorded state of the cluster, so a different decision does not affect later ones.
 
 Examples:
