@@ -14,7 +14,7 @@ const tmpfsMode = 0o1777;
 export const emptyDir: VolumeKind = {
   source: 'emptyDir',
   async prepare({ emptyDir: { medium = '', sizeLimit } = {} }, context) {
-    const { platform, directory, memoryDirectory, newDirectories, history } = context;
+    const { platform, directory, memoryDirectory, newDirectories } = context;
     const path = medium === 'Memory' ? memoryDirectory : directory;
     const create = async (): Promise<void> => {
       await platform.disk.makeDirectory(path);
@@ -22,7 +22,7 @@ export const emptyDir: VolumeKind = {
       if (medium === 'Memory') await mountTmpfs(context, path, sizeLimit);
       await context.applyFsGroup(path);
     };
-    await newDirectories.ensure(path, create, history === 'unused');
+    await newDirectories.ensure(path, create);
     return { path };
   },
 };

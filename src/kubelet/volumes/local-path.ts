@@ -8,8 +8,8 @@ import { listMountPoints } from '../runtime/isolation/mount-table.ts';
 
 /** World-writable, because a pod may run as any user. */
 const mode = 0o777;
-/** The modes of a directory that was just created, and of one that an earlier release created. */
-const initialModes = new Set([0o700, 0o755]);
+/** The mode of a directory that was just created. */
+const initialMode = 0o700;
 
 /**
  * Creates the directory of a volume. Missing parents get mode 0700, which keeps the node's other users out. A
@@ -20,7 +20,7 @@ export async function createLocalPath(platform: Platform, path: string): Promise
   await closeParent(platform, path.slice(0, path.lastIndexOf('/')));
   const found = await files.describe(path);
   if (found === undefined) await disk.makeDirectory(path);
-  else if (found.user !== 0 || !initialModes.has(found.mode) || (await disk.list(path)).length > 0) return;
+  else if (found.user !== 0 || found.mode !== initialMode || (await disk.list(path)).length > 0) return;
   await files.setAccess(path, { mode });
 }
 

@@ -22,17 +22,14 @@ export class NewDirectories {
     this.#podDirectory = podDirectory;
   }
 
-  /**
-   * Calls `create`, which must be idempotent, if `path` is missing or unfinished. With `isUnused`, an empty directory
-   * counts as unfinished without a marker, because releases up to 0.5.0 wrote none.
-   */
-  async ensure(path: string, create: () => Promise<void>, isUnused = false): Promise<void> {
+  /** Calls `create`, which must be idempotent, if `path` is missing or unfinished. */
+  async ensure(path: string, create: () => Promise<void>): Promise<void> {
     const { disk, files } = this.#platform;
     // The name cannot collide with a volume's, because those have no dots.
     const marker = `${this.#podDirectory}/unfinished.${fnv1a64(path).toString(16)}`;
     const found = await files.describe(path, 'shown');
     if (found !== undefined) {
-      if (found.type !== 'directory' || !(isUnused || (await disk.exists(marker)))) return;
+      if (found.type !== 'directory' || !(await disk.exists(marker))) return;
       // A power failure can bring a marker back.
       if ((await disk.list(path)).length > 0) return;
     }

@@ -118,13 +118,6 @@ function volumesSuite(name: string, createWorld: () => Promise<RuntimeWorld>): v
         expect(await read(`${await hostPathOf(web)}/key`)).toBe('value');
       }));
 
-    it('finishes an emptyDir that an earlier release had only begun', () =>
-      inWorld(async ({ world: { platform, directory }, pod, hostPathOf }) => {
-        await platform.disk.makeDirectory(`${directory}/volumes/u1/v`);
-        const path = await hostPathOf(pod({ emptyDir: {} }));
-        expect(await platform.files.describe(path)).toMatchObject({ mode: 0o777 });
-      }));
-
     it('creates a subPath with the mode of its volume', () =>
       inWorld(async ({ world, pod, hostPathOf }) => {
         const path = await hostPathOf(pod({ emptyDir: {} }, { mount: { subPath: 'a/b' } }));
