@@ -5,10 +5,9 @@ import { parseYaml } from '../../../src/api/yaml/document.ts';
 import { formatYaml } from '../../../src/api/yaml/format.ts';
 import { compareStrings } from '../../../src/base/order.ts';
 import { err, ok, type Result } from '../../../src/base/result.ts';
-import { entryOf } from '../../cluster/causes/table.ts';
-import { withoutVersion } from '../../manifests/reader-report.ts';
 import { reaches, type Severity } from '../../search/fail-on.ts';
-import { findingId, type Finding } from './finding.ts';
+import { migrateId, splitIdOf } from './baseline-migration.ts';
+import type { Finding } from './finding.ts';
 
 export type Baseline = readonly {
   readonly id: string;
@@ -31,15 +30,10 @@ export function parseBaseline(text: string): Result<Baseline, string> {
     return err('expected only the list `accepted`; create the file with --write-baseline');
   const index = accepted.findIndex((entry) => !isEntry(entry));
   return index < 0
-    ? ok((accepted as Baseline).map((one) => ({ ...one, id: currentId(one.id) })))
+    ? ok((accepted as Baseline).map((one) => ({ ...one, id: migrateId(one.id) })))
     : err(
         `accepted[${index}]: expected an id, and optionally a severity (error or warning), a change and a note`,
       );
-}
-
-/** In 0.4.0, the gap of a remote resource had its whole URL. */
-function currentId(id: string): string {
-  return id.startsWith('untested/Resource/') ? withoutVersion(id) : id;
 }
 
 function isEntry(entry: unknown): boolean {
@@ -56,8 +50,7 @@ function isEntry(entry: unknown): boolean {
 
 /** Reports whether an ID names a finding, as this release or an earlier one reports it. */
 export function hasId(finding: Finding, id: string): boolean {
-  const { formerly } = entryOf(finding.cause);
-  return id === finding.id || (formerly !== undefined && id === findingId(formerly, finding.culprit));
+  return id === finding.id || splitIdOf(id) === finding.id;
 }
 
 export function accepts(baseline: Baseline, finding: Finding): boolean {

@@ -32,8 +32,6 @@ export interface CauseEntry {
   /** The key of a behaviour on which it can depend. If that key is guessed, the basis is `inferred`. */
   readonly restsOn?: 'depends-on' | 'port' | 'memory' | 'exit' | 'start' | 'quorum';
   readonly traits?: readonly Trait[];
-  /** The cause under which an earlier release reported this one. Baselines may still have that name. */
-  readonly formerly?: string;
   /** The explanation in docs/reference/causes.md and in SARIF rules. */
   readonly text: string;
 }

@@ -28,7 +28,6 @@ export const jobCauses = {
   'job-blocks-schedule': {
     ...simulatedWarning,
     field: 'spec.concurrencyPolicy',
-    formerly: 'job-never-ends',
     restsOn: 'exit',
     text: 'A CronJob with `concurrencyPolicy: Forbid` has no deadline, so one Job that hangs or cannot start blocks all later runs. If no Job did so in a run, the basis is static.',
   },

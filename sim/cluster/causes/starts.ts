@@ -59,7 +59,6 @@ export const startCauses = {
     field: 'container.securityContext',
     details: ['container'],
     traits: ['decisive'],
-    formerly: 'missing-reference',
     text: 'The kubelet did not start a container that has both `runAsNonRoot` and user 0. Either setting can come from the pod.',
   },
   'mismatched-reference': {

@@ -34,13 +34,8 @@ warning, the [severity](findings.md#severities) of its finding depends on the ef
 const basisTexts = { static: 'This is a static check.', inferred: 'It rests on a guess.' };
 const code = (text) => text && `\`${text}\``;
 
-function rowOf([name, { text, severity, basis, formerly, details }]) {
-  const sentences = [
-    text,
-    basisTexts[basis],
-    severity === 'warning' && 'It is always a warning.',
-    formerly && `A baseline also accepts it as ${code(formerly)}.`,
-  ];
+function rowOf([name, { text, severity, basis, details }]) {
+  const sentences = [text, basisTexts[basis], severity === 'warning' && 'It is always a warning.'];
   const cells = [code(name), sentences.filter(Boolean).join(' '), details.map(code).join(', ')];
   return `| ${cells.join(' | ')} |\n`;
 }
