@@ -13,7 +13,7 @@ const root = resolve(import.meta.dirname, '..');
 const inSrc = (names: string) => names.split(' ').map((name) => `src/${name}`);
 
 const components = inSrc(
-  'platform raft wal mvcc grpc etcd api apiserver client scheduler controllers kubelet proxy dns ' +
+  'migrations platform raft wal mvcc grpc etcd api apiserver client scheduler controllers kubelet proxy dns ' +
     'network-policy linux streaming',
 );
 const hostAndBelow = [...components, ...inSrc('cluster host console platform/os kubelet/runtime/cri')];
@@ -41,6 +41,7 @@ const schedulingEntry = 'bench/scheduling/api.ts';
 /** The layers that each layer may import, besides itself and src/base. */
 const allowedImports: Readonly<Record<string, readonly string[]>> = {
   'src/base': [],
+  'src/migrations': ['src/api'],
   'src/platform': [],
   'src/platform/os': inSrc('platform platform/browser'),
   'src/platform/browser': inSrc('platform'),
@@ -51,14 +52,14 @@ const allowedImports: Readonly<Record<string, readonly string[]>> = {
   'src/api': [],
   'src/wal': inSrc('platform'),
   'src/grpc': inSrc('platform'),
-  'src/etcd': inSrc('raft wal mvcc grpc streaming platform'),
+  'src/etcd': inSrc('migrations raft wal mvcc grpc streaming platform'),
   'src/streaming': inSrc('platform'),
   'src/apiserver': inSrc('etcd api streaming platform'),
   'src/client': inSrc('api platform'),
   'src/scheduler': inSrc('client api platform'),
   'src/controllers': inSrc('client api platform'),
   'src/linux': inSrc('platform'),
-  'src/kubelet': inSrc('client api grpc streaming linux platform'),
+  'src/kubelet': inSrc('migrations client api grpc streaming linux platform'),
   'src/kubelet/runtime/cri': inSrc('kubelet grpc streaming platform'),
   'src/proxy': inSrc('client api linux platform'),
   'src/dns': inSrc('client api platform'),

@@ -20,6 +20,11 @@ import type { FailoverProfile } from './timing.ts';
 export const deploymentModes = ['single-host', 'multi-host'] as const;
 export type DeploymentMode = (typeof deploymentModes)[number];
 
+/** A process that advertises a loopback address can only be part of a cluster on its own machine. */
+export function deploymentModeOf(advertisedHost: string): DeploymentMode {
+  return advertisedHost.startsWith('127.') ? 'single-host' : 'multi-host';
+}
+
 /**
  * Where pod addresses come from. With `cluster`, the control plane assigns the node a pod CIDR. With `loopback`, the
  * agent chooses a CIDR on its host's loopback interface, which needs no root privileges.
@@ -104,11 +109,6 @@ export function sharedSettingsOf(settings: SharedSettings): SharedSettings {
     appliesManifestSubdirectories,
     ...(settings.copyOf !== undefined && { copyOf: settings.copyOf }),
   };
-}
-
-/** Reports whether a server of an earlier release would ignore some of the settings. */
-export function hasNewerSettings({ network, admission }: SharedSettings): boolean {
-  return network !== undefined || admission !== undefined;
 }
 
 export interface AgentSettings {

@@ -6,9 +6,8 @@ import { hostname, networkInterfaces, type NetworkInterfaceInfo } from 'node:os'
 
 import { ipOf } from '../api/formats/ip.ts';
 import { UserError } from '../base/user-error.ts';
-import type { DeploymentMode } from '../cluster/settings.ts';
+import { deploymentModeOf, type DeploymentMode } from '../cluster/settings.ts';
 import type { Address } from '../platform/network.ts';
-import { deploymentModeOf } from './files/deployment-settings.ts';
 
 /**
  * Documentation addresses (RFC 5737 and RFC 3849). Connecting a UDP socket to one sends nothing, but selects a source

@@ -17,7 +17,7 @@ import { NetworkCommandError, NetworkCommands } from '../linux/network-commands.
 import { ProcessError } from '../platform/errors.ts';
 import type { Address } from '../platform/network.ts';
 import type { Platform } from '../platform/platform.ts';
-import { deploymentModeOf } from './files/deployment-settings.ts';
+import { deploymentModeOf } from '../cluster/settings.ts';
 import { usageError } from './options.ts';
 
 const component = 'address-ranges';

@@ -11,6 +11,7 @@ import type { JSONSchemaType } from 'ajv';
 
 import { fnv1a64 } from '../base/hash.ts';
 import { UserError } from '../base/user-error.ts';
+import { migrateSetupRecord } from '../migrations/setup-record.ts';
 import { DiskError } from '../platform/errors.ts';
 import { createOsPlatform } from '../platform/os/os-platform.ts';
 import { agentDirectoryOf, holds, isOfLocalCluster, type HostRole } from './data-directory.ts';
@@ -25,16 +26,16 @@ const recordPattern = /^(server|agent)-[0-9a-f]+\.json$/;
 interface SetupRecord {
   readonly directory: string;
   /** The files and directories that settings have named, which no pod may see without a hostPath volume. */
-  readonly privatePaths?: readonly string[];
+  readonly privatePaths: readonly string[];
 }
 
 const recordSchema: JSONSchemaType<SetupRecord> = {
   type: 'object',
   properties: {
     directory: { type: 'string' },
-    privatePaths: { type: 'array', items: { type: 'string' }, nullable: true },
+    privatePaths: { type: 'array', items: { type: 'string' } },
   },
-  required: ['directory'],
+  required: ['directory', 'privatePaths'],
 };
 
 function recordDirectory(): string {
@@ -90,11 +91,11 @@ export function recordedPrivatePaths(): readonly string[] {
   return (existsSync(parent) ? readdirSync(parent) : [])
     .filter((name) => recordPattern.test(name))
     .flatMap((name) => readRecord(join(parent, name)) ?? [])
-    .flatMap(({ directory, privatePaths = [] }) => [directory, ...privatePaths]);
+    .flatMap(({ directory, privatePaths }) => [directory, ...privatePaths]);
 }
 
 function readRecord(path: string): SetupRecord | undefined {
-  return readConfig(path, recordSchema, 'remove it, and restart the server or agent');
+  return readConfig(path, recordSchema, 'remove it, and restart the server or agent', migrateSetupRecord);
 }
 
 function isSystemError(error: unknown): error is Error {

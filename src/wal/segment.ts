@@ -38,9 +38,6 @@ export interface Segment {
   readonly torn: boolean;
 }
 
-/** The parts of a segment that belong to the log's owner. */
-export type SegmentContents = Pick<Segment, 'metadata' | 'records'>;
-
 export function segmentPath(directory: string, number: number): string {
   return `${directory}/${number.toString(16).padStart(16, '0')}.wal`;
 }

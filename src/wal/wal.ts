@@ -37,7 +37,6 @@ import {
   readSegmentMetadata,
   segmentNumbers,
   segmentPath,
-  type SegmentContents,
 } from './segment.ts';
 import { beginSegment, discardSpare, prepareSpare, writeZeros, type SpareSegment } from './spare-segment.ts';
 
@@ -62,10 +61,10 @@ export interface WalOptions {
    */
   readonly preallocateBytes?: number;
   /**
-   * Converts a segment that `open` has read to the owner's current format, or throws to reject it. The files are
-   * not converted. If the newest segment's metadata changes, the next sync starts a new segment with it.
+   * Converts the metadata of a segment that `open` has read, or throws to reject the segment. The files are not
+   * converted. If the newest segment's metadata changes, the next sync starts a new segment with it.
    */
-  readonly migrate?: (segment: SegmentContents) => SegmentContents;
+  readonly migrate?: (metadata: Uint8Array) => Uint8Array;
   /** The simulator's fault injection points. */
   readonly faults?: FaultPoints;
 }
@@ -212,9 +211,9 @@ export class Wal {
     let isMigrated = false;
     for (const number of segmentNumbers(await disk.list(directory))) {
       const segment = await readSegment(disk, directory, number);
-      const { metadata, records } = options.migrate?.(segment) ?? segment;
+      const metadata = options.migrate?.(segment.metadata) ?? segment.metadata;
       isMigrated = metadata !== segment.metadata;
-      segments.push({ ...segment, metadata, records });
+      segments.push({ ...segment, metadata });
     }
     checkChain(segments);
     const newest = must(segments.pop());

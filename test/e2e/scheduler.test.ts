@@ -45,7 +45,7 @@ describe('drydock scheduler', () => {
   const replay = async (...more: string[]): Promise<Record<string, unknown>> => {
     const { stdout } = await runCommand(
       process.execPath,
-      [drydock, 'bench', 'again', server.path('recording'), '--json', ...more],
+      [drydock, 'bench', 'replay-recording', server.path('recording'), '--json', ...more],
       server.directory,
     );
     return JSON.parse(stdout) as Record<string, unknown>;

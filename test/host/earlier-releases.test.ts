@@ -7,7 +7,7 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vites
 import { heartbeatsAnnotation } from '../../src/api/nodes/node-state.ts';
 import { guardAgentUpgrade, guardJoin } from '../../src/cluster/guard/earlier-releases.ts';
 import { jsonResponse, joinService, oldestPeerPath } from '../../src/cluster/join/join-service.ts';
-import { directoryFormats } from '../../src/host/files/directory-format.ts';
+import { withVersion } from '../../src/host/files/directory-format.ts';
 import { guardUpgrade } from '../../src/host/guard/upgrade.ts';
 import { loadCertificate } from '../../src/host/pki/certificates.ts';
 import { openServer } from '../../src/host/server/open-server.ts';
@@ -64,7 +64,7 @@ function nodeOf(runtime, { annotations = {}, kubeletVersion = 'v1.36.0+drydock' 
 
 const ofLastRelease = { annotations: { [heartbeatsAnnotation]: 'boot' } };
 
-/** Writes server.json as 0.5.0 and 0.6.0 do, unless `changes` has a version. */
+/** Writes server.json as 0.5.0 and 0.6.0 do, unless `changes` has other versions. */
 function writeServer({ peer, ...changes }) {
   const members = [...config.members, ...(peer ? [{ name: 'h2', user: 'h2', peerAddress: peer }] : [])];
   const stored = { ...config, version: 7, members, ...changes };
@@ -102,8 +102,11 @@ describe('the first start of a server', () => {
   });
 
   it('is the only one that an old server can prevent', async () => {
-    const version = directoryFormats.server.version;
-    writeServer({ peer: await startPeer('0.5.0'), apiListen: await startApi({}), version });
+    writeServer({
+      peer: await startPeer('0.5.0'),
+      apiListen: await startApi({}),
+      ...withVersion('server', {}),
+    });
     await expect(guardUpgrade('server', directory)).resolves.toBeUndefined();
   });
 

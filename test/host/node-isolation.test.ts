@@ -1,11 +1,7 @@
-import { mkdirSync, mkdtempSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
-
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it } from 'vitest';
 
 import { fullIsolation } from '../../src/host/agent/isolation-record.ts';
-import { acceptedIsolation, requireIsolation, runtimeOf } from '../../src/host/agent/node-isolation.ts';
+import { requireIsolation, runtimeOf } from '../../src/host/agent/node-isolation.ts';
 
 const rejections = ['oci: no OCI runtime found', 'namespaces: no root', 'user-namespaces: denied'];
 const noLimits = { limits: 'missing cgroup controllers: memory' };
@@ -43,28 +39,4 @@ it('does not leave containerd by itself', () => {
     'containerd',
     'auto',
   ]);
-});
-
-it.each([
-  [[], 'oci nftables'],
-  [['isolation/report', 'network/kube-proxy.nft'], 'oci nftables'],
-  [['isolation/tools', 'network/kube-proxy.nft'], 'process nftables'],
-  [['isolation/report', 'network/routes.json'], 'oci userspace-bridge'],
-  [['isolation/report', 'addresses/a'], 'oci userspace'],
-  [['isolation/report', 'addresses/a', 'network/kube-proxy.nft'], 'oci nftables'],
-  [['isolation/report', 'network/kube-proxy.nft', 'addresses/a'], 'oci userspace'],
-  [['container-logs/a', 'network/kube-proxy.nft'], 'containerd nftables'],
-  [['container-logs/a'], 'containerd userspace'],
-])('accepts from an earlier release that has written %j, in that order, %s', (files, expected) => {
-  const directory = mkdtempSync(join(tmpdir(), 'drydock-isolation-'));
-  onTestFinished(() => rmSync(directory, { recursive: true }));
-  for (const [i, path] of files.map((file) => join(directory, file)).entries()) {
-    mkdirSync(dirname(path));
-    writeFileSync(path, '');
-    utimesSync(dirname(path), i + 1, i + 1);
-  }
-  const config = { registration: 'claimed', podNetwork: 'cluster' };
-  const { runtime, proxy } = acceptedIsolation(directory, config);
-  expect(`${runtime} ${proxy}`).toBe(expected);
-  expect(acceptedIsolation(directory, { ...config, isolation: fullIsolation })).toBe(fullIsolation);
 });

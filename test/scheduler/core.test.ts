@@ -51,8 +51,7 @@ describe('gangs', () => {
   });
 
   it("apply the extenders' response only to the member that needs them", () => {
-    const world = new CoreDriver({ needsExtenders: ({ name }) => name === 'q',
-    });
+    const world = new CoreDriver({ needsExtenders: ({ name }) => name === 'q' });
     for (const name of ['a', 'b']) world.node(name, { labels: { name } });
     world.pod('p', { nodeSelector: { name: 'a' } }, member(2));
     world.pod('q', { nodeSelector: { name: 'b' } }, member(2));
@@ -104,8 +103,7 @@ it('a binding whose response precedes its event wakes pods with affinity', () =>
 });
 
 it("an extender's error frees the room of a nominated pod", () => {
-  const world = new CoreDriver({ needsExtenders: ({ name }) => name === 'p',
-  });
+  const world = new CoreDriver({ needsExtenders: ({ name }) => name === 'p' });
   world.node('a', small);
   world.pod('victim', { ...oneCpu, nodeName: 'a' });
   world.pod('p', { ...oneCpu, priority: 1 });

@@ -76,7 +76,10 @@ describe('a gang that does not fit', () => {
     replayer.replay({ type: 'decide', atMillis: 0 });
     add('late', oneCpu);
     replayer.replay({ type: 'decide', atMillis: 0 });
-    expect(replayer.replay({ type: 'chosen', pod: 'late', node: 'a' })).toMatchObject({ first: { node: 'a' }, second: { node: null } });
+    expect(replayer.replay({ type: 'chosen', pod: 'late', node: 'a' })).toMatchObject({
+      first: { node: 'a' },
+      second: { node: null },
+    });
   });
 });
 

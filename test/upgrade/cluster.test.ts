@@ -176,7 +176,7 @@ describe('a cluster of the last release', { ...requires('release'), timeout: 3 *
     );
     await Promise.all(['recorded-1', 'recorded-2'].map((name) => runPod(name, 'recorded')));
     await workspace.stop('scheduler');
-    const replay = ['bench', 'again', 'recording', '--config=scheduler.json', '--json'];
+    const replay = ['bench', 'replay-recording', 'recording', '--config=scheduler.json', '--json'];
     const report = JSON.parse(await workspace.run('current', ...replay));
     expect(report).toMatchObject({ decisions: 2, otherwise: 0, hashNow: report.hash });
   });

@@ -77,10 +77,7 @@ async function startCurrent(options: Partial<EtcdOptions>): Promise<EtcdProcess>
 const raiseVersion = {
   async log(directory: string): Promise<void> {
     const { wal } = await Wal.open(new OsDisk(), join(directory, 'wal'), {
-      migrate: ({ metadata, records }) => ({
-        metadata: encode({ ...decode(metadata), format: 99 }),
-        records,
-      }),
+      migrate: (metadata) => encode({ ...decode(metadata), format: 99 }),
     });
     wal.append([{ type: 99, index: 0, payload: new Uint8Array() }]);
     await wal.sync();

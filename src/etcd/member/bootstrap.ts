@@ -118,10 +118,7 @@ function checkOwner(directory: string, stored: DataIdentity, cluster: ClusterCon
   // A joined member's configuration does not describe how the cluster was bootstrapped, and its name may
   // change.
   if (cluster.state === 'existing') return;
-  if (
-    cluster.bootstrapOnly !== true &&
-    (stored.configId ?? stored.clusterId) !== nameBasedClusterId(cluster)
-  ) {
+  if (cluster.bootstrapOnly !== true && stored.configId !== nameBasedClusterId(cluster)) {
     throw otherClusterError(directory, stored, clusterIdOf(cluster));
   }
   if (stored.name !== name) throw otherMemberError(directory, stored, name);

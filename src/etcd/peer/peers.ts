@@ -196,7 +196,6 @@ export class Peers {
     let from: MemberId | undefined;
     let snapshot: LinkEvents | undefined;
     let rejected = false;
-    let version = peerFormat.version;
     const reject = (rejection: Rejection): void => {
       rejected = true;
       this.#platform.logger.warn('rejected peer connection', { reason: rejection.reason });
@@ -211,9 +210,8 @@ export class Peers {
           if (from !== undefined) this.metrics.of(from).received(bytes);
         },
       },
-      message: (received) => {
+      message: (message) => {
         if (this.#stopped || rejected) return;
-        const message = peerFormat.migrate(version, 'the peer', received);
         if (snapshot !== undefined) snapshot.message(message);
         else if (from !== undefined) {
           if (isPeerMessage(message)) this.#options.receive(from, unpack(message));
@@ -228,7 +226,6 @@ export class Peers {
           }
           const { memberId, release, peerUrl, recordedUrl } = hello as Hello;
           from = memberId;
-          version = peerVersionOf(hello.protocol);
           this.#accepted.set(link, {
             memberId,
             release: isRelease(release) ? release : undefined,

@@ -1,6 +1,6 @@
 /** The messages of the protocol between members. Their property names are part of the wire format. */
 
-import { Format, unchanged } from '../../base/format.ts';
+import { Format } from '../../migrations/format.ts';
 import type { Address } from '../../platform/network.ts';
 import type { Message, MsgSnap } from '../../raft/messages.ts';
 import type { MemberId } from '../../raft/types.ts';
@@ -81,21 +81,13 @@ export interface MembersRequest {
   readonly protocol: string;
 }
 
-/** The versions of the messages on a link. A receiver migrates them from the version in the handshake. */
-export const peerFormat = new Format<unknown>('peer protocol', 2, [
-  // Version 3 adds the optional `peerUrl` to the handshake.
-  unchanged,
-  // Version 4 adds the optional `canWin` to disk reports.
-  unchanged,
-  // Version 5 adds the optional `recordedUrl` to the handshake.
-  unchanged,
-]);
-
 /**
- * The protocol that this member sends: the oldest version that can read its messages. Members of the last release
- * accept only this name, so a new version must be readable for one release before any member sends it.
+ * The versions of the messages on a link. Members of 0.6.0 speak version 5, but announce version 2. A new version must
+ * be accepted for one release before any member announces it.
  */
-export const peerProtocol = 'drydock-peer/2';
+export const peerFormat = new Format('peer protocol', 5, 2);
+
+export const peerProtocol = `drydock-peer/${peerFormat.version}`;
 
 /** Returns the version in a protocol name, or NaN if it is not a name of this protocol. */
 export function peerVersionOf(protocol: unknown): number {

@@ -11,7 +11,7 @@ import { decode } from './codec.ts';
 import { type DataIdentity, DataDirectoryError } from './data-directory.ts';
 import { backendDirectory, recordTypes, defaultWalDirectory } from './durable-log.ts';
 import { rejectEtcdDirectory } from './foreign-data.ts';
-import { decodeLogMetadata, migrateSegment } from './log-format.ts';
+import { currentLogMetadata, decodeLogMetadata } from './log-format.ts';
 import { StateMachine } from './state-machine.ts';
 
 /** The contents and problems of a data directory. It is plain data that can be printed as text or JSON. */
@@ -146,7 +146,7 @@ async function readSegments(
   try {
     for (const number of segmentNumbers(names)) {
       const segment = await readSegment(disk, directory, number);
-      segments.push({ ...segment, ...migrateSegment(segment, directory) });
+      segments.push({ ...segment, metadata: currentLogMetadata(segment.metadata, directory) });
     }
     checkChain(segments);
   } catch (error) {

@@ -8,8 +8,8 @@ export interface DataIdentity {
   readonly clusterId: string;
   readonly memberId: MemberId;
   readonly name: string;
-  /** `nameBasedClusterId` of the configuration that created the directory. Older directories lack it. */
-  readonly configId?: string;
+  /** `nameBasedClusterId` of the configuration that created the directory. */
+  readonly configId: string;
   /** Set if the member bootstrapped a cluster of one with an empty store, so that it had no peer to query. */
   readonly bootstrappedAlone?: true;
 }

@@ -14,7 +14,7 @@ import { Wal, type WalAppend, type WalRecord } from '../../wal/wal.ts';
 import { readApplied, writeApplied } from './applied-state.ts';
 import { decode, encode } from './codec.ts';
 import { checkIdentity, DataDirectoryError, type DataIdentity } from './data-directory.ts';
-import { decodeLogMetadata, encodeLogMetadata, migrateSegment } from './log-format.ts';
+import { currentLogMetadata, decodeLogMetadata, encodeLogMetadata } from './log-format.ts';
 import { Membership, type ClusterMember } from '../membership/membership.ts';
 
 /** The types of WAL records. */
@@ -122,7 +122,7 @@ export class DurableLog {
       }
       const { wal, metadata, records, cutBytes } = await Wal.open(disk, walDirectory, {
         ...walOptions,
-        migrate: (segment) => migrateSegment(segment, directory),
+        migrate: (stored) => currentLogMetadata(stored, directory),
       });
       checkIdentity(directory, decodeLogMetadata(metadata, directory).identity, identity);
       // Without records, the first start crashed before the member contacted anyone, so it is initialized

@@ -1,8 +1,8 @@
 /** Reads the file format of snapshot-file.ts in chunks, so that a snapshot need not fit in memory. */
 
 import { concatBytes, emptyBytes } from '../../base/bytes.ts';
-import { Format, unchanged } from '../../base/format.ts';
 import { ProtoError, ProtoReader, wire } from '../../base/protobuf.ts';
+import { snapshotFormat } from '../../migrations/snapshot.ts';
 import type { Backend } from '../../mvcc/backend.ts';
 import { decodeKey } from '../../mvcc/key-value-codec.ts';
 import { headBytes, readMagic, recordField, valueField } from './snapshot-file.ts';
@@ -21,20 +21,6 @@ export interface SnapshotRecord {
 
 /** A record, or one of the backend's named values. */
 export type SnapshotEntry = SnapshotRecord | { readonly name: string; readonly content: Uint8Array };
-
-/** drydock's own snapshot format. Earlier releases also sent it to `etcdctl snapshot save`. */
-export const snapshotFormat = new Format<readonly SnapshotEntry[]>('snapshot format', 1, [
-  // Version 2 adds `started` to member records.
-  unchanged,
-  // Version 3 adds the trailer.
-  unchanged,
-  // Version 4 adds the keys of CA rotations to the trailer.
-  unchanged,
-  // Version 5 adds `appliesManifestSubdirectories` to the trailer's settings.
-  unchanged,
-  // Version 6 adds `copyOf` to the trailer's settings.
-  unchanged,
-]);
 
 /** The length of an entry is a varint of at most 32 bits. */
 const lengthBytesMax = 5;
@@ -56,7 +42,6 @@ export class SnapshotParser {
   #pending = emptyBytes;
   #last: SnapshotRecord | undefined;
   #bodyBytes = 0;
-  #version = snapshotFormat.version;
   /** The chunks after the body. Undefined until the body has ended. */
   #rest: Uint8Array[] | undefined;
 
@@ -79,7 +64,6 @@ export class SnapshotParser {
       if (magic === undefined && bytes.length < headBytes) return [];
       if (magic === undefined) throw notSnapshotError();
       checkSnapshotVersion(magic.version);
-      this.#version = magic.version;
       at = magic.length;
     }
     const entries: SnapshotEntry[] = [];
@@ -90,7 +74,7 @@ export class SnapshotParser {
     this.#bodyBytes += at;
     this.#pending = bytes.subarray(at);
     if (bytes[at] === 0) this.#rest = [this.#pending];
-    return snapshotFormat.migrate(this.#version, 'the file', entries);
+    return entries;
   }
 
   /** Returns the trailer, which is empty in formats 1 and 2. @throws SnapshotFileError if the file is incomplete */

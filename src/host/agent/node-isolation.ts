@@ -24,12 +24,7 @@ import { bundledRuntime, chooseNodeIsolation, hostToolPath } from '../runtime/no
 import type { RuntimeName } from '../runtime/runtime-name.ts';
 import type { AgentConfig } from '../supervisor/cluster-plan.ts';
 import { temporaryPrefix } from '../temporary-directory.ts';
-import {
-  confinementFeatures,
-  fullIsolation,
-  inferIsolation,
-  type IsolationRecord,
-} from './isolation-record.ts';
+import { confinementFeatures, fullIsolation, type IsolationRecord } from './isolation-record.ts';
 import type { NodeNetworkOptions } from './node-network-check.ts';
 import { podNetworkOfUser, readAgentConfig } from './open-agent.ts';
 
@@ -39,17 +34,14 @@ const featureNames = {
   patchedRuntime: 'its safest OCI runtime',
 } as const;
 
-/** Returns the least isolation with which the agent in `directory` may start if no flag names a mode. */
-export function acceptedIsolation(directory: string, config: AgentConfig | undefined): IsolationRecord {
-  if (config === undefined) return fullIsolation;
-  const isLoopback = config.podNetwork === 'loopback';
-  if (config.registration === 'planned')
-    return {
-      runtime: 'process',
-      lacks: confinementFeatures,
-      proxy: isLoopback ? 'userspace' : 'userspace-bridge',
-    };
-  return config.isolation ?? { ...inferIsolation(directory), ...(isLoopback && { proxy: 'userspace' }) };
+/** Returns the least isolation with which an agent may start if no flag names a mode. */
+export function acceptedIsolation(config: AgentConfig | undefined): IsolationRecord {
+  if (config?.registration !== 'planned') return config?.isolation ?? fullIsolation;
+  return {
+    runtime: 'process',
+    lacks: confinementFeatures,
+    proxy: config.podNetwork === 'loopback' ? 'userspace' : 'userspace-bridge',
+  };
 }
 
 /** Under `auto`, a node that has run pods in containerd waits for it, because those pods may still be running. */
@@ -107,7 +99,7 @@ export async function checkNodeIsolation(directory: string, options: IsolationCh
   const config = readAgentConfig(directory);
   // The supervisor of a local cluster has checked the machine.
   if (config?.registration === 'planned') return;
-  const accepted = acceptedIsolation(directory, config);
+  const accepted = acceptedIsolation(config);
   const isRestart = config !== undefined && options.startsNow;
   const results = await Promise.allSettled([
     checkRuntime(

@@ -6,7 +6,7 @@ import { tlsFiles } from '../../platform/os/net/tls.ts';
 import { removeDurably, writeFileAtomically } from '../files/atomic-file.ts';
 import { finishRenewals, loadCertificate } from '../pki/certificates.ts';
 import { UserError } from '../../base/user-error.ts';
-import { proxyComponent, serviceBlockDefault } from '../../cluster/settings.ts';
+import { deploymentModeOf, proxyComponent, serviceBlockDefault } from '../../cluster/settings.ts';
 import type { AgentConfig } from '../supervisor/cluster-plan.ts';
 import { createComponentPlatform } from '../component.ts';
 import { agentConfigSchema } from '../files/config-schemas.ts';
@@ -21,7 +21,7 @@ import { nodes } from '../../client/resources.ts';
 import { chooseAgentAddress, rejectTakenAddress } from '../join-address.ts';
 import { machineName } from '../machine-address.ts';
 import { isDue, nodeCertificateFiles } from '../pki/node-certificate-files.ts';
-import { agentModesOf, deploymentModeOf } from '../files/deployment-settings.ts';
+import { fullIsolation } from './isolation-record.ts';
 import { discoveryAdapters } from '../pki/ca-pin.ts';
 import { hasAddress } from '../../cluster/agent/known-servers.ts';
 import type { NodeMetadata } from '../../cluster/agent/node-metadata.ts';
@@ -30,7 +30,7 @@ import { removeTreeSync } from '../../platform/os/disk/remove-tree.ts';
 import { hasExternalCni } from '../../cluster/cluster-network.ts';
 import { checkNodeNetwork, type NodeNetworkOptions } from './node-network-check.ts';
 import { checkJoinedRanges } from '../range-overlap.ts';
-import { checkDirectoryVersion, writeHostConfig } from '../files/directory-format.ts';
+import { checkDirectoryVersion, migrateHostConfig, writeHostConfig } from '../files/directory-format.ts';
 
 /** File name in the agent's data directory. */
 export const agentConfigFile = 'agent.json';
@@ -43,12 +43,12 @@ const agentIdFile = 'agent-id';
  */
 export function readAgentConfig(directory: string): AgentConfig | undefined {
   checkDirectoryVersion('agent', directory);
-  const stored = readConfig(
+  return readConfig(
     join(directory, agentConfigFile),
     agentConfigSchema,
     'remove it so that this host can join again; for an agent of `drydock up`, run that or `drydock init` again to regenerate it',
+    (stored) => migrateHostConfig('agent', directory, stored),
   );
-  return stored && { ...stored, ...agentModesOf(stored) };
 }
 
 /** Changes fields of agent.json and keeps the others as they are on disk. `running` is used if the file is gone. */
@@ -166,6 +166,7 @@ export async function openAgent(directory: string, options: AgentOptions): Promi
     serviceBlock: serviceBlockDefault,
     failover,
     pkiDirectory,
+    isolation: podNetwork === 'loopback' ? { ...fullIsolation, proxy: 'userspace' } : fullIsolation,
   };
   writeHostConfig('agent', directory, config);
   return config;

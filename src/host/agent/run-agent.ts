@@ -126,9 +126,7 @@ export async function runAgent(
     // Check the port first, so that an agent that cannot listen leaves its data unchanged.
     await checkPortsFree([config.kubeletListen], 'change --advertise-address or --kubelet-port');
     const logRoot = findLogRoot(config, platform.logger);
-    const accepted = acceptedIsolation(directory, readAgentConfig(directory) ?? first);
-    // This comes before the probes, whose files would look like those of an earlier release's start.
-    recordIsolation(directory, config, accepted);
+    const accepted = acceptedIsolation(readAgentConfig(directory) ?? first);
     const proxyMode = await chooseProxyMode(platform, {
       ...config,
       choice: options.proxy,

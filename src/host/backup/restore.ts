@@ -113,7 +113,7 @@ export async function restoreServer(
   const pins =
     snapshot.trailer === undefined
       ? facts.publishedPins()
-      : [snapshot.trailer.pin, ...(snapshot.trailer.previousPins ?? [])];
+      : [snapshot.trailer.pin, ...snapshot.trailer.previousPins];
   const isForeign = existing?.pins?.some((pin) => pins.includes(pin)) === false;
   if (isForeign && options.force !== true) throw foreignError(directory, label, pins, snapshot);
   if (snapshot.trailer === undefined && options.token?.pin !== undefined && !pins.includes(options.token.pin))

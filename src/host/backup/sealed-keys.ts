@@ -19,14 +19,14 @@ import {
 import { listOf, mapOf } from '../../api/formats/json.ts';
 import { must } from '../../base/assert.ts';
 import { bearerOf, type JoinToken } from '../../cluster/join/join-token.ts';
-import { hasNewerSettings, type ServerSettings, type SharedSettings } from '../../cluster/settings.ts';
+import type { ServerSettings, SharedSettings } from '../../cluster/settings.ts';
 import {
   checkSnapshotVersion,
   SnapshotFileError,
-  snapshotFormat,
   type SnapshotRecord,
 } from '../../etcd/storage/snapshot-parser.ts';
 import { keySetsOf, type RootKeys } from '../../cluster/ca-rotation/root-keys.ts';
+import { migrateTrailer, snapshotVersionOf } from '../../migrations/snapshot.ts';
 import { pinsOf } from '../pki/ca-pin.ts';
 
 const cipher = 'aes-256-gcm';
@@ -36,12 +36,6 @@ const tagBytes = 16;
 const saltBytes = 16;
 /** Needs 16 MiB. Generated tokens have 82 random bits, so the cost matters only for tokens that users chose. */
 const scryptCost = { N: 2 ** 14, r: 8, p: 1 };
-/** The format for a cluster with its first CA and no newer settings, which earlier releases can restore. */
-const unrotatedFormat = 3;
-/** The format for any other cluster without `appliesManifestSubdirectories`. */
-const rotatedFormat = 4;
-/** The format for any other cluster that is not a restored copy. */
-const originalFormat = 5;
 
 /** What a server needs, besides the store, to serve a cluster. Keys and certificates are PEM. */
 export interface ClusterKeys extends RootKeys {
@@ -54,7 +48,7 @@ interface Header {
   /** The SHA-256 of the CA's public key, as in join tokens. */
   readonly pin: string;
   /** The pins of the CAs that rotations have replaced. */
-  readonly previousPins?: readonly string[];
+  readonly previousPins: readonly string[];
   /** The snapshot's key, encrypted for the cluster's servers. */
   readonly serverSlot: string;
   /** The snapshot's key, encrypted for each token. */
@@ -95,16 +89,9 @@ export async function createSeal(
     tokenSlots.push({ id: token.id, salt, key: encrypt(await keyOfToken(token, salt), snapshotKey, pin) });
   }
   const serverSlot = encrypt(keyOfServers(keys.authorityKey), snapshotKey, pin);
-  const format = formatOf(keys);
-  const versioned = format === unrotatedFormat ? { format } : { format, previousPins: pinsOf(keys).slice(1) };
-  return { header: { ...versioned, pin, serverSlot, tokenSlots }, snapshotKey, keys };
-}
-
-/** Returns the oldest format that holds all of `keys`. */
-function formatOf({ rotation, settings }: ClusterKeys): number {
-  if (settings.copyOf !== undefined) return snapshotFormat.version;
-  if (settings.appliesManifestSubdirectories !== undefined) return originalFormat;
-  return rotation === undefined && !hasNewerSettings(settings) ? unrotatedFormat : rotatedFormat;
+  const format = snapshotVersionOf(keys.settings);
+  const previousPins = pinsOf(keys).slice(1);
+  return { header: { format, previousPins, pin, serverSlot, tokenSlots }, snapshotKey, keys };
 }
 
 /** Returns the trailer of a snapshot whose body has the SHA-256 `bodyDigest`. */
@@ -131,7 +118,8 @@ export function decodeTrailer(bytes: Uint8Array): Trailer | undefined {
   } catch {
     value = undefined;
   }
-  const { format, pin, serverSlot, sealed, tokenSlots, previousPins = [] } = mapOf(value);
+  const trailer = migrateTrailer(mapOf(value));
+  const { format, pin, serverSlot, sealed, tokenSlots, previousPins } = trailer;
   if (typeof format === 'number') checkSnapshotVersion(format);
   const slotFields = listOf(tokenSlots).flatMap((slot) =>
     ['id', 'salt', 'key'].map((name) => mapOf(slot)[name]),
@@ -142,7 +130,7 @@ export function decodeTrailer(bytes: Uint8Array): Trailer | undefined {
     [pin, serverSlot, sealed, ...slotFields].some((one) => typeof one !== 'string')
   )
     throw new SnapshotFileError('malformed snapshot: the description of its keys is invalid');
-  return value as Trailer;
+  return trailer as unknown as Trailer;
 }
 
 /** Returns the snapshot's key, or undefined if `token` does not unlock it. */

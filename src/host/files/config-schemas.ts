@@ -16,7 +16,6 @@ import { proxyModes } from '../../cluster/agent/proxy-mode.ts';
 import { confinementFeatures, recordedRuntimes } from '../agent/isolation-record.ts';
 import { runtimeChoices } from '../runtime/runtime-name.ts';
 import { admissionSchema } from './admission-schema.ts';
-import type { StoredAgent, StoredServer } from './deployment-settings.ts';
 
 /**
  * JSON schemas of the configuration files, so that a corrupt file is rejected before a process acts on it.
@@ -24,7 +23,7 @@ import type { StoredAgent, StoredServer } from './deployment-settings.ts';
 
 const text = { type: 'string', minLength: 1 } as const;
 const failover = { type: 'string', enum: ['default', 'fast'] } as const;
-const mode = { type: 'string', enum: deploymentModes, nullable: true } as const;
+const mode = { type: 'string', enum: deploymentModes } as const;
 
 const address: JSONSchemaType<Address> = {
   type: 'object',
@@ -93,21 +92,21 @@ const namespaces: JSONSchemaType<NamespaceSettings> = {
 export const savedPlanSchema: JSONSchemaType<SavedPlan> = {
   type: 'object',
   properties: {
-    version: { type: 'integer', nullable: true },
+    version: { type: 'integer' },
     token: text,
     servers: { type: 'integer', enum: [1, 3, 5] },
-    agents: { type: 'integer', minimum: 1, maximum: 16, nullable: true },
+    agents: { type: 'integer', minimum: 1, maximum: 16 },
     basePort: { type: 'integer', minimum: 1024, maximum: 65_000 },
     loopbackBlock: { type: 'integer', minimum: 1, maximum: 223, nullable: true },
     namespaces: { ...namespaces, nullable: true },
     appliesManifestSubdirectories: toggle,
     policy: { ...text, nullable: true },
   },
-  required: ['token', 'servers', 'basePort'],
+  required: ['version', 'token', 'servers', 'agents', 'basePort'],
   oneOf: [{ required: ['loopbackBlock'] }, { required: ['namespaces'] }],
 };
 
-export const serverConfigSchema: JSONSchemaType<Omit<StoredServer<ServerConfig>, 'peerHints'>> = {
+export const serverConfigSchema: JSONSchemaType<Omit<ServerConfig, 'peerHints'>> = {
   type: 'object',
   properties: {
     name: text,
@@ -131,6 +130,7 @@ export const serverConfigSchema: JSONSchemaType<Omit<StoredServer<ServerConfig>,
   },
   required: [
     'name',
+    'mode',
     'clusterToken',
     'members',
     'apiListen',
@@ -193,13 +193,13 @@ const reserved: JSONSchemaType<Reserved> = {
   additionalProperties: false,
 };
 
-export const agentConfigSchema: JSONSchemaType<StoredAgent<AgentConfig>> = {
+export const agentConfigSchema: JSONSchemaType<AgentConfig> = {
   type: 'object',
   properties: {
     nodeName: text,
     mode,
-    registration: { type: 'string', enum: registrationModes, nullable: true },
-    podNetwork: { type: 'string', enum: podNetworkModes, nullable: true },
+    registration: { type: 'string', enum: registrationModes },
+    podNetwork: { type: 'string', enum: podNetworkModes },
     apiServers: addresses,
     absentServers: { ...addresses, nullable: true },
     fallbackServer: { ...address, nullable: true },
@@ -227,6 +227,9 @@ export const agentConfigSchema: JSONSchemaType<StoredAgent<AgentConfig>> = {
   },
   required: [
     'nodeName',
+    'mode',
+    'registration',
+    'podNetwork',
     'apiServers',
     'kubeletListen',
     'podCidr',

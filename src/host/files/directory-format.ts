@@ -1,62 +1,67 @@
-/** The format versions of server and agent directories, which are stored in server.json and agent.json. */
+/** Applies src/migrations to server and agent directories, whose versions are in server.json and agent.json. */
 
+import { existsSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { isMap } from '../../api/formats/json.ts';
-import { Format, unchanged } from '../../base/format.ts';
+import { equalJson, isMap, type JsonMap } from '../../api/formats/json.ts';
+import { agentDirectoryFormat, migrateAgentConfig } from '../../migrations/agent-directory.ts';
+import {
+  migrateServerConfig,
+  serverDirectoryFormat,
+  serverDirectoryVersionOf,
+} from '../../migrations/server-directory.ts';
+import { DiskError } from '../../platform/errors.ts';
+import { ConsoleLogger } from '../../platform/os/console-logger.ts';
 import type { HostRole } from '../data-directory.ts';
 import { readTextIfExists, writeConfig } from './config-file.ts';
 
-/** The last versions that were not stored. They also read all earlier directories, which only lack optional parts. */
-const unstoredVersions = { server: 6, agent: 9 };
-
-/** What a directory declares. Later versions add only what 0.5.0 ignores, so a downgrade stays possible. */
-const declaredVersions = { server: 7, agent: 11 };
-const copyVersion = 8;
-
-export const directoryFormats = {
-  server: new Format<object>('server directory format', unstoredVersions.server, [
-    unchanged,
-    unchanged,
-    unchanged,
-  ]),
-  agent: new Format<object>('agent directory format', unstoredVersions.agent, [
-    unchanged,
-    unchanged,
-    unchanged,
-    unchanged,
-    unchanged,
-  ]),
-};
+/** Counts the additions that earlier releases ignore. Unlike `version`, it does not prevent a return to them. */
+const minorVersion = 1;
 
 /** Call this before reading or changing anything in `directory`. @throws UserError if a newer release has used it */
 export function checkDirectoryVersion(role: HostRole, directory: string): void {
-  const stored = readVersioned(role, directory);
-  if (stored !== undefined) directoryFormats[role].check(stored.version, directory);
+  const version = readStored(role, directory)?.['version'];
+  const format = role === 'server' ? serverDirectoryFormat : agentDirectoryFormat;
+  if (version !== undefined) format.check(version, directory);
 }
 
-/** Reports whether an earlier release has last used `directory`. */
+/** Reports whether no release after 0.6.0 has used `directory`. */
 export function isOfEarlierRelease(role: HostRole, directory: string): boolean {
-  return Number(readVersioned(role, directory)?.version) < directoryFormats[role].version;
+  const stored = readStored(role, directory);
+  return stored !== undefined && stored['minorVersion'] === undefined;
 }
 
-/** Brings the directory of a starting server or agent to the current version. @throws UserError, DiskError */
+/** Converts the content of server.json or agent.json in memory. */
+export function migrateHostConfig(role: HostRole, directory: string, stored: JsonMap): JsonMap {
+  if (role === 'server') return migrateServerConfig(stored);
+  return migrateAgentConfig(stored, {
+    list: (name) => (existsSync(join(directory, name)) ? readdirSync(join(directory, name)) : []),
+    changedAtMillis: (name) => statSync(join(directory, name), { throwIfNoEntry: false })?.mtimeMs ?? 0,
+  });
+}
+
+/**
+ * Stores the converted configuration of a starting server or agent, before that changes any other file. A full disk must
+ * not prevent the start, because an agent is what frees space. The next start then tries again.
+ *
+ * @throws UserError if a newer release has used `directory`
+ */
 export function migrateDirectory(role: HostRole, directory: string): void {
-  const stored = readVersioned(role, directory);
-  if (stored === undefined || stored.version === declaredVersionOf(role, stored)) return;
-  writeHostConfig(role, directory, directoryFormats[role].migrate(Number(stored.version), directory, stored));
+  checkDirectoryVersion(role, directory);
+  const stored = readStored(role, directory);
+  if (stored === undefined) return;
+  const config = withVersion(role, migrateHostConfig(role, directory, stored));
+  try {
+    if (!equalJson(config, stored)) writeHostConfig(role, directory, config);
+  } catch (error) {
+    if (!(error instanceof DiskError)) throw error;
+    new ConsoleLogger().warn('failed to store the migrated configuration', { problem: error.message });
+  }
 }
 
 export function withVersion<T extends object>(role: HostRole, config: T): T {
-  return { ...config, version: declaredVersionOf(role, config) };
-}
-
-/** A restored copy needs version 8, because a release that ignores `copyOf` would claim the original's addresses. */
-function declaredVersionOf(
-  role: HostRole,
-  config: { readonly copyOf?: unknown; readonly version?: unknown },
-): number {
-  return config.copyOf === undefined ? declaredVersions[role] : copyVersion;
+  const version = role === 'server' ? serverDirectoryVersionOf(config) : agentDirectoryFormat.version;
+  return { ...config, version, minorVersion };
 }
 
 /** Writes server.json or agent.json. */
@@ -65,10 +70,10 @@ export function writeHostConfig(role: HostRole, directory: string, config: objec
 }
 
 /** Uses no schema, because a newer version may have other keys. A corrupt file is left to the reader of its settings. */
-function readVersioned(role: HostRole, directory: string): { readonly version: unknown } | undefined {
+function readStored(role: HostRole, directory: string): JsonMap | undefined {
   try {
     const stored: unknown = JSON.parse(readTextIfExists(join(directory, `${role}.json`)) ?? 'null');
-    return isMap(stored) ? { version: unstoredVersions[role], ...stored } : undefined;
+    return isMap(stored) ? stored : undefined;
   } catch (error) {
     if (error instanceof SyntaxError) return undefined;
     throw error;

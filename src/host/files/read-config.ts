@@ -2,6 +2,7 @@
 
 import { Ajv, type JSONSchemaType } from 'ajv';
 
+import { isMap, type JsonMap } from '../../api/formats/json.ts';
 import { UserError } from '../../base/user-error.ts';
 import { readTextIfExists } from './config-file.ts';
 
@@ -12,11 +13,16 @@ import { readTextIfExists } from './config-file.ts';
 const ajv = new Ajv({ meta: false, validateSchema: false, code: { optimize: false } });
 
 /**
- * Reads and validates a JSON file that drydock wrote. Returns undefined if it does not exist.
+ * Reads, migrates and validates a JSON file that drydock wrote. Returns undefined if it does not exist.
  *
  * @throws UserError naming the file, the problem and `remedy`
  */
-export function readConfig<T>(path: string, schema: JSONSchemaType<T>, remedy: string): T | undefined {
+export function readConfig<T>(
+  path: string,
+  schema: JSONSchemaType<T>,
+  remedy: string,
+  migrate = (stored: JsonMap): JsonMap => stored,
+): T | undefined {
   const text = readTextIfExists(path);
   if (text === undefined) return undefined;
   let value: unknown;
@@ -26,6 +32,7 @@ export function readConfig<T>(path: string, schema: JSONSchemaType<T>, remedy: s
     const [reason] = String((error as Error).message).split('\n');
     throw new UserError(`${path} is corrupt (${reason}): ${remedy}`, { cause: error });
   }
+  if (isMap(value)) value = migrate(value);
   const validate = ajv.compile(schema);
   if (validate(value)) return value;
   const [problem] = validate.errors ?? [];

@@ -5,7 +5,7 @@ import { randomBytes } from 'node:crypto';
 import { must } from '../../base/assert.ts';
 import { UserError } from '../../base/user-error.ts';
 import { type ServerConfig } from '../supervisor/cluster-plan.ts';
-import { serverUser, type ServerMember } from '../../cluster/settings.ts';
+import { deploymentModeOf, serverUser, type ServerMember } from '../../cluster/settings.ts';
 import { serverConfigSchema } from '../files/config-schemas.ts';
 import { readConfig } from '../files/read-config.ts';
 import { customNetworkOf } from '../../cluster/cluster-network.ts';
@@ -18,7 +18,6 @@ import { finishReplacement, rejectInterruptedRestore } from '../../cluster/backu
 import { isPrimaryAddress, isRoutable, machineAddress, machineName } from '../machine-address.ts';
 import { moveServer, peerHintsOf } from './move-server.ts';
 import { bootstrapCluster, saveJoinedServer, serverConfigFile } from './server-files.ts';
-import { deploymentModeOf } from '../files/deployment-settings.ts';
 import { discoveryAdapters } from '../pki/ca-pin.ts';
 import { completeToken, isJoinToken } from '../pki/shared-secret.ts';
 import { usageError } from '../options.ts';
@@ -41,7 +40,12 @@ import {
 } from './fixed-settings.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';
 import { checkJoinedRanges, checkNewRanges } from '../range-overlap.ts';
-import { checkDirectoryVersion, migrateDirectory, writeHostConfig } from '../files/directory-format.ts';
+import {
+  checkDirectoryVersion,
+  migrateDirectory,
+  migrateHostConfig,
+  writeHostConfig,
+} from '../files/directory-format.ts';
 
 /**
  * Reads the configuration of the server in `directory`. Returns undefined if there is none.
@@ -50,12 +54,12 @@ import { checkDirectoryVersion, migrateDirectory, writeHostConfig } from '../fil
  */
 export function readServerConfig(directory: string): ServerConfig | undefined {
   checkDirectoryVersion('server', directory);
-  const stored = readConfig(
+  return readConfig(
     join(directory, serverConfigFile),
     serverConfigSchema,
     'restore it from a backup; for a server of `drydock up`, run that or `drydock init` again to regenerate it',
+    (stored) => migrateHostConfig('server', directory, stored),
   );
-  return stored && { ...stored, mode: stored.mode ?? deploymentModeOf(stored.apiListen.host) };
 }
 
 /** The settings of `drydock server` that determine its identity. */

@@ -30,7 +30,7 @@ import { fatalErrorOf, tailOf } from './children.ts';
 import { choosePlan, reservePorts, type ClusterFlags } from './choose-plan.ts';
 import { readSavedPlan, savePlan } from './cluster-files.ts';
 import { roleOf } from './cluster-hosts.ts';
-import { apiAddressesOf, hostsOf, planCluster, planDefaults, type SavedPlan } from './cluster-plan.ts';
+import { apiAddressesOf, hostsOf, planCluster, type SavedPlan } from './cluster-plan.ts';
 import { requestControl, type RunningCluster } from './control.ts';
 import { identify, Leftovers, signalAndWait } from './leftovers.ts';
 
@@ -76,9 +76,7 @@ export function requirePlan(dataDirectory: string): SavedPlan {
 
 export async function describeCluster(dataDirectory: string): Promise<ClusterDescription> {
   const saved = requirePlan(dataDirectory);
-  const hosts = hostsOf(
-    planCluster(dataDirectory, { ...saved, agents: saved.agents ?? planDefaults.agents }),
-  );
+  const hosts = hostsOf(planCluster(dataDirectory, saved));
   const stopped = {
     state: 'stopped',
     nodes: hosts.map(({ name }) => ({ name, role: roleOf(name), state: 'stopped' }) as const),

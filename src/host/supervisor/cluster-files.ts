@@ -17,8 +17,7 @@ import { finishRenewals, loadCertificate } from '../pki/certificates.ts';
 import { UserError } from '../../base/user-error.ts';
 import { agentsMax, planCluster, tokenKeyFile } from './cluster-plan.ts';
 import type { ClusterPlan, NamespaceSettings, SavedPlan } from './cluster-plan.ts';
-import { equalJson } from '../../api/formats/json.ts';
-import { Format, unchanged } from '../../base/format.ts';
+import { localClusterFormat, migrateClusterPlan } from '../../migrations/local-cluster.ts';
 import { adminUser, proxyComponent, serverComponents, serverUser } from '../../cluster/settings.ts';
 import { savedPlanSchema } from '../files/config-schemas.ts';
 import { writeConfig } from '../files/config-file.ts';
@@ -34,8 +33,6 @@ import { integerOption } from '../options.ts';
 import { readApiAccess } from '../server/api-access/api-access.ts';
 import { coversHost, servedNamesOf } from '../server/server-files.ts';
 import { checkDirectoryVersion, writeHostConfig } from '../files/directory-format.ts';
-
-export const planFormat = new Format<SavedPlan>('local cluster format', 1, [unchanged]);
 
 /** The unparsed flags that define a local cluster. */
 export interface PlanOptions {
@@ -71,7 +68,7 @@ export function loadOrPlan(dataDirectory: string, options: PlanOptions): Cluster
   const namespaces =
     saved?.loopbackBlock === undefined ? (options.namespaces ?? saved?.namespaces) : undefined;
   const settings: SavedPlan = {
-    version: planFormat.version,
+    version: localClusterFormat.version,
     token: saved?.token ?? randomBytes(16).toString('hex'),
     servers,
     agents,
@@ -113,11 +110,9 @@ function rejectMissingServers(dataDirectory: string, { servers }: ClusterPlan): 
  * @throws UserError, DiskError
  */
 export function savePlan(dataDirectory: string, plan: ClusterPlan): void {
-  if (!equalJson(readSavedPlan(dataDirectory), JSON.parse(JSON.stringify(plan.settings)))) {
-    // Once the plan is saved, a missing directory is an error.
-    for (const { name } of plan.servers) makeDirectory(join(dataDirectory, name));
-    writeConfig(join(dataDirectory, 'cluster.json'), plan.settings);
-  }
+  // Once the plan is saved, a missing directory is an error.
+  for (const { name } of plan.servers) makeDirectory(join(dataDirectory, name));
+  writeConfig(join(dataDirectory, 'cluster.json'), plan.settings);
   for (const server of plan.servers) writeHostConfig('server', join(dataDirectory, server.name), server);
   for (const agent of plan.agents) writeHostConfig('agent', join(dataDirectory, agent.nodeName), agent);
 }
@@ -125,8 +120,10 @@ export function savePlan(dataDirectory: string, plan: ClusterPlan): void {
 /** Reads the saved plan in `dataDirectory`. Returns undefined if there is no cluster. @throws UserError */
 export function readSavedPlan(dataDirectory: string): SavedPlan | undefined {
   const path = join(dataDirectory, 'cluster.json');
-  const saved = readConfig(path, savedPlanSchema, 'restore it from a backup, or choose another --data-dir');
-  return saved && planFormat.migrate(saved.version ?? 1, path, saved);
+  const remedy = 'restore it from a backup, or choose another --data-dir';
+  return readConfig(path, savedPlanSchema, remedy, (stored) =>
+    migrateClusterPlan(stored, path, readdirSync(dataDirectory)),
+  );
 }
 
 /** Rejects a directory that has server data but no plan. A new cluster token would not match that data. */

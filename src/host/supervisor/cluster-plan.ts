@@ -35,14 +35,12 @@ export interface NamespaceSettings {
 
 /** The content of cluster.json. It has either `loopbackBlock` or `namespaces`. */
 export interface SavedPlan extends Pick<ServerSettings, 'appliesManifestSubdirectories'> {
-  /** Absent in version 1. */
-  readonly version?: number | undefined;
+  readonly version: number;
   readonly token: string;
   readonly servers: number;
-  /** The number of agents of the last start. Absent in version 1. */
-  readonly agents?: number | undefined;
+  /** The number of agents of the last start. */
+  readonly agents: number;
   readonly basePort: number;
-  /** Releases before version 2 require this, and so reject a cluster in namespaces without changing it. */
   readonly loopbackBlock?: number | undefined;
   readonly namespaces?: NamespaceSettings | undefined;
   /** The value of `--policy`, with absolute paths. */
@@ -168,7 +166,7 @@ export function planCluster(dataDirectory: string, settings: SavedPlan): Cluster
       appliesManifestSubdirectories,
       ...(policy !== undefined && { policy }),
     })),
-    agents: Array.from({ length: settings.agents ?? agentsMax }, (_, i) => ({
+    agents: Array.from({ length: settings.agents }, (_, i) => ({
       nodeName: `agent-${i + 1}`,
       mode,
       registration: 'planned',

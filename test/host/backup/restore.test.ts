@@ -389,8 +389,8 @@ it('each restore starts above the revisions of all earlier ones, whichever snaps
 });
 
 it.each([
-  [3, {}],
-  [4, { network: { clusterDomain: 'example.test' } }],
+  [5, {}],
+  [5, { network: { clusterDomain: 'example.test' } }],
   [5, { appliesManifestSubdirectories: true }],
 ])('saves and restores format %i for the settings %j', async (format, added) => {
   const settings = { ...ours.keys.settings, appliesManifestSubdirectories: undefined, ...added };

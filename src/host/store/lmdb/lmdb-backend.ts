@@ -26,7 +26,11 @@ import type { Transaction } from 'lmdb';
 import { assert, must } from '../../../base/assert.ts';
 import { deferred } from '../../../base/deferred.ts';
 import type { Deferred } from '../../../base/deferred.ts';
-import { Format, unchanged } from '../../../base/format.ts';
+import {
+  backendFormat,
+  checkBackendVersions,
+  storeDirectoryFormat,
+} from '../../../migrations/store-directory.ts';
 import type {
   Backend,
   Backends,
@@ -84,13 +88,6 @@ const waitingValuesMax = 2000;
 const cachedBytesMax = 4 * 1024 * 1024;
 
 /** The layout of the LMDB environment. Each transaction stores the version in `counts`. */
-const backendFormat = new Format<Environment>('backend format', 1, []);
-/** The kinds of record that the store keeps in the environment. Versions 2 to 4 only add optional ones. */
-export const storeDirectoryFormat = new Format<Environment>('store directory format', 1, [
-  unchanged,
-  unchanged,
-  unchanged,
-]);
 const versions = { format: backendFormat.version, directoryFormat: storeDirectoryFormat.version };
 
 /** A record that is not in a block yet. */
@@ -457,10 +454,8 @@ export class LmdbBackend implements Backend {
 
   /** Loads the block keys, but not the block contents. @throws DiskError, UserError */
   #load(): void {
-    const { format, directoryFormat = 1 } = this.#environment.root.get('counts') ?? versions;
-    this.#environment = backendFormat.migrate(format, this.#directory, this.#environment);
-    this.#environment = storeDirectoryFormat.migrate(directoryFormat, this.#directory, this.#environment);
     const counts = this.#environment.root.get('counts');
+    checkBackendVersions(counts ?? versions, this.#directory);
     this.#counts = counts ?? this.#counts;
     this.#liveBytes = this.#counts.liveBytes;
     this.#recordCount = this.#counts.records;

@@ -24,8 +24,7 @@ const copyBatchEntries = 2000;
 /** Totals that are stored with every transaction, because recomputing them at startup would be too slow. */
 export interface Counts {
   readonly format: number;
-  /** Releases before 0.5.0 did not store it. */
-  readonly directoryFormat?: number;
+  readonly directoryFormat: number;
   readonly records: number;
   readonly liveBytes: number;
 }

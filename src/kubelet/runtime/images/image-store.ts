@@ -1,5 +1,6 @@
 import { decodeUtf8, emptyBytes, encodeUtf8 } from '../../../base/bytes.ts';
 import { compareStrings } from '../../../base/order.ts';
+import { migrateImage } from '../../../migrations/image-list.ts';
 import { DiskError } from '../../../platform/errors.ts';
 import type { Platform } from '../../../platform/platform.ts';
 import { listIfExists, readFileIfExists, removeIfExists, writeFileAtomically } from '../files.ts';
@@ -55,9 +56,9 @@ interface StoredImage {
   /** The format of `layers`. Absent in format 1. */
   readonly layerFormat?: number;
   /** Layers that `layers` has replaced. They are retained because running containers may still use them. */
-  readonly retiredLayers?: readonly string[];
+  readonly retiredLayers: readonly string[];
   /** The names under which it was built or imported. While it has one, garbage collection leaves it alone. */
-  readonly importedNames?: readonly string[];
+  readonly importedNames: readonly string[];
 }
 
 /** An image whose config and layers are on disk, with the digest of the manifest or index that it came from. */
@@ -121,7 +122,7 @@ export class ImageStore {
 
   list(): readonly RuntimeImage[] {
     return this.#images
-      .map(({ id, tags, digests, sizeBytes, importedNames = [] }) => ({
+      .map(({ id, tags, digests, sizeBytes, importedNames }) => ({
         id,
         tags,
         digests,
@@ -163,7 +164,7 @@ export class ImageStore {
     await this.#read();
     const known = this.#find(image);
     const isPreferred =
-      this.#options.prefersImported === true && known?.importedNames?.includes(reference.name);
+      this.#options.prefersImported === true && known?.importedNames.includes(reference.name);
     if (known !== undefined && (always !== true || isPreferred === true)) {
       if (never !== true && known.layerFormat === undefined)
         await this.#upgradeOnce(known, reference, options);
@@ -232,9 +233,7 @@ export class ImageStore {
   async removeRetiredLayers(usedIds: ReadonlySet<string>): Promise<void> {
     await this.#serialized(async () => {
       await this.#read();
-      const retired = this.#images.flatMap(({ id, retiredLayers = [] }) =>
-        usedIds.has(id) ? [] : retiredLayers,
-      );
+      const retired = this.#images.flatMap(({ id, retiredLayers }) => (usedIds.has(id) ? [] : retiredLayers));
       if (retired.length === 0) return;
       const withoutRetired = (): readonly StoredImage[] =>
         this.#images.map((image) => (usedIds.has(image.id) ? image : { ...image, retiredLayers: [] }));
@@ -418,7 +417,7 @@ export class ImageStore {
       ),
     };
     // Remove the tag from any other image.
-    const withoutName = (names: readonly string[] = []): readonly string[] =>
+    const withoutName = (names: readonly string[]): readonly string[] =>
       names.filter((each) => each !== name);
     const others = this.#images
       .filter(({ id }) => id !== image.id)
@@ -432,11 +431,8 @@ export class ImageStore {
 
   #find(image: string): StoredImage | undefined {
     const name = parseReference(image)?.name ?? image;
-    // Earlier releases stored `index.docker.io/…` as it was written.
-    const isNamed = (each: string): boolean =>
-      each === name || (each.startsWith('index.docker.io/') && parseReference(each)?.name === name);
     return this.#images.findLast(
-      ({ id, tags, digests }) => id === image || tags.some(isNamed) || digests.some(isNamed),
+      ({ id, tags, digests }) => id === image || tags.includes(name) || digests.includes(name),
     );
   }
 
@@ -450,7 +446,7 @@ export class ImageStore {
     const writes = this.#writes;
     const bytes = await readFileIfExists(this.#platform.disk, `${this.#options.directory}/images.json`);
     if (bytes !== undefined && writes === this.#writes)
-      this.#images = JSON.parse(decodeUtf8(bytes)) as StoredImage[];
+      this.#images = (JSON.parse(decodeUtf8(bytes)) as StoredImage[]).map(migrateImage);
   }
 
   async #write(images: readonly StoredImage[]): Promise<void> {
@@ -475,6 +471,6 @@ export class ImageStore {
   }
 }
 
-function allLayersOf({ layers, retiredLayers = [] }: StoredImage): readonly string[] {
+function allLayersOf({ layers, retiredLayers }: StoredImage): readonly string[] {
   return [...layers, ...retiredLayers];
 }

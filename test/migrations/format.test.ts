@@ -1,13 +1,12 @@
 import { describe, expect, it } from 'vitest';
 
-import { Format } from '../../src/base/format.ts';
+import { Format } from '../../src/migrations/format.ts';
 
-const format = new Format<string>('list format', 2, [(data) => `${data} 3`, (data) => `${data} 4`]);
+const format = new Format('list format', 4, 2);
 
 describe('Format', () => {
-  it('applies the migrations after the version of the data, in order', () => {
-    expect(format.version).toBe(4);
-    expect([2, 3, 4].map((version) => format.migrate(version, 'file', 'x'))).toEqual(['x 3 4', 'x 4', 'x']);
+  it.each([2, 3, 4])('accepts version %i', (version) => {
+    expect(format.problemWith(version, 'file')).toBeUndefined();
   });
 
   it.each([
@@ -19,6 +18,6 @@ describe('Format', () => {
     [2.5, 'file has no valid list format version'],
     ['3', 'file has no valid list format version'],
   ])('rejects version %j', (version, message) => {
-    expect(() => format.migrate(version, 'file', 'x')).toThrow(message);
+    expect(() => format.check(version, 'file')).toThrow(message);
   });
 });

@@ -3,19 +3,21 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 
-import { logFormat } from '../../src/etcd/storage/log-format.ts';
 import { peerFormat } from '../../src/etcd/peer/protocol.ts';
-import { snapshotFormat } from '../../src/etcd/storage/snapshot-parser.ts';
 import { withAgentImageStores } from '../../src/host/admin/agent-images.ts';
 import { openAgent } from '../../src/host/agent/open-agent.ts';
 import { checkServerAgent } from '../../src/host/agent/server-agent.ts';
 import { recoverServer } from '../../src/host/backup/recover.ts';
 import { openServer, readServerConfig } from '../../src/host/server/open-server.ts';
-import { directoryFormats } from '../../src/host/files/directory-format.ts';
-import { loadOrPlan, savePlan, planFormat } from '../../src/host/supervisor/cluster-files.ts';
+import { loadOrPlan, savePlan } from '../../src/host/supervisor/cluster-files.ts';
+import { agentDirectoryFormat } from '../../src/migrations/agent-directory.ts';
+import { localClusterFormat } from '../../src/migrations/local-cluster.ts';
+import { serverDirectoryFormat } from '../../src/migrations/server-directory.ts';
+import { snapshotFormat } from '../../src/migrations/snapshot.ts';
+import { logFormat, storeDirectoryFormat } from '../../src/migrations/store-directory.ts';
 import { recordingVersion } from '../../src/scheduler/driver/recording.ts';
-import { storeDirectoryFormat } from '../../src/host/store/lmdb/lmdb-backend.ts';
 
+const directoryFormats = { server: serverDirectoryFormat, agent: agentDirectoryFormat };
 let root;
 const directoryOf = (role) => join(root, `${role}-1`);
 const read = (role) => JSON.parse(readFileSync(join(directoryOf(role), `${role}.json`), 'utf8'));
@@ -42,7 +44,7 @@ it('has the versions that the manual lists', () => {
     'Store log': logFormat.version,
     'Server directory': directoryFormats.server.version,
     'Agent directory': directoryFormats.agent.version,
-    'Local cluster (`cluster.json`)': planFormat.version,
+    'Local cluster (`cluster.json`)': localClusterFormat.version,
     'Snapshot file': snapshotFormat.version,
     'Peer protocol': peerFormat.version,
     'Scheduler recording': recordingVersion,
@@ -50,12 +52,12 @@ it('has the versions that the manual lists', () => {
 });
 
 it('migrates a directory without a version when its server starts, and not when a command reads it', async () => {
-  const { version, ...released } = read('server');
+  const { version, minorVersion, ...released } = read('server');
   write('server', released);
   expect(readServerConfig(directoryOf('server'))).toEqual(released);
   expect(read('server')).toEqual(released);
   await openServer(directoryOf('server'), {});
-  expect(read('server')).toEqual({ version, ...released });
+  expect(read('server')).toEqual({ version, minorVersion, ...released });
 });
 
 it.each([

@@ -1,0 +1,15 @@
+import type { JsonMap } from '../api/formats/json.ts';
+import { Format } from './format.ts';
+
+/** drydock's own snapshot files. The entries are the same in all versions, and the trailer has the file's version. */
+export const snapshotFormat = new Format('snapshot format', 6);
+
+/** Only the snapshot of a restored copy declares version 6, so that 0.6.0, which ignores `copyOf`, restores the others. */
+export function snapshotVersionOf({ copyOf }: { readonly copyOf?: unknown }): number {
+  return copyOf === undefined ? 5 : snapshotFormat.version;
+}
+
+/** Converts a trailer. Version 3 is from before the rotation of CAs. */
+export function migrateTrailer(stored: JsonMap): JsonMap {
+  return { previousPins: [], ...stored };
+}

@@ -1,0 +1,32 @@
+import { Format } from './format.ts';
+
+/** The layout of the backend's records. */
+export const backendFormat = new Format('backend format', 1);
+/** The kinds of record that the store keeps in its backend. */
+export const storeDirectoryFormat = new Format('store directory format', 4);
+/** The records of the write-ahead log. */
+export const logFormat = new Format('log format', 2);
+
+/** Releases before 0.5.0 stored no `directoryFormat`. @throws UserError if a newer release has used `directory` */
+export function checkBackendVersions(
+  { format, directoryFormat = 1 }: { readonly format: number; readonly directoryFormat?: number },
+  directory: string,
+): void {
+  backendFormat.check(format, directory);
+  storeDirectoryFormat.check(directoryFormat, directory);
+}
+
+/**
+ * Converts the metadata of a log segment, which keeps its version. In early 0.1.0, the ID of a cluster was that of its
+ * configuration.
+ *
+ * @throws UserError if a newer release has used `directory`
+ */
+export function migrateLogMetadata<T extends { readonly clusterId: string }>(
+  stored: T,
+  directory: string,
+): T & { readonly format: number; readonly configId: string } {
+  const metadata = { format: 1, configId: stored.clusterId, ...stored };
+  logFormat.check(metadata.format, directory);
+  return metadata;
+}
