@@ -15,7 +15,7 @@ export const slurmRoot = join(toolCache, 'slurm');
 export const referenceData = resolve(process.env['DRYDOCK_REFERENCE_DATA'] || '/nonexistent');
 
 /** The released commits, oldest first. */
-const releaseCommits = readFileSync(resolve(import.meta.dirname, '../.ci/released-commits'), 'utf8')
+export const releaseCommits = readFileSync(resolve(import.meta.dirname, '../.ci/released-commits'), 'utf8')
   .trim()
   .split('\n');
 

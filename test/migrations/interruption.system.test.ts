@@ -120,7 +120,7 @@ describe('an interrupted migration loses nothing, and runs again', requires('com
   it.each([
     ['server', readServerConfig, { mode: 'multi-host' }],
     ['agent', readAgentConfig, { registration: 'claimed', isolation: { runtime: 'process' } }],
-  ] as const)('for a %s directory', async (role, readConfig, added) => {
+  ] as const)('for the %s directory', async (role, readConfig, added) => {
     const stored = await crashAtEachWrite(
       paths[role],
       (directory, write) => withFailingFiles(write, () => migrateDirectory(role, directory)),
