@@ -10,7 +10,7 @@ const leaseBytes = 64;
 
 /**
  * Raises the NOSPACE alarm when the member's data reaches its space quota, or its keys, revisions and leases
- * reach its memory quota. The memory quota uses NOSPACE too, because etcdctl, monitoring and older members know
+ * reach its memory quota. The memory quota uses NOSPACE too, because etcdctl and monitoring know
  * that alarm, and because the remedy is the same: delete, compact and disarm.
  */
 export class Quota {

@@ -53,11 +53,8 @@ export interface Hello {
   readonly protocol: string;
   readonly clusterId: string;
   readonly memberId: MemberId;
-  /**
-   * The sender's release, from which the leader derives the cluster version. The earliest builds did not send
-   * it.
-   */
-  readonly release?: string;
+  /** The sender's etcd release, from which the leader derives the cluster version. */
+  readonly release: string;
   readonly purpose: 'messages' | 'snapshot';
   /** The URL at which the sender accepts peers now. See membership/moved-peers.ts. */
   readonly peerUrl?: string;
