@@ -94,6 +94,9 @@ export const disksDirectory = 'hosts';
 /** Set to the name of a local cluster's host in namespaces, for the server or agent that runs there, and for the servers of `sim --real`. */
 export const localHostVariable = 'DRYDOCK_LOCAL_HOST';
 
+/** The configuration file in the directory of such a server or agent. Its supervisor writes it at each start. */
+export const localSettingsFile = 'settings.json';
+
 /** Reports whether `directory` is that of a server or an agent of a local cluster, which does not belong to the host. */
 export function isOfLocalCluster(directory: string): boolean {
   return existsSync(join(resolve(directory), '../cluster.json'));

@@ -14,10 +14,12 @@ export const architecture = arch() === 'x64' ? 'amd64' : arch();
 
 /**
  * Returns the capacity and system information that the kubelet reports. `directory` is its data directory.
+ * `declared` replaces what the machine has, resource by resource.
  */
 export function describeMachine(
   directory: string,
   maxPods = 110,
+  declared: Readonly<Record<string, string>> = {},
 ): Pick<KubeletOptions, 'capacity' | 'nodeInfo'> {
   const { blocks, bsize } = statfsSync(directory);
   const inKi = (bytes: number): string => canonicalQuantity(`${Math.floor(bytes / 1024)}Ki`);
@@ -27,6 +29,9 @@ export function describeMachine(
       memory: inKi(hostMemoryBytes()),
       'ephemeral-storage': inKi(blocks * bsize),
       pods: String(maxPods),
+      ...Object.fromEntries(
+        Object.entries(declared).map(([name, amount]) => [name, canonicalQuantity(amount)]),
+      ),
     },
     nodeInfo: {
       operatingSystem: type().toLowerCase(),

@@ -1,7 +1,7 @@
 import type { JsonMap } from '../api/formats/json.ts';
 import { Format } from './format.ts';
 
-export const localClusterFormat = new Format('local cluster format', 2);
+export const localClusterFormat = new Format('local cluster format', 3);
 
 /**
  * Converts cluster.json. Version 1 has no number of agents, so that comes from the `names` in the cluster's directory.

@@ -142,7 +142,7 @@ describe('an interrupted migration loses nothing, and runs again', requires('com
         ),
     );
     expect(stored).toMatchObject([
-      { version: 2, agents: 1 },
+      { version: 3, agents: 1 },
       withVersion('server', {}),
       withVersion('agent', {}),
     ]);

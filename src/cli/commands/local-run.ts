@@ -27,9 +27,11 @@ import { stderrColors } from '../../host/terminal/colors.ts';
 import { remarkLines } from '../output/local-cluster-text.ts';
 import { Steps } from '../output/steps.ts';
 import { nodesTable, podsTable } from '../output/tables.ts';
+import { selectClusterFile } from '../flags/plan-options.ts';
 
 export interface RunOptions extends ClusterFlags {
   readonly dataDir: string;
+  readonly config?: string;
   readonly manifest?: string;
   readonly timeout: string;
   readonly once?: boolean;
@@ -63,9 +65,14 @@ export function runInForeground(options: RunOptions): Promise<void> {
 async function run(options: RunOptions, signal: AbortSignal): Promise<void> {
   const steps = new Steps();
   const isBackground = options.background === true;
+  const dataDirectory = resolve(options.dataDir);
   const settings = {
     ...options,
-    dataDirectory: resolve(options.dataDir),
+    dataDirectory,
+    // The command that starts a supervisor in the background has applied the file.
+    file: isBackground
+      ? undefined
+      : await selectClusterFile(dataDirectory, options.config, (line) => steps.line(line)),
     manifest: isBackground ? undefined : (options.manifest ?? defaultManifest),
     isExample: options.manifest === undefined,
     timeoutMillis: parseTimeout(options.timeout),

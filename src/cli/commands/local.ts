@@ -9,9 +9,13 @@ import { UserError } from '../../base/user-error.ts';
 import { defaultClusterName, namedClusterDirectory } from '../../host/data-directory.ts';
 import { usageError } from '../../host/options.ts';
 import * as background from '../../host/supervisor/background-cluster.ts';
-import type { ClusterFlags } from '../../host/supervisor/choose-plan.ts';
 import { requestControl, type HostAction } from '../../host/supervisor/control.ts';
-import { addDataDirOption, addLocalPlanOptions } from '../flags/plan-options.ts';
+import {
+  addDataDirOption,
+  addLocalPlanOptions,
+  selectClusterFile,
+  type LocalPlanOptions,
+} from '../flags/plan-options.ts';
 import { interruptibly } from '../interruptibly.ts';
 import { clustersTable, clusterText, remarkLines } from '../output/local-cluster-text.ts';
 import { Steps } from '../output/steps.ts';
@@ -28,6 +32,7 @@ interface Selection {
   readonly json?: boolean;
 }
 
+type StartOptions = Selection & LocalPlanOptions & { readonly timeout: string };
 type Name = string | undefined;
 
 /** Adds `drydock local`, which manages clusters on this machine. */
@@ -40,6 +45,7 @@ export function addLocalCommand(program: Command): void {
       `
 Examples:
   drydock local create dev --publish 8081:80     create and start the cluster dev
+  drydock local start dev --config cluster.yaml  give it the nodes and settings of a file
   drydock image import app.tar --cluster dev     give its nodes an image
   drydock local list dev                         show its nodes and ports
   drydock local stop dev --node agent-2 --force  cut the power of one node
@@ -63,14 +69,11 @@ Examples:
   addTimeoutOption(
     addLocalPlanOptions(subcommand('create', 'create a cluster, and start it in the background')),
   ).action(create);
-  addTimeoutOption(subcommand('start', 'start a stopped cluster in the background, or one of its nodes'))
+  const startHelp =
+    'start a cluster in the background, or one of its nodes; a changed file or flag restarts the cluster';
+  addTimeoutOption(addLocalPlanOptions(subcommand('start', startHelp)))
     .option(nodeFlag, 'start only this server or agent, and connect it if it is disconnected')
-    .action(async (name: Name, options: Selection & { node?: string; timeout: string }) => {
-      const directory = directoryOf(name, options);
-      await (options.node === undefined
-        ? start(directory, options)
-        : change(directory, 'start', options.node, options));
-    });
+    .action(startOrChange);
   subcommand('stop', 'stop a cluster or one of its nodes, and keep the data')
     .option(nodeFlag, 'stop only this server or agent, with its pods')
     .option('--force', 'kill all processes at once, as a power cut does')
@@ -106,10 +109,14 @@ function directoryOf(name: Name, { dataDir }: Selection): string {
   return resolve(dataDir);
 }
 
-async function create(name: Name, options: Selection & ClusterFlags & { timeout: string }): Promise<void> {
+async function create(name: Name, options: StartOptions): Promise<void> {
   const directory = directoryOf(name, options);
   parseTimeout(options.timeout);
-  (await background.createCluster(directory, options)).forEach(printNotice);
+  const file =
+    options.config === undefined
+      ? undefined
+      : await selectClusterFile(directory, options.config, printNotice);
+  (await background.createCluster(directory, { ...options, file })).forEach(printNotice);
   try {
     await start(directory, options);
   } catch (error) {
@@ -118,9 +125,24 @@ async function create(name: Name, options: Selection & ClusterFlags & { timeout:
   }
 }
 
-async function start(directory: string, options: Selection & { timeout: string }): Promise<void> {
+async function startOrChange(name: Name, options: StartOptions & { node?: string }): Promise<void> {
+  const directory = directoryOf(name, options);
+  const { config, servers, agents, basePort, publish, loopbackBlock, policy } = options;
+  const hasFlags =
+    (config ?? servers ?? agents ?? basePort ?? publish ?? loopbackBlock ?? policy) !== undefined;
+  if (options.node !== undefined) {
+    if (hasFlags) throw usageError('--node starts one host as it is: change the cluster without --node');
+    return await change(directory, 'start', options.node, options);
+  }
   parseTimeout(options.timeout);
   background.requirePlan(directory);
+  const file = await selectClusterFile(directory, config, printNotice);
+  if (hasFlags || file !== undefined)
+    (await background.changeCluster(directory, { ...options, file })).forEach(printNotice);
+  await start(directory, options);
+}
+
+async function start(directory: string, options: Selection & { timeout: string }): Promise<void> {
   await interruptibly('the start', (signal) =>
     new Steps().run(`start the cluster ${basename(directory)}`, () =>
       background.startCluster(directory, ['--timeout', options.timeout], signal),

@@ -11,6 +11,7 @@ import {
   expectedDataDirectory,
   isOfLocalCluster,
   localHostVariable,
+  localSettingsFile,
 } from '../../host/data-directory.ts';
 import {
   explicitConfigurationFile,
@@ -147,9 +148,11 @@ function rejectHostOfNamespaces(flags: GivenSettings): void {
   );
 }
 
-/** The servers and agents of `drydock up` do not belong to the host, so its configuration file does not apply. */
+/** The servers and agents of `drydock up` do not belong to the host, so each has its own configuration file. */
 export function ignoreFileForLocalCluster(flags: GivenSettings): void {
   const directory = flags.get('data-dir')?.[0]?.text;
-  const isLocal = directory !== undefined && isOfLocalCluster(directory);
-  if (isLocal && explicitConfigurationFile() === undefined) selectConfigurationFile(false);
+  if (directory === undefined || !isOfLocalCluster(directory) || explicitConfigurationFile() !== undefined)
+    return;
+  const own = join(directory, localSettingsFile);
+  selectConfigurationFile(existsSync(own) && own);
 }

@@ -7,17 +7,17 @@ import { apiServer } from './groups/api-server.ts';
 import { clusterNetwork } from './groups/cluster-network.ts';
 import { fencing } from './groups/fencing.ts';
 import { scheduling } from './groups/scheduling.ts';
-import { serverIdentity } from './groups/server-identity.ts';
+import { serverIdentity, serverIdentitySettings } from './groups/server-identity.ts';
 import { snapshots } from './groups/snapshots.ts';
 import { store } from './groups/store.ts';
 import { SettingTable } from './setting-table.ts';
 import { commonGroups, nodeGroups } from './tables.ts';
+import { group } from './setting.ts';
 
 /** The groups that configure a control plane. Their fields are passed to `openServer` and `runServer`. */
 const controlPlaneGroups = [
   // One group per line.
   clusterNetwork,
-  apiAccess,
   store,
   snapshots,
   scheduling,
@@ -28,10 +28,26 @@ const controlPlaneGroups = [
 
 export const serverTable = new SettingTable([
   serverIdentity,
+  apiAccess,
   ...controlPlaneGroups,
   fencing,
   ...commonGroups,
   ...nodeGroups,
+]);
+
+const { 'service-cidr': serviceCidr, 'cluster-cidr': clusterCidr, failover } = serverIdentitySettings;
+const plannedSettings = group('Cluster', {
+  'service-cidr': serviceCidr,
+  'cluster-cidr': clusterCidr,
+  failover,
+});
+
+/** The settings that the file of a local cluster gives its servers. */
+export const localServerTable = new SettingTable([
+  plannedSettings,
+  ...controlPlaneGroups,
+  fencing,
+  ...commonGroups,
 ]);
 
 /** The names of the settings that have no effect on a server without an agent. */

@@ -126,15 +126,26 @@ export class SettingTable<const Groups extends readonly SettingGroup[]> {
     return result as ResultOf<Groups>;
   }
 
-  /** Returns the absolute paths that `given` names, except those that pods need too. */
+  /** Returns the values as text that means the same in any file and any working directory. */
+  valuesOf(given: GivenSettings): Readonly<Record<string, readonly string[]>> {
+    return Object.fromEntries(
+      [...given].map(([name, values]) => {
+        const setting = this.settings.get(name)!;
+        return [name, itemsOf(setting, values).map((item) => absoluteText(setting, item))];
+      }),
+    );
+  }
+
+  /** Returns the absolute paths that `given` names. */
+  pathsOf(given: GivenSettings): readonly string[] {
+    return Object.entries(this.valuesOf(given))
+      .flatMap(([name, texts]) => (this.settings.get(name)!.type.resolvePaths === undefined ? [] : texts))
+      .filter((text) => text.startsWith('/'));
+  }
+
+  /** Like `pathsOf`, but without the paths that pods need too. */
   privatePaths(given: GivenSettings): readonly string[] {
-    return [...given].flatMap(([name, values]) => {
-      const setting = this.settings.get(name)!;
-      if (setting.type.resolvePaths === undefined || publicPathSettings.test(name)) return [];
-      return itemsOf(setting, values)
-        .map((item) => absoluteText(setting, item))
-        .filter((text) => text.startsWith('/'));
-    });
+    return this.pathsOf(new Map([...given].filter(([name]) => !publicPathSettings.test(name))));
   }
 
   /**

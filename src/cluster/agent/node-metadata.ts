@@ -111,6 +111,6 @@ function recorded({ metadata }: Node, annotation: string): readonly string[] {
   return metadata.annotations?.[annotation]?.split(',') ?? [];
 }
 
-function formatTaint({ key, value = '', effect }: Taint): string {
+export function formatTaint({ key, value = '', effect }: Taint): string {
   return `${key}${value === '' ? '' : `=${value}`}:${effect}`;
 }

@@ -160,7 +160,7 @@ export async function runAgent(
         },
       },
       machine: {
-        ...describeMachine(directory, options.maxPods),
+        ...describeMachine(directory, options.maxPods, config.capacity),
         ...(memoryDirectory !== undefined && { memoryDirectory }),
         filesMayVanish: true,
         guardsDisk: true,

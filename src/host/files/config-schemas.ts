@@ -16,6 +16,7 @@ import { proxyModes } from '../../cluster/agent/proxy-mode.ts';
 import { confinementFeatures, recordedRuntimes } from '../agent/isolation-record.ts';
 import { runtimeChoices } from '../runtime/runtime-name.ts';
 import { admissionSchema } from './admission-schema.ts';
+import { definitionSchema, plannedNodesSchema } from './definition-schemas.ts';
 
 /**
  * JSON schemas of the configuration files, so that a corrupt file is rejected before a process acts on it.
@@ -96,6 +97,9 @@ export const savedPlanSchema: JSONSchemaType<SavedPlan> = {
     token: text,
     servers: { type: 'integer', enum: [1, 3, 5] },
     agents: { type: 'integer', minimum: 1, maximum: 16 },
+    // Ajv's types cannot express these two.
+    nodes: plannedNodesSchema as never,
+    definition: definitionSchema as never,
     basePort: { type: 'integer', minimum: 1024, maximum: 65_000 },
     loopbackBlock: { type: 'integer', minimum: 1, maximum: 223, nullable: true },
     namespaces: { ...namespaces, nullable: true },
@@ -222,6 +226,7 @@ export const agentConfigSchema: JSONSchemaType<AgentConfig> = {
       required: ['runtime', 'lacks', 'proxy'],
       nullable: true,
     },
+    capacity: { type: 'object', additionalProperties: text, required: [], nullable: true },
     eviction: { ...eviction, nullable: true },
     reserved: { ...reserved, nullable: true },
   },

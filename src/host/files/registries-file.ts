@@ -21,13 +21,18 @@ export async function readRegistriesFile(
 ): Promise<Pick<Registries, 'mirrors' | 'configs'>> {
   const root = YamlField.read(path);
   root.fields(['mirrors', 'configs']);
-  const mirrors = new Map<string, Mirror>();
-  for (const [key, field] of byRegistry(root.field('mirrors')))
-    mirrors.set(key, await readMirror(field, allowsRewrites));
+  const mirrors = await readMirrors(root.field('mirrors'), allowsRewrites);
   const configs = [...byRegistry(root.field('configs'))].map(
     ([key, field]) => [key, readConfig(field)] as const,
   );
   return { mirrors, configs: new Map(configs) };
+}
+
+/** Reads the value of the key `mirrors`. @throws UserError */
+export async function readMirrors(map: YamlField, allowsRewrites: boolean): Promise<Registries['mirrors']> {
+  const mirrors = new Map<string, Mirror>();
+  for (const [key, field] of byRegistry(map)) mirrors.set(key, await readMirror(field, allowsRewrites));
+  return mirrors;
 }
 
 function byRegistry(map: YamlField): ReadonlyMap<string, YamlField> {

@@ -27,8 +27,8 @@ import { probeNamespaces } from '../namespaces/support.ts';
 import { spawnInUserNamespace } from '../namespaces/user-namespace.ts';
 import { scriptPath } from '../program.ts';
 import { fatalErrorOf, tailOf } from './children.ts';
-import { choosePlan, reservePorts, type ClusterFlags } from './choose-plan.ts';
-import { readSavedPlan, savePlan } from './cluster-files.ts';
+import { checkNewPorts, choosePlan, reservePorts, type ClusterFlags } from './choose-plan.ts';
+import { isSaved, readSavedPlan, savePlan } from './cluster-files.ts';
 import { roleOf } from './cluster-hosts.ts';
 import { apiAddressesOf, hostsOf, planCluster, type SavedPlan } from './cluster-plan.ts';
 import { requestControl, type RunningCluster } from './control.ts';
@@ -124,6 +124,31 @@ export async function createCluster(
   });
 }
 
+/**
+ * Saves the plan that `flags` give an existing cluster. If it differs from the saved one, the cluster is stopped, but
+ * only after all checks. Returns notices.
+ *
+ * @throws UserError
+ */
+export async function changeCluster(
+  dataDirectory: string,
+  flags: Omit<ClusterFlags, 'prefersNamespaces'>,
+): Promise<readonly string[]> {
+  const saved = requirePlan(dataDirectory);
+  const basePort = flags.basePort ?? String(saved.basePort);
+  const { plan } = await choosePlan(dataDirectory, { ...flags, basePort, prefersNamespaces: true });
+  if (!isSaved(dataDirectory, plan)) {
+    // The running cluster holds its own ports.
+    const relayed =
+      (await requestControl(dataDirectory))?.ports.map(({ address }) => Number(address.split(':').at(-1))) ??
+      [];
+    await checkNewPorts(plan, planCluster(dataDirectory, saved), relayed);
+    await stopCluster(dataDirectory, false);
+    await withDirectoryLocked(platform, dataDirectory, async () => savePlan(dataDirectory, plan));
+  }
+  return flags.file?.notices ?? [];
+}
+
 /** A damaged cluster must not keep the user from managing the others. */
 function readPlanIfValid(dataDirectory: string): readonly SavedPlan[] {
   try {
@@ -147,8 +172,8 @@ async function withLockWhenFree<T>(directory: string, work: () => Promise<T>): P
 }
 
 /**
- * Starts the supervisor in the background unless it runs, and waits until the cluster is ready. `flags` are those of
- * `drydock local run`. If `signal` aborts first, a supervisor that this call has started is stopped.
+ * Starts the supervisor in the background unless it runs, and waits until the cluster is ready. It also starts and
+ * connects the hosts that are stopped or disconnected. `flags` are those of `drydock local run`. If `signal` aborts first, a supervisor that this call has started is stopped.
  *
  * @throws UserError
  */
@@ -173,6 +198,8 @@ export async function startCluster(
     await sleep(pollMillis);
   }
   started?.child.unref();
+  for (const { name, state } of (await requestControl(dataDirectory))?.nodes ?? [])
+    if (state !== 'running') await requestControl(dataDirectory, { change: { action: 'start', host: name } });
 }
 
 function spawnSupervisor(

@@ -15,15 +15,18 @@ import { loopbackCost, probeNamespaces, type Missing } from '../namespaces/suppo
 import { hasOtherUsers, type IdMapping } from '../namespaces/user-namespace.ts';
 import { checkPortsFree, reserveLoopbackBlocks, tryBind } from '../ports.ts';
 import { loadOrPlan, readSavedPlan } from './cluster-files.ts';
-import { apiAddressesOf, loopbackBlocksPerCluster, planDefaults } from './cluster-plan.ts';
+import { apiAddressesOf, loopbackBlocksPerCluster, planDefaults, publicationsOf } from './cluster-plan.ts';
 import type { ClusterPlan, SavedPlan } from './cluster-plan.ts';
 import type { Remarks } from './host-control.ts';
 import { parsePublications } from './service-relays.ts';
+import type { ClusterFile } from './cluster-definition.ts';
+import { usageError } from '../options.ts';
 
 /** A cluster on the loopback uses 36 ports at most. */
 const portsPerCluster = 40;
 /** With this many attempts, the chosen ports stay below those of tests, node ports and outgoing connections. */
 const portAttemptsMax = 250;
+const publishRemedy = 'choose another port with --publish';
 const loopbackBlocks = [96, 128, 160, 192, 32, 64];
 
 /** The unparsed flags of a local cluster. One that is absent keeps its saved value, or gets one that works. */
@@ -34,6 +37,8 @@ export interface ClusterFlags {
   readonly loopbackBlock?: string | undefined;
   readonly policy?: string | undefined;
   readonly publish?: readonly string[] | undefined;
+  /** Without it, the definition of the last start stays. */
+  readonly file?: ClusterFile | undefined;
   /** Whether a new cluster runs in namespaces if the machine allows that. */
   readonly prefersNamespaces: boolean;
   /** The plans of other clusters, whose ports and addresses stay theirs while they are stopped. */
@@ -45,11 +50,14 @@ export async function choosePlan(
   dataDirectory: string,
   flags: ClusterFlags,
 ): Promise<Remarks & { readonly plan: ClusterPlan }> {
-  const notices: string[] = [];
+  const { file } = flags;
+  rejectRepeatedCounts(flags);
+  const notices = [...(file?.notices ?? [])];
   const notify = (line: string): void => void notices.push(line);
   const saved = readSavedPlan(dataDirectory);
   const publish = flags.publish ?? saved?.namespaces?.publish ?? [];
-  parsePublications(publish);
+  const published = new Set([...publish, ...((file ?? saved)?.definition?.publish ?? [])]);
+  parsePublications([...published]);
   const wantsNamespaces = saved === undefined ? flags.prefersNamespaces : saved.namespaces !== undefined;
   // A cluster on the loopback stays there, but the user should learn whether a new one could do better.
   const support = wantsNamespaces || flags.prefersNamespaces ? await probeNamespaces() : undefined;
@@ -58,7 +66,7 @@ export async function choosePlan(
   if (ids === undefined && missing.length === 0)
     notify(`Warning: ${loopbackCost}. A new cluster of \`drydock local\` has none of these limits.`);
   if (saved?.namespaces !== undefined) checkIds(dataDirectory, saved.namespaces.ids, ids, missing, notify);
-  if (ids === undefined && publish.length > 0)
+  if (ids === undefined && published.size > 0)
     notify('--publish is not used, because Services of the loopback mode have their own ports on 127.0.0.1');
   if (ids !== undefined && flags.prefersNamespaces && flags.loopbackBlock !== undefined)
     notify('--loopback-block is not used, because this cluster has a network of its own');
@@ -69,11 +77,12 @@ export async function choosePlan(
     (ids === undefined ? await findFreeBlock(others) : undefined);
   const planAt = (basePort: string | number): ClusterPlan =>
     loadOrPlan(dataDirectory, {
-      servers: String(flags.servers ?? saved?.servers ?? planDefaults.servers),
+      servers: String(flags.servers ?? file?.servers ?? saved?.servers ?? planDefaults.servers),
       agents: String(flags.agents ?? saved?.agents ?? planDefaults.agents),
       basePort: String(basePort),
       loopbackBlock: String(loopbackBlock ?? planDefaults.loopbackBlock),
       policy: flags.policy,
+      file,
       namespaces: ids && { ids, publish },
     });
   const preferred = planAt(flags.basePort ?? saved?.basePort ?? planDefaults.basePort);
@@ -89,6 +98,20 @@ export async function choosePlan(
     return { plan, missing, notices };
   }
   throw new UserError('failed to find free ports for the cluster: specify --base-port');
+}
+
+/** The file is applied again at later starts, which would undo such a flag. */
+function rejectRepeatedCounts({ file, servers, agents }: ClusterFlags): void {
+  const counts = [
+    ['servers', servers, file?.servers],
+    ['agents', agents, file?.nodes?.length],
+  ] as const;
+  for (const [name, flag, stated] of counts) {
+    if (flag !== undefined && stated !== undefined && Number(flag) !== stated)
+      throw usageError(
+        `--${name} ${flag} conflicts with cluster.${name} in ${file!.definition.path}: change the file instead`,
+      );
+  }
 }
 
 /** A cluster's files keep their owners, so it may gain subordinate IDs, but must not lose or change them. */
@@ -140,19 +163,36 @@ function listenAddressesOf({ settings, servers, agents }: ClusterPlan): readonly
   ];
 }
 
+function publishedAddressesOf({ settings }: ClusterPlan): readonly Address[] {
+  const texts = settings.namespaces === undefined ? [] : publicationsOf(settings);
+  return parsePublications(texts).map(({ listen }) => listen);
+}
+
+/** Checks the ports of `plan` that the cluster does not have with `present`, and does not relay. @throws UserError */
+export async function checkNewPorts(
+  plan: ClusterPlan,
+  present: ClusterPlan,
+  relayed: readonly number[],
+): Promise<void> {
+  const addresses = [...listenAddressesOf(present), ...publishedAddressesOf(present)];
+  const own = new Set([...addresses.map(({ port }) => port), ...relayed]);
+  const isNew = ({ port }: Address): boolean => !own.has(port);
+  await checkPortsFree(listenAddressesOf(plan).filter(isNew), 'choose other ports with --base-port');
+  await checkPortsFree(publishedAddressesOf(plan).filter(isNew), publishRemedy);
+}
+
 /**
  * Checks that the cluster's ports are free, and reserves its loopback addresses until the returned function is called.
  *
  * @throws UserError
  */
 export async function reservePorts(dataDirectory: string, plan: ClusterPlan): Promise<() => void> {
-  const { loopbackBlock, namespaces } = plan.settings;
+  const { loopbackBlock } = plan.settings;
   // On the loopback, an existing cluster's ports and addresses are fixed, so changing them requires another directory.
   const isFixed = readSavedPlan(dataDirectory)?.loopbackBlock !== undefined;
   const suffix = isFixed ? ' and another --data-dir' : '';
   await checkPortsFree(listenAddressesOf(plan), `choose other ports with --base-port${suffix}`);
-  const published = parsePublications(namespaces?.publish ?? []).map(({ listen }) => listen);
-  await checkPortsFree(published, 'choose another port with --publish');
+  await checkPortsFree(publishedAddressesOf(plan), publishRemedy);
   if (loopbackBlock === undefined) return () => {};
   const remedy = `choose others with --loopback-block${suffix}`;
   return await reserveLoopbackBlocks(loopbackBlock, loopbackBlocksPerCluster, remedy);

@@ -15,7 +15,7 @@ import { diskError } from '../../platform/os/system-errors.ts';
 import { authorityKeyFile, tlsFiles, type TlsMaterial } from '../../platform/os/net/tls.ts';
 import { finishRenewals, loadCertificate } from '../pki/certificates.ts';
 import { UserError } from '../../base/user-error.ts';
-import { agentsMax, planCluster, tokenKeyFile } from './cluster-plan.ts';
+import { agentsMax, nodesOf, planCluster, tokenKeyFile } from './cluster-plan.ts';
 import type { ClusterPlan, NamespaceSettings, SavedPlan } from './cluster-plan.ts';
 import { localClusterFormat, migrateClusterPlan } from '../../migrations/local-cluster.ts';
 import { adminUser, proxyComponent, serverComponents, serverUser } from '../../cluster/settings.ts';
@@ -33,6 +33,11 @@ import { integerOption } from '../options.ts';
 import { readApiAccess } from '../server/api-access/api-access.ts';
 import { coversHost, servedNamesOf } from '../server/server-files.ts';
 import { checkDirectoryVersion, writeHostConfig } from '../files/directory-format.ts';
+import type { ClusterFile } from './cluster-definition.ts';
+import { numberNodes, plainNode } from './number-nodes.ts';
+import { writeHostSettings } from './host-settings.ts';
+import { cannotChange, checkDefinition } from './check-definition.ts';
+import { equalJson } from '../../api/formats/json.ts';
 
 /** The unparsed flags that define a local cluster. */
 export interface PlanOptions {
@@ -44,6 +49,8 @@ export interface PlanOptions {
   readonly policy?: string | undefined;
   /** Puts a new cluster in namespaces. An existing cluster stays of its kind. */
   readonly namespaces?: NamespaceSettings | undefined;
+  /** Without it, the definition of the last start stays. Its nodes replace `agents`. */
+  readonly file?: ClusterFile | undefined;
 }
 
 /**
@@ -71,22 +78,44 @@ export function loadOrPlan(dataDirectory: string, options: PlanOptions): Cluster
     version: localClusterFormat.version,
     token: saved?.token ?? randomBytes(16).toString('hex'),
     servers,
-    agents,
+    ...planNodes(saved, options.file, agents),
+    definition: options.file?.definition ?? saved?.definition,
     basePort,
     ...(namespaces === undefined ? { loopbackBlock } : { namespaces }),
     appliesManifestSubdirectories: saved === undefined || saved.appliesManifestSubdirectories,
     policy: options.policy ?? saved?.policy,
   };
+  if (saved !== undefined && (options.file?.servers ?? saved.servers) !== saved.servers)
+    throw cannotChange(options.file!.definition, 'cluster.servers', saved.servers);
   if (saved !== undefined && fixedFlagsOf(saved) !== fixedFlagsOf(settings)) {
     throw new UserError(
       `${dataDirectory} contains a cluster with different settings: start it with ${fixedFlagsOf(saved)}, or choose another --data-dir`,
     );
   }
+  if (options.file !== undefined) checkDefinition(options.file.definition, saved, namespaces !== undefined);
   const plan = planCluster(dataDirectory, settings);
   for (const { name } of plan.servers) checkDirectoryVersion('server', join(dataDirectory, name));
   for (const { nodeName } of plan.agents) checkDirectoryVersion('agent', join(dataDirectory, nodeName));
   if (saved !== undefined) rejectMissingServers(dataDirectory, plan);
   return plan;
+}
+
+/** Without a file, the nodes that stay keep their labels, taints and capacity. */
+function planNodes(
+  saved: SavedPlan | undefined,
+  file: ClusterFile | undefined,
+  agents: number,
+): Pick<SavedPlan, 'agents' | 'nodes'> {
+  const existing = saved === undefined ? [] : nodesOf(saved);
+  const kept = file === undefined ? existing : [];
+  const nodes = numberNodes(
+    file?.nodes ?? Array.from({ length: agents }, (_, i) => kept[i] ?? plainNode),
+    existing,
+  );
+  return {
+    agents: nodes.length,
+    nodes: equalJson(nodes, nodesOf({ agents: nodes.length })) ? undefined : nodes,
+  };
 }
 
 /** Returns the flags that cannot change. The store holds the servers' addresses, which on the loopback have ports. */
@@ -115,6 +144,11 @@ export function savePlan(dataDirectory: string, plan: ClusterPlan): void {
   writeConfig(join(dataDirectory, 'cluster.json'), plan.settings);
   for (const server of plan.servers) writeHostConfig('server', join(dataDirectory, server.name), server);
   for (const agent of plan.agents) writeHostConfig('agent', join(dataDirectory, agent.nodeName), agent);
+  writeHostSettings(dataDirectory, plan);
+}
+
+export function isSaved(dataDirectory: string, { settings }: ClusterPlan): boolean {
+  return equalJson(readSavedPlan(dataDirectory), JSON.parse(JSON.stringify(settings)));
 }
 
 /** Reads the saved plan in `dataDirectory`. Returns undefined if there is no cluster. @throws UserError */

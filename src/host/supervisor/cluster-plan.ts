@@ -7,6 +7,10 @@ import type { AgentSettings, ServerSettings } from '../../cluster/settings.ts';
 import { sharedEvictionThresholds } from '../../kubelet/eviction/eviction.ts';
 import type { Address } from '../../platform/network.ts';
 import type { IdMapping } from '../namespaces/user-namespace.ts';
+import type { ClusterDefinition, FixedDefinition, NodeTemplate, PlannedNode } from './cluster-definition.ts';
+import { plainNode } from './number-nodes.ts';
+import { must } from '../../base/assert.ts';
+import { formatIpv4, parseCidr } from '../../base/ipv4.ts';
 
 /** The content of a server's server.json. */
 export interface ServerConfig extends ServerSettings {
@@ -23,6 +27,8 @@ export interface AgentConfig extends AgentSettings {
   readonly runtime?: RuntimeName;
   /** The isolation of the last start. The agents of a local cluster record none. */
   readonly isolation?: IsolationRecord;
+  /** What a node of a local cluster reports in place of the machine's resources. */
+  readonly capacity?: NodeTemplate['capacity'];
 }
 
 /** The settings of a cluster whose hosts run in namespaces. */
@@ -40,6 +46,9 @@ export interface SavedPlan extends Pick<ServerSettings, 'appliesManifestSubdirec
   readonly servers: number;
   /** The number of agents of the last start. */
   readonly agents: number;
+  /** Absent if the agents are numbered from 1, and have no labels, taints or capacity. */
+  readonly nodes?: readonly PlannedNode[] | undefined;
+  readonly definition?: ClusterDefinition | undefined;
   readonly basePort: number;
   readonly loopbackBlock?: number | undefined;
   readonly namespaces?: NamespaceSettings | undefined;
@@ -60,9 +69,23 @@ export const agentsMax = 16;
 
 export const planDefaults = { servers: 3, agents: 2, basePort: 16_440, loopbackBlock: 96 } as const;
 
-/** The /24 of hosts in namespaces. The switch has the address 1, servers start at 11, and agents at 21. */
-const hostSubnet = '10.77.0';
-export const switchAddress = `${hostSubnet}.1`;
+/** The address ranges of a cluster in namespaces. */
+export const rangeDefaults = {
+  hostCidr: '10.77.0.0/16',
+  serviceCidr: serviceCidrDefault,
+  clusterCidr: '10.244.0.0/16',
+} as const;
+
+/**
+ * Returns an address in the range of the hosts. They are in its first /24, where the switch has the address 1, servers
+ * start at 11, and agents at 21. The gateway has the last /24.
+ */
+export function hostAddressOf(
+  { hostCidr = rangeDefaults.hostCidr }: FixedDefinition = {},
+  offset: number,
+): string {
+  return formatIpv4(must(parseCidr(hostCidr)).base + offset);
+}
 
 /** Number of 127.N.0.0/16 blocks that a cluster reserves: two per agent, for Services and for pods. */
 export const loopbackBlocksPerCluster = 2 * agentsMax;
@@ -107,20 +130,23 @@ interface Layout {
 }
 
 /** Each host has its own address, and the ports of real hosts. */
-const namespaceLayout: Layout = {
-  mode: 'multi-host',
-  serviceCidr: serviceCidrDefault,
-  api: (i) => ({ host: `${hostSubnet}.${11 + i}`, port: 6443 }),
-  peer: (i) => ({ host: `${hostSubnet}.${11 + i}`, port: 2380 }),
-  agent: (i) => ({
-    podNetwork: 'cluster',
-    kubeletListen: { host: `${hostSubnet}.${21 + i}`, port: 10_250 },
-    podCidr: `10.244.${1 + i}.0/24`,
-    serviceBlock: serviceBlockDefault,
-    // The nodes share the memory and the disk with the user's other programs.
-    eviction: { hard: sharedEvictionThresholds },
-  }),
-};
+function namespaceLayout(ranges: FixedDefinition = {}): Layout {
+  const pods = must(parseCidr(ranges.clusterCidr ?? rangeDefaults.clusterCidr));
+  return {
+    mode: 'multi-host',
+    serviceCidr: ranges.serviceCidr ?? rangeDefaults.serviceCidr,
+    api: (i) => ({ host: hostAddressOf(ranges, 11 + i), port: 6443 }),
+    peer: (i) => ({ host: hostAddressOf(ranges, 11 + i), port: 2380 }),
+    agent: (i) => ({
+      podNetwork: 'cluster',
+      kubeletListen: { host: hostAddressOf(ranges, 21 + i), port: 10_250 },
+      podCidr: `${formatIpv4(pods.base + 256 * (1 + i))}/24`,
+      serviceBlock: serviceBlockDefault,
+      // The nodes share the memory and the disk with the user's other programs.
+      eviction: { hard: sharedEvictionThresholds },
+    }),
+  };
+}
 
 /**
  * API servers use ports from basePort, peers from basePort + 10 and kubelets from basePort + 20. With loopback block N,
@@ -145,8 +171,18 @@ function loopbackLayout(basePort: number, loopbackBlock: number): Layout {
 /** Lays out the cluster in `dataDirectory`. If the number of agents is unknown, the plan has all that may exist. */
 export function planCluster(dataDirectory: string, settings: SavedPlan): ClusterPlan {
   const { token, basePort, loopbackBlock, policy, appliesManifestSubdirectories } = settings;
-  const layout = loopbackBlock === undefined ? namespaceLayout : loopbackLayout(basePort, loopbackBlock);
+  const { definition } = settings;
+  const layout =
+    loopbackBlock === undefined ? namespaceLayout(definition) : loopbackLayout(basePort, loopbackBlock);
   const { mode, serviceCidr } = layout;
+  const { clusterCidr, network, failover = 'fast' } = definition ?? {};
+  const shared = {
+    mode,
+    serviceCidr,
+    failover,
+    ...(clusterCidr !== undefined && { clusterCidr }),
+    ...(network && { network }),
+  };
   const names = Array.from({ length: settings.servers }, (_, i) => `server-${i + 1}`);
   const apiAddresses = names.map((_, i) => layout.api(i));
   const members = names.map((name, i) => ({ name, peerAddress: layout.peer(i), user: serverUser(name) }));
@@ -154,29 +190,42 @@ export function planCluster(dataDirectory: string, settings: SavedPlan): Cluster
     settings,
     servers: names.map((name, i) => ({
       name,
-      mode,
+      ...shared,
       clusterToken: token,
       members,
       apiListen: apiAddresses[i]!,
       apiServers: [...apiAddresses.slice(i), ...apiAddresses.slice(0, i)],
-      serviceCidr,
-      failover: 'fast',
       pkiDirectory: join(dataDirectory, name, 'pki'),
       volumesDirectory: join(dataDirectory, 'volumes'),
       appliesManifestSubdirectories,
       ...(policy !== undefined && { policy }),
     })),
-    agents: Array.from({ length: settings.agents }, (_, i) => ({
-      nodeName: `agent-${i + 1}`,
-      mode,
-      registration: 'planned',
-      apiServers: [...apiAddresses.slice(i % names.length), ...apiAddresses.slice(0, i % names.length)],
-      serviceCidr,
-      ...layout.agent(i),
-      failover: 'fast',
-      pkiDirectory: join(dataDirectory, `agent-${i + 1}`, 'pki'),
-    })),
+    agents: nodesOf(settings).map((node) => {
+      const [nodeName, first] = [agentNameOf(node), (node.number - 1) % names.length];
+      return {
+        nodeName,
+        ...shared,
+        registration: 'planned',
+        apiServers: [...apiAddresses.slice(first), ...apiAddresses.slice(0, first)],
+        ...layout.agent(node.number - 1),
+        ...(Object.keys(node.capacity).length > 0 && { capacity: node.capacity }),
+        pkiDirectory: join(dataDirectory, nodeName, 'pki'),
+      };
+    }),
   };
+}
+
+export function nodesOf({ nodes, agents }: Pick<SavedPlan, 'nodes' | 'agents'>): readonly PlannedNode[] {
+  return nodes ?? Array.from({ length: agents }, (_, i) => ({ ...plainNode, number: i + 1 }));
+}
+
+export function agentNameOf({ number }: PlannedNode): string {
+  return `agent-${number}`;
+}
+
+/** Returns the values of `--publish`, and those of the file. */
+export function publicationsOf({ namespaces, definition }: SavedPlan): readonly string[] {
+  return [...new Set([...(namespaces?.publish ?? []), ...(definition?.publish ?? [])])];
 }
 
 /** Returns the name of each server and agent, and the address of its API server or kubelet. */

@@ -29,7 +29,7 @@ export class HostControl {
   onExit: (child: Child) => void = () => {};
   readonly #hosts: ClusterHosts;
   readonly #children: Children;
-  readonly #remarks: Remarks;
+  #remarks: Remarks;
   #queue: Promise<unknown> = Promise.resolve();
 
   constructor(hosts: ClusterHosts, children: Children, remarks: Remarks) {
@@ -41,6 +41,10 @@ export class HostControl {
   async handle({ change }: ControlRequest): Promise<RunningCluster> {
     if (change !== undefined) await this.#enqueue(() => this.#change(change.action, change.host));
     return this.describe();
+  }
+
+  addNotices(notices: readonly string[]): void {
+    this.#remarks = { ...this.#remarks, notices: [...this.#remarks.notices, ...notices] };
   }
 
   describe(): RunningCluster {

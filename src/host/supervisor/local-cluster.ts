@@ -1,6 +1,6 @@
 /** Starts, verifies and stops a local cluster. The process that does this is the cluster's supervisor. */
 
-import { existsSync } from 'node:fs';
+import { existsSync, readdirSync } from 'node:fs';
 import { basename, join, resolve } from 'node:path';
 
 import type { ApiObject, NewObject } from '../../api/types/meta.ts';
@@ -17,7 +17,7 @@ import { Children } from './children.ts';
 import { choosePlan, reservePorts, type ClusterFlags } from './choose-plan.ts';
 import { prepareCertificates, savePlan } from './cluster-files.ts';
 import type { ClusterHosts } from './cluster-hosts.ts';
-import { apiAddressesOf, type ClusterPlan } from './cluster-plan.ts';
+import { apiAddressesOf, nodesOf, type ClusterPlan } from './cluster-plan.ts';
 import { serveControl } from './control.ts';
 import { Deadline } from './deadline.ts';
 import { applyExample } from './example.ts';
@@ -25,6 +25,7 @@ import { HostControl, type Remarks } from './host-control.ts';
 import { Leftovers } from './leftovers.ts';
 import { applyAll, isReady, readManifest } from './verify.ts';
 import { waitForApiService, waitForNodes, waitForPods, waitForServices } from './verify.ts';
+import { deleteRemovedNodes, updatePlannedNodes } from './planned-nodes.ts';
 
 /** Displays the steps of the startup. */
 interface Progress {
@@ -190,7 +191,21 @@ async function startAgents(context: StartupContext): Promise<void> {
     });
     await control.startHosts(plan.agents.map(({ nodeName }) => nodeName));
     await waitForNodes(platform, client, hosts, deadline, detail);
+    await deadline.until('the nodes to match the plan', detail, async () => {
+      await updatePlannedNodes(client, nodesOf(plan.settings));
+      const notices = await deleteRemovedNodes(client, removedAgentsOf(context));
+      control.addNotices(notices);
+      for (const notice of notices) steps.line(notice);
+      return true;
+    });
   });
+}
+
+/** A removed agent keeps its directories, so that a node which is added later gets its data. */
+function removedAgentsOf({ dataDirectory, plan }: StartupContext): readonly string[] {
+  return readdirSync(dataDirectory).filter(
+    (name) => /^agent-\d+$/.test(name) && !plan.agents.some(({ nodeName }) => nodeName === name),
+  );
 }
 
 async function verify(

@@ -40,7 +40,13 @@ import {
   type ClusterParts,
   type HostState,
 } from './cluster-hosts.ts';
-import { hostsOf, switchAddress, type AgentConfig, type ClusterPlan } from './cluster-plan.ts';
+import {
+  hostsOf,
+  hostAddressOf,
+  publicationsOf,
+  type AgentConfig,
+  type ClusterPlan,
+} from './cluster-plan.ts';
 import { acceptsConnections, PortRelay } from './port-relay.ts';
 import { parsePublications, ServiceRelays, type ClusterAccess, type RelayedPort } from './service-relays.ts';
 
@@ -73,7 +79,7 @@ export class NamespaceHosts implements ClusterHosts {
     const addresses = new Map(
       plan.agents.map(({ nodeName, kubeletListen }) => [nodeName, kubeletListen.host]),
     );
-    const publications = parsePublications(must(plan.settings.namespaces).publish);
+    const publications = parsePublications(publicationsOf(plan.settings));
     this.#api = new ApiRelays(plan, isReachable, createRelay);
     this.#services = new ServiceRelays({ addresses, isReachable, createRelay }, publications);
   }
@@ -96,6 +102,8 @@ export class NamespaceHosts implements ClusterHosts {
 
   async #connect(cgroups: readonly Cgroup[]): Promise<void> {
     const { dataDirectory, plan } = this.#parts;
+    const { definition } = plan.settings;
+    const switchAddress = hostAddressOf(definition, 1);
     const [gateway, nftables] = await Promise.all([
       attempt(() => openGateway(this.#switch)),
       attempt(() => this.#switch.run('use nftables', ['nft', 'list', 'tables'])),
@@ -116,7 +124,15 @@ export class NamespaceHosts implements ClusterHosts {
     if (!hasOciRuntime())
       this.missing.push({ ...optionalParts.runtime, cause: 'neither runc nor crun is installed' });
     // Policy files and hostPath volumes are often in the working directory or the home directory.
-    const paths = [dataDirectory, packageDirectory, process.execPath, process.cwd(), homedir(), tmpdir()];
+    const paths = [
+      dataDirectory,
+      packageDirectory,
+      process.execPath,
+      process.cwd(),
+      homedir(),
+      tmpdir(),
+      ...(definition?.paths ?? []),
+    ];
     const sharedPaths = paths.filter(existsSync).flatMap((path) => [path, realpathSync(path)]);
     for (const { name, listen } of hostsOf(plan)) {
       const own = roleOf(name) === 'agent' ? childCgroups(cgroups, name) : [];
