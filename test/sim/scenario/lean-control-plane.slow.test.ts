@@ -28,7 +28,7 @@ describe('a scenario with a lean control plane', () => {
     ['timeline[0].wipe', { cluster: { servers: [{ zone: 'a' }] }, ...steps({ wipe: { zone: 'a' } }) }],
     ['timeline[0].crash-point', steps({ 'crash-point': { host: 'leader', point: 'raft.elected' } })],
     ['timeline[0].rare-paths', steps({ 'rare-paths': { host: 'leader', branch: 'wal.no-spare' } })],
-    ['expect.always[0]', { expect: { always: ['snapshots-true'] } }],
+    ['expect.always[0]', { expect: { always: ['snapshots-match'] } }],
     ['expect.bounds.leader-changes', { expect: { bounds: { 'leader-changes': 1 } } }],
     ['expect.finally[0].converged', { expect: { finally: [{ converged: true }] } }],
   ])('is rejected at %s', (path, fields) => {

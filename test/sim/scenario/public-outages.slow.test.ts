@@ -59,7 +59,7 @@ describe.each(Object.entries(outages))('pair-%s', (name, failure) => {
   const load = (file = `pair-${name}`) => loadScenario({ type: 'file', file }, 1);
 
   it('cites its source', () => {
-    expect(readFileSync(findShippedScenario(`pair-${name}`).path, 'utf8')).toMatch(/^# Source: https:/m);
+    expect(readFileSync(findShippedScenario(`pair-${name}`), 'utf8')).toMatch(/^# Source: https:/m);
   });
 
   it('fails in the stated way, and passes with its remedy without gaps', async () => {
