@@ -2,17 +2,14 @@
 
 import { readdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { gunzipSync } from 'node:zlib';
 
+import { unpack } from '../../../src/host/files/chart-archive.ts';
 import { confine, forbiddenLink, readConfined } from '../../../src/host/files/confined-file.ts';
 import { readInputBytes } from '../../../src/host/files/input-file.ts';
 import type { Manifest } from '../../manifests/manifest.ts';
 import { templateLocation, type Sources } from '../../manifests/template-location.ts';
 import { readManifestText } from './manifest-text.ts';
 
-/** Helm's limit. */
-const archiveBytesMax = 100 * 1024 ** 2;
-const blockBytes = 512;
 const directoriesMax = 2000;
 const isTemplate = (file: string): boolean => /\b(?:templates|files|crds)[/\\].*\.(?:ya?ml|tpl)$/.test(file);
 
@@ -55,39 +52,6 @@ function templatesIn(archive: string): readonly (readonly [file: string, text: s
   return [...unpack(readConfined(archive))]
     .filter(([file]) => isTemplate(file))
     .map(([file, content]) => [file, content.toString()]);
-}
-
-/** `onUnknown` is called for damage, and for a header that Helm may read differently. */
-export function* unpack(
-  archive: Buffer,
-  onUnknown?: () => void,
-): Iterable<readonly [file: string, content: Buffer]> {
-  try {
-    let rest = gunzipSync(archive, { maxOutputLength: archiveBytesMax });
-    const textAt = (from: number, length: number) =>
-      rest.toString('utf8', from, from + length).split('\0')[0]!;
-    while (rest.length >= blockBytes) {
-      // The fields of a ustar header.
-      const [name, octalSize, prefix] = [textAt(0, 100), textAt(124, 12), textAt(345, 155)];
-      const size = Math.max(0, Number.parseInt(octalSize, 8) || 0);
-      const file = prefix === '' ? name : `${prefix}/${name}`;
-      const [type, content] = [textAt(156, 1), rest.subarray(blockBytes, blockBytes + size)];
-      // An extended header can replace the name or the size of the next entry.
-      const isKnown = /[xL]/.test(type)
-        ? !/size=|sparse|\.tgz|schema\.json/.test(String(content))
-        : type === '0' || size === 0;
-      if (
-        !isKnown ||
-        Number(rest.toString('latin1', 124, 136).replaceAll('\0', ' ')) !== Number(size.toString(8))
-      )
-        onUnknown?.();
-      yield [file, content];
-      rest = rest.subarray(blockBytes * (1 + Math.ceil(size / blockBytes)));
-    }
-  } catch {
-    // Helm reports a damaged archive if it needs it.
-    onUnknown?.();
-  }
 }
 
 /**

@@ -5,9 +5,9 @@ import { basename, dirname, join, relative } from 'node:path';
 
 import semver from 'semver';
 
+import { unpack } from '../../../../src/host/files/chart-archive.ts';
 import { quoteArgument } from '../../../../src/host/command-line.ts';
 import { confine, readConfined, realPathOf } from '../../../../src/host/files/confined-file.ts';
-import { unpack } from '../chart-sources.ts';
 import { entriesBelow, urlKey } from './checkout.ts';
 import { run, SetupError } from './tools.ts';
 

@@ -4,11 +4,12 @@ import { join, relative, resolve } from 'node:path';
 
 import { listOf, mapOf, textOf } from '../../../../src/api/formats/json.ts';
 import { decodeText } from '../../../../src/base/decode-text.ts';
+import { unpack } from '../../../../src/host/files/chart-archive.ts';
 import { belongsTo, confine, readConfined, repositoryOf } from '../../../../src/host/files/confined-file.ts';
 import { isDirectory } from '../../../../src/host/files/manifest-directory.ts';
 import { repeatedKey } from '../../../manifests/notices.ts';
 import type { Document } from '../../../manifests/rendering.ts';
-import { chartSources, unpack } from '../chart-sources.ts';
+import { chartSources } from '../chart-sources.ts';
 import { satisfies, chartsBelow, type RemoteChart } from './chart-store.ts';
 import { entriesBelow } from './checkout.ts';
 import { helmTemplate, type TemplateOptions } from './helm-template.ts';

@@ -6,11 +6,11 @@ import { mapOf } from '../../../../src/api/formats/json.ts';
 import { parseLocatedManifests } from '../../../../src/api/manifests/manifest.ts';
 import { apiVersionOf, splitGroupVersion } from '../../../../src/api/meta/resource.ts';
 import { builtinResources } from '../../../../src/api/meta/resources.ts';
+import { unpack } from '../../../../src/host/files/chart-archive.ts';
 import { fieldAt } from '../../../manifests/fields.ts';
 import { titleOf } from '../../../manifests/manifest.ts';
 import { newerKinds } from '../../../manifests/newer-api.ts';
 import type { Document } from '../../../manifests/rendering.ts';
-import { unpack } from '../chart-sources.ts';
 import { withDiscovery, type ServedKind } from '../helm-discovery.ts';
 import { documentsOf, Rejection, run, type Files, type Tools } from './tools.ts';
 

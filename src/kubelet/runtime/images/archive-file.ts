@@ -1,6 +1,6 @@
 import { emptyBytes } from '../../../base/bytes.ts';
 import type { DiskFile } from '../../../platform/disk.ts';
-import { InvalidLayerError } from './tar-format.ts';
+import { requireRange } from './tar-format.ts';
 
 /**
  * Small reads fetch this much, so that the headers and small files that follow need no further system call.
@@ -19,14 +19,9 @@ export class ArchiveFile {
     this.sizeBytes = sizeBytes;
   }
 
-  /** Throws an InvalidLayerError unless the archive contains the range. */
-  requireRange(offset: number, length: number): void {
-    if (offset + length > this.sizeBytes) throw new InvalidLayerError('the tar archive is truncated');
-  }
-
   /** Returns exactly `length` bytes. The caller must not modify them. */
   async read(offset: number, length: number): Promise<Uint8Array> {
-    this.requireRange(offset, length);
+    requireRange(this.sizeBytes, { offset, length });
     if (offset < this.#bufferOffset || offset + length > this.#bufferOffset + this.#buffer.length) {
       this.#buffer = await this.#file.read(offset, Math.max(length, readAheadBytes));
       this.#bufferOffset = offset;

@@ -25,6 +25,8 @@ export const headerFields = {
   deviceMajor: [329, 8],
   deviceMinor: [337, 8],
   prefix: [345, 155],
+  /** Only in headers of the program star, whose prefix is shorter. */
+  starTrailer: [508, 4],
 } as const;
 
 export type HeaderField = readonly [offset: number, length: number];
@@ -59,6 +61,15 @@ export interface Extent {
   readonly length: number;
 }
 
+/** A request of a tar parser for bytes of its archive. */
+export interface ByteRange {
+  readonly offset: number;
+  readonly length: number;
+}
+
+/** A parser that performs no I/O, so that it serves both files and memory. It receives each range that it yields. */
+export type Parsing<Result> = Generator<ByteRange, Result, Uint8Array>;
+
 export interface TarEntry {
   readonly type: TarEntryType;
   readonly path: string;
@@ -73,6 +84,11 @@ export interface TarEntry {
 /** The archive is malformed, or describes a file tree that cannot exist. */
 export class InvalidLayerError extends Error {
   override readonly name = 'InvalidLayerError';
+}
+
+/** Throws an InvalidLayerError unless an archive of this size contains the range. */
+export function requireRange(archiveBytes: number, { offset, length }: ByteRange): void {
+  if (offset + length > archiveBytes) throw new InvalidLayerError('the tar archive is truncated');
 }
 
 const displayLengthMax = 200;

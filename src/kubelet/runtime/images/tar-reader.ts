@@ -10,10 +10,18 @@ import {
   paddingOf,
   parseDecimal,
   readNumber,
+  requireRange,
   typeFlags,
   xattrKeyPrefix,
 } from './tar-format.ts';
-import type { FileAttributes, HeaderField, TarEntry, TarEntryType } from './tar-format.ts';
+import type {
+  ByteRange,
+  FileAttributes,
+  HeaderField,
+  Parsing,
+  TarEntry,
+  TarEntryType,
+} from './tar-format.ts';
 import { readOldGnuMap, readPaxMap, sparseExtents } from './tar-sparse.ts';
 
 /** The limit for one pax header or GNU long name, as in Go's archive/tar. */
@@ -31,13 +39,44 @@ const entryTypes = new Map<string, TarEntryType>([
 
 type PaxRecord = readonly [key: string, value: string];
 
+interface ParsedEntry {
+  readonly entry: TarEntry;
+  /** Other tar readers may find another name, size or content. */
+  readonly isAmbiguous: boolean;
+}
+
 /** Lists the entries of an archive without reading file contents. Throws an InvalidLayerError. */
 export async function* readTarEntries(archive: ArchiveFile): AsyncGenerator<TarEntry, void, void> {
+  const parser = parseTar(archive.sizeBytes);
+  for (let step = parser.next(); step.done !== true;) {
+    const { value } = step;
+    if ('entry' in value) yield value.entry;
+    step = 'entry' in value ? parser.next() : parser.next(await archive.read(value.offset, value.length));
+  }
+}
+
+/** Lists the entries of an archive that is in memory. Throws an InvalidLayerError. */
+export function* readTarBytes(archive: Uint8Array): Iterable<ParsedEntry> {
+  const parser = parseTar(archive.length);
+  for (let step = parser.next(); step.done !== true;) {
+    const { value } = step;
+    if ('entry' in value) {
+      yield value;
+      step = parser.next();
+    } else {
+      requireRange(archive.length, value);
+      step = parser.next(archive.subarray(value.offset, value.offset + value.length));
+    }
+  }
+}
+
+function* parseTar(archiveBytes: number): Generator<ByteRange | ParsedEntry, void, Uint8Array> {
   let records: PaxRecord[] = [];
+  let extendedFlags = '';
   let extendedBytes = 0;
   // Some image builders omit the end marker and the last padding. containerd accepts that.
-  for (let offset = 0; offset < archive.sizeBytes; offset += paddingOf(offset)) {
-    const header = await archive.read(offset, blockBytes);
+  for (let offset = 0; offset < archiveBytes; offset += paddingOf(offset)) {
+    const header = yield { offset, length: blockBytes };
     if (isZero(header)) return;
     requireChecksum(header);
     offset += blockBytes;
@@ -48,29 +87,47 @@ export async function* readTarEntries(archive: ArchiveFile): AsyncGenerator<TarE
       if (size > extendedHeaderBytesMax || extendedBytes > extendedHeadersBytesMax) {
         throw new InvalidLayerError('the extended headers of the tar archive are too large');
       }
-      const data = await archive.read(offset, size);
+      const data = yield { offset, length: size };
       offset += size;
+      extendedFlags += flag;
       // Global headers (g) are ignored, as in containerd.
       if (flag === 'x') records = records.concat(parsePaxRecords(byteStringOf(data)));
       else if (flag !== 'g') records.push([flag === 'L' ? 'path' : 'linkpath', readText(data, [0, size])]);
       continue;
     }
-    const { entry, endOffset } = await readEntry(archive, header, records, offset);
-    yield entry;
+    const { entry, endOffset } = yield* readEntry(archiveBytes, header, records, offset);
+    yield { entry, isAmbiguous: isAmbiguous(entry, header, extendedFlags, records) };
     offset = endOffset;
     records = [];
+    extendedFlags = '';
   }
+}
+
+/** Tar readers disagree about global and repeated extended headers, sparse files, and the name's prefix outside ustar. */
+function isAmbiguous(
+  { type }: TarEntry,
+  header: Uint8Array,
+  extendedFlags: string,
+  records: readonly PaxRecord[],
+): boolean {
+  return (
+    !['', 'x', 'L'].includes(extendedFlags) ||
+    records.some(([key]) => key === 'size' || key.startsWith('GNU.sparse.')) ||
+    readText(header, headerFields.typeFlag) === 'S' ||
+    (type !== 'file' && readSize(header) > 0) ||
+    readText(header, isUstar(header) ? headerFields.starTrailer : headerFields.prefix) !== ''
+  );
 }
 
 /**
  * Reads one entry. `offset` is the end of `header`, and `records` are the extended headers that precede it.
  */
-async function readEntry(
-  archive: ArchiveFile,
+function* readEntry(
+  archiveBytes: number,
   header: Uint8Array,
   records: readonly PaxRecord[],
   offset: number,
-): Promise<{ readonly entry: TarEntry; readonly endOffset: number }> {
+): Parsing<{ readonly entry: TarEntry; readonly endOffset: number }> {
   const pax = new Map(records);
   const path = pax.get('GNU.sparse.name') || pax.get('path') || readName(header);
   const linkTarget = pax.get('linkpath') || readText(header, headerFields.linkName);
@@ -92,10 +149,10 @@ async function readEntry(
   if (type !== 'file') return { entry: { type, path, attributes, linkTarget }, endOffset: offset };
   const paxSize = pax.get('size');
   const size = paxSize ? parseDecimal(paxSize, 'size') : readSize(header);
-  const oldGnuMap = flag === 'S' ? await readOldGnuMap(archive, header, offset) : undefined;
-  const map = oldGnuMap ?? (await readPaxMap(archive, records, offset));
+  const oldGnuMap = flag === 'S' ? yield* readOldGnuMap(header, offset) : undefined;
+  const map = oldGnuMap ?? (yield* readPaxMap(records, offset));
   const dataOffset = oldGnuMap?.dataOffset ?? offset;
-  archive.requireRange(dataOffset, size);
+  requireRange(archiveBytes, { offset: dataOffset, length: size });
   const endOffset = dataOffset + size;
   const extents =
     map === undefined ? [{ archiveOffset: offset, length: size }] : sparseExtents(map, endOffset);
@@ -150,9 +207,12 @@ function requireChecksum(header: Uint8Array): void {
 function readName(header: Uint8Array): string {
   const name = readText(header, headerFields.name);
   // GNU headers use the space of the prefix for other fields.
-  const isUstar = readText(header, headerFields.magic) === 'ustar';
-  const prefix = isUstar ? readText(header, headerFields.prefix) : '';
+  const prefix = isUstar(header) ? readText(header, headerFields.prefix) : '';
   return prefix === '' ? name : `${prefix}/${name}`;
+}
+
+function isUstar(header: Uint8Array): boolean {
+  return readText(header, headerFields.magic) === 'ustar';
 }
 
 function readSize(header: Uint8Array): number {

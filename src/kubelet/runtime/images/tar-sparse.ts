@@ -1,9 +1,8 @@
 /** Reads the maps of sparse files in the four formats of GNU tar: old GNU, and pax 0.0, 0.1 and 1.0. */
 
 import { byteStringOf } from '../../../base/protobuf.ts';
-import type { ArchiveFile } from './archive-file.ts';
 import { blockBytes, InvalidLayerError, parseDecimal, readNumber } from './tar-format.ts';
-import type { Extent } from './tar-format.ts';
+import type { Extent, Parsing } from './tar-format.ts';
 
 export interface SparseMap {
   /** The size of the file, including its holes. */
@@ -21,11 +20,7 @@ const oldGnuRuns = { header: { from: 386, count: 4 }, extension: { from: 0, coun
 const oldGnuSizeField = [483, numberBytes] as const;
 
 /** Reads the map of an entry of type `S`. `offset` is the end of its header. */
-export async function readOldGnuMap(
-  archive: ArchiveFile,
-  header: Uint8Array,
-  offset: number,
-): Promise<SparseMap> {
+export function* readOldGnuMap(header: Uint8Array, offset: number): Parsing<SparseMap> {
   const numbers: number[] = [];
   let [block, runs, dataOffset] = [header, oldGnuRuns.header, offset];
   for (;;) {
@@ -36,17 +31,16 @@ export async function readOldGnuMap(
     // The byte after the runs is set if another block of runs follows.
     if (block[end] === 0) return { sizeBytes: readNumber(header, oldGnuSizeField), numbers, dataOffset };
     if (dataOffset - offset >= mapBytesMax) throw invalidMap();
-    [block, runs] = [await archive.read(dataOffset, blockBytes), oldGnuRuns.extension];
+    [block, runs] = [yield { offset: dataOffset, length: blockBytes }, oldGnuRuns.extension];
     dataOffset += blockBytes;
   }
 }
 
 /** Reads the map that pax records describe, or returns undefined if the entry is not sparse. */
-export async function readPaxMap(
-  archive: ArchiveFile,
+export function* readPaxMap(
   records: readonly (readonly [string, string])[],
   offset: number,
-): Promise<SparseMap | undefined> {
+): Parsing<SparseMap | undefined> {
   const valuesOf = (key: RegExp): string[] =>
     records.flatMap(([name, value]) => (key.test(name) ? [value] : []));
   const [size] = valuesOf(/^GNU\.sparse\.(real)?size$/);
@@ -61,7 +55,7 @@ export async function readPaxMap(
   const lines: string[] = [];
   let partialLine = '';
   for (let dataOffset = offset; dataOffset - offset < mapBytesMax;) {
-    lines.push(...(partialLine + byteStringOf(await archive.read(dataOffset, blockBytes))).split('\n'));
+    lines.push(...(partialLine + byteStringOf(yield { offset: dataOffset, length: blockBytes })).split('\n'));
     partialLine = lines.pop()!;
     dataOffset += blockBytes;
     const count = 2 * parse(lines[0] ?? '');
