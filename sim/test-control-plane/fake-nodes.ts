@@ -10,6 +10,7 @@ import { nodes } from '../../src/client/resources.ts';
 import { NetworkError } from '../../src/platform/errors.ts';
 import type { Http } from '../../src/platform/http.ts';
 import type { Platform } from '../../src/platform/platform.ts';
+import { fakeHeartbeat } from '../cluster/containers/fake-status.ts';
 
 /** Marks the nodes whose pods the fake kubelet runs. Tests may set it on their own nodes. */
 export const fakeNodeLabel = 'drydock.dev/fake-node';
@@ -44,13 +45,11 @@ export async function createFakeNodes({ clock }: Platform, client: ApiClient, co
 
 export function fakeNodeOf(index: number, nowMillis: number): NewObject<Node> {
   const name = `agent-${index + 1}`;
-  const now = formatTime(nowMillis);
   const condition = (type: string, status: 'True' | 'False') => ({
+    ...fakeHeartbeat(nowMillis),
     type,
     status,
-    reason: 'FakeNode',
-    lastHeartbeatTime: now,
-    lastTransitionTime: now,
+    lastTransitionTime: formatTime(nowMillis),
   });
   const labels = {
     'kubernetes.io/hostname': name,

@@ -7,6 +7,7 @@ import { buildPodStatus, isTerminal, type Waiting } from '../../src/kubelet/pod/
 import type { PodSandbox, RuntimeContainer } from '../../src/kubelet/runtime/runtime.ts';
 import { findBehaviour, type Behaviour } from '../cluster/containers/behaviour.ts';
 import { commandOutcome } from '../cluster/containers/command-outcome.ts';
+import { exitedContainer, fakeContainer, fakeSandbox } from '../cluster/containers/fake-status.ts';
 import { planRun } from '../cluster/containers/run-plan.ts';
 import type { RandomStream } from '../engine/core/random-streams.ts';
 
@@ -118,13 +119,10 @@ export class FakePod {
   }
 
   #perform(action: PodAction, pod: Pod, nowMillis: number): void {
-    const { namespace = 'default', name, uid } = pod.metadata;
     switch (action.type) {
-      case 'runSandbox': {
-        const config = { namespace, name, uid, sysctls: {} };
-        this.#sandbox = { id: uid, config, state: 'Ready', ip: this.#ip, createdAtMillis: nowMillis };
+      case 'runSandbox':
+        this.#sandbox = fakeSandbox(pod, this.#ip, nowMillis);
         return;
-      }
       case 'stopSandbox':
         this.#sandbox &&= { ...this.#sandbox, state: 'NotReady' };
         return;
@@ -141,13 +139,11 @@ export class FakePod {
   }
 
   #start(pod: Pod, container: Container, attempt: number, nowMillis: number): void {
-    const { name, image, command = [], args = [], env = [] } = container;
-    const sandboxId = pod.metadata.uid;
-    const id = `${sandboxId}-${name}-${attempt}`;
-    const times = { createdAtMillis: nowMillis, startedAtMillis: nowMillis };
+    const { name, command = [], args = [], env = [] } = container;
+    const started = fakeContainer(pod, container, attempt, nowMillis);
     this.#containers = [
       ...this.#containers.filter((each) => each.name !== name || each.attempt === attempt - 1),
-      { id, sandboxId, name, attempt, image, imageRef: image, state: 'Running', ...times },
+      started,
     ];
     const environment = Object.fromEntries(env.map((each) => [each.name, each.value ?? '']));
     const { behaviours, random, originMillis } = this.#models;
@@ -164,7 +160,7 @@ export class FakePod {
       atMillis: readyAtMillis + (completion?.millis ?? Infinity),
       code: completion?.exitCode ?? 0,
     };
-    this.#runs.set(id, {
+    this.#runs.set(started.id, {
       readyAtMillis: originMillis + readyAtMillis,
       stopMillis,
       exit: { atMillis: originMillis + atMillis, code },
@@ -182,9 +178,8 @@ export class FakePod {
 
   #exit(id: string, exitCode: number, finishedAtMillis: number): void {
     this.#runs.delete(id);
-    const reason = exitCode === 0 ? 'Completed' : 'Error';
     this.#containers = this.#containers.map((each) =>
-      each.id === id ? { ...each, state: 'Exited', exitCode, reason, finishedAtMillis } : each,
+      each.id === id ? exitedContainer(each, exitCode, finishedAtMillis) : each,
     );
   }
 

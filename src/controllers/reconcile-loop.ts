@@ -71,12 +71,14 @@ export function reconcilingController(
   };
 }
 
+type WorkerContext = Pick<ControllerContext, 'platform' | 'logger' | 'controller'>;
+
 /** Runs `reconcile` for each key in the queue until `signal` aborts. */
 export async function runWorkers(
   queue: WorkQueue,
   workers: number,
   reconcile: Reconcile,
-  context: ControllerContext,
+  context: WorkerContext,
   signal: AbortSignal,
 ): Promise<void> {
   const onAbort = (): void => queue.shutDown();
@@ -102,7 +104,7 @@ export async function runWorkers(
 async function runWorker(
   queue: WorkQueue,
   reconcile: (key: ObjectKey) => void | Promise<void>,
-  context: ControllerContext,
+  context: WorkerContext,
 ): Promise<void> {
   for (let key = await queue.get(); key !== undefined; key = await queue.get()) {
     try {
@@ -124,7 +126,7 @@ async function runWorker(
 
 /** Logs a failed request at debug level and contains any other exception. The caller retries in both cases. */
 export function reportFailure(
-  { platform, logger, controller }: ControllerContext,
+  { platform, logger, controller }: WorkerContext,
   message: string,
   error: unknown,
   fields: LogFields = {},

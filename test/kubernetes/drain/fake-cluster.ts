@@ -2,6 +2,7 @@ import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { vi } from 'vitest';
 
+import { fakePodStatus } from '../../../sim/cluster/containers/fake-status.ts';
 import type { ApiServerProcess } from '../../e2e/apiserver-process.ts';
 import { findTool } from '../../tools.ts';
 import { collectionOf } from '../generated-dump.ts';
@@ -135,10 +136,10 @@ export class FakeCluster {
           conditionOf(pod, 'PodScheduled')?.reason === 'Unschedulable' && !status.nominatedNodeName;
       else if (status.phase === 'Pending') {
         isSettled = false;
-        const conditions = [{ type: 'Ready', status: metadata.labels.app === 'failing' ? 'False' : 'True' }];
+        const state = metadata.labels.app === 'failing' ? 'unready' : 'ready';
         await this.#server.request('PUT', `${this.#pathOf(metadata)}/status`, {
           ...pod,
-          status: { ...status, phase: 'Running', conditions },
+          status: { ...status, ...fakePodStatus(pod, state, Date.now()) },
         });
       }
     }

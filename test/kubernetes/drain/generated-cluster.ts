@@ -1,3 +1,4 @@
+import { fakeHeartbeat } from '../../../sim/cluster/containers/fake-status.ts';
 import { seededIntegers } from '../../../src/scheduler/cycle/tie-break.ts';
 
 const hostname = 'kubernetes.io/hostname';
@@ -107,7 +108,7 @@ export function generateCluster(seed: number) {
       memory: '8Gi',
       pods: '110',
     };
-    const conditions = [{ type: 'Ready', status: 'True' }];
+    const conditions = [fakeHeartbeat(Date.now())];
     return {
       kind: 'Node',
       metadata: { name, labels: { ...own, ...place } },

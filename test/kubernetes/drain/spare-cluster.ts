@@ -1,3 +1,4 @@
+import { fakeHeartbeat } from '../../../sim/cluster/containers/fake-status.ts';
 import { sum } from '../../../src/base/lists.ts';
 import { seededIntegers } from '../../../src/scheduler/cycle/tie-break.ts';
 
@@ -10,7 +11,7 @@ export function nodeOf(namespace: string, name: string, zoneName: string, cores:
     metadata: { name, labels: { case: namespace, [hostname]: name, [zone]: zoneName } },
     status: {
       capacity: { cpu: `${cores}`, memory: `${4 * cores}Gi`, pods: '110' },
-      conditions: [{ type: 'Ready', status: 'True' }],
+      conditions: [fakeHeartbeat(Date.now())],
     },
   };
 }

@@ -1,5 +1,5 @@
-import { formatTime } from '../../../../src/api/formats/time.ts';
-import type { ApiObject, Condition, NewObject } from '../../../../src/api/types/meta.ts';
+import { fakeHeartbeat } from '../../../../sim/cluster/containers/fake-status.ts';
+import type { ApiObject, NewObject } from '../../../../src/api/types/meta.ts';
 import { must } from '../../../../src/base/assert.ts';
 import { inParallel } from '../../../../src/base/parallel.ts';
 import type { ApiClient, ResourceRef } from '../../../../src/client/api-client.ts';
@@ -60,7 +60,7 @@ export class FakeCluster {
     const name = must(node.metadata.name);
     const created = await this.#create(nodes, {
       ...node,
-      status: { ...node.status, conditions: [this.#readyCondition()] },
+      status: { ...node.status, conditions: [fakeHeartbeat(this.#access.platform.clock.wallMillis())] },
     });
     if (created?.spec.taints?.length === node.spec.taints?.length) return;
     // Admission adds the not-ready taint, and the cluster may have no controller that removes it.
@@ -82,17 +82,12 @@ export class FakeCluster {
     const names = [...this.#objects.nodes.values()].map(({ metadata }) => must(metadata.name));
     const options = { type: 'strategic', subresource: 'status' } as const;
     while (await platform.clock.sleep(heartbeatMillis, signal)) {
-      const patch = { status: { conditions: [this.#readyCondition()] } };
+      const patch = { status: { conditions: [fakeHeartbeat(platform.clock.wallMillis())] } };
       await inParallel(names, 4, async (name) => {
         const send = (): Promise<unknown> => client.resource(nodes).patch(name, patch, options);
         await this.#requests.send(`update the status of node ${name}`, send, 'NotFound');
       });
     }
-  }
-
-  #readyCondition(): Condition {
-    const lastHeartbeatTime = formatTime(this.#access.platform.clock.wallMillis());
-    return { type: 'Ready', status: 'True', reason: 'FakeNode', lastHeartbeatTime };
   }
 
   #create<T extends ApiObject>(ref: ResourceRef<T>, object: NewObject<T>): Promise<T | undefined> {

@@ -1,6 +1,6 @@
-import { formatTime } from '../../../../src/api/formats/time.ts';
+import { fakePodStatus } from '../../../../sim/cluster/containers/fake-status.ts';
 import type { NewObject } from '../../../../src/api/types/meta.ts';
-import type { Pod, PodStatus } from '../../../../src/api/types/pod.ts';
+import type { Pod } from '../../../../src/api/types/pod.ts';
 import { must } from '../../../../src/base/assert.ts';
 import { pods } from '../../../../src/client/resources.ts';
 import type { ClusterAccess } from './fake-cluster.ts';
@@ -13,6 +13,7 @@ export class PodGroup {
   readonly #pods: readonly NewObject<Pod>[];
   #written: Promise<unknown>;
   #isEnding = false;
+  #startMillis: number | undefined;
 
   /** The first step waits for `after`. */
   constructor(
@@ -35,9 +36,9 @@ export class PodGroup {
   }
 
   markRunning(): Promise<unknown> {
-    const startTime = formatTime(this.#access.platform.clock.wallMillis());
-    return this.#forEachPod(async (_, name) => {
-      if (!this.#isEnding) await this.#setStatus(name, { phase: 'Running', startTime });
+    this.#startMillis = this.#access.platform.clock.wallMillis();
+    return this.#forEachPod(async (pod, name) => {
+      if (!this.#isEnding) await this.#setStatus(pod, name, 'ready');
     });
   }
 
@@ -45,13 +46,17 @@ export class PodGroup {
   end(hasSucceeded: boolean, after: Promise<unknown>): Promise<unknown> {
     this.#isEnding = true;
     this.#written = Promise.all([this.#written, after]);
-    if (hasSucceeded) void this.#forEachPod((_, name) => this.#setStatus(name, { phase: 'Succeeded' }));
+    if (hasSucceeded) void this.#forEachPod((pod, name) => this.#setStatus(pod, name, 'succeeded'));
     return this.#forEachPod((_, name) => deletePod(this.#access, this.#requests, name));
   }
 
-  #setStatus(name: string, status: PodStatus): Promise<unknown> {
-    const { client, scope } = this.#access;
-    const options = { type: 'merge', namespace: scope.namespace, subresource: 'status' } as const;
+  #setStatus(pod: NewObject<Pod>, name: string, state: 'ready' | 'succeeded'): Promise<unknown> {
+    const { platform, client, scope } = this.#access;
+    const nowMillis = platform.clock.wallMillis();
+    // The API server has assigned the UID and the QoS class, so the name stands in for one and the other is omitted.
+    const named = { ...pod, metadata: { ...pod.metadata, uid: name } } as Pod;
+    const { qosClass: _, ...status } = fakePodStatus(named, state, this.#startMillis ?? nowMillis, nowMillis);
+    const options = { type: 'strategic', namespace: scope.namespace, subresource: 'status' } as const;
     const send = (): Promise<Pod> => client.resource(pods).patch(name, { status }, options);
     return this.#requests.send(`update the status of pod ${name}`, send, 'NotFound');
   }

@@ -12,7 +12,7 @@ import { ConsoleLogger } from '../../../../../src/platform/os/console-logger.ts'
 import { issueCertificate, loadAuthority } from '../../../../../src/platform/os/crypto/pki.ts';
 import { createOsPlatform } from '../../../../../src/platform/os/os-platform.ts';
 import { watchAndDiscard, watchedPaths } from './agent-watches.ts';
-import { FakeNode } from './fake-node.ts';
+import { startFakeNode } from './fake-node.ts';
 import { nodeReports } from './reports.ts';
 
 const registrationsInFlight = 16;
@@ -37,7 +37,7 @@ await inParallel(indexes, registrationsInFlight, async (index) => {
   const platform = createOsPlatform({ hostname, logger, tls: await issueCertificate(authority, identity) });
   const servers = hosts.map((_, i) => ({ host: hosts[(index + i) % hosts.length]!, port: apiPort }));
   const client = createApiClient(platform, { servers, tls: 'mutual', userAgent: 'kubelet' });
-  await new FakeNode(platform, client, address).start(node);
+  await startFakeNode(platform, client, node, address);
   const tunnels = {
     servers: () => servers,
     kubelet: { host: address, port: 10_250 },
