@@ -10,15 +10,9 @@ import { soundApplication } from './sound-application.ts';
 
 export const testCommands: readonly BenchCase[] = [
   {
-    name: 'test-default',
-    rows: rowsOf('default sim test of a Deployment with three pods'),
-    measure: async (quick, { baseline }) =>
-      compare(baseline, (path) => measureTest(path, soundApplication(1), [], quick)),
-  },
-  {
     name: 'test-tenfold',
     rows: [
-      ...rowsOf('default sim test of --size such Deployments'),
+      ...rowsOf('default sim test of --size Deployments with three pods each'),
       { id: 'growth', title: '… CPU time relative to a tenth of them', unit: 'times' },
       { id: 'changed', title: '… with --cache, after a change to one', unit: 'CPU s' },
     ],

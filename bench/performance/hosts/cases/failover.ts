@@ -1,21 +1,14 @@
-import { setTimeout as sleep } from 'node:timers/promises';
-
-import { drydock } from '../../../../sim/live/soak/options.ts';
 import type { TestHost } from '../../../../sim/live/test-hosts/test-host.ts';
 import { TestHosts } from '../../../../sim/live/test-hosts/test-hosts.ts';
-import { assert, must } from '../../../../src/base/assert.ts';
-import { cpuMillis } from '../../etcd/processes.ts';
-import { baselineCommand, compared } from '../baseline.ts';
+import { must } from '../../../../src/base/assert.ts';
 import type { BenchCase, BenchOptions, Figure } from '../bench-case.ts';
 import { measureAddressCost } from '../failover/address-cost.ts';
 import { measureAddresses, measureUnfitHolders } from '../failover/addresses.ts';
 import { cutPower, partition, restart, saturate, type Sample } from '../failover/faults.ts';
 import { measureHungDisk } from '../failover/hung-disk.ts';
 import { measurePodPaths } from '../failover/pod-paths.ts';
-import { compareProbeCost } from '../failover/probe-cost.ts';
 import { measureReboots } from '../failover/reboots.ts';
 import { roles, ServingCluster } from '../failover/serving-cluster.ts';
-import { LargeCluster } from '../large-cluster/large-cluster.ts';
 
 /** The parts that share one cluster. */
 const faultParts = ['cuts', 'restarts', 'partition', 'saturation'];
@@ -27,16 +20,10 @@ export const failoverParts = [
   'address-cost',
   'hung-disk',
   'paths',
-  'probes',
-  'heartbeats',
 ];
 
-/** Time for the work of the nodes' registration to end. */
-const settleMillis = 30_000;
-
 export const failover: BenchCase = {
-  summary:
-    'what clients notice of power cuts, restarts, reboots, a partition and busy cores, and the cost of heartbeats',
+  summary: 'what clients notice of power cuts, restarts, reboots, a partition and busy cores',
   async measure(options) {
     if (options.failover !== 'default')
       console.error('ignoring --failover: this case uses the default profile');
@@ -48,8 +35,6 @@ export const failover: BenchCase = {
       ...(options.parts.includes('unfit-holders') ? figuresOf(await measureUnfitHolders(options)) : []),
       ...(options.parts.includes('address-cost') ? figuresOf(await measureAddressCost(options)) : []),
       ...(options.parts.includes('paths') ? figuresOf(await measurePodPaths(options)) : []),
-      ...(options.parts.includes('probes') ? await compareProbeCost(options) : []),
-      ...(options.parts.includes('heartbeats') ? await compareHeartbeats(options) : []),
     ];
   },
 };
@@ -83,38 +68,4 @@ async function measureFaults(options: BenchOptions): Promise<readonly Figure[]> 
 function figuresOf(samples: readonly Sample[]): readonly Figure[] {
   const titles = new Set(samples.flatMap((sample) => Object.keys(sample)));
   return [...titles].map((title) => ({ title, values: samples.flatMap((sample) => sample[title] ?? []) }));
-}
-
-async function compareHeartbeats(options: BenchOptions): Promise<readonly Figure[]> {
-  const { nodes = 250, rounds } = options;
-  const baseline = baselineCommand(options);
-  const [own, other]: [number[], number[]] = [[], []];
-  for (let round = 0; round < rounds; round++) {
-    if (baseline !== undefined) other.push(await measureIdleLeader(baseline, nodes, options));
-    own.push(await measureIdleLeader(drydock, nodes, options));
-  }
-  return compared({ title: `idle leader with ${nodes} nodes, % of a core`, values: own }, other);
-}
-
-async function measureIdleLeader(
-  command: readonly string[],
-  nodes: number,
-  { watch, seconds }: BenchOptions,
-) {
-  const hosts = await TestHosts.create(4);
-  try {
-    const cluster = new LargeCluster(hosts.all, command);
-    await cluster.startServers();
-    await cluster.startNodes(nodes, watch, 'tunnels');
-    await sleep(settleMillis);
-    const pid = must(cluster.pids[0]?.[0]);
-    const before = cpuMillis(pid);
-    await sleep(seconds * 1000);
-    const percent = (100 * (cpuMillis(pid) - before)) / (seconds * 1000);
-    const leaders = await cluster.countLeadersOn(must(hosts.all[0]));
-    assert(leaders === 3, 'a leader changed during the measurement: repeat it on an idle machine');
-    return percent;
-  } finally {
-    await hosts.close();
-  }
 }

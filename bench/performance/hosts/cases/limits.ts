@@ -61,7 +61,7 @@ async function measureSide(options: BenchOptions, command: readonly string[], ku
     const cluster = new LargeCluster(hosts.all, command);
     await (kubernetes === undefined ? cluster.startServers() : cluster.startKubernetes(kubernetes));
     const { nodes = 100, watch } = options;
-    await cluster.startNodes(nodes, watch, 'direct');
+    await cluster.startNodes(nodes, watch);
     return await Promise.race([measureOn(cluster, nodes), timeOut()]);
   } finally {
     await hosts.close();

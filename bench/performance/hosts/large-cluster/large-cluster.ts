@@ -62,8 +62,7 @@ export class LargeCluster {
     }
   }
 
-  /** With `tunnels`, each node sends heartbeats through a tunnel to each server, as an agent does. */
-  async startNodes(nodes: number, watch: string, mode: 'direct' | 'tunnels'): Promise<void> {
+  async startNodes(nodes: number, watch: string): Promise<void> {
     const [first, host] = [must(this.servers[0]), this.#nodeHost];
     for (const name of [tlsFiles.ca, authorityKeyFile])
       copyFileSync(first.pathOf(`${pkiDirectory}/${name}`), host.pathOf(`/var/lib/${name}`));
@@ -75,7 +74,6 @@ export class LargeCluster {
       join(import.meta.dirname, 'fake-nodes/main.js'),
       String(nodes),
       watch,
-      mode,
       '/var/lib',
       ...addresses,
     ];

@@ -1,13 +1,10 @@
-/** Runs fake nodes on a test host until stopped. Arguments: COUNT WATCH MODE CA_DIRECTORY OWN_ADDRESS SERVER_ADDRESS... */
-
-import { setTimeout as sleep } from 'node:timers/promises';
+/** Runs fake nodes on a test host until stopped. Arguments: COUNT WATCH CA_DIRECTORY OWN_ADDRESS SERVER_ADDRESS... */
 
 import { apiPort } from '../../../../../sim/live/test-hosts/hosted-cluster.ts';
 import { fakeNodeOf } from '../../../../../sim/test-control-plane/fake-nodes.ts';
 import { nodeUser } from '../../../../../src/apiserver/authentication/well-known-users.ts';
 import { inParallel } from '../../../../../src/base/parallel.ts';
 import { createApiClient } from '../../../../../src/client/http-api-client.ts';
-import { maintainTunnels } from '../../../../../src/cluster/agent/tunnels.ts';
 import { ConsoleLogger } from '../../../../../src/platform/os/console-logger.ts';
 import { issueCertificate, loadAuthority } from '../../../../../src/platform/os/crypto/pki.ts';
 import { createOsPlatform } from '../../../../../src/platform/os/os-platform.ts';
@@ -16,10 +13,8 @@ import { startFakeNode } from './fake-node.ts';
 import { nodeReports } from './reports.ts';
 
 const registrationsInFlight = 16;
-/** A burst of TLS handshakes would delay the heartbeats of all nodes in this process. */
-const tunnelSpacingMillis = 100;
 
-const [count, watch, mode, caDirectory = '', address = '', ...hosts] = process.argv.slice(2);
+const [count, watch, caDirectory = '', address = '', ...hosts] = process.argv.slice(2);
 const authority = await loadAuthority(caDirectory);
 const paths = watchedPaths[watch as keyof typeof watchedPaths];
 const proxy = await issueCertificate(authority, {
@@ -29,7 +24,6 @@ const proxy = await issueCertificate(authority, {
 });
 const logger = new ConsoleLogger({ level: 'error' });
 const indexes = Array.from({ length: Number(count) }, (_, index) => index);
-const tunnelStarts: (() => void)[] = [];
 await inParallel(indexes, registrationsInFlight, async (index) => {
   const node = fakeNodeOf(index, Date.now());
   const hostname = node.metadata.name!;
@@ -38,18 +32,7 @@ await inParallel(indexes, registrationsInFlight, async (index) => {
   const servers = hosts.map((_, i) => ({ host: hosts[(index + i) % hosts.length]!, port: apiPort }));
   const client = createApiClient(platform, { servers, tls: 'mutual', userAgent: 'kubelet' });
   await startFakeNode(platform, client, node, address);
-  const tunnels = {
-    servers: () => servers,
-    kubelet: { host: address, port: 10_250 },
-    heartbeats: { serverLost() {} },
-  };
-  if (mode === 'tunnels')
-    tunnelStarts.push(() => void maintainTunnels(platform, tunnels, new AbortController().signal));
   const urls = servers.map(({ host, port }) => `https://${host}:${port}`);
   if (paths.length > 0) watchAndDiscard(urls, proxy, paths);
 });
-for (const start of tunnelStarts) {
-  start();
-  await sleep(tunnelSpacingMillis);
-}
 console.log(nodeReports.registered);
