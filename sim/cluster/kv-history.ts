@@ -110,7 +110,6 @@ export interface KvCall {
    * at any time.
    */
   returnTime: number;
-  returnMillis?: number;
   outcome: KvOutcome;
 }
 
@@ -135,12 +134,11 @@ export class KvHistory {
   }
 
   /** Records a return and returns the completed call. */
-  return(client: string, outcome: KvOutcome, atMillis?: number): KvCall | undefined {
+  return(client: string, outcome: KvOutcome): KvCall | undefined {
     const call = this.#outstanding.get(client);
     this.#outstanding.delete(client);
     if (call === undefined) return undefined;
     call.outcome = outcome;
-    if (atMillis !== undefined) call.returnMillis = atMillis;
     this.#time++;
     if (outcome.type !== 'unknown') call.returnTime = this.#time;
     return call;

@@ -43,6 +43,8 @@ const zoneLabel = 'topology.kubernetes.io/zone';
 const scaleDownTaint = 'ToBeDeletedByClusterAutoscaler';
 /** The proxy is unhealthy if a change is unapplied for this long. kube-proxy allows twice its sync period. */
 const syncLagMillisMax = 60_000;
+/** Changes within this interval are batched into one sync. kube-proxy's minSyncPeriod is 1 s. */
+const minSyncMillis = 100;
 /** The delay before a sync is retried that threw or could not bind a health check port. */
 const retryMillis = defineLimit('proxy.retry-millis', 5_000, [100, 5000]);
 
@@ -56,11 +58,6 @@ export interface ServiceProxyOptions {
     readonly slices: Informer<EndpointSlice>;
     readonly node: Informer<Node>;
   };
-  /**
-   * Changes within this interval are batched into one sync. Defaults to 100 ms (kube-proxy's minSyncPeriod is
-   * 1 s).
-   */
-  readonly minSyncMillis?: number;
   /** Enables zone hints for topology-aware routing, which requires watching the node's labels. */
   readonly usesTopology?: boolean;
   /** The address on which healthCheckNodePorts are served. If unset, they are not served. */
@@ -220,7 +217,6 @@ export class ServiceProxy {
   }
 
   async #syncLoop(signal: AbortSignal, desired: () => Promise<ProxyTable>): Promise<void> {
-    const { minSyncMillis = 100 } = this.#options;
     const { clock, containment } = this.#platform;
     while (!signal.aborted) {
       if (!this.#dirty) {

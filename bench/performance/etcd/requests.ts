@@ -38,10 +38,6 @@ export interface RangeOptions {
   readonly prefix?: boolean;
   readonly limit?: number;
   readonly serializable?: boolean;
-  /** Whether to sort by modification revision, in descending order. */
-  readonly newestFirst?: boolean;
-  readonly keysOnly?: boolean;
-  readonly countOnly?: boolean;
 }
 
 export function rangeRequest(key: string, options: RangeOptions = {}): Buffer {
@@ -49,13 +45,7 @@ export function rangeRequest(key: string, options: RangeOptions = {}): Buffer {
     writer.string(1, key);
     if (options.prefix === true) writer.string(2, prefixEnd(key));
     writer.int(3, options.limit ?? 0);
-    if (options.newestFirst === true) {
-      writer.int(5, 2);
-      writer.int(6, 3);
-    }
     writer.bool(7, options.serializable === true);
-    writer.bool(8, options.keysOnly === true);
-    writer.bool(9, options.countOnly === true);
   });
 }
 

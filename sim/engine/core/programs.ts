@@ -63,12 +63,10 @@ function echo(self: ProgramProcess): number {
 }
 
 /**
- * Returns an HTTP server program that responds to every request with `text`. It listens on $PORT, by default
+ * Returns an HTTP server program that responds to every request with its host name. It listens on $PORT, by default
  * 8080. Most scenario pods run it.
  */
-export function helloServer(
-  text: (hostname: string) => string = (hostname) => `hello from ${hostname}\n`,
-): Program {
+export function helloServer(): Program {
   return async (self) => {
     const port = Number(self.environment['PORT'] ?? '8080');
     const hostname = self.environment['HOSTNAME'] ?? self.platform.hostname;
@@ -78,7 +76,7 @@ export function helloServer(
         Promise.resolve({
           status: 200,
           headers: { 'content-type': 'text/plain' },
-          body: encodeUtf8(text(hostname)),
+          body: encodeUtf8(`hello from ${hostname}\n`),
         }),
       { tls: 'none' },
     );

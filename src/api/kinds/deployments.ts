@@ -87,7 +87,7 @@ function validateDeployment(object: JsonMap): readonly FieldError[] {
   const spec = mapOf(object['spec']);
   const { minReadySeconds = 0, progressDeadlineSeconds: deadline } = spec;
   errors.notNegative('spec.replicas', spec['replicas']);
-  checkReplicaTemplate(spec, 'ReplicaSet', errors);
+  checkReplicaTemplate(spec, errors);
   checkStrategy(mapOf(spec['strategy']), errors);
   errors.notNegative('spec.minReadySeconds', minReadySeconds);
   errors.notNegative('spec.revisionHistoryLimit', spec['revisionHistoryLimit']);
@@ -101,14 +101,14 @@ function validateDeployment(object: JsonMap): readonly FieldError[] {
  * Validates the `selector` and `template` of a workload whose identical pods are replaced when they
  * terminate.
  */
-export function checkReplicaTemplate(spec: JsonMap, kind: string, errors: FieldErrors): void {
+export function checkReplicaTemplate(spec: JsonMap, errors: FieldErrors): void {
   const { selector } = spec;
   const template = mapOf(spec['template']);
   const messages = { empty: 'empty selector is invalid for deployment', broken: 'invalid label selector' };
   if (!checkOwnSelector(selector, 'spec', messages, errors)) return;
   checkSelected(selector, template, 'spec.template', errors);
   checkTemplate(template, 'spec.template', errors);
-  checkRunsForever(mapOf(template['spec']), 'spec.template.spec', kind, errors);
+  checkRunsForever(mapOf(template['spec']), 'spec.template.spec', 'ReplicaSet', errors);
 }
 
 function checkStrategy(strategy: JsonMap, errors: FieldErrors): void {

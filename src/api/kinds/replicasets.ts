@@ -39,7 +39,7 @@ export const replicaSets: Resource = define('apps/v1', 'replicasets', {
     const spec = mapOf(object['spec']);
     errors.notNegative('spec.replicas', spec['replicas']);
     errors.notNegative('spec.minReadySeconds', spec['minReadySeconds']);
-    checkReplicaTemplate(spec, 'ReplicaSet', errors);
+    checkReplicaTemplate(spec, errors);
     return errors.list;
   },
   validateUpdate: validateSameSelector,

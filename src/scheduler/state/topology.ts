@@ -33,9 +33,4 @@ export class Topology {
   domainOf({ slot }: NodeView): number {
     return this.#domainOfSlot[slot]!;
   }
-
-  /** Returns the domain with this label value, or -1 if no node has it. */
-  domainNamed(value: string): number {
-    return this.#domains.get(value) ?? -1;
-  }
 }
