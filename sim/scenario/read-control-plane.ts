@@ -2,20 +2,17 @@
 
 import { retryJitter, type LeaderElectionTiming } from '../../src/client/leader-elector.ts';
 import { amountOf, quantitySchema } from '../cluster/input/ranges.ts';
-import { durationMillis, durationSchema, objectSchema, type Report } from '../cluster/input/schema.ts';
+import {
+  durationMillis,
+  durationSchema,
+  objectSchema,
+  type Report,
+  type ValueOf,
+} from '../cluster/input/schema.ts';
 import type { ApiCapacity } from '../cluster/load/api-capacity.ts';
 import { secondsText } from '../engine/core/seconds-text.ts';
 
-export interface RawApiServer {
-  readonly cpus?: number;
-  readonly 'request-cost'?: string;
-  readonly 'list-cost-per-kib'?: string;
-  readonly 'max-requests-inflight'?: number;
-  readonly memory?: string | number;
-  readonly 'list-memory-per-kib'?: string | number;
-  readonly 'stored-memory-per-kib'?: string | number;
-  readonly restart?: string;
-}
+export type RawApiServer = ValueOf<typeof apiServerSchema>;
 
 export const apiServerSchema = objectSchema({
   cpus: { type: 'integer', minimum: 1 },

@@ -1,9 +1,15 @@
 /** Reads `cluster.servers` and `cluster.agents`, each of which is a number or a list of groups. */
 
 import { parseQuantity } from '../../src/api/formats/quantity.ts';
-import type { Taint } from '../../src/api/types/node.ts';
 import { labelValueProblems, qualifiedNameProblems } from '../../src/api/validation/names.ts';
-import { either, labelsSchema, objectSchema, type Schema, type Report } from '../cluster/input/schema.ts';
+import {
+  either,
+  labelsSchema,
+  objectSchema,
+  type Schema,
+  type Report,
+  type ValuesOf,
+} from '../cluster/input/schema.ts';
 import { zoneLabel, type NodeTemplate } from '../cluster/node-groups.ts';
 
 export interface RawServerGroup {
@@ -12,10 +18,7 @@ export interface RawServerGroup {
   readonly zone?: string;
 }
 
-export interface RawNodeGroup extends RawServerGroup {
-  readonly labels?: Readonly<Record<string, string>>;
-  readonly taints?: readonly Taint[];
-  readonly capacity?: Readonly<Record<string, string | number>>;
+export interface RawNodeGroup extends RawServerGroup, ValuesOf<typeof nodeGroupKeys> {
   readonly joined?: boolean;
 }
 
@@ -48,7 +51,7 @@ export const nodeGroupKeys = {
     type: 'object',
     additionalProperties: { type: ['string', 'number'], description: 'a quantity such as 2, 500m or 4Gi' },
   },
-};
+} as const;
 
 export const agentsSchema = groupsSchema(0, agentsMax, { joined: { type: 'boolean' }, ...nodeGroupKeys });
 

@@ -5,29 +5,18 @@ import {
   durationSchema,
   objectSchema,
   type Report,
-  type Schema,
+  type ValueOf,
+  type ValuesOf,
 } from '../cluster/input/schema.ts';
 import type { NodeTemplate } from '../cluster/node-groups.ts';
 import { poolLabel, poolNodeName, type PoolLimits, type PoolSpec } from '../cluster/pools/pool.ts';
-import { agentsMax, nodeGroupKeys, problemsOf, templateOf, type RawNodeGroup } from './read-hosts.ts';
+import { agentsMax, nodeGroupKeys, problemsOf, templateOf } from './read-hosts.ts';
 
-export interface RawPoolLimits {
-  readonly min?: number;
-  readonly max?: number;
-  readonly stock?: number;
-  readonly boot?: string;
-  readonly idle?: string;
-}
-
-export interface RawPool extends Omit<RawNodeGroup, 'joined'>, RawPoolLimits {
-  readonly name: string;
-  readonly max: number;
-  readonly addresses?: string;
-  readonly 'addresses-per-node'?: number;
-}
+export type RawPoolLimits = ValuesOf<typeof poolLimitKeys>;
+export type RawPool = ValueOf<typeof poolsSchema.items>;
 
 const poolsMax = 50;
-const count: Schema = { type: 'integer', minimum: 0, maximum: agentsMax };
+const count = { type: 'integer', minimum: 0, maximum: agentsMax } as const;
 
 export const poolLimitKeys = {
   name: {
@@ -40,9 +29,9 @@ export const poolLimitKeys = {
   stock: count,
   boot: durationSchema,
   idle: durationSchema,
-};
+} as const;
 
-export const poolsSchema: Schema = {
+export const poolsSchema = {
   type: 'array',
   minItems: 1,
   maxItems: poolsMax,
@@ -61,7 +50,7 @@ export const poolsSchema: Schema = {
     },
     ['name', 'max'],
   ),
-};
+} as const;
 
 export function poolLimitsOf({ min, max, stock, boot, idle }: RawPoolLimits): Partial<PoolLimits> {
   const limits = {

@@ -57,11 +57,11 @@ export const conditionSchemas = {
   cel: { type: 'string', minLength: 1, description: 'a CEL expression in quotes' },
 };
 
-export const assertionNameSchema: Schema = {
+export const assertionNameSchema = {
   type: 'string',
   pattern: '^[a-z][a-z0-9-]*$',
   description: 'lower-case letters, digits and dashes, starting with a letter',
-};
+} as const;
 
 const alwaysKeys = { ...conditionSchemas, name: assertionNameSchema, from: durationSchema };
 

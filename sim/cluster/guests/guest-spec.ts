@@ -11,7 +11,7 @@ import {
   durationSchema,
   labelsSchema,
   objectSchema,
-  type Schema,
+  type ValueOf,
   type Report,
 } from '../input/schema.ts';
 import { namespaceOf } from '../../manifests/manifest.ts';
@@ -22,17 +22,7 @@ import type { GuestSpec } from './guest.ts';
 import { expandComponents, validateComponents } from './replaced-components.ts';
 
 /** A schema-valid item of `controllers`. */
-export interface RawGuest {
-  readonly name: string;
-  readonly program: string;
-  readonly args?: readonly string[];
-  readonly env?: Readonly<Record<string, string>>;
-  readonly image?: string;
-  readonly replaces?: readonly string[];
-  readonly serviceAccount?: string;
-  readonly memoryLimit?: string;
-  readonly spinLimit?: string;
-}
+export type RawGuest = ValueOf<typeof guestsSchema.items>;
 
 /** Finds or builds the program at a path, and returns its `GuestSpec.load`. @throws UserError */
 export type PrepareGuest = (program: string) => GuestSpec['load'];
@@ -44,7 +34,7 @@ const spinLimitDefault = '15s';
 export const reservedName =
   /^(all|(scheduler-|controller-)?leader|followers|servers|agents|operator|administrator|compactor|personnel|archivist|(server|agent|client|watcher|observer|locker|user|holder|api-writer|api-reader)-\d+)$/;
 
-export const guestsSchema: Schema = {
+export const guestsSchema = {
   type: 'array',
   items: objectSchema(
     {
@@ -72,7 +62,7 @@ export const guestsSchema: Schema = {
     },
     ['name', 'program'],
   ),
-};
+} as const;
 
 /** Reports what the schema cannot. `scope` must include the objects of all steps. */
 export function validateGuests(guests: readonly RawGuest[], scope: ScenarioScope, report: Report): void {

@@ -17,8 +17,8 @@ export function stepRandom<H extends TargetHost>(
   return context.world.random.stream(`nemesis/${action} ${JSON.stringify(value)}`);
 }
 
-function rangeSchema(one: string, description: string): Schema {
-  return { type: 'string', pattern: `^${one}(\\.\\.${one})?$`, description };
+function rangeSchema(one: string, description: string) {
+  return { type: 'string', pattern: `^${one}(\\.\\.${one})?$`, description } as const;
 }
 
 const number = '[0-9]+(\\.[0-9]+)?';
@@ -59,14 +59,14 @@ export const countRangeSchema: Schema = either(
   { type: 'integer', minimum: 0, description: 'an integer such as 3, or a range such as 1..100' },
 );
 
-export function quantitySchema(examples: string): Schema {
+export function quantitySchema(examples: string) {
   return {
     type: ['string', 'number'],
     minimum: 0,
     maximum: 1e15,
     pattern: '^[0-9]{1,15}(\\.[0-9]{1,6})?(m|k|[MGT]|[KMGT]i)?$',
     description: `a quantity such as ${examples}`,
-  };
+  } as const;
 }
 
 /** Converts a quantity of Kubernetes, such as `500m` or `1Gi`, to a number. */

@@ -6,18 +6,44 @@ import { ScenarioError } from './scenario-error.ts';
 /** A JSON Schema (draft 7) fragment. Validation errors quote its `description` as the expected value. */
 export type Schema = Readonly<Record<string, unknown>>;
 
-/** Returns the schema of an object that has only the given properties. */
-export function objectSchema(properties: Schema, required: readonly string[] = []): Schema {
-  return { type: 'object', properties, required, additionalProperties: false };
+/** The type of the values that a schema accepts. The schema must be declared `as const`. */
+export type ValueOf<S> = S extends { readonly enum: readonly (infer Choice)[] }
+  ? Choice
+  : S extends { readonly items: infer Item }
+    ? readonly ValueOf<Item>[]
+    : S extends { readonly properties: infer Keys; readonly required: readonly (infer Needed)[] }
+      ? ValuesOf<Keys> & { readonly [Key in Needed & keyof Keys]: ValueOf<Keys[Key]> }
+      : S extends { readonly additionalProperties: infer Each }
+        ? Readonly<Record<string, ValueOf<Each>>>
+        : S extends { readonly type: infer Name }
+          ? Scalars[(Name extends readonly (infer One)[] ? One : Name) & keyof Scalars]
+          : unknown;
+
+/** The type of an object whose optional keys have these schemas. */
+export type ValuesOf<Keys> = { readonly [Key in keyof Keys]?: ValueOf<Keys[Key]> };
+
+interface Scalars {
+  string: string;
+  number: number;
+  integer: number;
+  boolean: boolean;
 }
 
-export const labelsSchema: Schema = {
+/** Returns the schema of an object that has only the given properties. */
+export function objectSchema<const Keys extends Schema, const Needed extends string = never>(
+  properties: Keys,
+  required: readonly Needed[] = [],
+) {
+  return { type: 'object', properties, required, additionalProperties: false } as const;
+}
+
+export const labelsSchema = {
   type: 'object',
   additionalProperties: {
     type: 'string',
     description: 'text, in quotes if it looks like a number or true or false',
   },
-};
+} as const;
 
 /**
  * Returns a schema that applies `yes` to values that match `test` and `no` to all others. Unlike `anyOf`, it
@@ -36,11 +62,11 @@ export const durationPattern = '([0-9]+(\\.[0-9]+)?(ns|us|µs|ms|s|m|h))+';
 const wholeDuration = new RegExp(`^${durationPattern}$`);
 
 /** A duration such as `250ms`, `1.5m` or `1m30s`. */
-export const durationSchema: Schema = {
+export const durationSchema = {
   type: 'string',
   pattern: wholeDuration.source,
   description: 'a duration such as 250ms, 10s or 1.5m',
-};
+} as const;
 
 const millisPerUnit: Readonly<Record<string, number>> = {
   ns: 1e-6,

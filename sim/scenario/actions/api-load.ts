@@ -1,5 +1,4 @@
 import type { Resource } from '../../../src/api/meta/resource.ts';
-import type { Labels } from '../../../src/api/meta/selector.ts';
 import type { ApiObject, NewObject } from '../../../src/api/types/meta.ts';
 import { suggestion } from '../../../src/base/nearest.ts';
 import { err, ok, type Result } from '../../../src/base/result.ts';
@@ -14,7 +13,7 @@ import {
   stepRandom,
 } from '../../cluster/input/ranges.ts';
 import type { ScenarioScope } from '../../cluster/input/scenario-scope.ts';
-import { labelsSchema, objectSchema } from '../../cluster/input/schema.ts';
+import { labelsSchema, objectSchema, type ValueOf } from '../../cluster/input/schema.ts';
 import { LoadClients, type LoadOptions } from '../../cluster/load/load-clients.ts';
 import { LoadTally } from '../../cluster/load/load-tally.ts';
 import type { EffectResult } from '../effects.ts';
@@ -23,22 +22,9 @@ import { serverCommand } from './footprint.ts';
 
 type Template = Omit<NewObject<ApiObject>, 'metadata'> & Partial<Pick<NewObject<ApiObject>, 'metadata'>>;
 
-export interface RawApiLoad {
-  readonly name: string;
-  readonly list?: string;
+export interface RawApiLoad extends Omit<ValueOf<typeof loadSchema>, 'create' | 'update'> {
   readonly create?: Template;
   readonly update?: Template;
-  readonly namespace?: string;
-  readonly 'label-selector'?: string;
-  readonly 'field-selector'?: string;
-  readonly size?: string;
-  readonly every: string;
-  readonly for?: string;
-  readonly timeout?: string;
-  readonly clients?: number;
-  readonly 'per-pod'?: Labels;
-  readonly user?: string;
-  readonly groups?: readonly string[];
 }
 
 interface Prepared {
@@ -46,13 +32,33 @@ interface Prepared {
   readonly resource: Resource;
 }
 
-const text = { type: 'string', minLength: 1 };
+const text = { type: 'string', minLength: 1 } as const;
 const templateSchema = {
   type: 'object',
   properties: { apiVersion: text, kind: text, metadata: { type: 'object' } },
   required: ['apiVersion', 'kind'],
   description: 'an object such as {apiVersion: v1, kind: ConfigMap}',
 };
+const loadSchema = objectSchema(
+  {
+    name: assertionNameSchema,
+    list: text,
+    create: templateSchema,
+    update: templateSchema,
+    namespace: text,
+    'label-selector': text,
+    'field-selector': text,
+    size: bytesRangeSchema,
+    every: durationRangeSchema,
+    for: durationRangeSchema,
+    timeout: durationRangeSchema,
+    clients: { type: 'integer', minimum: 1, maximum: 1000 },
+    'per-pod': labelsSchema,
+    user: text,
+    groups: { type: 'array', items: text },
+  },
+  ['name', 'every'],
+);
 const paddingAnnotation = 'drydock.dev/padding';
 /** All annotations of an object may have 256 KiB. */
 const paddingKibMax = 250;
@@ -64,26 +70,7 @@ export const apiLoad: SimulatedAction<RawApiLoad, Prepared> = {
   name: 'api-load',
   ...serverCommand,
   schema: {
-    ...objectSchema(
-      {
-        name: assertionNameSchema,
-        list: text,
-        create: templateSchema,
-        update: templateSchema,
-        namespace: text,
-        'label-selector': text,
-        'field-selector': text,
-        size: bytesRangeSchema,
-        every: durationRangeSchema,
-        for: durationRangeSchema,
-        timeout: durationRangeSchema,
-        clients: { type: 'integer', minimum: 1, maximum: 1000 },
-        'per-pod': labelsSchema,
-        user: text,
-        groups: { type: 'array', items: text },
-      },
-      ['name', 'every'],
-    ),
+    ...loadSchema,
     description: '{name: agent, list: pods, every: 100ms, for: 1m}',
   },
   roles: () => [],
