@@ -27,8 +27,8 @@ import { replaceNxdomain, resolveOwnName } from './own-names.ts';
 import { TcpSession } from './tcp-session.ts';
 import { Upstream, type UpstreamOptions } from './upstream.ts';
 
-/** The default TTL of records, the same as in CoreDNS's kubernetes plugin. */
-const ttlSecondsDefault = 5;
+/** The TTL of records, the same as in CoreDNS's kubernetes plugin. */
+const ttlSeconds = 5;
 /** The number of ports to try for port 0. The system chooses a free UDP port, which may be taken for TCP. */
 const portAttemptsMax = 8;
 /** The maximum number of queries that wait for the caches. Further ones get no response. */
@@ -49,7 +49,6 @@ export interface DnsServerOptions extends UpstreamOptions {
   readonly settings?: () => DnsSettings;
   /** Resolves when queries for outside names, which the settings may define, are no longer to wait for them. */
   readonly settingsLoaded?: Promise<void>;
-  readonly ttlSeconds?: number;
 }
 
 export class DnsServer {
@@ -124,7 +123,6 @@ export class DnsServer {
 
   /** Returns undefined for a message that gets no response. An exception fails only this query. */
   async #respond(message: Uint8Array, transport: 'udp' | 'tcp'): Promise<Uint8Array | undefined> {
-    const { ttlSeconds = ttlSecondsDefault } = this.#options;
     let failure: Uint8Array | undefined;
     try {
       const query = readQuery(message);
