@@ -61,6 +61,11 @@ const seriesLengthMax = 240;
 const seriesIntervalMillisMin = 250;
 /** Failures with one reason form one partial outage if they are at most this much more than one round apart. */
 const partialGapMillis = 2000;
+/**
+ * These reasons also need the same cause. `overload` covers timeouts and rejections, which have opposite remedies. Each pod
+ * that stops too early fails for a short time, and the time until the next one stops is no outage.
+ */
+const splitByCause: ReadonlySet<string> = new Set(['overload', 'stopped-while-in-endpoints']);
 const obstacleEveryMillis = 500;
 
 /** Turns the results of one client's requests, in the order in which they were sent, into a Measurement. */
@@ -233,11 +238,10 @@ export class OutageTracker {
     const { first, failures, isFull } = streak;
     const endMillis = streak.lastMillis + this.#everyMillis;
     const { diagnosis } = streak;
-    // The reason `overload` covers timeouts and rejections, which have opposite remedies.
     const previous = this.#outages.findLast(
       ({ extent, reason, cause }) =>
         extent === 'full' ||
-        (reason === diagnosis.reason && (reason !== 'overload' || cause === diagnosis.cause)),
+        (reason === diagnosis.reason && (!splitByCause.has(reason) || cause === diagnosis.cause)),
     );
     const gapMillisMax = partialGapMillis + first.inRotation.length * this.#everyMillis;
     if (!isFull && previous?.extent === 'partial' && first.sentMillis - previous.endMillis <= gapMillisMax) {
