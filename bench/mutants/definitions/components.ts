@@ -41,7 +41,7 @@ export const componentMutants: readonly Mutant[] = [
     edits: [
       {
         file: 'src/scheduler/core.ts',
-        find: 'if (pod !== undefined) this.#queue.returnFailed({ ...placed.entry, pod }, now);',
+        find: 'this.#queue.returnFailed({ ...placed.entry, pod }, now);',
         replace: '',
       },
     ],

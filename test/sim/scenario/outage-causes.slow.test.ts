@@ -107,7 +107,7 @@ it('names the OOM kill of a replacement that has no readiness probe', async () =
 it('ends the outage of a container that hangs until it is restarted', async () => {
   const { services: [report] = [] } = await run({
     objects: served('web'),
-    behaviours: [{ image: 'web', fail: { liveness: { at: '6s', until: 'restart' } } }],
+    behaviours: [{ image: 'web', start: '0s', fail: { liveness: { at: '6s', until: 'restart' } } }],
     workload: { service: [{ name: 'web' }] },
     timeline: [{ at: '8s', delete: { pods: { app: 'web' } } }],
     duration: '12s',
