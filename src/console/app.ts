@@ -8,6 +8,7 @@ import { listViews, renderList } from './list-views.ts';
 import { LogView, type OpenStream } from './log-view.ts';
 import { Overview } from './overview.ts';
 import { renderSummary, type Selection } from './panels.ts';
+import { namespaceField } from './namespace-scope.ts';
 
 /** The redraw interval, which batches up to thousands of changes per second. */
 const drawEveryMillis = 150;
@@ -19,6 +20,8 @@ const hashOf = (view: string): string => `#${view.toLowerCase()}`;
 export interface Session {
   readonly user: string;
   readonly client: ApiClient;
+  /** Set if the page shows only one namespace. */
+  readonly namespace: string | undefined;
   readonly openStream: OpenStream;
   readonly logout: () => void;
 }
@@ -46,11 +49,11 @@ export class App {
   #selected: Selection | undefined;
   #isDirty = false;
 
-  constructor(platform: Platform, { user, client, openStream, logout }: Session) {
+  constructor(platform: Platform, { user, client, namespace, openStream, logout }: Session) {
     this.#platform = platform;
     const changed = (): void => this.#changed();
     document.body.replaceChildren();
-    this.#cluster = new Cluster(platform, client, changed);
+    this.#cluster = new Cluster(platform, client, namespace, changed);
     this.#details = new Details(platform, this.#cluster, this.#select, changed);
     this.#panel = new DetailsPanel(new LogView(platform, openStream, changed), () => this.#select(undefined));
     this.#overview = new Overview(this.#cluster, this.#select);
@@ -63,6 +66,7 @@ export class App {
         element('h1', {}, 'drydock'),
         element('nav', { 'aria-label': 'views' }, ...this.#tabs),
         this.#summary,
+        namespace === undefined ? '' : namespaceField(namespace),
         this.#filter,
         element('button', { type: 'button', id: 'logout', onclick: logout, title: user }, 'Log out'),
       ),
@@ -98,7 +102,7 @@ export class App {
     const view = viewNames.find((name) => hashOf(name) === location.hash) ?? 'Overview';
     for (const [i, tab] of this.#tabs.entries()) tab.ariaCurrent = viewNames[i] === view ? 'page' : null;
     cluster.mergeNewEvents();
-    update(this.#summary, renderSummary(cluster.nodes, cluster.pods, cluster.members));
+    update(this.#summary, renderSummary(cluster.nodes, cluster.pods, cluster.members ?? []));
 
     // The panel comes first, because it changes the width of the map.
     const details = this.#selected && this.#details.of(this.#selected);
@@ -114,9 +118,10 @@ export class App {
       view === 'Overview' ? [] : listViews[view]({ cluster, filter, nowMillis, select: this.#select });
     update(this.#lists, lists.map(renderList));
 
-    const forbidden = [...cluster.forbidden].join(', ');
+    const forbidden = cluster.forbidden.join(', ');
     const notice =
       cluster.problem ?? (forbidden === '' ? '' : `This token is not allowed to read: ${forbidden}.`);
+    document.body.classList.toggle('stale', cluster.problem !== undefined);
     this.#notice.hidden = notice === '';
     update(this.#notice, [notice]);
   }

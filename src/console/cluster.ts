@@ -1,29 +1,28 @@
 import { clusterErrorsPath, type HostErrors } from '../api/meta/host-errors.ts';
 import type { StoreMember } from '../api/meta/store-members.ts';
-import { isApiError } from '../api/meta/status.ts';
+import { ApiError, isApiError } from '../api/meta/status.ts';
 import type { PodMetrics } from '../api/types/autoscaling.ts';
 import type { CoreEvent } from '../api/types/core.ts';
 import type { ApiObject } from '../api/types/meta.ts';
 import type { Node } from '../api/types/node.ts';
 import type { Pod } from '../api/types/pod.ts';
 import type { ApiClient, ResourceRef } from '../client/api-client.ts';
-import type { Informer } from '../client/informer.ts';
 import * as resources from '../client/resources.ts';
-import { runTogether } from '../client/run-together.ts';
-import { createInformer } from '../client/shared-informer.ts';
 import { NetworkError } from '../platform/errors.ts';
-import type { LogFields, Logger } from '../platform/logger.ts';
 import type { Platform } from '../platform/platform.ts';
-import { podStateOf, startProblemOf, type ShownPod } from './pod-states.ts';
+import { onSilentNode, podStateOf, startProblemOf, type ShownPod } from './pod-states.ts';
 import { PolledValues } from './polled-values.ts';
 import { daemonSetRollout, deploymentRollout, statefulSetRollout, type Rollout } from './rollout.ts';
 import type { NodeMetrics } from './usage.ts';
+import { WatchedObjects } from './watched-objects.ts';
+import { isNodeLost, isNodeSuspect } from '../api/nodes/node-state.ts';
 
 /**
  * The poll interval. Without HTTP/2 a page has only six connections, so only nodes, pods and events are
  * watched, and small resources are polled.
  */
 const pollMillis = 2000;
+const reconnectPollMillis = 500;
 /** Kubelets measure usage less often than that. */
 const usagePollMillis = 5000;
 /** Each of these polls makes the server query every host. */
@@ -40,68 +39,73 @@ const nodeMetrics: ResourceRef<NodeMetrics> = {
 /** Maximum number of recent events to keep, out of possibly thousands. */
 const recentEventsMax = 200;
 
+/** A round of polls that takes longer counts as a server that does not respond. */
+const silentMillisMax = 6000;
+const outOfDate = 'The server does not respond, so this page is out of date.';
+
 /**
  * A live view of the cluster. Resources that the token may not read stay empty and are listed in `forbidden`.
+ *
+ * Invariant: after a failure, the last objects stay, and `problem` is set until the watches have been replaced.
  */
 export class Cluster {
   readonly client: ApiClient;
+  /** Set if the token may not read all namespaces. */
+  readonly namespace: string | undefined;
   readonly #platform: Platform;
-  readonly #nodes: Informer<Node>;
-  readonly #pods: Informer<Pod>;
-  readonly #events: Informer<CoreEvent>;
   readonly #changed: () => void;
   readonly #polled: PolledValues;
-  /** Why the view is not being updated, if it is not. */
-  problem: string | undefined;
-  rollouts: readonly Rollout[] = [];
-  members: readonly StoreMember[] = [];
+  #watched: WatchedObjects;
+  /** The replacement for failed watches, until it has loaded. */
+  #next: WatchedObjects | undefined;
+  /** Why the last round of polls failed, if it did. */
+  #failure: string | undefined;
+  readonly #forbidden = new Set<string>();
+  /** Undefined until they have been loaded. */
+  rollouts: readonly Rollout[] | undefined;
+  members: readonly StoreMember[] | undefined;
   /** The recent events, newest first. */
   recentEvents: readonly CoreEvent[] = [];
   #fresh: CoreEvent[] = [];
-  /** The resources that the token may not read. */
-  readonly forbidden = new Set<string>();
 
-  constructor(platform: Platform, client: ApiClient, changed: () => void) {
+  constructor(platform: Platform, client: ApiClient, namespace: string | undefined, changed: () => void) {
     this.#platform = platform;
     this.client = client;
+    this.namespace = namespace;
     this.#changed = changed;
     this.#polled = new PolledValues(platform.clock, changed);
-    const follow = <T extends ApiObject>(ref: ResourceRef<T>): Informer<T> => {
-      const informer = createInformer(
-        client,
-        { ...platform, logger: this.#forbiddenDetector(ref.resource) },
-        ref,
-      );
-      informer.addHandler({ added: changed, updated: changed, deleted: changed });
-      return informer;
-    };
-    this.#nodes = follow(resources.nodes);
-    this.#pods = follow(resources.pods);
-    this.#events = follow(resources.events);
-    const onEvent = (event: CoreEvent): void => void this.#fresh.push(event);
-    this.#events.addHandler({ added: onEvent, updated: (_, event) => onEvent(event) });
+    this.#watched = this.#watch();
   }
 
-  /**
-   * Returns a logger that detects Forbidden errors. An informer reports them only to its log, and then
-   * retries.
-   */
-  #forbiddenDetector(resource: string): Logger {
-    const notice = (_: string, { error }: LogFields = {}): void => {
-      if (String(error).includes('forbidden')) this.forbidden.add(resource);
-    };
-    const logger: Logger = { debug: notice, info() {}, warn: notice, error() {}, with: () => logger };
-    return logger;
+  #watch(): WatchedObjects {
+    const watched = new WatchedObjects(this.#platform, this.client, this.namespace, this.#changed);
+    const onEvent = (event: CoreEvent): void => void this.#fresh.push(event);
+    watched.events.addHandler({ added: onEvent, updated: (_, event) => onEvent(event) });
+    watched.start();
+    return watched;
+  }
+
+  /** Why the view is not being updated, if it is not. */
+  get problem(): string | undefined {
+    return (
+      this.#failure ??
+      (this.#watched.hasFailed ? 'This page is out of date until it has reconnected.' : undefined)
+    );
+  }
+
+  /** The resources that the token may not read. */
+  get forbidden(): readonly string[] {
+    return [...this.#watched.forbidden, ...this.#forbidden];
   }
 
   get nodes(): readonly Node[] {
-    return this.#nodes.lister.list();
+    return this.#watched.nodes.lister.list();
   }
 
   get pods(): readonly ShownPod[] {
-    const pods = this.#pods.lister.list();
+    const pods = this.#watched.pods.lister.list().map((pod) => this.#withNodeState(pod));
     if (!pods.some((pod) => podStateOf(pod) === 'starting')) return pods;
-    const warnings = this.#events.lister.list().filter(({ type }) => type === 'Warning');
+    const warnings = this.#watched.events.lister.list().filter(({ type }) => type === 'Warning');
     const oldestFirst = warnings.toSorted(newestFirst).toReversed();
     const latest = new Map(oldestFirst.map((event) => [event.involvedObject.uid, event]));
     const nowMillis = this.#platform.clock.wallMillis();
@@ -111,28 +115,33 @@ export class Cluster {
     });
   }
 
-  /** Whether the nodes and pods have been loaded. */
+  #withNodeState(pod: Pod): ShownPod {
+    const node = this.node(pod.spec.nodeName ?? '');
+    return node !== undefined && (isNodeLost(node) || isNodeSuspect(node)) ? onSilentNode(pod) : pod;
+  }
+
   get synced(): boolean {
-    return this.#nodes.synced && this.#pods.synced;
+    return this.#watched.synced;
   }
 
   pod(key: string): Pod | undefined {
-    return this.#pods.lister.get(key);
+    const pod = this.#watched.pods.lister.get(key);
+    return pod && this.#withNodeState(pod);
   }
 
   node(name: string): Node | undefined {
-    return this.#nodes.lister.get(name);
+    return this.#watched.nodes.lister.get(name);
   }
 
   /** Returns the objects of a resource, or undefined until they are loaded. Call it on every redraw. */
   list<T extends ApiObject>(
     ref: ResourceRef<T>,
-    namespace?: string,
+    namespace = ref.namespaced ? this.namespace : undefined,
     intervalMillis = pollMillis,
   ): readonly T[] | undefined {
     const what = ref.group === nodeMetrics.group ? 'resource usage' : ref.resource;
     const request = () => this.client.resource(ref).list(namespace === undefined ? {} : { namespace });
-    const load = async () => (await this.#tryRequest(what, request))?.items ?? [];
+    const load = () => this.#tryRequest(what, async () => (await request()).items, []);
     return this.#polled.read(`${ref.kind} ${namespace}`, intervalMillis, load);
   }
 
@@ -147,14 +156,16 @@ export class Cluster {
   /** Returns the lasting errors of all hosts, or undefined while they are unknown. Call it on every redraw. */
   hostErrors(): readonly HostErrors[] | undefined {
     const request = async () => (await this.client.read(clusterErrorsPath)) as readonly HostErrors[];
-    return this.#polled.read('errors', errorsPollMillis, () => this.#tryRequest('lasting errors', request));
+    return this.#polled.read('errors', errorsPollMillis, () =>
+      this.#tryRequest('lasting errors', request, undefined),
+    );
   }
 
   /** Returns the events about an object, newest first. */
   eventsOf({ metadata: { uid, name } }: ApiObject): readonly CoreEvent[] {
     const isAbout = ({ involvedObject: about }: CoreEvent): boolean =>
       about.uid === uid || about.uid === name;
-    return this.#events.lister.list().filter(isAbout).toSorted(newestFirst);
+    return this.#watched.events.lister.list().filter(isAbout).toSorted(newestFirst);
   }
 
   /** Merges the events that arrived since the last call into `recentEvents`. */
@@ -169,24 +180,50 @@ export class Cluster {
 
   /** Keeps the view up to date until `signal` aborts. */
   async run(signal: AbortSignal): Promise<void> {
-    const followers = [this.#nodes, this.#pods, this.#events].map(
-      (informer) => (each: AbortSignal) => informer.run(each),
-    );
-    await runTogether([...followers, (each) => this.#poll(each)], signal);
+    const { clock } = this.#platform;
+    while (!signal.aborted) {
+      const timer = clock.setTimer(silentMillisMax, () => this.#fail(outOfDate));
+      const isComplete = await this.#poll();
+      timer.cancel();
+      if (isComplete) this.#failure = undefined;
+      this.#replaceFailedWatches();
+      this.#changed();
+      await clock.sleep(this.#next === undefined ? pollMillis : reconnectPollMillis, signal);
+    }
+    this.#watched.stop();
+    this.#next?.stop();
   }
 
-  async #poll(signal: AbortSignal): Promise<void> {
-    while (!signal.aborted) {
-      const lists = await Promise.all([
-        this.#listRollouts(resources.deployments, deploymentRollout),
-        this.#listRollouts(resources.statefulSets, statefulSetRollout),
-        this.#listRollouts(resources.daemonSets, daemonSetRollout),
-      ]);
-      this.rollouts = lists.flat();
-      this.members = (await this.#tryRequest('the store', () => this.#readMembers())) ?? [];
-      this.#changed();
-      await this.#platform.clock.sleep(pollMillis, signal);
+  /** Returns whether the server responded to the lists of workloads. */
+  async #poll(): Promise<boolean> {
+    const lists = await Promise.all([
+      this.#listRollouts(resources.deployments, deploymentRollout),
+      this.#listRollouts(resources.statefulSets, statefulSetRollout),
+      this.#listRollouts(resources.daemonSets, daemonSetRollout),
+    ]);
+    if (!lists.every((list) => list !== undefined)) return false;
+    this.rollouts = lists.flat();
+    this.members = await this.#tryRequest('the store', () => this.#readMembers(), []);
+    return true;
+  }
+
+  #replaceFailedWatches(): void {
+    if (this.#next?.hasFailed === true) {
+      this.#next.stop();
+      this.#next = undefined;
     }
+    if (!this.#watched.hasFailed || this.#failure !== undefined) return;
+    // Without HTTP/2, the old watches would hold half of the page's connections.
+    this.#watched.stop();
+    this.#next ??= this.#watch();
+    if (this.#next.synced) [this.#watched, this.#next] = [this.#next, undefined];
+  }
+
+  #fail(problem: string): void {
+    this.#failure = problem;
+    // A watch does not notice a server that has lost its power or its quorum.
+    this.#watched.hasFailed = true;
+    this.#changed();
   }
 
   async #readMembers(): Promise<readonly StoreMember[]> {
@@ -196,26 +233,41 @@ export class Cluster {
   async #listRollouts<T extends ApiObject>(
     ref: ResourceRef<T>,
     rolloutOf: (object: T) => Rollout,
-  ): Promise<readonly Rollout[]> {
-    const list = await this.#tryRequest(ref.resource, () => this.client.resource(ref).list());
-    return list?.items.map(rolloutOf) ?? [];
+  ): Promise<readonly Rollout[] | undefined> {
+    const scope = this.namespace === undefined ? {} : { namespace: this.namespace };
+    const request = async () => (await this.client.resource(ref).list(scope)).items.map(rolloutOf);
+    try {
+      return await this.#request(ref.resource, request, []);
+    } catch (error) {
+      if (!(error instanceof ApiError || error instanceof NetworkError)) throw error;
+      const { message } = error;
+      if (isApiError(error, 'Unauthorized'))
+        this.#fail('This token has expired or was revoked. Log out and use a new one.');
+      else this.#fail(error instanceof NetworkError ? outOfDate : `This page is out of date: ${message}.`);
+      return undefined;
+    }
   }
 
-  /** Runs a request. Returns undefined if it fails, and records a cause that the user must see. */
-  async #tryRequest<T>(what: string, request: () => Promise<T>): Promise<T | undefined> {
+  /** Runs a request, and returns `absent` if the token may not send it. Rejects with ApiError or NetworkError. */
+  async #request<T>(what: string, request: () => Promise<T>, absent: T): Promise<T> {
     try {
       const result = await request();
-      this.forbidden.delete(what);
-      this.problem = undefined;
+      this.#forbidden.delete(what);
       return result;
     } catch (error) {
-      if (isApiError(error, 'Forbidden')) this.forbidden.add(what);
-      else if (isApiError(error, 'Unauthorized'))
-        this.problem = 'This token has expired or was revoked. Log out and use a new one.';
-      else if (error instanceof NetworkError)
-        this.problem = 'The server does not respond, so this page is out of date.';
-      else if (!(error instanceof Error)) throw error;
-      return undefined;
+      if (!isApiError(error, 'Forbidden')) throw error;
+      this.#forbidden.add(what);
+      return absent;
+    }
+  }
+
+  /** Like `#request`, but returns undefined for a failure, so that the value shows as not loaded. */
+  async #tryRequest<T>(what: string, request: () => Promise<T>, absent: T): Promise<T | undefined> {
+    try {
+      return await this.#request(what, request, absent);
+    } catch (error) {
+      if (!(error instanceof Error)) throw error;
+      return isApiError(error, 'NotFound') ? absent : undefined;
     }
   }
 }

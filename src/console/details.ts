@@ -83,7 +83,7 @@ export class Details {
       }
       case 'rollout': {
         const { kind, namespace, name } = selected.rollout;
-        const rollout = cluster.rollouts.find((each) => isSameRollout(each, selected.rollout));
+        const rollout = cluster.rollouts?.find((each) => isSameRollout(each, selected.rollout));
         return {
           kind,
           name: `${namespace}/${name}`,

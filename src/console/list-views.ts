@@ -123,7 +123,9 @@ function nodeList({ cluster, filter, select }: ListContext): readonly ObjectList
 function serviceList({ cluster, filter, select }: ListContext): readonly ObjectList[] {
   const slices = cluster.list(resources.endpointSlices);
   const endpoints =
-    slices === undefined || cluster.forbidden.has('endpointslices') ? undefined : endpointsByService(slices);
+    slices === undefined || cluster.forbidden.includes('endpointslices')
+      ? undefined
+      : endpointsByService(slices);
   const services = matching(cluster.list(resources.services), filter);
   return [
     listOf(

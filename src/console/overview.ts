@@ -9,6 +9,7 @@ import {
   errorRows,
   eventRows,
   memberRows,
+  nodeAttentionRows,
   renderLegend,
   rolloutRows,
   type Select,
@@ -62,7 +63,7 @@ export class Overview {
 
   /** `filter` is the lowercase text that names must contain. */
   draw(filter: string, selected: Selection | undefined, nowMillis: number): void {
-    const { nodes, pods, members, rollouts, recentEvents, synced } = this.#cluster;
+    const { nodes, pods, members, rollouts, recentEvents, synced, forbidden, problem } = this.#cluster;
     const select = this.#select;
     const rollout = selected?.kind === 'rollout' ? selected.rollout : undefined;
     const isHighlighted = (pod: Pod): boolean =>
@@ -72,21 +73,37 @@ export class Overview {
     update(this.#legend, renderLegend(matchingPods));
     const onMap = selected?.kind === 'pod' || selected?.kind === 'node' ? selected : undefined;
     this.#map.draw(nodes, pods, isHighlighted, onMap);
+    // An empty list is a claim about the cluster, which needs current data that the token may read.
+    const ifKnown = (isLoaded: boolean, resource: string, text: string): string => {
+      if (forbidden.includes(resource)) return `This token is not allowed to read ${resource}.`;
+      if (problem !== undefined) return 'Unknown, because this page is out of date.';
+      return isLoaded ? text : 'Loading …';
+    };
+    const attention = [
+      ...nodeAttentionRows(
+        nodes.filter(({ metadata }) => matches(metadata)),
+        select,
+      ),
+      ...attentionRows(matchingPods, select),
+    ];
+    fill(this.#attention, attention, ifKnown(synced, 'pods', 'All pods are healthy.'));
+    const matching = rolloutRows((rollouts ?? []).filter(matches), rollout, select);
+    fill(this.#rollouts, matching, ifKnown(rollouts !== undefined, 'deployments', 'No workloads.'));
     fill(
-      this.#attention,
-      attentionRows(matchingPods, select),
-      synced ? 'All pods are healthy.' : 'Loading …',
+      this.#members,
+      memberRows(members ?? []),
+      ifKnown(members !== undefined, 'the store', 'No store members are visible.'),
     );
-    fill(this.#rollouts, rolloutRows(rollouts.filter(matches), rollout, select), 'No workloads.');
-    fill(this.#members, memberRows(members), 'No store members are visible with this token.');
     const hosts = this.#cluster.hostErrors();
     fill(
       this.#errors,
       errorRows(hosts ?? []),
-      hosts === undefined ? 'The hosts have not been asked.' : 'No host reports an error.',
+      hosts === undefined
+        ? 'The hosts have not been asked.'
+        : ifKnown(true, 'lasting errors', 'No host reports an error.'),
     );
     const events = recentEvents.filter(({ involvedObject }) => matches(involvedObject));
-    fill(this.#events, eventRows(events, nowMillis, select), 'No recent events.');
+    fill(this.#events, eventRows(events, nowMillis, select), ifKnown(synced, 'events', 'No recent events.'));
   }
 }
 

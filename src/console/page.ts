@@ -20,6 +20,7 @@ import { createBrowserPlatform } from '../platform/browser/browser-platform.ts';
 import type { Logger } from '../platform/logger.ts';
 import { App } from './app.ts';
 import { login } from './login.ts';
+import { chooseNamespace } from './namespace-scope.ts';
 
 const tokenKey = 'drydock-token';
 /** A list of 10,000 pods is about 50 MB, and the connection may be slow. */
@@ -44,9 +45,11 @@ function clientOf(token: string): ApiClient {
 async function main(): Promise<void> {
   const { token, user } = await login(clientOf, sessionStorage.getItem(tokenKey) ?? '');
   sessionStorage.setItem(tokenKey, token);
+  const client = clientOf(token);
   const app = new App(platform, {
     user,
-    client: clientOf(token),
+    client,
+    namespace: await chooseNamespace(client, user),
     openStream(path, signal) {
       const request = {
         method: 'GET',

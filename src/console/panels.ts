@@ -1,5 +1,5 @@
 import type { HostErrors } from '../api/meta/host-errors.ts';
-import { isNodeReady } from '../api/nodes/node-state.ts';
+import { isNodeReady, isNodeSuspect } from '../api/nodes/node-state.ts';
 import type { StoreMember } from '../api/meta/store-members.ts';
 import { humanDuration } from '../api/formats/duration.ts';
 import type { CoreEvent } from '../api/types/core.ts';
@@ -44,7 +44,9 @@ export function renderSummary(
   const wrong = counts.failing + counts.waiting;
   const leader = members.find(({ role }) => role === 'leader');
   return [
-    summaryItem(`${ready} of ${nodes.length}`, 'nodes ready', ready < nodes.length),
+    ...(nodes.length === 0
+      ? []
+      : [summaryItem(`${ready} of ${nodes.length}`, 'nodes ready', ready < nodes.length)]),
     summaryItem(`${counts.ready}`, 'pods ready'),
     ...(wrong > 0
       ? [summaryItem(`${wrong}`, wrong === 1 ? 'pod needs attention' : 'pods need attention', true)]
@@ -66,6 +68,21 @@ export function renderLegend(pods: readonly Pod[]): Child[] {
 
 export function dot(podState: PodState): HTMLElement {
   return element('span', { className: `dot ${podState}` });
+}
+
+/** Renders the rows for nodes that are not ready. */
+export function nodeAttentionRows(nodes: readonly Node[], select: Select): Child[] {
+  const unready = nodes.filter((node) => !isNodeReady(node) || isNodeSuspect(node));
+  return unready.slice(0, rowsMax).map((node) => {
+    const reported =
+      node.status?.conditions?.find(({ type }) => type === 'Ready')?.message ?? 'it reports no cause';
+    const note = isNodeReady(node) ? 'The node does not respond.' : `The node is not ready: ${reported}`;
+    return row(
+      false,
+      element('td', { className: 'dots' }, dot('failing')),
+      element('td', {}, linkTo('node', node, select), element('div', { className: 'note' }, note)),
+    );
+  });
 }
 
 /** Renders the rows for pods that are unscheduled or failing. */

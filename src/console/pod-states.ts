@@ -1,5 +1,5 @@
 import { humanDuration } from '../api/formats/duration.ts';
-import { isPodReady, isPodTerminating } from '../api/pods/state.ts';
+import { isPodReady, isPodTerminal, isPodTerminating } from '../api/pods/state.ts';
 import type { CoreEvent } from '../api/types/core.ts';
 import type { Pod } from '../api/types/pod.ts';
 import { claimsOf } from '../api/storage/binding.ts';
@@ -17,7 +17,7 @@ export const slowMillisMax = 60_000;
 
 /** A pod, with what its status does not show. */
 export interface ShownPod extends Pod {
-  /** The result of `startProblemOf`. */
+  /** The result of `startProblemOf`, or that the pod's node is silent. */
   readonly startProblem?: string;
 }
 
@@ -63,6 +63,18 @@ export function startProblemOf(pod: Pod, last: CoreEvent | undefined, nowMillis:
   if (unreadyMillis < (isBlocked ? transientMillisMax : slowMillisMax)) return undefined;
   const cause = warning ?? ready?.message ?? `its node ${pod.spec.nodeName} reports no cause`;
   return `it has not been ready for ${humanDuration(unreadyMillis)}: ${cause}`;
+}
+
+/** Returns a pod of a node that does not report, without what its last status claims about its containers. */
+export function onSilentNode(pod: Pod): ShownPod {
+  if (isPodTerminal(pod)) return pod;
+  const containerStatuses = (pod.status?.containerStatuses ?? []).map((one) => ({ ...one, ready: false }));
+  const message = `its node ${pod.spec.nodeName} does not respond, so its state is unknown`;
+  return {
+    ...pod,
+    status: { ...pod.status, reason: 'Unknown', message, containerStatuses },
+    startProblem: message,
+  };
 }
 
 /** A ReplicaSet replaces the pods that a host's shutdown has stopped or rejected, but does not delete them. */

@@ -30,6 +30,7 @@ header .facts { display: flex; flex-wrap: wrap; justify-content: end; gap: 0 16p
 header .facts b { color: var(--text); font-weight: 600; font-variant-numeric: tabular-nums; }
 header .bad b { color: var(--bad); }
 #filter { width: 190px; }
+.stale .facts, .stale section, .stale aside { opacity: 0.5; }
 main { display: grid; grid-template-columns: minmax(0, 1fr); gap: 16px; padding: 16px 24px; }
 main.detailed { grid-template-columns: minmax(0, 1fr) minmax(420px, 40%); }
 section { margin: 0; padding: 14px 16px; }

@@ -388,7 +388,41 @@ describe('the console', requires('chromium'), () => {
     const page = await open();
     await enter(page, status.token);
     await page.waitForSelector('text=/This token is not allowed to read: .*nodes/');
-    expect(await page.textContent('body')).not.toContain('web-1');
+    expect(await page.textContent('body')).not.toMatch(/web-1|All pods are healthy|No workloads/);
+
+    const rbac = '/apis/rbac.authorization.k8s.io/v1/namespaces/default';
+    await server.requestOk('POST', `${rbac}/roles`, {
+      metadata: { name: 'view' },
+      rules: [{ apiGroups: ['', 'apps'], resources: ['*'], verbs: ['list', 'watch'] }],
+    });
+    await server.requestOk('POST', `${rbac}/rolebindings`, {
+      metadata: { name: 'view' },
+      roleRef: { apiGroup: 'rbac.authorization.k8s.io', kind: 'Role', name: 'view' },
+      subjects: [{ kind: 'ServiceAccount', name: 'nobody', namespace: 'default' }],
+    });
+    await page.reload();
+    await page.click('nav >> text=Pods');
+    await page.waitForSelector('text=web-1');
+    await page.fill('#namespace', 'kube-system');
+    await page.keyboard.press('Enter');
+    await page.waitForSelector('text=/This token is not allowed to read: .*pods/');
+  });
+
+  it('shows neither an outage nor a silent node as a healthy cluster', async () => {
+    const page = await open();
+    await enter(page, token);
+    await page.waitForSelector('[aria-label=Rollouts] .number');
+    await page.context().setOffline(true);
+    await page.waitForSelector('text=The server does not respond');
+    expect(await page.textContent('body')).not.toContain('No workloads');
+    const status = { conditions: ready('Unknown') };
+    await client
+      .resource(resources.nodes)
+      .patch('node-b', { status }, { type: 'merge', subresource: 'status' });
+    await page.context().setOffline(false);
+    await page.waitForSelector('body:not(.stale)');
+    const attention = await page.textContent('[aria-label="Needs attention"]');
+    expect(attention).toMatch(/node-bThe node is not ready.*its node node-b does not respond/);
   });
 });
 
