@@ -12,12 +12,12 @@ import { listOf } from '../../src/base/text.ts';
 import { createListRetrier } from '../../src/client/list-retries.ts';
 import { listAllPages } from '../../src/client/reflector.ts';
 import { horizontalPodAutoscalers, podMetrics } from '../../src/client/resources.ts';
-import { selectKubeconfig } from '../../src/host/kubeconfig/selection.ts';
 import { usageError } from '../../src/host/options.ts';
 import { readClusterDump } from '../scheduling/traces/dump.ts';
 import { isPipe } from '../scheduling/traces/input/pipes.ts';
 import { dumpCommand } from './missing-kinds.ts';
 import type { PlanOptions } from './plan-types.ts';
+import { selectKubeconfig } from '../../src/host/kubeconfig/select-cluster.ts';
 
 /** @throws UserError (exit code 2) if the cluster is unreadable or has no nodes */
 export async function readCluster({ dump = [], kubeconfig, context }: PlanOptions): Promise<ClusterDump> {

@@ -29,11 +29,12 @@ it('finds the agents of `drydock up`, or else the agent of the host', async () =
     return names;
   };
 
-  await expect(found()).rejects.toThrow(`no agent found in ${root}/.drydock or ${root}/installed:`);
+  await expect(found()).rejects.toThrow(`no agent found in ${root}/installed:`);
   addAgent('installed');
   expect(await found()).toEqual(['installed']);
   for (const wrong of ['missing', 'config.yaml'])
     await expect(found(wrong)).rejects.toThrow(`no agent found in ${root}/${wrong}:`);
   addAgent('.drydock/agent-1');
+  writeFileSync(join(root, '.drydock/kubeconfig'), '');
   expect(await found()).toEqual(['agent-1']);
 });

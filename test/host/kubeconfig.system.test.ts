@@ -14,7 +14,6 @@ import { namespaces } from '../../src/client/resources.ts';
 import { connectAsAdministrator, requestJson } from '../../src/host/admin/administrator.ts';
 import { connect } from '../../src/host/api-connection.ts';
 import { loadKubeconfig } from '../../src/host/files/kubeconfig-file.ts';
-import { selectKubeconfig } from '../../src/host/kubeconfig/selection.ts';
 import { ConsoleLogger } from '../../src/platform/os/console-logger.ts';
 import { createAuthority, issueCertificate } from '../../src/platform/os/crypto/pki.ts';
 import { createOsPlatform } from '../../src/platform/os/os-platform.ts';
@@ -22,6 +21,7 @@ import { listen, serve, startProxy, startSocksProxy } from '../platform/outbound
 import { silent } from '../kubelet/worlds.ts';
 import { requires } from '../requirements.ts';
 import { findTool } from '../tools.ts';
+import { selectKubeconfig } from '../../src/host/kubeconfig/select-cluster.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'drydock-test-'));
 const logger = new ConsoleLogger({ level: 'error' });
@@ -348,7 +348,7 @@ describe('the choice of a cluster', () => {
   });
 
   it('stays with --data-dir if that has no kubeconfig', () => {
-    expect(selectKubeconfig({}, { dataDir: 'gone' })?.files).toEqual(['gone/kubeconfig']);
+    expect(selectKubeconfig({ dataDir: 'gone' })?.files).toEqual(['gone/kubeconfig']);
   });
 
   it('uses port 443 for a URL without a port', () => {

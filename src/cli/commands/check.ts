@@ -8,7 +8,7 @@ import { parseLabelSelector } from '../../api/meta/selector.ts';
 import { checkCluster } from '../../host/admin/cluster-check/check-cluster.ts';
 import type { ClusterLocation } from '../../host/admin/cluster-status.ts';
 import { integerOption, usageError } from '../../host/options.ts';
-import { addAdministratorOption, localKubeconfigHelp } from '../flags/administrator-option.ts';
+import { addKubeconfigOptions, clusterDefaultHelp } from '../flags/administrator-option.ts';
 import { interruptibly } from '../interruptibly.ts';
 import { requireLinux } from '../system-support.ts';
 
@@ -17,7 +17,6 @@ const neverTried = 'Not tried: node ports, load balancers, Ingress, NetworkPolic
 
 interface CheckOptions extends ClusterLocation {
   readonly server?: string;
-  readonly cluster?: boolean;
   readonly selector?: string;
   readonly timeout: string;
   readonly json?: boolean;
@@ -35,19 +34,19 @@ export function addCheckCommand(program: Command): void {
       "also check that this server is reachable and that its clock agrees with this host's",
     )
     .option(
-      '--cluster',
-      'check a running cluster instead: try a write, a pod on each node, traffic between nodes, a Service, DNS, logs and a claim',
+      '--cluster [name]',
+      'check a running cluster instead, or the local cluster with this name: try a write, a pod on each node, traffic between nodes, a Service, DNS, logs and a claim',
     )
     .option('--json', 'print JSON');
-  addAdministratorOption(command, `with --cluster: administrator kubeconfig ${localKubeconfigHelp}`)
-    .option('--data-dir <dir>', 'with --cluster: data directory of a local cluster (default: .drydock)')
+  addKubeconfigOptions(command, `with --cluster: administrator kubeconfig ${clusterDefaultHelp}`)
+    .option('--data-dir <dir>', 'with --cluster: data directory of a local cluster')
     .option(
       '--selector <labels>',
       'with --cluster: start pods only on the nodes that match this label selector',
     )
     .option('--timeout <seconds>', 'with --cluster: maximum time for each step', '60')
     .action(async (options: CheckOptions) => {
-      const isCluster = options.cluster === true;
+      const isCluster = options.cluster !== undefined;
       const findings = await (isCluster ? runClusterCheck(options) : runHostCheck(options, command));
       process.stdout.write(
         options.json === true ? `${JSON.stringify(findings, null, 2)}\n` : render(findings),

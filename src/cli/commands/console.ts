@@ -5,20 +5,17 @@ import { NetworkError } from '../../platform/errors.ts';
 import { connectCommand } from '../../host/api-connection.ts';
 import { UserError } from '../../base/user-error.ts';
 import { consolePath } from '../../host/console-files.ts';
-import { selectKubeconfig, type ClusterFlags } from '../../host/kubeconfig/selection.ts';
-import { addAdministratorOption, localKubeconfigHelp } from '../flags/administrator-option.ts';
+import { addAdministratorOption } from '../flags/administrator-option.ts';
 import { integerOption } from '../../host/options.ts';
 import { consoleAccount, createConsoleToken } from '../../host/admin/console-token.ts';
+import { selectKubeconfig, type ClusterFlags } from '../../host/kubeconfig/select-cluster.ts';
 
 /** Adds `drydock console`, which prints the URL of the web console and a token for it. */
 export function addConsoleCommand(program: Command): void {
   const { name, namespace } = consoleAccount;
-  addAdministratorOption(
-    program.command('console'),
-    `administrator kubeconfig of the cluster ${localKubeconfigHelp}`,
-  )
+  addAdministratorOption(program.command('console'))
     .description('print the URL of the web console and a read-only token for it')
-    .option('--data-dir <dir>', 'data directory of a local cluster (default: .drydock)')
+    .option('--data-dir <dir>', 'data directory of a local cluster')
     .option('--hours <n>', 'token lifetime in hours', '12')
     .addHelpText(
       'after',
@@ -32,7 +29,7 @@ Examples:
     )
     .action(async (options: ClusterFlags & { dataDir?: string; hours: string }) => {
       const seconds = integerOption('--hours', options.hours, 1, 8760) * 3600;
-      const { client, serverUrl } = connectCommand(selectKubeconfig(options, options), 'drydock-console');
+      const { client, serverUrl } = connectCommand(selectKubeconfig(options), 'drydock-console');
       try {
         const token = await createConsoleToken(client, seconds);
         process.stdout.write(`${serverUrl()}${consolePath}\n${token}\n`);

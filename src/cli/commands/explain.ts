@@ -16,13 +16,10 @@ import { decisionLogName, findDecision, type LoggedDecision } from '../../host/f
 import { formatExplanation } from '../output/explanation.ts';
 import { formatJobHistory } from '../output/job-history.ts';
 import { loadKubeconfig } from '../../host/files/kubeconfig-file.ts';
-import {
-  selectKubeconfig,
-  type ClusterFlags,
-  type KubeconfigSelection,
-} from '../../host/kubeconfig/selection.ts';
-import { addAdministratorOption, localKubeconfigHelp } from '../flags/administrator-option.ts';
+import { addAdministratorOption } from '../flags/administrator-option.ts';
 import { readConfigurationOrPolicy } from '../flags/scheduler-configuration-file.ts';
+import type { KubeconfigSelection } from '../../host/kubeconfig/selection.ts';
+import { selectKubeconfig, type ClusterFlags } from '../../host/kubeconfig/select-cluster.ts';
 
 interface ExplainOptions extends ClusterFlags {
   readonly namespace?: string;
@@ -38,7 +35,7 @@ interface ExplainOptions extends ClusterFlags {
 export function addExplainCommand(program: Command): void {
   addAdministratorOption(
     program.command('explain'),
-    `evaluate the pod in this Kubernetes cluster, without changing anything; implies --now ${localKubeconfigHelp}`,
+    'evaluate the pod in this Kubernetes cluster, without changing anything; implies --now',
   )
     .description('explain why a pod was scheduled to its node and not to others, or why it is unschedulable')
     .argument('<kind>', '`pod`, or `pod/NAME`')
@@ -49,7 +46,7 @@ export function addExplainCommand(program: Command): void {
     )
     .option(
       '--data-dir <dir>',
-      "data directory of a local cluster, which contains its schedulers' decision logs (default: .drydock)",
+      "data directory of a local cluster, which contains its schedulers' decision logs",
     )
     .option('--log <file>', 'decision log to read instead, from `drydock scheduler` or a replay')
     .option(
@@ -94,7 +91,7 @@ async function findOrComputeDecision(
     if (logged !== undefined) return logged;
     throw new UserError(`${log} has no decision for ${pod}: try --now`);
   }
-  const selection = selectKubeconfig(options, options);
+  const selection = selectKubeconfig(options);
   const hasKubeconfig = selection?.files.every((file) => existsSync(file)) === true;
   const namespace =
     options.namespace ?? ((hasKubeconfig && loadKubeconfig(selection).namespace) || 'default');

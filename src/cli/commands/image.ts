@@ -40,7 +40,7 @@ Examples:
     command
       .option(
         '--data-dir <dir>',
-        'data directory of an agent, or a parent directory to select all agents in it (default: .drydock if it has agents, otherwise the directory of the agent of this host, or the local cluster named default)',
+        'data directory of an agent, or a parent directory to select all agents in it (default: the local cluster of $KUBECONFIG, otherwise that in .drydock, the agent of this host, the local cluster of ~/.kube/config, or that named default)',
       )
       .addOption(
         new Option('--cluster <name>', 'select the agents of this cluster of `drydock local`').conflicts(

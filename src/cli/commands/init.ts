@@ -43,7 +43,7 @@ All processes listen on 127.0.0.1. For a multi-host cluster, see \`drydock serve
       savePlan(dataDirectory, plan);
       const admin = await prepareCertificates(dataDirectory, plan);
       const kubeconfigPath = join(dataDirectory, 'kubeconfig');
-      writeFileAtomically(kubeconfigPath, kubeconfig(plan.servers, admin));
+      writeFileAtomically(kubeconfigPath, kubeconfig(plan.servers, admin, undefined, dataDirectory));
       const relativePath = (name: string): string => relative(process.cwd(), join(dataDirectory, name));
       const lines = [
         ...plan.servers.map(({ name }) => `drydock server --data-dir ${relativePath(name)}`),

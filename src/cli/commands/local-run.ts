@@ -28,6 +28,7 @@ import { remarkLines } from '../output/local-cluster-text.ts';
 import { Steps } from '../output/steps.ts';
 import { nodesTable, podsTable } from '../output/tables.ts';
 import { selectClusterFile } from '../flags/plan-options.ts';
+import { localContextOf } from '../../host/files/kubeconfig.ts';
 
 export interface RunOptions extends ClusterFlags {
   readonly dataDir: string;
@@ -135,8 +136,9 @@ function printNextSteps(cluster: LocalCluster, steps: Steps): void {
   const exampleCommand = runsExample
     ? 'scale rc hello --replicas 5'
     : `apply -f ${displayPath(defaultManifest)}`;
+  const context = localContextOf(dataDirectory);
   const isLoopback = plan.settings.namespaces === undefined;
-  const afterKill = isLoopback ? 'if that is server-1, use --context server-2' : 'writes continue';
+  const afterKill = isLoopback ? `if that is server-1, use --context ${context}-server-2` : 'writes continue';
   const suggestions = [
     cyan(`${kubectl} get pods -o wide`),
     cyan(`${kubectl} ${exampleCommand}`),
@@ -155,7 +157,7 @@ function printNextSteps(cluster: LocalCluster, steps: Steps): void {
     : `Node ports and load balancers are relayed to 127.0.0.1, and listed by: ${drydock('local list')}`;
   steps.line(`
 API         ${apiUrl}
-kubeconfig  ${kubeconfigPath} (contexts drydock, ${plan.servers.map(({ name }) => name).join(', ')})
+kubeconfig  ${kubeconfigPath} (context ${context})
 console     ${apiUrl}${consolePath} (${drydock('console')} creates a token for it)
 logs        ${join(dataDirectory, 'logs')}
 

@@ -1,13 +1,15 @@
 /** The commands of `drydock local`. The supervisor does the work, so they only parse flags and print. */
 
-import { basename, resolve } from 'node:path';
+import { spawnSync } from 'node:child_process';
+import { existsSync } from 'node:fs';
+import { basename, join } from 'node:path';
 
 import { Option, type Command } from 'commander';
 
 import { quote } from '../../base/shell.ts';
 import { UserError } from '../../base/user-error.ts';
 import { defaultClusterName, namedClusterDirectory } from '../../host/data-directory.ts';
-import { usageError } from '../../host/options.ts';
+import { integerOption, usageError } from '../../host/options.ts';
 import * as background from '../../host/supervisor/background-cluster.ts';
 import { requestControl, type HostAction } from '../../host/supervisor/control.ts';
 import {
@@ -26,6 +28,9 @@ import {
   runInForeground,
   type RunOptions,
 } from './local-run.ts';
+import { selectLocalCluster } from '../../host/kubeconfig/select-cluster.ts';
+import { readTextIfExists } from '../../host/files/config-file.ts';
+import { parseYaml } from '../../api/yaml/document.ts';
 
 interface Selection {
   readonly dataDir?: string;
@@ -33,6 +38,9 @@ interface Selection {
 }
 
 type StartOptions = Selection & LocalPlanOptions & { readonly timeout: string };
+const selectedHelp = `default: the local cluster of $KUBECONFIG, otherwise that in .drydock, that of ~/.kube/config, or ${defaultClusterName}`;
+const statedHelp = `default: ${defaultClusterName}`;
+
 type Name = string | undefined;
 
 /** Adds `drydock local`, which manages clusters on this machine. */
@@ -51,11 +59,7 @@ Examples:
   drydock local stop dev --node agent-2 --force  cut the power of one node
   drydock local delete dev                       remove it with all its data`,
     );
-  const subcommand = (
-    name: string,
-    description: string,
-    nameHelp = `default: ${defaultClusterName}`,
-  ): Command =>
+  const subcommand = (name: string, description: string, nameHelp = selectedHelp): Command =>
     local
       .command(name)
       .description(description)
@@ -67,7 +71,7 @@ Examples:
       .option('--json', 'print the result as JSON on standard output');
   const nodeFlag = '--node <name>';
   addTimeoutOption(
-    addLocalPlanOptions(subcommand('create', 'create a cluster, and start it in the background')),
+    addLocalPlanOptions(subcommand('create', 'create a cluster, and start it in the background', statedHelp)),
   ).action(create);
   const startHelp =
     'start a cluster in the background, or one of its nodes; a changed file or flag restarts the cluster';
@@ -88,10 +92,18 @@ Examples:
         change(directoryOf(name, options), action, options.node, options),
       );
   }
-  subcommand('delete', 'stop a cluster, and remove it with its images and volumes').action(remove);
+  subcommand('delete', 'stop a cluster, and remove it with its images and volumes', statedHelp).action(
+    remove,
+  );
   subcommand('list', 'list the named clusters, or the nodes and ports of one cluster', 'default: all').action(
     list,
   );
+  subcommand('kubeconfig', "print a cluster's kubeconfig, which has a private key").action(printKubeconfig);
+  subcommand('logs', 'print the logs of the servers, the agents and the supervisor')
+    .option(nodeFlag, 'print only the log of this server or agent, or of `supervisor`')
+    .option('--tail <lines>', 'number of last lines of each log (default: all)')
+    .option('-f, --follow', 'keep printing new lines')
+    .action(printLogs);
   const run = local
     .command('run')
     .description('run a cluster in the foreground until Ctrl-C, as `npm start` does');
@@ -101,16 +113,18 @@ Examples:
 }
 
 function directoryOf(name: Name, { dataDir }: Selection): string {
-  if (dataDir === undefined) return namedClusterDirectory(name ?? defaultClusterName);
-  if (name !== undefined)
-    throw usageError('specify either the name of a cluster or --data-dir, but not both');
-  // An unset shell variable must not select the working directory.
-  if (dataDir === '') throw usageError('invalid --data-dir "": expected a directory');
-  return resolve(dataDir);
+  return selectLocalCluster({ cluster: name, dataDir }) ?? namedClusterDirectory(defaultClusterName);
+}
+
+/** For `create` and `delete`, which must not depend on the environment. */
+function statedDirectoryOf(name: Name, { dataDir }: Selection): string {
+  return dataDir === undefined
+    ? namedClusterDirectory(name ?? defaultClusterName)
+    : directoryOf(name, { dataDir });
 }
 
 async function create(name: Name, options: StartOptions): Promise<void> {
-  const directory = directoryOf(name, options);
+  const directory = statedDirectoryOf(name, options);
   parseTimeout(options.timeout);
   const file =
     options.config === undefined
@@ -179,13 +193,53 @@ async function change(
 }
 
 async function remove(name: Name, options: Selection): Promise<void> {
-  const dataDir = directoryOf(name, options);
+  const dataDir = statedDirectoryOf(name, options);
+  const selected = (name ?? options.dataDir) === undefined ? directoryOf(name, options) : dataDir;
+  if (selected !== dataDir)
+    throw usageError(
+      `other commands now select the cluster in ${selected}: name the cluster to delete, or pass --data-dir`,
+    );
   await background.deleteCluster(dataDir);
   print(
     options,
     { name: basename(dataDir), dataDir, state: 'deleted' },
     `deleted the cluster ${basename(dataDir)}`,
   );
+}
+
+function printKubeconfig(name: Name, options: Selection): void {
+  const directory = directoryOf(name, options);
+  background.requirePlan(directory);
+  const text = readTextIfExists(join(directory, 'kubeconfig'));
+  if (text === undefined)
+    throw new UserError('the cluster has no kubeconfig yet: start it with `drydock local start`');
+  print(options, parseYaml(text), text.trimEnd());
+}
+
+async function printLogs(
+  name: Name,
+  options: Selection & { node?: string; tail?: string; follow?: boolean },
+): Promise<void> {
+  if (options.json === true)
+    throw usageError('--json does not apply to logs: set `log-format: json` in the file of the cluster');
+  const directory = directoryOf(name, options);
+  const { nodes } = await background.describeCluster(directory);
+  const names = [...nodes.map((node) => node.name), 'supervisor'];
+  const { node, tail, follow } = options;
+  if (node !== undefined && !names.includes(node))
+    throw usageError(`invalid --node "${node}": expected one of ${names.join(', ')}`);
+  const cwd = join(directory, 'logs');
+  const files = (node === undefined ? names : [node])
+    .map((one) => `${one}.log`)
+    .filter((file) => existsSync(join(cwd, file)));
+  if (files.length === 0)
+    throw new UserError(`${cwd} has no such log yet: start the cluster with \`drydock local start\``);
+  const lines = tail === undefined ? '+1' : String(integerOption('--tail', tail, 0, 1e9));
+  const { status } = spawnSync('tail', ['-n', lines, ...(follow === true ? ['-F'] : []), ...files], {
+    cwd,
+    stdio: 'inherit',
+  });
+  process.exitCode = status ?? 0;
 }
 
 /** A cluster that cannot be described is reported, and does not hide the others. */

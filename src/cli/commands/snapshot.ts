@@ -11,7 +11,6 @@ import { defaultSnapshotDirectory } from '../../host/backup/snapshot-directory.t
 import { listSnapshots } from '../../host/backup/snapshot-keeper.ts';
 import { defaultDataDirectory } from '../../host/data-directory.ts';
 import { readConfigurationFile } from '../../host/files/configuration-file.ts';
-import { selectKubeconfig } from '../../host/kubeconfig/selection.ts';
 import { kubeconfigFile } from '../../host/server/server-files.ts';
 import { NetworkError } from '../../platform/errors.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';
@@ -22,6 +21,7 @@ import { SettingTable } from '../settings/setting-table.ts';
 import type { GivenSettings } from '../settings/setting.ts';
 import { addSnapshotRestoreCommand } from './snapshot-restore.ts';
 import { checkDirectoryVersion } from '../../host/files/directory-format.ts';
+import { selectKubeconfig } from '../../host/kubeconfig/select-cluster.ts';
 
 const listTable = new SettingTable([snapshotLocation]);
 

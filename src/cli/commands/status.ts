@@ -9,7 +9,7 @@ import { evictionProblems } from '../../host/admin/eviction-delay.ts';
 import type { Finding } from '../../host/admin/finding.ts';
 import { lostHost } from '../../host/admin/lost-hosts.ts';
 import { findLocalProblems, throwWithLocalProblems } from '../../host/admin/local-problems.ts';
-import { addAdministratorOption, localKubeconfigHelp } from '../flags/administrator-option.ts';
+import { addAdministratorOption } from '../flags/administrator-option.ts';
 import { statusText } from '../output/status-text.ts';
 import {
   queryWorkloads,
@@ -18,21 +18,19 @@ import {
   type ClusterStatus,
   type ServerStatus,
 } from '../../host/admin/cluster-status.ts';
+import { selectKubeconfig } from '../../host/kubeconfig/select-cluster.ts';
 
 /** Adds `drydock status`, which summarizes a cluster's store members, nodes, rollouts and blocked pods. */
 export function addStatusCommand(program: Command): void {
-  addAdministratorOption(
-    program.command('status'),
-    `administrator kubeconfig of the cluster ${localKubeconfigHelp}`,
-  )
+  addAdministratorOption(program.command('status'))
     .description(
       'show the status of a cluster: servers, nodes, rollouts, blocked pods and problems; exit with status 1 if a problem is more than a warning',
     )
-    .option('--data-dir <dir>', 'data directory of a local cluster (default: .drydock)')
+    .option('--data-dir <dir>', 'data directory of a local cluster')
     .option('--leader-pid', 'print only the PID of the server that is the store leader')
     .option('--json', 'print JSON')
     .action(async (options: StatusOptions) => {
-      const { dataDir = '.drydock' } = options;
+      const dataDir = selectKubeconfig(options)?.localCluster ?? '.drydock';
       const local = await findLocalProblems(options);
       const cluster = await findServers(options).catch((error: unknown) =>
         throwWithLocalProblems(error, local),
@@ -92,7 +90,7 @@ interface StatusOptions extends ClusterLocation {
 function noResponseMessage(dataDirectory: string, statuses: readonly ServerStatus[]): string {
   const alive = statuses.filter(({ pid }) => pid !== undefined);
   if (alive.length === 0) {
-    return `no server of ${dataDirectory} is running: start the cluster with \`drydock up --data-dir ${dataDirectory}\``;
+    return `no server of ${dataDirectory} is running: start the cluster with \`drydock local start --data-dir ${dataDirectory}\``;
   }
   const processes = alive.map(({ name, pid }) => `${name} (PID ${pid})`).join(', ');
   return `no server of ${dataDirectory} responds, although ${processes} ${alive.length === 1 ? 'is' : 'are'} running: see the logs in ${join(dataDirectory, 'logs')}`;

@@ -8,7 +8,7 @@ import { UserError } from '../../base/user-error.ts';
 import { readAll } from '../../client/server-pool.ts';
 import type { HttpResponse } from '../../platform/http.ts';
 import { connectCommand, type CommandConnection } from '../api-connection.ts';
-import { selectKubeconfig, type ClusterFlags } from '../kubeconfig/selection.ts';
+import { selectKubeconfig, type ClusterFlags } from '../kubeconfig/select-cluster.ts';
 
 /** A connection to one server with administrator credentials. */
 export type Administrator = CommandConnection;

@@ -21,17 +21,12 @@ import { RuntimeError } from '../../kubelet/runtime/runtime.ts';
 import { DiskError } from '../../platform/errors.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';
 import { UserError } from '../../base/user-error.ts';
-import {
-  defaultClusterName,
-  defaultDataDirectory,
-  holds,
-  isOfLocalCluster,
-  namedClusterDirectory,
-} from '../data-directory.ts';
+import { defaultDataDirectory, holds, isOfLocalCluster } from '../data-directory.ts';
 import { spawnInUserNamespace, type IdMapping } from '../namespaces/user-namespace.ts';
 import { openImages } from '../runtime/node-runtime.ts';
 import { removeTreeSync } from '../../platform/os/disk/remove-tree.ts';
 import { checkDirectoryVersion } from '../files/directory-format.ts';
+import { selectLocalCluster } from '../kubeconfig/select-cluster.ts';
 
 /** Copies an OCI layout to `output`: as a tar archive if the path ends in .tar, otherwise as a directory. */
 export function exportLayout(layout: string, output: string): void {
@@ -54,10 +49,10 @@ export type AgentImageStores = readonly (readonly [string, ImageStore])[];
  * instead runs again with that cluster's IDs, because the files of an image keep their owners.
  */
 export async function withAgentImageStores(
-  { dataDir, cluster }: AgentSelection,
+  selection: AgentSelection,
   use: (stores: AgentImageStores) => Promise<void>,
 ): Promise<void> {
-  const agents = findAgents(cluster === undefined ? dataDir : existingClusterDirectory(cluster));
+  const agents = findAgents(selection);
   for (const agent of agents) checkDirectoryVersion('agent', agent);
   const ids = await idsOfCluster(agents[0]!);
   if (ids !== undefined && process.getuid?.() !== 0) {
@@ -74,31 +69,23 @@ export async function withAgentImageStores(
   await use(await Promise.all(agents.map(open)));
 }
 
-function existingClusterDirectory(name: string): string {
-  if (existsSync(namedClusterDirectory(name))) return namedClusterDirectory(name);
-  throw new UserError(`there is no cluster named ${name}: \`drydock local list\` shows the existing ones`);
-}
-
 async function idsOfCluster(agent: string): Promise<IdMapping | undefined> {
   if (!isOfLocalCluster(agent)) return undefined;
   const { readSavedPlan } = await import('../supervisor/cluster-files.ts');
   return readSavedPlan(dirname(agent))?.namespaces?.ids;
 }
 
-/** Without `dataDir`, the local cluster in the working directory comes first, then the host's agent, and then the default cluster. */
-function findAgents(dataDir: string | undefined): readonly string[] {
-  const directory = resolve(dataDir ?? '.drydock');
+function findAgents(selection: AgentSelection): readonly string[] {
+  const installed = defaultDataDirectory('agent');
+  const directory =
+    selectLocalCluster(selection, holds('agent', installed) ? installed : undefined) ?? installed;
   if (holds('agent', directory)) return [directory];
   const names = existsSync(`${directory}/`) ? readdirSync(directory) : [];
   const agents = names.map((name) => join(directory, name)).filter((path) => holds('agent', path));
   if (agents.length > 0) return agents;
-  const installed = dataDir === undefined ? [defaultDataDirectory('agent')] : [];
-  if (installed.some((path) => holds('agent', path))) return installed;
-  const named = namedClusterDirectory(defaultClusterName);
-  if (dataDir === undefined && isOfLocalCluster(join(named, 'agent-1'))) return findAgents(named);
   const asRoot = process.getuid?.() === 0 ? '' : ', or run this command as root';
   throw new UserError(
-    `no agent found in ${[directory, ...installed].join(' or ')}: specify its data directory with --data-dir, or a local cluster with --cluster${asRoot}`,
+    `no agent found in ${directory}: specify its data directory with --data-dir, or a local cluster with --cluster${asRoot}`,
   );
 }
 

@@ -35,7 +35,6 @@ import { readConfig } from '../files/read-config.ts';
 import { serverConfigSchema } from '../files/config-schemas.ts';
 import { tryHttpGet } from '../../client/http-get.ts';
 import { connectCommand } from '../api-connection.ts';
-import { selectKubeconfig, type ClusterFlags } from '../kubeconfig/selection.ts';
 import { requestJson, type Administrator } from './administrator.ts';
 import type { BackupStatus } from '../backup/backup-api.ts';
 import { queryMembership, type LostQuorum } from './backup-status.ts';
@@ -49,6 +48,7 @@ import type { Finding } from './finding.ts';
 import { checkDirectoryVersion } from '../files/directory-format.ts';
 import { examineObjects } from './examine-objects.ts';
 import { findStrandedPods, withStuckRollouts } from './stranded-pods.ts';
+import { selectKubeconfig, type ClusterFlags } from '../kubeconfig/select-cluster.ts';
 
 /** Timeout for the tunnel status request. A server may first have to probe its nodes. */
 const tunnelsMillisMax = 3_000;
@@ -89,9 +89,7 @@ interface WorkloadSummary {
 }
 
 /** Selects the cluster to query. */
-export interface ClusterLocation extends ClusterFlags {
-  readonly dataDir?: string;
-}
+export type ClusterLocation = ClusterFlags;
 
 /**
  * A server to query. `directory` is its data directory, which holds the PID file, if the server is on this
@@ -123,7 +121,7 @@ export interface Servers {
  * cluster that the kubeconfig or this host's server belongs to.
  */
 export async function findServers(options: ClusterLocation): Promise<Servers> {
-  const selection = selectKubeconfig(options, options);
+  const selection = selectKubeconfig(options);
   if (selection === undefined || selection.localCluster !== undefined)
     return findLocalServers(resolve(selection?.localCluster ?? '.drydock'));
   const admin = connectCommand(selection, 'drydock');

@@ -44,10 +44,11 @@ function locationProblems(role: HostRole, { directory }: ProcessRecord): readonl
 function isRelevant(
   role: HostRole,
   directory: string,
-  { dataDir, kubeconfig = process.env['KUBECONFIG'] }: ClusterLocation,
+  { dataDir, cluster, kubeconfig = process.env['KUBECONFIG'] }: ClusterLocation,
 ): boolean {
   const isSelectedBy = (path: string): boolean =>
     [resolve(path), agentDirectoryOf(resolve(path))].includes(directory);
+  if (typeof cluster === 'string') return false;
   if (dataDir !== undefined) return isSelectedBy(dataDir);
   if (kubeconfig !== undefined && isSelectedBy(dirname(kubeconfig))) return true;
   return existsSync(unitPath(role)) || directory === expectedDataDirectory(role);

@@ -1,5 +1,6 @@
 /** Reads and merges kubeconfig files by the rules of client-go's `clientcmd`. */
 import { existsSync } from 'node:fs';
+import { join } from 'node:path';
 
 import { decodeBase64 } from '../../base/base64.ts';
 import { decodeUtf8 } from '../../base/bytes.ts';
@@ -15,6 +16,8 @@ import { usageError } from '../options.ts';
 import { isKeyPair, type KeyPair } from '../pki/key-pair.ts';
 import { requireCertificates } from './certificate-field.ts';
 import { YamlField } from './yaml-field.ts';
+import { localExtension, serversExtension } from './kubeconfig.ts';
+import { readTextIfExists } from './config-file.ts';
 
 /** The cluster and user of a kubeconfig's context. */
 export interface KubeconfigContext {
@@ -213,12 +216,24 @@ function serverUrlOf(field: YamlField): URL {
   throw field.error(`invalid server "${field.text()}": expected a URL such as https://10.0.0.1:6443`);
 }
 
+/** Returns the data directory of the selected context's cluster, if that is a local cluster of this machine. @throws UserError */
+export function readLocalClusterOf(selection: KubeconfigSelection): string | undefined {
+  const { cluster } = findEntries(selection, {});
+  const [directory] = extensionsOf(cluster, localExtension).map((one) => one.field('dataDir').text());
+  // The kubeconfig may be from another machine, or from a deleted cluster of the same name.
+  const ca = directory && readTextIfExists(join(directory, 'pki', 'ca.crt'));
+  return ca && ca === readPem(cluster, 'certificate-authority').text ? directory : undefined;
+}
+
+function extensionsOf(cluster: YamlField, name: string): readonly YamlField[] {
+  const items = cluster.field('extensions').items();
+  return items.filter((item) => item.field('name').text() === name).map((item) => item.field('extension'));
+}
+
 function otherServersOf(cluster: YamlField, server: URL): readonly URL[] {
-  const all = cluster
-    .field('extensions')
-    .items()
-    .filter((item) => item.field('name').text() === 'drydock.dev/servers')
-    .flatMap((item) => item.field('extension').field('servers').items().map(serverUrlOf));
+  const all = extensionsOf(cluster, serversExtension).flatMap((one) =>
+    one.field('servers').items().map(serverUrlOf),
+  );
   return all.filter(({ href, protocol }) => href !== server.href && protocol === server.protocol);
 }
 

@@ -151,7 +151,10 @@ async function supervise(prepared: Prepared, signal: AbortSignal, use: Use): Pro
     void hosts.run({ platform, client, print: (line) => steps.line(line) }, stopTasks.signal);
     const verified = await verify(context, prepared);
     const kubeconfigPath = join(dataDirectory, 'kubeconfig');
-    writeFileAtomically(kubeconfigPath, kubeconfig(servers, admin, plan.settings.namespaces && front));
+    writeFileAtomically(
+      kubeconfigPath,
+      kubeconfig(servers, admin, plan.settings.namespaces && front, dataDirectory),
+    );
     control.state = 'running';
     await use({ ...context, ...verified, kubeconfigPath, readyMillis });
   } finally {

@@ -23,7 +23,7 @@ import { parseSeeds, seedCount, seedsIn } from '../../../../sim/runner/seeds.ts'
 import { commandLine } from '../../../host/command-line.ts';
 import { collect, integerOption, usageError } from '../../../host/options.ts';
 import { splitPolicies } from '../../../host/policies/policy-text.ts';
-import { addAdministratorOption } from '../../flags/administrator-option.ts';
+import { addKubeconfigOptions } from '../../flags/administrator-option.ts';
 import { logWarning, printJson, printTable } from './print-results.ts';
 import { provenance } from './provenance.ts';
 import { checkOutDirectory, withOutDirectory } from './out-directory.ts';
@@ -62,10 +62,7 @@ interface PlanFlags extends Pick<
 
 /** Adds `drydock bench plan`. */
 export function addPlanCommand(bench: Command): void {
-  addAdministratorOption(
-    bench.command('plan'),
-    'read this cluster instead of a dump, with list requests only',
-  )
+  addKubeconfigOptions(bench.command('plan'), 'read this cluster instead of a dump, with list requests only')
     .description('show what a change to your cluster saves, and what it risks when a node or a zone is lost')
     .argument(
       '[dump...]',

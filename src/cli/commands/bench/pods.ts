@@ -4,12 +4,12 @@ import { measurePodStart } from '../../../../bench/scheduling/experiments/pods/p
 import { quantile } from '../../../../bench/scheduling/statistics/summary.ts';
 import { ConsoleLogger } from '../../../platform/os/console-logger.ts';
 import { connectCommand } from '../../../host/api-connection.ts';
-import { selectKubeconfig, type ClusterFlags } from '../../../host/kubeconfig/selection.ts';
-import { addAdministratorOption, localKubeconfigHelp } from '../../flags/administrator-option.ts';
+import { addAdministratorOption } from '../../flags/administrator-option.ts';
 import { loadPolicy } from '../../../host/policies/load-policy.ts';
 import { Scheduler } from '../../../scheduler/scheduler.ts';
 import { policySyntaxHelp } from '../../flags/policy-option.ts';
 import { textTable } from '../../output/tables.ts';
+import { selectKubeconfig, type ClusterFlags } from '../../../host/kubeconfig/select-cluster.ts';
 
 interface PodsOptions extends ClusterFlags {
   readonly image: string;
@@ -21,7 +21,7 @@ const counts = [1, 10, 100];
 
 /** Adds `drydock bench pods`. */
 export function addPodsCommand(bench: Command): void {
-  addAdministratorOption(bench.command('pods'), `kubeconfig of the cluster ${localKubeconfigHelp}`)
+  addAdministratorOption(bench.command('pods'), 'kubeconfig of the cluster')
     .description(
       'measure the time from pod creation to Running on a real cluster, for 1, 10 and 100 pods at once',
     )
@@ -35,7 +35,7 @@ export function addPodsCommand(bench: Command): void {
       const policy = text === undefined ? undefined : await loadPolicy(text);
       policy?.create().dispose?.();
       const { platform, client } = connectCommand(
-        selectKubeconfig(flags, {}),
+        selectKubeconfig(flags),
         'drydock-bench',
         new ConsoleLogger(),
       );
