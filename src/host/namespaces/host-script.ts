@@ -10,6 +10,7 @@ import { join } from 'node:path';
 
 import { quote, quoteAll } from '../../base/shell.ts';
 import type { Cgroup } from './cgroups.ts';
+import { privateRootScript, type PrivateRoot } from './private-root.ts';
 
 export interface HostLayout {
   readonly name: string;
@@ -19,7 +20,9 @@ export interface HostLayout {
   readonly cgroups: readonly Cgroup[];
   /** The host's DNS server. Without one, it keeps the machine's /etc/resolv.conf. */
   readonly nameserver?: string | undefined;
-  /** Absolute paths of the machine that the host needs, even if they are below a directory of its own. */
+  /** Without it, the host has the machine's root, except for /var/lib, /var/log, /run and /dev/shm. */
+  readonly root?: PrivateRoot | undefined;
+  /** Absolute paths of the machine that a host without `root` needs, even if they are below those directories. */
   readonly sharedPaths?: readonly string[];
   /** Shell commands that run before the host's directories are mounted. They can use `$name` and `$disk`. */
   readonly earlyScript?: string;
@@ -64,11 +67,17 @@ export function setupScript(layout: HostLayout): string {
   const { name, disk, cgroups, nameserver, sharedPaths = [], earlyScript = '' } = layout;
   const replace = (directory: string, source: string): string =>
     replaceDirectory(directory, source, sharedPaths);
+  const ownDirectories = [
+    replace('/var/log', '--bind "$disk/log"'),
+    replace('/var/lib', '--bind "$disk/lib"'),
+    replace('/dev/shm', '-t tmpfs -o mode=1777 tmpfs'),
+    replace('/run', '-t tmpfs -o mode=755 tmpfs'),
+  ];
   return `name=${quote(name)} disk=${quote(disk)}
 ! command -v hostname >/dev/null || hostname "$name"
 mkdir -p "$disk/lib" "$disk/log"
 ${earlyScript}
-mount -n -t sysfs sysfs /sys
+${layout.root === undefined ? 'mount -n -t sysfs sysfs /sys' : privateRootScript(disk, layout.root)}
 ${mountCgroups(cgroups)}
 read -r uuid </proc/sys/kernel/random/uuid
 echo "$uuid" >"$disk/boot-id"
@@ -79,10 +88,7 @@ own boot-id /proc/sys/kernel/random/boot_id
 own machine-id /etc/machine-id
 own hosts /etc/hosts
 resolver=$(readlink -m /etc/resolv.conf)
-${replace('/var/log', '--bind "$disk/log"')}
-${replace('/var/lib', '--bind "$disk/lib"')}
-${replace('/dev/shm', '-t tmpfs -o mode=1777 tmpfs')}
-${replace('/run', '-t tmpfs -o mode=755 tmpfs')}
+${layout.root === undefined ? ownDirectories.join('\n') : ''}
 cd /
 ${nameserver === undefined ? '' : resolverScript(nameserver)}`;
 }

@@ -1,6 +1,6 @@
 /**
  * One host in namespaces. To its programs, it is a machine with its own network, PIDs, mounts, cgroups and
- * host name. It shares the kernel, the clock and most files.
+ * host name. It shares the kernel and the clock, and most files unless it has a private root.
  *
  * When its init process exits, the kernel kills all of its processes, and its mounts and interfaces go with
  * them.

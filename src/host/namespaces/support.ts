@@ -35,7 +35,13 @@ export interface NamespaceSupport {
   readonly missing: readonly Missing[];
 }
 
-const requiredPackages = { unshare: 'util-linux', nsenter: 'util-linux', mount: 'mount', ip: 'iproute2' };
+const requiredPackages = {
+  unshare: 'util-linux',
+  nsenter: 'util-linux',
+  pivot_root: 'util-linux',
+  mount: 'mount',
+  ip: 'iproute2',
+};
 export const loopbackCost =
   "the cluster uses the loopback mode, in which pods share this machine's ports and addresses, also on the LAN, Service names need root, and pods that a NetworkPolicy restricts do not run";
 const subordinateIdCount = 65_536;

@@ -3,6 +3,7 @@
 import type { Taint } from '../../api/types/node.ts';
 import type { ClusterNetwork } from '../../cluster/cluster-network.ts';
 import type { FailoverProfile } from '../../cluster/timing.ts';
+import type { Mount } from '../namespaces/private-root.ts';
 
 /** The values of the settings of `drydock server` or `drydock agent` by their names, with absolute paths. */
 export type SettingValues = Readonly<Record<string, readonly string[]>>;
@@ -18,13 +19,6 @@ export interface NodeTemplate {
 export interface PlannedNode extends NodeTemplate {
   /** From 1. It decides the node's name, its addresses and its directories. */
   readonly number: number;
-}
-
-/** A directory or a file of the machine that every node has. Both paths are absolute. */
-export interface Mount {
-  readonly source: string;
-  readonly target: string;
-  readonly isReadOnly: boolean;
 }
 
 /** What cannot change once the cluster exists. An absent field has its default. */

@@ -34,6 +34,7 @@ import { readApiAccess } from '../server/api-access/api-access.ts';
 import { coversHost, servedNamesOf } from '../server/server-files.ts';
 import { checkDirectoryVersion, writeHostConfig } from '../files/directory-format.ts';
 import type { ClusterFile } from './cluster-definition.ts';
+import { checkMounts } from './node-files.ts';
 import { numberNodes, plainNode } from './number-nodes.ts';
 import { writeHostSettings } from './host-settings.ts';
 import { cannotChange, checkDefinition } from './check-definition.ts';
@@ -93,6 +94,7 @@ export function loadOrPlan(dataDirectory: string, options: PlanOptions): Cluster
     );
   }
   if (options.file !== undefined) checkDefinition(options.file.definition, saved, namespaces !== undefined);
+  if (settings.definition !== undefined) checkMounts(dataDirectory, settings.definition);
   const plan = planCluster(dataDirectory, settings);
   for (const { name } of plan.servers) checkDirectoryVersion('server', join(dataDirectory, name));
   for (const { nodeName } of plan.agents) checkDirectoryVersion('agent', join(dataDirectory, nodeName));

@@ -47,11 +47,16 @@ import {
   type AgentConfig,
   type ClusterPlan,
 } from './cluster-plan.ts';
+import { planNodeRoots } from './node-files.ts';
 import { acceptsConnections, PortRelay } from './port-relay.ts';
 import { parsePublications, ServiceRelays, type ClusterAccess, type RelayedPort } from './service-relays.ts';
 
-/** The variables that name the user's session, which a host's own /run has hidden. */
-const sessionVariables = { XDG_RUNTIME_DIR: undefined, DBUS_SESSION_BUS_ADDRESS: undefined };
+/** The variables that name the user's session, whose directories a host does not have. */
+const sessionVariables = {
+  TMPDIR: undefined,
+  XDG_RUNTIME_DIR: undefined,
+  DBUS_SESSION_BUS_ADDRESS: undefined,
+};
 
 export class NamespaceHosts implements ClusterHosts {
   readonly plan: ClusterPlan;
@@ -123,7 +128,9 @@ export class NamespaceHosts implements ClusterHosts {
       });
     if (!hasOciRuntime())
       this.missing.push({ ...optionalParts.runtime, cause: 'neither runc nor crun is installed' });
-    // Policy files and hostPath volumes are often in the working directory or the home directory.
+    const nodes = await planNodeRoots(this.#platform.disk, dataDirectory, definition);
+    this.missing.push(...nodes.missing);
+    // These are for the servers. Policy files are often in the working directory or the home directory.
     const paths = [
       dataDirectory,
       packageDirectory,
@@ -136,7 +143,15 @@ export class NamespaceHosts implements ClusterHosts {
     const sharedPaths = paths.filter(existsSync).flatMap((path) => [path, realpathSync(path)]);
     for (const { name, listen } of hostsOf(plan)) {
       const own = roleOf(name) === 'agent' ? childCgroups(cgroups, name) : [];
-      const layout = { name, address: listen.host, cgroups: own, sharedPaths, disk: this.#diskOf(name) };
+      const root = roleOf(name) === 'agent' ? nodes.rootOf(name) : undefined;
+      const layout = {
+        name,
+        address: listen.host,
+        cgroups: own,
+        root,
+        sharedPaths,
+        disk: this.#diskOf(name),
+      };
       const network = { gateway: switchAddress, nameserver: gatewayNameserver };
       this.#hosts.set(name, new NamespaceHost(this.#switch, { ...layout, ...network }));
     }

@@ -30,7 +30,7 @@ export interface HostImage {
   readonly masks: readonly { readonly path: string; readonly isDirectory: boolean }[];
 }
 
-const systemDirectories =
+export const systemDirectories =
   '/bin /etc /lib /lib32 /lib64 /libx32 /sbin /usr /gnu /nix /home/linuxbrew/.linuxbrew'.split(' ');
 
 /**
