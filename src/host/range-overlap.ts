@@ -31,7 +31,7 @@ interface ClusterRanges {
   readonly network?: ClusterNetwork | undefined;
 }
 
-interface HostNetwork {
+export interface HostNetwork {
   readonly kind: 'network' | 'route';
   readonly prefix: IpPrefix;
   readonly device: string;
@@ -135,7 +135,7 @@ export function findOverlaps(
   });
 }
 
-async function readHostNetworks(platform: Platform): Promise<readonly HostNetwork[]> {
+export async function readHostNetworks(platform: Platform): Promise<readonly HostNetwork[]> {
   const assigned = Object.entries(networkInterfaces()).flatMap(([device, addresses = []]) =>
     addresses.flatMap(({ cidr, internal }): HostNetwork[] => {
       const prefix = parseIpPrefix(cidr);
@@ -144,7 +144,9 @@ async function readHostNetworks(platform: Platform): Promise<readonly HostNetwor
   );
   const routed = (await readRoutes(platform)).flatMap((route): HostNetwork[] => {
     const { dst, dev, protocol, type = 'unicast' } = mapOf(route);
-    const prefix = parseIpPrefix(dst);
+    // The route to one address has no prefix length.
+    const single = parseIpAddress(dst);
+    const prefix = single === undefined ? parseIpPrefix(dst) : hostPrefixOf(single);
     if (prefix === undefined || type !== 'unicast' || String(protocol) === String(routeProtocol)) return [];
     if (assigned.some((each) => each.prefix === prefix)) return [];
     // The kernel adds the route of an interface's own network, which Node omits while the link has no carrier.

@@ -11,13 +11,16 @@
 import { must } from '../../base/assert.ts';
 import { UserError } from '../../base/user-error.ts';
 import type { Address } from '../../platform/network.ts';
+import { createOsPlatform } from '../../platform/os/os-platform.ts';
 import { loopbackCost, probeNamespaces, type Missing } from '../namespaces/support.ts';
 import { hasOtherUsers, type IdMapping } from '../namespaces/user-namespace.ts';
 import { checkPortsFree, reserveLoopbackBlocks, tryBind } from '../ports.ts';
+import { readHostNetworks } from '../range-overlap.ts';
 import { loadOrPlan, readSavedPlan } from './cluster-files.ts';
 import { apiAddressesOf, loopbackBlocksPerCluster, planDefaults, publicationsOf } from './cluster-plan.ts';
 import type { ClusterPlan, SavedPlan } from './cluster-plan.ts';
 import type { Remarks } from './host-control.ts';
+import { describeOverlaps } from './machine-overlaps.ts';
 import { parsePublications } from './service-relays.ts';
 import type { ClusterFile } from './cluster-definition.ts';
 import { usageError } from '../options.ts';
@@ -59,6 +62,10 @@ export async function choosePlan(
   const published = new Set([...publish, ...((file ?? saved)?.definition?.publish ?? [])]);
   parsePublications([...published]);
   const wantsNamespaces = saved === undefined ? flags.prefersNamespaces : saved.namespaces !== undefined;
+  const networks =
+    saved === undefined && wantsNamespaces
+      ? readHostNetworks(createOsPlatform({ hostname: 'drydock-local' }))
+      : [];
   // A cluster on the loopback stays there, but the user should learn whether a new one could do better.
   const support = wantsNamespaces || flags.prefersNamespaces ? await probeNamespaces() : undefined;
   const ids = wantsNamespaces ? support?.ids : undefined;
@@ -70,6 +77,7 @@ export async function choosePlan(
     notify('--publish is not used, because Services of the loopback mode have their own ports on 127.0.0.1');
   if (ids !== undefined && flags.prefersNamespaces && flags.loopbackBlock !== undefined)
     notify('--loopback-block is not used, because this cluster has a network of its own');
+  if (ids !== undefined) notices.push(...describeOverlaps(file?.definition, await networks));
   const others = flags.others ?? [];
   const loopbackBlock =
     flags.loopbackBlock ??
