@@ -100,6 +100,11 @@ export interface HttpRequestOptions {
    * be. It is ignored for `mutual` and `unnamed`, and by the simulator.
    */
   readonly proxy?: string;
+  /**
+   * On a node of a local cluster, a loopback address leads to the machine if the node does not listen there. It is
+   * ignored with `isShared`, and by the simulator.
+   */
+  readonly reachesMachine?: boolean;
   /** Aborts the request and closes its connection, even while the body is being read. */
   readonly signal?: AbortSignal;
   /**

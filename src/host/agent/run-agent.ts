@@ -22,6 +22,7 @@ import { searchPath } from '../../linux/network-commands.ts';
 import { runContained } from '../../platform/containment.ts';
 import { DiskError } from '../../platform/errors.ts';
 import { ConsoleLogger } from '../../platform/os/console-logger.ts';
+import { useMachineLoopback } from '../../platform/os/net/machine-loopback.ts';
 import { osNamespaceSockets } from '../../platform/os/net/os-namespace-sockets.ts';
 import { OsDatagrams } from '../../platform/os/net/os-datagrams.ts';
 import type { Address } from '../../platform/network.ts';
@@ -99,6 +100,7 @@ export async function runAgent(
 ): Promise<void> {
   tuneForService();
   limitYoungGeneration();
+  if (localHostVariable in process.env) useMachineLoopback();
   const { nodeName, pkiDirectory } = first;
   const { port } = first.kubeletListen;
   finishRenewals(pkiDirectory);

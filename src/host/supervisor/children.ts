@@ -32,6 +32,8 @@ interface StartOptions {
   readonly environment?: NodeJS.ProcessEnv;
   /** The words that make the program run on a host in namespaces. */
   readonly prefix?: readonly string[];
+  /** Whether the program gets Node's IPC channel to this process. */
+  readonly hasChannel?: boolean;
 }
 
 /** The child processes of one command, such as `drydock up`. Each writes to its own log file. */
@@ -50,14 +52,15 @@ export class Children {
   }
 
   /** Spawns `drydock ...args`, or else `command` with these arguments. It replaces an exited child of that name. */
-  start(name: string, args: readonly string[], { command, environment, prefix }: StartOptions = {}): Child {
+  start(name: string, args: readonly string[], options: StartOptions = {}): Child {
+    const { command, environment, prefix, hasChannel = false } = options;
     const logFile = join(this.#logDirectory, `${name}.log`);
     const log = openSync(logFile, 'a', 0o600);
     const logStart = fstatSync(log).size;
     const words = command === undefined ? [process.execPath, scriptPath('drydock')] : [command];
     // Use a separate process group, so that Ctrl-C reaches only `up`, which then stops the children in order.
     const childProcess = new ManagedProcess([...(prefix ?? []), ...words, ...args], {
-      stdio: ['ignore', log, log],
+      stdio: ['ignore', log, log, ...(hasChannel ? ['ipc' as const] : [])],
       detached: true,
       // A foreign program may be a wrapper script.
       ownsGroup: command !== undefined,

@@ -1,7 +1,7 @@
 import { NetworkError } from '../../../platform/errors.ts';
 import type { Platform } from '../../../platform/platform.ts';
 import type { Keyring, RegistryCredentials } from '../runtime.ts';
-import { credentialsAt, tlsAt, type Endpoint, type Registries } from './registries.ts';
+import { credentialsAt, isLoopbackRegistry, tlsAt, type Endpoint, type Registries } from './registries.ts';
 import { describeFailure, RegistryError, RegistryHttp } from './registry-http.ts';
 import type { Headers, ReadMethod, RegistryResponse } from './registry-http.ts';
 import { isDowngrade, logIn } from './registry-login.ts';
@@ -24,7 +24,8 @@ export class EndpointClient {
   constructor(platform: Platform, registries: Registries, endpoint: Endpoint, keyring: Keyring | undefined) {
     this.#endpoint = endpoint;
     this.#root = endpoint.root;
-    this.#http = new RegistryHttp(platform, (host) => tlsAt(registries, endpoint, host));
+    const isOnLoopback = isLoopbackRegistry(endpoint.root.host);
+    this.#http = new RegistryHttp(platform, (host) => tlsAt(registries, endpoint, host), isOnLoopback);
     this.#credentialsAt = (host) => credentialsAt(registries, keyring, endpoint, host);
     this.#createSibling = () => new EndpointClient(platform, registries, endpoint, keyring);
   }

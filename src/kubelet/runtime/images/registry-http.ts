@@ -40,11 +40,14 @@ export class RegistryError extends Error {
 export class RegistryHttp {
   readonly #platform: Platform;
   readonly #tlsAt: (host: string) => RegistryConfig['tls'];
+  readonly #isOnLoopback: boolean;
   /** Aborts the request in progress. */
   #current: AbortController | undefined;
   #isClosed = false;
 
-  constructor(platform: Platform, tlsAt: (host: string) => RegistryConfig['tls']) {
+  /** Only an endpoint that `isOnLoopback` may lead to the machine of a local cluster, so that no other can redirect there. */
+  constructor(platform: Platform, tlsAt: (host: string) => RegistryConfig['tls'], isOnLoopback: boolean) {
+    this.#isOnLoopback = isOnLoopback;
     this.#platform = platform;
     this.#tlsAt = tlsAt;
   }
@@ -102,6 +105,7 @@ export class RegistryHttp {
     const response = await this.#platform.network.http.request(address, request, {
       tls: isPlain ? 'none' : { ca: '', ...this.#tlsAt(url.host), trustsSystem: true, serverName: host },
       proxy: 'environment',
+      reachesMachine: this.#isOnLoopback,
       signal: this.#current.signal,
     });
     return {

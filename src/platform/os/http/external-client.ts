@@ -15,6 +15,7 @@ import type { ExternalTls } from '../../http.ts';
 import type { Address } from '../../network.ts';
 import type { Dial } from '../../streams.ts';
 import { dialTlsWith } from '../net/dialled-socket.ts';
+import type { Connect } from '../net/machine-loopback.ts';
 import { readSystemTrust, systemTrustVersion } from '../net/system-trust.ts';
 import { serverCheck } from '../net/tls.ts';
 import { addressText } from '../system-errors.ts';
@@ -29,6 +30,15 @@ const routesMax = 256;
  */
 const addressAttemptMillis = 2500;
 
+/** How connections reach their server, if not directly. */
+interface Path {
+  readonly proxy?: URL | undefined;
+  /** Opens the connection to the proxy, or else to the server. */
+  readonly connect?: Connect | undefined;
+  /** It excludes the other two. */
+  readonly dial?: Dial;
+}
+
 /** The connections that share their TLS settings and their proxy. */
 interface Route {
   readonly agent: HttpAgent;
@@ -41,7 +51,7 @@ export class ExternalClient {
   readonly #pool: AgentOptions;
   readonly #routes = new Map<string, Route>();
   /** Identifies each custom dialer in the keys of its routes. */
-  readonly #dialIds = new WeakMap<Dial, number>();
+  readonly #dialIds = new WeakMap<Dial | Connect, number>();
   #lastDialId = 0;
   /** Shared by the routes that trust only the system's CAs, because parsing those takes time and memory. */
   #system: { readonly version: string; readonly trust: ConnectionOptions } | undefined;
@@ -56,14 +66,15 @@ export class ExternalClient {
 
   /** Returns the HTTP/2 client for direct connections with these settings. */
   sharedClient(tls: ExternalTls): Http2Client | undefined {
-    return this.#routeFor(tls, undefined).http2;
+    return this.#routeFor(tls, {}).http2;
   }
 
   /** Starts an HTTP/1.1 request. Throws Node's error if the request, a certificate or a key is invalid. */
-  send(target: Address, request: RequestOptions, tls: ExternalTls | 'none', proxy?: URL): ClientRequest {
-    if (tls !== 'none') return httpsRequest({ ...request, agent: this.#routeFor(tls, proxy).agent });
+  send(target: Address, request: RequestOptions, tls: ExternalTls | 'none', path: Path): ClientRequest {
+    const { proxy, connect } = path;
+    if (tls !== 'none') return httpsRequest({ ...request, agent: this.#routeFor(tls, path).agent });
     if (proxy === undefined || isSocks(proxy))
-      return httpRequest({ ...request, agent: this.#routeFor(tls, proxy).agent });
+      return httpRequest({ ...request, agent: this.#routeFor(tls, path).agent });
     // Plain HTTP uses the absolute form (RFC 9112 §3.2.2), because proxies often allow CONNECT only to port 443.
     const address = proxyAddress(proxy);
     const authority = addressText(target).replace(/:80$/, '');
@@ -77,19 +88,21 @@ export class ExternalClient {
       address,
       forwarded,
       proxy.protocol === 'https:' ? { ca: '', serverName: address.host } : tls,
+      { connect },
     );
   }
 
   /** Like `send`, over the connections of a custom dialer. */
   sendThrough(dial: Dial, request: RequestOptions, tls: ExternalTls): ClientRequest {
-    if (!this.#dialIds.has(dial)) this.#dialIds.set(dial, ++this.#lastDialId);
-    return httpsRequest({ ...request, agent: this.#routeFor(tls, undefined, dial).agent });
+    return httpsRequest({ ...request, agent: this.#routeFor(tls, { dial }).agent });
   }
 
-  #routeFor(tls: ExternalTls | 'none', proxy: URL | undefined, dial?: Dial): Route {
+  #routeFor(tls: ExternalTls | 'none', path: Path): Route {
+    const dial = path.dial ?? path.connect;
+    if (dial !== undefined && !this.#dialIds.has(dial)) this.#dialIds.set(dial, ++this.#lastDialId);
     const trustVersion = tls !== 'none' && usesSystemTrust(tls) && systemTrustVersion();
-    const key = JSON.stringify([tls, proxy, trustVersion, dial && this.#dialIds.get(dial)]);
-    const route = this.#routes.get(key) ?? this.#createRoute(tls, proxy, dial);
+    const key = JSON.stringify([tls, path.proxy, trustVersion, dial && this.#dialIds.get(dial)]);
+    const route = this.#routes.get(key) ?? this.#createRoute(tls, path);
     // Move the route to the end, so that the first is the least recently used.
     this.#routes.delete(key);
     this.#routes.set(key, route);
@@ -103,7 +116,7 @@ export class ExternalClient {
     return route;
   }
 
-  #createRoute(tls: ExternalTls | 'none', proxy: URL | undefined, dial: Dial | undefined): Route {
+  #createRoute(tls: ExternalTls | 'none', { proxy, connect, dial }: Path): Route {
     const secure = tls === 'none' ? undefined : this.#tlsOptions(tls);
     const agent =
       secure === undefined ? new HttpAgent(this.#pool) : new HttpsAgent({ ...this.#pool, ...secure });
@@ -111,13 +124,17 @@ export class ExternalClient {
       dialTlsWith(agent, dial, () => ({}));
       return { agent };
     }
-    if (proxy === undefined) return { agent, ...(secure && { http2: new Http2Client(() => secure) }) };
-    const connect = async (target: Address): Promise<Socket> => {
-      const socket = await openTunnel(proxy, target, () => this.#systemTrust());
+    const open: Connect | undefined =
+      proxy === undefined
+        ? connect
+        : (target) => openTunnel(proxy, target, () => this.#systemTrust(), connect);
+    if (open === undefined) return { agent, ...(secure && { http2: new Http2Client(() => secure) }) };
+    const openSecurely = async (target: Address): Promise<Socket> => {
+      const socket = await open(target);
       return secure === undefined ? socket : connectTls({ ...secure, host: target.host, socket });
     };
     agent.createConnection = ({ host, port }, connected?: (error: Error | null, socket: Duplex) => void) => {
-      connect({ host: host ?? '', port: Number(port) }).then(
+      openSecurely({ host: host ?? '', port: Number(port) }).then(
         (socket) => connected?.(null, socket),
         (error: Error) => connected?.(error, undefined as never),
       );

@@ -40,6 +40,7 @@ import { Http2Client } from './http2-client.ts';
 import { listenOn } from '../net/listening.ts';
 import { rejectMalformedRequests } from './malformed-request.ts';
 import { abortedError, bodyOf, startResponseDeadline } from './outgoing-request.ts';
+import { selectConnect } from '../net/machine-loopback.ts';
 import { selectProxy } from './proxy-selection.ts';
 import { proxyError } from './proxy-tunnel.ts';
 import { serveRequest, serveUpgrade } from './served-request.ts';
@@ -267,9 +268,10 @@ export class OsHttp implements Http {
   #send(
     address: Address,
     request: RequestOptions,
-    { tls, dial }: HttpRequestOptions,
+    options: HttpRequestOptions,
     proxy: URL | undefined,
   ): ClientRequest {
+    const { tls, dial } = options;
     if (dial !== undefined) {
       assert(tls !== 'unnamed', 'a custom dialer cannot be used anonymously');
       if (typeof tls === 'object') return this.#external.sendThrough(dial, request, tls);
@@ -277,8 +279,11 @@ export class OsHttp implements Http {
         ? httpRequest({ ...request, createConnection: () => new DialledSocket(dial, address) })
         : httpsRequest({ ...request, agent: this.#agentFor(dial) });
     }
-    if (tls === 'none' && proxy === undefined) return httpRequest({ ...request, agent: this.#plainAgent });
-    if (tls !== 'mutual' && tls !== 'unnamed') return this.#external.send(address, request, tls, proxy);
+    const connect = selectConnect(address, options, proxy);
+    if (tls === 'none' && proxy === undefined && connect === undefined)
+      return httpRequest({ ...request, agent: this.#plainAgent });
+    if (tls !== 'mutual' && tls !== 'unnamed')
+      return this.#external.send(address, request, tls, { proxy, connect });
     const { ca } = latestOf(this.#material());
     const via = tls === 'mutual' ? { agent: this.#tlsAgent } : { agent: this.#anonymousAgent, ca };
     return httpsRequest({ ...request, ...via });

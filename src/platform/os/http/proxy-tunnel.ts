@@ -4,11 +4,12 @@ import { request as httpsRequest } from 'node:https';
 import type { RequestOptions } from 'node:https';
 import { isIP } from 'node:net';
 import type { Socket } from 'node:net';
-import type { ConnectionOptions } from 'node:tls';
+import { connect as connectTls, type ConnectionOptions } from 'node:tls';
 
 import { percentDecoded } from '../../../base/percent.ts';
 import { NetworkError } from '../../errors.ts';
 import type { Address } from '../../network.ts';
+import type { Connect } from '../net/machine-loopback.ts';
 import { addressText, connectError, messageOf } from '../system-errors.ts';
 
 const tunnelMillisMax = 30_000;
@@ -31,15 +32,20 @@ export function proxyHeaders({ username, password }: URL): Readonly<Record<strin
 
 /**
  * Opens a connection to `target` through an HTTP CONNECT or SOCKS5 proxy, which resolves the target's name.
- * `trust` verifies an https proxy. Rejects with a NetworkError that names the proxy but not its credentials.
+ * `trust` verifies an https proxy, and `connect` replaces the usual connection to the proxy. Rejects with a
+ * NetworkError that names the proxy but not its credentials.
  */
 export async function openTunnel(
   proxy: URL,
   target: Address,
   trust: () => ConnectionOptions,
+  connect?: Connect,
 ): Promise<Socket> {
   try {
-    return await (isSocks(proxy) ? socksTunnel(proxy, target) : connectTunnel(proxy, target, trust));
+    const opened = await connect?.(proxyAddress(proxy));
+    return await (isSocks(proxy)
+      ? socksTunnel(proxy, target, opened)
+      : connectTunnel(proxy, target, trust, opened));
   } catch (error) {
     throw proxyError(error, proxy, target);
   }
@@ -54,21 +60,26 @@ export function proxyError(error: unknown, proxy: URL, target: Address): Network
   );
 }
 
-function connectTunnel(proxy: URL, target: Address, trust: () => ConnectionOptions): Promise<Socket> {
+function connectTunnel(
+  proxy: URL,
+  target: Address,
+  trust: () => ConnectionOptions,
+  opened: Socket | undefined,
+): Promise<Socket> {
   const address = proxyAddress(proxy);
+  const servername = isIP(address.host) === 0 ? address.host : '';
+  const secure = proxy.protocol === 'https:' ? { ...trust(), servername } : undefined;
+  const over = (socket: Socket): Socket =>
+    secure ? connectTls({ ...secure, host: address.host, socket }) : socket;
   const options: RequestOptions = {
     ...address,
     method: 'CONNECT',
     path: addressText(target),
     headers: { host: addressText(target), ...proxyHeaders(proxy) },
-    agent: false,
+    ...(opened === undefined ? { agent: false } : { createConnection: () => over(opened) }),
   };
   return new Promise((resolve, reject) => {
-    const servername = isIP(address.host) === 0 ? address.host : '';
-    const request =
-      proxy.protocol === 'https:'
-        ? httpsRequest({ ...options, ...trust(), servername })
-        : httpRequest(options);
+    const request = secure ? httpsRequest({ ...options, ...secure }) : httpRequest(options);
     const timer = setTimeout(() => {
       request.destroy(new NetworkError('ETIMEDOUT', `no response within ${tunnelMillisMax} ms`));
     }, tunnelMillisMax).unref();
@@ -87,7 +98,7 @@ function connectTunnel(proxy: URL, target: Address, trust: () => ConnectionOptio
   });
 }
 
-async function socksTunnel(proxy: URL, destination: Address): Promise<Socket> {
+async function socksTunnel(proxy: URL, destination: Address, opened: Socket | undefined): Promise<Socket> {
   const { SocksClient } = await import('socks');
   const credentials = { userId: percentDecoded(proxy.username), password: percentDecoded(proxy.password) };
   try {
@@ -96,6 +107,7 @@ async function socksTunnel(proxy: URL, destination: Address): Promise<Socket> {
       command: 'connect',
       destination,
       timeout: tunnelMillisMax,
+      ...(opened && { existing_socket: opened }),
     });
     return socket;
   } catch (error) {
