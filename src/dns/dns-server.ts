@@ -41,7 +41,7 @@ export interface DnsServerOptions extends UpstreamOptions {
   readonly listen: Address;
   /** Opens the listening sockets, if they belong in another network namespace. */
   readonly sockets?: NamespaceSockets;
-  readonly zone: ClusterZone;
+  readonly zone: Pick<ClusterZone, 'resolve'>;
   /** Reports whether the zone's caches have synced. */
   readonly isReady: () => boolean;
   /** Resolves when queries are no longer to wait for the caches. */

@@ -33,7 +33,8 @@ echo ready; cat; exit`;
 
 /**
  * Returns a function that runs a bash script in the user's home directory. The programs in `without` are missing. If it
- * has `user namespaces`, the script runs in a chroot, in which the kernel denies them.
+ * has `user namespaces`, the script runs in a chroot, in which the kernel denies them. Its `asRoot` runs a
+ * script as the machine's administrator.
  */
 export async function bootUserMachine(without: readonly string[] = []) {
   const top = mkdtempSync('/tmp/drydock-user-');
@@ -61,11 +62,12 @@ export async function bootUserMachine(without: readonly string[] = []) {
   if (without.includes('user namespaces')) enter.push(findOnPath('chroot'), `${top}/chroot`);
   const user = ['setpriv', `--reuid=${uid}`, `--regid=${uid}`, '--clear-groups'];
   const env = { HOME: `${top}/home`, PATH: `${top}/bin:/usr/bin:/bin`, DRYDOCK_FAIL_ON_EXCEPTION: '1' };
-  return (script: string) =>
+  const runAs = (account: readonly string[]) => (script: string) =>
     new Promise<string>((resolve, reject) => {
-      const command = [...enter, ...user, 'bash', '-c', `cd; set -ex -o pipefail\n${script}`];
+      const command = [...enter, ...account, 'bash', '-c', `cd; set -ex -o pipefail\n${script}`];
       execFile('nsenter', command, { env }, (error, stdout) =>
         error === null ? resolve(stdout) : reject(new Error(`${stdout}\n${error.message.slice(-6000)}`)),
       );
     });
+  return Object.assign(runAs(user), { asRoot: runAs([]) });
 }

@@ -18,8 +18,8 @@ export interface HostLayout {
   readonly disk: string;
   /** The host's own cgroups. Without any, it has no /sys/fs/cgroup. */
   readonly cgroups: readonly Cgroup[];
-  /** The host's DNS server. Without one, it keeps the machine's /etc/resolv.conf. */
-  readonly nameserver?: string | undefined;
+  /** Whether the file resolv.conf in `disk` replaces the machine's /etc/resolv.conf. */
+  readonly hasOwnResolver?: boolean;
   /** Without it, the host has the machine's root, except for /var/lib, /var/log, /run and /dev/shm. */
   readonly root?: PrivateRoot | undefined;
   /** Absolute paths of the machine that a host without `root` needs, even if they are below those directories. */
@@ -64,7 +64,7 @@ export function bootCommand({ cgroups }: HostLayout, script: string): readonly s
 
 /** Returns the script that gives a host its own name, identity and directories. It defines `$name` and `$disk`. */
 export function setupScript(layout: HostLayout): string {
-  const { name, disk, cgroups, nameserver, sharedPaths = [], earlyScript = '' } = layout;
+  const { name, disk, cgroups, hasOwnResolver, sharedPaths = [], earlyScript = '' } = layout;
   const replace = (directory: string, source: string): string =>
     replaceDirectory(directory, source, sharedPaths);
   const ownDirectories = [
@@ -90,7 +90,7 @@ own hosts /etc/hosts
 resolver=$(readlink -m /etc/resolv.conf)
 ${layout.root === undefined ? ownDirectories.join('\n') : ''}
 cd /
-${nameserver === undefined ? '' : resolverScript(nameserver)}`;
+${hasOwnResolver === true ? resolverScript : ''}`;
 }
 
 /** As PID 1, the shell reaps orphaned processes while it waits for its child. */
@@ -120,8 +120,11 @@ function replaceDirectory(directory: string, source: string, sharedPaths: readon
 }
 
 /** /etc/resolv.conf is often a link to a file below /run, which the host's own /run has hidden. */
-function resolverScript(nameserver: string): string {
-  return `echo nameserver ${quote(nameserver)} >"$disk/resolv.conf"
-[ -e "$resolver" ] || { mkdir -p "\${resolver%/*}" && touch "$resolver"; } 2>/dev/null || :
-own resolv.conf "$resolver"`;
+const resolverScript = `[ -e "$resolver" ] || { mkdir -p "\${resolver%/*}" && touch "$resolver"; } 2>/dev/null || :
+[ ! -e "$resolver" ] || mount -n --bind "$disk/resolv.conf" "$resolver"`;
+
+/** Returns the command that mounts a host's resolv.conf again. The kernel unmounts it when the machine replaces its own. */
+export function remountResolverCommand(disk: string): readonly string[] {
+  const start = `disk=$1 resolver=$(readlink -m /etc/resolv.conf); [ ! "$resolver" -ef "$disk/resolv.conf" ] || exit 0`;
+  return ['sh', '-ec', `${start}\n${resolverScript}`, 'sh', disk];
 }

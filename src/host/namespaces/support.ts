@@ -61,7 +61,7 @@ export function installCommand(...packages: readonly string[]): string {
 export const optionalParts = {
   gateway: {
     what: 'slirp4netns or pasta',
-    cost: 'pods cannot reach the outside, and nodes cannot pull images, so use `drydock image import`',
+    cost: 'pods cannot reach the outside, and nodes pull images only from this machine, so use a registry on localhost or `drydock image import`',
     remedy: installCommand('slirp4netns'),
   },
   nftables: {

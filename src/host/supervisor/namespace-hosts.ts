@@ -19,13 +19,15 @@ import { must } from '../../base/assert.ts';
 import { fnv1a64 } from '../../base/hash.ts';
 import { UserError } from '../../base/user-error.ts';
 import type { Address } from '../../platform/network.ts';
+import { serveMachineLoopback } from '../../platform/os/net/machine-loopback.ts';
 import { SocketBroker } from '../../platform/os/net/socket-broker.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';
 import { disksDirectory, localHostVariable } from '../data-directory.ts';
 import { readTextIfExists } from '../files/config-file.ts';
 import { childCgroups, claimCgroups, type Cgroup } from '../namespaces/cgroups.ts';
-import { isInstalled, toolEnvironment } from '../namespaces/commands.ts';
-import { gatewayNameserver, openGateway } from '../namespaces/gateway.ts';
+import { isInstalled, requireSuccess, toolEnvironment } from '../namespaces/commands.ts';
+import { openGateway } from '../namespaces/gateway.ts';
+import { remountResolverCommand } from '../namespaces/host-script.ts';
 import { bridgeName, HostSwitch } from '../namespaces/host-switch.ts';
 import { NamespaceHost } from '../namespaces/namespace-host.ts';
 import { optionalParts, type Missing } from '../namespaces/support.ts';
@@ -47,6 +49,8 @@ import {
   type AgentConfig,
   type ClusterPlan,
 } from './cluster-plan.ts';
+import { watchMachineResolver, writeHostResolver } from './host-resolvers.ts';
+import { MachineAccess } from './machine-access.ts';
 import { planNodeRoots } from './node-files.ts';
 import { acceptsConnections, PortRelay } from './port-relay.ts';
 import { parsePublications, ServiceRelays, type ClusterAccess, type RelayedPort } from './service-relays.ts';
@@ -68,6 +72,8 @@ export class NamespaceHosts implements ClusterHosts {
   readonly #hosts = new Map<string, NamespaceHost>();
   readonly #api: ApiRelays;
   readonly #services: ServiceRelays;
+  readonly #machine: MachineAccess;
+  readonly #unwatchResolver = watchMachineResolver(() => this.#updateResolvers());
   /** The hosts that have been started, and that no stop has reached since. */
   readonly #started = new Set<string>();
   #closeGateway: (() => Promise<void>) | undefined;
@@ -85,6 +91,7 @@ export class NamespaceHosts implements ClusterHosts {
       plan.agents.map(({ nodeName, kubeletListen }) => [nodeName, kubeletListen.host]),
     );
     const publications = parsePublications(publicationsOf(plan.settings));
+    this.#machine = new MachineAccess(this.#platform, plan.settings.definition);
     this.#api = new ApiRelays(plan, isReachable, createRelay);
     this.#services = new ServiceRelays({ addresses, isReachable, createRelay }, publications);
   }
@@ -110,16 +117,18 @@ export class NamespaceHosts implements ClusterHosts {
     const { definition } = plan.settings;
     const switchAddress = hostAddressOf(definition, 1);
     const [gateway, nftables] = await Promise.all([
-      attempt(() => openGateway(this.#switch)),
+      attempt(() => openGateway(this.#switch, hostAddressOf(definition, 255 * 256))),
       attempt(() => this.#switch.run('use nftables', ['nft', 'list', 'tables'])),
       this.#switch.run('enable forwarding', ['sh', '-c', 'echo 1 >/proc/sys/net/ipv4/ip_forward']),
       // Without nftables, a node cannot masquerade, so the replies from outside are addressed to its pods.
       this.#switch.configure('configure the router', [
         `address add ${switchAddress}/24 dev ${bridgeName}`,
+        `address add ${this.#machine.machineAddress}/24 dev ${bridgeName}`,
         ...plan.agents.map(({ podCidr, kubeletListen }) => `route add ${podCidr} via ${kubeletListen.host}`),
       ]),
     ]);
     this.#closeGateway = gateway.value;
+    this.#machine.open(this.#broker);
     if (gateway.cause !== undefined) this.missing.push({ ...optionalParts.gateway, cause: gateway.cause });
     if (nftables.cause !== undefined)
       this.missing.push({
@@ -152,7 +161,7 @@ export class NamespaceHosts implements ClusterHosts {
         sharedPaths,
         disk: this.#diskOf(name),
       };
-      const network = { gateway: switchAddress, nameserver: gatewayNameserver };
+      const network = { gateway: switchAddress, hasOwnResolver: true };
       this.#hosts.set(name, new NamespaceHost(this.#switch, { ...layout, ...network }));
     }
     await this.#api.listen();
@@ -171,11 +180,19 @@ export class NamespaceHosts implements ClusterHosts {
   async start(name: string): Promise<Child> {
     const { dataDirectory, children, leftovers } = this.#parts;
     const host = this.#host(name);
+    writeHostResolver(this.#diskOf(name), this.#machine.nameserver);
     if (!host.isUp) leftovers.recordProcess(name, await host.boot());
     if (!host.isConnected) await host.setConnected(true);
-    const environment = { ...toolEnvironment(), ...sessionVariables, [localHostVariable]: name };
+    const environment = {
+      ...toolEnvironment(),
+      ...sessionVariables,
+      ...this.#machine.proxyExceptions(),
+      [localHostVariable]: name,
+    };
     const args = [roleOf(name), '--data-dir', join(dataDirectory, name)];
-    const child = children.start(name, args, { prefix: host.prefix, environment });
+    const hasChannel = roleOf(name) === 'agent';
+    const child = children.start(name, args, { prefix: host.prefix, environment, hasChannel });
+    if (hasChannel) serveMachineLoopback(child.child, () => host.isConnected);
     this.#started.add(name);
     return child;
   }
@@ -209,7 +226,9 @@ export class NamespaceHosts implements ClusterHosts {
     );
   }
 
-  async prepareAgents(): Promise<void> {}
+  async prepareAgents(): Promise<void> {
+    await this.#machine.opened();
+  }
 
   async withService<T>(
     { nodeName }: AgentConfig,
@@ -231,7 +250,9 @@ export class NamespaceHosts implements ClusterHosts {
   }
 
   async close(): Promise<void> {
+    this.#unwatchResolver();
     await this.#api.close();
+    await this.#machine.close();
     this.#broker.close();
     await this.#closeGateway?.();
     await this.#switch.close();
@@ -243,6 +264,21 @@ export class NamespaceHosts implements ClusterHosts {
 
   #diskOf(name: string): string {
     return join(this.#parts.dataDirectory, disksDirectory, name);
+  }
+
+  #updateResolvers(): void {
+    const update = async (host: NamespaceHost): Promise<void> => {
+      const disk = this.#diskOf(host.name);
+      writeHostResolver(disk, this.#machine.nameserver);
+      if (host.isUp) requireSuccess('mount it', await host.run(remountResolverCommand(disk)));
+    };
+    for (const host of this.#hosts.values())
+      update(host).catch((error: Error) =>
+        this.#platform.logger.warn('failed to update resolv.conf', {
+          host: host.name,
+          problem: error.message,
+        }),
+      );
   }
 
   #resetConnectionsTo({ address }: NamespaceHost): void {

@@ -1,5 +1,5 @@
 /**
- * Opens outgoing sockets in another network namespace. Node cannot enter one, but a socket stays in the
+ * Opens sockets in another network namespace. Node cannot enter one, but a socket stays in the
  * namespace in which it was created. So a child there creates each socket and passes it to this process. No
  * data passes through the child, which exits when this process does.
  *
@@ -8,13 +8,14 @@
 
 import { spawn, type ChildProcess } from 'node:child_process';
 import type { Socket as UdpSocket } from 'node:dgram';
-import type { Socket } from 'node:net';
+import type { Server, Socket } from 'node:net';
 
 import type { Datagrams } from '../../datagrams.ts';
 import type { Address } from '../../network.ts';
 import type { Streams } from '../../streams.ts';
-import { connectError } from '../system-errors.ts';
+import { connectError, listenError } from '../system-errors.ts';
 import { wrapDatagramSocket } from './os-datagrams.ts';
+import { listenForStreams } from './os-streams.ts';
 import { forwardEvents, SocketStream } from './socket-stream.ts';
 
 /** Enough for a connection whose first two packets are lost. */
@@ -28,6 +29,10 @@ process.on('message', ({ id, protocol, host, port, timeoutMillis }) => {
   if (protocol === 'udp') {
     const socket = require('node:dgram').createSocket('udp4').on('error', fail);
     return socket.bind(port, host, () => process.send({ id }, socket, () => socket.close()));
+  }
+  if (protocol === 'listen') {
+    const server = require('node:net').createServer((early) => early.resetAndDestroy()).on('error', fail);
+    return server.listen(port, host, () => process.send({ id }, server, () => server.close()));
   }
   const socket = require('node:net').connect({ host, port, noDelay: true }).pause();
   const timeout = { code: 'ETIMEDOUT', message: 'no response within ' + timeoutMillis + ' ms' };
@@ -60,6 +65,9 @@ export class SocketBroker {
     return new SocketStream(socket);
   };
 
+  readonly listen: Streams['listen'] = async (address, accept) =>
+    listenForStreams(address, accept, (await this.#request('listen', address)) as Server);
+
   /** IPv4 only. */
   readonly datagrams: Datagrams = {
     open: async (address, receive) =>
@@ -75,7 +83,7 @@ export class SocketBroker {
   }
 
   #request(
-    protocol: 'tcp' | 'udp',
+    protocol: 'tcp' | 'udp' | 'listen',
     address: Address,
     timeoutMillis = connectMillisDefault,
   ): Promise<unknown> {
@@ -89,7 +97,7 @@ export class SocketBroker {
         const failure = Object.assign(new Error(error?.message ?? 'the socket was lost'), {
           code: error?.code,
         });
-        reject(connectError(failure, address));
+        reject((protocol === 'tcp' ? connectError : listenError)(failure, address));
       });
       child.send({ id, protocol, ...address, timeoutMillis });
     });
