@@ -44,6 +44,22 @@ const requireBundledSucrase = {
   },
 };
 
+/**
+ * An import of node:http reads all its exports, which loads Node's `fetch` in 20 ms. No line moves, so the maps stay right.
+ *
+ * @type {import('rolldown').Plugin}
+ */
+const httpWithoutFetch = {
+  name: 'http-without-fetch',
+  renderChunk: (code) => ({
+    code: code.replace(
+      /^import (\{.+\}) from "node:http";$/m,
+      (_, names) => `const ${names.replaceAll(' as ', ': ')} = process.getBuiltinModule("node:http");`,
+    ),
+    map: null,
+  }),
+};
+
 /** The modules behind `exports` in package.json, by output name. */
 const libraryEntries = {
   'sim-api': 'sim/runner/api.ts',
@@ -102,7 +118,7 @@ const program = {
   },
   platform: 'node',
   external,
-  plugins: [declarations, requireBundledSucrase],
+  plugins: [declarations, requireBundledSucrase, httpWithoutFetch],
   output: {
     dir: 'dist/program/cli',
     cleanDir: true,

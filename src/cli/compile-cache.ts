@@ -22,9 +22,14 @@ export function enableCompileCache(): void {
   }
 }
 
-/** Saves the cache. Call it before setting V8 flags, because V8 rejects code that was saved under other flags. */
+/** A process that is killed saves nothing, and a server loads most of its code during its start. */
+const laterFlushesMillis = [500, 1500, 5000];
+
+/** Saves the cache, now and a few times later. Call it before setting V8 flags, because V8 rejects code that was saved under other flags. */
 export function flushCompileCache(): void {
-  cache.flushCompileCache?.();
+  if (cache.flushCompileCache === undefined) return;
+  cache.flushCompileCache();
+  for (const millis of laterFlushesMillis) setTimeout(() => cache.flushCompileCache!(), millis).unref();
 }
 
 /** Reports whether no other user owns a part of the path. Under `sudo -E`, root has another user's home directory. */

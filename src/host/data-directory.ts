@@ -94,6 +94,9 @@ export const disksDirectory = 'hosts';
 /** Set to the name of a local cluster's host in namespaces, for the server or agent that runs there, and for the servers of `sim --real`. */
 export const localHostVariable = 'DRYDOCK_LOCAL_HOST';
 
+/** Set for an agent that starts together with its servers. The supervisor ends its standard input when they are ready. */
+export const heldVariable = 'DRYDOCK_HELD';
+
 /** The configuration file in the directory of such a server or agent. Its supervisor writes it at each start. */
 export const localSettingsFile = 'settings.json';
 

@@ -5,7 +5,6 @@ import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 
 import { rejectNodeServers } from '../../src/host/pki/certificates.ts';
-import { loadOrPlan, prepareCertificates } from '../../src/host/supervisor/cluster-files.ts';
 import { deriveCa, derivedCas, ensureCaCertificate, readClusterCa } from '../../src/host/pki/derived-cas.ts';
 import { ensureFrontProxyCertificate } from '../../src/host/pki/front-proxy.ts';
 import { nodeCertificates } from '../../src/cluster/certificates/node-certificates.ts';
@@ -19,6 +18,8 @@ import {
   requestCertificate,
 } from '../../src/platform/os/crypto/pki.ts';
 import { loadTlsMaterial } from '../../src/platform/os/net/tls.ts';
+import { loadOrPlan } from '../../src/host/supervisor/cluster-files.ts';
+import { prepareCertificates } from '../../src/host/supervisor/cluster-certificates.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'drydock-cas-'));
 afterAll(() => rmSync(root, { recursive: true, force: true }));

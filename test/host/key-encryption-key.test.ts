@@ -4,8 +4,9 @@ import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 
 import { deriveKeyEncryptionKey, recordKeyOfStore } from '../../src/host/pki/key-encryption-key.ts';
-import { loadOrPlan, prepareCertificates } from '../../src/host/supervisor/cluster-files.ts';
 import { createAuthority } from '../../src/platform/os/crypto/pki.ts';
+import { loadOrPlan } from '../../src/host/supervisor/cluster-files.ts';
+import { prepareCertificates } from '../../src/host/supervisor/cluster-certificates.ts';
 
 it('drydock up never replaces the CA key that encrypted Secrets need', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'drydock-key-'));

@@ -5,11 +5,12 @@ import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 
 import { isServedName } from '../../src/host/server/server-files.ts';
-import { loadOrPlan, prepareCertificates } from '../../src/host/supervisor/cluster-files.ts';
 import { LoopbackHosts } from '../../src/host/supervisor/loopback-hosts.ts';
 import { describePortConflict } from '../../src/host/supervisor/port-conflicts.ts';
 import { waitForPods } from '../../src/host/supervisor/verify.ts';
 import { issueCertificate, loadAuthority, saveTlsMaterial } from '../../src/platform/os/crypto/pki.ts';
+import { loadOrPlan } from '../../src/host/supervisor/cluster-files.ts';
+import { prepareCertificates } from '../../src/host/supervisor/cluster-certificates.ts';
 
 it("issues server certificates for every agent's address of the API, also over those of a release", async () => {
   const directory = mkdtempSync(join(tmpdir(), 'drydock-up-'));

@@ -16,7 +16,8 @@ import {
   setupRecordPath,
   setupRecordPaths,
 } from '../../src/host/setup-record.ts';
-import { loadOrPlan, prepareCertificates, savePlan } from '../../src/host/supervisor/cluster-files.ts';
+import { loadOrPlan, savePlan } from '../../src/host/supervisor/cluster-files.ts';
+import { prepareCertificates } from '../../src/host/supervisor/cluster-certificates.ts';
 
 let root;
 beforeEach(() => void (root = mkdtempSync(`${tmpdir()}/missing-data-`)));

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 
 import { readAgentConfig } from '../../src/host/agent/open-agent.ts';
-import { readServerConfig } from '../../src/host/server/open-server.ts';
+import { readServerConfig } from '../../src/host/server/server-config.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'drydock-deployment-'));
 afterAll(() => rmSync(directory, { recursive: true }));

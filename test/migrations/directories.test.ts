@@ -8,7 +8,6 @@ import { withAgentImageStores } from '../../src/host/admin/agent-images.ts';
 import { openAgent } from '../../src/host/agent/open-agent.ts';
 import { checkServerAgent } from '../../src/host/agent/server-agent.ts';
 import { recoverServer } from '../../src/host/backup/recover.ts';
-import { openServer, readServerConfig } from '../../src/host/server/open-server.ts';
 import { loadOrPlan, savePlan } from '../../src/host/supervisor/cluster-files.ts';
 import { agentDirectoryFormat } from '../../src/migrations/agent-directory.ts';
 import { localClusterFormat } from '../../src/migrations/local-cluster.ts';
@@ -16,6 +15,8 @@ import { serverDirectoryFormat } from '../../src/migrations/server-directory.ts'
 import { snapshotFormat } from '../../src/migrations/snapshot.ts';
 import { logFormat, storeDirectoryFormat } from '../../src/migrations/store-directory.ts';
 import { recordingVersion } from '../../src/scheduler/driver/recording.ts';
+import { openServer } from '../../src/host/server/open-server.ts';
+import { readServerConfig } from '../../src/host/server/server-config.ts';
 
 const directoryFormats = { server: serverDirectoryFormat, agent: agentDirectoryFormat };
 let root;

@@ -12,7 +12,6 @@ import { decode } from '../../src/etcd/storage/codec.ts';
 import { DurableLog } from '../../src/etcd/storage/durable-log.ts';
 import { readAgentConfig } from '../../src/host/agent/open-agent.ts';
 import { migrateDirectory, withVersion } from '../../src/host/files/directory-format.ts';
-import { readServerConfig } from '../../src/host/server/open-server.ts';
 import { LmdbBackends } from '../../src/host/store/lmdb/lmdb-backend.ts';
 import { loadOrPlan, readSavedPlan, savePlan } from '../../src/host/supervisor/cluster-files.ts';
 import { logFormat } from '../../src/migrations/store-directory.ts';
@@ -22,6 +21,7 @@ import { Wal } from '../../src/wal/wal.ts';
 import { requires } from '../requirements.ts';
 import { releaseCommits } from '../tools.ts';
 import { fixtureOf, paths } from './fixture-host.ts';
+import { readServerConfig } from '../../src/host/server/server-config.ts';
 
 /** Is called before each write, and throws once the crash has happened. */
 type Write = () => void;

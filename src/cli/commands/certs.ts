@@ -6,7 +6,6 @@ import { UserError } from '../../base/user-error.ts';
 import { textTable } from '../output/tables.ts';
 import { defaultDataDirectory } from '../../host/machine-address.ts';
 import { readAgentConfig } from '../../host/agent/open-agent.ts';
-import { readServerConfig } from '../../host/server/open-server.ts';
 import { issueServerCertificates } from '../../host/server/server-files.ts';
 import {
   certificateProblem,
@@ -17,6 +16,7 @@ import {
 import { addRevocationCommands } from './certs-revoke.ts';
 import { addRotateCaCommand } from './certs-rotate-ca.ts';
 import { checkDirectoryVersion } from '../../host/files/directory-format.ts';
+import { readServerConfig } from '../../host/server/server-config.ts';
 
 interface CertsOptions {
   readonly serverDir?: string;

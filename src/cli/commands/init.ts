@@ -3,15 +3,11 @@ import { join, relative, resolve } from 'node:path';
 import type { Command } from 'commander';
 
 import { UserError } from '../../base/user-error.ts';
-import {
-  savePlan,
-  loadOrPlan,
-  prepareCertificates,
-  type PlanOptions,
-} from '../../host/supervisor/cluster-files.ts';
 import { writeFileAtomically } from '../../host/files/atomic-file.ts';
 import { kubeconfig } from '../../host/files/kubeconfig.ts';
 import { addPlanOptions } from '../flags/plan-options.ts';
+import { loadOrPlan, savePlan, type PlanOptions } from '../../host/supervisor/cluster-files.ts';
+import { prepareCertificates } from '../../host/supervisor/cluster-certificates.ts';
 
 /** Adds `drydock init`, which writes the same files as `drydock up` but starts no processes. */
 export function addInitCommand(program: Command): void {

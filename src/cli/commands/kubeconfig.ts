@@ -7,8 +7,8 @@ import { httpsUrl } from '../../cluster/address.ts';
 import { parseServerUrl } from '../../cluster/join/discovery.ts';
 import { defaultDataDirectory } from '../../host/machine-address.ts';
 import { readApiAccess } from '../../host/server/api-access/api-access.ts';
-import { readServerConfig } from '../../host/server/open-server.ts';
 import { isServedName, renderServerKubeconfig } from '../../host/server/server-files.ts';
+import { readServerConfig } from '../../host/server/server-config.ts';
 
 /** Adds `drydock kubeconfig`, which prints an administrator's kubeconfig for use on another machine. */
 export function addKubeconfigCommand(program: Command): void {

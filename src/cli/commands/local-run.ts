@@ -7,17 +7,13 @@
 
 import { join, relative, resolve } from 'node:path';
 
-import type { Command } from 'commander';
-
 import { quote } from '../../base/shell.ts';
 import * as resources from '../../client/resources.ts';
 import { httpsUrl } from '../../cluster/address.ts';
 import { invocation } from '../../host/command-line.ts';
 import { aborted, runUntilSignal } from '../../host/component.ts';
 import { consolePath } from '../../host/console-files.ts';
-import { integerOption } from '../../host/options.ts';
 import { packageDirectory } from '../../host/program.ts';
-import type { ClusterFlags } from '../../host/supervisor/choose-plan.ts';
 import { apiAddressesOf } from '../../host/supervisor/cluster-plan.ts';
 import { deleteExampleArguments } from '../../host/supervisor/example.ts';
 import type { Remarks } from '../../host/supervisor/host-control.ts';
@@ -26,38 +22,11 @@ import { watchCluster } from '../../host/supervisor/watch-cluster.ts';
 import { stderrColors } from '../../host/terminal/colors.ts';
 import { remarkLines } from '../output/local-cluster-text.ts';
 import { Steps } from '../output/steps.ts';
-import { nodesTable, podsTable } from '../output/tables.ts';
 import { selectClusterFile } from '../flags/plan-options.ts';
 import { localContextOf } from '../../host/files/kubeconfig.ts';
-
-export interface RunOptions extends ClusterFlags {
-  readonly dataDir: string;
-  readonly config?: string;
-  readonly manifest?: string;
-  readonly timeout: string;
-  readonly once?: boolean;
-  readonly json?: boolean;
-  /** Set by `drydock local start`: no example, and no output but the steps and the exits. */
-  readonly background?: boolean;
-}
+import { parseTimeout, type RunOptions } from '../flags/run-options.ts';
 
 const defaultManifest = join(packageDirectory, 'scenarios/manifests/hello.yaml');
-
-export function addTimeoutOption(command: Command): Command {
-  return command.option('--timeout <seconds>', 'maximum time for the cluster to become ready', '60');
-}
-
-/** Returns the value of `--timeout` in milliseconds. @throws UserError */
-export function parseTimeout(text: string): number {
-  return integerOption('--timeout', text, 1, 3600) * 1000;
-}
-
-export function addRunOptions(command: Command): Command {
-  command
-    .option('--once', 'verify the cluster, then stop it; exit with an error if the verification fails')
-    .option('--manifest <file>', 'manifest to apply and verify (default: a small HTTP service)');
-  return addTimeoutOption(command).option('--json', 'print the result as JSON on standard output');
-}
 
 export function runInForeground(options: RunOptions): Promise<void> {
   return runUntilSignal((signal) => run(options, signal));
@@ -117,6 +86,8 @@ async function printSummary(cluster: LocalCluster, steps: Steps, asJson: boolean
     };
     process.stdout.write(`${JSON.stringify(summary, null, 2)}\n`);
   } else {
+    // A supervisor in the background prints no table, and so does not load all kinds.
+    const { nodesTable, podsTable } = await import('../output/object-tables.ts');
     process.stdout.write(`\n${nodesTable(nodes, Date.now())}\n\n${podsTable(pods, Date.now())}\n\n`);
   }
   steps.line(

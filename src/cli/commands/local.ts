@@ -21,16 +21,9 @@ import {
 import { interruptibly } from '../interruptibly.ts';
 import { clustersTable, clusterText, remarkLines } from '../output/local-cluster-text.ts';
 import { Steps } from '../output/steps.ts';
-import {
-  addRunOptions,
-  addTimeoutOption,
-  parseTimeout,
-  runInForeground,
-  type RunOptions,
-} from './local-run.ts';
 import { selectLocalCluster } from '../../host/kubeconfig/select-cluster.ts';
 import { readTextIfExists } from '../../host/files/config-file.ts';
-import { parseYaml } from '../../api/yaml/document.ts';
+import { addRunOptions, addTimeoutOption, parseTimeout, type RunOptions } from '../flags/run-options.ts';
 
 interface Selection {
   readonly dataDir?: string;
@@ -109,7 +102,9 @@ Examples:
     .description('run a cluster in the foreground until Ctrl-C, as `npm start` does');
   addRunOptions(addLocalPlanOptions(addDataDirOption(run)))
     .addOption(new Option('--background').hideHelp())
-    .action((options: RunOptions) => runInForeground({ ...options, prefersNamespaces: true }));
+    .action(async (options: RunOptions) =>
+      (await import('./local-run.ts')).runInForeground({ ...options, prefersNamespaces: true }),
+    );
 }
 
 function directoryOf(name: Name, { dataDir }: Selection): string {
@@ -207,12 +202,13 @@ async function remove(name: Name, options: Selection): Promise<void> {
   );
 }
 
-function printKubeconfig(name: Name, options: Selection): void {
+async function printKubeconfig(name: Name, options: Selection): Promise<void> {
   const directory = directoryOf(name, options);
   background.requirePlan(directory);
   const text = readTextIfExists(join(directory, 'kubeconfig'));
   if (text === undefined)
     throw new UserError('the cluster has no kubeconfig yet: start it with `drydock local start`');
+  const { parseYaml } = await import('../../api/yaml/document.ts');
   print(options, parseYaml(text), text.trimEnd());
 }
 

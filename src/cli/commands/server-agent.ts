@@ -12,13 +12,13 @@ import { runUntilSignal } from '../../host/component.ts';
 import { agentDirectoryOf } from '../../host/data-directory.ts';
 import { selectConfigurationFile } from '../../host/files/configuration-file.ts';
 import { withProcessRecord } from '../../host/process-record.ts';
-import { readServerConfig } from '../../host/server/open-server.ts';
 import { recordSetup, rejectMissingData } from '../../host/setup-record.ts';
 import { shutdownMillisOf } from '../../kubelet/kubelet-options.ts';
 import { configureProcessLogging } from '../../platform/os/console-logger.ts';
 import { useReservedSpace } from '../../platform/os/disk/reserved-space.ts';
 import type { GivenValue } from '../settings/setting.ts';
 import { nodeTable } from '../settings/tables.ts';
+import { readServerConfig } from '../../host/server/server-config.ts';
 
 /** The hidden `drydock server-agent` is the child process of `drydock server --agent` (host/server/agent-process.ts). */
 export function addServerAgentCommand(program: Command): void {

@@ -10,14 +10,6 @@ import { recordRunsAgent, runsAgent, runWithAgent } from '../../host/server/agen
 import { readProcessRecord } from '../../host/process-record.ts';
 import { Handover } from '../../host/server/handover.ts';
 import { lacksInitialTokens } from '../../host/server/join-instructions.ts';
-import {
-  checkNewClusterRanges,
-  checkNewServerPorts,
-  checkServerOptions,
-  openServer,
-  readServerConfig,
-  type ServerOptions,
-} from '../../host/server/open-server.ts';
 import { checkServerFiles, runServer } from '../../host/server/run-server.ts';
 import { extendStopTimeout, isUnitActive, notifyWhenListening } from '../../host/service.ts';
 import { explainingMissingData, forgetMissingAgent, recordSetup } from '../../host/setup-record.ts';
@@ -29,6 +21,14 @@ import { nodeOnlySettings, serverTable } from '../settings/server-table.ts';
 import { nodeTable } from '../settings/tables.ts';
 import { addServerRecoverCommand } from './server-recover.ts';
 import { addServerRemoveCommand } from './server-remove.ts';
+import {
+  checkNewClusterRanges,
+  checkNewServerPorts,
+  checkServerOptions,
+  openServer,
+  type ServerOptions,
+} from '../../host/server/open-server.ts';
+import { readServerConfig } from '../../host/server/server-config.ts';
 
 /**
  * Adds `drydock server`, which runs a control plane host: store member, API server, scheduler and

@@ -1,7 +1,8 @@
 import type { Command } from 'commander';
 
 import { addPlanOptions } from '../flags/plan-options.ts';
-import { addRunOptions, runInForeground, type RunOptions } from './local-run.ts';
+import { runInForeground } from './local-run.ts';
+import { addRunOptions, type RunOptions } from '../flags/run-options.ts';
 
 /** Adds `drydock up`. It differs from `drydock local run` only in the mode of a new cluster and in its defaults. */
 export function addUpCommand(program: Command): void {

@@ -18,10 +18,10 @@ import { OsClock } from '../../platform/os/os-clock.ts';
 import { renewServerJoinToken } from '../backup/restore-token.ts';
 import { readServerTokenFile } from '../backup/server-token.ts';
 import { readRootKeys } from '../pki/root-key-files.ts';
-import { readServerConfig } from '../server/open-server.ts';
 import { kubeconfigFile } from '../server/server-files.ts';
 import { connectAsAdministrator, requestJson, type Administrator } from './administrator.ts';
 import { readTextIfExists } from '../files/config-file.ts';
+import { readServerConfig } from '../server/server-config.ts';
 
 const pollMillis = 1000;
 const requestTimeoutMillis = 30_000;

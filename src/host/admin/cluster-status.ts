@@ -39,7 +39,6 @@ import { requestJson, type Administrator } from './administrator.ts';
 import type { BackupStatus } from '../backup/backup-api.ts';
 import { queryMembership, type LostQuorum } from './backup-status.ts';
 import { defaultDataDirectory } from '../machine-address.ts';
-import { readServerConfig } from '../server/open-server.ts';
 import { fetchMemberStatus } from '../../cluster/server/member-status.ts';
 import { loadKubeconfig } from '../files/kubeconfig-file.ts';
 import { addressOfUrl } from '../kubeconfig/cluster-transport.ts';
@@ -49,6 +48,7 @@ import { checkDirectoryVersion } from '../files/directory-format.ts';
 import { examineObjects } from './examine-objects.ts';
 import { findStrandedPods, withStuckRollouts } from './stranded-pods.ts';
 import { selectKubeconfig, type ClusterFlags } from '../kubeconfig/select-cluster.ts';
+import { readServerConfig } from '../server/server-config.ts';
 
 /** Timeout for the tunnel status request. A server may first have to probe its nodes. */
 const tunnelsMillisMax = 3_000;

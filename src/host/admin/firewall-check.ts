@@ -11,9 +11,9 @@ import type { HostPorts, Port } from '../firewall/traffic.ts';
 import { defaultDataDirectory, machineAddress } from '../machine-address.ts';
 import { runsAgent } from '../server/agent-process.ts';
 import { readApiAccess } from '../server/api-access/api-access.ts';
-import { readServerConfig } from '../server/open-server.ts';
 import type { AgentConfig, ServerConfig } from '../supervisor/cluster-plan.ts';
 import type { Finding } from './finding.ts';
+import { readServerConfig } from '../server/server-config.ts';
 
 /**
  * Returns a finding for each chain that drops the cluster's traffic, or one that lists what the rules allow. On a host

@@ -15,7 +15,7 @@ import { derivedCas } from '../pki/derived-cas.ts';
 import { packageDirectory } from '../program.ts';
 import { readApiAccess, serversOf } from '../server/api-access/api-access.ts';
 import { manifestsDirectory } from '../server/manifests.ts';
-import { readServerConfig } from '../server/open-server.ts';
+import { readServerConfig } from '../server/server-config.ts';
 
 /** The user that monitoring/rbac.yaml binds, and the group that may read metrics. */
 const scraper = { commonName: 'drydock:prometheus', organizations: ['system:monitoring'], hosts: [] };

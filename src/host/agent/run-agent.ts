@@ -1,6 +1,7 @@
 /** Runs an agent on this host: prepares its files, certificates and container runtime, and calls `startAgent`. */
 
 import { dirname, join } from 'node:path';
+import { finished } from 'node:stream/promises';
 
 import { equalJson } from '../../api/formats/json.ts';
 import { followNodeAddress, type AddressAdapters } from '../../cluster/agent/address-change.ts';
@@ -29,7 +30,7 @@ import type { Address } from '../../platform/network.ts';
 import { limitYoungGeneration, tuneForService } from '../../platform/os/engine-limits.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { createComponentPlatform } from '../component.ts';
-import { holds, localHostVariable } from '../data-directory.ts';
+import { heldVariable, holds, localHostVariable } from '../data-directory.ts';
 import { DiskProbe } from '../disk-probe.ts';
 import { examineFirewalls } from '../firewall/find-firewalls.ts';
 import { detectAddress, isOwnAddress } from '../machine-address.ts';
@@ -108,6 +109,9 @@ export async function runAgent(
   addNodeCertificateMetrics(platform, pkiDirectory);
   const proxyIdentity = await createComponentPlatform(nodeName, join(pkiDirectory, proxyComponent));
   const diskProbe = new DiskProbe(platform, 'agent', directory);
+  // The probes run meanwhile. An earlier call would fail, and its backoff would delay the start.
+  const serversReady =
+    heldVariable in process.env && finished(process.stdin.resume(), { signal }).catch(() => {});
   const agentId = (): string => ensureAgentId(directory);
   const reissue =
     options.reissueClientCertificate ??
@@ -214,6 +218,7 @@ export async function runAgent(
       ...(reservesMemory && { memory: defaultReservedMemory(directory) }),
       ...options.reserved,
     };
+    await serversReady;
     await startAgent(platform, withResources(config, { ...options, reserved }), adapters, stopping).finally(
       () => probed,
     );
@@ -240,7 +245,10 @@ export async function runAgent(
     void runContained(
       platform,
       'address-ranges',
-      (each) => followClusterRanges(platform, first, servers, each),
+      async (each) => {
+        await serversReady;
+        await followClusterRanges(platform, first, servers, each);
+      },
       signal,
     );
     return followNodeAddress(platform, first.kubeletListen.host, addresses, runAt, signal);

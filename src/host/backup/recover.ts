@@ -4,13 +4,13 @@ import { UserError } from '../../base/user-error.ts';
 import { LmdbBackends } from '../store/lmdb/lmdb-backend.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';
 import { loadCertificate } from '../pki/certificates.ts';
-import { readServerConfig } from '../server/open-server.ts';
 import { serverConfigFile } from '../server/server-files.ts';
 import { rejectReplacedStore } from '../store/replaced-store.ts';
 import { finishReplacement, storeDirectory } from '../../cluster/backup/replace-data.ts';
 import { recoverStore, type Recovered } from '../../cluster/backup/recover.ts';
 import { stoppedServerIn } from './stopped-server.ts';
 import { withVersion } from '../files/directory-format.ts';
+import { readServerConfig } from '../server/server-config.ts';
 
 /** Makes the stopped server in `directory` the only member. See `recoverStore`. @throws UserError */
 export async function recoverServer(directory: string, force: boolean): Promise<Recovered> {

@@ -15,7 +15,6 @@ import { readTextIfExists, writeConfig } from '../files/config-file.ts';
 import { pinOf, pinsOf } from '../pki/ca-pin.ts';
 import { requireKeyOfKeyring } from '../pki/key-encryption-key.ts';
 import { manifestsDirectory } from '../server/manifests.ts';
-import { localIdentity, readServerConfig, type ServerOptions } from '../server/open-server.ts';
 import { saveJoinedServer } from '../server/server-files.ts';
 import type { ServerConfig } from '../supervisor/cluster-plan.ts';
 import { readClusterKeys } from './cluster-keys.ts';
@@ -49,6 +48,8 @@ import { makeDirectory } from '../files/atomic-file.ts';
 import { removeTreeSync } from '../../platform/os/disk/remove-tree.ts';
 import { alignRotation, isAtLeastAsRecent } from './restore-rotation.ts';
 import { withVersion } from '../files/directory-format.ts';
+import { localIdentity, type ServerOptions } from '../server/open-server.ts';
+import { readServerConfig } from '../server/server-config.ts';
 
 /** The objects from which agents learn the addresses of the servers. The API server creates them again. */
 const serverEndpointKeys = [

@@ -11,10 +11,10 @@ import { findQuorumRisk, type StopKind } from '../admin/quorum-check.ts';
 import { quorumPath } from '../backup/backup-api.ts';
 import { isEnvironmentError } from '../environment-error.ts';
 import { readApiAccess, serversOf } from '../server/api-access/api-access.ts';
-import { readServerConfig } from '../server/open-server.ts';
 import { kubeconfigFile } from '../server/server-files.ts';
 import { isReplacedStore } from '../store/replaced-store.ts';
 import type { ServerConfig } from '../supervisor/cluster-plan.ts';
+import { readServerConfig } from '../server/server-config.ts';
 
 const timeoutMillis = 2000;
 

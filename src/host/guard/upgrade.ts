@@ -9,8 +9,8 @@ import { agentDirectoryOf, type HostRole } from '../data-directory.ts';
 import { isOfEarlierRelease } from '../files/directory-format.ts';
 import { loadCertificate } from '../pki/certificates.ts';
 import { readApiAccess, serversOf } from '../server/api-access/api-access.ts';
-import { readServerConfig } from '../server/open-server.ts';
 import { UserError } from '../../base/user-error.ts';
+import { readServerConfig } from '../server/server-config.ts';
 
 /**
  * Changes nothing. `otherAgentDirectories` are those of agents that stop together with a server, apart from its own.

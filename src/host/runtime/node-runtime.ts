@@ -29,6 +29,7 @@ import type { RuntimeName } from './runtime-name.ts';
 import { UserError } from '../../base/user-error.ts';
 import { localHostVariable } from '../data-directory.ts';
 import { architecture } from '../machine.ts';
+import { passedProbesIn } from './passed-probes.ts';
 
 export interface NodeRuntime {
   readonly runtime: Runtime;
@@ -80,6 +81,7 @@ export async function chooseNodeIsolation(
   return await (onlyStops === true ? isolationForStopping : chooseIsolation)(platform, {
     directory: join(directory, 'isolation'),
     probeDirectory: await probeDirectoryOf(platform, directory),
+    passedProbes: localHostVariable in process.env ? passedProbesIn(directory) : undefined,
     toolPath: hostToolPath(),
     bundledRuntime,
     ...hostImagePaths(directory),

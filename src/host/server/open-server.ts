@@ -6,8 +6,6 @@ import { must } from '../../base/assert.ts';
 import { UserError } from '../../base/user-error.ts';
 import { type ServerConfig } from '../supervisor/cluster-plan.ts';
 import { deploymentModeOf, serverUser, type ServerMember } from '../../cluster/settings.ts';
-import { serverConfigSchema } from '../files/config-schemas.ts';
-import { readConfig } from '../files/read-config.ts';
 import { customNetworkOf } from '../../cluster/cluster-network.ts';
 import { httpsUrl } from '../../cluster/address.ts';
 import { discoverCluster, parseServerUrl } from '../../cluster/join/discovery.ts';
@@ -40,27 +38,8 @@ import {
 } from './fixed-settings.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';
 import { checkJoinedRanges, checkNewRanges } from '../range-overlap.ts';
-import {
-  checkDirectoryVersion,
-  migrateDirectory,
-  migrateHostConfig,
-  writeHostConfig,
-} from '../files/directory-format.ts';
-
-/**
- * Reads the configuration of the server in `directory`. Returns undefined if there is none.
- *
- * @throws UserError if the file is corrupt or from a newer release
- */
-export function readServerConfig(directory: string): ServerConfig | undefined {
-  checkDirectoryVersion('server', directory);
-  return readConfig(
-    join(directory, serverConfigFile),
-    serverConfigSchema,
-    'restore it from a backup; for a server of `drydock up`, run that or `drydock init` again to regenerate it',
-    (stored) => migrateHostConfig('server', directory, stored),
-  );
-}
+import { migrateDirectory, writeHostConfig } from '../files/directory-format.ts';
+import { readServerConfig } from './server-config.ts';
 
 /** The settings of `drydock server` that determine its identity. */
 export interface ServerOptions extends FixedOptions, Pick<ServerConfig, 'admission'> {

@@ -184,7 +184,8 @@ export async function startCluster(
 ): Promise<void> {
   requirePlan(dataDirectory);
   let started: ReturnType<typeof spawnSupervisor> | undefined;
-  while ((await requestControl(dataDirectory))?.state !== 'running') {
+  let cluster: RunningCluster | undefined;
+  while ((cluster = await requestControl(dataDirectory, { waits: true }))?.state !== 'running') {
     if (signal.aborted) await started?.stop(stopMillisMax);
     signal.throwIfAborted();
     if (started?.exitStatus !== undefined)
@@ -195,10 +196,10 @@ export async function startCluster(
       await removeLeftovers(dataDirectory);
       started = spawnSupervisor(dataDirectory, flags);
     }
-    await sleep(pollMillis);
+    if (cluster?.state !== 'starting') await sleep(pollMillis);
   }
   started?.child.unref();
-  for (const { name, state } of (await requestControl(dataDirectory))?.nodes ?? [])
+  for (const { name, state } of must(cluster).nodes)
     if (state !== 'running') await requestControl(dataDirectory, { change: { action: 'start', host: name } });
 }
 

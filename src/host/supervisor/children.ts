@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { makeDirectory } from '../files/atomic-file.ts';
 import { ManagedProcess } from '../managed-process.ts';
 import { scriptPath } from '../program.ts';
+import { heldVariable } from '../data-directory.ts';
 
 /**
  * Time that a process has to exit after SIGTERM before it is killed. The agents and then the servers get it,
@@ -30,6 +31,8 @@ interface StartOptions {
   readonly command?: string;
   /** Added to this process's environment. An undefined value removes the variable. */
   readonly environment?: NodeJS.ProcessEnv;
+  /** Gives it a standard input, at whose end an agent first calls the servers. */
+  readonly isHeld?: boolean;
   /** The words that make the program run on a host in namespaces. */
   readonly prefix?: readonly string[];
   /** Whether the program gets Node's IPC channel to this process. */
@@ -53,19 +56,19 @@ export class Children {
 
   /** Spawns `drydock ...args`, or else `command` with these arguments. It replaces an exited child of that name. */
   start(name: string, args: readonly string[], options: StartOptions = {}): Child {
-    const { command, environment, prefix, hasChannel = false } = options;
+    const { command, environment, prefix, isHeld = false, hasChannel = false } = options;
     const logFile = join(this.#logDirectory, `${name}.log`);
     const log = openSync(logFile, 'a', 0o600);
     const logStart = fstatSync(log).size;
     const words = command === undefined ? [process.execPath, scriptPath('drydock')] : [command];
     // Use a separate process group, so that Ctrl-C reaches only `up`, which then stops the children in order.
     const childProcess = new ManagedProcess([...(prefix ?? []), ...words, ...args], {
-      stdio: ['ignore', log, log, ...(hasChannel ? ['ipc' as const] : [])],
+      stdio: [isHeld ? 'pipe' : 'ignore', log, log, ...(hasChannel ? ['ipc' as const] : [])],
       detached: true,
       // A foreign program may be a wrapper script.
       ownsGroup: command !== undefined,
       forks: prefix !== undefined,
-      env: { ...process.env, NO_COLOR: '1', ...environment },
+      env: { ...process.env, NO_COLOR: '1', ...environment, ...(isHeld && { [heldVariable]: '1' }) },
     });
     closeSync(log);
     const child = Object.assign(childProcess, { name, logFile, logStart });

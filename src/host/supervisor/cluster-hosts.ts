@@ -38,8 +38,8 @@ export interface ClusterHosts {
   /** The node ports and load balancers that are relayed to this machine. */
   readonly ports: readonly RelayedPort[];
   stateOf(name: string): HostState;
-  /** Boots the host unless it is up, and starts its server or agent. */
-  start(name: string): Promise<Child>;
+  /** Boots the host unless it is up, and starts its server or agent. A held agent waits for the end of its standard input. */
+  start(name: string, isHeld?: boolean): Promise<Child>;
   /** Stops the host with its pods. With `isForced`, it acts like a power cut. */
   stop(name: string, isForced: boolean): Promise<void>;
   /** @throws UserError if these hosts have no network of their own */
@@ -48,7 +48,7 @@ export interface ClusterHosts {
   isListening(address: Address): Promise<boolean>;
   /** Reports whether the status of `node` can be from the present boot of its host. */
   isCurrent(node: Node): boolean;
-  /** Called once the API works, before the agents start. Rejects with ApiError or NetworkError. */
+  /** Called once the API works, before the agents call it. Rejects with ApiError or NetworkError. */
   prepareAgents(client: ApiClient): Promise<void>;
   /** Calls `use` with an address of this machine that leads to the Service's first port through `agent`. */
   withService<T>(

@@ -23,6 +23,8 @@ export type HostAction = 'start' | 'stop' | 'kill' | 'disconnect' | 'connect';
 
 /** Without a change, the request only describes the cluster. */
 export interface ControlRequest {
+  /** Delays the description for a short time, or until the cluster has started. */
+  readonly waits?: true;
   readonly change?: { readonly action: HostAction; readonly host: string };
 }
 

@@ -1,7 +1,9 @@
 import { resolve } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 
 import { fatalErrorOf, tailOf, type Children } from './children.ts';
 import { UserError } from '../../base/user-error.ts';
+import { deferred } from '../../base/deferred.ts';
 
 const pollMillis = 100;
 
@@ -11,6 +13,7 @@ export class Deadline {
   readonly #seconds: number;
   readonly #children: Children;
   readonly #signal: AbortSignal;
+  #woken = deferred<void>();
 
   constructor(millis: number, children: Children, signal: AbortSignal) {
     this.#endsAt = performance.now() + millis;
@@ -18,6 +21,12 @@ export class Deadline {
     this.#children = children;
     this.#signal = signal;
   }
+
+  /** Makes the current waits check their conditions at once. */
+  readonly wake = (): void => {
+    this.#woken.resolve();
+    this.#woken = deferred();
+  };
 
   /**
    * Polls `condition` until it returns true. API and network errors are reported through `detail` and retried.
@@ -29,6 +38,7 @@ export class Deadline {
   ): Promise<void> {
     let lastError = '';
     for (;;) {
+      const woken = this.#woken.promise;
       try {
         if (await condition()) return;
       } catch (error) {
@@ -52,9 +62,7 @@ export class Deadline {
           `timed out after ${this.#seconds} s waiting for ${description}${lastError === '' ? '' : ` (last error: ${lastError})`}: see the logs in ${resolve(this.#children.all[0]?.logFile ?? '.', '..')}`,
         );
       }
-      await new Promise((resume) => {
-        setTimeout(resume, pollMillis);
-      });
+      await Promise.race([woken, sleep(pollMillis)]);
     }
   }
 }

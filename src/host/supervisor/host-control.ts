@@ -3,7 +3,7 @@
  *
  * Invariants:
  * - Changes and `stopAll` run in the order of their arrival, and one that fails does not block the next.
- * - A change is rejected unless the cluster is running when its turn comes. A description never waits.
+ * - A change is rejected unless the cluster is running when its turn comes. A description waits only if it asks to.
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -15,11 +15,15 @@ import { fatalErrorOf, tailOf, type Child, type Children } from './children.ts';
 import { roleOf, type ClusterHosts } from './cluster-hosts.ts';
 import { hostsOf } from './cluster-plan.ts';
 import type { ControlRequest, HostAction, RunningCluster } from './control.ts';
+import { deferred } from '../../base/deferred.ts';
 
 /** Several times the start of a whole cluster on two cores. */
 const startMillisMax = 30_000;
 /** Only a connection shows that a host listens, and the user waits for that. */
 const pollMillis = 100;
+
+/** The caller then checks for an interruption, and asks again. */
+const waitMillisMax = 500;
 
 export type Remarks = Pick<RunningCluster, 'missing' | 'notices'>;
 
@@ -30,6 +34,7 @@ export class HostControl {
   readonly #hosts: ClusterHosts;
   readonly #children: Children;
   #remarks: Remarks;
+  readonly #started = deferred<void>();
   #queue: Promise<unknown> = Promise.resolve();
 
   constructor(hosts: ClusterHosts, children: Children, remarks: Remarks) {
@@ -38,7 +43,9 @@ export class HostControl {
     this.#remarks = remarks;
   }
 
-  async handle({ change }: ControlRequest): Promise<RunningCluster> {
+  async handle({ change, waits }: ControlRequest): Promise<RunningCluster> {
+    if (waits === true)
+      await Promise.race([this.#started.promise, sleep(waitMillisMax, undefined, { ref: false })]);
     if (change !== undefined) await this.#enqueue(() => this.#change(change.action, change.host));
     return this.describe();
   }
@@ -57,14 +64,28 @@ export class HostControl {
     return { state: this.state, pid: process.pid, nodes, ports: this.#hosts.ports, ...this.#remarks };
   }
 
-  /** Starts the hosts in parallel. If one fails, it rejects after the others have finished. */
-  async startHosts(names: readonly string[]): Promise<void> {
-    await allSettled(names.map((name) => this.#start(name)));
+  /** Starts all hosts in parallel, with the agents held. If one fails, it rejects after the others have finished. */
+  async startAll(): Promise<void> {
+    await allSettled(
+      hostsOf(this.#hosts.plan).map(({ name }) => this.#start(name, roleOf(name) === 'agent')),
+    );
+  }
+
+  /** Lets the agents of `startAll` call the servers. */
+  releaseAgents(): void {
+    for (const { child } of this.#children.all) child.stdin?.destroy();
+  }
+
+  /** Ends the state `starting`. */
+  markRunning(): void {
+    this.state = 'running';
+    this.#started.resolve();
   }
 
   /** Stops the agents first, so that the API servers are still up to record that they have stopped. */
   stopAll(): Promise<void> {
     this.state = 'stopping';
+    this.#started.resolve();
     const stop = (role: string): Promise<void> => {
       const hosts = hostsOf(this.#hosts.plan).filter(({ name }) => roleOf(name) === role);
       return allSettled(hosts.map(({ name }) => this.#hosts.stop(name, false)));
@@ -99,8 +120,8 @@ export class HostControl {
       await this.#waitForPort(await this.#start(name), host.listen);
   }
 
-  async #start(name: string): Promise<Child> {
-    const child = await this.#hosts.start(name);
+  async #start(name: string, isHeld = false): Promise<Child> {
+    const child = await this.#hosts.start(name, isHeld);
     void child.exited.then(() => {
       if (this.#hosts.stateOf(name) === 'exited') this.onExit(child);
     });

@@ -15,8 +15,7 @@ import { makeDirectory, writeFileAtomically } from '../files/atomic-file.ts';
 import { kubeconfig } from '../files/kubeconfig.ts';
 import { Children } from './children.ts';
 import { choosePlan, reservePorts, type ClusterFlags } from './choose-plan.ts';
-import { prepareCertificates, savePlan } from './cluster-files.ts';
-import type { ClusterHosts } from './cluster-hosts.ts';
+import type { ClusterHosts, ClusterParts } from './cluster-hosts.ts';
 import { apiAddressesOf, nodesOf, type ClusterPlan } from './cluster-plan.ts';
 import { serveControl } from './control.ts';
 import { Deadline } from './deadline.ts';
@@ -26,6 +25,9 @@ import { Leftovers } from './leftovers.ts';
 import { applyAll, isReady, readManifest } from './verify.ts';
 import { waitForApiService, waitForNodes, waitForPods, waitForServices } from './verify.ts';
 import { deleteRemovedNodes, updatePlannedNodes } from './planned-nodes.ts';
+import { savePlan } from './cluster-files.ts';
+import { prepareCertificates } from './cluster-certificates.ts';
+import { keepPassedProbe, lendPassedProbe } from '../runtime/passed-probes.ts';
 
 /** Displays the steps of the startup. */
 interface Progress {
@@ -112,10 +114,13 @@ async function supervise(prepared: Prepared, signal: AbortSignal, use: Use): Pro
   const { dataDirectory, plan, steps, leftovers } = prepared;
   const children = new Children(join(dataDirectory, 'logs'));
   const parts = { dataDirectory, plan, children, leftovers };
-  const hosts: ClusterHosts =
-    plan.settings.namespaces === undefined
-      ? new (await import('./loopback-hosts.ts')).LoopbackHosts(parts)
-      : await (await import('./namespace-hosts.ts')).NamespaceHosts.open(parts);
+  // Other processes set up the network meanwhile.
+  const [opened, certificates] = await Promise.allSettled([
+    openHosts(parts),
+    steps.run('certificates', () => prepareCertificates(dataDirectory, plan)),
+  ]);
+  if (opened.status === 'rejected') throw opened.reason;
+  const hosts = opened.value;
   const remarks = { missing: [...prepared.missing, ...hosts.missing], notices: prepared.notices };
   const control = new HostControl(hosts, children, remarks);
   const stopTasks = new AbortController();
@@ -123,7 +128,8 @@ async function supervise(prepared: Prepared, signal: AbortSignal, use: Use): Pro
   try {
     prepared.showRemarks(remarks);
     stopControl = await serveControl(dataDirectory, (request) => control.handle(request));
-    const admin = await steps.run('certificates', () => prepareCertificates(dataDirectory, plan));
+    if (certificates.status === 'rejected') throw certificates.reason;
+    const admin = certificates.value;
     // The retries of its watches are expected, because users stop servers on purpose.
     const logger = new ConsoleLogger({ level: 'error' });
     const platform = createOsPlatform({ hostname: 'drydock-up', tls: admin, logger });
@@ -155,7 +161,7 @@ async function supervise(prepared: Prepared, signal: AbortSignal, use: Use): Pro
       kubeconfigPath,
       kubeconfig(servers, admin, plan.settings.namespaces && front, dataDirectory),
     );
-    control.state = 'running';
+    control.markRunning();
     await use({ ...context, ...verified, kubeconfigPath, readyMillis });
   } finally {
     stopTasks.abort();
@@ -165,11 +171,19 @@ async function supervise(prepared: Prepared, signal: AbortSignal, use: Use): Pro
   }
 }
 
+async function openHosts(parts: ClusterParts): Promise<ClusterHosts> {
+  return parts.plan.settings.namespaces === undefined
+    ? new (await import('./loopback-hosts.ts')).LoopbackHosts(parts)
+    : await (await import('./namespace-hosts.ts')).NamespaceHosts.open(parts);
+}
+
+/** The agents start too, and load their code and run their probes until the servers are ready. */
 async function startServers(context: StartupContext): Promise<void> {
   const { steps, dataDirectory, plan, control, platform, deadline } = context;
   const { servers } = apiAddressesOf(plan.settings);
   await steps.run(`${servers.length} servers elect a leader and serve the API`, async (detail) => {
-    await control.startHosts(servers.map(({ name }) => name));
+    for (const { nodeName } of plan.agents) lendPassedProbe(join(dataDirectory, nodeName));
+    await control.startAll();
     // One server at a time, because each poll competes with the starting servers for CPU.
     for (const [index, { name, apiListen }] of servers.entries()) {
       detail(`${index} of ${servers.length} ready`);
@@ -192,8 +206,9 @@ async function startAgents(context: StartupContext): Promise<void> {
       await hosts.prepareAgents(client);
       return true;
     });
-    await control.startHosts(plan.agents.map(({ nodeName }) => nodeName));
+    control.releaseAgents();
     await waitForNodes(platform, client, hosts, deadline, detail);
+    keepPassedProbe(join(context.dataDirectory, plan.agents[0]!.nodeName));
     await deadline.until('the nodes to match the plan', detail, async () => {
       await updatePlannedNodes(client, nodesOf(plan.settings));
       const notices = await deleteRemovedNodes(client, removedAgentsOf(context));

@@ -61,8 +61,10 @@ export class LoopbackHosts implements ClusterHosts {
     return this.#children.find(name)?.exitStatus === undefined ? 'running' : 'exited';
   }
 
-  async start(name: string): Promise<Child> {
-    const child = this.#children.start(name, [roleOf(name), '--data-dir', join(this.#dataDirectory, name)]);
+  async start(name: string, isHeld = false): Promise<Child> {
+    const child = this.#children.start(name, [roleOf(name), '--data-dir', join(this.#dataDirectory, name)], {
+      isHeld,
+    });
     this.#up.add(name);
     this.#leftovers.recordProcess(name, child.pid);
     return child;

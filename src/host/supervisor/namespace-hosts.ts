@@ -177,7 +177,7 @@ export class NamespaceHosts implements ClusterHosts {
     return this.#host(name).isConnected ? 'running' : 'disconnected';
   }
 
-  async start(name: string): Promise<Child> {
+  async start(name: string, isHeld = false): Promise<Child> {
     const { dataDirectory, children, leftovers } = this.#parts;
     const host = this.#host(name);
     writeHostResolver(this.#diskOf(name), this.#machine.nameserver);
@@ -191,7 +191,7 @@ export class NamespaceHosts implements ClusterHosts {
     };
     const args = [roleOf(name), '--data-dir', join(dataDirectory, name)];
     const hasChannel = roleOf(name) === 'agent';
-    const child = children.start(name, args, { prefix: host.prefix, environment, hasChannel });
+    const child = children.start(name, args, { prefix: host.prefix, environment, isHeld, hasChannel });
     if (hasChannel) serveMachineLoopback(child.child, () => host.isConnected);
     this.#started.add(name);
     return child;

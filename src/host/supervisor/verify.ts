@@ -82,6 +82,7 @@ export async function waitForNodes(
   const informer = createInformer(client, platform, resources.nodes, {
     backoff: { ...reflectorBackoff, maxMillis: retryMillisMax },
   });
+  informer.addHandler({ added: deadline.wake, updated: deadline.wake, deleted() {} });
   const stop = new AbortController();
   const watching = informer.run(stop.signal);
   try {

@@ -2,9 +2,10 @@ import { join } from 'node:path';
 
 import { expect, it } from 'vitest';
 
-import { openServer, readServerConfig } from '../../../src/host/server/open-server.ts';
 import { loadOrPlan, savePlan } from '../../../src/host/supervisor/cluster-files.ts';
 import { directoryWith } from './policy-directory.ts';
+import { openServer } from '../../../src/host/server/open-server.ts';
+import { readServerConfig } from '../../../src/host/server/server-config.ts';
 
 it('a local cluster and its servers retain their policy until another is given', async () => {
   const directory = directoryWith({});

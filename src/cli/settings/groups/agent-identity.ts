@@ -51,6 +51,6 @@ export const agentIdentity = group('Cluster', settings, async (values, context) 
 
 /** In a file that a server uses too, `port` is the server's. */
 async function localServerPort(): Promise<number | undefined> {
-  const { readServerConfig } = await import('../../../host/server/open-server.ts');
+  const { readServerConfig } = await import('../../../host/server/server-config.ts');
   return readServerConfig(defaultDataDirectory('server'))?.apiListen.port;
 }

@@ -28,11 +28,19 @@ export interface IsolationChoice {
   readonly problems: IsolationProblems;
 }
 
+/** A key has what the probe of a level depends on, apart from the machine and the release. */
+export interface PassedProbes {
+  has(key: string): boolean;
+  add(key: string): void;
+}
+
 export interface IsolationRequest extends HostImageOptions {
   /** The absolute path of a directory reserved for the isolation's files. */
   readonly directory: string;
   /** Where the probe container has its files. Defaults to `probe` in `directory`. */
   readonly probeDirectory?: string | undefined;
+  /** Lets a start skip the probe container where an equal one has passed. */
+  readonly passedProbes?: PassedProbes | undefined;
   /** The PATH of the host's tools. */
   readonly toolPath: string;
   /** The path of the release's runc. It need not exist. */
@@ -170,6 +178,7 @@ async function probeLevel(
     toolPath,
     programDirectories,
     privatePaths,
+    passedProbes,
   }: IsolationRequest,
   { seccompProblem, ...host }: Host,
   level: NamespaceIsolationOptions['level'],
@@ -210,7 +219,9 @@ async function probeLevel(
     throw new ProcessError('EOTHER', 'the host has no cgroups');
   let isolation = create(cgroups);
   if (!isolation.supportsSeccomp && seccompProblem !== undefined) problems.seccomp = seccompProblem;
-  let result = await probe(isolation, probeLayerCount);
+  const key = JSON.stringify([level, host.programs[0], ids, cgroups?.missingControllers, problems]);
+  let result = passedProbes?.has(key) === true ? {} : await probe(isolation, probeLayerCount);
+  if ((result.start ?? result.exec) === undefined) passedProbes?.add(key);
   if (level === 'oci') {
     // An OCI runtime is used only if everything works, because the next level may do better.
     const failure = result.start ?? result.exec;

@@ -5,8 +5,8 @@ import { isInMask } from './capabilities.ts';
 import { kernelPaths } from './kernel-paths.ts';
 import { readKernelFile, runScript } from './host-access.ts';
 import { readIdMaps, type IdMaps } from './id-maps.ts';
-import { toolNames } from './privileges.ts';
 import { readTail } from '../files.ts';
+import { toolNames } from './privileges.ts';
 
 /** The files that a node prepares once for all its containers, and the detected properties of the host. */
 export interface IsolationBase {
@@ -46,29 +46,38 @@ export const devices = { null: '1 3', zero: '1 5', full: '1 7', random: '1 8', u
 const layoutVersion = 'v2';
 
 /**
- * Creates the files that are missing. Without -d, the sync of the Rust coreutils would flush every file system.
+ * Creates the files that are missing. Each program gets many files at once, because a new node waits for this.
+ * Without -d, the sync of the Rust coreutils would flush every file system.
  */
 const script = `
 set -e
 umask 022
 cd "$1"
 keep() {
-  path=$(command -v "$1") || { echo "$1 is not installed" >&2; exit 1; }
-  ldd "$(readlink -f "$path")" | while read -r name arrow file rest; do
-    case $name:$arrow in
-      */ld-*) [ -e tools/ld.so ] || cp -L "$name" tools/ld.so ;;
-      *:'=>') case $file in /*) [ -s "tools/$name" ] || cp -L "$file" "tools/$name" ;; esac ;;
-    esac
+  for tool; do
+    path=$(command -v "$tool") || { echo "$tool is not installed" >&2; exit 1; }
+    shift; set -- "$@" "$path"
   done
-  cp -L "$path" tools/draft
-  chmod 755 tools/draft
-  ! [ -e ready ] || sync -d tools/*
-  mv tools/draft "tools/$1"
+  rm -rf draft; mkdir draft
+  cp -L "$@" draft
+  chmod 755 draft/*
+  realpath "$@" | while read -r path; do ldd "$path" || :; done | sort -u -k1,1 | {
+    set --
+    while read -r name arrow file rest; do
+      case $name:$arrow in
+        */ld-*) [ -e tools/ld.so ] || cp -L "$name" tools/ld.so ;;
+        *:'=>') case $file in /*) [ -s "tools/$name" ] || set -- "$@" "$file" ;; esac ;;
+      esac
+    done
+    [ $# = 0 ] || cp -L "$@" tools
+  }
+  ! [ -e ready ] || sync -d tools/* draft/*
+  mv draft/* tools
 }
 if ! [ -e ready ]; then
   mkdir -p tools/stage bottom/etc bottom/tmp empty links nodes host
   printf '%s\\n' "$2" >tools/last-step.pl
-  for tool in mount umount mkdir chown realpath setpriv env; do keep "$tool"; done
+  keep mount umount mkdir chown realpath setpriv env sleep $(! command -v perl >/dev/null || echo perl)
   # The tools run in the container's root with host privileges, so they must not load libraries that these files list.
   for file in tools/ld.so tools/libc.so.*; do
     [ -e "$file" ] || continue
@@ -83,10 +92,10 @@ if ! [ -e ready ]; then
   ln -s /proc/self/fd/2 links/stderr
   ln -s pts/ptmx links/ptmx
   if [ -e /proc/kcore ]; then ln -s /proc/kcore links/core; fi
-  for entry in /*; do
-    if [ -L "$entry" ]; then ln -s "$(readlink "$entry")" "host$entry"; elif [ -d "$entry" ]; then mkdir "host$entry"; fi
-  done
-  mkdir -p host/tmp
+  set --; for entry in /*; do ! [ -L "$entry" ] || set -- "$@" "$entry"; done
+  [ $# = 0 ] || cp -P "$@" host
+  set --; for entry in /*; do [ -L "$entry" ] || ! [ -d "$entry" ] || set -- "$@" "host$entry"; done
+  mkdir -p "$@" host/tmp
   chmod 1777 bottom/tmp host/tmp
   find . \\( -type f -o -type d \\) -exec sync -d {} +
   : >ready
