@@ -23,6 +23,8 @@ export interface ClusterSettings {
   readonly isReplacedToken?: ((token: string) => Promise<boolean>) | undefined;
   /** The cluster's pod CIDRs, one per IP family, from which each node's range is allocated. */
   readonly clusterCidrs?: readonly string[] | undefined;
+  /** The directory of local-path volumes that is the same on all nodes, as in a local cluster. */
+  readonly sharedVolumesDirectory?: string | undefined;
   /** Denies a joining host the client certificate of a node that already exists. Defaults to false, as in Kubernetes. */
   readonly protectsNodeNames?: boolean | undefined;
   /** With `protectsNodeNames`, lets a node whose certificate has expired prove that the name is its own. */

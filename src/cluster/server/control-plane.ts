@@ -111,6 +111,8 @@ export interface ControlPlaneAdapters
   readonly scheduler?: ConfiguredScheduler | undefined;
   /** Leaves Services of type LoadBalancer to another controller. Defaults to false. */
   readonly disablesServiceLb?: boolean;
+  /** The directory of volumes that is the same on all nodes, as in a local cluster. */
+  readonly sharedVolumesDirectory?: string | undefined;
   /** Set if the servers can hold virtual IPs for load balancers. */
   readonly virtualIpHosts?: (() => VirtualIpHosts) | undefined;
   /**
@@ -382,6 +384,7 @@ async function runComponents(
   { settings, store }: Server,
   {
     disablesServiceLb = false,
+    sharedVolumesDirectory,
     virtualIpHosts,
     hasKubernetesEviction = false,
     leaderElection = timingOf[settings.failover].leaderElection,
@@ -433,6 +436,7 @@ async function runComponents(
       isReplacedToken: rootKeys?.isReplacedToken,
       signCertificate: trust?.signCertificate,
       protectsNodeNames: true,
+      sharedVolumesDirectory,
       serviceLb: disablesServiceLb
         ? undefined
         : {

@@ -33,17 +33,31 @@ function volumeTypeOf(claim: PersistentVolumeClaim, { metadata }: StorageClass):
   return type?.toLowerCase() ?? 'local';
 }
 
-/** Returns why a local directory cannot satisfy the claim, or undefined if it can. */
+function sharedModeOf({ spec }: PersistentVolumeClaim): string | undefined {
+  return spec.accessModes?.find((mode) => mode !== 'ReadWriteOnce' && mode !== 'ReadWriteOncePod');
+}
+
+/** Reports whether every node has the volume's directory. */
+export function isOnAllNodes({ spec }: PersistentVolume): boolean {
+  return spec.nodeAffinity?.required?.nodeSelectorTerms[0]?.matchExpressions?.[0]?.operator === 'Exists';
+}
+
+/**
+ * Returns why a local directory cannot satisfy the claim, or undefined if it can. `sharedDirectory` is the same
+ * directory on all nodes.
+ */
 export function validateLocalClaim(
   claim: PersistentVolumeClaim,
   storageClass: StorageClass,
+  sharedDirectory?: string,
 ): string | undefined {
   const { spec } = claim;
   if (storageClass.volumeBindingMode !== 'WaitForFirstConsumer')
     return `local volumes exist on one node: the class must use volumeBindingMode WaitForFirstConsumer`;
   if (spec.volumeMode === 'Block') return 'local volumes are not block devices: use volumeMode Filesystem';
-  const shared = spec.accessModes?.find((mode) => mode !== 'ReadWriteOnce' && mode !== 'ReadWriteOncePod');
-  if (shared !== undefined)
+  const shared = sharedModeOf(claim);
+  const path = storageClass.parameters?.['path'] ?? localPathDirectoryDefault;
+  if (shared !== undefined && path !== sharedDirectory)
     return `local volumes exist on one node: ${shared} is not supported, use ReadWriteOnce`;
   if (spec.selector !== undefined) return 'a claim with a selector can only bind to an existing volume';
   const source = spec.dataSourceRef ?? spec.dataSource;
@@ -68,7 +82,11 @@ export function volumeFor(
   const volumeName = `pvc-${uid}`;
   const path = `${parameters['path'] ?? localPathDirectoryDefault}/${volumeName}`;
   const hostname = node.metadata.labels?.[hostnameLabel] ?? node.metadata.name;
-  const term = { matchExpressions: [{ key: hostnameLabel, operator: 'In' as const, values: [hostname] }] };
+  const match =
+    sharedModeOf(claim) === undefined
+      ? { operator: 'In' as const, values: [hostname] }
+      : { operator: 'Exists' as const };
+  const term = { matchExpressions: [{ key: hostnameLabel, ...match }] };
   return {
     apiVersion: 'v1',
     kind: 'PersistentVolume',

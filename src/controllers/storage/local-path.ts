@@ -29,7 +29,13 @@ import type { Controller, ControllerContext } from '../controller.ts';
 import { byClaim, byNode } from '../indexes.ts';
 import { reconcilingController } from '../reconcile-loop.ts';
 import { enqueueFrom, recheckCreation } from '../triggers.ts';
-import { cleanerFor, hasBeenUsed, validateLocalClaim, volumeFor } from './local-path-decision.ts';
+import {
+  cleanerFor,
+  hasBeenUsed,
+  isOnAllNodes,
+  validateLocalClaim,
+  volumeFor,
+} from './local-path-decision.ts';
 
 const workers = 5;
 /** Retry delay after a cleaner pod fails, which may need an operator's attention. */
@@ -94,7 +100,7 @@ class LocalPathProvisioner {
     const storageClass = this.#classes.get(storageClassOf(claim));
     if (storageClass?.provisioner !== localPathProvisioner || (claim.spec.volumeName ?? '') !== '') return;
     const { client, recorder } = this.#context;
-    const problem = validateLocalClaim(claim, storageClass);
+    const problem = validateLocalClaim(claim, storageClass, this.#context.sharedVolumesDirectory);
     if (problem !== undefined) return recorder.record(claim, 'Warning', 'ProvisioningFailed', problem);
     const nodeName = claim.metadata.annotations?.[selectedNodeAnnotation];
     if (nodeName === undefined) return this.#selectNodeOfBoundPod(key, claim);
@@ -183,7 +189,9 @@ class LocalPathProvisioner {
     // The phase lags behind an administrator who makes the volume available again.
     if (volume.spec.claimRef?.uid === undefined) return;
     const { client, recorder } = this.#context;
-    const node = await this.#findNode(annotations[selectedNodeAnnotation] ?? '');
+    const node =
+      (await this.#findNode(annotations[selectedNodeAnnotation] ?? '')) ??
+      (isOnAllNodes(volume) ? this.#nodes.list()[0] : undefined);
     const podName = `${cleanerPrefix}${name}`;
     const cleaner = this.#pods.get(`${cleanerNamespace}/${podName}`);
     const phase = cleaner?.status?.phase;

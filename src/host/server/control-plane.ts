@@ -92,6 +92,7 @@ export function prepareControlPlane(host: ControlPlaneHost): {
     fence: fenceOf(host),
     defaultsToExtraPods: true,
     restrictsHostImage: !isLocal,
+    sharedVolumesDirectory: isLocal ? config.volumesDirectory : undefined,
     rootCa: readPkiFile(tlsFiles.ca),
     openTrust: () => openServerTrust(platform, { config, clusterCa: currentCa }),
     apiServer: {
