@@ -5,16 +5,29 @@
  * the cause.
  */
 
+import { closeSync, openSync, realpathSync } from 'node:fs';
+import { basename, dirname, join } from 'node:path';
+
 import { UserError } from '../../base/user-error.ts';
 import { findUserNamespaceRemedies } from '../../kubelet/runtime/isolation/choose-isolation.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';
-import { failureOf, isInstalled, outputOf } from './commands.ts';
+import type { Cgroup } from './cgroups.ts';
+import { failureOf, findProgram, isInstalled, outputOf } from './commands.ts';
+import {
+  cgroupRemedy,
+  controllerRemedy,
+  installRemedy,
+  moduleRemedy,
+  thisMachine,
+  tunRemedy,
+} from './remedies.ts';
 import {
   hasOtherUsers,
   IdMappingError,
   readSubordinateIds,
   singleIdMapping,
   spawnInUserNamespace,
+  subordinateIdService,
   userName,
   widestIdMapping,
   type IdMapping,
@@ -35,13 +48,7 @@ export interface NamespaceSupport {
   readonly missing: readonly Missing[];
 }
 
-const requiredPackages = {
-  unshare: 'util-linux',
-  nsenter: 'util-linux',
-  pivot_root: 'util-linux',
-  mount: 'mount',
-  ip: 'iproute2',
-};
+const requiredPrograms = ['unshare', 'nsenter', 'pivot_root', 'mount', 'ip'];
 export const loopbackCost =
   "the cluster uses the loopback mode, in which pods share this machine's ports and addresses, also on the LAN, Service names need root, and pods that a NetworkPolicy restricts do not run";
 const subordinateIdCount = 65_536;
@@ -53,33 +60,64 @@ const probeCommand = [
   "mount -n -t sysfs sysfs /sys; printf 'link add type bridge\\nlink add type veth\\n' | ip -batch -",
 ];
 
-export function installCommand(...packages: readonly string[]): string {
-  return `sudo apt install ${[...new Set(packages)].join(' ')}`;
-}
-
-/** What hosts can do without, except for the cause. */
+/** What hosts can do without, except for the cause. A remedy inspects the machine when it is read. */
 export const optionalParts = {
   gateway: {
     what: 'slirp4netns or pasta',
     cost: 'pods cannot reach the outside, and nodes pull images only from this machine, so use a registry on localhost or `drydock image import`',
-    remedy: installCommand('slirp4netns'),
+    get remedy() {
+      if (isInstalled('slirp4netns') || isInstalled('pasta')) {
+        if (!canOpenTun()) return tunRemedy();
+        if (isInstalled('slirp4netns')) return 'update slirp4netns, or remove the cause that it reports';
+      }
+      return installRemedy(['slirp4netns']);
+    },
   },
   nftables: {
     what: 'nftables',
     cost: 'pods that a NetworkPolicy restricts do not run, and host ports do not work',
-    remedy: installCommand('nftables', 'conntrack'),
+    get remedy() {
+      return isInstalled('nft') ? moduleRemedy(['nf_tables']) : installRemedy(['nft', 'conntrack']);
+    },
   },
   runtime: {
     what: 'runc',
     cost: 'containers are not a security boundary',
-    remedy: installCommand('runc'),
+    get remedy() {
+      return installRemedy(['runc']);
+    },
   },
   cgroups: {
     what: 'delegated cgroups',
     cost: 'CPU and memory limits are not enforced',
-    remedy: `${installCommand('dbus-user-session')}, and log in again; this needs systemd and cgroup v2`,
+    get remedy() {
+      return cgroupRemedy(userName());
+    },
   },
 } as const satisfies Record<string, Omit<Missing, 'cause'>>;
+
+function canOpenTun(): boolean {
+  try {
+    closeSync(openSync('/dev/net/tun', 'r+'));
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+/** Names the controllers for limits that the cluster's cgroups lack. */
+export function missingControllers(cgroups: readonly Cgroup[], machine = thisMachine): readonly Missing[] {
+  const present = cgroups.flatMap(({ directory, controllers }) =>
+    (controllers ?? machine.read(join(directory, 'cgroup.controllers'))).split(/[\s,]/),
+  );
+  const absent = ['cpu', 'memory'].filter((name) => !present.includes(name));
+  return absent.map((name) => ({
+    what: `the cgroup controller ${name}`,
+    cause: `${dirname(cgroups[0]!.directory)} does not have it`,
+    cost: `${name === 'cpu' ? 'CPU' : name} limits are not enforced`,
+    remedy: controllerRemedy(name, machine),
+  }));
+}
 
 /** drydock does not include kubectl. */
 export function missingKubectl(): readonly Missing[] {
@@ -92,17 +130,16 @@ export function missingKubectl(): readonly Missing[] {
 
 /** Tries to create the namespaces of a host, with the user's subordinate IDs and then without them. */
 export async function probeNamespaces(): Promise<NamespaceSupport> {
-  const absent = Object.entries(requiredPackages).filter(([program]) => !isInstalled(program));
-  if (absent.length > 0) {
-    const cause = `not installed: ${absent.map(([program]) => program).join(', ')}`;
-    return unsupported(cause, installCommand(...absent.map(([, name]) => name)));
-  }
+  const absent = requiredPrograms.filter((program) => !hasFullProgram(program));
+  if (absent.length > 0) return unsupported(`not installed: ${absent.join(', ')}`, installRemedy(absent));
   const widest = widestIdMapping();
   let failure = await tryNamespaces(widest);
   if (failure === undefined && hasOtherUsers(widest)) return { ids: widest, missing: [] };
   const mappingFailure = failure instanceof IdMappingError && hasOtherUsers(widest) ? failure : undefined;
   if (mappingFailure !== undefined) failure = await tryNamespaces(singleIdMapping());
   if (failure === undefined) return { ids: singleIdMapping(), missing: [missingIds(mappingFailure)] };
+  if (/Unknown device type|Operation not supported/.test(failure.message))
+    return unsupported(failure.message, moduleRemedy(['bridge', 'veth']));
   const remedies = await findUserNamespaceRemedies(createOsPlatform({ hostname: 'drydock' }));
   return unsupported(
     failure.message,
@@ -125,23 +162,37 @@ function unsupported(cause: string, remedy: string): NamespaceSupport {
   return { ids: undefined, missing: [{ what: 'user namespaces', cause, cost: loopbackCost, remedy }] };
 }
 
+/** The versions of BusyBox, which Alpine has by default, lack flags that hosts need. */
+function hasFullProgram(program: string): boolean {
+  const path = findProgram(program);
+  return path !== undefined && (program === 'pivot_root' || basename(realpathSync(path)) !== 'busybox');
+}
+
 /** `failure` is set if the user has subordinate IDs, but mapping them failed. */
 function missingIds(failure: Error | undefined): Missing {
-  const taken = ['/etc/subuid', '/etc/subgid'].flatMap(readSubordinateIds);
-  const first = Math.max(subordinateIdMin, ...taken.map((range) => range.first + range.count));
-  const range = `${first}-${first + subordinateIdCount - 1}`;
-  const isMapperInstalled = isInstalled('newuidmap');
-  const commands = [
-    ...(isMapperInstalled ? [] : [installCommand('uidmap')]),
-    ...(failure === undefined
-      ? [`sudo usermod --add-subuids ${range} --add-subgids ${range} ${userName()}`]
-      : []),
-  ];
-  const mappingCause = isMapperInstalled ? failure?.message : 'newuidmap is not installed';
+  const service = subordinateIdService();
+  const absent = ['newuidmap', ...(service === undefined ? [] : ['getsubids'])].filter(
+    (program) => !isInstalled(program),
+  );
+  const steps = absent.length === 0 ? [] : [installRemedy(absent)];
+  let cause =
+    absent.length === 0
+      ? failure?.message
+      : `${absent.join(' and ')} ${absent.length > 1 ? 'are' : 'is'} not installed`;
+  if (failure === undefined && service === undefined) {
+    cause = `/etc/subuid or /etc/subgid has none for ${userName()}`;
+    const taken = ['/etc/subuid', '/etc/subgid'].flatMap(readSubordinateIds);
+    const first = Math.max(subordinateIdMin, ...taken.map((range) => range.first + range.count));
+    // usermod rejects a user who is not in /etc/passwd.
+    steps.push(`echo ${userName()}:${first}:${subordinateIdCount} | sudo tee -a /etc/subuid /etc/subgid`);
+  } else if (cause === undefined) {
+    cause = `the service ${service} of /etc/nsswitch.conf has none for ${userName()}`;
+    steps.push(`have them assigned there, in FreeIPA with \`ipa subid-generate --owner=${userName()}\``);
+  }
   return {
     what: 'subordinate IDs',
-    cause: (failure && mappingCause) ?? `/etc/subuid or /etc/subgid has none for ${userName()}`,
+    cause,
     cost: 'pods that need a user or group other than root do not start',
-    remedy: commands.join(' && ') || 'run drydock where programs may be setuid, as newuidmap is',
+    remedy: steps.join(' && ') || 'run drydock where programs may be setuid, as newuidmap is',
   };
 }

@@ -4,7 +4,7 @@
  * Files keep the machine's IDs. So every process that writes or removes a cluster's files must have the same mapping.
  */
 
-import { spawn, type ChildProcess, type IOType } from 'node:child_process';
+import { spawn, spawnSync, type ChildProcess, type IOType } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { userInfo } from 'node:os';
 import type { Duplex } from 'node:stream';
@@ -24,6 +24,9 @@ export interface IdMapping {
   readonly uids: readonly IdRange[];
   readonly gids: readonly IdRange[];
 }
+
+/** A directory service may be unreachable. */
+const queryMillisMax = 10_000;
 
 export class IdMappingError extends UserError {}
 
@@ -67,11 +70,31 @@ export function readSubordinateIds(file: string): readonly { owner: string; firs
   }));
 }
 
+/** Returns the name of the service that has the subordinate IDs in place of the files, such as `sss`. See subuid(5). */
+export function subordinateIdService(): string | undefined {
+  const service = /^subid:\s*(\w+)/m.exec(readTextIfExists('/etc/nsswitch.conf') ?? '')?.[1];
+  return service === 'files' ? undefined : service;
+}
+
+/** Returns what that service has for the user in place of `file`. It is empty if getsubids is not installed. */
+function querySubordinateIds(file: string): ReturnType<typeof readSubordinateIds> {
+  const owner = userName();
+  const { output } = spawnSync('getsubids', [...(file === '/etc/subgid' ? ['-g'] : []), owner], {
+    env: toolEnvironment(),
+    encoding: 'utf8',
+    timeout: queryMillisMax,
+  });
+  const lines = ((output as typeof output | null)?.[1] ?? '').matchAll(/^\d+: .+ (\d+) ([1-9]\d*)$/gm);
+  return [...lines].map(([, first, count]) => ({ owner, first: Number(first), count: Number(count) }));
+}
+
 function subordinateRanges(file: string): readonly IdRange[] {
   const owners = new Set([userName(), String(process.getuid!())]);
   const ranges: IdRange[] = [];
   let inside = 1;
-  for (const { owner, first, count } of readSubordinateIds(file)) {
+  const queried = subordinateIdService() === undefined ? [] : querySubordinateIds(file);
+  // newuidmap also uses the files if the service's library is missing.
+  for (const { owner, first, count } of queried.length > 0 ? queried : readSubordinateIds(file)) {
     const overlaps = ranges.some((each) => first < each.outside + each.count && each.outside < first + count);
     if (!owners.has(owner) || overlaps) continue;
     ranges.push({ inside, outside: first, count });
