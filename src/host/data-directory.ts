@@ -97,6 +97,9 @@ export const localHostVariable = 'DRYDOCK_LOCAL_HOST';
 /** Set for an agent that starts together with its servers. The supervisor ends its standard input when they are ready. */
 export const heldVariable = 'DRYDOCK_HELD';
 
+/** Set to a `MountOwner` as JSON for such an agent, if its cluster has mounts and belongs to an ordinary user. */
+export const mountOwnerVariable = 'DRYDOCK_MOUNT_OWNER';
+
 /** The configuration file in the directory of such a server or agent. Its supervisor writes it at each start. */
 export const localSettingsFile = 'settings.json';
 

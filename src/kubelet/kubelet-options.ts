@@ -109,6 +109,8 @@ export interface KubeletOptions {
    * memory pressure.
    */
   readonly machineUsage?: () => MachineUsage;
+  /** The CPU quota of all pods together, for a node that has only a part of its machine's CPUs. */
+  readonly cpuQuotaMicros?: number | undefined;
   /**
    * Called when the agent stops. If it returns true, the machine is shutting down and pods are terminated
    * gracefully. By default, pods keep running.

@@ -75,6 +75,7 @@ export interface AgentAdapters extends NetworkAdapters, MaintenanceAdapters {
     | 'capacity'
     | 'nodeInfo'
     | 'machineUsage'
+    | 'cpuQuotaMicros'
     | 'isMachineStopping'
     | 'diskProblem'
     | 'shutdownGrace'

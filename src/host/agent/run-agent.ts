@@ -11,6 +11,7 @@ import type { NodeMetadata } from '../../cluster/agent/node-metadata.ts';
 import { chooseProxyMode, type ProxyChoice } from '../../cluster/agent/proxy-mode.ts';
 import { hasExternalCni } from '../../cluster/cluster-network.ts';
 import { HostRevocations } from '../../cluster/revocation/host-revocations.ts';
+import { cpuQuotaOf, milliOf } from '../../kubelet/container/resources.ts';
 import type { CredentialProvider } from '../../kubelet/credentials/providers.ts';
 import type { EvictionPolicy } from '../../kubelet/eviction/eviction.ts';
 import type { KubeletTiming, ShutdownGrace } from '../../kubelet/kubelet-options.ts';
@@ -37,6 +38,7 @@ import { detectAddress, isOwnAddress } from '../machine-address.ts';
 import { isMachineStopping } from '../machine-stopping.ts';
 import { readMachineUsage } from '../machine-usage.ts';
 import { describeMachine, hostMemoryBytes, withHugePages } from '../machine.ts';
+import { createNodeUsageReader } from '../node-usage.ts';
 import { addNodeCertificateMetrics } from '../pki/certificate-metrics.ts';
 import { finishRenewals } from '../pki/certificates.ts';
 import { readNodeCertificate, nodeCertificateFiles } from '../pki/node-certificate-files.ts';
@@ -179,7 +181,11 @@ export async function runAgent(
             platform,
             options.credentialProviders,
           ),
-        machineUsage: readMachineUsage,
+        machineUsage:
+          localHostVariable in process.env
+            ? createNodeUsageReader(config.capacity?.['memory'])
+            : readMachineUsage,
+        cpuQuotaMicros: declaredCpuQuotaOf(config),
         isMachineStopping,
         diskProblem: () => diskProbe.problem,
         shutdownGrace: options.shutdownGrace,
@@ -267,6 +273,12 @@ function recordIsolation(directory: string, config: AgentConfig, isolation: Isol
   }
 }
 
+/** On the loopback, all nodes have the same cgroup for their pods, so none can limit it. */
+function declaredCpuQuotaOf({ capacity }: AgentConfig): number | undefined {
+  const millis = localHostVariable in process.env ? milliOf(capacity?.['cpu']) : undefined;
+  return millis === undefined ? undefined : cpuQuotaOf(millis);
+}
+
 function defaultReservedMemory(directory: string): string {
   // These are the places from which `agentDirectoryOf` leads to `directory`.
   const servers = [dirname(directory), join(dirname(directory), 'server'), join(directory, 'server')];
@@ -311,7 +323,11 @@ function runtimeAdapters(
   const isolation =
     runtime === 'containerd' || runtime === 'auto'
       ? undefined
-      : chooseNodeIsolation(platform, { directory, choice: runtime });
+      : chooseNodeIsolation(platform, {
+          directory,
+          choice: runtime,
+          cpuQuotaMicrosMax: declaredCpuQuotaOf(config),
+        });
   const probed = Promise.allSettled([isolation]);
   return {
     probed,

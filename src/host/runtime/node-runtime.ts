@@ -14,6 +14,7 @@ import {
 } from '../../kubelet/runtime/isolation/choose-isolation.ts';
 import { isolationLevels } from '../../kubelet/runtime/isolation/isolation.ts';
 import { LoopbackNetwork } from '../../kubelet/runtime/loopback-network.ts';
+import type { MountOwner } from '../../kubelet/runtime/oci/mount-owner.ts';
 import type { Runtime } from '../../kubelet/runtime/runtime.ts';
 import type { PodNetwork } from '../../kubelet/runtime/pod-network.ts';
 import { DiskError, ProcessError } from '../../platform/errors.ts';
@@ -27,7 +28,7 @@ import { hostImagePaths } from './host-image-paths.ts';
 import { checkOciRuntime } from './oci-check.ts';
 import type { RuntimeName } from './runtime-name.ts';
 import { UserError } from '../../base/user-error.ts';
-import { localHostVariable } from '../data-directory.ts';
+import { localHostVariable, mountOwnerVariable } from '../data-directory.ts';
 import { architecture } from '../machine.ts';
 import { passedProbesIn } from './passed-probes.ts';
 
@@ -75,8 +76,15 @@ export async function chooseNodeIsolation(
     directory,
     choice,
     onlyStops,
-  }: { readonly directory: string; readonly choice: RuntimeName; readonly onlyStops?: boolean },
+    cpuQuotaMicrosMax,
+  }: {
+    readonly directory: string;
+    readonly choice: RuntimeName;
+    readonly onlyStops?: boolean;
+    readonly cpuQuotaMicrosMax?: number | undefined;
+  },
 ): Promise<IsolationChoice> {
+  const owner = process.env[mountOwnerVariable];
   const level = isolationLevels.find((each) => each === choice);
   return await (onlyStops === true ? isolationForStopping : chooseIsolation)(platform, {
     directory: join(directory, 'isolation'),
@@ -84,6 +92,8 @@ export async function chooseNodeIsolation(
     passedProbes: localHostVariable in process.env ? passedProbesIn(directory) : undefined,
     toolPath: hostToolPath(),
     bundledRuntime,
+    cpuQuotaMicrosMax,
+    mountOwner: owner === undefined ? undefined : (JSON.parse(owner) as MountOwner),
     ...hostImagePaths(directory),
     ...(level !== undefined && { level }),
   });

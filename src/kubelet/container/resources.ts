@@ -80,7 +80,7 @@ export function cpuSharesOf(requestMillis: number): number {
   return Math.min(sharesMax, Math.max(sharesMin, Math.floor((requestMillis * sharesPerCore) / 1000)));
 }
 
-function cpuQuotaOf(limitMillis: number): number {
+export function cpuQuotaOf(limitMillis: number): number {
   return Math.max(quotaMicrosMin, limitMillis * quotaMicrosPerMilli);
 }
 

@@ -28,7 +28,13 @@ const writableRemedy = 'run the agent as root, with /sys/fs/cgroup mounted writa
 
 type NodeCgroupOptions = Pick<
   KubeletOptions,
-  'cgroupDriver' | 'capacity' | 'reserved' | 'podPidsLimit' | 'defaultLimits' | 'machineUsage'
+  | 'cgroupDriver'
+  | 'capacity'
+  | 'reserved'
+  | 'podPidsLimit'
+  | 'defaultLimits'
+  | 'machineUsage'
+  | 'cpuQuotaMicros'
 >;
 
 /**
@@ -60,7 +66,7 @@ export class NodeCgroups {
 
   /** Returns undefined if the runtime uses no cgroups, or if the agent cannot write them. */
   static async open(platform: Platform, options: NodeCgroupOptions): Promise<NodeCgroups | undefined> {
-    const cgroups = options.cgroupDriver && (await Cgroups.detect(platform));
+    const cgroups = options.cgroupDriver && (await Cgroups.detect(platform, options.cpuQuotaMicros));
     if ((options.podPidsLimit ?? 0) > 0 && (cgroups?.missingControllers.includes('pids') ?? true))
       platform.logger.warn(
         'ignoring --pod-max-pids, because this node cannot use the pids cgroup controller',
@@ -105,6 +111,7 @@ export class NodeCgroups {
       );
     this.#total = {
       cpuShares: cpuSharesOf(milliOf(cpu) ?? 0),
+      cpuQuotaMicros: options.cpuQuotaMicros,
       memoryLimitBytes: bytes === 0 ? undefined : bytes,
     };
   }

@@ -9,12 +9,18 @@ export interface MachineUsage {
   readonly memoryTotalBytes: number;
   /** Memory available to new programs without swapping. */
   readonly memoryAvailableBytes: number;
+  /** Set for a node that shares the machine, where others also reduce the available memory. */
+  readonly workingSetBytes?: number;
   /** Used memory with the page cache, and anonymous memory. Absent if the system does not report them. */
   readonly memory?: { readonly usageBytes: number; readonly rssBytes: number };
   /**
    * The number of processes and threads, and the system's limit. Absent if the system does not report them.
    */
   readonly processes?: { readonly running: number; readonly max: number };
+}
+
+export function workingSetOf(machine: MachineUsage): number {
+  return machine.workingSetBytes ?? machine.memoryTotalBytes - machine.memoryAvailableBytes;
 }
 
 export interface ContainerUsage extends ContainerStats {

@@ -4,7 +4,7 @@ import { allContainers } from '../../api/pods/all-containers.ts';
 import { mustParseQuantity, quantityValue } from '../../api/formats/quantity.ts';
 import type { MetricFamily } from '../../base/metrics-text.ts';
 import { cgroupParentOf, containerResourcesOf } from '../container/resources.ts';
-import type { ContainerUsage, MachineUsage, PodUsage } from '../node/usage.ts';
+import { workingSetOf, type ContainerUsage, type MachineUsage, type PodUsage } from '../node/usage.ts';
 import type { ContainerResources } from '../runtime/runtime.ts';
 import { familiesOf } from './metric-families.ts';
 import type { Family, Sample } from './metric-families.ts';
@@ -119,10 +119,7 @@ export function containerMetrics(
       'container_memory_working_set_bytes',
       'gauge',
       'Current working set in bytes.',
-      [
-        ...ofRoot(({ memoryTotalBytes, memoryAvailableBytes }) => memoryTotalBytes - memoryAvailableBytes),
-        ...used(({ workingSetBytes }) => workingSetBytes),
-      ],
+      [...ofRoot(workingSetOf), ...used(({ workingSetBytes }) => workingSetBytes)],
     ],
     ...details.map(([name, type, help, value, rootValue]): Family => [
       name,

@@ -1,5 +1,5 @@
 import type { MetricFamily } from '../../base/metrics-text.ts';
-import type { MachineUsage, PodUsage } from '../node/usage.ts';
+import { workingSetOf, type MachineUsage, type PodUsage } from '../node/usage.ts';
 import { familiesOf } from './metric-families.ts';
 import type { Family, Sample } from './metric-families.ts';
 
@@ -55,7 +55,7 @@ export function resourceMetrics(
       'node_memory_working_set_bytes',
       'gauge',
       'Current working set of the node in bytes',
-      nodeSamples(({ memoryTotalBytes, memoryAvailableBytes }) => memoryTotalBytes - memoryAvailableBytes),
+      nodeSamples(workingSetOf),
     ],
     [
       'pod_cpu_usage_seconds_total',

@@ -1,6 +1,6 @@
 import { formatTime } from '../../api/formats/time.ts';
 import type { DiskSpace } from '../../platform/files.ts';
-import type { MachineUsage, PodUsage } from '../node/usage.ts';
+import { workingSetOf, type MachineUsage, type PodUsage } from '../node/usage.ts';
 import { podStorageOf } from '../pod/storage.ts';
 import type { EmptyDirUsage } from '../pod/storage.ts';
 import type { ContainerStats, FilesystemUsage } from '../runtime/runtime.ts';
@@ -30,7 +30,7 @@ export function statsSummary(
         memory: {
           time,
           availableBytes: machine.memoryAvailableBytes,
-          workingSetBytes: machine.memoryTotalBytes - machine.memoryAvailableBytes,
+          workingSetBytes: workingSetOf(machine),
           ...machine.memory,
         },
       }),

@@ -76,7 +76,9 @@ it('names the AppArmor setting that forbids user namespaces', async () => {
     '/proc/sys/kernel/apparmor_restrict_unprivileged_userns': '1\n',
   });
   expect(isolation.level).toBe('process');
-  expect(refusals[2]).toContain('sysctl -w kernel.apparmor_restrict_unprivileged_userns=0');
+  expect(refusals[2]).toContain(
+    'echo kernel.apparmor_restrict_unprivileged_userns=0 | sudo tee -a /etc/sysctl.d/',
+  );
 });
 
 it.each([

@@ -61,21 +61,28 @@ export class Cgroups {
   readonly #platform: Platform;
   readonly #controllers: readonly string[];
   readonly #hierarchies: readonly Hierarchy[];
+  readonly #cpuQuotaMicrosMax: number;
 
-  /** Detects the host's cgroup version and controllers. Returns undefined if the host has no cgroups. */
-  static async detect(platform: Platform): Promise<Cgroups | undefined> {
+  /**
+   * Detects the host's cgroup version and controllers. Returns undefined if the host has no cgroups. No CPU quota is
+   * set above `cpuQuotaMicrosMax`, because version 1 rejects one that exceeds its parent's.
+   */
+  static async detect(platform: Platform, cpuQuotaMicrosMax = Infinity): Promise<Cgroups | undefined> {
     const available = await readKernelFile(platform.disk, `${cgroupRoot}/cgroup.controllers`);
-    if (available !== undefined) return new Cgroups(platform, available.trim().split(' '), undefined);
+    if (available !== undefined)
+      return new Cgroups(platform, available.trim().split(' '), undefined, cpuQuotaMicrosMax);
     const hierarchies = await findHierarchies(platform.disk);
     const names = hierarchies.flatMap(({ name }) => name.split(','));
-    return names.length === 0 ? undefined : new Cgroups(platform, names, hierarchies);
+    return names.length === 0 ? undefined : new Cgroups(platform, names, hierarchies, cpuQuotaMicrosMax);
   }
 
   private constructor(
     platform: Platform,
     available: readonly string[],
     hierarchies: readonly Hierarchy[] | undefined,
+    cpuQuotaMicrosMax: number,
   ) {
+    this.#cpuQuotaMicrosMax = cpuQuotaMicrosMax;
     this.#platform = platform;
     this.isUnified = hierarchies === undefined;
     this.#hierarchies = hierarchies ?? [];
@@ -216,7 +223,8 @@ export class Cgroups {
     return { file: this.#file(path, name), value: String(value) };
   }
 
-  #cpuQuota(path: string, micros: number | string): CgroupWrite {
+  #cpuQuota(path: string, wanted: number | string): CgroupWrite {
+    const micros = typeof wanted === 'number' ? Math.min(wanted, this.#cpuQuotaMicrosMax) : wanted;
     return this.isUnified
       ? { file: this.#file(path, 'cpu.max'), value: `${micros} ${quotaPeriodMicros}` }
       : { file: this.#file(path, 'cpu.cfs_quota_us'), value: String(micros) };

@@ -49,7 +49,13 @@ export interface IsolationRequest extends HostImageOptions {
   readonly level?: IsolationLevel;
   /** The directory of `Localhost` seccomp profiles. Defaults to that of the upstream kubelet. */
   readonly profileDirectory?: string;
+  readonly mountOwner?: NamespaceIsolationOptions['mountOwner'];
+  /** The CPU quota of all pods together, if they have one. */
+  readonly cpuQuotaMicrosMax?: number | undefined;
 }
+
+/** Its name sorts after the files of distributions, so that the setting wins at every boot. */
+const sysctlFile = '/etc/sysctl.d/99-zz-drydock.conf';
 
 /** The sysctls with which distributions forbid user namespaces, each with the value that does so. */
 const userNamespaceSwitches = [
@@ -115,8 +121,12 @@ export async function isolationForStopping(
 }
 
 /** The root of a user namespace also sees the machine's cgroups, which it cannot write. */
-async function findCgroups(platform: Platform, { isRoot, ids }: Host['base']): Promise<Cgroups | undefined> {
-  const cgroups = isRoot ? await Cgroups.detect(platform) : undefined;
+async function findCgroups(
+  platform: Platform,
+  { isRoot, ids }: Host['base'],
+  cpuQuotaMicrosMax?: number,
+): Promise<Cgroups | undefined> {
+  const cgroups = isRoot ? await Cgroups.detect(platform, cpuQuotaMicrosMax) : undefined;
   return ids.isInitial || (await cgroups?.isDelegated()) === true ? cgroups : undefined;
 }
 
@@ -179,6 +189,8 @@ async function probeLevel(
     programDirectories,
     privatePaths,
     passedProbes,
+    mountOwner,
+    cpuQuotaMicrosMax,
   }: IsolationRequest,
   { seccompProblem, ...host }: Host,
   level: NamespaceIsolationOptions['level'],
@@ -200,11 +212,12 @@ async function probeLevel(
       toolPath,
       programDirectories,
       privatePaths,
+      mountOwner: ids.hasOneUser ? undefined : mountOwner,
     });
   const probe = (isolation: Isolation, layerCount: number) =>
     probeIsolation(platform, isolation, { directory: probeDirectory, toolPath, layerCount });
 
-  const cgroups = hasUserNamespace ? undefined : await findCgroups(platform, host.base);
+  const cgroups = hasUserNamespace ? undefined : await findCgroups(platform, host.base, cpuQuotaMicrosMax);
   const missing = cgroups?.missingControllers ?? [];
   if (cgroups === undefined) {
     if (hasUserNamespace) problems.limits = 'limits need an agent that runs as root';
@@ -247,7 +260,7 @@ export async function findUserNamespaceRemedies({ disk }: Platform): Promise<rea
     const value = await readKernelFile(disk, `/proc/sys/${name.replaceAll('.', '/')}`);
     if (value?.trim() !== forbids) continue;
     remedies.push(
-      `${name}=${forbids} forbids user namespaces: run as root, or run "sysctl -w ${name}=${allows}"`,
+      `${name}=${forbids} forbids user namespaces: run as root, or run \`echo ${name}=${allows} | sudo tee -a ${sysctlFile} && sudo sysctl -p ${sysctlFile}\``,
     );
   }
   return remedies;

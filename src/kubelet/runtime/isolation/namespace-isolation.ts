@@ -31,6 +31,7 @@ import type {
   IsolationLevel,
   PreparedContainer,
 } from './isolation.ts';
+import { withOwnerIds } from '../oci/mount-owner.ts';
 import { oneUserCause } from './lookup-scripts.ts';
 import { unsupportedPodFeatures } from './pod-features.ts';
 import { PodNamespaces } from './pod-namespaces.ts';
@@ -145,7 +146,10 @@ export class NamespaceIsolation implements Isolation {
 
   /** The start script checks the IDs that come from the image. */
   #unsupportedIds({ user, group, supplementalGroups = [] }: ContainerSecurity): string | false {
-    const { ids } = this.#options.base;
+    const { base, mountOwner } = this.#options;
+    // If the container turns out to have none of the owner's mounts, the start script rejects these IDs.
+    const isOwner = mountOwner !== undefined && user === mountOwner.uid;
+    const ids = isOwner ? withOwnerIds(base.ids, mountOwner) : base.ids;
     const groups = [group, ...supplementalGroups];
     if (this.level === 'user-namespaces')
       return ![user, ...groups].every(isRoot) && `users and groups other than root (${oneUserCause})`;

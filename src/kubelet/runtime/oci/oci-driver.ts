@@ -17,6 +17,8 @@ import { buildBundleConfig } from './bundle-config.ts';
 import { withDeclaredVolumes } from './declared-volumes.ts';
 import { describeDevices, listHostDevices } from './host-devices.ts';
 import { mapSources } from './id-mapping.ts';
+import { asOwner, enterPodCommand, enterPodFile, exchangeIdsScript } from './mount-owner.ts';
+import { runsAsOwner, withOwnerIds, type MountOwner } from './mount-owner.ts';
 import { execInContainer } from './oci-exec.ts';
 import { containerId, runtimeCommand, stateDirectoryOf, supervision } from './oci-program.ts';
 import type { OciContainer, OciProgram } from './oci-program.ts';
@@ -31,6 +33,7 @@ export interface OciDriverOptions {
   readonly seccomp: Seccomp | undefined;
   readonly toolPath: string;
   readonly features?: RuntimeFeatures | undefined;
+  readonly mountOwner?: MountOwner | undefined;
 }
 
 /**
@@ -63,9 +66,14 @@ export class OciDriver implements ContainerDriver {
     given: ContainerSpec,
     { id, pod, config, declaredVolumes }: ContainerPlan,
   ): Promise<StartFiles> {
-    const spec = withDeclaredVolumes(given, declaredVolumes);
     const { processes } = this.#platform;
-    const { programs, seccomp, toolPath } = this.#options;
+    const { programs, seccomp, toolPath, mountOwner } = this.#options;
+    const isOwner =
+      mountOwner !== undefined &&
+      (await runsAsOwner(this.#platform, given, pod.sharesProcesses === true, mountOwner));
+    const base = isOwner ? { ...given.base, ids: withOwnerIds(given.base.ids, mountOwner) } : given.base;
+    const spec = withDeclaredVolumes({ ...given, base }, declaredVolumes);
+    const enterPod = isOwner ? enterPodCommand(spec) : [];
     const { security = {} } = config;
     const paths = [spec.workingDirectory, ...spec.volumes.map(({ containerPath }) => containerPath)];
     rejectNul([...spec.command, ...Object.entries(spec.environment).flat(), ...paths].join());
@@ -98,23 +106,30 @@ export class OciDriver implements ContainerDriver {
     );
     return {
       layerLinks: mapped.layerLinks,
-      script: startScript(spec, container, prefix),
+      script: startScript(spec, container, [...enterPod, ...prefix]),
       files: {
         fstab: system,
-        'config.json': openEndedConfig(bundle),
-        'bundle.sh': bundleScript(spec, container, canKeep ? [...flags, '--keep'] : flags, mapped.script),
+        'config.json': openEndedConfig(isOwner ? asOwner(bundle) : bundle),
+        'bundle.sh': bundleScript(spec, container, canKeep ? [...flags, '--keep'] : flags, {
+          mapSources: mapped.script,
+          mapIds: isOwner && exchangeIdsScript(given.base.ids),
+        }),
+        ...(isOwner && { [enterPodFile]: JSON.stringify(enterPod) }),
       },
       handle: { oci: container, firstHostId: pod.firstHostId },
     };
   }
 
   async exec(handle: ContainerHandle, program: DetachedProcess, options: ExecOptions): Promise<ChildProcess> {
-    const { seccomp, toolPath } = this.#options;
+    const { seccomp, toolPath, mountOwner } = this.#options;
     if ((await this.firstProcess(program, handle)) === undefined)
       throw new RuntimeError('NotFound', 'the container is not running');
     await this.#restoreProfile();
     const container = await this.#locate(must(handle.oci));
-    const target = { handle, container, toolPath, prctl: seccomp?.perlCalls?.prctl };
+    const entry =
+      mountOwner && (await readKernelFile(this.#platform.disk, `${handle.runFolder}/${enterPodFile}`));
+    const enterPod = JSON.parse(entry ?? '[]') as readonly string[];
+    const target = { handle, container, enterPod, toolPath, prctl: seccomp?.perlCalls?.prctl };
     return await execInContainer(this.#platform, target, options);
   }
 

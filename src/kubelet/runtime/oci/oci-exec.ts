@@ -18,6 +18,8 @@ import type { OciContainer } from './oci-program.ts';
 export interface OciExecTarget {
   readonly handle: ContainerHandle;
   readonly container: OciContainer;
+  /** The words that start the runtime in the pod's namespaces, if it cannot join them itself. */
+  readonly enterPod: readonly string[];
   readonly toolPath: string;
   readonly prctl: number | undefined;
 }
@@ -52,7 +54,11 @@ export async function execInContainer(
     Promise.all(['json', 'pid', 'log'].map((type) => removeIfExists(disk, `${files}.${type}`)));
   const { prefix, flags } = supervision(prctl, terminal, `${files}.pid`);
   const args = ['exec', '--process', `${files}.json`, ...flags, ...(terminal ? ['--tty'] : []), containerId];
-  const runtime = [...prefix, ...runtimeCommand(container, '--log', `${files}.log`, ...args)];
+  const runtime = [
+    ...target.enterPod,
+    ...prefix,
+    ...runtimeCommand(container, '--log', `${files}.log`, ...args),
+  ];
   const { firstHostId } = target.handle;
   const enter = `enter() { ${firstHostId === undefined ? '' : `${handOverPipes(firstHostId)}; `}exec "$@"; }`;
   let child: ChildProcess;

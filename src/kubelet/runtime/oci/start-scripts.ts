@@ -66,7 +66,7 @@ export function bundleScript(
   spec: ContainerSpec,
   container: OciContainer,
   flags: readonly string[],
-  mapSources: readonly string[],
+  { mapSources, mapIds }: { readonly mapSources: readonly string[]; readonly mapIds: string | false },
 ): string {
   const log = `${container.stateDirectory}/log`;
   const runtime = (...args: readonly string[]): string =>
@@ -83,6 +83,7 @@ export function bundleScript(
     `[ -z "$(find "$userFile" "$groupFile" -size +${userFileMebibytesMax}M 2>/dev/null)" ] ||`,
     `  fail /etc/passwd or /etc/group of the image is larger than ${userFileMebibytesMax} MiB`,
     findUserScript(spec),
+    mapIds,
     `printf '{"uid":%s,"gid":%s,"additionalGids":[%s]}}}' $uid $gid $groups >>config.json ||`,
     '  fail cannot write config.json',
     copyTreeFunction,
