@@ -63,8 +63,8 @@ export function addLocalPlanOptions(command: Command): Command {
       `port of the API on 127.0.0.1; each server's own port follows it (default: ${planDefaults.basePort}, or else a free one)`,
     )
     .option(
-      '--publish <[address:]local-port:port>',
-      'relay this node port or load balancer port to a fixed port, by default on 127.0.0.1; repeatable, and retained for later starts',
+      '--publish <[address:]local-port:[owner:]port>',
+      'relay this node port, load balancer port or host port to a fixed port, by default on 127.0.0.1; the owner is NAMESPACE/SERVICE or hostPort; repeatable, and retained for later starts',
       collect,
     )
     .option('--loopback-block <n>', `only in the loopback mode: ${loopbackBlockHelp}`);

@@ -22,7 +22,7 @@ import { checkDnsAddress } from '../../host/server/fixed-settings.ts';
 import type { Mount } from '../../host/namespaces/private-root.ts';
 import type { ClusterFile } from '../../host/supervisor/cluster-definition.ts';
 import { agentsMax } from '../../host/supervisor/cluster-plan.ts';
-import { parsePublications } from '../../host/supervisor/service-relays.ts';
+import { parsePublications } from '../../host/supervisor/publications.ts';
 import { parseIpPrefix, parsePort } from '../../linux/command-values.ts';
 import { rejectUnknownKeys } from './file-settings.ts';
 import { localServerTable, serverTable } from './server-table.ts';

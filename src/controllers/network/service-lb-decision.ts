@@ -17,6 +17,7 @@ import { compareStrings } from '../../base/order.ts';
 import { keyOf } from '../../client/informer.ts';
 import type { VirtualIpHosts } from '../controller.ts';
 import { addressRequestOf } from './address-request.ts';
+import { hasRelays, relayIpOf, RelayIps } from './relay-ips.ts';
 import { grantVirtualIps, type Grant, type GrantInputs } from './virtual-ip-grants.ts';
 
 /** The Service condition that reports the outcome. It also marks the addresses as this controller's. */
@@ -80,6 +81,7 @@ export function assignAddresses(inputs: ServiceLbInputs): readonly Assignment[] 
   const holders = new Map<string, VirtualIpHosts['servers']>();
   const slices = groupByService(inputs.slices);
   const nodes = inputs.nodes.filter((node) => addressesOf(node).length > 0);
+  const relayIps = hasRelays(inputs.nodes) ? new RelayIps(inputs.services) : undefined;
   const assign = (service: Service, ip: string | undefined): Assignment => {
     const ports = portKeysOf(service);
     const ownNodePorts = nodePortKeysOf(service);
@@ -88,12 +90,21 @@ export function assignAddresses(inputs: ServiceLbInputs): readonly Assignment[] 
       const user = userOf(port);
       return user !== undefined && !(user === nodePortUser(service) && ownNodePorts.includes(port));
     });
+    const own = slices.get(keyOf(service)) ?? [];
+    // Nodes with relays have one address, so it cannot omit those with a host port. A Service keeps its relay's
+    // address, so that its clients do not reach another one.
+    const needsRelay =
+      relayIps !== undefined &&
+      (taken !== undefined ||
+        relayIpOf(service) !== undefined ||
+        inputs.pods.some((pod) => hostPortKeysOf(pod).some((key) => ports.includes(key))));
+    const relayIp = needsRelay && ip === undefined ? relayIps.claim(service) : undefined;
+    if (relayIp !== undefined) return relayed(assignNodes(service, nodes, own, []), relayIp);
     if (taken !== undefined) {
       const message = `port ${taken} is used by ${userOf(taken)}: choose another port`;
       return { service, ingress: [], reason: 'PortUnavailable', message };
     }
     for (const port of ports) users.set(`${ip} ${port}`, `the load balancer of Service ${keyOf(service)}`);
-    const own = slices.get(keyOf(service)) ?? [];
     if (ip === undefined) return assignNodes(service, nodes, own, inputs.pods);
     const servers = holders.get(ip) ?? inputs.virtualIps!.servers;
     const assignment = assignServers(service, ip, servers, { nodes, slices: own, pods: inputs.pods });
@@ -115,6 +126,14 @@ export function assignAddresses(inputs: ServiceLbInputs): readonly Assignment[] 
     if (problem === '' || assignment.reason !== 'Assigned') return assignment;
     return { ...assignment, reason: 'RequestRejected', message: `${problem}; ${assignment.message}` };
   });
+}
+
+/** The mode `Proxy` keeps the nodes from serving the Service's own ports. */
+function relayed(onNodes: Assignment, ip: string): Assignment {
+  const { service, reason, ingress } = onNodes;
+  if (reason !== 'Assigned') return onNodes;
+  const message = `the Service is relayed from ${ip} to its node ports`;
+  return { service, ingress: [{ ...ingress[0], ip, ipMode: 'Proxy' }], reason, message };
 }
 
 function findGrants(

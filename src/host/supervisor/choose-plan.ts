@@ -21,7 +21,7 @@ import { apiAddressesOf, loopbackBlocksPerCluster, planDefaults, publicationsOf 
 import type { ClusterPlan, SavedPlan } from './cluster-plan.ts';
 import type { Remarks } from './host-control.ts';
 import { describeOverlaps } from './machine-overlaps.ts';
-import { parsePublications } from './service-relays.ts';
+import { parsePublications } from './publications.ts';
 import type { ClusterFile } from './cluster-definition.ts';
 import { usageError } from '../options.ts';
 

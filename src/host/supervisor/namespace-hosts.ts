@@ -30,7 +30,7 @@ import { openGateway } from '../namespaces/gateway.ts';
 import { remountResolverCommand } from '../namespaces/host-script.ts';
 import { bridgeName, HostSwitch } from '../namespaces/host-switch.ts';
 import { NamespaceHost } from '../namespaces/namespace-host.ts';
-import { optionalParts, type Missing } from '../namespaces/support.ts';
+import { missingControllers, optionalParts, type Missing } from '../namespaces/support.ts';
 import { packageDirectory } from '../program.ts';
 import { hasOciRuntime } from '../runtime/node-runtime.ts';
 import { ApiRelays } from './api-relays.ts';
@@ -51,9 +51,10 @@ import {
 } from './cluster-plan.ts';
 import { watchMachineResolver, writeHostResolver } from './host-resolvers.ts';
 import { MachineAccess } from './machine-access.ts';
-import { planNodeRoots } from './node-files.ts';
+import { mountEnvironment, planNodeRoots } from './node-files.ts';
 import { acceptsConnections, PortRelay } from './port-relay.ts';
-import { parsePublications, ServiceRelays, type ClusterAccess, type RelayedPort } from './service-relays.ts';
+import { parsePublications } from './publications.ts';
+import { ServiceRelays, type ClusterAccess, type RelayedPort } from './service-relays.ts';
 
 /** The variables that name the user's session, whose directories a host does not have. */
 const sessionVariables = {
@@ -109,6 +110,7 @@ export class NamespaceHosts implements ClusterHosts {
       throw error;
     }
     if (cgroups.cause !== undefined) hosts.missing.push({ ...optionalParts.cgroups, cause: cgroups.cause });
+    else hosts.missing.push(...missingControllers(cgroups.value!));
     return hosts;
   }
 
@@ -137,7 +139,7 @@ export class NamespaceHosts implements ClusterHosts {
       });
     if (!hasOciRuntime())
       this.missing.push({ ...optionalParts.runtime, cause: 'neither runc nor crun is installed' });
-    const nodes = await planNodeRoots(this.#platform.disk, dataDirectory, definition);
+    const nodes = await planNodeRoots(this.#platform.disk, dataDirectory, plan.settings);
     this.missing.push(...nodes.missing);
     // These are for the servers. Policy files are often in the working directory or the home directory.
     const paths = [
@@ -187,6 +189,7 @@ export class NamespaceHosts implements ClusterHosts {
       ...toolEnvironment(),
       ...sessionVariables,
       ...this.#machine.proxyExceptions(),
+      ...mountEnvironment(this.plan.settings),
       [localHostVariable]: name,
     };
     const args = [roleOf(name), '--data-dir', join(dataDirectory, name)];

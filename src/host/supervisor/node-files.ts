@@ -8,6 +8,7 @@
 import { accessSync, constants, existsSync, realpathSync } from 'node:fs';
 import { basename, dirname, join, relative } from 'node:path';
 
+import { must } from '../../base/assert.ts';
 import { UserError } from '../../base/user-error.ts';
 import {
   findMountOf,
@@ -15,8 +16,9 @@ import {
   readMountTable,
   type HostMount,
 } from '../../kubelet/runtime/isolation/mount-table.ts';
+import type { MountOwner } from '../../kubelet/runtime/oci/mount-owner.ts';
 import type { Disk } from '../../platform/disk.ts';
-import { disksDirectory } from '../data-directory.ts';
+import { disksDirectory, mountOwnerVariable } from '../data-directory.ts';
 import { makeDirectory } from '../files/atomic-file.ts';
 import { findProgram } from '../namespaces/commands.ts';
 import {
@@ -27,9 +29,12 @@ import {
   type Mount,
   type PrivateRoot,
 } from '../namespaces/private-root.ts';
-import { packageDirectory } from '../program.ts';
 import type { Missing } from '../namespaces/support.ts';
+import { hasOtherUsers, type IdMapping } from '../namespaces/user-namespace.ts';
+import { packageDirectory } from '../program.ts';
+import { hasOciRuntime } from '../runtime/node-runtime.ts';
 import type { ClusterDefinition } from './cluster-definition.ts';
+import type { SavedPlan } from './cluster-plan.ts';
 
 /** An agent runs these from wherever the PATH has them. The basic utilities are in the system's directories. */
 const programs = ['runc', 'crun', 'nft', 'conntrack', 'ip', 'perl', 'zstd', 'xz', 'pigz'];
@@ -47,7 +52,7 @@ const remoteFileSystems = /^(9p|cifs|drvfs|fuse\.sshfs|nfs4?|smb3|vboxsf|virtiof
 export async function planNodeRoots(
   disk: Disk,
   dataDirectory: string,
-  definition: ClusterDefinition | undefined,
+  { definition, namespaces }: SavedPlan,
   stores: readonly string[] = [],
 ): Promise<{ readonly rootOf: (name: string) => PrivateRoot; readonly missing: readonly Missing[] }> {
   const table = await readMountTable(disk);
@@ -65,7 +70,31 @@ export async function planNodeRoots(
     const emptyFiles = [join(realpathSync(dataDirectory), 'cluster.json')];
     return { mounts: [...declared, ...mounts], links: needed.links, emptyFiles, table };
   };
-  return { rootOf, missing: (definition?.mounts ?? []).flatMap((mount) => limitsOf(mount, table)) };
+  const limits = (definition?.mounts ?? []).flatMap((mount) => limitsOf(mount, table));
+  return { rootOf, missing: [...limits, ...missingOwner(definition, must(namespaces).ids)] };
+}
+
+/** Returns the variable with which an agent lets the user's own UID write to the mounts. Root needs none. */
+export function mountEnvironment({ definition }: SavedPlan): NodeJS.ProcessEnv {
+  const [uid, gid] = [process.getuid!(), process.getgid!()];
+  const targets = definition?.mounts.map(({ target }) => target) ?? [];
+  const owner: MountOwner = { uid, gid, targets };
+  return { [mountOwnerVariable]: uid === 0 || targets.length === 0 ? undefined : JSON.stringify(owner) };
+}
+
+function missingOwner(definition: ClusterDefinition | undefined, ids: IdMapping): readonly Missing[] {
+  const uid = process.getuid!();
+  if (uid === 0 || definition?.mounts.some(({ isReadOnly }) => !isReadOnly) !== true) return [];
+  const [runtime = 'embedded'] = definition.agent['runtime'] ?? [];
+  const needs = [
+    ...(hasOtherUsers(ids) ? [] : ['subordinate IDs']),
+    ...(hasOciRuntime() ? [] : ['runc or crun']),
+    ...(['embedded', 'auto', 'oci'].includes(runtime) ? [] : ['the default of agent.runtime']),
+  ];
+  if (needs.length === 0) return [];
+  const cost = `a container with \`runAsUser: ${uid}\` cannot write to the mounts`;
+  const remedy = 'supply that, or run the container as root, whose files also belong to you';
+  return [{ what: 'your UID in mounts', cause: `it needs ${needs.join(' and ')}`, cost, remedy }];
 }
 
 /** Returns the programs and the files of settings that an agent reads. A checkout may contain a cluster's data. */

@@ -1,14 +1,13 @@
 /**
- * Relays the node ports and load balancers of a cluster in namespaces to this machine.
+ * Relays the node ports, load balancers and published host ports of a cluster in namespaces to this machine.
  *
- * A port keeps its number on 127.0.0.1 if possible. It is bound to another address only if `--publish` names one.
+ * A port keeps its number on the loopback if possible. It is bound to another address only if `--publish` names one.
  * A bound port keeps its address for as long as its Service has it, even if the preferred one becomes free.
  */
 
-import { isIPv4 } from 'node:net';
-
+import { isPodReady } from '../../api/pods/state.ts';
 import { byService } from '../../api/services/endpoint-slices.ts';
-import type { Service } from '../../api/types/service.ts';
+import type { Pod } from '../../api/types/pod.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import { EventRecorder } from '../../client/event-recorder.ts';
 import { keyOf } from '../../client/informer.ts';
@@ -18,10 +17,11 @@ import { formatAddress } from '../../cluster/address.ts';
 import { NetworkError } from '../../platform/errors.ts';
 import type { Address } from '../../platform/network.ts';
 import type { Platform } from '../../platform/platform.ts';
-import { usageError } from '../options.ts';
+import { findWantedPorts, portsOfPod, type NodeAddressPort, type WantedPort } from './node-address-ports.ts';
 import type { PortRelay } from './port-relay.ts';
+import type { Publication } from './publications.ts';
 
-const loopback = '127.0.0.1';
+const portNouns = { NodePort: 'node port', LoadBalancer: 'load balancer port', HostPort: 'host port' };
 /** Added to a port that needs root, so that 80 becomes 18080. Browsers refuse 10080, and Services often have 8080. */
 const privilegedPortOffset = 18_000;
 const privilegedPortMax = 1023;
@@ -35,53 +35,9 @@ export interface ClusterAccess {
   readonly print: (line: string) => void;
 }
 
-/** A port that the nodes serve. The field names appear in the JSON output of `drydock local`. */
-interface NodeAddressPort {
-  /** `namespace/name`. */
-  readonly service: string;
-  readonly type: 'NodePort' | 'LoadBalancer';
-  readonly protocol: 'TCP' | 'UDP';
-  readonly port: number;
-}
-
 export interface RelayedPort extends NodeAddressPort {
   /** Where this machine listens, as HOST:PORT. */
   readonly address: string;
-}
-
-/** A value of `--publish`. */
-export interface Publication {
-  readonly listen: Address;
-  readonly port: number;
-}
-
-/** Parses the values of `--publish`. @throws UserError */
-export function parsePublications(texts: readonly string[]): readonly Publication[] {
-  const parsed: Publication[] = [];
-  for (const text of texts) {
-    const [, host = loopback, local, port] = /^(?:([\d.]+):)?(\d+):(\d+)$/.exec(text) ?? [];
-    if (!isIPv4(host) || ![local, port].every((each) => Number(each) >= 1 && Number(each) <= 65_535))
-      throw usageError(`invalid --publish "${text}": expected [ADDRESS:]LOCAL_PORT:PORT, such as 8081:80`);
-    if (parsed.some((other) => other.port === Number(port) || other.listen.port === Number(local)))
-      throw usageError(`invalid --publish "${text}": another --publish has the same port`);
-    parsed.push({ listen: { host, port: Number(local) }, port: Number(port) });
-  }
-  return parsed;
-}
-
-/** Returns the ports of a Service on the nodes' addresses. A load balancer has none until it has their ExternalIP. */
-export function nodeAddressPortsOf(service: Service): readonly NodeAddressPort[] {
-  const { spec, status } = service;
-  const isBalanced =
-    spec.type === 'LoadBalancer' && status?.loadBalancer?.ingress?.some(({ ip }) => ip === loopback);
-  return (spec.ports ?? []).flatMap(({ port, nodePort = 0, protocol = 'TCP' }) => {
-    if (protocol !== 'TCP' && protocol !== 'UDP') return [];
-    const common = { service: keyOf(service), protocol } as const;
-    return [
-      ...(nodePort === 0 ? [] : [{ ...common, type: 'NodePort', port: nodePort } as const]),
-      ...(isBalanced === true ? [{ ...common, type: 'LoadBalancer', port } as const] : []),
-    ];
-  });
 }
 
 interface Nodes {
@@ -94,11 +50,8 @@ interface Nodes {
 export class ServiceRelays {
   readonly #nodes: Nodes;
   readonly #publications: readonly Publication[];
-  /** Keyed by Service, protocol and port. `address` is undefined while the port cannot be bound. */
-  readonly #relays = new Map<
-    string,
-    { port: NodeAddressPort; relay: PortRelay; address: string | undefined }
-  >();
+  /** By the key of each port. `address` is undefined while the port cannot be bound. */
+  readonly #relays = new Map<string, { wanted: WantedPort; relay: PortRelay; address: string | undefined }>();
 
   constructor(nodes: Nodes, publications: readonly Publication[]) {
     this.#nodes = nodes;
@@ -106,20 +59,30 @@ export class ServiceRelays {
   }
 
   get ports(): readonly RelayedPort[] {
-    return [...this.#relays.values()].flatMap(({ port, address }) => (address ? { ...port, address } : []));
+    return [...this.#relays.values()].flatMap(({ wanted, address }) =>
+      address ? { ...wanted.port, address } : [],
+    );
   }
 
   resetConnectionsTo(host: string): void {
     for (const { relay } of this.#relays.values()) relay.resetConnectionsTo(host);
   }
 
-  /** Follows the Services until `signal` aborts, and then closes all ports. */
+  /** Follows the Services and the host ports until `signal` aborts, and then closes all ports. */
   async run({ platform, client, print }: ClusterAccess, signal: AbortSignal): Promise<void> {
     const services = createInformer(client, platform, resources.services);
     const slices = createInformer(client, platform, resources.endpointSlices);
+    // A host port is relayed only if it is published.
+    const pods = this.#publications.length > 0 ? createInformer(client, platform, resources.pods) : undefined;
+    const listPods = (): readonly Pod[] => pods?.lister.list() ?? [];
     const events = new EventRecorder(platform, client, { component: 'drydock-local' });
-    const nodesOf = ({ service }: NodeAddressPort): readonly string[] => {
+    const nodesOf = ({ key, port: { service, type } }: WantedPort): readonly string[] => {
       const reachable = [...this.#nodes.addresses.keys()].filter((name) => this.#nodes.isReachable(name));
+      if (type === 'HostPort') {
+        const owners = listPods().filter((pod) => portsOfPod(pod).some((each) => each.key === key));
+        const serving = owners.some(isPodReady) ? owners.filter(isPodReady) : owners;
+        return reachable.filter((name) => serving.some(({ spec }) => spec.nodeName === name));
+      }
       const found = services.lister.get(service);
       if (found?.spec.externalTrafficPolicy !== 'Local') return reachable;
       // The other nodes drop the traffic of such a Service.
@@ -130,18 +93,35 @@ export class ServiceRelays {
         .filter(({ conditions }) => conditions?.ready !== false);
       return reachable.filter((name) => endpoints.some(({ nodeName }) => nodeName === name));
     };
-    const report: Report = (service, type, message) => {
-      events.record(service, type, type === 'Normal' ? 'Relayed' : 'RelayFailed', message);
-      print(`service ${keyOf(service)}: ${message}`);
+    const report: Report = (object, type, message) => {
+      events.record(object, type, type === 'Normal' ? 'Relayed' : 'RelayFailed', message);
+      print(`${object.kind === 'Pod' ? 'pod' : 'service'} ${keyOf(object)}: ${message}`);
     };
     let changed = new AbortController();
     const wake = (): void => changed.abort();
     services.addHandler({ added: wake, updated: wake, deleted: wake });
+    const podChanged = (...versions: readonly Pod[]): void => {
+      if (versions.some((pod) => portsOfPod(pod).length > 0)) wake();
+    };
+    pods?.addHandler({
+      added: (pod) => podChanged(pod),
+      updated: podChanged,
+      deleted: (pod) => podChanged(pod),
+    });
     signal.addEventListener('abort', wake, { once: true });
-    const running = Promise.all([services.run(signal), slices.run(signal), events.run(signal)]);
+    const running = Promise.all([
+      services.run(signal),
+      slices.run(signal),
+      pods?.run(signal),
+      events.run(signal),
+    ]);
     while (!signal.aborted) {
       changed = new AbortController();
-      await this.#reconcile(services.lister.list(), nodesOf, report);
+      await this.#reconcile(
+        findWantedPorts(services.lister.list(), listPods(), this.#publications),
+        nodesOf,
+        report,
+      );
       await platform.clock.sleep(retryMillis, changed.signal);
     }
     await this.#reconcile([], nodesOf, report);
@@ -149,48 +129,47 @@ export class ServiceRelays {
   }
 
   async #reconcile(
-    services: readonly Service[],
-    nodesOf: (port: NodeAddressPort) => readonly string[],
+    ports: readonly WantedPort[],
+    nodesOf: (wanted: WantedPort) => readonly string[],
     report: Report,
   ): Promise<void> {
     const { addresses } = this.#nodes;
-    const desired = new Map<string, { service: Service; port: NodeAddressPort }>(
-      services.flatMap((service) =>
-        nodeAddressPortsOf(service).map(
-          (port) => [`${port.service} ${port.protocol} ${port.port}`, { service, port }] as const,
-        ),
-      ),
-    );
-    for (const [key, { relay }] of this.#relays) {
-      if (desired.has(key)) continue;
+    const desired = new Map(ports.map((wanted) => [wanted.key, wanted]));
+    for (const [key, { wanted, relay }] of this.#relays) {
+      const { host, targetPort, publication } = desired.get(key) ?? {};
+      if (host === wanted.host && targetPort === wanted.targetPort && publication === wanted.publication)
+        continue;
       this.#relays.delete(key);
       await relay.close();
     }
-    for (const [key, { service, port }] of desired) {
+    for (const wanted of ports) {
+      const { key, object, port, targetPort } = wanted;
       const known = this.#relays.get(key);
-      if (known?.address !== undefined) continue;
+      if (known?.address !== undefined) {
+        known.wanted = wanted;
+        continue;
+      }
       const targets = (): Address[] =>
-        nodesOf(port).map((name) => ({ host: addresses.get(name)!, port: port.port }));
+        nodesOf(wanted).map((name) => ({ host: addresses.get(name)!, port: targetPort }));
       const relay = known?.relay ?? this.#nodes.createRelay(targets);
-      const { address, failure } = await this.#bind(relay, port);
-      this.#relays.set(key, { port, relay, address });
-      const subject = `${port.type === 'NodePort' ? 'node' : 'load balancer'} port ${port.port}/${port.protocol}`;
+      const { address, failure } = await this.#bind(relay, wanted);
+      this.#relays.set(key, { wanted, relay, address });
+      const subject = `${portNouns[port.type]} ${port.port}/${port.protocol}`;
       if (address !== undefined)
-        report(service, 'Normal', `${subject} is at ${address}${failure ? ` (${failure})` : ''}`);
+        report(object, 'Normal', `${subject} is at ${address}${failure ? ` (${failure})` : ''}`);
       else if (known === undefined)
-        report(service, 'Warning', `failed to relay ${subject}, retrying: ${failure}`);
+        report(object, 'Warning', `failed to relay ${subject}, retrying: ${failure}`);
     }
   }
 
   /** `failure` is why the preferred address is unavailable. */
   async #bind(
     relay: PortRelay,
-    { port, protocol }: NodeAddressPort,
+    { port: { port, protocol }, host, publication: published }: WantedPort,
   ): Promise<{ readonly address?: string; readonly failure: string | undefined }> {
-    const published = this.#publications.find((each) => each.port === port);
     const automatic = [port, ...(port <= privilegedPortMax ? [port + privilegedPortOffset] : []), 0]
       .filter((each) => !this.#publications.some(({ listen }) => listen.port === each))
-      .map((each) => ({ host: loopback, port: each }));
+      .map((each) => ({ host, port: each }));
     let failure: string | undefined;
     for (const candidate of published === undefined ? automatic : [published.listen]) {
       try {
@@ -205,4 +184,4 @@ export class ServiceRelays {
   }
 }
 
-type Report = (service: Service, type: 'Normal' | 'Warning', message: string) => void;
+type Report = (object: WantedPort['object'], type: 'Normal' | 'Warning', message: string) => void;
