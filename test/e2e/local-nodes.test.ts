@@ -34,7 +34,7 @@ function pod(name, node, volumes = {}, container = {}) {
     nodeSelector: { 'kubernetes.io/hostname': node },
     terminationGracePeriodSeconds: 0,
     containers: [{ name: 'c', image: 'app:1', command, volumeMounts, ...container }],
-    volumes: entries.map(({ name, source: { subPath: _, ...source } }) => ({ name, ...source })),
+    volumes: entries.map(({ name, source }) => ({ name, ...source, subPath: undefined })),
   };
   return { apiVersion: 'v1', kind: 'Pod', metadata: { name, labels: { app: name } }, spec };
 }

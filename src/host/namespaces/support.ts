@@ -107,10 +107,12 @@ function canOpenTun(): boolean {
 
 /** Names the controllers for limits that the cluster's cgroups lack. */
 export function missingControllers(cgroups: readonly Cgroup[], machine = thisMachine): readonly Missing[] {
-  const present = cgroups.flatMap(({ directory, controllers }) =>
-    (controllers ?? machine.read(join(directory, 'cgroup.controllers'))).split(/[\s,]/),
+  const present = new Set(
+    cgroups.flatMap(({ directory, controllers }) =>
+      (controllers ?? machine.read(join(directory, 'cgroup.controllers'))).split(/[\s,]/),
+    ),
   );
-  const absent = ['cpu', 'memory'].filter((name) => !present.includes(name));
+  const absent = ['cpu', 'memory'].filter((name) => !present.has(name));
   return absent.map((name) => ({
     what: `the cgroup controller ${name}`,
     cause: `${dirname(cgroups[0]!.directory)} does not have it`,
