@@ -148,7 +148,7 @@ describe('the results directory', () => {
     const flags = [
       `--trace=${path('jobs.csv')}`,
       '--cluster=3x4c16g',
-      '--policy=first-fit',
+      '--policies=first-fit',
       `--metrics=${path('mine.js')}`,
     ];
     const [run] = JSON.parse(await bench('replay', ...flags, '--placements-json', `--out=${path('out')}`));
@@ -172,7 +172,7 @@ describe('the results directory', () => {
 
   it('draws a pool from the series of the table, with its nodes and cost', async () => {
     const { path, csv } = workspace({ 'jobs.csv': 'submit,run,cpu\n0,3600,3\n0,1000,3\n' });
-    const flags = [`--trace=${path('jobs.csv')}`, '--cluster=50x4c16g,min=0,price=3.6', '--policy=fcfs'];
+    const flags = [`--trace=${path('jobs.csv')}`, '--cluster=50x4c16g,min=0,price=3.6', '--policies=fcfs'];
     const [{ metrics }] = JSON.parse(await bench('replay', ...flags, '--json', `--out=${path('out')}`));
     const values = (name: string) => csv(`out/figures/${name}.csv`).map(({ value }) => Number(value));
     const nodeSeconds = csv('out/figures/time-nodes.csv').map(

@@ -55,6 +55,7 @@ import { mountEnvironment, planNodeRoots } from './node-files.ts';
 import { acceptsConnections, PortRelay } from './port-relay.ts';
 import { parsePublications } from './publications.ts';
 import { ServiceRelays, type ClusterAccess, type RelayedPort } from './service-relays.ts';
+import { hostCompileCache } from './host-compile-cache.ts';
 
 /** The variables that name the user's session, whose directories a host does not have. */
 const sessionVariables = {
@@ -190,6 +191,7 @@ export class NamespaceHosts implements ClusterHosts {
       ...sessionVariables,
       ...this.#machine.proxyExceptions(),
       ...mountEnvironment(this.plan.settings),
+      NODE_COMPILE_CACHE: hostCompileCache(),
       [localHostVariable]: name,
     };
     const args = [roleOf(name), '--data-dir', join(dataDirectory, name)];

@@ -35,6 +35,7 @@ import { packageDirectory } from '../program.ts';
 import { hasOciRuntime } from '../runtime/node-runtime.ts';
 import type { ClusterDefinition } from './cluster-definition.ts';
 import type { SavedPlan } from './cluster-plan.ts';
+import { hostCompileCache } from './host-compile-cache.ts';
 
 /** An agent runs these from wherever the PATH has them. The basic utilities are in the system's directories. */
 const programs = ['runc', 'crun', 'nft', 'conntrack', 'ip', 'perl', 'zstd', 'xz', 'pigz'];
@@ -56,7 +57,11 @@ export async function planNodeRoots(
   stores: readonly string[] = [],
 ): Promise<{ readonly rootOf: (name: string) => PrivateRoot; readonly missing: readonly Missing[] }> {
   const table = await readMountTable(disk);
-  const readOnly = [...neededPaths(definition), ...(await pathsInSettingFiles(definition))];
+  const readOnly = [
+    ...neededPaths(definition),
+    ...(await pathsInSettingFiles(definition)),
+    ...[hostCompileCache() ?? []].flat(),
+  ];
   const volumes = join(dataDirectory, 'volumes');
   makeDirectory(volumes);
   const rootOf = (name: string): PrivateRoot => {

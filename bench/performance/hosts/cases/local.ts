@@ -1,13 +1,12 @@
 /** Measures the start and the idle memory of a local cluster. */
 
-import { once } from 'node:events';
+import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 import { drydock } from '../../../../sim/live/soak/options.ts';
-import { ManagedProcess } from '../../../../src/host/managed-process.ts';
 import { baselineCommand, compared } from '../baseline.ts';
 import type { BenchCase, Figure } from '../bench-case.ts';
 import { anonymousMegabytes } from '../process-memory.ts';
@@ -21,7 +20,7 @@ interface Run {
 }
 
 export const local: BenchCase = {
-  summary: 'start time and idle memory of `npm start`; the baseline runs `drydock up`',
+  summary: 'start time and idle memory of `drydock local create`',
   async measure(options) {
     const baseline = baselineCommand(options);
     const figures: Figure[] = [];
@@ -30,8 +29,8 @@ export const local: BenchCase = {
       const other: Run[] = [];
       const idleMillis = flags.length === 0 ? settleMillis : 0;
       for (let round = 0; round < options.rounds; round++) {
-        if (baseline !== undefined) other.push(await run([...baseline, 'up', ...flags], idleMillis));
-        own.push(await run([...drydock, 'local', 'run', ...flags], idleMillis));
+        if (baseline !== undefined) other.push(await run(baseline, flags, idleMillis));
+        own.push(await run(drydock, flags, idleMillis));
       }
       const figure = (title: string, key: keyof Run): Figure[] =>
         compared(
@@ -45,21 +44,23 @@ export const local: BenchCase = {
   },
 };
 
-async function run(command: readonly string[], idleMillis: number): Promise<Run> {
+async function run(
+  [node, ...program]: readonly string[],
+  flags: readonly string[],
+  idleMillis: number,
+): Promise<Run> {
   const directory = mkdtempSync(join(tmpdir(), 'drydock-bench-'));
-  const supervisor = new ManagedProcess([...command, '--json', '--data-dir', directory], {
-    stdio: ['ignore', 'pipe', 'ignore'],
-  });
+  const env = { ...process.env, XDG_DATA_HOME: directory };
+  const call = (...args: readonly string[]): string =>
+    execFileSync(node!, [...program, 'local', ...args], { env, encoding: 'utf8', stdio: 'pipe' });
   try {
-    const failed = supervisor.exited.then(() => Promise.reject(new Error(`${command.join(' ')} exited`)));
-    const [summary] = await Promise.race([once(supervisor.child.stdout!, 'data'), failed]);
-    const { clusterReadyMillis } = JSON.parse(String(summary)) as { clusterReadyMillis: number };
+    const startedAt = performance.now();
+    const { pid } = JSON.parse(call('create', '--json', ...flags)) as { pid: number };
+    const readySeconds = (performance.now() - startedAt) / 1000;
     await sleep(idleMillis);
-    const megabytes = treeOf(supervisor.pid).reduce((sum, pid) => sum + anonymousMegabytes(pid), 0);
-    return { readySeconds: clusterReadyMillis / 1000, megabytes };
+    return { readySeconds, megabytes: treeOf(pid).reduce((sum, each) => sum + anonymousMegabytes(each), 0) };
   } finally {
-    // A supervisor gives up its own shutdown after a minute.
-    await supervisor.stop(60_000);
+    call('delete');
     rmSync(directory, { recursive: true, force: true });
   }
 }
