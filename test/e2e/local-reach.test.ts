@@ -92,6 +92,7 @@ async function expectOnlyNamedPorts(run) {
   kubectl exec $pod -- sh -ec 'wget -qO- ${machine}:8080; wget -qO- git:8080'
 done`);
   expect(named).toBe('named\n'.repeat(4));
+  await run('kubectl exec client -- nc -w 5 kubernetes.default.svc.cluster.local 443');
 
   const gateway = [1, 2, 3, 100].map((last) => `${range}.255.${last}`);
   const hosts = [machine, `${range}.0.1`, ...gateway, '127.0.0.1', '0.0.0.0', lanAddress];

@@ -16,10 +16,13 @@ function resolve(query, knownName) {
   const labels = [];
   let end = 12;
   for (; query[end] > 0; end += query[end] + 1) labels.push(query.subarray(end + 1, end + 1 + query[end]));
-  const isKnown = labels.join('.') === knownName;
+  // A wildcard of a search domain must not capture the names that the cluster defines.
+  const isWildcard = labels.length > 3 && labels.at(-1).toString() === 'test';
+  const isKnown = isWildcard || labels.join('.') === knownName;
+  const data = isWildcard ? [127, 0, 0, 99] : address;
   const hasAnswer = isKnown && query.readUInt16BE(end + 1) === 1;
   const header = [query[0], query[1], 0x81, isKnown ? 0x80 : 0x83, 0, 1, 0, Number(hasAnswer), 0, 0, 0, 0];
-  const answer = hasAnswer ? [0xc0, 12, 0, 1, 0, 1, 0, 0, 0, 1, 0, 4, ...address] : [];
+  const answer = hasAnswer ? [0xc0, 12, 0, 1, 0, 1, 0, 0, 0, 1, 0, 4, ...data] : [];
   return Buffer.from([...header, ...query.subarray(12, end + 5), ...answer]);
 }
 
