@@ -48,7 +48,8 @@ export async function launch(spec: LaunchSpec): Promise<DetachedProcess> {
     const report = await reported.promise;
     if (report === undefined || (prepares && report.outcome !== 'ready')) {
       const reason = report?.outcome?.replace(/^failed /, '') ?? (await readShimError(directory));
-      throw new ProcessError('EOTHER', `cannot start ${command[0]}: ${reason}`);
+      // A command that sets up a sandbox is not the program that the caller's user knows.
+      throw new ProcessError('EOTHER', prepares ? reason : `cannot start ${command[0]}: ${reason}`);
     }
     return new OsDetachedProcess(directory, report);
   } finally {
