@@ -28,6 +28,11 @@ export function namedClustersDirectory(): string {
   return join(userDataDirectory(), 'clusters');
 }
 
+/** Returns the directory in which the user's local clusters store their images. */
+export function sharedImagesDirectory(): string {
+  return join(userDataDirectory(), 'images');
+}
+
 export const defaultClusterName = 'default';
 
 /** @throws UserError if `name` is not a valid name of a local cluster */

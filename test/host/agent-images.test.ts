@@ -24,7 +24,7 @@ it('finds the agents of `drydock up`, or else the agent of the host', async () =
     const names = [];
     await withAgentImageStores(
       { dataDir },
-      async (stores) => void names.push(...stores.map(([name]) => name)),
+      async (targets) => void names.push(...targets.flatMap(({ nodes }) => [...nodes.keys()])),
     );
     return names;
   };

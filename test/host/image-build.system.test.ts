@@ -16,8 +16,9 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 
 import { must } from '../../src/base/assert.ts';
-import { parseCommand, withBuiltLayout } from '../../src/host/runtime/image-build.ts';
+import { parseCommand, withBuiltLayout } from '../../src/host/images/image-build.ts';
 import { ImageStore } from '../../src/kubelet/runtime/images/image-store.ts';
+import { defaultPath } from '../../src/kubelet/runtime/images/manifest.ts';
 import { createOsPlatform } from '../../src/platform/os/os-platform.ts';
 import { bindCapability } from '../kubelet/runtime/awkward-images.ts';
 import { tar } from '../kubelet/runtime/image-archive.ts';
@@ -52,7 +53,7 @@ it('builds an image from a directory that a node can import', requires('root'), 
     expect(await images.importLayout(layout)).toEqual(['docker.io/library/app:1']);
   });
   const image = must(await images.find('app:1'));
-  expect(image.config).toEqual(config);
+  expect(image.config).toEqual({ ...config, Env: [`PATH=${defaultPath}`] });
   const layer = must(image.layers[0]);
   expect(readFileSync(join(layer, 'bin/link'), 'utf8')).toBe('#!/bin/sh\n');
   expect(execFileSync('stat', ['-c', '%a %u', join(layer, 'bin/app')], { encoding: 'utf8' })).toBe('755 0\n');

@@ -13,17 +13,13 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { homedir, tmpdir } from 'node:os';
-import { basename, dirname, join, resolve } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 
-import type { ImageStore } from '../../kubelet/runtime/images/image-store.ts';
 import { findDecompressor, type Decompressor } from '../../kubelet/runtime/images/layer-unpacker.ts';
-import { RuntimeError } from '../../kubelet/runtime/runtime.ts';
-import { DiskError } from '../../platform/errors.ts';
-import { createOsPlatform } from '../../platform/os/os-platform.ts';
 import { UserError } from '../../base/user-error.ts';
 import { defaultDataDirectory, holds, isOfLocalCluster } from '../data-directory.ts';
+import { withImageTargets, type ImageTarget } from '../images/image-targets.ts';
 import { spawnInUserNamespace, type IdMapping } from '../namespaces/user-namespace.ts';
-import { openImages } from '../runtime/node-runtime.ts';
 import { removeTreeSync } from '../../platform/os/disk/remove-tree.ts';
 import { checkDirectoryVersion } from '../files/directory-format.ts';
 import { selectLocalCluster } from '../kubeconfig/select-cluster.ts';
@@ -41,32 +37,30 @@ export interface AgentSelection {
   readonly cluster?: string | undefined;
 }
 
-/** The name of each agent, with its store. */
-export type AgentImageStores = readonly (readonly [string, ImageStore])[];
-
 /**
  * Calls `use` with the image stores of the selected agents. If they belong to a cluster in namespaces, this program
  * instead runs again with that cluster's IDs, because the files of an image keep their owners.
  */
 export async function withAgentImageStores(
   selection: AgentSelection,
-  use: (stores: AgentImageStores) => Promise<void>,
+  use: (targets: readonly ImageTarget[]) => Promise<void>,
+  registriesFile?: string,
 ): Promise<void> {
   const agents = findAgents(selection);
   for (const agent of agents) checkDirectoryVersion('agent', agent);
   const ids = await idsOfCluster(agents[0]!);
-  if (ids !== undefined && process.getuid?.() !== 0) {
-    // Without $HOME, the home directory would be root's.
-    const child = await spawnInUserNamespace(ids, process.argv, {
-      stdio: 'inherit',
-      environment: { HOME: homedir() },
-    });
-    process.exitCode = ((await once(child, 'exit'))[0] as number | null) ?? 1;
-    return;
-  }
-  const platform = createOsPlatform({ hostname: 'drydock-image' });
-  const open = async (agent: string) => [basename(agent), await openImages(platform, agent)] as const;
-  await use(await Promise.all(agents.map(open)));
+  if (ids !== undefined && process.getuid?.() !== 0) await runAgainWith(ids);
+  else await withImageTargets(agents, registriesFile, use);
+}
+
+/** Runs this program again as root of a user namespace, and takes over its exit code. */
+export async function runAgainWith(ids: IdMapping): Promise<void> {
+  // Without $HOME, the home directory would be root's.
+  const child = await spawnInUserNamespace(ids, process.argv, {
+    stdio: 'inherit',
+    environment: { HOME: homedir() },
+  });
+  process.exitCode = ((await once(child, 'exit'))[0] as number | null) ?? 1;
 }
 
 async function idsOfCluster(agent: string): Promise<IdMapping | undefined> {
@@ -93,7 +87,11 @@ function findAgents(selection: AgentSelection): readonly string[] {
  * Calls `work` with the path of a directory or an uncompressed archive that has the content of `input`, where `-` is
  * standard input. A pipe or a compressed file is first copied to a temporary file.
  */
-export async function withLayout(input: string, work: (layout: string) => Promise<void>): Promise<void> {
+export async function withLayout<T>(
+  input: string,
+  work: (layout: string) => Promise<T>,
+  operation = 'import',
+): Promise<T> {
   const descriptors: number[] = [];
   const hold = (descriptor: number): number => {
     descriptors.push(descriptor);
@@ -114,14 +112,14 @@ export async function withLayout(input: string, work: (layout: string) => Promis
     if (decompressor === undefined) return await work(pathOf(file));
     const archive = hold(openTemporaryFile());
     decompress(decompressor, hold(openSync(pathOf(file), 'r')), archive);
-    await work(pathOf(archive));
+    return await work(pathOf(archive));
   } catch (error) {
     if (!(error instanceof UserError || (error instanceof Error && 'syscall' in error))) throw error;
     const remedy = /ENOSPC|No space left|mkdtemp/.test(error.message)
       ? `; temporary files are in ${tmpdir()}, which TMPDIR sets`
       : '';
     throw new UserError(
-      `failed to import ${input === '-' ? 'standard input' : input}: ${error.message}${remedy}`,
+      `failed to ${operation} ${input === '-' ? 'standard input' : input}: ${error.message}${remedy}`,
       { cause: error },
     );
   } finally {
@@ -153,14 +151,4 @@ function decompress({ program, options = [], packageName }: Decompressor, from: 
       `it is compressed with ${program}, which failed to run (${error.message}): install the package ${packageName}`,
     );
   if (status !== 0) throw new UserError(stderr.trim() || `${program} failed`);
-}
-
-/** Awaits `work`, converting a RuntimeError or DiskError to a UserError. */
-export async function withUserErrors<T>(work: Promise<T>): Promise<T> {
-  try {
-    return await work;
-  } catch (error) {
-    const isExpected = error instanceof RuntimeError || error instanceof DiskError;
-    throw isExpected ? new UserError(error.message, { cause: error }) : error;
-  }
 }

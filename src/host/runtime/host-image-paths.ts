@@ -7,6 +7,7 @@ import type { HostImageOptions } from '../../kubelet/runtime/isolation/host-imag
 import { RuntimeError } from '../../kubelet/runtime/runtime.ts';
 import { expectedDataDirectory, isOfLocalCluster } from '../data-directory.ts';
 import { isEnvironmentError } from '../environment-error.ts';
+import { sharedStoresOf } from '../images/cluster-link.ts';
 import { recordedPrivatePaths } from '../setup-record.ts';
 
 /** The configuration, and the directories of units and their environment files. */
@@ -19,6 +20,7 @@ export function hostImagePaths(directory: string): HostImageOptions {
   const known = [
     ...standardPaths,
     isOfLocalCluster(own) ? dirname(own) : own,
+    ...sharedStoresOf(own),
     expectedDataDirectory('server'),
     // These are links if the operator has moved their data.
     '/var/lib/drydock',

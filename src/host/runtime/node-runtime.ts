@@ -4,7 +4,7 @@ import { fnv1a64 } from '../../base/hash.ts';
 import type { LogBounds } from '../../kubelet/runtime/container-log.ts';
 import type { CriRuntime } from '../../kubelet/runtime/cri/cri-runtime.ts';
 import { EmbeddedRuntime } from '../../kubelet/runtime/embedded-runtime.ts';
-import { ImageStore } from '../../kubelet/runtime/images/image-store.ts';
+import { HiddenDirectory } from '../../kubelet/runtime/hidden-directory.ts';
 import type { Registries } from '../../kubelet/runtime/images/registries.ts';
 import type { CgroupDriver } from '../../kubelet/runtime/isolation/cgroups.ts';
 import {
@@ -22,15 +22,16 @@ import { isProcessAlive } from '../../platform/os/process/process-stat.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { writeFileAtomically } from '../files/atomic-file.ts';
 import { readTextIfExists } from '../files/config-file.ts';
-import { isInstalled } from '../namespaces/commands.ts';
+import { isInstalled, requireSuccess, runCommand } from '../namespaces/commands.ts';
 import { nodejsAnnotation, packageVersion } from '../program.ts';
 import { hostImagePaths } from './host-image-paths.ts';
 import { checkOciRuntime } from './oci-check.ts';
 import type { RuntimeName } from './runtime-name.ts';
 import { UserError } from '../../base/user-error.ts';
 import { localHostVariable, mountOwnerVariable } from '../data-directory.ts';
-import { architecture } from '../machine.ts';
 import { passedProbesIn } from './passed-probes.ts';
+import { sharedStoresOf } from '../images/cluster-link.ts';
+import { openImages } from '../images/open-images.ts';
 
 export interface NodeRuntime {
   readonly runtime: Runtime;
@@ -146,14 +147,20 @@ export async function openNodeRuntime(
       const severity = feature === 'limits' && isolation.expectsCgroups !== true ? 'info' : 'warn';
       platform.logger[severity]('container runtime feature is unavailable', { feature, problem });
     }
-    const images = await openImages(platform, directory, programPath, options.registries);
+    const [store] = sharedStoresOf(directory);
+    const needsStore = store === undefined || isolation.supportsImages;
+    if (!needsStore && options.onlyStops !== true) await coverStore(store);
+    const images = needsStore
+      ? await openImages(platform, directory, programPath, options.registries)
+      : undefined;
     return {
       runtime: await EmbeddedRuntime.open(platform, {
         version: packageVersion(),
         directory,
         network,
         isolation,
-        images,
+        ...(images !== undefined && { images }),
+        hidden: store !== undefined && needsStore ? new HiddenDirectory(platform, store) : undefined,
         programPath,
         logRoot,
         logBounds: options.logBounds,
@@ -168,6 +175,13 @@ export async function openNodeRuntime(
   } catch (error) {
     throw error instanceof ProcessError ? new UserError(error.message, { cause: error }) : error;
   }
+}
+
+/** Hides the shared image store on a node in namespaces whose pods are plain processes, and so see all its files. */
+async function coverStore(store: string): Promise<void> {
+  if (!(localHostVariable in process.env)) return;
+  const command = ['mount', '-n', '-t', 'tmpfs', '-o', 'ro', 'tmpfs', store];
+  requireSuccess(`hide the image store ${store} from pods`, await runCommand(command));
 }
 
 /** Names the agent's process and its isolation, for `drydock check`, whose own PATH may lead to another runtime. */
@@ -192,21 +206,4 @@ export function reportIsolation({ logger }: Platform, directory: string, { annot
 export function readRunningIsolation(directory: string): string | undefined {
   const [pid, description] = readTextIfExists(join(directory, isolationReport))?.split('\n') ?? [];
   return Number(pid) > 0 && isProcessAlive(Number(pid), '') ? description : undefined;
-}
-
-/** Opens the image store in an agent's data directory. */
-export async function openImages(
-  platform: Platform,
-  directory: string,
-  toolPath = process.env['PATH'] ?? '',
-  registries?: Registries,
-): Promise<ImageStore> {
-  return await ImageStore.open(platform, {
-    directory: join(directory, 'images'),
-    architecture,
-    toolPath,
-    registries,
-    prefersImported: localHostVariable in process.env,
-    isRoot: process.getuid?.() === 0,
-  });
 }

@@ -266,6 +266,7 @@ export async function deleteCluster(dataDirectory: string): Promise<void> {
         await outputOf(await spawnInUserNamespace(ids, command)),
       );
     }
+    (await import('../images/join-store.ts')).leaveImageStore(dataDirectory);
     removeTreeSync(join(dataDirectory, 'cluster.json'));
   });
   entries(/^LOCK\.\d+$/).forEach(removeTreeSync);

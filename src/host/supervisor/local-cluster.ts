@@ -13,6 +13,7 @@ import { createOsPlatform } from '../../platform/os/os-platform.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { makeDirectory, writeFileAtomically } from '../files/atomic-file.ts';
 import { kubeconfig } from '../files/kubeconfig.ts';
+import { joinImageStore } from '../images/join-store.ts';
 import { Children } from './children.ts';
 import { choosePlan, reservePorts, type ClusterFlags } from './choose-plan.ts';
 import type { ClusterHosts, ClusterParts } from './cluster-hosts.ts';
@@ -93,8 +94,9 @@ export async function withLocalCluster(
       const leftovers = new Leftovers(dataDirectory);
       await leftovers.remove();
       savePlan(dataDirectory, plan);
+      const notices = [...remarks.notices, ...(await shareImages(dataDirectory, plan))];
       try {
-        await supervise({ ...options, ...remarks, plan, objects, leftovers }, signal, use);
+        await supervise({ ...options, ...remarks, notices, plan, objects, leftovers }, signal, use);
       } finally {
         await leftovers.remove();
       }
@@ -102,6 +104,17 @@ export async function withLocalCluster(
   } finally {
     releasePorts();
   }
+}
+
+/** Returns notices. */
+function shareImages(dataDirectory: string, { settings, agents }: ClusterPlan): Promise<readonly string[]> {
+  const stopPods = async (): Promise<void> => {
+    // Pods in namespaces have died with their hosts.
+    if (settings.namespaces !== undefined) return;
+    const { stopAgentPods } = await import('./loopback-hosts.ts');
+    await Promise.all(agents.map((agent) => stopAgentPods(dataDirectory, agent, 0)));
+  };
+  return joinImageStore({ dataDirectory, ids: settings.namespaces?.ids, stopPods });
 }
 
 interface Prepared extends LocalClusterOptions, Remarks {

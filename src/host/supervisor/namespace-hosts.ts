@@ -24,6 +24,7 @@ import { SocketBroker } from '../../platform/os/net/socket-broker.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';
 import { disksDirectory, localHostVariable } from '../data-directory.ts';
 import { readTextIfExists } from '../files/config-file.ts';
+import { sharedStoresOf } from '../images/cluster-link.ts';
 import { childCgroups, claimCgroups, type Cgroup } from '../namespaces/cgroups.ts';
 import { isInstalled, requireSuccess, toolEnvironment } from '../namespaces/commands.ts';
 import { openGateway } from '../namespaces/gateway.ts';
@@ -140,7 +141,8 @@ export class NamespaceHosts implements ClusterHosts {
       });
     if (!hasOciRuntime())
       this.missing.push({ ...optionalParts.runtime, cause: 'neither runc nor crun is installed' });
-    const nodes = await planNodeRoots(this.#platform.disk, dataDirectory, plan.settings);
+    const stores = sharedStoresOf(dataDirectory);
+    const nodes = await planNodeRoots(this.#platform.disk, dataDirectory, plan.settings, stores);
     this.missing.push(...nodes.missing);
     // These are for the servers. Policy files are often in the working directory or the home directory.
     const paths = [

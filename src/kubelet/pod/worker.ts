@@ -129,6 +129,7 @@ export class PodWorker {
       events,
       objects,
       usedDirectories: context.usedDirectories,
+      checkHostPath: runtime.checkHostPath,
       capacity: context.capacity,
       csi: context.csi?.of({ pod, tokens: objects.tokens, changed }),
     });

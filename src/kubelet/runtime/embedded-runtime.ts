@@ -13,6 +13,7 @@ import { launchContainer } from './container-launch.ts';
 import { ContainerLog, defaultLogBounds } from './container-log.ts';
 import type { LogBounds } from './container-log.ts';
 import { commandOf, planContainer } from './container-plan.ts';
+import type { HiddenDirectory } from './hidden-directory.ts';
 import { HostLogs, podLogName } from './host-logs.ts';
 import type { ImageStore, UnpackedImage } from './images/image-store.ts';
 import { LayerTools } from './images/layer-tools.ts';
@@ -79,6 +80,7 @@ const explainedLog = { tailLines: 10, limitBytes: 4096 };
  * - R4: The shim's directory is removed only after all output is in the log and the exit is in state.json.
  */
 export class EmbeddedRuntime implements Runtime {
+  readonly checkHostPath: Runtime['checkHostPath'];
   readonly #platform: Platform;
   readonly #options: EmbeddedRuntimeOptions;
   readonly #sandboxes = new Map<string, SandboxRecord>();
@@ -97,6 +99,7 @@ export class EmbeddedRuntime implements Runtime {
     const runtime = new EmbeddedRuntime(platform, options);
     await runtime.#recover();
     await runtime.#removeRetiredLayers();
+    if (options.images?.hold !== undefined) await runtime.#releaseImages();
     return runtime;
   }
 
@@ -104,7 +107,8 @@ export class EmbeddedRuntime implements Runtime {
     this.#platform = platform;
     this.#options = options;
     this.#rollbacks = new SandboxRollbacks(platform);
-    const { isolation, programPath } = options;
+    const { isolation, programPath, hidden } = options;
+    this.checkHostPath = hidden && ((path) => hidden.check(path));
     const tools = new LayerTools(platform, {
       toolPath: programPath,
       isRoot: requiresRoot(isolation.level),
@@ -190,6 +194,7 @@ export class EmbeddedRuntime implements Runtime {
     await this.#platform.disk.removeTree(this.#sandboxDirectory(sandboxId));
     this.#sandboxes.delete(sandboxId);
     for (const container of sandbox.containers) this.#containers.delete(container.id);
+    if (this.#options.images?.hold !== undefined) await this.#releaseImages();
   }
 
   networkPath(sandboxId: string): Promise<string | undefined> {
@@ -296,6 +301,7 @@ export class EmbeddedRuntime implements Runtime {
     await disk.makeDirectory(runDirectory);
     let program: DetachedProcess;
     try {
+      if (this.#options.images?.hold !== undefined) await this.#options.images.hold(this.#usedImages());
       const plan = await this.#plan(container, sandbox, { config, imageMounts });
       const { launch, handle } = await this.#options.isolation.prepare(plan);
       container.state = 'Running';
@@ -485,7 +491,9 @@ export class EmbeddedRuntime implements Runtime {
     sandbox: SandboxRecord,
     request: Pick<ContainerPlan, 'config' | 'imageMounts'>,
   ): Promise<ContainerPlan> {
-    const { targetId } = request.config;
+    const { targetId, mounts = [] } = request.config;
+    const { directory, hidden } = this.#options;
+    const covers = hidden && (await hidden.listCovers(mounts, `${directory}/empty`));
     return planContainer({
       ...(targetId !== undefined && { target: this.#target(targetId) }),
       id: container.id,
@@ -498,6 +506,7 @@ export class EmbeddedRuntime implements Runtime {
       workDirectory: `${this.#sandboxDirectory(sandbox.id)}/work`,
       programPath: this.#options.programPath,
       ...request,
+      ...(covers !== undefined && { config: { ...request.config, mounts: [...mounts, ...covers] } }),
     });
   }
 
@@ -661,6 +670,24 @@ export class EmbeddedRuntime implements Runtime {
     }
   }
 
+  /** Returns the IDs of the images that containers use, including those that may restart. */
+  #usedImages(): ReadonlySet<string> {
+    const containers = [...this.#containers.values()];
+    return new Set(
+      containers.flatMap(({ imageRef, volumeImageRefs = [] }) => [imageRef, ...volumeImageRefs]),
+    );
+  }
+
+  /** Lets other processes remove the images that no container uses. The next start of a container does that too. */
+  async #releaseImages(): Promise<void> {
+    try {
+      await this.#options.images?.hold?.(this.#usedImages());
+    } catch (error) {
+      if (!(error instanceof DiskError || error instanceof RuntimeError)) throw error;
+      this.#platform.logger.warn('failed to release unused images', { problem: error.message });
+    }
+  }
+
   async #adopt(container: ContainerRecord): Promise<void> {
     const { clock, processes } = this.#platform;
     const program = await processes.find(this.#runDirectory(container));
@@ -758,6 +785,7 @@ export interface RuntimeImages extends Pick<
   'find' | 'list' | 'pull' | 'remove' | 'removeRetiredLayers'
 > {
   usage(): Promise<ImageFilesystem | undefined>;
+  readonly hold?: ImageStore['hold'];
 }
 
 export interface EmbeddedRuntimeOptions {
@@ -769,6 +797,8 @@ export interface EmbeddedRuntimeOptions {
   readonly version?: string;
   /** If unset, only the image `host` is available. */
   readonly images?: RuntimeImages;
+  /** A directory that no volume may show. */
+  readonly hidden?: HiddenDirectory | undefined;
   /** The PATH of containers that do not set one. */
   readonly programPath: string;
   readonly logBounds?: LogBounds | undefined;

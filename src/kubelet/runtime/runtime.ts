@@ -45,6 +45,8 @@ export interface Runtime {
   removeImage(image: string): Promise<void>;
   /** Returns the location and size of the image store, or undefined if there is none. */
   imageFsInfo(): Promise<ImageFilesystem | undefined>;
+  /** Rejects with 'InvalidArgument' if no volume may use or create this path of the node. Absent if all may. */
+  readonly checkHostPath?: ((path: string) => Promise<void>) | undefined;
   /**
    * Creates a container. Rejects with 'Unsupported' and names the setting if the runtime cannot provide part
    * of `config`.

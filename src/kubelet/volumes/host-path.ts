@@ -1,6 +1,7 @@
 import type { HostPathSource } from '../../api/types/volumes.ts';
 import type { FileType } from '../../platform/files.ts';
 import type { Platform } from '../../platform/platform.ts';
+import { RuntimeError, type Runtime } from '../runtime/runtime.ts';
 import { VolumeError } from './volume.ts';
 import type { VolumeContext, VolumeKind } from './volume.ts';
 
@@ -34,6 +35,7 @@ export async function prepareHostPath(
   { platform, newDirectories }: VolumeContext,
   { path, type = '' }: HostPathSource,
 ): Promise<string> {
+  if (newDirectories.check !== undefined) await newDirectories.check(path);
   // Container runtimes also create a missing source without a type as a directory.
   if (type === '' || type === 'DirectoryOrCreate')
     await newDirectories.ensure(path, () => makeDirectory(platform, path));
@@ -45,6 +47,15 @@ export async function prepareHostPath(
   else if (found?.type !== required[0])
     throw new VolumeError(`hostPath type check failed: ${path} is not a ${required[1]}`);
   return path;
+}
+
+/** Returns the runtime's check of host paths, with its rejections as VolumeErrors. */
+export function adaptHostPathCheck(check: Runtime['checkHostPath']): Runtime['checkHostPath'] {
+  if (check === undefined) return undefined;
+  return (path) =>
+    check(path).catch((error: unknown) => {
+      throw error instanceof RuntimeError ? new VolumeError(error.message, { cause: error }) : error;
+    });
 }
 
 async function makeDirectory({ disk, files }: Platform, path: string): Promise<void> {

@@ -14,10 +14,13 @@ import type { Platform } from '../../platform/platform.ts';
  * directory that a crash left unfinished from one whose mode a container or the operator has chosen.
  */
 export class NewDirectories {
+  /** Rejects with a VolumeError if the runtime forbids a path. Absent if it forbids none. */
+  readonly check: ((path: string) => Promise<void>) | undefined;
   readonly #platform: Platform;
   readonly #podDirectory: string;
 
-  constructor(platform: Platform, podDirectory: string) {
+  constructor(platform: Platform, podDirectory: string, check?: NewDirectories['check']) {
+    this.check = check;
     this.#platform = platform;
     this.#podDirectory = podDirectory;
   }
@@ -33,6 +36,7 @@ export class NewDirectories {
       // A power failure can bring a marker back.
       if ((await disk.list(path)).length > 0) return;
     }
+    if (this.check !== undefined) await this.check(path);
     await disk.makeDirectory(marker);
     await create();
     await files.removeDirectory(marker);

@@ -10,8 +10,9 @@ import { KubeletMetrics } from '../kubelet-metrics.ts';
 import type { PodEvents } from '../pod/events.ts';
 import { checkRelativePath } from '../pod/paths.ts';
 import type { EmptyDir } from '../pod/storage.ts';
-import type { Device, Mount } from '../runtime/runtime.ts';
+import type { Device, Mount, Runtime } from '../runtime/runtime.ts';
 import { MountProbes } from './mount-probes.ts';
+import { adaptHostPathCheck } from './host-path.ts';
 import { NewDirectories } from './new-directories.ts';
 import { NfsMounts } from './nfs-mounts.ts';
 import { applyFsGroup, isReplaced, type FsGroupOptions } from './ownership.ts';
@@ -34,6 +35,7 @@ export interface PodVolumesOptions {
   readonly events: PodEvents;
   readonly objects: VolumeObjects;
   readonly usedDirectories: UsedDirectories;
+  readonly checkHostPath?: Runtime['checkHostPath'];
   /** The node's capacity. */
   readonly capacity: ResourceList;
   readonly csi?: PodCsi | undefined;
@@ -91,7 +93,11 @@ export class PodVolumes {
     this.#platform = platform;
     this.#options = options;
     this.#pins = new SubPathPins(platform, options.directory);
-    this.#newDirectories = new NewDirectories(platform, options.directory);
+    this.#newDirectories = new NewDirectories(
+      platform,
+      options.directory,
+      adaptHostPathCheck(options.checkHostPath),
+    );
     this.#nfsMounts = new NfsMounts(platform);
     this.#probes = new MountProbes(platform);
   }

@@ -3,7 +3,8 @@ import { execFileSync } from 'node:child_process';
 import { expect, vi } from 'vitest';
 
 import type { Pod } from '../../../src/api/types/pod.ts';
-import { openImages, openNodeRuntime } from '../../../src/host/runtime/node-runtime.ts';
+import { openImages } from '../../../src/host/images/open-images.ts';
+import { openNodeRuntime } from '../../../src/host/runtime/node-runtime.ts';
 import { Kubelet } from '../../../src/kubelet/kubelet.ts';
 import { fastKubeletTiming } from '../../../src/kubelet/kubelet-options.ts';
 import { FakeApiClient } from '../fake-api-client.ts';

@@ -27,7 +27,8 @@ import { gzipSync } from 'node:zlib';
 import * as fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 
-import { withLayout, withUserErrors } from '../../../src/host/admin/agent-images.ts';
+import { withLayout } from '../../../src/host/admin/agent-images.ts';
+import { withUserErrors } from '../../../src/host/images/user-errors.ts';
 import { ArchiveFile } from '../../../src/kubelet/runtime/images/archive-file.ts';
 import { ImageStore } from '../../../src/kubelet/runtime/images/image-store.ts';
 import { readMergedTree } from '../../../src/kubelet/runtime/images/layer-index.ts';

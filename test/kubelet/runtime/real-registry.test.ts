@@ -6,7 +6,7 @@ import { stringify } from 'yaml';
 
 import { readRegistriesFile } from '../../../src/host/files/registries-file.ts';
 import { writeContainerdHosts } from '../../../src/host/runtime/containerd-hosts.ts';
-import { openImages } from '../../../src/host/runtime/node-runtime.ts';
+import { openImages } from '../../../src/host/images/open-images.ts';
 import { CriRuntime } from '../../../src/kubelet/runtime/cri/cri-runtime.ts';
 import { createAuthority, issueCertificate, saveTlsMaterial } from '../../../src/platform/os/crypto/pki.ts';
 import { startProxy } from '../../platform/outbound-servers.ts';

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 
 import { removePods } from '../../../src/host/runtime/node-cleanup.ts';
-import { openImages } from '../../../src/host/runtime/node-runtime.ts';
+import { openImages } from '../../../src/host/images/open-images.ts';
 import { CriRuntime } from '../../../src/kubelet/runtime/cri/cri-runtime.ts';
 import { EmbeddedRuntime } from '../../../src/kubelet/runtime/embedded-runtime.ts';
 import { chooseIsolation } from '../../../src/kubelet/runtime/isolation/choose-isolation.ts';

@@ -6,6 +6,7 @@
  * as mknod and setxattr.
  */
 
+import { toHex } from '../../../base/bytes.ts';
 import { byteStringOf } from '../../../base/protobuf.ts';
 import { parentOf } from '../../../platform/durable-directory.ts';
 import type { Platform } from '../../../platform/platform.ts';
@@ -20,7 +21,7 @@ import { InvalidLayerError } from './tar-format.ts';
 import { readTarEntries } from './tar-reader.ts';
 import { writeTar } from './tar-writer.ts';
 
-export interface LayerUnpacker extends Pick<Platform, 'disk' | 'logger'> {
+export interface LayerUnpacker extends Pick<Platform, 'disk' | 'logger' | 'random'> {
   readonly tools: LayerTools;
   /** Stops the unpacking when it aborts. */
   readonly signal?: AbortSignal | undefined;
@@ -67,23 +68,25 @@ export async function unpackLayer(
   layer: string,
   lower: readonly string[],
 ): Promise<void> {
-  const { disk, tools } = unpacker;
-  const draft = draftOf(layer);
-  await tools.removeTree(draft);
+  const { disk, random, tools } = unpacker;
+  await tools.removeTree(draftOf(layer));
+  // The programs that a killed process has started may still write to their paths, so each attempt has its own.
+  const draft = `${draftOf(layer)}/${toHex(random.bytes(4))}`;
   await disk.makeDirectory(`${draft}/root`);
   try {
     const archive = await decompress(unpacker, blob, `${draft}/layer.tar`);
-    await extract(unpacker, archive, layer, lower);
+    await extract(unpacker, archive, { layer, root: `${draft}/root` }, lower);
     // Removed before the sync, so that most of it is never written to the disk.
     await removeIfExists(disk, `${draft}/layer.tar`);
-    const publish = 'chmod 755 "$1" && sync -f "$1" && mv -T "$1" "$2"';
-    requireSuccess(await tools.run(['sh', '-c', publish, 'drydock-unpack', `${draft}/root`, layer]));
+    const finish = 'chmod 755 "$1" && sync -f "$1"';
+    requireSuccess(await tools.run(['sh', '-c', finish, 'drydock-unpack', `${draft}/root`]));
+    await disk.rename(`${draft}/root`, layer);
     await disk.syncDirectory(parentOf(layer));
   } catch (error) {
     if (!(error instanceof InvalidLayerError)) throw error;
     throw unpackError(error.message);
   } finally {
-    await tools.removeTree(draft);
+    await tools.removeTree(draftOf(layer));
   }
 }
 
@@ -130,7 +133,7 @@ async function decompress(
 async function extract(
   { disk, logger, tools, signal }: LayerUnpacker,
   archivePath: string,
-  layer: string,
+  { layer, root }: { readonly layer: string; readonly root: string },
   lower: readonly string[],
 ): Promise<void> {
   const file = await disk.open(archivePath, 'read');
@@ -146,7 +149,7 @@ async function extract(
     const options = [
       '--extract',
       '--file=-',
-      `--directory=${draftOf(layer)}/root`,
+      `--directory=${root}`,
       '--preserve-permissions',
       tools.isRoot && !ids.hasOneUser ? '--numeric-owner' : '--no-same-owner',
       '--xattrs',

@@ -7,7 +7,7 @@
 import { mapOf, textOf } from '../../../api/formats/json.ts';
 import { readAllBytes } from '../../../base/bytes.ts';
 import { RuntimeError } from '../runtime.ts';
-import { requireDigest, type ImageSource } from './blob-download.ts';
+import { digestOf, requireDigest, type ImageSource } from './blob-download.ts';
 import { parseJson, parseManifest, type Descriptor, type Index, type Manifest } from './manifest.ts';
 
 /** The number of manifests and indexes that are read to find one image, which also bounds their nesting. */
@@ -82,6 +82,19 @@ export async function findManifest(
       ? `its indexes have more than ${manifestReadsMax} nested entries`
       : `available platforms are ${[...offered].join(', ') || 'none'}`;
   throw new RuntimeError('ImagePull', `${name} has no image for linux/${architecture}: ${cause}`);
+}
+
+/** Returns the best image of a manifest or an index. For an index, the digest is its own, which is what users pin. */
+export async function selectManifest(
+  source: ImageSource,
+  bytes: Uint8Array,
+  architecture: string,
+  name: string,
+): Promise<FoundManifest> {
+  const parsed = parseManifest(bytes);
+  const { manifest } =
+    'manifests' in parsed ? await findManifest(source, parsed, architecture, name) : { manifest: parsed };
+  return { manifest, digest: digestOf(bytes) };
 }
 
 export interface FoundManifest {

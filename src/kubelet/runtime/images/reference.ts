@@ -39,6 +39,12 @@ export function parseReference(text: string): ImageReference | undefined {
   };
 }
 
+/** Returns what the name `app:1` expands to, for `localhost/app:1`. Other names have no such short form. */
+export function shortNameOf(name: string): string | undefined {
+  const short = name.startsWith('localhost/') ? parseReference(name.slice('localhost/'.length)) : undefined;
+  return short?.registry === dockerHub ? short.name : undefined;
+}
+
 function isRegistry(text: string): boolean {
   try {
     return /^([\w.-]+|\[[\da-f:]+\])(:\d+)?$/i.test(text) && new URL(`https://${text}`).host !== '';

@@ -12,8 +12,8 @@ import { digestOf, digestOfChunks, type ImageSource } from './blob-download.ts';
 import type { ImageFile, ImageFiles } from './image-files.ts';
 import { findDecompressor } from './layer-unpacker.ts';
 import { configBytesMax, diffIdsOf, parseJson, parseManifest, type Descriptor } from './manifest.ts';
-import { rankManifests } from './platforms.ts';
-import { parseReference } from './reference.ts';
+import { findManifest, rankManifests, type FoundManifest } from './platforms.ts';
+import { parseReference, shortNameOf } from './reference.ts';
 
 /** An entry of the listing, with the name that the tool gave it. */
 interface SavedImage extends Descriptor {
@@ -58,6 +58,22 @@ export class SavedImages implements ImageSource {
       byName.set(qualified, [image, ...(byName.get(qualified) ?? [])]);
     }
     return byName;
+  }
+
+  /** Like `list`, for a caller that needs no name, and accepts only one image. */
+  async listOnly(architecture: string): Promise<readonly Descriptor[]> {
+    const images = await this.#readListing();
+    if (images.length === 0) throw importError('it lists no image');
+    if (findRivalNames(images, architecture).length > 0)
+      throw importError('it has several images: import it, and name one of them');
+    return images.toReversed();
+  }
+
+  /** Returns the best of the candidates that `list` has returned for `name`. */
+  find(entries: readonly Descriptor[], architecture: string, name: string): Promise<FoundManifest> {
+    // The only entry is used whatever its platform, because the host may emulate that.
+    const manifests = entries.length === 1 ? [{ ...entries[0]!, platform: undefined }] : entries;
+    return findManifest(this, { manifests }, architecture, name);
   }
 
   /** Docker 25 and containerd write both listings. Only the index has every platform and the original digests. */
@@ -156,14 +172,20 @@ function select(images: readonly SavedImage[], name: string, architecture: strin
   const matching = images.filter((image) =>
     image.name === undefined
       ? qualified.endsWith(`:${image.tag}`)
-      : parseReference(image.name)?.name === qualified,
+      : [parseReference(image.name)?.name, shortNameOf(image.name)].includes(qualified),
   );
   if (matching.length > 0) return matching;
+  const names = findRivalNames(images, architecture);
+  if (names.length > 0)
+    throw importError(`it has several images: --name must match one of ${names.join(', ')}`);
+  return images;
+}
+
+/** Returns the names of the images for this platform, unless they are all one image. */
+function findRivalNames(images: readonly SavedImage[], architecture: string): readonly string[] {
   const usable = rankManifests({ manifests: images }, architecture);
   const names = new Set(usable.flatMap((image) => image.name ?? image.tag ?? []));
-  if (names.size > 1 && new Set(usable.map(({ digest }) => digest)).size > 1)
-    throw importError(`it has several images: --name must match one of ${[...names].join(', ')}`);
-  return images;
+  return names.size > 1 && new Set(usable.map(({ digest }) => digest)).size > 1 ? [...names] : [];
 }
 
 function qualify(name: string): string {
