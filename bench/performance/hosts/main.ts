@@ -29,7 +29,10 @@ const command = new Command('npm run bench -- hosts')
   )
   .option('--seconds <n>', 'duration of the idle CPU measurement in seconds', positive, 60)
   .option('--rounds <n>', 'repetitions of the measurements that yield one value', positive, 3)
-  .option('--baseline <file>', 'also run local, idle, pods and limits with this dist/program/cli/drydock.js')
+  .option(
+    '--baseline <file>',
+    'also run local, edit, idle, pods and limits with this dist/program/cli/drydock.js',
+  )
   .option('--runtime <name>', 'container runtime in pods, idle and failover, as in `drydock agent`')
   .option('--nodes <n>', 'fake nodes in limits (default: 100)', positive)
   .addOption(

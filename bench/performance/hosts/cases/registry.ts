@@ -1,4 +1,5 @@
 import type { BenchCase } from '../bench-case.ts';
+import { edit } from './edit.ts';
 import { failover } from './failover.ts';
 import { idle } from './idle.ts';
 import { limits } from './limits.ts';
@@ -8,6 +9,7 @@ import { pods } from './pods.ts';
 /** The cases of `npm run bench -- hosts` by name, in the order in which they run. */
 export const benchCases: Readonly<Record<string, BenchCase>> = {
   local,
+  edit,
   pods,
   idle,
   failover,
