@@ -38,7 +38,7 @@ export default defineConfig({
           name: 'unit',
           include: ['test/**/*.test.ts'],
           exclude: [...system, slow],
-          // The default of Node.js 24. With the 16 MiB of earlier versions, short-lived objects get promoted.
+          // With a smaller young generation, short-lived objects get promoted.
           execArgv: ['--max-semi-space-size=64'],
           // Some files wait for timers or processes, so a further worker keeps the cores busy. vitest requires a
           // separate group for a project with its own number of workers.
@@ -76,7 +76,6 @@ export default defineConfig({
     // Node loads the code under test directly. vitest's transform turns each use of an import into a call,
     // which costs simulations a fifth of their time.
     server: { deps: { external: [new RegExp(`^${root}/(src|sim|bench)/`)] } },
-    execArgv: ['--import', './test/strip-types.js'],
     env: {
       // Tests that open the runtime directly need pivot_root, which is not on a non-root user's PATH on Debian.
       PATH: `${process.env['PATH']}:/usr/sbin:/sbin`,

@@ -126,7 +126,7 @@ export const requirements = {
   python: {
     probe: () => areOnPath('python3'),
     description: 'python3',
-    remedy: 'install Python 3.8 or later',
+    remedy: 'install Python 3.15 or later',
   },
   'c-compiler': {
     probe: () => areOnPath('cc'),
@@ -238,13 +238,13 @@ export const requirements = {
     description: 'prometheus and promtool',
     remedy: 'run .ci/fetch-prometheus',
   },
-  'node-versions': {
-    probe: () => areCached('node/20', 'node/24', 'node/26'),
-    description: 'Node.js 20, 24 and 26',
+  'shipped-node': {
+    probe: () => areCached('node/26'),
+    description: 'Node.js with its licence, for the release archive',
     remedy: 'run .ci/fetch-node',
   },
   archive: {
-    after: ['node-versions'],
+    after: ['shipped-node'],
     probe: () => areCached('runc/bin/original'),
     description: 'a patched runc, for the release archive',
     remedy: 'run .ci/fetch-runc',

@@ -257,6 +257,11 @@ describe('the sources', () => {
   });
 });
 
+it('every property test awaits fast-check, which otherwise would not fail it', () => {
+  const unawaited = /(?<!(?:await|return|=>)\s+)\bfc\.assert\(|\} from 'fast-check';\n/;
+  expect(sourcesBelow('test').flatMap(([file, text]) => (unawaited.test(text) ? [file] : []))).toEqual([]);
+});
+
 describe('the checks', () => {
   it.each([
     ['src/raft/a.ts', "import { Store } from '../mvcc/store.ts';"],

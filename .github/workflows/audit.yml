@@ -16,6 +16,6 @@ jobs:
       - uses: actions/checkout@v4
       - uses: actions/setup-node@v4
         with:
-          node-version: 24
+          node-version: 26
       # The bundled libraries are development dependencies.
       - run: npm audit --package-lock-only --include=dev

@@ -23,12 +23,11 @@ jobs:
       fail-fast: false
       matrix:
         os: [ubuntu-24.04, ubuntu-24.04-arm]
-        node: [20, 24]
     steps:
       - uses: actions/checkout@v4
       - uses: actions/setup-node@v4
         with:
-          node-version: ${{ matrix.node }}
+          node-version: 26
           cache: npm
       - run: npm ci
       - run: npm run check
@@ -49,7 +48,7 @@ jobs:
       - uses: actions/checkout@v4
       - uses: actions/setup-node@v4
         with:
-          node-version: 24
+          node-version: 26
           cache: npm
       - run: npm ci && npm pack && npm install -g ./drydock-*.tgz
       - run: drydock sim leader-crash --seed 7 --check-determinism
@@ -67,7 +66,7 @@ jobs:
       matrix:
         step: [vm, vm-arm64]
     container:
-      image: node:24-bookworm
+      image: node:26-bookworm
       options: --privileged --init --volume /dev:/dev
     steps:
       - uses: actions/checkout@v4
@@ -94,14 +93,12 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        node: [20, 24]
         shard: [1, 2, 3, 4]
     container:
-      image: node:${{ matrix.node }}-bookworm
+      image: node:26-bookworm
       # /tmp is a volume, because an overlay cannot be the upper layer of another.
       options: --privileged --init --cgroupns=host --volume /dev:/dev --volume /tmp
     env:
-      DRYDOCK_TEST_NODE: ${{ matrix.node }}
       # Strict mode would let a runner skip the tests that need these.
       DRYDOCK_REQUIRE: root namespaces user-namespaces test-hosts systemd systemd-hosts release-history
     steps:
@@ -121,7 +118,7 @@ jobs:
       - if: failure()
         uses: actions/upload-artifact@v4
         with:
-          name: host-logs-${{ matrix.node }}-${{ matrix.shard }}
+          name: host-logs-${{ matrix.shard }}
           path: .cache/host-logs
           include-hidden-files: true
           if-no-files-found: ignore
@@ -135,6 +132,6 @@ jobs:
       - uses: actions/checkout@v4
       - uses: actions/setup-node@v4
         with:
-          node-version: 24
+          node-version: 26
       - run: test "$GITHUB_REF_NAME" = "v$(node -p 'require("./package.json").version')"
       - run: .ci/release-check --status

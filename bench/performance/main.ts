@@ -8,10 +8,7 @@ const compiled = (name: string): string => `dist/bench/performance/${name}/main.
 /** What each benchmark measures, and Node's arguments unless it is the compiled main.ts of its directory. */
 const benchmarks = new Map<string, readonly [summary: string, nodeArguments?: string]>([
   ['apiserver', ["the API server's CPU time, memory and startup time"]],
-  [
-    'controllers',
-    ['the search for planted bugs', '--import ./test/strip-types.js bench/performance/controllers/main.ts'],
-  ],
+  ['controllers', ['the search for planted bugs', 'bench/performance/controllers/main.ts']],
   ['etcd', ['the store, compared with etcd']],
   ['hosts', ['servers and agents on test hosts']],
   ['scheduling', ['replays of scheduling traces']],

@@ -1,7 +1,6 @@
 /** Places the pods of an inventory on a set of nodes. It finds a final state, without the steps to it. */
 
 import type { Node } from '../../src/api/types/node.ts';
-import { groupedBy } from '../../src/base/lists.ts';
 import type { PolicySource, Profile } from '../../src/scheduler/framework.ts';
 import { atMinorVersion, minorVersionOf } from '../../src/scheduler/policies/kubernetes-version.ts';
 import { expecting } from '../../src/scheduler/policies/policy.ts';
@@ -80,7 +79,7 @@ export function arrange(run: Run, nodes: readonly Node[], queue = displacedPods(
 /** Returns a placement of `nodes`, with those of `pods` that run on them now. */
 export function placeRunning(run: Run, nodes: readonly Node[], pods: readonly PlanPod[]): Placement {
   const placement = new Placement(run.createProfile(), run.seed, run.inventory);
-  const byNode = groupedBy(pods, ({ view }) => view.nodeName);
+  const byNode = Map.groupBy(pods, ({ view }) => view.nodeName);
   for (const node of nodes) placement.addNode(node, byNode.get(nameOf(node)) ?? []);
   return placement;
 }

@@ -3,7 +3,6 @@
 import { mapOf } from '../../src/api/formats/json.ts';
 import type { Node } from '../../src/api/types/node.ts';
 import type { DisruptionStatus, PodDisruptionBudget } from '../../src/api/types/policy.ts';
-import { groupedBy } from '../../src/base/lists.ts';
 import { keyOf } from '../../src/client/informer.ts';
 import { moveToFront, placeRunning, shuffle, type Arrangement, type Run } from './arrange.ts';
 import { createStatusReader, isHealthyIn, withHealth } from './health.ts';
@@ -51,9 +50,9 @@ export function reach(run: Run, goal: Arrangement): Execution {
 export function directTo(run: Run, { placement }: Arrangement): Execution {
   const changed = run.inventory.pods.filter((pod) => pod.view.nodeName !== placement.nodeOf(pod));
   const targets = new Map<PlanPod, string>();
-  for (const replicas of groupedBy(changed, identityOf).values()) {
+  for (const replicas of Map.groupBy(changed, identityOf).values()) {
     // Equal replicas need not trade places.
-    const arrivals = groupedBy(
+    const arrivals = Map.groupBy(
       replicas.flatMap((pod) => placement.nodeOf(pod) ?? []),
       (name) => name,
     );

@@ -4,7 +4,6 @@ import { isNodePod } from '../../sim/manifests/dumps/node-pods.ts';
 import { listOf, mapOf, textOf } from '../../src/api/formats/json.ts';
 import type { ApiObject } from '../../src/api/types/meta.ts';
 import type { Node } from '../../src/api/types/node.ts';
-import { groupedBy } from '../../src/base/lists.ts';
 import { keyOf } from '../../src/client/informer.ts';
 import type { Execution } from './carry-out.ts';
 import { createStatusReader, groupByBudget } from './health.ts';
@@ -130,7 +129,7 @@ export function findInterruptions(
     ),
   ];
   return Array.from(
-    groupedBy(found, ({ kind }) => kind),
+    Map.groupBy(found, ({ kind }) => kind),
     ([kind, group]) => ({ kind, names: group.map(({ name }) => name) }),
   );
 }

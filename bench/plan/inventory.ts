@@ -6,7 +6,7 @@ import { isPodTerminal, isPodTerminating } from '../../src/api/pods/state.ts';
 import type { Node } from '../../src/api/types/node.ts';
 import type { Pod, PodSpec } from '../../src/api/types/pod.ts';
 import type { PodDisruptionBudget } from '../../src/api/types/policy.ts';
-import { appended, groupedBy } from '../../src/base/lists.ts';
+import { appended } from '../../src/base/lists.ts';
 import type { ObjectInput } from '../../src/scheduler/core.ts';
 import { findUnmodelledFields } from '../../src/scheduler/state/placement-fields.ts';
 import { PodViews, type PodView } from '../../src/scheduler/state/pod-view.ts';
@@ -101,7 +101,7 @@ export class Inventory {
     this.#nodesByApplication = findProvenNodes(dump, active);
     this.hasUsage = this.#usages.size > 0;
     this.pods = active.filter((pod) => !isNodePod(pod)).flatMap((pod) => this.#admit(pod) ?? []);
-    this.#byNode = groupedBy(this.pods, ({ view }) => view.nodeName);
+    this.#byNode = Map.groupBy(this.pods, ({ view }) => view.nodeName);
     this.replicas = groupByApplication(this.pods);
     this.templates = [...findIdleTemplates(dump, active)].flatMap(([name, pods]) =>
       this.#describeIdle(name, pods),
@@ -171,7 +171,7 @@ export class Inventory {
     const application = { name, kind: name.split(' ')[0]!, spec: undefined };
     const proven = this.#nodesByApplication.get(name);
     const platformOf = (node: Node): string => JSON.stringify(this.traits.platformNeeds(pods[0]!, [node]));
-    const platforms = proven === undefined ? [...groupedBy(this.nodes, platformOf).values()] : [proven];
+    const platforms = proven === undefined ? [...Map.groupBy(this.nodes, platformOf).values()] : [proven];
     return platforms.map((nodes) =>
       pods.map(({ spec: { nodeName, ...spec }, ...given }) => {
         const { pod } = admitPod({ ...given, spec: nodeName ? pinnedTo(nodeName, spec) : spec }, this.dump);
@@ -223,7 +223,7 @@ export class Inventory {
 function findProvenNodes(dump: ClusterDump, pods: readonly Pod[]): ReadonlyMap<string, readonly Node[]> {
   const bound = pods.filter(({ spec }) => dump.find('Node', spec.nodeName) !== undefined);
   const entries = Array.from(
-    groupedBy(bound, (pod) => findApplication(pod, dump).name),
+    Map.groupBy(bound, (pod) => findApplication(pod, dump).name),
     ([name, replicas]) => {
       const ready = replicas.filter((pod) => !isUnready(pod));
       const nodes = (ready.length > 0 ? ready : replicas).map(({ spec }) =>
@@ -259,5 +259,5 @@ export function identityOf({ view, application }: PlanPod): object {
 }
 
 export function groupByApplication(pods: readonly PlanPod[]): ReadonlyMap<Application, readonly PlanPod[]> {
-  return groupedBy(pods, ({ application }) => application);
+  return Map.groupBy(pods, ({ application }) => application);
 }

@@ -1,6 +1,5 @@
 /** Compares the losses of a row with those of the present placement. */
 
-import { groupedBy } from '../../src/base/lists.ts';
 import type { LossRisk, NewRisk, PlanRow } from './plan-types.ts';
 
 type Harm = Omit<NewRisk, 'before' | 'losses' | 'lossesBefore'>;
@@ -41,7 +40,7 @@ function worstHarms(outcomes: readonly Risks[]): ReadonlyMap<string, Harm> {
       };
       for (const { application, isSingle } of down) if (!isSingle) record('down', application, 1);
       for (const { budget, healthy, required } of budgets) record('budgets', budget, required - healthy);
-      for (const [name, { length }] of groupedBy(unfit, ({ application }) => application))
+      for (const [name, { length }] of Map.groupBy(unfit, ({ application }) => application))
         record('unfit', name, length);
     }
   }

@@ -7,7 +7,6 @@ import type { ClusterDump } from '../../sim/manifests/dumps/cluster-dump.ts';
 import { findApplication } from '../../sim/manifests/dumps/applications.ts';
 import { isNodePod } from '../../sim/manifests/dumps/node-pods.ts';
 import { isPodTerminal, readyCondition } from '../../src/api/pods/state.ts';
-import { groupedBy } from '../../src/base/lists.ts';
 import { minorVersionOf } from '../../src/scheduler/policies/kubernetes-version.ts';
 import { listOf, mapOf, textOf } from '../../src/api/formats/json.ts';
 import type { Node, RuntimeClass } from '../../src/api/types/node.ts';
@@ -50,7 +49,7 @@ export class NodeTraits {
     const daemons = dump.pods.filter(
       (pod) => isNodePod(pod) && !isPodTerminal(pod) && pod.spec.nodeName !== undefined,
     );
-    const sets = [...groupedBy(daemons, (pod) => findApplication(pod, dump).name).values()];
+    const sets = [...Map.groupBy(daemons, (pod) => findApplication(pod, dump).name).values()];
     const failing = sets.flatMap((pods) => (pods.every(isUnready) ? [] : pods.filter(isUnready)));
     this.#degraded = new Set(failing.map(({ spec }) => spec.nodeName));
   }

@@ -1,7 +1,6 @@
 import { isAccessibleFrom } from '../../src/api/storage/binding.ts';
 import type { Node } from '../../src/api/types/node.ts';
 import { must } from '../../src/base/assert.ts';
-import { groupedBy } from '../../src/base/lists.ts';
 import { SchedulerCore, type Action } from '../../src/scheduler/core.ts';
 import { SchedulingCycle } from '../../src/scheduler/cycle/cycle.ts';
 import { unresolvable, type Plugin, type Profile } from '../../src/scheduler/framework.ts';
@@ -269,7 +268,7 @@ export class Placement {
       this.#enqueue(pod, targets?.get(pod));
     }
     const nominated = new Set<PlanPod>();
-    const twins = groupedBy(pods, identityOf);
+    const twins = Map.groupBy(pods, identityOf);
     for (const action of this.#actions(cyclesPerPodMax * (pods.length + 1))) {
       if (action.type === 'evict') {
         // The order of a node's pods breaks ties among victims, so a trial must restore it.

@@ -1,7 +1,6 @@
 /** Finds what the loss of a failure domain, such as a node or a zone, does to an arrangement. */
 
 import type { Node } from '../../src/api/types/node.ts';
-import { groupedBy } from '../../src/base/lists.ts';
 import { keyOf } from '../../src/client/informer.ts';
 import { shuffle, type Arrangement, type Run } from './arrange.ts';
 import { servesClients } from './daemon-services.ts';
@@ -37,7 +36,7 @@ export function domainsOf(nodes: Iterable<Node>, level: string): ReadonlyMap<str
   const members = [...nodes].filter(
     (node) => typeof domainOf(node) === 'string' && (only === undefined || domainOf(node) === only),
   );
-  return groupedBy(members, (node) => domainOf(node)!);
+  return Map.groupBy(members, (node) => domainOf(node)!);
 }
 
 /** Returns a function that tries the loss of some nodes, calls `inspect`, and then undoes the loss. */

@@ -3,7 +3,6 @@
 import { scaleIntOrPercent } from '../../src/api/formats/int-or-percent.ts';
 import { equalJson } from '../../src/api/formats/json.ts';
 import type { DaemonSet, Deployment } from '../../src/api/types/apps.ts';
-import { groupedBy } from '../../src/base/lists.ts';
 import { boundsOf, type Bounds } from '../../src/api/pods/rollout-bounds.ts';
 import type { PodShape } from '../../src/scheduler/state/pod-view.ts';
 import { RandomStream } from '../scheduling/statistics/random-stream.ts';
@@ -56,7 +55,7 @@ function rollOut(placement: Placement, pods: readonly PlanPod[], seed: number): 
   const random = new RandomStream(`plan/rollout/${seed}`);
   const isPlaced = (pod: PlanPod): boolean => placement.nodeOf(pod) !== undefined;
   const rollouts = Array.from(groupByApplication(pods).values(), (replicas) => {
-    const byNode = groupedBy(replicas, (pod) => placement.nodeOf(pod));
+    const byNode = Map.groupBy(replicas, (pod) => placement.nodeOf(pod));
     // A ReplicaSet first deletes the pods that share a node.
     const waiting = replicas
       .map((pod) => ({ pod, rank: byNode.get(placement.nodeOf(pod))!.length + random.integer(1000) / 1000 }))

@@ -6,7 +6,6 @@ import { planOnlyAnnotation } from '../../sim/manifests/cluster-export.ts';
 import { isMap } from '../../src/api/formats/json.ts';
 import type { ApiObject } from '../../src/api/types/meta.ts';
 import type { Pod } from '../../src/api/types/pod.ts';
-import { groupedBy } from '../../src/base/lists.ts';
 import { findApplication } from '../../sim/manifests/dumps/applications.ts';
 import { withHealth } from './health.ts';
 import { protections } from './interruptions.ts';
@@ -46,7 +45,7 @@ export function renderSavedRow(row: Row, warn: (line: string) => void): string {
   const placed = placePods(row);
   const loose = placed.filter((pod) => !isRecreated(pod));
   const inferred = Array.from(
-    groupedBy(loose, (pod) => findApplication(pod, dump).name),
+    Map.groupBy(loose, (pod) => findApplication(pod, dump).name),
     ([name, pods]) => {
       const owner = pods[0]!.metadata.ownerReferences?.find(({ controller }) => controller);
       if (owner === undefined || dump.find(owner.kind, owner.name, pods[0]!.metadata.namespace)) return pods;

@@ -1,7 +1,6 @@
 /** Creates the nodes of `--shape`, which resemble the nodes that they replace in all but size. */
 
 import type { Node, Taint } from '../../src/api/types/node.ts';
-import { groupedBy } from '../../src/base/lists.ts';
 import { UserError } from '../../src/base/user-error.ts';
 import { usageError } from '../../src/host/options.ts';
 import { poolLabels } from '../scheduling/replay/node-pools.ts';
@@ -60,7 +59,7 @@ export function parseShape(
     throw invalid('expected [<nodes>x]<cores>c<GiB>g[<GPUs>gpu] and options, such as 16c64g,price=0.77');
   const [, unsupported] = /,(min|idle|start-delay|consolidate|racks)\b/.exec(type) ?? [];
   if (unsupported !== undefined) throw invalid(`the option ${unsupported} applies only to replays`);
-  const zones = groupedBy(replaced, zoneOf);
+  const zones = Map.groupBy(replaced, zoneOf);
   const ownZones = Number(/,zones=([1-9]\d?)(?:,|$)/.exec(type)?.[1] ?? (type.includes(',zone=') ? 1 : 0));
   let generated: readonly Node[];
   try {

@@ -2,7 +2,7 @@
 
 import { mapOf, textOf } from '../../src/api/formats/json.ts';
 import { podTotals } from '../../src/api/pods/totals.ts';
-import { groupedBy, sum } from '../../src/base/lists.ts';
+import { sum } from '../../src/base/lists.ts';
 import { amountsOf } from '../../src/scheduler/state/amounts.ts';
 import { countMoreReplicas, nextReplica } from './addition.ts';
 import type { Run } from './arrange.ts';
@@ -57,7 +57,7 @@ function memoryLimitOf({ object, view }: PlanPod): number {
 
 /** Scales one workload at a time. Autoscalers are not decoded, because these fields are the same in every version. */
 function* findCappedAutoscalers({ inventory }: Run, placement: Placement): Generator<Shortfall> {
-  const replicas = groupedBy(inventory.pods, ({ application }) => application.name);
+  const replicas = Map.groupBy(inventory.pods, ({ application }) => application.name);
   for (const { object, isDeleted } of inventory.dump.entries) {
     if (object.kind !== 'HorizontalPodAutoscaler' || isDeleted) continue;
     const { name, namespace = 'default' } = object.metadata;

@@ -17,7 +17,7 @@ test('the pages match after any resizes and failed writes', { timeout }, async (
     resize: fc.constantFrom(0, 1, 3, 4),
   });
   const sequence = fc.uniqueArray(step, { minLength: 1, maxLength: 3, selector: ({ resize }) => resize });
-  const property = fc.asyncProperty(sequence, fc.nat(), (steps, seed) =>
+  const property = fc.property(sequence, fc.nat(), (steps, seed) =>
     assertScenario(
       {
         name: 'resizes',

@@ -1,7 +1,6 @@
 import type { CoreEvent } from '../../src/api/types/core.ts';
 import type { ApiObject } from '../../src/api/types/meta.ts';
 import { decodeUtf8 } from '../../src/base/bytes.ts';
-import { groupedBy } from '../../src/base/lists.ts';
 import type { MemberObserver } from '../../src/etcd/member/observer.ts';
 import { decodeProposal } from '../../src/etcd/member/proposal-codec.ts';
 import type { Store } from '../../src/mvcc/store.ts';
@@ -196,7 +195,7 @@ function emitHashKv(bus: ObservationBus, member: MemberId, store: Store): void {
 }
 
 function byRevision(events: readonly Event[]): Map<number, Event[]> {
-  return groupedBy(events, ({ kv }) => kv.modRevision);
+  return Map.groupBy(events, ({ kv }) => kv.modRevision);
 }
 
 /**

@@ -41,7 +41,6 @@ import { replaceComponents } from './guests/replacement.ts';
 import type { Guest } from './guests/scenario-guest.ts';
 import { releases } from './releases.ts';
 import { serverMemberOf, type StoreHosts } from './store-hosts.ts';
-import { deferred } from '../../src/base/deferred.ts';
 import type { Member } from '../../src/etcd/member/member.ts';
 import type { SimulatedRootKeys } from './credentials/simulated-root-keys.ts';
 import { caBundleOf } from '../../src/cluster/ca-rotation/root-keys.ts';
@@ -297,7 +296,7 @@ function controlPlaneAdapters(
   const { world, host, store, observers, policy, replacements, keyFiles, audits, suspicion, tuning } = server;
   const identityOf = (component: ServerComponent): Platform =>
     host.platformAs({ user: `system:${component}`, groups: [] });
-  const bootstrapped = deferred<void>();
+  const bootstrapped = Promise.withResolvers<void>();
   return {
     // Without their roles, the components would back off for seconds, during which every agent polls.
     // A scenario's own retry period could make that minutes.

@@ -1,6 +1,5 @@
 /** Derives the faults to try from the history of a fault-free run. It knows nothing about particular bugs. */
 
-import { groupedBy } from '../../src/base/lists.ts';
 import { RandomStreams } from '../engine/core/random-streams.ts';
 import type { DefaultChanges } from '../scenario/controller-run/controller-test.ts';
 import { disruptions, requestFaults, type Fault } from '../scenario/controller-run/plan.ts';
@@ -229,7 +228,7 @@ function* predecessorCandidates({ events, watched }: RunRecord): Iterable<Candid
       event.verb === 'delete' &&
       creations.some((one) => one.change === event.change + 1 && isSameObject(one, event)),
   );
-  for (const [, [deletion]] of groupedBy(replaced, ({ change, kind }) => `${change} ${kind}`)) {
+  for (const [, [deletion]] of Map.groupBy(replaced, ({ change, kind }) => `${change} ${kind}`)) {
     const { change, kind } = deletion!;
     // The old object misleads most if it has a status.
     const rank = events.some((one) => one.kind === kind && one.verb === 'status') ? 1 : 3;

@@ -3,7 +3,6 @@
 import { equalJson } from '../../src/api/formats/json.ts';
 import { splitGroupVersion } from '../../src/api/meta/resource.ts';
 import type { ApiObject, NewObject } from '../../src/api/types/meta.ts';
-import { groupedBy } from '../../src/base/lists.ts';
 import { fieldAt } from './fields.ts';
 import { isDefinition } from './kinds.ts';
 import {
@@ -21,7 +20,7 @@ import { deploysPods } from './translations.ts';
 
 /** The objects that no release names form one of their own. */
 export function releasesIn(objects: readonly SourceObject[]): readonly (readonly SourceObject[])[] {
-  return [...groupedBy(objects, ({ object }) => object.metadata.annotations?.[releaseAnnotation]).values()];
+  return [...Map.groupBy(objects, ({ object }) => object.metadata.annotations?.[releaseAnnotation]).values()];
 }
 
 export function isSameRelease({ release: a }: Manifest, { release: b }: Manifest): boolean {

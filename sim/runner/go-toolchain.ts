@@ -31,7 +31,7 @@ const errorLinesMax = 12;
 
 export class GoToolchain {
   readonly root: string;
-  /** For example, `go1.26.0`. */
+  /** For example, `go1.27.0`. */
   readonly version: string;
   readonly #directory: string;
   readonly #scratch: string;

@@ -1,4 +1,3 @@
-import { deferred } from '../../src/base/deferred.ts';
 import type { ApiClient } from '../../src/client/api-client.ts';
 import type { Platform } from '../../src/platform/platform.ts';
 import type { Performed, TargetContext } from './actions/action.ts';
@@ -100,7 +99,7 @@ export class Timeline<H extends TargetHost> {
   readonly #denials = new Map<Step, string>();
   readonly #operations: OperationQueue;
   /** Rejects when an operation fails, which may be while a later step is running. */
-  readonly #failure = deferred<never>();
+  readonly #failure = Promise.withResolvers<never>();
   #hasFailed = false;
   /** How much later than written the steps run, because the dump had not started by the time of the first. */
   #delayMillis = 0;

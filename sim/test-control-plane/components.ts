@@ -1,5 +1,4 @@
 import type { ApiServerOptions } from '../../src/apiserver/api-server.ts';
-import { deferred } from '../../src/base/deferred.ts';
 import { runTogether } from '../../src/client/run-together.ts';
 import { localPathClass } from '../../src/cluster/server/bootstrap-objects.ts';
 import { ControllerManager } from '../../src/controllers/controller-manager.ts';
@@ -64,7 +63,7 @@ export function startComponents(
 ): Components {
   const platform = { ...host, metrics: undefined };
   const clientOf = (component: string) => createDirectClient(platform, handle, `system:${component}`);
-  const started = deferred<void>();
+  const started = Promise.withResolvers<void>();
   const readiness: Controller = {
     name: 'readiness',
     start: () => (signal) => {

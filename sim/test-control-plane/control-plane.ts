@@ -6,7 +6,6 @@
 import { join } from 'node:path';
 
 import { ApiServer } from '../../src/apiserver/api-server.ts';
-import { deferred } from '../../src/base/deferred.ts';
 import type { ApiClient } from '../../src/client/api-client.ts';
 import { withHttp2 } from '../../src/cluster/http2.ts';
 import { serviceCidrDefault, tokenIssuerOf } from '../../src/cluster/settings.ts';
@@ -73,7 +72,7 @@ export async function startTestControlPlane(options: TestControlPlaneOptions): P
     clientCertificates: 'asked',
   };
   const store = new LocalEtcdClient(member);
-  const bootstrapped = deferred<void>();
+  const bootstrapped = Promise.withResolvers<void>();
   // The server reads the port only after it has started to listen.
   const address = { host: loopback, port: 0 };
   const server = new ApiServer(platform, {

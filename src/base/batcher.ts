@@ -1,5 +1,3 @@
-import { deferred, type Deferred } from './deferred.ts';
-
 /**
  * Combines concurrent requests into batches, for work with a high fixed cost. One batch runs at a time, and
  * requests that arrive meanwhile form the next one, so a lone request never waits.
@@ -7,7 +5,7 @@ import { deferred, type Deferred } from './deferred.ts';
 export class Batcher<Request, Response> {
   readonly #sizeMax: number;
   readonly #runBatch: (requests: readonly Request[]) => Promise<readonly Response[]>;
-  readonly #waiting: { readonly request: Request; readonly response: Deferred<Response> }[] = [];
+  readonly #waiting: { readonly request: Request; readonly response: PromiseWithResolvers<Response> }[] = [];
   #isRunning = false;
 
   /** `runBatch` returns one response per request, in order. If it throws, all requests of the batch fail. */
@@ -17,7 +15,7 @@ export class Batcher<Request, Response> {
   }
 
   run(request: Request): Promise<Response> {
-    const response = deferred<Response>();
+    const response = Promise.withResolvers<Response>();
     this.#waiting.push({ request, response });
     if (!this.#isRunning) void this.#drain();
     return response.promise;

@@ -1,5 +1,5 @@
 /**
- * Returns the third power, with the same rounding on every machine. From Node 24, the exponentiation operator
+ * Returns the third power, with the same rounding on every machine. The exponentiation operator
  * calls the system's math library, whose last bit varies.
  */
 export function cube(value: number): number {

@@ -1,4 +1,4 @@
-/** Node's cache of compiled code, which exists from Node.js 22. */
+/** Node's cache of compiled code. */
 
 import { mkdirSync, statSync } from 'node:fs';
 import module from 'node:module';
@@ -6,16 +6,13 @@ import { dirname, join } from 'node:path';
 
 import { cacheDirectory } from '../host/files/cache-directory.ts';
 
-const cache = module as { enableCompileCache?(directory: string): unknown; flushCompileCache?(): void };
-
 /** Caches the modules that are loaded from now on. Node's default directory is shared by all users, so it is not used. */
 export function enableCompileCache(): void {
-  if (cache.enableCompileCache === undefined) return;
   try {
     const directory = join(cacheDirectory(), 'drydock', 'compiled');
     if (!isPrivate(directory)) return;
     mkdirSync(directory, { recursive: true, mode: 0o700 });
-    cache.enableCompileCache(directory);
+    module.enableCompileCache(directory);
   } catch (error) {
     // Without a writable home directory, the program only starts more slowly.
     if ((error as NodeJS.ErrnoException).syscall === undefined) throw error;
@@ -27,9 +24,8 @@ const laterFlushesMillis = [500, 1500, 5000];
 
 /** Saves the cache, now and a few times later. Call it before setting V8 flags, because V8 rejects code that was saved under other flags. */
 export function flushCompileCache(): void {
-  if (cache.flushCompileCache === undefined) return;
-  cache.flushCompileCache();
-  for (const millis of laterFlushesMillis) setTimeout(() => cache.flushCompileCache!(), millis).unref();
+  module.flushCompileCache();
+  for (const millis of laterFlushesMillis) setTimeout(() => module.flushCompileCache(), millis).unref();
 }
 
 /** Reports whether no other user owns a part of the path. Under `sudo -E`, root has another user's home directory. */

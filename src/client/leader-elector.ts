@@ -1,7 +1,6 @@
 import { fencingTokenOf } from '../api/meta/fencing-token.ts';
 import type { FencingToken } from '../api/meta/fencing-token.ts';
 import { assert, must } from '../base/assert.ts';
-import { deferred } from '../base/deferred.ts';
 import { ApiError, isApiError } from '../api/meta/status.ts';
 import { formatMicroTime } from '../api/formats/time.ts';
 import type { Lease } from '../api/types/coordination.ts';
@@ -183,7 +182,7 @@ export class LeaderElector {
 
   /** Makes one attempt, limited to half the deadline so that a dead server leaves time for a second one. */
   async #tryAcquireOrRenew(signal: AbortSignal): Promise<boolean> {
-    const { promise: timedOut, resolve } = deferred<undefined>();
+    const { promise: timedOut, resolve } = Promise.withResolvers<undefined>();
     const abandon = (): void => resolve(undefined);
     const timer = this.#platform.clock.setTimer(this.#timing.renewDeadlineMillis / 2, abandon);
     signal.addEventListener('abort', abandon);

@@ -1,6 +1,4 @@
 import { assert, unreachable } from '../base/assert.ts';
-import { deferred } from '../base/deferred.ts';
-import type { Deferred } from '../base/deferred.ts';
 import { finish, type Sliced } from '../base/sliced.ts';
 import type { ApiObject, WatchEvent } from '../api/types/meta.ts';
 import type { Containment } from '../platform/containment.ts';
@@ -68,7 +66,7 @@ class SharedInformer<T extends ApiObject> implements Informer<T> {
   readonly #ownWatch = new AbortController();
   /** Called whenever the store has reached the reflector's revision. */
   readonly #onProgress = new Set<() => void>();
-  readonly #waiters = new Set<Deferred<boolean>>();
+  readonly #waiters = new Set<PromiseWithResolvers<boolean>>();
   readonly #containment: Containment;
   readonly #logger: Logger;
   readonly #resource: string;
@@ -111,7 +109,7 @@ class SharedInformer<T extends ApiObject> implements Informer<T> {
 
   async waitForSync(signal?: AbortSignal): Promise<boolean> {
     if (this.#synced || signal?.aborted === true) return this.#synced;
-    const waiter = deferred<boolean>();
+    const waiter = Promise.withResolvers<boolean>();
     const onAbort = (): void => waiter.resolve(false);
     this.#waiters.add(waiter);
     signal?.addEventListener('abort', onAbort);
@@ -132,7 +130,7 @@ class SharedInformer<T extends ApiObject> implements Informer<T> {
     assert(!this.#running, 'an informer can only be run once');
     this.#running = true;
     if (signal.aborted) return;
-    const stopped = deferred<void>();
+    const stopped = Promise.withResolvers<void>();
     const stop = (): void => {
       this.#ownWatch.abort();
       stopped.resolve();

@@ -1,6 +1,5 @@
 /** Sends one query to one server. The result is undefined if no valid response arrives in time. */
 
-import { deferred } from '../base/deferred.ts';
 import { formatIp, parseIp } from '../base/ip.ts';
 import type { Timer } from '../platform/clock.ts';
 import type { DatagramSocket, Datagrams } from '../platform/datagrams.ts';
@@ -38,7 +37,7 @@ export class UdpClient {
   /** Sends the query with a random ID, so that responses are hard to spoof. */
   async query(query: Uint8Array, timeoutMillis = exchangeMillisDefault): Promise<Uint8Array | undefined> {
     const sent = withId(query, this.#platform.random.integer(65_536));
-    const response = deferred<Uint8Array | undefined>();
+    const response = Promise.withResolvers<Uint8Array | undefined>();
     this.#receive = (bytes) => {
       if (isResponseTo(sent, bytes)) response.resolve(bytes);
     };
@@ -80,7 +79,7 @@ export async function queryOverTcp(
   timeoutMillis = exchangeMillisDefault,
 ): Promise<Uint8Array | undefined> {
   const reader = new FrameReader();
-  const response = deferred<Uint8Array | undefined>();
+  const response = Promise.withResolvers<Uint8Array | undefined>();
   const fail = (): void => response.resolve(undefined);
   const data = (bytes: Uint8Array): void => {
     const [first] = reader.push(bytes);

@@ -5,7 +5,6 @@
  * transactions, in any process, are recognized by their first event (`ownTransactionTable`).
  */
 
-import { deferred } from '../base/deferred.ts';
 import { ProcessError } from '../platform/errors.ts';
 import type { Platform } from '../platform/platform.ts';
 import { cmd } from './command-text.ts';
@@ -64,7 +63,7 @@ export class NftMonitor {
   readonly #platform: Platform;
   readonly #commands: NetworkCommands;
   readonly #listeners = new Map<string, () => void>();
-  readonly #ready = deferred<void>();
+  readonly #ready = Promise.withResolvers<void>();
   /** The watched tables that the current transaction has changed. */
   readonly #changed = new Set<string>();
   #isOwnTransaction = false;

@@ -21,7 +21,6 @@ import { ApiError } from '../api/meta/status.ts';
 import type { ApiObject } from '../api/types/meta.ts';
 import type { NetworkPolicy } from '../api/types/networking.ts';
 import type { Pod } from '../api/types/pod.ts';
-import { deferred } from '../base/deferred.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import { keyOf, type Informer } from '../client/informer.ts';
 import { namespaces, networkPolicies, pods } from '../client/resources.ts';
@@ -132,7 +131,7 @@ export class PolicyEnforcer {
     const policyInformer = this.#policies;
     const peers = this.#peers;
     const [podInformer, namespaceInformer] = [this.pods, peers.get(namespaces)];
-    const firstPolicy = deferred<void>();
+    const firstPolicy = Promise.withResolvers<void>();
     policyInformer.addHandler({ added: () => firstPolicy.resolve() });
     const watchPeers = async (taskSignal: AbortSignal): Promise<void> => {
       taskSignal.addEventListener('abort', () => firstPolicy.resolve(), { once: true });

@@ -25,7 +25,6 @@
 import { isNodeSuspect } from '../api/nodes/node-state.ts';
 import { must } from '../base/assert.ts';
 import { toHex } from '../base/bytes.ts';
-import { deferred } from '../base/deferred.ts';
 import { defineLimit } from '../base/limits.ts';
 import { equalJson } from '../api/formats/json.ts';
 import type { FencingToken } from '../api/meta/fencing-token.ts';
@@ -336,7 +335,7 @@ class SchedulingTerm {
     const poller = new UsagePoller(this.#platform, this.#client, listPods, (input) =>
       this.#handleInput(input),
     );
-    const ready = deferred<void>();
+    const ready = Promise.withResolvers<void>();
     await runTogether(
       [(each) => poller.run(each, ready.resolve), () => ready.promise.then(() => this.#scheduleAll())],
       signal,

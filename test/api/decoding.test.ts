@@ -63,7 +63,7 @@ describe('a JSON body', () => {
     });
   });
 
-  it('is unchanged by a second canonicalization', () => {
+  it('is unchanged by a second canonicalization', async () => {
     const spec = fc.record(
       {
         nodeName: fc.string(),
@@ -76,7 +76,7 @@ describe('a JSON body', () => {
       },
       { requiredKeys: [] },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(spec, (one) => {
         const once = canonicalize({ kind: 'Pod', apiVersion: 'v1', spec: one }, 'v1.Pod');
         if (!once.ok) throw new Error(once.error);
@@ -120,8 +120,8 @@ describe('the JSON reader', () => {
     expect(readJson(text)).toEqual({ ok: false, error: message });
   });
 
-  it('agrees with JSON.parse and reports every duplicate key', () => {
-    fc.assert(
+  it('agrees with JSON.parse and reports every duplicate key', async () => {
+    await fc.assert(
       fc.property(fc.json(), (text) => {
         // fc.json writes each integer above 2^53 as the shortest representation of a float.
         const isInt64 = (one) => Math.abs(one) > Number.MAX_SAFE_INTEGER && Math.abs(one) < 2 ** 63;

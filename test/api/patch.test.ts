@@ -33,8 +33,8 @@ describe('merge patch', () => {
     expect(applyMergePatch(original, patch)).toEqual(expected);
   });
 
-  it('is idempotent and does not mutate the original', () => {
-    fc.assert(
+  it('is idempotent and does not mutate the original', async () => {
+    await fc.assert(
       fc.property(fc.jsonValue(), fc.jsonValue(), (original, patch) => {
         const before = JSON.stringify(original);
         const once = applyMergePatch(original, patch);

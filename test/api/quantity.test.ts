@@ -64,8 +64,8 @@ describe('quantities', () => {
   const suffix = fc.constantFrom('', 'n', 'u', 'm', 'k', 'M', 'G', 'Ki', 'Mi', 'Gi', 'e3', 'e-2');
   const text = fc.tuple(fc.integer({ min: -99_999, max: 99_999 }), suffix).map(([n, unit]) => `${n}${unit}`);
 
-  it('round-trip through their canonical form, which is stable', () => {
-    fc.assert(
+  it('round-trip through their canonical form, which is stable', async () => {
+    await fc.assert(
       fc.property(text, (one) => {
         const quantity = mustParseQuantity(one);
         const written = formatQuantity(quantity);
@@ -75,8 +75,8 @@ describe('quantities', () => {
     );
   });
 
-  it('add, subtract and compare as numbers do', () => {
-    fc.assert(
+  it('add, subtract and compare as numbers do', async () => {
+    await fc.assert(
       fc.property(text, text, (a, b) => {
         const [x, y] = [mustParseQuantity(a), mustParseQuantity(b)];
         expect(subtractQuantities(addQuantities(x, y), y).nanos).toBe(x.nanos);

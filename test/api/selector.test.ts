@@ -64,10 +64,10 @@ describe('label selectors', () => {
     expect(selects(text, {})).toEqual(message);
   });
 
-  it('agrees with structured LabelSelector objects', () => {
+  it('agrees with structured LabelSelector objects', async () => {
     const word = fc.constantFrom('a', 'b', 'c');
     const operator = fc.constantFrom('In', 'NotIn', 'Exists', 'DoesNotExist');
-    fc.assert(
+    await fc.assert(
       fc.property(
         word,
         operator,

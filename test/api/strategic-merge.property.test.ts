@@ -38,8 +38,8 @@ function containersOf(pod: JsonMap): readonly Item[] {
 }
 
 describe('a strategic merge patch of a list with keys', () => {
-  it('updates, adds and deletes items like a map indexed by merge key', () => {
-    fc.assert(
+  it('updates, adds and deletes items like a map indexed by merge key', async () => {
+    await fc.assert(
       fc.property(items, patchItems, (live, patch) => {
         const model = new Map<string, JsonMap>(live.map((one) => [one.name, one]));
         for (const one of patch) {
@@ -53,8 +53,8 @@ describe('a strategic merge patch of a list with keys', () => {
     );
   });
 
-  it('follows $setElementOrder and preserves the order of unlisted items', () => {
-    fc.assert(
+  it('follows $setElementOrder and preserves the order of unlisted items', async () => {
+    await fc.assert(
       fc.property(items, fc.shuffledSubarray(names), (live, order) => {
         const patch = {
           spec: {
@@ -71,8 +71,8 @@ describe('a strategic merge patch of a list with keys', () => {
     );
   });
 
-  it('supports $patch: replace and $deleteFromPrimitiveList', () => {
-    fc.assert(
+  it('supports $patch: replace and $deleteFromPrimitiveList', async () => {
+    await fc.assert(
       fc.property(
         items,
         items,
@@ -96,9 +96,9 @@ describe('a strategic merge patch of a list with keys', () => {
     );
   });
 
-  it('retains only the keys listed in $retainKeys', () => {
+  it('retains only the keys listed in $retainKeys', async () => {
     const keys = fc.uniqueArray(fc.constantFrom('emptyDir', 'hostPath', 'secret', 'name'));
-    fc.assert(
+    await fc.assert(
       fc.property(keys, keys, (live, retained) => {
         const volume = { ...Object.fromEntries(live.map((key) => [key, {}])), name: 'v' };
         const patch = { name: 'v', $retainKeys: [...retained, 'name'] };
@@ -111,8 +111,8 @@ describe('a strategic merge patch of a list with keys', () => {
     );
   });
 
-  it('never throws, and equals a merge patch if there are no lists or directives', () => {
-    fc.assert(
+  it('never throws, and equals a merge patch if there are no lists or directives', async () => {
+    await fc.assert(
       fc.property(fc.jsonValue({ maxDepth: 4 }), fc.jsonValue({ maxDepth: 4 }), (original, patch) => {
         const result = strategicMerge({ spec: original }, { spec: patch }, structNamed('v1.Pod'));
         if (!result.ok || hasListOrDirective(patch)) return;
@@ -124,8 +124,8 @@ describe('a strategic merge patch of a list with keys', () => {
 });
 
 describe('a merge patch', () => {
-  it('matches the reference algorithm of RFC 7386', () => {
-    fc.assert(
+  it('matches the reference algorithm of RFC 7386', async () => {
+    await fc.assert(
       fc.property(fc.jsonValue({ maxDepth: 3 }), fc.jsonValue({ maxDepth: 3 }), (original, patch) => {
         expect(applyMergePatch(original, patch)).toEqual(naiveMerge(original, patch));
       }),

@@ -346,7 +346,7 @@ it('serves any combination of route, method, Accept, Content-Type and query', as
   });
   const own = await start();
   await fc.assert(
-    fc.asyncProperty(request, async ({ method, path, search, accept, type, more, body, identity }) => {
+    fc.property(request, async ({ method, path, search, accept, type, more, body, identity }) => {
       // The definition stays, because the routes of its objects depend on it.
       fc.pre(method !== 'DELETE' || !path.includes('customresourcedefinitions'));
       const headers = { accept, 'content-type': type, ...more };

@@ -4,8 +4,8 @@ import { describe, expect, it } from 'vitest';
 import { decodeBase64, encodeBase64 } from '../../src/base/base64.ts';
 
 describe('base64', () => {
-  it('encodes like Node, and decodes either alphabet with or without padding', () => {
-    fc.assert(
+  it('encodes like Node, and decodes either alphabet with or without padding', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 300 }), (bytes) => {
         const text = Buffer.from(bytes).toString('base64');
         expect(encodeBase64(bytes)).toBe(text);

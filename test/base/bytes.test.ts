@@ -4,8 +4,8 @@ import { expect, it } from 'vitest';
 import { readAllBytes, isZero } from '../../src/base/bytes.ts';
 import { propertyRuns } from '../thorough.ts';
 
-it('isZero finds a single non-zero byte at any alignment', () => {
-  fc.assert(
+it('isZero finds a single non-zero byte at any alignment', async () => {
+  await fc.assert(
     fc.property(
       fc.nat(12),
       fc.nat(40),

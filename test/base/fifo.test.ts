@@ -4,9 +4,9 @@ import { expect, it } from 'vitest';
 import { Fifo } from '../../src/base/fifo.ts';
 import { propertyRuns } from '../thorough.ts';
 
-it('behaves as an array that is pushed and shifted', () => {
+it('behaves as an array that is pushed and shifted', async () => {
   const step = fc.constantFrom('push', 'push', 'push', 'shift', 'shift', 'clear');
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 40, size: 'max' }), (steps) => {
       const fifo = new Fifo<number>();
       const model: number[] = [];

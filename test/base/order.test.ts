@@ -3,8 +3,8 @@ import { expect, it } from 'vitest';
 
 import { compareStrings, sortStrings } from '../../src/base/order.ts';
 
-it('sorts short and long lists of strings by code unit', () => {
-  fc.assert(
+it('sorts short and long lists of strings by code unit', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.string({ unit: 'binary' }), { maxLength: 24, size: 'max' }), (texts) => {
       expect(sortStrings([...texts])).toEqual(texts.toSorted(compareStrings));
     }),

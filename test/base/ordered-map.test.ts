@@ -61,13 +61,13 @@ function note(map: OrderedMap<number>): number {
 const key = fc.integer({ min: 0, max: 999 }).map((n) => String(n));
 
 describe('OrderedMap', () => {
-  it('matches a sorted array under any sequence of operations', () => {
+  it('matches a sorted array under any sequence of operations', async () => {
     const step = fc.oneof(
       { weight: 3, arbitrary: fc.tuple(fc.constant('set'), key, key) },
       { weight: 2, arbitrary: fc.tuple(fc.constant('delete'), key, key) },
       { weight: 1, arbitrary: fc.tuple(fc.constant('range'), key, key) },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat(1500), fc.array(step, { maxLength: 60, size: 'max' }), (filled, steps) => {
         const map = new OrderedMap<number>();
         const model = new SortedArray();

@@ -1,13 +1,12 @@
 import { describe, expect, it } from 'vitest';
 
-import { deferred } from '../../src/base/deferred.ts';
 import { Semaphore } from '../../src/base/semaphore.ts';
 
 describe('Semaphore', () => {
   it('limits concurrency, and starts the next task when one finishes or fails', async () => {
     const semaphore = new Semaphore(2);
     const started: number[] = [];
-    const tasks = Array.from({ length: 5 }, () => deferred<void>());
+    const tasks = Array.from({ length: 5 }, () => Promise.withResolvers<void>());
     const results = tasks.map(({ promise }, i) =>
       semaphore.run(async () => {
         started.push(i);

@@ -4,9 +4,9 @@ import { describe, expect, it } from 'vitest';
 import { SharedList } from '../../src/base/shared-list.ts';
 
 describe('SharedList', () => {
-  it('behaves as a list, regardless of other appends', () => {
+  it('behaves as a list, regardless of other appends', async () => {
     const appends = fc.array(fc.tuple(fc.nat(5), fc.nat(7)), { maxLength: 200 });
-    fc.assert(
+    await fc.assert(
       fc.property(appends, (steps) => {
         const start = new SharedList<number>();
         const lists = Array.from({ length: 6 }, () => start);

@@ -45,7 +45,7 @@ describe.each([...listPolicies(), 'easy(order=f1)', 'committed(order=f1)'])('%s'
         unfinished,
       }));
     };
-    const property = fc.asyncProperty(anyTrace, fc.integer({ min: 1000, max: 1e8 }), async (jobs, shift) => {
+    const property = fc.property(anyTrace, fc.integer({ min: 1000, max: 1e8 }), async (jobs, shift) => {
       const expected = await run(jobs);
       expect(expected.filter(({ unfinished }) => unfinished)).toEqual([]);
       expect(await run(jobs, (seconds) => seconds + shift), 'shifted').toEqual(expected);

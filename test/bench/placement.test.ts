@@ -193,10 +193,10 @@ function checkRun(specs, jobs, steps, isSnapshot): void {
   );
 }
 
-it('records and measures any history of placements as a brute-force calculation does', () => {
+it('records and measures any history of placements as a brute-force calculation does', async () => {
   const [nodes, jobs] = [anyNode, anyJob].map((item) => fc.array(item, { minLength: 3, maxLength: 6 }));
   const steps = fc.array(anyStep, { maxLength: 25, size: 'max' });
-  fc.assert(fc.property(nodes, jobs, steps, maybe(undefined, true), checkRun), {
+  await fc.assert(fc.property(nodes, jobs, steps, maybe(undefined, true), checkRun), {
     numRuns: propertyRuns(100),
   });
 });

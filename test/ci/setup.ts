@@ -7,6 +7,9 @@ import { afterAll, beforeAll, expect } from 'vitest';
 import { cgroupOf, hostLogsOf, readOwnCpuSeconds } from './file-records.ts';
 import { root } from './projects.ts';
 
+// Without the cache, each worker spends several seconds on stripping the types of all sources.
+module.enableCompileCache(join(root, 'node_modules/.cache/compiled'));
+
 const file = relative(root, expect.getState().testPath!);
 
 rmSync(hostLogsOf(file), { recursive: true, force: true });
@@ -29,4 +32,4 @@ afterAll(({}, { meta }) => {
 });
 
 // Node.js saves its compile cache when it exits, but vitest kills its workers.
-afterAll(() => module.flushCompileCache?.());
+afterAll(() => module.flushCompileCache());

@@ -2,7 +2,6 @@ import type { Draft } from '../../sim/swarm/component/api/api-model.ts';
 import { createModelClient } from '../../sim/swarm/component/api/model-client.ts';
 import type { ObjectHistory } from '../../sim/swarm/component/api/object-history.ts';
 import { concatBytes, decodeUtf8, encodeUtf8 } from '../../src/base/bytes.ts';
-import { deferred } from '../../src/base/deferred.ts';
 import { ApiError, type Status, type StatusReason } from '../../src/api/meta/status.ts';
 import type { ApiObject } from '../../src/api/types/meta.ts';
 import type { HttpHandler, HttpResponse, HttpServerRequest } from '../../src/platform/http.ts';
@@ -17,7 +16,7 @@ export class FakeApiServer {
   readonly #api = createLenientApi();
   readonly #client = createModelClient(this.#api, { send: async (_request, perform) => perform() });
   #compacted = this.#api.revision;
-  #changed = deferred<void>();
+  #changed = Promise.withResolvers<void>();
   #watchEpoch = 0;
   readonly #held = new Set<ObjectHistory>();
   /** Called before each request. If it returns a response, that is sent instead. */
@@ -162,7 +161,7 @@ export class FakeApiServer {
 
   #wake(): void {
     const { resolve } = this.#changed;
-    this.#changed = deferred();
+    this.#changed = Promise.withResolvers();
     resolve();
   }
 }

@@ -187,7 +187,7 @@ describe('an informer', () => {
       { weight: 1, arbitrary: fc.record({ do: fc.constant('advance' as const) }) },
     );
     await fc.assert(
-      fc.asyncProperty(fc.array(step, { maxLength: 60 }), fc.integer(), async (steps, seed) => {
+      fc.property(fc.array(step, { maxLength: 60 }), fc.integer(), async (steps, seed) => {
         const { platform, client, clock, http, server, put } = setup(seed);
         const informer = createInformer(client, platform, configMaps);
         const notified = new Map<string, ApiObject>();

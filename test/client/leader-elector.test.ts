@@ -206,39 +206,35 @@ describe('LeaderElector', () => {
       millis: fc.integer({ min: 0, max: 12_000 }),
     });
     await fc.assert(
-      fc.asyncProperty(
-        fc.array(fault, { maxLength: 12 }),
-        fc.integer({ max: 2 ** 20 }),
-        async (faults, seed) => {
-          const { clock, http, server, leaders, candidates } = setup(['a', 'b', 'c'], seed);
-          const random = new FakeRandom(seed);
-          const all = new AbortController();
-          const campaigns = candidates.map(async ({ run }) => {
-            while (!all.signal.aborted) {
-              await run();
-              await clock.sleep(random.integer(500) + 1, all.signal);
-            }
-          });
-          for (const { port, kind, millis } of faults) {
-            if (kind === 'silent') http.silent.add(port);
-            if (kind === 'dead') http.kill(port);
-            if (kind === 'heal') http.silent.delete(port);
-            if (kind === 'heal') http.handlers.set(port, server.handle);
-            // `run` asserts on every start that there is no other leader.
-            await clock.advance(millis);
+      fc.property(fc.array(fault, { maxLength: 12 }), fc.integer({ max: 2 ** 20 }), async (faults, seed) => {
+        const { clock, http, server, leaders, candidates } = setup(['a', 'b', 'c'], seed);
+        const random = new FakeRandom(seed);
+        const all = new AbortController();
+        const campaigns = candidates.map(async ({ run }) => {
+          while (!all.signal.aborted) {
+            await run();
+            await clock.sleep(random.integer(500) + 1, all.signal);
           }
-          for (const { port } of candidates) {
-            http.silent.delete(port);
-            http.handlers.set(port, server.handle);
-          }
-          await clock.advance(40_000);
-          expect(leaders.size).toBe(1);
-          all.abort();
-          for (const { stop } of candidates) stop.abort();
-          await clock.advance(10_000);
-          await Promise.all(campaigns);
-        },
-      ),
+        });
+        for (const { port, kind, millis } of faults) {
+          if (kind === 'silent') http.silent.add(port);
+          if (kind === 'dead') http.kill(port);
+          if (kind === 'heal') http.silent.delete(port);
+          if (kind === 'heal') http.handlers.set(port, server.handle);
+          // `run` asserts on every start that there is no other leader.
+          await clock.advance(millis);
+        }
+        for (const { port } of candidates) {
+          http.silent.delete(port);
+          http.handlers.set(port, server.handle);
+        }
+        await clock.advance(40_000);
+        expect(leaders.size).toBe(1);
+        all.abort();
+        for (const { stop } of candidates) stop.abort();
+        await clock.advance(10_000);
+        await Promise.all(campaigns);
+      }),
       { numRuns: propertyRuns(25) },
     );
   });

@@ -43,14 +43,14 @@ function setUp(intercept = () => undefined) {
   return { clock: platform.clock, server, own, requests, versions, put, release, close };
 }
 
-it('a subset ends its own watch, and never returns to an earlier version', () => {
+it('a subset ends its own watch, and never returns to an earlier version', async () => {
   const action = fc.constantFrom('put', 'put', 'remove', 'release', 'settle', 'settle', 'compact');
   const steps = fc.array(fc.tuple(action, fc.constantFrom('a1', 'a2', 'b1')), {
     minLength: 8,
     maxLength: 30,
   });
-  return fc.assert(
-    fc.asyncProperty(steps, async (script) => {
+  return await fc.assert(
+    fc.property(steps, async (script) => {
       const { clock, server, own, requests, versions, put, release, close } = setUp();
       const actions = {
         put: (name) => put(name, name[0]),

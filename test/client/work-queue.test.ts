@@ -131,7 +131,7 @@ describe('WorkQueue', () => {
       fc.record({ do: fc.constant('advance' as const) }),
     );
     await fc.assert(
-      fc.asyncProperty(fc.array(step, { maxLength: 40 }), async (steps) => {
+      fc.property(fc.array(step, { maxLength: 40 }), async (steps) => {
         const clock = new FakeClock();
         const queue = new WorkQueue(clock);
         const held: string[] = [];

@@ -234,7 +234,7 @@ describe('the host monitor', () => {
   });
 });
 
-it('suspects at most half of the nodes, and none with a recent heartbeat or that it would clear again', () => {
+it('suspects at most half of the nodes, and none with a recent heartbeat or that it would clear again', async () => {
   const age = fc.constantFrom(0, 0, 400, 1200, 1750, 9000);
   const contact = fc.option(fc.record({ ageMillis: age, isExempt: fc.boolean() }), { nil: undefined });
   const node = fc.record({
@@ -264,7 +264,7 @@ it('suspects at most half of the nodes, and none with a recent heartbeat or that
       }
     }
   });
-  fc.assert(property, { numRuns: propertyRuns(1000) });
+  await fc.assert(property, { numRuns: propertyRuns(1000) });
   expect(suspicions).toBeGreaterThan(20);
 });
 

@@ -1,4 +1,4 @@
-import { property, assert, integer } from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
 import { cellAt, layOutTiles } from '../../src/console/tile-layout.ts';
@@ -12,12 +12,12 @@ describe('the map', () => {
     expect(many.height).toBeLessThan(700);
   });
 
-  it('never overlaps tiles, and keeps every cell inside its tile', () => {
-    assert(
-      property(
-        integer({ min: 1, max: 1500 }),
-        integer({ min: 0, max: 110 }),
-        integer({ min: 300, max: 2000 }),
+  it('never overlaps tiles, and keeps every cell inside its tile', async () => {
+    await fc.assert(
+      fc.property(
+        fc.integer({ min: 1, max: 1500 }),
+        fc.integer({ min: 0, max: 110 }),
+        fc.integer({ min: 300, max: 2000 }),
         (nodes, pods, width) => {
           const layout = layOutTiles(nodes, pods, width, 560);
           const { tiles, tileWidth, tileHeight, columns, height, cell } = layout;

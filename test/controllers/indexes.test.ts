@@ -19,7 +19,7 @@ import { ControllerHarness, withContext } from './controller-harness.ts';
 
 afterEach(() => vi.restoreAllMocks());
 
-it('indexes find what a scan finds, in the same order, after any changes', () => {
+it('indexes find what a scan finds, in the same order, after any changes', async () => {
   const labels = fc.dictionary(fc.constantFrom('a', 'b', 'b/a'), fc.constantFrom('', '1'));
   const metadata = fc.record({
     namespace: fc.constantFrom('n', 'n-2'),
@@ -28,7 +28,7 @@ it('indexes find what a scan finds, in the same order, after any changes', () =>
   });
   const change = fc.record({ metadata, matchLabels: labels, isDeleted: fc.boolean() });
   const index = bySelector(({ matchLabels }) => matchLabels);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(change, { minLength: 20 }), (changes) => {
       const store = new ObjectStore();
       for (const object of changes) {

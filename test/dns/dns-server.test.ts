@@ -5,7 +5,6 @@ import { buffer } from 'node:stream/consumers';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 
 import type { EndpointSlice, Service } from '../../src/api/types/service.ts';
-import { deferred } from '../../src/base/deferred.ts';
 import { ObjectStore } from '../../src/client/object-store.ts';
 import { ClusterZone } from '../../src/dns/cluster-zone.ts';
 import { recordTypes, writeQuery } from '../../src/dns/dns-message.ts';
@@ -173,7 +172,7 @@ describe('a DNS server', () => {
   });
 
   it('holds a query during startup, and responds from the synced caches', async () => {
-    const [services, startup] = [new ObjectStore(), deferred()];
+    const [services, startup] = [new ObjectStore(), Promise.withResolvers()];
     const isReady = vi.fn(() => false);
     const { resolver } = await open(zoneWith(services), { isReady, startup: startup.promise });
     const addresses = resolver.resolve4('web.default.svc.cluster.local');

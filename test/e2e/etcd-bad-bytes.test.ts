@@ -292,7 +292,7 @@ describe('the client port', { timeout: 120_000 }, () => {
     ]);
     await expectUnaffectedBy(() =>
       fc.assert(
-        fc.asyncProperty(
+        fc.property(
           fc.array(fc.tuple(fc.nat(good.length - 1), fc.nat(255)), { minLength: 1, maxLength: 8 }),
           fc.uint8Array({ maxLength: 200 }),
           fc.nat(good.length),

@@ -180,26 +180,24 @@ export class Etcdctl {
     // If a value has several names, the latest one wins.
     const longestFirst = [...this.names].toReversed().toSorted(([, a], [, b]) => b.length - a.length);
     for (const [name, value] of longestFirst) masked = masked.replaceAll(value, `<${name}>`);
-    return (
-      masked
-        // Short IDs are padded with spaces or zeros.
-        .replace(/\b(Member|cluster) +</g, '$1 <')
-        .replace(/\b0+</g, '<')
-        // Round the remaining TTL of a long lease up to 100 s, because it depends on the speed of the machine.
-        .replace(/("ttl"\s*:\s*|remaining\()(\d{3,})/gi, (_, before: string, seconds: string) => {
-          return `${before}${Math.ceil(Number(seconds) / 100) * 100}`;
-        })
-        .replace(ownNumbers, '$1#')
-        // The number of renewals depends on it too.
-        .replace(/^(lease .* keepalived .*\n)\1+/gm, '$1$1')
-        // These fields of a log line describe etcdctl, not the response.
-        .replace(/"(level|ts|logger|caller|target)":"[^"]*",/g, '')
-        // The version of etcd, and the etcd version that drydock reports.
-        .replace(/("version"\s*:\s*"|, )3\.[56]\.\d+/gi, '$1#')
-        .replace(/\b\d+(\.\d+)?(ns|µs|ms)\b|\b(\d+m)?\d+\.\d+s\b/g, '#s')
-        .replace(/"(size|took)":"[^"]*"/g, '"$1":"#"')
-        .replace(/"took":\d+(\.\d+)?(e-\d+)?/g, '"took":#')
-    );
+    return masked
+      // Short IDs are padded with spaces or zeros.
+      .replace(/\b(Member|cluster) +</g, '$1 <')
+      .replace(/\b0+</g, '<')
+      // Round the remaining TTL of a long lease up to 100 s, because it depends on the speed of the machine.
+      .replace(/("ttl"\s*:\s*|remaining\()(\d{3,})/gi, (_, before: string, seconds: string) => {
+        return `${before}${Math.ceil(Number(seconds) / 100) * 100}`;
+      })
+      .replace(ownNumbers, '$1#')
+      // The number of renewals depends on it too.
+      .replace(/^(lease .* keepalived .*\n)\1+/gm, '$1$1')
+      // These fields of a log line describe etcdctl, not the response.
+      .replace(/"(level|ts|logger|caller|target)":"[^"]*",/g, '')
+      // The version of etcd, and the etcd version that drydock reports.
+      .replace(/("version"\s*:\s*"|, )3\.[56]\.\d+/gi, '$1#')
+      .replace(/\b\d+(\.\d+)?(ns|µs|ms)\b|\b(\d+m)?\d+\.\d+s\b/g, '#s')
+      .replace(/"(size|took)":"[^"]*"/g, '"$1":"#"')
+      .replace(/"took":\d+(\.\d+)?(e-\d+)?/g, '"took":#');
   }
 
   bind({ run, bind = {} }: Command, stdout: string, stderr: string): void {

@@ -767,7 +767,7 @@ describe('kubectl', requires('kubectl'), () => {
     it.each(shareOf(seedsUpTo(24), 12))(
       'generated chart %i has the outcome that sim test predicts',
       async (seed) => {
-        const objects = generateRelease(seed);
+        const objects = await generateRelease(seed);
         const finding = (await rolloutFindings(objects)).find(({ severity }) => severity === 'error');
         expect(finding?.cause ?? 'helm-hook').toBe('helm-hook');
         const failing = finding && (finding.stall === 'start' ? 'install' : 'upgrade');

@@ -90,16 +90,14 @@ export class LiveCluster {
 
   /** Returns the processes whose command line or environment mentions this cluster's directory. */
   remainingProcesses(): readonly string[] {
-    return (
-      readdirSync('/proc')
-        .filter((name) => /^\d+$/.test(name) && Number(name) !== process.pid)
-        .filter((pid) =>
-          [`/proc/${pid}/cmdline`, `/proc/${pid}/environ`].some((file) => mentions(file, this.directory)),
-        )
-        .map((pid) => `${pid} ${readOrEmpty(`/proc/${pid}/cmdline`).replaceAll('\0', ' ')}`.trim())
-        // A process without a command line is a zombie.
-        .filter((line) => line.includes(' '))
-    );
+    return readdirSync('/proc')
+      .filter((name) => /^\d+$/.test(name) && Number(name) !== process.pid)
+      .filter((pid) =>
+        [`/proc/${pid}/cmdline`, `/proc/${pid}/environ`].some((file) => mentions(file, this.directory)),
+      )
+      .map((pid) => `${pid} ${readOrEmpty(`/proc/${pid}/cmdline`).replaceAll('\0', ' ')}`.trim())
+      // A process without a command line is a zombie.
+      .filter((line) => line.includes(' '));
   }
 
   async close(): Promise<void> {

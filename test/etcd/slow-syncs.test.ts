@@ -1,12 +1,11 @@
 import { expect, it, vi } from 'vitest';
 
-import { deferred } from '../../src/base/deferred.ts';
 import { Metrics } from '../../src/base/metrics.ts';
 import { measureDisk } from '../../src/etcd/storage/measured-disk.ts';
 
 it('logs a slow fsync, and reports it while it runs and for five minutes after', async () => {
   let now = 0;
-  const [synced, metrics, warn] = [deferred(), new Metrics(), vi.fn()];
+  const [synced, metrics, warn] = [Promise.withResolvers(), new Metrics(), vi.fn()];
   const disk = { open: async (path) => ({ path, sync: () => synced.promise }) };
   const platform = { disk, clock: { monotonicMillis: () => now }, logger: { warn } };
   const file = await measureDisk(platform, metrics).open('wal');

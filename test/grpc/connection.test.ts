@@ -120,9 +120,9 @@ describe('a client session', () => {
     expect(responses.some((line) => line.startsWith('goaway'))).toBe(false);
   });
 
-  it('gets the same responses regardless of chunk boundaries', () => {
+  it('gets the same responses regardless of chunk boundaries', async () => {
     const expected = whole();
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.integer({ min: 1, max: session.length - 1 }), { maxLength: 40 }), (cuts) => {
         const peer = connect();
         let from = 0;
@@ -138,8 +138,8 @@ describe('a client session', () => {
     expect(peer.responses()).toEqual(expected);
   });
 
-  it('does not crash the server when it is corrupted', () => {
-    fc.assert(
+  it('does not crash the server when it is corrupted', async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.tuple(fc.nat(session.length - 1), fc.integer({ min: 0, max: 255 })), {
           minLength: 1,
@@ -156,14 +156,14 @@ describe('a client session', () => {
     );
   });
 
-  it('does not crash the server when it is random frames', () => {
+  it('does not crash the server when it is random frames', async () => {
     const noise = fc.array(
       fc
         .tuple(fc.nat(10), fc.nat(255), fc.nat(9), fc.uint8Array({ maxLength: 60 }))
         .map(([type, flags, id, body]) => frame(type, flags, id, body)),
       { maxLength: 30 },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(noise, fc.uint8Array(), (frames, tail) => {
         const peer = connect();
         peer.send(hello, ...frames, tail);

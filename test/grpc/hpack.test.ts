@@ -82,9 +82,9 @@ describe('HPACK (RFC 7541 appendix C)', () => {
     expect(staticTable[61]).toEqual({ name: 'www-authenticate', value: '' });
   });
 
-  it('decodes what it encodes', () => {
+  it('decodes what it encodes', async () => {
     const latin1 = fc.string({ unit: fc.integer({ min: 0, max: 255 }).map((c) => String.fromCharCode(c)) });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.tuple(latin1, latin1)), (pairs) => {
         expect(decodeAll([encodeHeaders(pairs.flat())])).toEqual([pairs.flat()]);
       }),

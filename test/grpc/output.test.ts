@@ -58,8 +58,8 @@ describe('Output', () => {
     expect(lengths).toEqual([240_100]);
   });
 
-  it('writes every byte in order, and never overwrites a slab that is still being read', () => {
-    fc.assert(
+  it('writes every byte in order, and never overwrites a slab that is still being read', async () => {
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
         // Two outputs share the slab pools, as connections do.
         const sockets = [new LateSocket(), new LateSocket()];

@@ -34,8 +34,8 @@ afterAll(() => rmSync(directory, { recursive: true }));
 describe('quoting', () => {
   const words = fc.string({ unit: fc.constantFrom(...'aé \n\'"\\`$%#;=*~{},'), maxLength: 6 });
 
-  it('gives a shell the words of a printed command', () => {
-    fc.assert(
+  it('gives a shell the words of a printed command', async () => {
+    await fc.assert(
       fc.property(fc.array(words, { minLength: 100 }), (list) => {
         const output = execFileSync('sh', ['-c', commandLine(['printf', '%s\\0', ...list])], {
           cwd: directory,
@@ -46,8 +46,8 @@ describe('quoting', () => {
     );
   });
 
-  it("gives systemd a unit's flags, with nothing to expand", () => {
-    fc.assert(
+  it("gives systemd a unit's flags, with nothing to expand", async () => {
+    await fc.assert(
       fc.property(fc.array(words.filter((word) => !word.includes('\n'))), (flags) => {
         const [, line] = /^ExecStart=(.*)$/m.exec(renderUnit('server', '/data', flags));
         const parsed = line
@@ -60,8 +60,8 @@ describe('quoting', () => {
     );
   });
 
-  it('reads the variables that it wrote for a unit', () => {
-    fc.assert(
+  it('reads the variables that it wrote for a unit', async () => {
+    await fc.assert(
       fc.property(fc.dictionary(fc.constantFrom('a', 'B', 'C_1'), words), (variables) => {
         writeFileSync(join(directory, 'env'), renderEnvironment(variables));
         expect(readEnvironment(join(directory, 'env'))).toEqual(variables);
@@ -71,7 +71,7 @@ describe('quoting', () => {
   });
 });
 
-it("takes each group of a unit's variables from one source", () => {
+it("takes each group of a unit's variables from one source", async () => {
   const groups = [
     ['HTTPS_PROXY', 'no_proxy'],
     ['AWS_ACCESS_KEY_ID', 'AWS_SESSION_TOKEN'],
@@ -80,7 +80,7 @@ it("takes each group of a unit's variables from one source", () => {
   ];
   const variables = (value) =>
     fc.dictionary(fc.constantFrom(...groups.flat()), fc.constant(value), { maxKeys: 4 });
-  fc.assert(
+  await fc.assert(
     fc.property(variables('old'), variables('new'), fc.boolean(), (saved, current, usesS3) => {
       const expected = groups.flatMap((names, i) => {
         const isReplaced = i < (usesS3 ? 3 : 1) && names.some((name) => name in current);
@@ -102,7 +102,7 @@ describe('retention', () => {
     });
     const lists = fc.uniqueArray(drafts, { selector: ({ age }) => age, minLength: 6 });
     await fc.assert(
-      fc.asyncProperty(lists, fc.nat(3), async (list, retention) => {
+      fc.property(lists, fc.nat(3), async (list, retention) => {
         const all = [{ age: 0, isIntact: true }, ...list].map((draft) => {
           const name = formatSnapshotName({ ...own, ...draft.other, timeMillis: 1e12 - draft.age * 1e7 });
           return { ...draft, ...parseSnapshotName(name), name, location: name };
@@ -120,7 +120,7 @@ describe('retention', () => {
   it("keeps a log's newest backups up to their maximum age, and the files of other logs", async () => {
     const suffixes = fc.array(fc.subarray(['', '.gz']), { maxLength: 5 });
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.constantFrom('a.log', 'a', 'a.b.log'),
         suffixes,
         fc.nat(4),
@@ -145,13 +145,13 @@ describe('retention', () => {
   });
 });
 
-it('blames only the minority of hosts whose clocks are wrong, however long the requests took', () => {
+it('blames only the minority of hosts whose clocks are wrong, however long the requests took', async () => {
   const wrong = fc.array(fc.constantFrom(-600_000, -30_000, 30_000), { maxLength: 3 });
-  fc.assert(
+  await fc.assert(
     fc.property(
       wrong,
       fc.constantFrom(0, 30_000),
-      fc.infiniteStream(fc.nat(5000)),
+      fc.iterator(fc.nat(5000), { minLength: Infinity }),
       (errors, ownError, delays) => {
         const reports = [...errors, ...errors.map(() => 0), 0].map((error, i) => ({
           host: `h${i}`,
@@ -171,8 +171,8 @@ it('blames only the minority of hosts whose clocks are wrong, however long the r
   );
 });
 
-it('reports a lost quorum unless more voters are reachable than not', () => {
-  fc.assert(
+it('reports a lost quorum unless more voters are reachable than not', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.constantFrom('up', 'down', 'learner')), (states) => {
       const members = ['self', ...states].map((state, id) => ({
         id,
@@ -191,7 +191,7 @@ it('reports a lost quorum unless more voters are reachable than not', () => {
   );
 });
 
-it("predicts a firewall's verdict from the listings of iptables and of nft", () => {
+it("predicts a firewall's verdict from the listings of iptables and of nft", async () => {
   const payload = (protocol, field) => ({ payload: { protocol, field } });
   // Each match as nft text, as iptables text and as nft's JSON. `!` marks the place of a negation.
   const matches = fc.constantFrom(
@@ -229,7 +229,7 @@ it("predicts a firewall's verdict from the listings of iptables and of nft", () 
     A: rulesWith('jump B', 'goto B'),
     INPUT: rulesWith('jump A', 'goto A', 'jump B').map((rules) => [...rules, [[], 'drop']]),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(tables, (chains) => {
       const kernel = new NftModel(['10.0.0.9']).apply(
         'add chain ip t A\nadd chain ip t B\nadd chain ip t INPUT hook input',
@@ -287,7 +287,7 @@ describe('kubeconfigs', () => {
     const client = await generateAuthority('admin');
     const ca = (await generateAuthority('ca')).cert;
     const names = fc.shuffledSubarray(['drydock', 'drydock-server', 'no', '1e3', 'null'], { minLength: 1 });
-    fc.assert(
+    await fc.assert(
       fc.property(names, fc.constantFrom('10.0.0.1', '[fd00::1]'), fc.boolean(), (list, host, hasFront) => {
         const at = (port) => ({ host: host.replaceAll(/[[\]]/g, ''), port });
         const servers = list.map((name, i) => ({ name, apiListen: at(i + 1) }));
@@ -308,7 +308,7 @@ describe('kubeconfigs', () => {
     );
   });
 
-  it('takes each entry from the first file that has it, and sends no token without TLS', () => {
+  it('takes each entry from the first file that has it, and sends no token without TLS', async () => {
     const names = fc.constantFrom('a', 'b');
     const drafts = (requiredKeys) => {
       const entries = (fields) => fc.record({ a: fc.record(fields), b: fc.record(fields) }, { requiredKeys });
@@ -319,7 +319,7 @@ describe('kubeconfigs', () => {
         user: entries({ token: fc.constantFrom('', 's', 't') }),
       });
     };
-    fc.assert(
+    await fc.assert(
       fc.property(fc.tuple(drafts([]), drafts([]), drafts(['a', 'b'])), (list) => {
         const files = list.map(({ current, ...kinds }, i) => {
           const config = { 'current-context': current };
@@ -347,7 +347,7 @@ it('saves a snapshot at each scheduled time, and otherwise only to retry or to c
   const outcomes = fc.array(fc.nat(9)).map((runs) => runs.flatMap((n) => [...Array(n).fill(false), true]));
   const [start, end] = [600, 900];
   await fc.assert(
-    fc.asyncProperty(minutes, fc.integer({ min: 500, max: 800 }), outcomes, async (list, last, results) => {
+    fc.property(minutes, fc.integer({ min: 500, max: 800 }), outcomes, async (list, last, results) => {
       const [saves, stop] = [[], new AbortController()];
       let now = start;
       const clock = {

@@ -1,6 +1,5 @@
 import { expect, it } from 'vitest';
 
-import { deferred } from '../../src/base/deferred.ts';
 import { ManagedProcess } from '../../src/host/managed-process.ts';
 
 it('reports a program that does not start', async () => {
@@ -11,7 +10,7 @@ it('reports a program that does not start', async () => {
 
 it('kills a process that ignores SIGTERM', async () => {
   const code = "process.on('SIGTERM', () => {}); console.log('ready'); setTimeout(() => {}, 30_000)";
-  const line = deferred<string>();
+  const line = Promise.withResolvers<string>();
   const child = new ManagedProcess([process.execPath, '-e', code], { onLine: line.resolve });
   expect(await line.promise).toBe('ready');
   await child.stop(10);

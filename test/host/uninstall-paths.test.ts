@@ -9,7 +9,7 @@ import { expect, it, onTestFinished } from 'vitest';
 function foreignPathsWith(configurationFile) {
   const script =
     "import('./src/host/admin/uninstall.ts').then((m) => console.log(JSON.stringify(m.foreignPaths())))";
-  const output = execFileSync(process.execPath, ['--import', './test/strip-types.js', '--eval', script], {
+  const output = execFileSync(process.execPath, ['--eval', script], {
     cwd: join(import.meta.dirname, '../..'),
     env: { ...process.env, DRYDOCK_CONFIG_FILE: configurationFile },
     encoding: 'utf8',

@@ -15,8 +15,8 @@ import { compareRuntimeVersions } from '../../src/kubelet/runtime/oci/oci-versio
 const paths = (...names) =>
   fc.array(fc.constantFrom(...names), { minLength: 1, maxLength: 4 }).map((list) => list.join('/'));
 
-it("resolves a layer's paths and links as a process in its root would", () => {
-  fc.assert(
+it("resolves a layer's paths and links as a process in its root would", async () => {
+  await fc.assert(
     fc.property(paths('', '.', '..', 'a', 'b'), paths('.', '..', 'b'), (linkTarget, rest) => {
       const directory = (name, child) => ({ type: 'directory', children: new Map([[name, child]]) });
       const root = directory('a', directory('link', { type: 'symlink', linkTarget }));
@@ -27,8 +27,8 @@ it("resolves a layer's paths and links as a process in its root would", () => {
   );
 });
 
-it('finds the latest mount above a path, which hides the earlier ones', () => {
-  fc.assert(
+it('finds the latest mount above a path, which hides the earlier ones', async () => {
+  await fc.assert(
     fc.property(fc.array(paths('a', 'ab')), (points) => {
       const table = [{ id: '0', parentId: '0', path: '/' }];
       const visibleAt = (path) =>
@@ -42,11 +42,11 @@ it('finds the latest mount above a path, which hides the earlier ones', () => {
   );
 });
 
-it("adds and drops capabilities in containerd's order, within those of the host", () => {
+it("adds and drops capabilities in containerd's order, within those of the host", async () => {
   const numbers = { CHOWN: 0, NET_ADMIN: 12, NET_RAW: 13, BPF: 39 };
   const all = Object.keys(numbers);
   const lists = fc.subarray(['ALL', ...all]);
-  fc.assert(
+  await fc.assert(
     fc.property(lists, lists, fc.subarray(all), fc.boolean(), (added, dropped, host, privileged) => {
       const granted = new Set(added.includes('ALL') ? all : ['CHOWN', 'NET_RAW']);
       if (dropped.includes('ALL')) granted.clear();
@@ -67,9 +67,9 @@ it("adds and drops capabilities in containerd's order, within those of the host"
   );
 });
 
-it("logs a container's output unchanged, however it is split", () => {
+it("logs a container's output unchanged, however it is split", async () => {
   const chunks = fc.array(fc.array(fc.constantFrom(10, 13, 32, 70, 255)));
-  fc.assert(
+  await fc.assert(
     fc.property(chunks, fc.integer({ min: 1, max: 5 }), (output, bytesMax) => {
       const splitter = new LineSplitter(bytesMax);
       const entries = output
@@ -84,10 +84,10 @@ it("logs a container's output unchanged, however it is split", () => {
   );
 });
 
-it('splits the name of an image into the parts that it was written with', () => {
+it('splits the name of an image into the parts that it was written with', async () => {
   const registries = fc.constantFrom('', 'localhost', 'r:5000', 'r.example', '[fd00::1]:5000');
   const digests = fc.constantFrom('', `sha256:${'a'.repeat(64)}`);
-  fc.assert(
+  await fc.assert(
     fc.property(
       registries,
       paths('a', 'b--c', 'd__e'),
@@ -108,11 +108,11 @@ it('splits the name of an image into the parts that it was written with', () => 
   );
 });
 
-it('orders the versions of OCI runtimes by number, with a release after its candidates', () => {
+it('orders the versions of OCI runtimes by number, with a release after its candidates', async () => {
   const ascending = ['1.2.9', '1.2.10', '1.10.0', '2.0'].flatMap((release) =>
     ['-rc.2', '~rc10', '+ds1'].map((suffix) => release + suffix),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.shuffledSubarray(ascending), (versions) => {
       expect(versions.toSorted(compareRuntimeVersions)).toEqual(
         ascending.filter((each) => versions.includes(each)),
@@ -121,7 +121,7 @@ it('orders the versions of OCI runtimes by number, with a release after its cand
   );
 });
 
-it('gives an OCI container only the access to its host that it requests', () => {
+it('gives an OCI container only the access to its host that it requests', async () => {
   const features = 'privileged unmasked pid ipc network users unified'.split(' ');
   const requests = fc.record(Object.fromEntries(features.map((name) => [name, fc.boolean()])));
   const mounts = fc.record({
@@ -132,7 +132,7 @@ it('gives an OCI container only the access to its host that it requests', () => 
     propagation: fc.constantFrom(undefined, 'HostToContainer', 'Bidirectional'),
   });
   const lists = fc.uniqueArray(mounts, { selector: ({ containerPath }) => containerPath, maxLength: 3 });
-  fc.assert(
+  await fc.assert(
     fc.property(requests, lists, (has, list) => {
       const volumes = list.toSorted((a, b) => a.containerPath.length - b.containerPath.length);
       const spec = {

@@ -64,7 +64,9 @@ export async function generateDump(server: ApiServerProcess, seed: number) {
     });
   }
   await create('DaemonSet', { name: 'set', namespace: 'prod' }, workload({ app: 'db' }));
-  for (const [i, make] of fc.sample(unnamedNode, { seed, numRuns: nodeCount, unbiased: true }).entries()) {
+  for (const [i, make] of (
+    await fc.sample(unnamedNode, { seed, numRuns: nodeCount, plugins: [fc.unbiased()] })
+  ).entries()) {
     const {
       metadata: { name, labels },
       spec,
@@ -136,7 +138,7 @@ export async function generateDump(server: ApiServerProcess, seed: number) {
   });
   const pending = [];
   let count = 0;
-  for (const make of fc.sample(unnamedPod, { seed, numRuns: 200, unbiased: true })) {
+  for (const make of await fc.sample(unnamedPod, { seed, numRuns: 200, plugins: [fc.unbiased()] })) {
     const {
       metadata: { name, namespace, labels },
       spec,

@@ -181,9 +181,9 @@ function startScheduler(server: ApiServerProcess, pattern: RegExp): Line[] {
  */
 async function populateCluster(server: ApiServerProcess, seed: number): Promise<SchedulerCache> {
   const cache = new SchedulerCache();
-  for (const [index, make] of fc
-    .sample(unnamedNode, { seed, numRuns: nodeCount, unbiased: true })
-    .entries()) {
+  for (const [index, make] of (
+    await fc.sample(unnamedNode, { seed, numRuns: nodeCount, plugins: [fc.unbiased()] })
+  ).entries()) {
     const { metadata, spec, status } = make(`node-${index}`);
     // All images get one size, because kube-scheduler uses the first size that any node reports for an image.
     const images = status?.images?.map((image) => ({ ...image, sizeBytes: 700_000_000 }));
@@ -213,7 +213,11 @@ async function* validPods(server: ApiServerProcess, seed: number): AsyncGenerato
     return { ...container, name: `${prefix}-${index}`, resources: { limits: requests } };
   };
   let count = 0;
-  for (const make of fc.sample(unnamedPod, { seed, numRuns: 20 * podCount, unbiased: true })) {
+  for (const make of await fc.sample(unnamedPod, {
+    seed,
+    numRuns: 20 * podCount,
+    plugins: [fc.unbiased()],
+  })) {
     const { metadata, spec } = make(`pod-${count}`);
     const { status, body } = await server.request('POST', `/api/v1/namespaces/${metadata.namespace}/pods`, {
       metadata: { ...metadata, resourceVersion: '' },

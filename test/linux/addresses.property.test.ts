@@ -18,8 +18,8 @@ const ranges = fc.tuple(fc.nat(31), fc.nat(4)).map(([host, bits]) => {
 const addresses = fc.nat(31).map((host) => `198.18.0.${host}`);
 const common = (a, b) => a.all.filter((ip) => b.all.includes(ip)).length;
 
-it('reduces prefixes to ones that have each address once', () => {
-  fc.assert(
+it('reduces prefixes to ones that have each address once', async () => {
+  await fc.assert(
     fc.property(fc.array(ranges), (list) => {
       const kept = outermostPrefixes(list.map(({ cidr }) => cidr));
       const covered = kept.flatMap((prefix) => list.find(({ cidr }) => cidr === prefix).all);
@@ -28,8 +28,8 @@ it('reduces prefixes to ones that have each address once', () => {
   );
 });
 
-it("routes to a node's pods unless that captures local pods or the node itself", () => {
-  fc.assert(
+it("routes to a node's pods unless that captures local pods or the node itself", async () => {
+  await fc.assert(
     fc.property(ranges, ranges, addresses, (own, other, via) => {
       const status = { addresses: ['fd00::1', via].map((address) => ({ type: 'InternalIP', address })) };
       const node = { metadata: { name: 'other' }, spec: { podCIDR: other.cidr }, status };
@@ -39,9 +39,9 @@ it("routes to a node's pods unless that captures local pods or the node itself",
   );
 });
 
-it("reports a host's network that shares addresses with a range, and a route to a part of it", () => {
+it("reports a host's network that shares addresses with a range, and a route to a part of it", async () => {
   const wide = ranges.filter(({ all }) => all.length > 1);
-  fc.assert(
+  await fc.assert(
     fc.property(wide, wide, fc.constantFrom('network', 'route'), (range, host, kind) => {
       const found = findOverlaps({ serviceCidr: range.cidr }, '192.0.2.1', [
         { kind, prefix: host.cidr, device: 'eth1' },
@@ -52,7 +52,7 @@ it("reports a host's network that shares addresses with a range, and a route to 
   );
 });
 
-it('bypasses the HTTP proxy exactly for the networks, domains and ports of NO_PROXY', () => {
+it('bypasses the HTTP proxy exactly for the networks, domains and ports of NO_PROXY', async () => {
   const labels = fc.array(fc.constantFrom('a', 'ba'), { minLength: 1, maxLength: 2 });
   const entries = fc.oneof(
     ranges.map(({ cidr, all }) => ({ text: cidr, covers: (host) => all.includes(host) })),
@@ -69,7 +69,7 @@ it('bypasses the HTTP proxy exactly for the networks, domains and ports of NO_PR
             .join() === domain.join(),
       })),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(entries, { maxLength: 3 }), addresses, (list, address) => {
       const environment = { HTTP_PROXY: 'proxy:3128', no_proxy: list.map(({ text }) => text).join(', ') };
       const hosts = [address, 'a', 'ba', 'a.ba', 'ba.a.a'];
@@ -80,7 +80,7 @@ it('bypasses the HTTP proxy exactly for the networks, domains and ports of NO_PR
   );
 });
 
-it('forwards a host port only at its address, and at 127.0.0.1 only for the node itself', () => {
+it('forwards a host port only at its address, and at 127.0.0.1 only for the node itself', async () => {
   const own = ['192.0.2.1', '192.0.2.2', '127.0.0.1'];
   const block = new AddressBlock('10.0.1.0/24');
   const ports = fc.record({
@@ -89,7 +89,7 @@ it('forwards a host port only at its address, and at 127.0.0.1 only for the node
     hostPort: fc.constantFrom(80, 80, 81),
     containerPort: fc.integer({ min: 1, max: 65_535 }),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(ports, fc.constantFrom(own[0], '192.0.2.9', '10.0.1.3'), (port, saddr) => {
       const script = hostPortsScript({ bridge: 'br', blocks: [block], host: 2 }, parseHostPorts([port]));
       const kernel = new NftModel(own).apply(bridgeTable('br', block)).apply(script);

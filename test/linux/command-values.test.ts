@@ -33,7 +33,7 @@ it('accepts only ports from 1 to 65535', () => {
   expect([0, 1, 65_535, 65_536, -1, 1.5, '80', null].filter(parsePort)).toEqual([1, 65_535]);
 });
 
-it('rejects a value with a separator at any position', () => {
+it('rejects a value with a separator at any position', async () => {
   const samples = [
     [parseIpAddress, '10.0.0.1'],
     [parseIpAddress, 'fd00::1'],
@@ -42,7 +42,7 @@ it('rejects a value with a separator at any position', () => {
     [parseName, 'pod-1.a'],
     [parseAbsolutePath, '/run/netns/a'],
   ];
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.constantFrom(...samples),
       fc.constantFrom(...'\n\r\0\t ;,#"\'\\{}$%`'),

@@ -58,7 +58,7 @@ it('a local cluster keeps all its agents', () => {
   const names = ['agent-1', 'agent-10', 'agent-2', 'agent-99', 'server-1'];
   expect(migrateClusterPlan({}, 'file', names)).toEqual({ version: 3, agents: 10 });
   expect(migrateClusterPlan({ version: 2, agents: 1 }, 'file', names)).toEqual({ version: 3, agents: 1 });
-  expect(() => migrateClusterPlan({ version: 3 }, 'file', names)).toThrow('from a newer release');
+  expect(() => migrateClusterPlan({ version: 4 }, 'file', names)).toThrow('from a newer release');
 });
 
 it.each([

@@ -1,7 +1,7 @@
 /**
  * Lets a release write its fixture. As root, after `.ci/build-release COMMIT`:
  *
- *     node --import ./test/strip-types.js test/migrations/write-fixture.ts COMMIT
+ *     node test/migrations/write-fixture.ts COMMIT
  *
  * The release runs on a test host and from a neutral path, so that the data names nothing of this machine.
  */

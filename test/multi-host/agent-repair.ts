@@ -19,10 +19,11 @@ export function testAgentRepair(started) {
     Promise.all(
       agents.map(async (host, i) => {
         const other = agents[1 - i];
+        const podIP = (await podIPs())[i];
         return Promise.all([
           fetchOn(other, `http://${host.address}:8000/`),
           fetchOn(other, `http://${other.address}:${30_001 + i}/`),
-          fetchOn(other, `http://${(await podIPs())[i]}:9090/`),
+          fetchOn(other, `http://${podIP}:9090/`),
         ]);
       }),
     );

@@ -15,7 +15,7 @@ spec:
       containers:
         - name: driver
           image: host
-          command: ['{{node}}', --import, ./test/strip-types.js, test/multi-host/storage-driver.ts]
+          command: ['{{node}}', test/multi-host/storage-driver.ts]
           workingDir: '{{source}}'
           env:
             - { name: NODE, valueFrom: { fieldRef: { fieldPath: spec.nodeName } } }

@@ -234,7 +234,7 @@ export function backendCompliance(
 
     it('behaves like the naive model for any sequence of operations (B1-B3)', () =>
       fc.assert(
-        fc.asyncProperty(fc.array(step, { maxLength: 120 }), async (steps) => {
+        fc.property(fc.array(step, { maxLength: 120 }), async (steps) => {
           const world = await make();
           let backend = await world.open();
           let model = new NaiveBackend();

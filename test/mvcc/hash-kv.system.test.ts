@@ -147,7 +147,7 @@ describe('HashKV of a real etcd', requires('etcd'), () => {
       fc.nat(4).map((back) => () => pair.compact(pair.store.revision - back)),
     );
     // Uses one long history, because there is only one etcd process.
-    const steps = fc.sample(step, { numRuns: 300, seed: 20 });
+    const steps = await fc.sample(step, { numRuns: 300, seed: 20 });
     for (const [i, take] of steps.entries()) {
       await take();
       await pair.compare(0);

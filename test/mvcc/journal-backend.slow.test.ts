@@ -60,10 +60,10 @@ function takeStep(backend: Awaited<ReturnType<JournalBackends['open']>>, n: numb
 describe('a journal', () => {
   it('recovers to some commit after a power loss, never older than the last flush (B2 in backend.ts)', () =>
     fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.integer({ min: 0, max: 120 }),
         fc.array(fc.constantFrom('step', 'step', 'step', 'flush', 'time'), { maxLength: 80 }),
-        fc.infiniteStream(fc.nat(1 << 30)),
+        fc.iterator(fc.nat(1 << 30), { minLength: Infinity }),
         async (operations, events, numbers) => {
           const disk = new MemoryDisk();
           const clock = new ManualClock();

@@ -132,7 +132,7 @@ function describeHistory(history: KeyHistory): ModelKey {
 }
 
 describe('KeyIndex', () => {
-  it('matches a map of plain histories under any puts, deletes and compactions', () => {
+  it('matches a map of plain histories under any puts, deletes and compactions', async () => {
     const family = fc.nat(families.length - 1);
     const keys = {
       family,
@@ -154,7 +154,7 @@ describe('KeyIndex', () => {
       fc.record({ do: fc.constant('check'), from: bound, end: bound, back: fc.nat(300) }),
     );
     const start = fc.constantFrom(2, 2 ** 31 - 100, 2 ** 51);
-    fc.assert(
+    await fc.assert(
       fc.property(start, fc.array(step, { minLength: 10, maxLength: 40, size: 'max' }), (main, steps) => {
         const pair = new Pair(main);
         for (const one of steps) {
@@ -228,7 +228,7 @@ function settledMemory(): NodeJS.MemoryUsage {
 }
 
 describe('LeaseKeyTree', () => {
-  it('matches a set per lease', () => {
+  it('matches a set per lease', async () => {
     const serial = fc.constantFrom(0, 1, 255, 256, 2 ** 40);
     const step = fc.record({
       adds: fc.boolean(),
@@ -237,7 +237,7 @@ describe('LeaseKeyTree', () => {
       first: fc.nat(100),
       count: fc.constantFrom(1, 30, 150),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 30, size: 'max' }), (steps) => {
         const keys = new LeaseKeyTree();
         const model = new Map<number, Set<string>>();

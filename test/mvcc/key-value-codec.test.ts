@@ -31,7 +31,7 @@ describe('a record', () => {
     expect(decodeKeyValue(record, 2 ** 53 - 1)).toMatchObject({ createRevision: 2 ** 40, lease: -1n });
   });
 
-  it('decodes to what was encoded, in whole or in part', () => {
+  it('decodes to what was encoded, in whole or in part', async () => {
     const byteString = fc.string({
       unit: fc.nat(255).map((unit) => String.fromCharCode(unit)),
       maxLength: 300,
@@ -40,7 +40,7 @@ describe('a record', () => {
       fc.integer({ min: 1, max: 300 }),
       fc.integer({ min: 1, max: Number.MAX_SAFE_INTEGER }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.record({
           key: byteString.filter((key) => key !== ''),

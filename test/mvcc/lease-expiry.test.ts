@@ -157,14 +157,14 @@ describe('LeaseExpiry', () => {
     expect(expiry.expired(10_500, 10)).toEqual([1n]);
   });
 
-  it('expires exactly the leases that a model of deadlines does', () => {
+  it('expires exactly the leases that a model of deadlines does', async () => {
     const step = fc.record({
       what: fc.constantFrom('grant', 'renew', 'revoke', 'expired'),
       lease: fc.integer({ min: 1, max: 20 }),
       ttlSeconds: fc.integer({ min: 1, max: 8 }),
       wait: fc.integer({ min: 0, max: 3000 }),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 200, size: 'max' }), (steps) => {
         const expiry = new LeaseExpiry();
         const deadlines = new Map<number, { ttlSeconds: number; at: number }>();

@@ -5,7 +5,7 @@ import { LeaseTable } from '../../src/mvcc/lease-table.ts';
 import type { LeaseId } from '../../src/mvcc/types.ts';
 import { propertyRuns } from '../thorough.ts';
 
-it('behaves as a Map, through growth, reuse of rows and emptying', () => {
+it('behaves as a Map, through growth, reuse of rows and emptying', async () => {
   const stride = fc.constantFrom(1n, -1n, 2n ** 32n, -(2n ** 54n), 0x9e37_79b9_7f4a_7c15n);
   const run = fc.tuple(
     fc.boolean(),
@@ -13,7 +13,7 @@ it('behaves as a Map, through growth, reuse of rows and emptying', () => {
     fc.integer({ min: 1, max: 300 }),
     fc.integer({ min: 1, max: 3 }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(run, { maxLength: 10, size: 'max' }), (runs) => {
       const table = new LeaseTable(1);
       const model = new Map<LeaseId, number>();

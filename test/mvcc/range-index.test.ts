@@ -4,10 +4,10 @@ import { expect, it } from 'vitest';
 import { unboundedEnd } from '../../src/mvcc/key-range.ts';
 import { RangeIndex } from '../../src/mvcc/range-index.ts';
 
-it('finds the same items as a linear search', () => {
+it('finds the same items as a linear search', async () => {
   const key = fc.integer({ min: 0, max: 30 }).map((n) => String(n).padStart(2, '0'));
   const end = fc.oneof({ weight: 9, arbitrary: key }, { weight: 1, arbitrary: fc.constant(unboundedEnd) });
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(fc.tuple(fc.boolean(), key, end, fc.nat(200)), { maxLength: 80, size: 'max' }),
       fc.array(key, { minLength: 20 }),

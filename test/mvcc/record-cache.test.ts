@@ -56,7 +56,7 @@ function filled(count: number, backend = new CountingBackend(), cacheBytesMax?: 
 }
 
 describe('runs of records', () => {
-  it('match the individual records for any writes, reads and cache size', () => {
+  it('match the individual records for any writes, reads and cache size', async () => {
     const key = fc.nat(299);
     const step = fc.oneof(
       fc.record({ type: fc.constant('put' as const), key, bytes: fc.constantFrom(0, 5, 130, 9_000) }),
@@ -65,7 +65,7 @@ describe('runs of records', () => {
       fc.record({ type: fc.constant('list' as const), key, end: key, limit: fc.constantFrom(0, 1, 7, 100) }),
     );
     const caches = fc.constantFrom(0, 3_000, 40_000, 1 << 20);
-    fc.assert(
+    await fc.assert(
       fc.property(caches, fc.array(step, { maxLength: 60, size: 'max' }), (cacheBytesMax, steps) => {
         const store = filled(200, new CountingBackend(), cacheBytesMax);
         for (const [i, one] of steps.entries()) {

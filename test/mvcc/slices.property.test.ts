@@ -102,8 +102,8 @@ function expectScrubEnds(store: Store): void {
   store.checkInvariants();
 }
 
-it('a sliced read returns the state at its start, despite writes and a compaction', () => {
-  fc.assert(
+it('a sliced read returns the state at its start, despite writes and a compaction', async () => {
+  await fc.assert(
     fc.property(units, range, txnOf(readOp), (size, request, txn) => {
       const [store, other] = [filled(), filled()];
       const expected = store.rangeRuns(request);
@@ -149,8 +149,8 @@ it.each([1, 20])('the keys of a lease and HashKV are those at the start, in slic
   expectScrubEnds(hashed);
 });
 
-it('a sliced write has the result of an unsliced one, and nothing sees a part of it', () => {
-  fc.assert(
+it('a sliced write has the result of an unsliced one, and nothing sees a part of it', async () => {
+  await fc.assert(
     fc.property(units, txnOf(fc.oneof(readOp, deleteOp)), (size, txn) => {
       const [store, whole] = [filled(), filled()];
       const events: number[] = [];

@@ -4,8 +4,8 @@ import { describe, expect, it } from 'vitest';
 import { addDigest, digestOf, removeDigest } from '../../src/mvcc/state-hash.ts';
 
 describe('the digest of a record', () => {
-  it('is 48 bits', () => {
-    fc.assert(
+  it('is 48 bits', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 100 }), (record) => {
         const digest = digestOf(record);
         expect(Number.isInteger(digest) && digest >= 0 && digest < 2 ** 48).toBe(true);
@@ -35,9 +35,9 @@ describe('the digest of a record', () => {
     expect(seen.size).toBeGreaterThan(6000);
   });
 
-  it('can be added and removed in any order', () => {
+  it('can be added and removed in any order', async () => {
     const digest = fc.integer({ min: 0, max: 2 ** 48 - 1 });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(digest), fc.array(digest), (kept, gone) => {
         let sum = 0;
         for (const one of [...kept, ...gone]) sum = addDigest(sum, one);

@@ -769,16 +769,19 @@ const kinds: (Kind & { readonly numRuns: number })[] = [
   { kind: 'uncached', newBackend: () => new ReusingBackend(), cacheBytesMax: 0, numRuns: propertyRuns(50) },
 ];
 
-it.each(kinds)('matches the naive store on every call, with a $kind backend', ({ numRuns, ...kind }) => {
-  fc.assert(
-    fc.property(fc.array(call, { maxLength: 40, size: 'max' }), (calls) => {
-      const fixture = new Fixture(kind);
-      for (const make of calls) {
-        make(fixture);
-        fixture.check();
-      }
-      fixture.finish();
-    }),
-    { numRuns },
-  );
-});
+it.each(kinds)(
+  'matches the naive store on every call, with a $kind backend',
+  async ({ numRuns, ...kind }) => {
+    await fc.assert(
+      fc.property(fc.array(call, { maxLength: 40, size: 'max' }), (calls) => {
+        const fixture = new Fixture(kind);
+        for (const make of calls) {
+          make(fixture);
+          fixture.check();
+        }
+        fixture.finish();
+      }),
+      { numRuns },
+    );
+  },
+);

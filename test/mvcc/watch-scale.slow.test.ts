@@ -215,9 +215,9 @@ describe('catching up', () => {
   });
 });
 
-it('delivers every change once and in whole revisions, whatever the size of the steps', () => {
+it('delivers every change once and in whole revisions, whatever the size of the steps', async () => {
   const step = fc.tuple(fc.constantFrom('write', 'watch', 'sync', 'sync', 'pause', 'resume'), fc.nat(1000));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 60, size: 'max' }), (steps) => {
       const counted = new Counted();
       const { store } = counted;

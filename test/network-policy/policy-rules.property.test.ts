@@ -155,7 +155,7 @@ const ends = [
 ];
 
 it('passes exactly the connections that the policies allow, and after a repair only their replies', async () => {
-  const property = fc.asyncProperty(
+  const property = fc.property(
     clusters,
     fc.constantFrom(0, 0, 1),
     fc.boolean(),
@@ -202,7 +202,7 @@ it('passes exactly the connections that the policies allow, and after a repair o
 });
 
 it('writes changes that the kernel accepts, and that give the same table as a full sync', async () => {
-  const property = fc.asyncProperty(
+  const property = fc.property(
     fc.tuple(clusters, clusters, clusters),
     fc.boolean(),
     async (states, isRepaired) => {

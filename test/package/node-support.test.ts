@@ -3,10 +3,6 @@ import { expect, it } from 'vitest';
 import { endOfLifeWarning } from '../../src/tools/release/node-support.js';
 
 it.each([
-  ['20.19.0', '2026-04-30'],
-  ['23.1.0', '2025-06-01'],
-  ['24.0.0', '2028-04-30'],
-  ['25.9.0', '2026-06-01'],
   ['26.1.0', '2029-04-30'],
   ['27.0.0', '2030-04-30'],
 ])('warns about a release with Node.js %s after %s', (version, end) => {

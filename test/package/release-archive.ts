@@ -15,14 +15,14 @@ await runIfStale('dist/.test-release-stamp', ['dist/.package-stamp', 'manifests'
 );`;
 
 async function buildOnce(checkout: string, options: object): Promise<string> {
-  const node = [process.execPath, '--import', join(root, 'test/strip-types.js'), '--input-type=module'];
+  const node = [process.execPath, '--input-type=module'];
   const args = ['--eval', buildScript, JSON.stringify({ gzipLevel: 1, ...options })];
   await promisify(execFile)('flock', ['dist', ...node, ...args], { cwd: checkout });
   return join(checkout, 'dist/test-release');
 }
 
 export const shippedPrograms = {
-  node: join(toolCache, 'node/24/bin/node'),
+  node: join(toolCache, 'node/26/bin/node'),
   runc: join(toolCache, 'runc/bin/runc'),
 };
 

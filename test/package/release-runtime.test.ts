@@ -44,6 +44,14 @@ describe('the release archive', { ...requires('archive'), timeout: 300_000 }, ()
 
   afterAll(() => rmSync(directory, { recursive: true }));
 
+  /** Returns a copy of the shipped Node.js that names itself as version 24. */
+  function olderNode() {
+    const file = readFileSync(join(directory, 'bin/node'));
+    file.write('node.js/v24', file.indexOf('node.js/v26'));
+    writeFileSync(join(directory, 'old/node'), file, { mode: 0o755 });
+    return join(directory, 'old/node');
+  }
+
   it('runs containers with its own runc on a host that has none', requires('oci'), async () => {
     expect(readFileSync(join(directory, 'LICENSE.runc'), 'utf8')).toContain('TERMS AND CONDITIONS FOR USE');
     const { stdout } = await runCommand('unshare', ['--mount', 'sh', '-c', onBareHost], directory);
@@ -124,7 +132,7 @@ describe('the release archive', { ...requires('archive'), timeout: 300_000 }, ()
   it.each([
     ['programs of another architecture', () => ({ arch: 'arm64' }), 'it is for x64'],
     ['a truncated program', () => ({ node: join(directory, 'old/truncated') }), 'it is truncated'],
-    ['an unmaintained Node.js', () => ({ node: join(toolCache, 'node/20/bin/node') }), 'ended on 2026-04-30'],
+    ['an older Node.js', () => ({ node: olderNode() }), 'drydock needs 26 or later'],
     ['a runc with a severe escape', () => ({ runc: join(directory, 'old/runc') }), '31133 (high severity)'],
     [
       'a runc with a limited escape',

@@ -13,7 +13,6 @@ import type { TLSSocket } from 'node:tls';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 
 import { decodeUtf8, emptyBytes, encodeUtf8 } from '../../src/base/bytes.ts';
-import { deferred } from '../../src/base/deferred.ts';
 import { createReloadable } from '../../src/base/reloadable.ts';
 import { withHttp2 } from '../../src/cluster/http2.ts';
 import { createApiClient } from '../../src/client/http-api-client.ts';
@@ -203,7 +202,7 @@ describe('requests that share a connection', () => {
   });
 
   it('are cancelled individually, and the server is notified', async () => {
-    const cancelled = deferred<number>();
+    const cancelled = Promise.withResolvers<number>();
     const { address, sockets } = await serve((request, response) => {
       if (request.url === '/for-ever')
         request.stream.once('close', () => cancelled.resolve(request.stream.rstCode));
@@ -234,7 +233,7 @@ describe('requests that share a connection', () => {
   });
 
   it('finish on a connection that received GOAWAY, while new ones use another', async () => {
-    const started = deferred<Http2ServerResponse>();
+    const started = Promise.withResolvers<Http2ServerResponse>();
     const { address, sockets } = await serve((request, response) => {
       if (request.url === '/for-ever') {
         request.stream.session!.goaway();
@@ -311,7 +310,7 @@ describe('requests that share a connection', () => {
         server.unref();
         for await (const chunk of body) process.stdout.write(chunk);
       }`;
-    const args = ['--import', './test/strip-types.js', '--input-type=module'];
+    const args = ['--input-type=module'];
     const ran = spawnSync(process.execPath, args, { input: script, encoding: 'utf8', timeout: 20_000 });
     expect(ran).toMatchObject({ status: 0, stdout: 'latelate' });
   });

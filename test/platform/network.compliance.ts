@@ -1,7 +1,6 @@
 import { describe, expect, it } from 'vitest';
 
 import { concatBytes, decodeUtf8, emptyBytes, encodeUtf8, readAllBytes } from '../../src/base/bytes.ts';
-import { deferred } from '../../src/base/deferred.ts';
 import { NetworkError } from '../../src/platform/errors.ts';
 import { headerValues } from '../../src/platform/http.ts';
 import type { HttpRequest, HttpResponse, HttpServerRequest, ServerTls } from '../../src/platform/http.ts';
@@ -42,7 +41,7 @@ function text(body: string): HttpResponse {
 /** Collects a link's messages, and lets a test wait for them or for the close. */
 class Inbox implements LinkEvents {
   readonly messages: unknown[] = [];
-  readonly #closed = deferred<string>();
+  readonly #closed = Promise.withResolvers<string>();
   #closedCalls = 0;
   #waiting: { readonly count: number; readonly resolve: () => void } | undefined;
 
@@ -68,7 +67,7 @@ class Inbox implements LinkEvents {
 
   async count(count: number): Promise<void> {
     if (this.messages.length >= count) return;
-    const waited = deferred<void>();
+    const waited = Promise.withResolvers<void>();
     this.#waiting = { count, resolve: () => waited.resolve() };
     await waited.promise;
   }
@@ -82,8 +81,8 @@ class Received implements StreamEvents {
   readonly sums: number[] = [];
   hasEnded = false;
   hasClosed = false;
-  readonly #closed = deferred<string | undefined>();
-  readonly #ended = deferred<void>();
+  readonly #closed = Promise.withResolvers<string | undefined>();
+  readonly #ended = Promise.withResolvers<void>();
 
   data(bytes: Uint8Array): void {
     for (let at = 0, offset = this.bytes; at < bytes.length;) {
@@ -249,7 +248,7 @@ export function networkCompliance(name: string, make: () => Promise<NetworkWorld
 
       it('streams a body while the handler is still producing it', () =>
         inWorld(async ({ a, b, hostB }) => {
-          const resume = deferred<void>();
+          const resume = Promise.withResolvers<void>();
           async function* body(): AsyncGenerator<Uint8Array> {
             yield encodeUtf8('one');
             await resume.promise;
@@ -272,7 +271,7 @@ export function networkCompliance(name: string, make: () => Promise<NetworkWorld
 
       it('breaks only the response if the source of its body fails', () =>
         inWorld(async ({ a, b, hostB }) => {
-          const resume = deferred<void>();
+          const resume = Promise.withResolvers<void>();
           async function* body(): AsyncGenerator<Uint8Array> {
             yield encodeUtf8('one');
             await resume.promise;
@@ -311,7 +310,7 @@ export function networkCompliance(name: string, make: () => Promise<NetworkWorld
 
       it("closes the body's iterator when the client disconnects, even while it is idle", () =>
         inWorld(async ({ a, b, hostB }) => {
-          const disconnected = deferred<void>();
+          const disconnected = Promise.withResolvers<void>();
           const silent: AsyncIterable<Uint8Array> = {
             [Symbol.asyncIterator]: () => ({
               next: () => new Promise(() => {}),
@@ -413,7 +412,7 @@ export function networkCompliance(name: string, make: () => Promise<NetworkWorld
 
       describe.each(['none', 'mutual'] as const)('with HTTP/2 alongside HTTP/1.1, TLS %s', (tls) => {
         const serveBoth = async ({ b, hostB }: NetworkWorld) => {
-          const accepted = deferred<ByteStream>();
+          const accepted = Promise.withResolvers<ByteStream>();
           const atB = new Received();
           const listener = await b.network.http.serve(
             { host: hostB, port: 0 },
@@ -490,8 +489,8 @@ export function networkCompliance(name: string, make: () => Promise<NetworkWorld
 
       it('notifies the handler only if the client disconnects before the response is complete', () =>
         inWorld(async ({ a, b, hostB }) => {
-          const requested = deferred<AbortSignal>();
-          const disconnected = deferred<void>();
+          const requested = Promise.withResolvers<AbortSignal>();
+          const disconnected = Promise.withResolvers<void>();
           const signals: AbortSignal[] = [];
           const listener = await b.network.http.serve(
             { host: hostB, port: 0 },
@@ -578,7 +577,7 @@ export function networkCompliance(name: string, make: () => Promise<NetworkWorld
     describe('links', () => {
       /** Returns a link from A to B with the inboxes of both ends. */
       const connected = async ({ a, b, hostB }: NetworkWorld) => {
-        const accepted = deferred<Link>();
+        const accepted = Promise.withResolvers<Link>();
         const inboxB = new Inbox();
         const listener = await b.network.links.listen({ host: hostB, port: 0 }, (link) => {
           accepted.resolve(link);
@@ -672,7 +671,7 @@ export function networkCompliance(name: string, make: () => Promise<NetworkWorld
 
     describe('streams', () => {
       const connected = async ({ a, b, hostB }: NetworkWorld) => {
-        const accepted = deferred<ByteStream>();
+        const accepted = Promise.withResolvers<ByteStream>();
         const atB = new Received();
         const listener = await b.network.streams.listen({ host: hostB, port: 0 }, (stream) => {
           accepted.resolve(stream);

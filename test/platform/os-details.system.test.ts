@@ -8,7 +8,6 @@ import { MessageChannel } from 'node:worker_threads';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
 import { decodeUtf8, emptyBytes } from '../../src/base/bytes.ts';
-import { deferred } from '../../src/base/deferred.ts';
 import { NetworkError } from '../../src/platform/errors.ts';
 import type { HttpHandler, HttpRequest, HttpServerRequest } from '../../src/platform/http.ts';
 import type { LinkEvents } from '../../src/platform/links.ts';
@@ -298,7 +297,7 @@ describe('links', () => {
         closed: () => server.destroy(),
       };
     });
-    const closed = deferred<string>();
+    const closed = Promise.withResolvers<string>();
     await links.connect(relay.address, { message() {}, closed: closed.resolve });
     isHolding = true;
     const start = performance.now();
@@ -313,8 +312,8 @@ describe('links between threads', () => {
   it('carry messages in order, count unread bytes and close both ends', async () => {
     const { port1, port2 } = new MessageChannel();
     const received: unknown[] = [];
-    const all = deferred<void>();
-    const closed = [deferred<string>(), deferred<string>()];
+    const all = Promise.withResolvers<void>();
+    const closed = [Promise.withResolvers<string>(), Promise.withResolvers<string>()];
     const a = linkOverPort(port1, { message() {}, closed: closed[0]!.resolve });
     linkOverPort(port2, {
       message(message) {
@@ -339,7 +338,7 @@ describe('links between threads', () => {
   it('deliver the messages of one iteration together, also just before they close', async () => {
     const { port1, port2 } = new MessageChannel();
     const log = [];
-    const closed = deferred();
+    const closed = Promise.withResolvers();
     const link = linkOverPort(port1, { message() {}, closed() {} });
     linkOverPort(port2, {
       message(message) {
@@ -422,7 +421,7 @@ describe('processes', () => {
 
   it('are killed together with their whole process group', async () => {
     let text = '';
-    const printed = deferred<void>();
+    const printed = Promise.withResolvers<void>();
     const child = await spawnShell('sleep 30 & echo $!; wait', (more) => {
       text += more;
       if (text.endsWith('\n')) printed.resolve();

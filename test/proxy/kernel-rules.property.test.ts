@@ -164,7 +164,7 @@ function expectedOutcomes(family, drafts, protocol, client, destination) {
 const outcomeOf = ({ verdict, daddr, dport, isMasqueraded }) =>
   verdict === 'accept' ? `${daddr} ${dport}${isMasqueraded ? ' masqueraded' : ''}` : verdict;
 
-it('sends each connection where its Service says, evenly, and again there with session affinity', () => {
+it('sends each connection where its Service says, evenly, and again there with session affinity', async () => {
   const property = fc.property(anyFamily, services, (family, drafts) => {
     const table = new NftablesTable(cidrs);
     table.change({ set: rulesOf(family, drafts), removed: [] });
@@ -195,10 +195,10 @@ it('sends each connection where its Service says, evenly, and again there with s
       }
     }
   });
-  fc.assert(property, { numRuns: propertyRuns(60) });
+  await fc.assert(property, { numRuns: propertyRuns(60) });
 });
 
-it('writes changes that the kernel accepts, and that give the same table as a new proxy writes', () => {
+it('writes changes that the kernel accepts, and that give the same table as a new proxy writes', async () => {
   const property = fc.property(anyFamily, histories, fc.nat(8), (family, states, resyncAt) => {
     const [table, fresh] = [new NftablesTable(cidrs), new NftablesTable(cidrs)];
     const kernel = new NftModel().apply(table.script());
@@ -211,7 +211,7 @@ it('writes changes that the kernel accepts, and that give the same table as a ne
     fresh.change({ set: tables.at(-1), removed: [] });
     deepStrictEqual(kernel.objects, new NftModel().apply(fresh.script()).objects);
   });
-  fc.assert(property, { numRuns: propertyRuns(60) });
+  await fc.assert(property, { numRuns: propertyRuns(60) });
 });
 
 /** Reports whether `conntrack --delete` removes a flow, whose fields have the names of the flags. */
@@ -241,7 +241,7 @@ function flowsOf(family, drafts, destination) {
   });
 }
 
-it('deletes the UDP flows that miss the serving endpoints of their Service, and keeps those that are right', () => {
+it('deletes the UDP flows that miss the serving endpoints of their Service, and keeps those that are right', async () => {
   const property = fc.property(anyFamily, histories, (family, states) => {
     const tables = states.map((drafts) => new Map(rulesOf(family, drafts).map((rule) => [rule.key, rule])));
     for (let i = 1; i < states.length; i++) {
@@ -268,10 +268,10 @@ it('deletes the UDP flows that miss the serving endpoints of their Service, and 
       }
     }
   });
-  fc.assert(property, { numRuns: propertyRuns(100) });
+  await fc.assert(property, { numRuns: propertyRuns(100) });
 });
 
-it('restarts the handshakes with newly suspect endpoints, and no established or untranslated connection', () => {
+it('restarts the handshakes with newly suspect endpoints, and no established or untranslated connection', async () => {
   const ips = Array.from({ length: 14 }, (_, i) => `10.0.2.${i}`);
   const rules = fc.option(
     fc.subarray(ips).map((suspectIps) => ruleOf([], { suspectIps })),
@@ -285,5 +285,5 @@ it('restarts the handshakes with newly suspect endpoints, and no established or 
     deepStrictEqual(deleted('SYN_SENT', true), added.length > 8 ? ips : added);
     deepStrictEqual([deleted('ESTABLISHED', true), deleted('SYN_SENT', false)], [[], []]);
   });
-  fc.assert(property, { numRuns: propertyRuns(40) });
+  await fc.assert(property, { numRuns: propertyRuns(40) });
 });

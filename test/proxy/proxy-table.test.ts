@@ -94,7 +94,7 @@ describe('the proxy table', () => {
     expect(linesOf(buildProxyTable(services, slices))).toEqual(expected);
   });
 
-  it('does not depend on the order of its inputs', () => {
+  it('does not depend on the order of its inputs', async () => {
     const services = ['a', 'b', 'c'].map((name, index) =>
       serviceOf({ clusterIP: `127.96.0.${index + 1}` }, name),
     );
@@ -104,7 +104,7 @@ describe('the proxy table', () => {
     ]);
     const expected = buildProxyTable(services, slices);
     const shuffled = <T>(items: readonly T[]) => fc.shuffledSubarray([...items], { minLength: items.length });
-    fc.assert(
+    await fc.assert(
       fc.property(shuffled(services), shuffled(slices), (someServices, someSlices) => {
         expect(buildProxyTable(someServices, someSlices)).toEqual(expected);
       }),
@@ -113,7 +113,7 @@ describe('the proxy table', () => {
   });
 });
 
-it('applying the diff of two tables turns the first into the second', () => {
+it('applying the diff of two tables turns the first into the second', async () => {
   const rule = fc.record({ address: fc.integer({ min: 1, max: 5 }), endpoints: fc.subarray([2, 3, 4]) });
   const table = fc.uniqueArray(rule, { selector: ({ address }) => address }).map((rules): ProxyTable =>
     rules.map(({ address, endpoints }) =>
@@ -123,7 +123,7 @@ it('applying the diff of two tables turns the first into the second', () => {
       ),
     ),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(table, table, (before, after) => {
       const change = diffProxyTables(before, after);
       const result = new Map(before.map((each) => [each.key, each]));

@@ -1,7 +1,6 @@
 import { describe, expect, it } from 'vitest';
 
 import { concatBytes, decodeUtf8, encodeUtf8, equalBytes } from '../../src/base/bytes.ts';
-import { deferred } from '../../src/base/deferred.ts';
 import type { NetworkError } from '../../src/platform/errors.ts';
 import type { Listener } from '../../src/platform/network.ts';
 import type { Platform } from '../../src/platform/platform.ts';
@@ -19,7 +18,7 @@ const ignore: StreamEvents = { data() {}, drained() {}, ended() {}, closed() {} 
 /** Connects, sends `text` and half-closes. Resolves with everything received until the connection closes. */
 async function exchange(platform: Platform, text: string, address = service): Promise<string> {
   const chunks: Uint8Array[] = [];
-  const done = deferred<void>();
+  const done = Promise.withResolvers<void>();
   const stream = await platform.network.streams.connect(address, {
     data: (bytes) => void chunks.push(bytes),
     drained() {},
@@ -201,7 +200,7 @@ function proxySuite(name: string, createWorld: () => Promise<ProxyWorld>): void 
         });
         await backend.apply({ set: [rule([host])], removed: [] });
         const chunks: Uint8Array[] = [];
-        const done = deferred<void>();
+        const done = Promise.withResolvers<void>();
         const client = await platform.network.streams.connect(service, {
           data: (bytes) => void chunks.push(bytes),
           drained() {},

@@ -1,15 +1,4 @@
-import {
-  array,
-  assert,
-  boolean,
-  constant,
-  constantFrom,
-  integer,
-  oneof,
-  property,
-  record,
-  subarray,
-} from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
 import { encodeUtf8 } from '../../src/base/bytes.ts';
@@ -30,17 +19,17 @@ import { naiveVoteResult } from './naive-quorum.ts';
 import { id, ids } from './network.ts';
 
 const allMembers = ids(1, 2, 3, 4, 5, 6);
-const step = record({
-  type: constantFrom('add-voter' as const, 'add-learner' as const, 'remove' as const),
-  member: constantFrom(...allMembers),
+const step = fc.record({
+  type: fc.constantFrom('add-voter' as const, 'add-learner' as const, 'remove' as const),
+  member: fc.constantFrom(...allMembers),
 });
-const steps = array(step, { maxLength: 6 });
-const initialVoters = subarray(allMembers, { minLength: 1 });
+const steps = fc.array(step, { maxLength: 6 });
+const initialVoters = fc.subarray(allMembers, { minLength: 1 });
 
-const change = oneof(
-  record({ kind: constant('simple' as const), steps }),
-  record({ kind: constant('enter-joint' as const), steps, autoLeave: boolean() }),
-  constant({ kind: 'leave-joint' as const }),
+const change = fc.oneof(
+  fc.record({ kind: fc.constant('simple' as const), steps }),
+  fc.record({ kind: fc.constant('enter-joint' as const), steps, autoLeave: fc.boolean() }),
+  fc.constant({ kind: 'leave-joint' as const }),
 );
 
 function apply(confState: ConfState, change: Change): Result<ConfState, string> {
@@ -50,9 +39,9 @@ function apply(confState: ConfState, change: Change): Result<ConfState, string> 
 }
 
 describe('any sequence of membership changes', () => {
-  it('matches the naive model, including errors', () => {
-    assert(
-      property(array(change, { maxLength: 20 }), (changes) => {
+  it('matches the naive model, including errors', async () => {
+    await fc.assert(
+      fc.property(fc.array(change, { maxLength: 20 }), (changes) => {
         let confState: ConfState = { voters: [], learners: [] };
         for (const change of changes) {
           const changed = apply(confState, change);
@@ -64,9 +53,9 @@ describe('any sequence of membership changes', () => {
     );
   });
 
-  it('never makes a member both a voter and a learner', () => {
-    assert(
-      property(array(change, { maxLength: 20 }), (changes) => {
+  it('never makes a member both a voter and a learner', async () => {
+    await fc.assert(
+      fc.property(fc.array(change, { maxLength: 20 }), (changes) => {
         let confState: ConfState = { voters: ids(1), learners: [] };
         for (const change of changes) {
           const changed = apply(confState, change);
@@ -84,10 +73,10 @@ describe('any sequence of membership changes', () => {
 });
 
 describe('Raft §6: joint consensus', () => {
-  it('a decision needs both majorities', () => {
-    const ballot = array(constantFrom(true, false, undefined), { minLength: 6, maxLength: 6 });
-    assert(
-      property(initialVoters, initialVoters, ballot, (incoming, outgoing, ballot) => {
+  it('a decision needs both majorities', async () => {
+    const ballot = fc.array(fc.constantFrom(true, false, undefined), { minLength: 6, maxLength: 6 });
+    await fc.assert(
+      fc.property(initialVoters, initialVoters, ballot, (incoming, outgoing, ballot) => {
         const votes = new Map<MemberId, boolean>();
         for (const [i, vote] of ballot.entries()) if (vote !== undefined) votes.set(allMembers[i]!, vote);
         expect(jointVoteResult(incoming, outgoing, votes)).toBe(naiveVoteResult([incoming, outgoing], votes));
@@ -112,9 +101,9 @@ describe('Raft §6: joint consensus', () => {
 });
 
 describe('thesis §4.1: single-voter changes', () => {
-  it('the majorities before and after a simple change always overlap', () => {
-    assert(
-      property(initialVoters, steps, integer({ min: 0, max: 63 }), (voters, changes, mask) => {
+  it('the majorities before and after a simple change always overlap', async () => {
+    await fc.assert(
+      fc.property(initialVoters, steps, fc.integer({ min: 0, max: 63 }), (voters, changes, mask) => {
         const changed = simple({ voters, learners: [] }, changes);
         if (!changed.ok) return;
         expect(isJoint(changed.value)).toBe(false);
@@ -139,7 +128,7 @@ describe('thesis §4.1: single-voter changes', () => {
 });
 
 describe('conf change encoding', () => {
-  it('round-trips, including the context', () => {
+  it('round-trips, including the context', async () => {
     const context = encodeUtf8('http://a\nb');
     const one = { type: 'add-voter', member: id(0x1f), context } as const;
     expect(decodeConfChange(encodeConfChange(one))).toEqual(one);
@@ -148,9 +137,13 @@ describe('conf change encoding', () => {
       changes: [{ type: 'add-voter', member: id(0x1f) }],
       context,
     });
-    const transitions = constantFrom('auto' as const, 'joint-implicit' as const, 'joint-explicit' as const);
-    assert(
-      property(transitions, steps, boolean(), (transition, changes, some) => {
+    const transitions = fc.constantFrom(
+      'auto' as const,
+      'joint-implicit' as const,
+      'joint-explicit' as const,
+    );
+    await fc.assert(
+      fc.property(transitions, steps, fc.boolean(), (transition, changes, some) => {
         const change = { transition, changes, ...(some && { context }) };
         expect(decodeConfChangeV2(encodeConfChangeV2(change))).toEqual(change);
       }),

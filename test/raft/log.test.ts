@@ -1,4 +1,4 @@
-import { array, assert, integer, nat, property } from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
 import { emptyBytes } from '../../src/base/bytes.ts';
@@ -40,12 +40,12 @@ function compactedLog(terms: readonly number[], compacted: number): RaftLog {
 
 describe('RaftLog', () => {
   /** The naive log is an array that follows AppendEntries in figure 2 literally. */
-  it('maybeAppend agrees with the naive log', () => {
-    const append = array(integer({ min: 1, max: 3 }), { maxLength: 5 });
-    assert(
-      property(
-        array(append, { minLength: 1, maxLength: 10 }),
-        integer({ min: 0, max: 4 }),
+  it('maybeAppend agrees with the naive log', async () => {
+    const append = fc.array(fc.integer({ min: 1, max: 3 }), { maxLength: 5 });
+    await fc.assert(
+      fc.property(
+        fc.array(append, { minLength: 1, maxLength: 10 }),
+        fc.integer({ min: 0, max: 4 }),
         (appends, offset) => {
           const storage = new MemoryStorage();
           const log = new RaftLog(storage, index(0), index(0));
@@ -78,10 +78,10 @@ describe('RaftLog', () => {
     );
   });
 
-  it('slice returns stable and unstable entries, with the same size limit as Storage', () => {
+  it('slice returns stable and unstable entries, with the same size limit as Storage', async () => {
     const sixteen = 16;
-    assert(
-      property(nat(8), nat(8), nat(8), nat(10), (stored, a, b, count) => {
+    await fc.assert(
+      fc.property(fc.nat(8), fc.nat(8), fc.nat(8), fc.nat(10), (stored, a, b, count) => {
         const log = logOf([1, 1, 2, 2, 3, 3, 4, 4], stored);
         const [lo, hi] = [Math.min(a, b) + 1, Math.max(a, b) + 1];
         const result = log.slice(index(lo), index(hi), count * sixteen);
@@ -109,10 +109,10 @@ describe('RaftLog', () => {
     ]);
   });
 
-  it('findConflictByTerm agrees with its definition', () => {
-    const terms = array(integer({ min: 1, max: 5 }), { maxLength: 10 });
-    assert(
-      property(terms, nat(10), nat(6), (unsorted, at, ofTerm) => {
+  it('findConflictByTerm agrees with its definition', async () => {
+    const terms = fc.array(fc.integer({ min: 1, max: 5 }), { maxLength: 10 });
+    await fc.assert(
+      fc.property(terms, fc.nat(10), fc.nat(6), (unsorted, at, ofTerm) => {
         const sorted = unsorted.toSorted((a, b) => a - b);
         const from = Math.min(at, sorted.length);
         const found = logOf(sorted, 0).findConflictByTerm(index(from), term(ofTerm));

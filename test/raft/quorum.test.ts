@@ -1,16 +1,4 @@
-import {
-  array,
-  assert,
-  boolean,
-  constant,
-  constantFrom,
-  dictionary,
-  integer,
-  nat,
-  oneof,
-  option,
-  property,
-} from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
 import { Inflights } from '../../src/raft/inflights.ts';
@@ -21,18 +9,18 @@ import { naiveMajorityValue, naiveVoteResult } from './naive-quorum.ts';
 import { id, ids } from './network.ts';
 
 describe('quorum', () => {
-  it('majorityValue agrees with its definition', () => {
-    assert(
-      property(array(nat(20), { maxLength: 9 }), (values) => {
+  it('majorityValue agrees with its definition', async () => {
+    await fc.assert(
+      fc.property(fc.array(fc.nat(20), { maxLength: 9 }), (values) => {
         expect(majorityValue([...values])).toBe(naiveMajorityValue(values));
       }),
     );
   });
 
-  it('jointMajorityValue agrees with its definition and is symmetric', () => {
-    const values = array(nat(20), { minLength: 1, maxLength: 5 });
-    assert(
-      property(values, option(values, { nil: [] }), (incoming, outgoing) => {
+  it('jointMajorityValue agrees with its definition and is symmetric', async () => {
+    const values = fc.array(fc.nat(20), { minLength: 1, maxLength: 5 });
+    await fc.assert(
+      fc.property(values, fc.option(values, { nil: [] }), (incoming, outgoing) => {
         const halves = outgoing.length === 0 ? [incoming] : [incoming, outgoing];
         const expected = Math.min(...halves.map(naiveMajorityValue));
         expect(jointMajorityValue([...incoming], [...outgoing])).toBe(expected);
@@ -41,10 +29,10 @@ describe('quorum', () => {
     );
   });
 
-  it('voteResult agrees with its definition', () => {
-    const ballot = dictionary(constantFrom('1', '2', '3', '4', '5', '6', '7', '8', '9'), boolean());
-    assert(
-      property(nat(7), ballot, (count, ballot) => {
+  it('voteResult agrees with its definition', async () => {
+    const ballot = fc.dictionary(fc.constantFrom('1', '2', '3', '4', '5', '6', '7', '8', '9'), fc.boolean());
+    await fc.assert(
+      fc.property(fc.nat(7), ballot, (count, ballot) => {
         const voters = ids(...Array.from({ length: count }, (_, i) => i + 1));
         const votes = new Map(Object.entries(ballot).map(([voter, vote]) => [id(Number(voter)), vote]));
         expect(voteResult(voters, votes)).toBe(naiveVoteResult([voters], votes));
@@ -63,10 +51,10 @@ describe('Membership', () => {
 });
 
 describe('Inflights', () => {
-  it('behaves as a bounded queue', () => {
-    const command = oneof(constant('add' as const), nat(30));
-    assert(
-      property(integer({ min: 1, max: 20 }), array(command, { maxLength: 100 }), (max, commands) => {
+  it('behaves as a bounded queue', async () => {
+    const command = fc.oneof(fc.constant('add' as const), fc.nat(30));
+    await fc.assert(
+      fc.property(fc.integer({ min: 1, max: 20 }), fc.array(command, { maxLength: 100 }), (max, commands) => {
         const inflights = new Inflights(max);
         let model: number[] = [];
         let last = 0;

@@ -1,4 +1,4 @@
-import { array, assert, integer, property } from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
 import { generator } from './network.ts';
@@ -10,7 +10,7 @@ const stepsPerRun = 10_000;
 /** One run takes about 30 ms. */
 const timeoutMillis = 30_000 + seeds * 200;
 
-const anyNumber = integer({ min: 0, max: 2 ** 31 - 1 });
+const anyNumber = fc.integer({ min: 0, max: 2 ** 31 - 1 });
 
 describe('Raft figure 3 under faults', () => {
   let applied = 0;
@@ -54,15 +54,15 @@ describe('Raft figure 3 under faults', () => {
 
   it(
     'holds for generated step sequences, and shrinks a failing one',
-    () => {
-      assert(
-        property(anyNumber, array(anyNumber, { maxLength: 5000, size: 'max' }), (seed, choices) => {
+    async () => {
+      await fc.assert(
+        fc.property(anyNumber, fc.array(anyNumber, { maxLength: 5000, size: 'max' }), (seed, choices) => {
           const world = new FaultyCluster(seed);
           for (const choice of choices) world.step(choice);
           world.healAndConverge();
         }),
         // Limit the time spent on shrinking.
-        { numRuns: Math.max(50, seeds / 10), interruptAfterTimeLimit: timeoutMillis / 2 },
+        { numRuns: Math.max(50, seeds / 10), plugins: [fc.interruptAfterTimeLimit(timeoutMillis / 2)] },
       );
     },
     timeoutMillis,

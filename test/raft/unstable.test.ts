@@ -1,4 +1,4 @@
-import { array, assert, constant, integer, nat, oneof, property, record } from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
 import { emptyBytes } from '../../src/base/bytes.ts';
@@ -95,14 +95,22 @@ describe('Unstable', () => {
     expect([log.term(index(8)), log.term(index(10)), log.term(index(11))]).toEqual([2, 3, undefined]);
   });
 
-  it('matches a model in which each entry is waiting, in progress or stable', () => {
-    const command = oneof(
-      record({ name: constant('append' as const), back: nat(4), terms: array(integer({ min: 1, max: 3 })) }),
-      record({ name: constant('accept' as const) }),
-      record({ name: constant('stable' as const), at: nat(12), ofTerm: integer({ min: 1, max: 3 }) }),
+  it('matches a model in which each entry is waiting, in progress or stable', async () => {
+    const command = fc.oneof(
+      fc.record({
+        name: fc.constant('append' as const),
+        back: fc.nat(4),
+        terms: fc.array(fc.integer({ min: 1, max: 3 })),
+      }),
+      fc.record({ name: fc.constant('accept' as const) }),
+      fc.record({
+        name: fc.constant('stable' as const),
+        at: fc.nat(12),
+        ofTerm: fc.integer({ min: 1, max: 3 }),
+      }),
     );
-    assert(
-      property(array(command, { maxLength: 40 }), (commands) => {
+    await fc.assert(
+      fc.property(fc.array(command, { maxLength: 40 }), (commands) => {
         const log = new Unstable(index(5));
         let offset = 5;
         let model: { readonly term: number; readonly written: boolean }[] = [];

@@ -121,7 +121,7 @@ describe('the scheduler cache', () => {
     expect(cache.snapshot().index(podsByNode).counts).toEqual(new Map([['a', 4000]]));
   });
 
-  it('equals a cache built from the final state, after any history', () => {
+  it('equals a cache built from the final state, after any history', async () => {
     const name = fc.constantFrom('a', 'b', 'c');
     const uid = fc.constantFrom('p', 'q', 'r', 's');
     const step = fc.tuple(
@@ -129,7 +129,7 @@ describe('the scheduler cache', () => {
       name,
       uid,
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
         const cache = new SchedulerCache();
         const nodes = new Set<string>();

@@ -131,32 +131,37 @@ describe('SchedulingCycle', () => {
 
   it.each(policies)(
     '$name decides like the reference model for every pod, and never overcommits',
-    (profile) => {
-      fc.assert(
-        fc.property(anyNodes, anyPods, fc.infiniteStream(fc.nat(9)), (nodes, pods, randomInts) => {
-          const cache = new SchedulerCache();
-          for (const each of nodes) cache.setNode(each);
-          const placed: PodView[] = [];
-          const views = new PodViews();
-          const cycle = new SchedulingCycle(profile, () => 0);
-          const explaining = new SchedulingCycle(profile, () => 0);
-          for (const pod of pods.map((each) => views.of(each))) {
-            const expected = decideNaively(pod, cache.snapshot(), profile);
-            const decision = cycle.decide(pod, cache.snapshot());
-            const explained = explaining.decide(pod, cache.snapshot(), { explain: true });
-            if (expected === undefined) expect(decision.type).toBe('unschedulable');
-            else expect(explained).toMatchObject({ node: expected.ties[0], explanation: expected });
-            const { type, node: selected } = { node: undefined, ...explained };
-            expect(decision).toMatchObject(type === 'scheduled' ? { type, node: selected } : { type });
-            if (decision.type === 'scheduled') {
-              cache.assume(pod, decision.node, decision.devices);
-              placed.push(pod);
+    async (profile) => {
+      await fc.assert(
+        fc.property(
+          anyNodes,
+          anyPods,
+          fc.iterator(fc.nat(9), { minLength: Infinity }),
+          (nodes, pods, randomInts) => {
+            const cache = new SchedulerCache();
+            for (const each of nodes) cache.setNode(each);
+            const placed: PodView[] = [];
+            const views = new PodViews();
+            const cycle = new SchedulingCycle(profile, () => 0);
+            const explaining = new SchedulingCycle(profile, () => 0);
+            for (const pod of pods.map((each) => views.of(each))) {
+              const expected = decideNaively(pod, cache.snapshot(), profile);
+              const decision = cycle.decide(pod, cache.snapshot());
+              const explained = explaining.decide(pod, cache.snapshot(), { explain: true });
+              if (expected === undefined) expect(decision.type).toBe('unschedulable');
+              else expect(explained).toMatchObject({ node: expected.ties[0], explanation: expected });
+              const { type, node: selected } = { node: undefined, ...explained };
+              expect(decision).toMatchObject(type === 'scheduled' ? { type, node: selected } : { type });
+              if (decision.type === 'scheduled') {
+                cache.assume(pod, decision.node, decision.devices);
+                placed.push(pod);
+              }
+              if (placed.length > 0 && must(randomInts.next().value) < 3)
+                cache.forget(must(placed.shift()).uid);
+              for (const each of cache.snapshot().nodes) expect(isOverCommitted(each)).toBe(false);
             }
-            if (placed.length > 0 && must(randomInts.next().value) < 3)
-              cache.forget(must(placed.shift()).uid);
-            for (const each of cache.snapshot().nodes) expect(isOverCommitted(each)).toBe(false);
-          }
-        }),
+          },
+        ),
         { numRuns: propertyRuns(150) },
       );
     },

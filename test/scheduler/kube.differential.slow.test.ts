@@ -83,9 +83,9 @@ const settings: [string, Profile['plugins'], Readonly<Record<string, Oracle>>][]
 ];
 
 describe.each(settings)('compared with the reference implementation %s', (_, enabledPlugins, expected) => {
-  it.each(oneOf(parts))('gives the same reasons, scores and best nodes in part %i', (part) => {
+  it.each(oneOf(parts))('gives the same reasons, scores and best nodes in part %i', async (part) => {
     const rounds = Math.ceil(cases / parts.length / settings.length / podsMean);
-    fc.assert(
+    await fc.assert(
       fc.property(anyHistory, (history) => {
         runHistory(history, enabledPlugins, (evaluation) => compare(evaluation, enabledPlugins, expected));
       }),

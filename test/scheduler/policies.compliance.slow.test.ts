@@ -51,8 +51,8 @@ describe.each([...plugins])('%s', (_, plugin) => {
   const scores = ({ pod, snapshot }: Situation): number[] =>
     normalizedScores(plugin, pod, snapshot.nodes, snapshot);
 
-  it('gives the same verdict and score for the same input, and changes nothing', () => {
-    fc.assert(
+  it('gives the same verdict and score for the same input, and changes nothing', async () => {
+    await fc.assert(
       fc.property(situation, (input) => {
         expect(verdicts(input)).toEqual(verdicts(input));
         expect(scores(input)).toEqual(scores(input));
@@ -60,8 +60,8 @@ describe.each([...plugins])('%s', (_, plugin) => {
     );
   });
 
-  it(`scores integers from 0 to ${nodeScoreMax}`, () => {
-    fc.assert(
+  it(`scores integers from 0 to ${nodeScoreMax}`, async () => {
+    await fc.assert(
       fc.property(situation, (input) => {
         for (const score of scores(input)) {
           expect(Number.isInteger(score) && score >= 0 && score <= nodeScoreMax).toBe(true);
@@ -70,8 +70,8 @@ describe.each([...plugins])('%s', (_, plugin) => {
     );
   });
 
-  it('gives at least one reason for a rejection', () => {
-    fc.assert(
+  it('gives at least one reason for a rejection', async () => {
+    await fc.assert(
       fc.property(situation, ({ pod, snapshot }) => {
         const filter = plugin.preFilter?.(pod, snapshot);
         for (const node of snapshot.nodes) {
@@ -87,16 +87,16 @@ describe.each(policies)('$name', (policy) => {
   const decide = ({ pod, snapshot }: Situation) =>
     new SchedulingCycle(policy, () => 0).decide(pod, snapshot, { explain: true });
 
-  it('decides the same for the same input', () => {
-    fc.assert(
+  it('decides the same for the same input', async () => {
+    await fc.assert(
       fc.property(situation, (input) => {
         expect(withoutOrder(decide(input))).toEqual(withoutOrder(decide(input)));
       }),
     );
   });
 
-  it('finds the same nodes feasible, with the same scores, in whatever order nodes come', () => {
-    fc.assert(
+  it('finds the same nodes feasible, with the same scores, in whatever order nodes come', async () => {
+    await fc.assert(
       fc.property(situation, ({ pod, snapshot }) => {
         const forward = decide({ pod, snapshot });
         const reversed = decide({ pod, snapshot: { ...snapshot, nodes: snapshot.nodes.toReversed() } });

@@ -120,7 +120,7 @@ describe('preemption', () => {
     });
   });
 
-  it('comes to rest while victims terminate, whichever pods compete for their nodes', () => {
+  it('comes to rest while victims terminate, whichever pods compete for their nodes', async () => {
     const spec = fc.record({
       priority: fc.constantFrom(1, 10, 100),
       requests: fc.record({ cpu: fc.constantFrom('1', '2') }),
@@ -142,7 +142,7 @@ describe('preemption', () => {
       for (; world.now < 60_000; world.now += 10_000) world.decide();
       expect(world.decide()).toEqual([]);
     });
-    fc.assert(property, { seed: 1, numRuns: propertyRuns(100) });
+    await fc.assert(property, { seed: 1, numRuns: propertyRuns(100) });
   });
 
   it('does not apply to pods with preemptionPolicy Never, or to victims of equal priority', () => {

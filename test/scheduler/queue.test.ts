@@ -140,14 +140,14 @@ describe('the scheduling queue', () => {
     expect(popNames(queue, start + 600_000)).toEqual([]);
   });
 
-  it('never loses or duplicates a pod, for any sequence of operations', () => {
+  it('never loses or duplicates a pod, for any sequence of operations', async () => {
     const uid = fc.constantFrom('p', 'q', 'r', 's');
     const step = fc.tuple(
       fc.constantFrom('add', 'remove', 'pop', 'fail', 'reject', 'move'),
       uid,
       fc.nat(4000),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 80 }), (steps) => {
         const queue = new SchedulingQueue(rules);
         const waiting = new Set<string>();

@@ -1,7 +1,6 @@
 import { describe, expect, it } from 'vitest';
 
 import { decodeUtf8 } from '../../src/base/bytes.ts';
-import { deferred } from '../../src/base/deferred.ts';
 import type { CoreEvent } from '../../src/api/types/core.ts';
 import type { Node } from '../../src/api/types/node.ts';
 import type { Binding, Pod } from '../../src/api/types/pod.ts';
@@ -91,7 +90,7 @@ function setup(options: Partial<SchedulerOptions> = {}) {
         .map(({ count, reason, message }) => `${count} × ${reason}: ${message}`),
     /** Blocks all further bindings. The returned function releases them. */
     holdBindings: (): (() => void) => {
-      const opened = deferred<void>();
+      const opened = Promise.withResolvers<void>();
       gate = opened.promise;
       return opened.resolve;
     },

@@ -3,8 +3,8 @@ import { expect, it } from 'vitest';
 
 import { UnreadBytes } from '../../src/streaming/unread-bytes.ts';
 
-it('returns the bytes in order, and never modifies those already returned', () => {
-  fc.assert(
+it('returns the bytes in order, and never modifies those already returned', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.tuple(fc.uint8Array(), fc.nat(12))), (steps) => {
       const unread = new UnreadBytes();
       const taken = steps.map(([piece, count]) => {

@@ -7,7 +7,6 @@ export const guestTestInputs = [
   'vitest.config.ts',
   'test/ci/setup.ts',
   'test/seed.ts',
-  'test/strip-types.js',
   'test/tune-engine.ts',
   'test/wait-timeout.ts',
 ];

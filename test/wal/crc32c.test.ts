@@ -24,8 +24,8 @@ describe('CRC-32C', () => {
     expect(crc32c(new Uint8Array(0))).toBe(0);
   });
 
-  it('equals the definition, in one piece or in two', () => {
-    fc.assert(
+  it('equals the definition, in one piece or in two', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 100 }), fc.nat(100), (bytes, at) => {
         expect(crc32c(bytes)).toBe(naive(bytes));
         expect(crc32c(bytes.subarray(at), crc32c(bytes.subarray(0, at)))).toBe(crc32c(bytes));

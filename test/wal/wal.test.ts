@@ -468,9 +468,9 @@ const steps: fc.Arbitrary<Step[]> = fc.array(
 describe('a crash at any point', () => {
   it('retains everything that was synced, and at most a prefix of the rest', async () => {
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.array(fc.record({ steps, crashAfter: fc.nat(80) }), { minLength: 1, maxLength: 3 }),
-        fc.infiniteStream(fc.nat(2 ** 30)),
+        fc.iterator(fc.nat(2 ** 30), { minLength: Infinity }),
         async (incarnations, numbers) => {
           const random = (bound: number): number => Number(numbers.next().value) % bound;
           let disk = new MemoryDisk();

@@ -40,6 +40,7 @@ async function conditionsOf(name: string, content: string) {
     plugins: null,
     excludedMutations: [],
     ignorers: [],
+    legacyDecorators: false,
   });
   const lineStarts = [...content.matchAll(/^/gm)].map(({ index }) => index);
   return mutants

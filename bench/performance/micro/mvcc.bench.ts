@@ -42,12 +42,12 @@ export function cases(): { name: string; run: () => void }[] {
   const past = read.revision;
   for (let i = 0; i < 1000; i++) read.put({ key: keyOf(i * 7), value });
   const watched = filledStore();
-  let bytes = 0;
+  const sent = { bytes: 0 };
   for (let i = 0; i < 100; i++) {
     watched.watch(all, {
       // Access the encoded event once per watcher, as the gRPC layer does.
       events: (batch) => {
-        for (const event of batch) bytes += event.encoded.length;
+        for (const event of batch) sent.bytes += event.encoded.length;
       },
       compacted: () => {},
     });

@@ -1,6 +1,5 @@
 /** The rows of `--cheapest`. Each is one change that qualifies with every seed. */
 
-import { groupedBy } from '../../../src/base/lists.ts';
 import { carryOut } from '../carry-out.ts';
 import type { Alternative } from '../changes.ts';
 import { nameOf } from '../nodes.ts';
@@ -52,6 +51,6 @@ export function createCheapestRow(
 }
 
 function distinct(obstacles: readonly Obstacle[]): readonly Obstacle[] {
-  const groups = groupedBy(obstacles, ({ kind, pod, application }) => `${kind} ${pod ?? application}`);
+  const groups = Map.groupBy(obstacles, ({ kind, pod, application }) => `${kind} ${pod ?? application}`);
   return Array.from(groups.values(), ([first]) => first!);
 }

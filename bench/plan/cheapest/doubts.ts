@@ -11,7 +11,6 @@ import { allowsManyNodes, claimsOf } from '../../../src/api/storage/binding.ts';
 import type { Node } from '../../../src/api/types/node.ts';
 import type { Pod } from '../../../src/api/types/pod.ts';
 import type { PersistentVolumeClaim } from '../../../src/api/types/storage.ts';
-import { groupedBy } from '../../../src/base/lists.ts';
 import { listOf } from '../../../src/base/text.ts';
 import { findUnmodelledFields, isRemote } from '../../../src/scheduler/state/placement-fields.ts';
 import { controllerOf } from '../../../src/controllers/ownership.ts';
@@ -100,7 +99,7 @@ function findSharedDisks(inventory: Inventory): ReadonlyMap<PlanPod, string> {
       claim: dump.find<PersistentVolumeClaim>('PersistentVolumeClaim', name, pod.view.shape.namespace)!,
     })),
   );
-  const shared = [...groupedBy(uses, ({ claim }) => claim)]
+  const shared = [...Map.groupBy(uses, ({ claim }) => claim)]
     .filter(
       ([claim, users]) => !allowsManyNodes(claim.spec) && users.some(({ pod }) => pod !== users[0]!.pod),
     )

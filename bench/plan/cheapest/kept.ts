@@ -1,7 +1,6 @@
 /** Finds the pods and nodes that a search must leave alone, because only the user can decide to disturb them. */
 
 import type { Node } from '../../../src/api/types/node.ts';
-import { groupedBy } from '../../../src/base/lists.ts';
 import { usageError } from '../../../src/host/options.ts';
 import type { Run } from '../arrange.ts';
 import { findUnevictable } from '../carry-out.ts';
@@ -38,7 +37,7 @@ export function findKept(
     const rejection = whyRejected(pod.next?.object ?? pod.object, inventory.dump);
     if (rejection !== undefined) pods.set(pod, `its replacement would be rejected, because ${rejection}`);
   }
-  const byNode = groupedBy(pods.keys(), ({ view }) => view.nodeName);
+  const byNode = Map.groupBy(pods.keys(), ({ view }) => view.nodeName);
   const doubts = findDoubts(run).filter(({ pod }) => !trusted.includes(pod.application.name));
   const doubted = new Map(doubts.flatMap((doubt) => doubt.nodes.map((node) => [node, doubt] as const)));
   const checkNode = createNodeCheck(inventory);
@@ -83,7 +82,7 @@ function findServingDaemons(inventory: Inventory, released: readonly string[]): 
   // The kubelet appends the name of its node to that of a static pod.
   const setOf = ({ application, view }: PlanPod): string =>
     application.kind === 'DaemonSet' ? application.name : view.key.replace(`-${view.nodeName}`, '');
-  const sets = groupedBy(daemons, setOf);
+  const sets = Map.groupBy(daemons, setOf);
   for (const name of new Set(released))
     if (!sets.delete(`DaemonSet ${name}`))
       throw usageError(

@@ -1,7 +1,7 @@
 /** Derives sums that the nodes of every qualifying cluster must reach. They can rule a cluster out, but never in. */
 
 import type { Node } from '../../../src/api/types/node.ts';
-import { groupedBy, sum } from '../../../src/base/lists.ts';
+import { sum } from '../../../src/base/lists.ts';
 import { demandOf as usageOf } from '../../scheduling/usage/model.ts';
 import type { Run } from '../arrange.ts';
 import { groupByApplication, identityOf, nextViewOf, type PlanPod } from '../inventory.ts';
@@ -34,7 +34,7 @@ export function findNeeds(goal: Goal, run: Run, offered: readonly Node[]): reado
   const nodesOf = (pods: readonly PlanPod[]): readonly Node[] =>
     pods.flatMap(({ view }) => empty.nodes.get(view.nodeName ?? '') ?? []);
   const required = inventory.pods.filter((pod) => !pod.isPlaceholder);
-  const reaches = Array.from(groupedBy(required, identityOf).values(), (pods) => ({
+  const reaches = Array.from(Map.groupBy(required, identityOf).values(), (pods) => ({
     pods,
     // A pod can stay on a node that would no longer accept it.
     nodes: [...new Set([...empty.feasibleNodes(withoutPodRules(nextViewOf(pods[0]!))), ...nodesOf(pods)])],
@@ -42,7 +42,7 @@ export function findNeeds(goal: Goal, run: Run, offered: readonly Node[]): reado
   // If some pods cannot leave their zones, the others compete with them there, so the zones should shrink alike.
   const zonal = (reaches.some(isZonal) ? reaches : []).flatMap(({ pods, nodes }) =>
     Array.from(
-      groupedBy(pods, (pod) => nodesOf([pod]).map(zoneOf)[0]),
+      Map.groupBy(pods, (pod) => nodesOf([pod]).map(zoneOf)[0]),
       ([zone, some]) => ({
         pods: some,
         nodes: nodes.filter((node) => zoneOf(node) === zone),
@@ -77,14 +77,14 @@ export function findNeeds(goal: Goal, run: Run, offered: readonly Node[]): reado
 
 /** Each set of nodes needs room for all pods that can run nowhere else. */
 function needsForRoom(goal: Goal, empty: Placement, reaches: readonly Reach[]): readonly Need[] {
-  const present = groupedBy(goal.inventory.pods, ({ view }) => view.nodeName);
+  const present = Map.groupBy(goal.inventory.pods, ({ view }) => view.nodeName);
   const roomOn = (node: Node, resource: string): number => {
     const free =
       amountOf(empty.viewOf(node).allocatable, resource) - sum(requestsOf(empty.podsOn(node), resource));
     // An overcommitted node keeps its pods.
     return Math.max(free, sum(requestsOf(present.get(nameOf(node)) ?? [], resource)));
   };
-  const distinct = [...groupedBy(reaches, ({ nodes }) => nodes.map(nameOf).toSorted().join()).values()];
+  const distinct = [...Map.groupBy(reaches, ({ nodes }) => nodes.map(nameOf).toSorted().join()).values()];
   return distinct.flatMap(([first]) => {
     const nodes = new Set(first!.nodes);
     const confined = distinct.filter(([other]) => other!.nodes.every((node) => nodes.has(node)));

@@ -1,7 +1,6 @@
 /** The row of a policy: what it gains by placing all pods again, reached with few moves. */
 
 import type { Node } from '../../../src/api/types/node.ts';
-import { groupedBy } from '../../../src/base/lists.ts';
 import { arrange, moveToFront, shuffle, type Arrangement, type Run } from '../arrange.ts';
 import { carryOut, directTo, type Execution } from '../carry-out.ts';
 import { stoppedDaemons } from '../interruptions.ts';
@@ -85,7 +84,7 @@ function repack(run: Run, kept: Kept): Arrangement {
 
 /** Returns as many nodes of each type as `chosen` has, but those that must stay or now have the most pods. */
 function withFullestNodes({ inventory, kept }: Goal, chosen: readonly Node[]): readonly Node[] {
-  const byNode = groupedBy(inventory.pods, ({ view }) => view.nodeName);
+  const byNode = Map.groupBy(inventory.pods, ({ view }) => view.nodeName);
   const podsOn = (node: Node): number => byNode.get(nameOf(node))?.length ?? 0;
   const typeOf = (node: Node): string => {
     const state = [isNotReady(node), node.spec.unschedulable, node.spec.taints];
@@ -97,7 +96,7 @@ function withFullestNodes({ inventory, kept }: Goal, chosen: readonly Node[]): r
       node.status?.allocatable?.['cpu'],
     ]);
   };
-  const places = groupedBy(chosen, typeOf);
+  const places = Map.groupBy(chosen, typeOf);
   return inventory.nodes
     .toSorted((a, b) => Number(kept.nodes.has(b)) - Number(kept.nodes.has(a)) || podsOn(b) - podsOn(a))
     .filter((node) => places.get(typeOf(node))?.pop());

@@ -1,7 +1,7 @@
 /** The choice of nodes as an integer program in which pods can be split. Its optimum is a lower bound on the cost. */
 
 import type { Node } from '../../../src/api/types/node.ts';
-import { groupedBy, sum } from '../../../src/base/lists.ts';
+import { sum } from '../../../src/base/lists.ts';
 import { solveWithHighs } from '../../../src/host/policies/highs.ts';
 import { priceOf } from '../nodes.ts';
 import { domainsOf } from '../risk.ts';
@@ -56,12 +56,12 @@ export class Relaxation {
         kept.nodes.has(node),
         needs.map(({ supply }) => supply.get(node)?.toPrecision(3)),
       ]);
-    const groups = Array.from(groupedBy(offered, keyOf).values(), (nodes) => ({
+    const groups = Array.from(Map.groupBy(offered, keyOf).values(), (nodes) => ({
       ...describe(nodes[0]!),
       nodes,
       countMin: kept.nodes.has(nodes[0]!) ? nodes.length : 0,
     }));
-    const losses = groupedBy(groups.keys(), (i) => (this.#losesOneNode ? i : groups[i]!.domain));
+    const losses = Map.groupBy(groups.keys(), (i) => (this.#losesOneNode ? i : groups[i]!.domain));
     losses.delete(undefined);
     this.groups = groups;
     this.#losses = [...losses.values()];

@@ -5,7 +5,6 @@ import { ClusterDump } from '../../../sim/manifests/dumps/cluster-dump.ts';
 import { mapOf } from '../../../src/api/formats/json.ts';
 import type { ApiObject } from '../../../src/api/types/meta.ts';
 import type { Pod } from '../../../src/api/types/pod.ts';
-import { groupedBy } from '../../../src/base/lists.ts';
 import { interruptionsOf, isProtected, protections } from '../interruptions.ts';
 import { Inventory } from '../inventory.ts';
 import { nameOf } from '../nodes.ts';
@@ -33,7 +32,7 @@ export function priceRules(request: Request, found: Found): readonly RulePrice[]
   const price = (some: readonly Lift[]): RulePrice => {
     const { cost, change } = searchCheapest(withLifts(request, some), found);
     const remedies = Array.from(
-      groupedBy(some, ({ remedy }) => remedy),
+      Map.groupBy(some, ({ remedy }) => remedy),
       ([remedy, group]) => ({ remedy, subjects: group.map(({ subject }) => subject) }),
     );
     return { remedies, cost, nodes: change.nodes.length };
@@ -41,7 +40,7 @@ export function priceRules(request: Request, found: Found): readonly RulePrice[]
   const together = lifts.length === 0 ? undefined : price(lifts);
   if (together === undefined || together.cost >= found.cost) return [];
   const countMax = Math.min(searchesMax, Math.floor(searchedPodsMax / request.offer.inventory.pods.length));
-  const groups = [...groupedBy(lifts, (lift) => (lifts.length > countMax ? lift.remedy : lift)).values()];
+  const groups = [...Map.groupBy(lifts, (lift) => (lifts.length > countMax ? lift.remedy : lift)).values()];
   const prices = groups.length === 1 ? [] : groups.slice(0, countMax).map(price);
   if (prices.every(({ cost }) => cost > together.cost)) prices.push(together);
   return prices.filter(({ cost }) => cost < found.cost);
@@ -152,7 +151,7 @@ function withPatchedTemplate(object: ApiObject, patch: NonNullable<Lift['patch']
 function withLifts(request: Request, lifts: readonly Lift[]): Request {
   const { present, offer } = request;
   const { dump, nodes, added, traits } = offer.inventory;
-  const bySubject = groupedBy(lifts, ({ subject }) => subject);
+  const bySubject = Map.groupBy(lifts, ({ subject }) => subject);
   const patched = <T extends ApiObject>(given: T, subject: string): readonly T[] => {
     let object: ApiObject = given;
     for (const { patch = () => ({}) } of bySubject.get(subject) ?? []) {

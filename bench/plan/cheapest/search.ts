@@ -4,7 +4,7 @@
  */
 
 import type { Node } from '../../../src/api/types/node.ts';
-import { groupedBy, sum } from '../../../src/base/lists.ts';
+import { sum } from '../../../src/base/lists.ts';
 import { costOf, nameOf, zoneOf } from '../nodes.ts';
 import type { Goal } from './check.ts';
 import { findNeeds } from './needs.ts';
@@ -37,7 +37,7 @@ export class Search {
 
   constructor(goal: Goal, offered: readonly Node[]) {
     const { pods, nodes } = goal.inventory;
-    const byNode = groupedBy(pods, ({ view }) => view.nodeName);
+    const byNode = Map.groupBy(pods, ({ view }) => view.nodeName);
     this.#podCounts = new Map(nodes.map((node) => [node, byNode.get(nameOf(node))?.length ?? 0]));
     this.#offered = offered;
     const needs = goal.withRun(goal.seeds[0]!, (run) => findNeeds(goal, run, offered));
@@ -83,7 +83,7 @@ export class Search {
 
   /** Returns a qualifying route with at least `count` more nodes, taken from the zones in turn. */
   enlarge({ change: { nodes } }: Route, count: number): Route | undefined {
-    const zones = groupedBy(
+    const zones = Map.groupBy(
       this.#offered.filter((node) => !nodes.includes(node)),
       zoneOf,
     );

@@ -7,7 +7,6 @@
  *   over situations.
  */
 
-import { groupedBy } from '../../../src/base/lists.ts';
 import type { Obstacle } from '../plan-types.ts';
 
 /** What an obstacle affects. */
@@ -42,7 +41,7 @@ export class Tolerance {
   readonly #failingDomains: ReadonlySet<string | undefined>;
 
   private constructor(groups: readonly Group[]) {
-    this.#accepted = groupedBy(groups, ({ findings }) => nameOfSubject(findings[0]!.subject));
+    this.#accepted = Map.groupBy(groups, ({ findings }) => nameOfSubject(findings[0]!.subject));
     const losses = groups.filter(({ kind }) => kind === 'no-room');
     this.#failingDomains = new Set(losses.map(({ findings }) => findings[0]!.domain));
   }
@@ -82,9 +81,9 @@ export function nameOfSubject(subject: Subject): string {
 }
 
 function groupsOf(list: readonly Finding[]): readonly Group[] {
-  const bySubject = [...groupedBy(list, ({ subject }) => nameOfSubject(subject)).values()];
+  const bySubject = [...Map.groupBy(list, ({ subject }) => nameOfSubject(subject)).values()];
   return bySubject
-    .flatMap((some) => [...groupedBy(some, ({ kind }) => kind)])
+    .flatMap((some) => [...Map.groupBy(some, ({ kind }) => kind)])
     .map(([kind, findings]) => ({
       findings,
       kind,

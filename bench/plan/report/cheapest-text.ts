@@ -1,6 +1,5 @@
 /** The sentences that only the row of `--cheapest` has. */
 
-import { groupedBy } from '../../../src/base/lists.ts';
 import { listOf } from '../../../src/base/text.ts';
 import { risksByLevel } from '../new-risks.ts';
 import type { Obstacle, PlanRow, RulePrice } from '../plan-types.ts';
@@ -70,8 +69,9 @@ export function cheapestDetails(row: PlanRow): readonly Detail[] {
     reason: reason.replace(/\.$/, ''),
   });
   const byCause = (all: readonly Obstacle[]): readonly Detail[] =>
-    Array.from(groupedBy(all, ({ kind, reason }) => kind + reason.replaceAll(/\d+/g, '')).values(), (group) =>
-      describe(obstacleLabels[group[0]!.kind], group.map(subjectOf), group[0]!.reason),
+    Array.from(
+      Map.groupBy(all, ({ kind, reason }) => kind + reason.replaceAll(/\d+/g, '')).values(),
+      (group) => describe(obstacleLabels[group[0]!.kind], group.map(subjectOf), group[0]!.reason),
     );
   const lists = [
     { text: 'What prevents it, even with all offered nodes:', children: byCause(obstacles) },
@@ -83,7 +83,7 @@ export function cheapestDetails(row: PlanRow): readonly Detail[] {
     {
       text: 'Nodes that the search may not remove:',
       children: Array.from(
-        groupedBy(keptNodes, ({ reason }) => reason),
+        Map.groupBy(keptNodes, ({ reason }) => reason),
         ([reason, group]) =>
           describe(
             'Keep',

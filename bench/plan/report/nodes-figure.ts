@@ -1,4 +1,3 @@
-import { groupedBy } from '../../../src/base/lists.ts';
 import type { PlanNode, PlanRow } from '../plan-types.ts';
 import { harmCounts } from '../risk.ts';
 import type { Figure } from '../../scheduling/report/figure.ts';
@@ -36,7 +35,7 @@ export function nodesFigure(row: PlanRow, index: number): Figure {
     return y;
   };
   addLabel(title, 0.85 * figureWidth, 'bold');
-  for (const [zone, nodes] of groupedBy(row.nodes, (node) => node.zone)) {
+  for (const [zone, nodes] of Map.groupBy(row.nodes, (node) => node.zone)) {
     const label = `${zone === null ? 'No zone' : `Zone ${zone}`}: ${counted(nodes.length, 'node')}`;
     const y = addLabel(label, nameWidth, 'bold');
     elements.push(...bars.map((bar) => textElement(bar.title, bar.left + barWidth / 2, y, 'middle')));

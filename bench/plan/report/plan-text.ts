@@ -1,4 +1,3 @@
-import { groupedBy } from '../../../src/base/lists.ts';
 import { listOf } from '../../../src/base/text.ts';
 import type { PlanResult } from '../plan-types.ts';
 import type { Detail } from '../../scheduling/report/page.ts';
@@ -38,7 +37,7 @@ function renderDetail({ text, items, reason, children = [] }: Detail): readonly 
 /** Renders each group of columns as a block below its heading. */
 function renderTable(result: PlanResult): readonly string[] {
   const blocks = Array.from(
-    groupedBy(planColumns(result), ({ group }) => group),
+    Map.groupBy(planColumns(result), ({ group }) => group),
     ([group, columns]) => {
       const aligned = columns.map(({ title, cells }) => pad([title, ...cells], 'padStart'));
       return pad([group, ...joinColumns(aligned, '  ')], 'padEnd');

@@ -1,6 +1,5 @@
 /** Explains one row of a plan in sentences. */
 
-import { groupedBy } from '../../../src/base/lists.ts';
 import { risksByLevel } from '../new-risks.ts';
 import type {
   AddedApplication,
@@ -94,7 +93,7 @@ function describeStep(row: PlanRow, { action, nodes, pods }: PlanStep, index: nu
 }
 
 function describeNewRisks(risks: readonly NewRisk[]): readonly Detail[] {
-  return [...groupedBy(risks, ({ harm }) => harm)].flatMap(([harm, group]) =>
+  return [...Map.groupBy(risks, ({ harm }) => harm)].flatMap(([harm, group]) =>
     listed(
       harmLabels[harm],
       group.map(({ name, domain, count, before, losses, lossesBefore }) => {
@@ -150,7 +149,9 @@ function describeLoss({ down, budgets, unfit }: Loss): readonly Detail[] {
 
 function describeProblems(label: string, problems: readonly PodProblem[]): readonly Detail[] {
   // Reasons that differ only in their numbers of nodes are shown once.
-  const groups = [...groupedBy(problems, ({ reason }) => reason.replaceAll(/(?<=[:,]) \d+ /g, ' ')).values()];
+  const groups = [
+    ...Map.groupBy(problems, ({ reason }) => reason.replaceAll(/(?<=[:,]) \d+ /g, ' ')).values(),
+  ];
   const others = groups.slice(reasonsMax).flat();
   const describe = (group: readonly PodProblem[], reason: string): Detail => ({
     text: label,

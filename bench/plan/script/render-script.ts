@@ -8,7 +8,6 @@ import { isNodePod } from '../../../sim/manifests/dumps/node-pods.ts';
 import { isPodTerminal, isPodTerminating } from '../../../src/api/pods/state.ts';
 import type { Node } from '../../../src/api/types/node.ts';
 import type { Pod } from '../../../src/api/types/pod.ts';
-import { groupedBy } from '../../../src/base/lists.ts';
 import { keyOf } from '../../../src/client/informer.ts';
 import { usageError } from '../../../src/host/options.ts';
 import { packageDirectory } from '../../../src/host/program.ts';
@@ -111,7 +110,7 @@ class StepWriter {
   constructor({ addedNodes, steps }: PlanRow, pods: ReadonlyMap<string, PlanPod>) {
     this.#addedNodes = addedNodes;
     this.#pods = pods;
-    this.#replicas = groupedBy([...pods.values()], controllerOf);
+    this.#replicas = Map.groupBy([...pods.values()], controllerOf);
     this.#waiting = new Set(steps.flatMap((step) => step.pods.flatMap(({ pod, to }) => (to ? [] : pod))));
   }
 

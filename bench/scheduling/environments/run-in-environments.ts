@@ -1,7 +1,6 @@
 import { join } from 'node:path';
 
 import type { Engine } from '../../../sim/engine/core/event-loop.ts';
-import { groupedBy } from '../../../src/base/lists.ts';
 import { policyNameOf } from '../../../src/host/policies/policy-text.ts';
 import { hasFactor } from '../../../src/scheduler/jobs/speed-model.ts';
 import { runPlan, type RunHooks, type RunPlan } from '../replay/run.ts';
@@ -79,7 +78,7 @@ export async function runInEnvironments(
     tasks.some(({ plan }) => plan.speedModel?.module ?? hasFactor(plan.speedModel, 'neighbors'))
   )
     throw usageError('only a replay supports the neighbors of --speed-model, or code: remove them, or --on');
-  const bySeed = groupedBy(tasks, ({ plan }) => plan.seed);
+  const bySeed = Map.groupBy(tasks, ({ plan }) => plan.seed);
   const runs: EnvironmentRun[] = [];
   for (const [seed, ofSeed] of bySeed) {
     const warnings: string[] = [];

@@ -1,6 +1,5 @@
 import { utilizationOf } from '../../../sim/cluster/pools/decisions.ts';
 import type { Node } from '../../../src/api/types/node.ts';
-import { groupedBy } from '../../../src/base/lists.ts';
 import { UserError } from '../../../src/base/user-error.ts';
 import type { Profile } from '../../../src/scheduler/framework.ts';
 import type { PoolInfo } from '../../../src/scheduler/jobs/queue-policy.ts';
@@ -113,7 +112,7 @@ export class NodePools {
     });
     this.#members = members;
     for (const [rank, member] of members.toSorted((a, b) => a.price - b.price).entries()) member.rank = rank;
-    this.#byPool = groupedBy(members, ({ pool }) => pool);
+    this.#byPool = Map.groupBy(members, ({ pool }) => pool);
     this.isConsolidationUnused = members.some(({ consolidateBelow }) => consolidateBelow > 0);
     this.#scalable = members.filter(({ state }) => state === 'stopped');
     this.isElastic = this.#scalable.length > 0;

@@ -1,4 +1,3 @@
-import { groupedBy } from '../../../src/base/lists.ts';
 import { ThreadExit, WorkerPool } from '../../../src/host/worker-pool.ts';
 import { failureOf, runTask, type RunTask, type TaskOutcome } from './task.ts';
 
@@ -36,7 +35,9 @@ export async function runInPool(tasks: readonly RunTask[], options: PoolOptions)
 
 /** Returns the tasks' indices with equal traces next to each other, because a thread caches its last trace. */
 function orderByTrace(tasks: readonly RunTask[]): readonly number[] {
-  const groups = groupedBy(tasks.keys(), (i) => JSON.stringify([tasks[i]!.plan.trace, tasks[i]!.plan.seed]));
+  const groups = Map.groupBy(tasks.keys(), (i) =>
+    JSON.stringify([tasks[i]!.plan.trace, tasks[i]!.plan.seed]),
+  );
   return [...groups.values()].flat();
 }
 

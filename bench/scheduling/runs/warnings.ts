@@ -1,4 +1,4 @@
-import { appended, groupedBy } from '../../../src/base/lists.ts';
+import { appended } from '../../../src/base/lists.ts';
 import type { RunResult } from './task.ts';
 
 const summarizedMax = 200;
@@ -13,7 +13,7 @@ interface Occurrence {
  * become one line, which states for how many seeds it holds. So do the equal warnings of several policies.
  */
 export function summarizeWarnings(runs: readonly RunResult[]): readonly string[] {
-  const byPolicy = groupedBy(runs, ({ report }) => report.policy);
+  const byPolicy = Map.groupBy(runs, ({ report }) => report.policy);
   const policiesByText = new Map<string, Set<string>>();
   for (const [policy, group] of byPolicy) {
     // With several environments, a run has a label such as `easy@sim`, but its warnings have the policy's name.

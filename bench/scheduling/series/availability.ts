@@ -4,7 +4,6 @@
  */
 
 import type { Node } from '../../../src/api/types/node.ts';
-import { groupedBy } from '../../../src/base/lists.ts';
 import { addCount } from '../placement/meter.ts';
 import type { RunSeries } from './run-series.ts';
 
@@ -24,7 +23,7 @@ export class Availability {
 
   constructor(series: RunSeries, allNodes: readonly Node[], firstMillis: number) {
     for (const name of ['availability', 'available-nodes']) {
-      for (const [steps, nodes] of groupedBy(allNodes, (node) => series.ofNode(name, node.metadata.name))) {
+      for (const [steps, nodes] of Map.groupBy(allNodes, (node) => series.ofNode(name, node.metadata.name))) {
         let countBefore = nodes.length;
         for (const [i, value] of steps?.values.entries() ?? []) {
           const count = Math.min(

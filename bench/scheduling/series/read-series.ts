@@ -8,7 +8,6 @@
  * - A series without a forecast is not in `forecasts`. One that has only a forecast is also in `actual`.
  */
 
-import { groupedBy } from '../../../src/base/lists.ts';
 import type { Trace } from '../replay/trace.ts';
 import { parseDate } from '../traces/input/dates.ts';
 import { notationOf } from '../traces/job-table.ts';
@@ -86,7 +85,7 @@ export function readSeries(
   // In this order of operations, the start maps exactly to the first submission.
   const toRunTime: Clock = (millis) =>
     startMillis === undefined ? millis - (originMillis ?? 0) : millis - startMillis + firstMillis;
-  for (const [path, tracks] of groupedBy(all, (track) => track.path)) {
+  for (const [path, tracks] of Map.groupBy(all, (track) => track.path)) {
     const unknown = tracks.filter(({ subject }) => !subjects.has(subject));
     const lines = new NameList(unknown.map(({ subject }) => keyOf(subject))).describe(
       (list) => `${path}: the trace has no ${list}, so those values apply to nothing`,
@@ -141,8 +140,8 @@ function startOf(tracks: readonly Track[], options: Options): number | undefined
 
 function tableOf(tracks: readonly NamedTrack[], toRunTime: Clock): Map<string, ReadonlyMap<string, Steps>> {
   const table = new Map<string, ReadonlyMap<string, Steps>>();
-  for (const [name, named] of groupedBy(tracks, (track) => track.name)) {
-    const bySubject = groupedBy(named, ({ subject }) => keyOf(subject));
+  for (const [name, named] of Map.groupBy(tracks, (track) => track.name)) {
+    const bySubject = Map.groupBy(named, ({ subject }) => keyOf(subject));
     table.set(name, new Map(Array.from(bySubject, ([key, own]) => [key, stepsOf(own, toRunTime)])));
   }
   return table;

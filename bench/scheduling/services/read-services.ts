@@ -11,7 +11,6 @@ import type { ClusterDump } from '../../../sim/manifests/dumps/cluster-dump.ts';
 import type { Deployment } from '../../../src/api/types/apps.ts';
 import type { HorizontalPodAutoscaler } from '../../../src/api/types/autoscaling.ts';
 import type { Pod } from '../../../src/api/types/pod.ts';
-import { groupedBy } from '../../../src/base/lists.ts';
 import { UserError } from '../../../src/base/user-error.ts';
 import type { ObjectInput } from '../../../src/scheduler/core.ts';
 import { parseDuration } from '../traces/input/durations.ts';
@@ -111,14 +110,12 @@ function readService(
   };
   if (autoscaler !== undefined) {
     const { minReplicas = 1, maxReplicas, metrics = [] } = autoscaler.spec;
-    if (
-      !(
-        Number.isInteger(minReplicas) &&
-        Number.isInteger(maxReplicas) &&
-        minReplicas >= 1 &&
-        maxReplicas >= minReplicas
-      )
-    )
+    if (!(
+      Number.isInteger(minReplicas) &&
+      Number.isInteger(maxReplicas) &&
+      minReplicas >= 1 &&
+      maxReplicas >= minReplicas
+    ))
       throw new RowError('its autoscaler needs 1 <= minReplicas <= maxReplicas');
     if (cpuTargetsOf(autoscaler).length < metrics.length)
       warn(`the autoscaler of ${name} follows only CPU, so its other metrics are left out`);
@@ -167,7 +164,7 @@ export function attachServices(
   if (stated.length === 0) return { services: [], owners: [] };
   if (options.has('resample')) throw options.invalid('resample', 'a trace without services');
   options.matched('duration');
-  const byOwner = groupedBy(
+  const byOwner = Map.groupBy(
     jobs.filter(({ podCount }) => podCount === 1),
     ({ pod }) => ownerKeyOf(pod),
   );

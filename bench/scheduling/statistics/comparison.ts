@@ -1,6 +1,5 @@
 /** The statistics of several policies that ran with the same trace settings and seeds. */
 
-import { groupedBy } from '../../../src/base/lists.ts';
 import { metrics, type Metric } from '../replay/metrics.ts';
 import type { RecordedRun } from '../runs/recorded.ts';
 import type { RunResult } from '../runs/task.ts';
@@ -63,7 +62,7 @@ export interface MetricDifference extends PairedDifference {
 
 /** Returns the runs of each policy, in the order in which the policies first appear. */
 export function groupByPolicy(runs: readonly RunResult[]): ReadonlyMap<string, readonly RunResult[]> {
-  return groupedBy(runs, ({ report }) => report.policy);
+  return Map.groupBy(runs, ({ report }) => report.policy);
 }
 
 /** Returns the metrics with the given names or files, or by default those that are non-zero in at least one run. */

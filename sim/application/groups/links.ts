@@ -5,7 +5,6 @@ import { storageClassOf } from '../../../src/api/kinds/volumes.ts';
 import { matchesLabelSelector } from '../../../src/api/meta/selector.ts';
 import { hostPortsOf } from '../../../src/api/pods/host-ports.ts';
 import { allowsManyNodes } from '../../../src/api/storage/binding.ts';
-import { groupedBy } from '../../../src/base/lists.ts';
 import { backendsOf } from '../../checks/availability/ingress-backends.ts';
 import { isChaosObject } from '../../manifests/chaos/experiment.ts';
 import { isPodIdentity } from '../../cluster/containers/pod-ports.ts';
@@ -56,10 +55,10 @@ class LinkFinder {
   constructor(parts: readonly Part[], containers: readonly ContainerFacts[]) {
     this.#parts = parts;
     this.#workloads = parts.filter(({ workloads }) => workloads.length > 0);
-    this.#byName = groupedBy(parts, ({ name }) => name);
+    this.#byName = Map.groupBy(parts, ({ name }) => name);
     // A policy may block a call, which only a group with both sides shows.
     this.#general = generalSettings(parts.some(({ kind }) => kind === 'NetworkPolicy') ? [] : containers);
-    const byWorkload = groupedBy(containers, ({ workload }) => workload);
+    const byWorkload = Map.groupBy(containers, ({ workload }) => workload);
     const credentials = parts
       .filter(
         ({ kind, objects }) =>
@@ -323,7 +322,7 @@ function generalSettings(containers: readonly ContainerFacts[]): ReadonlySet<str
       .map(({ setting }) => ({ text: setting.text, reader: identityOf(workload.manifest) })),
   );
   return new Set(
-    [...groupedBy(uses, ({ text }) => text)].flatMap(([text, all]) =>
+    [...Map.groupBy(uses, ({ text }) => text)].flatMap(([text, all]) =>
       new Set(all.map(({ reader }) => reader)).size > readersMax ? text : [],
     ),
   );

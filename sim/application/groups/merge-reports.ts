@@ -1,4 +1,4 @@
-import { groupedBy, sum } from '../../../src/base/lists.ts';
+import { sum } from '../../../src/base/lists.ts';
 import { accepts } from '../findings/baseline.ts';
 import type { Untested } from '../findings/coverage.ts';
 import type { Finding } from '../findings/finding.ts';
@@ -94,7 +94,7 @@ export function mergeReports(groups: readonly GroupReport[], rest: TestReport, g
 function findingsOf(groups: readonly GroupReport[]): readonly Finding[] {
   const found = groups.flatMap(({ group, report }) => report.findings.map((finding) => ({ group, finding })));
   // A finding without a culprit has the same ID in every group.
-  const byId = groupedBy(
+  const byId = Map.groupBy(
     found,
     ({ group, finding }) => finding.id + (finding.culprit === undefined ? group.name : ''),
   );

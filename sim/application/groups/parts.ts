@@ -1,6 +1,5 @@
 /** sim/application/groups splits an input into groups that are tested alone, and merges their reports. */
 
-import { groupedBy } from '../../../src/base/lists.ts';
 import { identityOf, namespaceOf, type Manifest } from '../../manifests/manifest.ts';
 import { workloadsOf, type Workload } from '../../manifests/workloads.ts';
 
@@ -32,9 +31,9 @@ export interface Part {
 export function partsOf(versions: readonly Version[], namespace = 'default'): readonly Part[] {
   const workloads = versions.map(({ manifests }) => workloadsOf(manifests));
   const current = new Set(workloads[0]);
-  const workloadsById = groupedBy(workloads.flat(), ({ manifest }) => identityOf(manifest));
+  const workloadsById = Map.groupBy(workloads.flat(), ({ manifest }) => identityOf(manifest));
   const all = versions.flatMap(({ manifests }) => manifests);
-  const applied = [...groupedBy(all, identityOf)].map(([id, manifests]) => ({
+  const applied = [...Map.groupBy(all, identityOf)].map(([id, manifests]) => ({
     namespace: namespaceOf(manifests[0]!),
     objects: manifests.map(({ object }) => object),
     manifests,

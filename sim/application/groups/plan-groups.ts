@@ -1,4 +1,3 @@
-import { groupedBy } from '../../../src/base/lists.ts';
 import { compareStrings } from '../../../src/base/order.ts';
 import { err, type Result } from '../../../src/base/result.ts';
 import { appliedEntries, workloadId, type Behaviour } from '../../cluster/containers/behaviour.ts';
@@ -62,7 +61,7 @@ export function planGroups(
   const groups = sharesNodes ? [whole] : splitParts(parts, linksOf(parts, containers));
   const { manifests: current } = versions[0]!;
   const causes = inputCauses(current, { foreign: input?.foreign ?? [], isComplete: options.isComplete });
-  const causesByGroup = groupedBy(causes, ({ culprit }) => {
+  const causesByGroup = Map.groupBy(causes, ({ culprit }) => {
     const part = parts.find(({ manifests }) => manifests.some((one) => isCulprit(one, culprit)));
     return groups.find(({ own }) => part !== undefined && own.includes(part)) ?? groups[0];
   });

@@ -4,7 +4,6 @@
  */
 
 import { DisjointSets } from '../../../src/base/disjoint-sets.ts';
-import { groupedBy } from '../../../src/base/lists.ts';
 import { isLongRunning } from '../exposure.ts';
 import type { Link } from './links.ts';
 import { looseLinks } from './loose-parts.ts';
@@ -37,7 +36,7 @@ export function splitParts(parts: readonly Part[], links: readonly Link[]): read
     ]),
   );
   // The workloads of a cycle need each other, so their groups would all run the same objects.
-  const distinct = groupedBy(divide(graph.roots, dependencies), (roots) => {
+  const distinct = Map.groupBy(divide(graph.roots, dependencies), (roots) => {
     const reached = new Set(graph.reach(roots, () => true));
     return graph.roots.flatMap((root, i) => (reached.has(root) ? i : [])).join();
   });
@@ -55,7 +54,7 @@ function divide(
       sets.join(root, other);
       for (const end of [root, other]) degrees.set(end, degrees.get(end)! + 1);
     }
-  return [...groupedBy(roots, (root) => sets.find(root)).values()].flatMap((connected) => {
+  return [...Map.groupBy(roots, (root) => sets.find(root)).values()].flatMap((connected) => {
     const size = connected.flat().filter(({ deployed }) => deployed && isLongRunning(deployed)).length;
     if (size <= groupWorkloadsMax) return [connected];
     const hub = connected.reduce((a, b) => (degrees.get(b)! > degrees.get(a)! ? b : a));
@@ -82,10 +81,10 @@ class Graph {
   constructor(parts: readonly Part[], links: readonly Link[]) {
     const sets = new DisjointSets<Part>();
     for (const { type, from, to } of links) if (type === 'joins') sets.join(from, to);
-    const units = [...groupedBy(parts, (part) => sets.find(part)).values()];
+    const units = [...Map.groupBy(parts, (part) => sets.find(part)).values()];
     this.roots = units.filter(isRoot);
     this.#units = new Map(units.flatMap((unit) => unit.map((part) => [part, unit])));
-    this.#links = groupedBy(links, ({ from }) => this.#units.get(from)!);
+    this.#links = Map.groupBy(links, ({ from }) => this.#units.get(from)!);
   }
 
   /** Returns `roots` and what they need. It follows only the links of the units that `expands` accepts. */

@@ -1,7 +1,6 @@
 /** The step that decides all guesses. */
 
 import type { Service } from '../../../src/api/types/service.ts';
-import { groupedBy } from '../../../src/base/lists.ts';
 import { appliedEntries, workloadKeys, type Behaviour } from '../../cluster/containers/behaviour.ts';
 import { daemonExit, excessHeap, promptExit } from '../../cluster/containers/infer-behaviour.ts';
 import { selects } from '../../cluster/containers/pod-ports.ts';
@@ -30,7 +29,7 @@ export function guessTraits(
   const isReplacedByFlag = ({ workload, statement }: Trait): boolean =>
     'quorum' in statement && flagged.some((one) => selects(one, podOf(workload)));
   const all = [...containers, ...previous];
-  const versions = groupedBy(all, (one) => `${podOf(one.workload).workload} ${one.container.name}`);
+  const versions = Map.groupBy(all, (one) => `${podOf(one.workload).workload} ${one.container.name}`);
   return [
     ...[...new Set(containers.map(({ workload }) => workload))]
       .flatMap((one) => workloadTraits(one, containers, manifests))

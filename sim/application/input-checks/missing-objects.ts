@@ -2,7 +2,6 @@
 
 import { listOf, mapOf, textOf } from '../../../src/api/formats/json.ts';
 import { storageClassOf } from '../../../src/api/kinds/volumes.ts';
-import { groupedBy } from '../../../src/base/lists.ts';
 import { backendsOf } from '../../checks/availability/ingress-backends.ts';
 import { subjectOf } from '../../checks/operations/damage.ts';
 import { fieldAt } from '../../manifests/fields.ts';
@@ -46,7 +45,7 @@ export function* missingObjects(
     ...foreign,
     ...given.flatMap(({ resource, object }) => (resource.isCustom === true ? object : [])),
   ];
-  const mentions = groupedBy(
+  const mentions = Map.groupBy(
     custom
       .filter((one) => !isGatewayObject(one) && !one.apiVersion.startsWith('monitoring.coreos.com/'))
       .flatMap((one) =>

@@ -1,6 +1,5 @@
 /** Turns the report of the readers into findings. They belong to no group, because their objects are not applied. */
 
-import { groupedBy } from '../../../src/base/lists.ts';
 import { entryOf, type CauseName } from '../../cluster/causes/table.ts';
 import type { Culprit } from '../../cluster/service-report.ts';
 import { releaseKeyOf } from '../../manifests/manifest.ts';
@@ -33,7 +32,7 @@ export function readerFindings(
 }
 
 export function staticFindings(all: readonly StaticEntry[]): readonly Finding[] {
-  const byId = groupedBy(all, (one) => findingId(one.cause, one));
+  const byId = Map.groupBy(all, (one) => findingId(one.cause, one));
   return [...byId].map(([id, entries]) => {
     const { cause, kind, namespace, name, location, remedy } =
       entries.find((one) => one.severity === undefined) ?? entries[0]!;

@@ -1,10 +1,9 @@
 import { equalJson, isMap, listOf, mapOf } from '../../../src/api/formats/json.ts';
-import { groupedBy } from '../../../src/base/lists.ts';
 import type { Change } from './draft.ts';
 
 /** Combines the changes of several groups to a shared object, such as the rules that each adds to one NetworkPolicy. */
 export function mergeChanges(changes: readonly Change[]): readonly Change[] {
-  const byObject = groupedBy(changes, ({ after: { kind, metadata } }) => {
+  const byObject = Map.groupBy(changes, ({ after: { kind, metadata } }) => {
     const { namespace, name } = mapOf(metadata);
     return JSON.stringify([kind, namespace, name]);
   });

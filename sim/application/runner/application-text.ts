@@ -1,4 +1,3 @@
-import { groupedBy } from '../../../src/base/lists.ts';
 import { compareStrings } from '../../../src/base/order.ts';
 import { printable, printableLines } from '../../../src/base/printable.ts';
 import { stdoutColors } from '../../../src/host/terminal/colors.ts';
@@ -259,5 +258,5 @@ function section(title: string, lines: readonly string[]): readonly string[] {
 }
 
 function groupsOf<T>(items: readonly T[], keyOf: (item: T) => string): readonly (readonly [T, ...T[]])[] {
-  return [...groupedBy(items, keyOf).values()] as [T, ...T[]][];
+  return [...Map.groupBy(items, keyOf).values()] as [T, ...T[]][];
 }

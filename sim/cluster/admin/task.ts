@@ -1,6 +1,5 @@
 /** sim/cluster/admin is the cluster's administrator: it applies manifests and performs the steps that use the API. */
 
-import { deferred } from '../../../src/base/deferred.ts';
 import type { Clock } from '../../../src/platform/clock.ts';
 
 /** The time limit and the progress of one operation, such as a drain. */
@@ -10,7 +9,7 @@ export class Task {
   /** Whether the latest request failed because the API is unavailable. */
   isFailing = false;
   readonly #deadlineMillis: number;
-  readonly #released = deferred<void>();
+  readonly #released = Promise.withResolvers<void>();
 
   constructor(clock: Clock, timeoutMillis: number) {
     this.clock = clock;

@@ -1,6 +1,5 @@
 import type { Container, Pod } from '../../../src/api/types/pod.ts';
 import { emptyBytes } from '../../../src/base/bytes.ts';
-import { deferred } from '../../../src/base/deferred.ts';
 import type { ContainerResources, ContainerStats } from '../../../src/kubelet/runtime/runtime.ts';
 import type { Timer } from '../../../src/platform/clock.ts';
 import { NetworkError } from '../../../src/platform/errors.ts';
@@ -64,7 +63,7 @@ export interface ModelContext {
 export class ModelledContainer {
   readonly #self: ProgramProcess;
   readonly #context: ModelContext;
-  readonly #exited = deferred<number>();
+  readonly #exited = Promise.withResolvers<number>();
   readonly #bound = new Map<string, { readonly port: number; readonly listener: Promise<Listener | void> }>();
   /** The results that an extension has set for probes. */
   readonly #setProbes = new Map<ProbeKind, boolean | undefined>();

@@ -1,5 +1,4 @@
 import { encodeUtf8 } from '../../../src/base/bytes.ts';
-import { deferred } from '../../../src/base/deferred.ts';
 import type {
   ContainerHandle,
   ContainerPlan,
@@ -70,7 +69,7 @@ export class SimulatedIsolation implements Isolation {
     const fails = name === probeProgram && model?.probe(kind as ProbeKind) !== true;
     if (fails) options.output('stderr', encodeUtf8(`the container's behaviour fails its ${kind} probe`));
     const { millis, exitCode } = commandOutcome(options.command, handle.environment);
-    const exited = deferred<ExitStatus>();
+    const exited = Promise.withResolvers<ExitStatus>();
     const status = { exitCode: fails ? 1 : exitCode };
     if (millis < Infinity) this.#platform.clock.setTimer(millis, () => exited.resolve(status));
     if (millis > 0) void program.exited.then(() => exited.resolve(killed));

@@ -1,5 +1,4 @@
 import type { Container, Pod } from '../../../src/api/types/pod.ts';
-import { deferred } from '../../../src/base/deferred.ts';
 import { NetworkError } from '../../../src/platform/errors.ts';
 import type { HttpRequest, HttpResponse } from '../../../src/platform/http.ts';
 import type { Address } from '../../../src/platform/network.ts';
@@ -202,7 +201,7 @@ export class Guest {
     };
     pollMemory();
     const code = await running.exited;
-    if (!incarnation.alive) return deferred<never>().promise;
+    if (!incarnation.alive) return Promise.withResolvers<never>().promise;
     output.flush();
     this.#log(hostname, code === 0 ? 'info' : 'warn', 'controller exited', { code });
     this.#tally.exited(code, lastLine);
@@ -266,7 +265,7 @@ export class Guest {
       memoryLimitBytes,
       request: (request) => {
         const path = apiPathOf(request.url, env.KUBERNETES_SERVICE_HOST);
-        if (!incarnation.alive) return deferred<never>().promise;
+        if (!incarnation.alive) return Promise.withResolvers<never>().promise;
         if (path !== undefined)
           return request.headers['upgrade'] === undefined
             ? send(request, path)

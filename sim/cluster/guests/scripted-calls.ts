@@ -189,9 +189,9 @@ export class ScriptedCalls {
     // The API server authorizes, admits and validates the request before it misses the upgrade.
     const asked = network.state.get(pods, namespace, name);
     const checked = await this.#caller.send({ ...request, headers }, path);
-    if (
-      !(checked.body instanceof Uint8Array && decodeUtf8(checked.body).includes('Upgrade request required'))
-    )
+    if (!(
+      checked.body instanceof Uint8Array && decodeUtf8(checked.body).includes('Upgrade request required')
+    ))
       return checked;
     const pod = network.state.get(pods, namespace, name);
     const container =

@@ -1,6 +1,5 @@
 /** Turns the calls that no behaviour scripts into behaviours that do. */
 
-import { groupedBy } from '../../../src/base/lists.ts';
 import type { Behaviour } from '../containers/behaviour.ts';
 
 export interface UnscriptedCall {
@@ -23,7 +22,7 @@ export function patternOf(text: string, pod: string): string {
 
 /** Returns lines of YAML. They repeat the present behaviours, because a container gets only the first that matches. */
 export function behaviourLines(calls: readonly UnscriptedCall[]): readonly string[] {
-  return [...groupedBy(calls, ({ behaviour }) => JSON.stringify(behaviour)).values()].flatMap((group) => {
+  return [...Map.groupBy(calls, ({ behaviour }) => JSON.stringify(behaviour)).values()].flatMap((group) => {
     const { image, container, ...others } = group[0]!.behaviour;
     const merged: Record<string, unknown> = { image, container, ...others };
     for (const { key, item } of group) merged[key] = [merged[key] ?? [], item].flat();

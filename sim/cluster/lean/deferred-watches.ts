@@ -1,6 +1,5 @@
 import type { ResourceName } from '../../../src/api/meta/errors.ts';
 import { allResourceInfos } from '../../../src/api/schema/resource-info.ts';
-import { deferred } from '../../../src/base/deferred.ts';
 import type { ApiClient, WatchOptions } from '../../../src/client/api-client.ts';
 import { overrideResources } from '../containers/override-resource.ts';
 import type { LeanMember } from '../lean-member.ts';
@@ -51,7 +50,7 @@ async function awaitChange(
   { resourceVersion, signal }: WatchOptions,
 ): Promise<void> {
   if (signal?.aborted === true) return;
-  const { promise, resolve } = deferred<void>();
+  const { promise, resolve } = Promise.withResolvers<void>();
   const wake = (): void => resolve();
   signal?.addEventListener('abort', wake);
   const watcher = member.onChange(prefix, Number(resourceVersion), wake);

@@ -8,7 +8,6 @@
  * - Samples are taken on the agenda, at the multiples of `sampleMillis`.
  */
 
-import { groupedBy } from '../../../src/base/lists.ts';
 import { objectLabel } from '../cluster-state.ts';
 import type { RunningContainer } from '../containers/running-container.ts';
 import { workloadOf } from '../pod-owner.ts';
@@ -112,7 +111,7 @@ export class ClusterLoad {
       used.set(facts.node, (used.get(facts.node) ?? 0) + load!.recent.cpus);
       if (load!.recent.speed < speedMin) starved.add(facts.node);
     }
-    const placed = groupedBy(this.#network.containers(), ({ facts }) => facts.node);
+    const placed = Map.groupBy(this.#network.containers(), ({ facts }) => facts.node);
     for (const [node, { cgroups, memoryBytes }] of this.#nodes) {
       const { cpus } = cgroups.processor;
       cgroups.update((placed.get(node) ?? []).map((one) => this.#network.podOf(one)));

@@ -1,7 +1,6 @@
 /** Predicts when each growing amount reaches a limit, if all amounts keep their present rates. */
 
 import type { Pod } from '../../../src/api/types/pod.ts';
-import { groupedBy } from '../../../src/base/lists.ts';
 import { bytesOf, podResourcesOf } from '../../../src/kubelet/container/resources.ts';
 import { objectLabel } from '../cluster-state.ts';
 import { lastingContainers } from '../containers/pod-ports.ts';
@@ -34,7 +33,7 @@ export function exhaustionsOf(
 ): readonly Exhaustion[] {
   const all = network.containers().filter(({ model }) => model?.hasExited === false);
   const rates = new Map(all.map((one) => [one, ratesOf(one)]));
-  const byNode = groupedBy(all, ({ facts }) => facts.node);
+  const byNode = Map.groupBy(all, ({ facts }) => facts.node);
   const limitsOf = (running: RunningContainer, resource: string): readonly Limit[] => {
     const { node, podUid } = running.facts;
     const pod = network.podOf(running);

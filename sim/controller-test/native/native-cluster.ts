@@ -1,5 +1,4 @@
 import { emptyBytes, readAllBytes } from '../../../src/base/bytes.ts';
-import { deferred } from '../../../src/base/deferred.ts';
 import type { ApiClient } from '../../../src/client/api-client.ts';
 import type { Clock } from '../../../src/platform/clock.ts';
 import { NetworkError } from '../../../src/platform/errors.ts';
@@ -29,7 +28,7 @@ export class NativeCluster implements TestCluster {
   readonly #controlPlane: TestControlPlane;
   readonly #workspace: Workspace;
   readonly #onLog: ((line: string) => void) | undefined;
-  readonly #failed = deferred<never>();
+  readonly #failed = Promise.withResolvers<never>();
   #listener: Listener | undefined;
   #launch: Launch | undefined;
   #webhooks: ControllerWebhooks | undefined;

@@ -1,5 +1,4 @@
 import { assert } from '../../../src/base/assert.ts';
-import { deferred, type Deferred } from '../../../src/base/deferred.ts';
 import { prefixEnd, type EtcdClient, type Watch } from '../../../src/etcd/client/client.ts';
 import { objectChange } from '../../cluster/member-observations.ts';
 import type { RunObserver } from '../../scenario/controller-run/executor.ts';
@@ -10,7 +9,7 @@ const objectKeys = { key: '/registry/', rangeEnd: prefixEnd('/registry/') };
 export class ObjectFeed {
   readonly #store: EtcdClient;
   readonly #watch: Promise<Watch>;
-  readonly #waiters = new Map<Deferred<void>, number>();
+  readonly #waiters = new Map<PromiseWithResolvers<void>, number>();
   #reportedRevision = 0;
 
   constructor(store: EtcdClient, observer: Pick<RunObserver, 'objectChanged'>) {
@@ -22,7 +21,7 @@ export class ObjectFeed {
   async sync(): Promise<void> {
     const [watch, { revision }] = await Promise.all([this.#watch, this.#store.status()]);
     if (revision <= this.#reportedRevision) return;
-    const waiter = deferred<void>();
+    const waiter = Promise.withResolvers<void>();
     this.#waiters.set(waiter, revision);
     watch.requestProgress();
     await waiter.promise;

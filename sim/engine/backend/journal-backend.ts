@@ -15,7 +15,6 @@
 
 import { must } from '../../../src/base/assert.ts';
 import { encodeUtf8 } from '../../../src/base/bytes.ts';
-import { deferred } from '../../../src/base/deferred.ts';
 import { settled } from '../../../src/base/microtask.ts';
 import type { Backend, Backends, BackendView, VisitRecord } from '../../../src/mvcc/backend.ts';
 import { MemoryBackend } from '../../../src/mvcc/memory-backend.ts';
@@ -73,7 +72,7 @@ export class JournalBackend implements Backend {
   readonly #checkpointBytes: number;
   readonly #memory = new MemoryBackend();
   readonly #records: SharedBytes | undefined;
-  readonly #failure = deferred<Error>();
+  readonly #failure = Promise.withResolvers<Error>();
   #error: Error | undefined;
   /** The operations of the uncommitted step, with the values that they replaced. */
   #step: StepOperation[] = [];

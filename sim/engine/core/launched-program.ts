@@ -1,5 +1,4 @@
 import { concatBytes, emptyBytes } from '../../../src/base/bytes.ts';
-import { deferred } from '../../../src/base/deferred.ts';
 import type {
   DetachedExit,
   DetachedProcess,
@@ -58,7 +57,7 @@ export class SimulatedKeptProcess implements DetachedProcess {
   readonly exited: Promise<DetachedExit | undefined>;
   readonly #incarnation: Incarnation;
   readonly #program: LaunchedProgram;
-  readonly #exit = deferred<DetachedExit | undefined>();
+  readonly #exit = Promise.withResolvers<DetachedExit | undefined>();
   #hasUnreportedOutput = false;
   #changed = (): void => void (this.#hasUnreportedOutput = true);
   #notifyPending = false;

@@ -1,5 +1,4 @@
 import { encodeUtf8 } from '../../../src/base/bytes.ts';
-import { deferred } from '../../../src/base/deferred.ts';
 import { ProcessError } from '../../../src/platform/errors.ts';
 import type { Platform } from '../../../src/platform/platform.ts';
 import type {
@@ -196,7 +195,7 @@ export class SimulatedProcesses implements Processes {
 
   spawn(spec: ProcessSpec): Promise<ChildProcess> {
     return this.#incarnation.later(spawnMillis, 'spawn', () => {
-      const exited = deferred<ExitStatus>();
+      const exited = Promise.withResolvers<ExitStatus>();
       const child = this.#table.start(spec, () => ({
         output: (stream, bytes) => {
           this.#incarnation.after(signalMillis, 'output', () => spec.output(stream, bytes));

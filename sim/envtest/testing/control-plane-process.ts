@@ -3,15 +3,14 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-import { deferred, type Deferred } from '../../../src/base/deferred.ts';
 import { scriptPath } from '../../../src/host/program.ts';
 import type { Call, Reply, Results } from './protocol.ts';
 
 /** The test's side of testing-process.ts. It uses no timers, because a test may have replaced them. */
 export class ControlPlaneProcess {
   readonly #child: ChildProcess;
-  readonly #exited = deferred<void>();
-  readonly #calls = new Map<number, Deferred<unknown>>();
+  readonly #exited = Promise.withResolvers<void>();
+  readonly #calls = new Map<number, PromiseWithResolvers<unknown>>();
   #nextId = 0;
   /** Why no more calls are possible. */
   #failure: string | undefined;
@@ -50,7 +49,7 @@ export class ControlPlaneProcess {
     const id = this.#nextId++;
     // A failure to send means that the child is exiting, which rejects the call.
     this.#child.send({ id, method, argument } satisfies Call, () => {});
-    const reply = deferred<unknown>();
+    const reply = Promise.withResolvers<unknown>();
     this.#calls.set(id, reply);
     this.#keepAlive(true);
     return (await reply.promise) as Results[Method];

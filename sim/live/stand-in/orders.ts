@@ -11,7 +11,6 @@ import { join } from 'node:path';
 
 import type { Container, Pod } from '../../../src/api/types/pod.ts';
 import type { Service } from '../../../src/api/types/service.ts';
-import { deferred } from '../../../src/base/deferred.ts';
 import { pods, services } from '../../../src/client/resources.ts';
 import { milliOf } from '../../../src/kubelet/container/resources.ts';
 import { isService, testedPort } from '../../checks/availability/service-workload.ts';
@@ -43,7 +42,7 @@ export class Orders implements Checker {
   readonly name = 'stand-ins';
   readonly factTypes: readonly FactType[] = ['object-changed'];
   readonly directory: string;
-  readonly refusal = deferred<never>();
+  readonly refusal = Promise.withResolvers<never>();
   readonly #scenario: Scenario;
   readonly #run: Run;
 

@@ -4,7 +4,7 @@ import { needsScale, selectsPod } from '../../../src/api/pods/disruption-budget.
 import type { Pod } from '../../../src/api/types/pod.ts';
 import type { DisruptionStatus, PodDisruptionBudget } from '../../../src/api/types/policy.ts';
 import { decideEviction } from '../../../src/apiserver/subresources/eviction.ts';
-import { appended, groupedBy, sum } from '../../../src/base/lists.ts';
+import { appended, sum } from '../../../src/base/lists.ts';
 import { disruptionStatus, failedStatus } from '../../../src/controllers/workloads/disruption-decision.ts';
 import { findApplication } from './applications.ts';
 import type { ClusterDump } from './cluster-dump.ts';
@@ -21,10 +21,13 @@ export class Disruptions {
 
   constructor(dump: ClusterDump) {
     this.#dump = dump;
-    this.#byLabel = groupedBy(dump.list<PodDisruptionBudget>('PodDisruptionBudget'), ({ metadata, spec }) => {
-      const [label = []] = Object.entries(spec.selector?.matchLabels ?? {});
-      return `${metadata.namespace} ${label.join('=')}`;
-    });
+    this.#byLabel = Map.groupBy(
+      dump.list<PodDisruptionBudget>('PodDisruptionBudget'),
+      ({ metadata, spec }) => {
+        const [label = []] = Object.entries(spec.selector?.matchLabels ?? {});
+        return `${metadata.namespace} ${label.join('=')}`;
+      },
+    );
     for (const pod of dump.pods)
       for (const budget of this.budgetsOf(pod))
         this.#selected.set(budget, appended(this.#selected.get(budget), pod));
@@ -82,7 +85,7 @@ export class Disruptions {
     if (unscaled !== undefined) return `${unscaled.name} has no scale subresource`;
     // Only the status knows the scale of a controller that the dump lacks, such as a custom resource.
     if (expectedPods > 0 && owners.some(({ spec }) => spec === undefined)) return expectedPods;
-    const groups = [...groupedBy(owners, ({ name }) => name).values()];
+    const groups = [...Map.groupBy(owners, ({ name }) => name).values()];
     return sum(groups.map((group) => group[0]!.spec?.replicas ?? group.length));
   }
 }

@@ -5,8 +5,9 @@
 
 import { Script } from 'node:vm';
 
-import { parse, type ExportSpecifier, type ImportSpecifier } from 'es-module-lexer';
+import { parse, type Export, type Import, type StaticImport } from 'es-module-lexer';
 
+import { must } from '../../../src/base/assert.ts';
 import { isDependency } from './guest-paths.ts';
 import { withMemoryChecks } from './memory-checks.ts';
 import { isTypeScript, type TypeScriptProject } from './typescript.ts';
@@ -81,17 +82,19 @@ function compileJavaScript(path: string, code: string, isModule: boolean | undef
   }
 }
 
-function lazyImportsOf(code: string, imports: readonly ImportSpecifier[]): readonly LazyImport[] {
+function lazyImportsOf(code: string, imports: readonly Import[]): readonly LazyImport[] {
   return [
     ...[...code.matchAll(/\brequire\((['"])([^'"\n]+)\1\)/g)].map((match): LazyImport => [
       match[2]!,
       'require',
     ]),
-    ...imports.flatMap(({ d, n }): LazyImport[] => (d >= 0 && n !== undefined ? [[n, 'import']] : [])),
+    ...imports.flatMap((one): LazyImport[] =>
+      one.type === 'dynamic' && one.specifier !== undefined && !one.glob ? [[one.specifier, 'import']] : [],
+    ),
   ];
 }
 
-function compileCommonJs(path: string, code: string, imports: readonly ImportSpecifier[]): CompiledModule {
+function compileCommonJs(path: string, code: string, imports: readonly Import[]): CompiledModule {
   const body = applyEdits(code, imports.flatMap(expressionEdits));
   const wrapped = `(${host}) => function (exports, require, module, __filename, __dirname) {${body}\n}`;
   return {
@@ -104,18 +107,21 @@ function compileCommonJs(path: string, code: string, imports: readonly ImportSpe
 function compileEsModule(
   path: string,
   code: string,
-  imports: readonly ImportSpecifier[],
-  exports: readonly ExportSpecifier[],
+  imports: readonly Import[],
+  exports: readonly Export[],
 ): CompiledModule {
-  const statements = imports.filter(({ d }) => d === -1);
+  const statements = imports.filter(isStatic);
   const edits: Edit[] = [
     ...imports.flatMap(expressionEdits),
-    ...statements.map(({ ss, se }): Edit => [ss, se, ';']),
+    ...statements.map(({ importStart, importEnd }): Edit => [importStart, importEnd, ';']),
   ];
-  const edited = new Set(statements.map(({ ss }) => ss));
-  const own = exports.filter(({ ss }) => !edited.has(ss));
-  for (const one of own) if (!edited.has(one.ss) && edited.add(one.ss)) edits.push(exportEdit(code, one));
-  const getters = own.map(({ n, ln }) => `[${JSON.stringify(n)}, () => ${ln ?? `${host}Default`}]`);
+  const edited = new Set(statements.map(({ importStart }) => importStart));
+  const own = exports
+    .filter((one) => one.type !== 'reexport-all')
+    .filter(({ exportStart }) => !edited.has(exportStart));
+  for (const one of own)
+    if (!edited.has(one.exportStart) && edited.add(one.exportStart)) edits.push(exportEdit(code, one));
+  const getters = own.map((one) => `[${JSON.stringify(one.name)}, () => ${variableOf(code, one, imports)}]`);
   const compile = (body: string, isAsync: boolean): CompiledModule => {
     const start = `${isAsync ? 'async ' : ''}function* () {'use strict'; ${host}.export([${getters.join()}]); yield;`;
     const wrapped = `(${host}) => { with (${host}.scope) return ${start}${body}\n}}`;
@@ -142,29 +148,47 @@ function compileEsModule(
   }
 }
 
-/** Rewrites `import.meta` and `import()`. */
-function expressionEdits({ d, ss }: ImportSpecifier): Edit[] {
-  if (d === -1) return [];
-  return [[ss, ss + 'import'.length, d === -2 ? host : `${host}.import`]];
+function isStatic(one: Import): one is StaticImport {
+  return one.type === 'static' || one.type === 'reexport-star';
 }
 
-function exportEdit(code: string, { ss, ln }: ExportSpecifier): Edit {
-  const head = code.slice(ss, ss + 200);
+/** Returns the variable that holds an export. The lexer reports the export of an imported variable as a re-export. */
+function variableOf(
+  code: string,
+  one: Exclude<Export, { type: 'reexport-all' }>,
+  imports: readonly Import[],
+): string {
+  if (one.type === 'direct') return one.localName ?? `${host}Default`;
+  const { bindings } = requestOf(code, imports[one.importIndex] as StaticImport);
+  return must(bindings.find(({ imported }) => imported === (one.importName ?? '*'))).name;
+}
+
+/** Rewrites `import.meta` and `import()`. */
+function expressionEdits(one: Import): Edit[] {
+  if (isStatic(one)) return [];
+  const start = one.importStart;
+  return [[start, start + 'import'.length, one.type === 'import-meta' ? host : `${host}.import`]];
+}
+
+function exportEdit(code: string, one: Export): Edit {
+  const start = one.exportStart;
+  const head = code.slice(start, start + 200);
   if (/^export\s*\{/.test(head)) {
     const list = /(?:\/\*[\s\S]*?\*\/|\/\/.*|"[^"]*"|'[^']*'|[^}])*\}/y;
-    list.lastIndex = ss;
-    return [ss, ss + list.exec(code)![0].length, ';'];
+    list.lastIndex = start;
+    return [start, start + list.exec(code)![0].length, ';'];
   }
   const [keywords] = /^export(\s+default\b)?/.exec(head)!;
-  if (keywords === 'export' || ln !== undefined) return [ss, ss + keywords.length, ';'];
+  if (keywords === 'export' || (one.type === 'direct' && one.localName !== undefined))
+    return [start, start + keywords.length, ';'];
   const anonymous = /^\s*((async\s+)?function\s*\*?\s*(?=\()|class\b)/.exec(head.slice(keywords.length));
   return anonymous === null
-    ? [ss, ss + keywords.length, `;const ${host}Default =`]
-    : [ss, ss + keywords.length + anonymous[0].length, `;${anonymous[1]!.trim()} ${host}Default `];
+    ? [start, start + keywords.length, `;const ${host}Default =`]
+    : [start, start + keywords.length + anonymous[0].length, `;${anonymous[1]!.trim()} ${host}Default `];
 }
 
-function requestOf(code: string, { n, ss, s }: ImportSpecifier): ModuleRequest {
-  const statement = code.slice(ss, s - 1).replace(comments, ' ');
+function requestOf(code: string, { specifier, importStart, start }: StaticImport): ModuleRequest {
+  const statement = code.slice(importStart, start - 1).replace(comments, ' ');
   const clause = statement
     .slice('import'.length)
     .replace(/from\s*$/, '')
@@ -186,7 +210,7 @@ function requestOf(code: string, { n, ss, s }: ImportSpecifier): ModuleRequest {
   const isStar = clause === '*';
   const leading = split(before).map((item) => binding(item.startsWith('*') ? item : `default as ${item}`));
   return {
-    specifier: n!,
+    specifier,
     bindings: isStar ? [] : [...leading, ...split(list).map(binding)],
     isExported,
     isStar,

@@ -1,7 +1,6 @@
 import { EventEmitter } from 'node:events';
 import { inspect } from 'node:util';
 
-import { deferred } from '../../../src/base/deferred.ts';
 import type { Timer } from '../../../src/platform/clock.ts';
 import type { UserCode } from '../../engine/core/user-code.ts';
 import type { GuestEnvironment } from '../../cluster/guests/guest.ts';
@@ -22,7 +21,7 @@ export class Lifecycle implements UserCode {
   readonly process: EventEmitter & { exitCode?: number | string } = new EventEmitter();
   /** Whether the entry module is waiting for a top-level `await`. */
   isEntryPending = false;
-  readonly #exited = deferred<number>();
+  readonly #exited = Promise.withResolvers<number>();
   readonly #isGuestFrame: (line: string) => boolean;
   readonly #handles = new Set<object>();
   #state: 'running' | 'exiting' | 'exited' = 'running';

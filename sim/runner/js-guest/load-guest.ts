@@ -30,7 +30,7 @@ const compiled = new Map<string, ProgramFiles>();
 
 /** Compiles the program at `path` and the modules that it imports. Rejects with a UserError. */
 export async function loadJavaScriptGuest(path: string): Promise<GuestProgram> {
-  await initLexer;
+  await initLexer();
   let files: ProgramFiles;
   try {
     const known = compiled.get(path);

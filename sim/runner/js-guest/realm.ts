@@ -63,8 +63,6 @@ const prelude = new Script(
   // The frames of drydock would make a stack depend on where it is installed.
   Error.prepareStackTrace = (error, frames) =>
     [Error.prototype.toString.call(error), ...frames.filter((frame) => isGuestFile(frame.getFileName()))].join('\\n    at ');
-  // Node 20 adds these symbols only to its own realm.
-  for (const name of ['dispose', 'asyncDispose']) Symbol[name] ??= outer.Symbol[name];
 
   globalThis.WeakRef = class WeakRef {
     #target;

@@ -1,5 +1,4 @@
 import { parseRequestInfo, type ResourceRequest } from '../../../src/apiserver/requests/request-info.ts';
-import { deferred, type Deferred } from '../../../src/base/deferred.ts';
 import type { Timer } from '../../../src/platform/clock.ts';
 import type { HttpRequest, HttpResponse } from '../../../src/platform/http.ts';
 import {
@@ -58,7 +57,7 @@ export class FaultInjector {
   #writes = 0;
   #writesWhileBehind = 0;
   /** Set while a fault waits for the user's next change. */
-  #nextChange: Deferred<void> | undefined;
+  #nextChange: PromiseWithResolvers<void> | undefined;
   #hidden: HiddenEvents | undefined;
 
   constructor(
@@ -143,7 +142,7 @@ export class FaultInjector {
       watch: () => this.informers.watch(request, info, send, isAlive),
       write: () => (isRoutine ? send(request) : this.#write(request, info, send, isAlive)),
     });
-    if (!isAlive()) return deferred<never>().promise;
+    if (!isAlive()) return Promise.withResolvers<never>().promise;
     this.#controller.answered(info, response);
     return response;
   }
@@ -169,7 +168,7 @@ export class FaultInjector {
       await this.#cluster.clock.sleep(behindLoop.delayMillis);
       if (this.#writesWhileBehind > behindLoop.hideUntil) this.endHiding();
     }
-    if (!isAlive()) return deferred<never>().promise;
+    if (!isAlive()) return Promise.withResolvers<never>().promise;
     const end = this.#attribution.begin(info, request.body);
     const response = await send(request).catch((error: unknown) => {
       end(false);
@@ -248,7 +247,7 @@ export class FaultInjector {
   }
 
   async #awaitNextChange(): Promise<void> {
-    await (this.#nextChange ??= deferred<void>()).promise;
+    await (this.#nextChange ??= Promise.withResolvers<void>()).promise;
     await this.#cluster.clock.sleep(deliveryMillis);
   }
 

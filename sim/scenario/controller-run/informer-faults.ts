@@ -1,4 +1,3 @@
-import { deferred } from '../../../src/base/deferred.ts';
 import type { ResourceRequest } from '../../../src/apiserver/requests/request-info.ts';
 import type { HttpRequest, HttpResponse } from '../../../src/platform/http.ts';
 import { expiredEvent, type Send, type StaleServer } from '../../cluster/perturbations/interception.ts';
@@ -48,7 +47,7 @@ export class InformerFaults {
 
   /** Holds the events of the selected resources. The returned function delivers or drops them. */
   hold(selects: Selector, onHeld = (): void => {}): (outcome: 'deliver' | 'drop') => void {
-    const { promise, resolve } = deferred<'deliver' | 'drop'>();
+    const { promise, resolve } = Promise.withResolvers<'deliver' | 'drop'>();
     const hold = { selects, onHeld, released: promise };
     this.#holds.add(hold);
     return (outcome) => {
@@ -110,7 +109,7 @@ export class InformerFaults {
         if (!selects(resource)) continue;
         onHeld();
         const outcome = await released;
-        if (!isAlive()) return deferred<never>().promise;
+        if (!isAlive()) return Promise.withResolvers<never>().promise;
         if (outcome === 'deliver') continue;
         this.#expired.add(resource);
         return close();

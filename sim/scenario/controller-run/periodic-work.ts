@@ -1,6 +1,5 @@
 /** Distinguishes work on a schedule, which is intended, from a loop in which each write causes the next. */
 
-import { groupedBy } from '../../../src/base/lists.ts';
 import { prefixesOf } from './state/fields.ts';
 
 /** A change that the comparison would notice. */
@@ -24,14 +23,14 @@ export function periodicRules(activity: readonly Activity[]): readonly string[] 
   const replaced = new Set<string>();
   const objectOf = ({ kind, name }: Activity): string => `${kind}/${name}`;
   const lifecycle = activity.filter(({ fields }) => fields.length === 0);
-  for (const [kind, all] of groupedBy(lifecycle, (one) => one.kind)) {
+  for (const [kind, all] of Map.groupBy(lifecycle, (one) => one.kind)) {
     if (!recurs(all)) continue;
     if (!isPaced(all, pauseMillisMin.object)) return [];
     for (const one of all) replaced.add(objectOf(one));
-    for (const [, similar] of groupedBy(all, ({ name }) => name.replace(/[-.\d].*/, '')))
+    for (const [, similar] of Map.groupBy(all, ({ name }) => name.replace(/[-.\d].*/, '')))
       rules.add(`${kind}/${namePattern(similar.map(({ name }) => name))}`);
   }
-  for (const [object, updates] of groupedBy(activity, objectOf)) {
+  for (const [object, updates] of Map.groupBy(activity, objectOf)) {
     if (replaced.has(object)) continue;
     for (const [field, all] of recurringFields(updates)) {
       // Each change of a pod template replaces the pods.
@@ -52,7 +51,7 @@ function* recurringFields(updates: readonly Activity[]): Iterable<readonly [stri
     depth > 0;
     depth--
   ) {
-    const groups = [...groupedBy(changes, ({ prefixes }) => prefixes[depth - 1] ?? '')];
+    const groups = [...Map.groupBy(changes, ({ prefixes }) => prefixes[depth - 1] ?? '')];
     const recurring = groups.filter(([field, all]) => field !== '' && recurs(all));
     yield* recurring;
     changes = groups.flatMap((group) => (recurring.includes(group) ? [] : group[1]));

@@ -6,7 +6,7 @@
  * of its schedule, completes a tick that it has recorded, and resumes.
  */
 
-import { groupedBy, sum } from '../../../src/base/lists.ts';
+import { sum } from '../../../src/base/lists.ts';
 import type { ObjectEvent } from './run-record.ts';
 import type { Schedule } from './state/checkpoint.ts';
 import type { Symptom } from './state/symptom.ts';
@@ -173,6 +173,6 @@ function dependentsOf(
   const stepOf = ({ verb, isByController }: ObjectEvent): number =>
     verb === 'delete' ? -1 : Number(verb === 'create' && isByController);
   return Object.fromEntries(
-    [...groupedBy(owned, ({ kind }) => kind)].map(([kind, all]) => [kind, sum(all.map(stepOf))]),
+    [...Map.groupBy(owned, ({ kind }) => kind)].map(([kind, all]) => [kind, sum(all.map(stepOf))]),
   );
 }

@@ -1,5 +1,4 @@
 import { must } from '../../../src/base/assert.ts';
-import { deferred } from '../../../src/base/deferred.ts';
 import { services } from '../../../src/client/resources.ts';
 import { serviceBlockDefault } from '../../../src/cluster/settings.ts';
 import { readAddresses, recordTypes, writeQuery } from '../../../src/dns/dns-message.ts';
@@ -34,7 +33,7 @@ export async function runResolver({ clock, random }: Platform, context: Workload
 
 async function resolve({ network, hostname: node }: Platform, service: string, bus: FactSink): Promise<void> {
   const frames = new FrameReader();
-  const received = deferred<Uint8Array | undefined>();
+  const received = Promise.withResolvers<Uint8Array | undefined>();
   const end = (): void => received.resolve(undefined);
   const stream = await network.streams.connect(server, {
     data: (bytes) => frames.push(bytes).forEach((message) => received.resolve(message)),

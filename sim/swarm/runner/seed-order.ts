@@ -1,4 +1,3 @@
-import { deferred } from '../../../src/base/deferred.ts';
 import type { SimulationReport } from '../../scenario/report.ts';
 import { firstComponentSeed, scopeIn, selectComponents } from '../component-seeds.ts';
 import { Steering } from '../steering.ts';
@@ -63,7 +62,7 @@ export async function* orderSeeds(
     }
     const seed = share.next();
     const estimate = share.runs === 0 ? share.firstCost : share.cost / share.runs;
-    const { promise, resolve } = deferred<Result>();
+    const { promise, resolve } = Promise.withResolvers<Result>();
     share.pending.push({ seed, estimate, result: promise });
     share.cost += estimate;
     share.runs++;

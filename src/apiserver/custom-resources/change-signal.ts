@@ -1,5 +1,3 @@
-import { deferred } from '../../base/deferred.ts';
-import type { Deferred } from '../../base/deferred.ts';
 import type { WatchCache } from '../watch/watch-cache.ts';
 
 /**
@@ -9,7 +7,7 @@ import type { WatchCache } from '../watch/watch-cache.ts';
 export class ChangeSignal {
   readonly #cache: WatchCache;
   #unsubscribe: (() => void) | undefined;
-  #next: Deferred<void> = deferred();
+  #next: PromiseWithResolvers<void> = Promise.withResolvers();
 
   constructor(cache: WatchCache) {
     this.#cache = cache;
@@ -17,7 +15,7 @@ export class ChangeSignal {
 
   /** Starts recording changes. Call it before reading the cache. */
   begin(): void {
-    this.#next = deferred();
+    this.#next = Promise.withResolvers();
     const wake = (): void => this.#next.resolve();
     this.#unsubscribe?.();
     this.#unsubscribe = this.#cache.subscribe({ changed: wake, ended: wake });

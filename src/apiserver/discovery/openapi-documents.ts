@@ -7,7 +7,7 @@ import { openApiV2ProtobufRange, openApiV2ProtobufType, v2Protobuf } from '../..
 import type { ServedResource } from '../../api/meta/resource.ts';
 import { must } from '../../base/assert.ts';
 import { defineLimit } from '../../base/limits.ts';
-import { equalItems, groupedBy } from '../../base/lists.ts';
+import { equalItems } from '../../base/lists.ts';
 import type { Sliced } from '../../base/sliced.ts';
 import type { HttpRequest, HttpResponse } from '../../platform/http.ts';
 import { runSliced } from '../../platform/step-pacer.ts';
@@ -46,7 +46,7 @@ export class OpenApiDocuments {
   #changedMillis = 0;
 
   update(resources: readonly ServedResource[], nowMillis: number): void {
-    const byPath = groupedBy(resources, groupVersionPath);
+    const byPath = Map.groupBy(resources, groupVersionPath);
     const v3 = new Map<string, V3Document>();
     for (const path of openApiV3Paths(resources)) {
       const served = byPath.get(path) ?? [];

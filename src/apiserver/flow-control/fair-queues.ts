@@ -1,5 +1,3 @@
-import type { Deferred } from '../../base/deferred.ts';
-import { deferred } from '../../base/deferred.ts';
 import { fnv1a64 } from '../../base/hash.ts';
 import { defineLimit } from '../../base/limits.ts';
 import type { Clock } from '../../platform/clock.ts';
@@ -32,7 +30,7 @@ interface Flow {
 
 interface Waiting {
   readonly flow: Flow;
-  readonly seated: Deferred<boolean>;
+  readonly seated: PromiseWithResolvers<boolean>;
 }
 
 interface Queue {
@@ -97,7 +95,7 @@ export class FairQueues {
     if (this.#hasSeatFor(flow, queue) && (this.#waiting === 0 || this.#isNext(queue)))
       return this.#occupy(flow, queue);
     if (queue === undefined || queue.waiting.length >= queueLengthLimit) return undefined;
-    const waiting: Waiting = { flow, seated: deferred<boolean>() };
+    const waiting: Waiting = { flow, seated: Promise.withResolvers<boolean>() };
     queue.waiting.push(waiting);
     this.#waiting++;
     const timer = this.#clock.setTimer(timeoutMillis, () => waiting.seated.resolve(false));

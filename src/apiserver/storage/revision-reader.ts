@@ -1,6 +1,4 @@
 import { assert } from '../../base/assert.ts';
-import type { Deferred } from '../../base/deferred.ts';
-import { deferred } from '../../base/deferred.ts';
 import { defineLimit } from '../../base/limits.ts';
 import type { EtcdClient, Key, KeyValue } from '../../etcd/client/client.ts';
 import type { Clock } from '../../platform/clock.ts';
@@ -17,7 +15,7 @@ export interface KeyRevision {
 
 interface PendingRead {
   readonly key: Key;
-  readonly result: Deferred<KeyRevision>;
+  readonly result: PromiseWithResolvers<KeyRevision>;
 }
 
 /**
@@ -38,7 +36,7 @@ export class RevisionReader {
 
   /** Rejects with EtcdError. */
   read(key: Key): Promise<KeyRevision> {
-    const read = { key, result: deferred<KeyRevision>() };
+    const read = { key, result: Promise.withResolvers<KeyRevision>() };
     this.#waiting.push(read);
     if (!this.#isReading) {
       this.#isReading = true;

@@ -4,8 +4,6 @@ import { ApiError } from '../../api/meta/status.ts';
 import type { ApiObject } from '../../api/types/meta.ts';
 import { compactBytes } from '../../base/bytes.ts';
 import { assert } from '../../base/assert.ts';
-import type { Deferred } from '../../base/deferred.ts';
-import { deferred } from '../../base/deferred.ts';
 import { KeyIndex } from '../../base/key-index.ts';
 import { keysBelow } from '../../base/sorted-keys.ts';
 import { defineLimit } from '../../base/limits.ts';
@@ -39,7 +37,7 @@ export interface CacheSnapshot {
 
 interface Waiter {
   readonly revision: number;
-  readonly done: Deferred<boolean>;
+  readonly done: PromiseWithResolvers<boolean>;
 }
 
 /**
@@ -195,7 +193,7 @@ export class WatchCache {
     if (this.#ready && this.#revision >= revision) return true;
     if (this.#abort.signal.aborted) return false;
     const { clock } = this.#platform;
-    const waiter: Waiter = { revision, done: deferred<boolean>() };
+    const waiter: Waiter = { revision, done: Promise.withResolvers<boolean>() };
     this.#waiters = [...this.#waiters, waiter];
     const deadline = clock.setTimer(freshnessTimeoutMillis, () => waiter.done.resolve(false));
     let poll: Timer | undefined;
@@ -323,7 +321,7 @@ export class WatchCache {
   async #watchOnce(
     signal: AbortSignal,
   ): Promise<{ readonly compactRevision?: Revision; readonly reason: string }> {
-    const ended = deferred<{ readonly compactRevision?: Revision; readonly reason: string }>();
+    const ended = Promise.withResolvers<{ readonly compactRevision?: Revision; readonly reason: string }>();
     const aborted = (): void => ended.resolve({ reason: 'stopped' });
     signal.addEventListener('abort', aborted, { once: true });
     const range = { key: `${this.#prefix}/`, rangeEnd: prefixEnd(`${this.#prefix}/`) };

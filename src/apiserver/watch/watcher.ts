@@ -1,5 +1,3 @@
-import type { Deferred } from '../../base/deferred.ts';
-import { deferred } from '../../base/deferred.ts';
 import { defineLimit } from '../../base/limits.ts';
 import type { Clock, Timer } from '../../platform/clock.ts';
 import type { BodyContents, MemoryHolder } from '../requests/held-memory.ts';
@@ -56,7 +54,7 @@ export class Watcher implements AsyncIterable<Uint8Array>, BodyContents {
   /** Whether the last chunk left events in the queue. They do not wait for another round. */
   #hasRest = false;
   /** Set while the client waits for a chunk. */
-  #reader: Deferred<IteratorResult<Uint8Array>> | undefined;
+  #reader: PromiseWithResolvers<IteratorResult<Uint8Array>> | undefined;
   #ended = false;
   /** What a bookmark timer threw. The reader gets it, because a timer has no caller that could contain it. */
   #failure: { readonly error: unknown } | undefined;
@@ -137,7 +135,7 @@ export class Watcher implements AsyncIterable<Uint8Array>, BodyContents {
       if (frames.length > 0) return { done: false, value: concatFrames(frames) };
     }
     if (this.#ended || this.#hasRest) return this.#takeChunk();
-    this.#reader = deferred();
+    this.#reader = Promise.withResolvers();
     if (this.#queue.length > 0) this.#joinRound();
     return await this.#reader.promise;
   }

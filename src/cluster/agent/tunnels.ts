@@ -1,5 +1,4 @@
 import { ignoreEvents, tunnelPath, tunnelProtocol } from '../../apiserver/kubelets/tunnels.ts';
-import { deferred } from '../../base/deferred.ts';
 import { emptyBytes } from '../../base/bytes.ts';
 import { Backoff } from '../../client/backoff.ts';
 import { AddressBlock } from '../../kubelet/network/address-block.ts';
@@ -165,7 +164,7 @@ async function serveTunnel(
     ...(options.heartbeats !== undefined && { [heartbeatsHeader]: heartbeatsVersion }),
   };
   const request = { method: 'GET', path: tunnelPath, headers, body: emptyBytes };
-  const closed = deferred<string>();
+  const closed = Promise.withResolvers<string>();
   let tunnel: Yamux | undefined;
   let announceStop: (() => void) | undefined;
   const close = (): void => {

@@ -10,7 +10,6 @@
 import { matchesLabelSelector } from '../../api/meta/selector.ts';
 import type { NetworkPolicy } from '../../api/types/networking.ts';
 import type { Pod } from '../../api/types/pod.ts';
-import { deferred } from '../../base/deferred.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import { EventRecorder } from '../../client/event-recorder.ts';
 import type { Informer } from '../../client/informer.ts';
@@ -65,7 +64,7 @@ export class UnenforcedPolicies implements PodNetworkPolicies {
 
   async run(runtime: StoppingRuntime, signal: AbortSignal): Promise<void> {
     const { clock, lastingErrors } = this.#platform;
-    let changed = deferred<void>();
+    let changed = Promise.withResolvers<void>();
     const wake = (): void => changed.resolve();
     for (const informer of [this.#policies, this.#pods])
       informer.addHandler({ added: wake, updated: wake, deleted: wake });
@@ -73,7 +72,7 @@ export class UnenforcedPolicies implements PodNetworkPolicies {
       each.addEventListener('abort', wake, { once: true });
       if (!(await this.#policies.waitForSync(each)) || !(await this.#pods.waitForSync(each))) return;
       do {
-        changed = deferred();
+        changed = Promise.withResolvers();
         try {
           await this.#stopRestricted(runtime);
           await changed.promise;

@@ -6,7 +6,6 @@ import {
 import { registryPrefix } from '../../apiserver/encryption/stored-resources.ts';
 import { ValueTransformer, type Provider } from '../../apiserver/encryption/transformer.ts';
 import { must } from '../../base/assert.ts';
-import { deferred } from '../../base/deferred.ts';
 import { UserError } from '../../base/user-error.ts';
 import { withOverrides } from '../../etcd/client/client.ts';
 import type { Compare, EtcdClient, KeyValue, RequestOp } from '../../etcd/client/client.ts';
@@ -59,7 +58,7 @@ export class ClusterKeys implements EncryptionSource {
   readonly #platform: Platform;
   readonly #etcd: EtcdClient;
   readonly #adapters: EncryptionAdapters;
-  readonly #failure = deferred<string>();
+  readonly #failure = Promise.withResolvers<string>();
   #mayBeNewCluster = false;
 
   /** Needs no quorum. @throws UserError if this server cannot unwrap the cluster's keys */

@@ -16,7 +16,6 @@ import {
 } from '../../api/nodes/agent-release.ts';
 import type { Node } from '../../api/types/node.ts';
 import { decodeUtf8, emptyBytes } from '../../base/bytes.ts';
-import { deferred } from '../../base/deferred.ts';
 import { inParallel } from '../../base/parallel.ts';
 import { UserError } from '../../base/user-error.ts';
 import { tryHttpGet } from '../../client/http-get.ts';
@@ -130,7 +129,7 @@ async function listPeers(platform: Platform, servers: readonly Address[]): Promi
 
 /** Sends a handshake that every member rejects. A member checks the protocol before the cluster's ID. */
 async function isOldPeer({ clock, network }: Platform, address: Address): Promise<boolean> {
-  const reason = deferred<string>();
+  const reason = Promise.withResolvers<string>();
   const timer = clock.setTimer(timeoutMillis, () => reason.resolve(''));
   // The connection to a host that is off fails only after the timer.
   void network.links

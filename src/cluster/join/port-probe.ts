@@ -4,7 +4,6 @@
  */
 
 import { decodeUtf8, encodeUtf8 } from '../../base/bytes.ts';
-import { deferred } from '../../base/deferred.ts';
 import { NetworkError } from '../../platform/errors.ts';
 import type { Address, Listener } from '../../platform/network.ts';
 import type { Platform } from '../../platform/platform.ts';
@@ -40,7 +39,7 @@ export async function probePort(
   address: Address,
   nonce = '',
 ): Promise<string | undefined> {
-  const done = deferred<void>();
+  const done = Promise.withResolvers<void>();
   let received = '';
   const data = (bytes: Uint8Array): void => {
     received += decodeUtf8(bytes);

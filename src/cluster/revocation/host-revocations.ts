@@ -1,6 +1,5 @@
 import { mapOf, textOf } from '../../api/formats/json.ts';
 import { encodeUtf8 } from '../../base/bytes.ts';
-import { deferred } from '../../base/deferred.ts';
 import { UserError } from '../../base/user-error.ts';
 import { readFileIfExists } from '../../kubelet/runtime/files.ts';
 import { CredentialGate } from '../../platform/credential-gate.ts';
@@ -83,7 +82,7 @@ export class HostRevocations {
 
   /** Delays requests until the returned function is called, but at most for `catchUpMillisMax`. */
   beginCatchUp(): () => void {
-    const caughtUp = deferred<void>();
+    const caughtUp = Promise.withResolvers<void>();
     const finish = (): void => {
       timer.cancel();
       this.gate.catchingUp = undefined;

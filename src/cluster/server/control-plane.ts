@@ -3,7 +3,6 @@
 import { ApiServer, type ApiServerOptions } from '../../apiserver/api-server.ts';
 import { credentialOf } from '../../apiserver/authentication/user.ts';
 import type { BootstrapObject } from '../../apiserver/bootstrap/bootstrap-objects.ts';
-import { deferred } from '../../base/deferred.ts';
 import { eitherSignal } from '../../base/either-signal.ts';
 import { UserError } from '../../base/user-error.ts';
 import type { ApiClient } from '../../client/api-client.ts';
@@ -171,7 +170,7 @@ export async function runControlPlane(
   const { settings, store } = server;
   // Aborts on shutdown and when the store fails.
   const stop = new AbortController();
-  const stopped = deferred<string | undefined>();
+  const stopped = Promise.withResolvers<string | undefined>();
   const requestStop = (reason: string | undefined): void => {
     stopped.resolve(reason);
     stop.abort();

@@ -5,7 +5,6 @@ import { hasUntoleratedTaint, isTolerated } from '../../api/nodes/toleration.ts'
 import type { Node, Toleration } from '../../api/types/node.ts';
 import type { Pod, PodSpec } from '../../api/types/pod.ts';
 import type { DaemonSet, DaemonSetStatus } from '../../api/types/apps.ts';
-import { groupedBy } from '../../base/lists.ts';
 import { isPodReady, isPodTerminal, isPodTerminating, millisUntilAvailable } from '../../api/pods/state.ts';
 import { oldestFirst } from './rollout.ts';
 import { revisionLabel } from './template-hash.ts';
@@ -229,5 +228,5 @@ export function calculateStatus(
 }
 
 function groupByNode(pods: readonly Pod[]): Map<string, Pod[]> {
-  return groupedBy(pods, (pod) => nodeOf(pod) ?? '');
+  return Map.groupBy(pods, (pod) => nodeOf(pod) ?? '');
 }

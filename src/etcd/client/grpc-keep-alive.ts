@@ -1,4 +1,3 @@
-import { deferred, type Deferred } from '../../base/deferred.ts';
 import { ProtoError } from '../../base/protobuf.ts';
 import type { LeaseId } from '../../mvcc/types.ts';
 import type { Timer } from '../../platform/clock.ts';
@@ -17,7 +16,7 @@ const renewalsMax = 10_000;
 
 interface Renewal {
   readonly id: LeaseId;
-  readonly result: Deferred<number>;
+  readonly result: PromiseWithResolvers<number>;
   attempts: number;
 }
 
@@ -44,7 +43,7 @@ export class GrpcKeepAlives {
   renew(id: LeaseId): Promise<number> {
     if (this.#calls.closed) return Promise.reject(closedError());
     if (this.#renewals.size >= renewalsMax) return Promise.reject(tooManyRequestsError());
-    const renewal: Renewal = { id, result: deferred(), attempts: 0 };
+    const renewal: Renewal = { id, result: Promise.withResolvers(), attempts: 0 };
     this.#renewals.add(renewal);
     if (this.#stream === undefined) void this.#open();
     else this.#send(this.#stream, renewal);

@@ -1,4 +1,3 @@
-import { deferred, type Deferred } from '../../base/deferred.ts';
 import { defineLimit } from '../../base/limits.ts';
 import type { KeyValue, LeaseId, RangeResponse } from '../../mvcc/types.ts';
 import type { Link, LinkEvents, Links } from '../../platform/links.ts';
@@ -19,12 +18,12 @@ const callsMax = defineLimit('etcd.link-client-calls', 10_000, [32, 128]);
  */
 export class LinkEtcdClient implements EtcdClient {
   readonly #link: Link;
-  readonly #calls = new Map<number, Deferred<unknown>>();
+  readonly #calls = new Map<number, PromiseWithResolvers<unknown>>();
   readonly #watches = new Map<number, WatchEvents>();
   /** The parts of a large revision that have arrived, by watch. */
   readonly #parts = new Map<number, (readonly Event[])[]>();
   readonly #rangeParts = new Map<number, (readonly KeyValue[])[]>();
-  readonly #closed = deferred<string>();
+  readonly #closed = Promise.withResolvers<string>();
   #broken: string | undefined;
   #nextId = 1;
 
@@ -119,7 +118,7 @@ export class LinkEtcdClient implements EtcdClient {
       return Promise.reject(tooManyRequestsError());
     }
     const id = this.#nextId++;
-    const result = deferred<unknown>();
+    const result = Promise.withResolvers<unknown>();
     this.#calls.set(id, result);
     this.#send({ type: 'call', id, method, arguments: args });
     return result.promise as Promise<T>;
@@ -180,7 +179,7 @@ export class LinkEtcdClient implements EtcdClient {
     watch.events(parts === undefined ? message.events : [...parts, message.events].flat(), message.revision);
   }
 
-  #take(id: number): Deferred<unknown> | undefined {
+  #take(id: number): PromiseWithResolvers<unknown> | undefined {
     const call = this.#calls.get(id);
     this.#calls.delete(id);
     return call;

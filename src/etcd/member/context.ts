@@ -1,4 +1,3 @@
-import { deferred } from '../../base/deferred.ts';
 import type { Platform } from '../../platform/platform.ts';
 import type { MemberId } from '../../raft/types.ts';
 import type { MemberMetrics } from './member-metrics.ts';
@@ -16,7 +15,7 @@ export interface MemberContext {
 
 /** Tracks whether a member has stopped, and lets any of its parts stop it with a fatal error. */
 export class Lifecycle {
-  readonly #failure = deferred<Error>();
+  readonly #failure = Promise.withResolvers<Error>();
   readonly #abort: (reason: Error) => void;
   #stopped = false;
 

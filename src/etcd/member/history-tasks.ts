@@ -1,4 +1,3 @@
-import { type Deferred, deferred } from '../../base/deferred.ts';
 import { defineLimit } from '../../base/limits.ts';
 import { hasUnfinishedCompaction } from '../../mvcc/compaction.ts';
 import type { Revision } from '../../mvcc/types.ts';
@@ -19,7 +18,7 @@ export class HistoryTasks {
   readonly #state: () => StateMachine;
   #scrubbing: Promise<void> | undefined;
   /** Set while the state machine is being replaced. */
-  #resumed: Deferred<void> | undefined;
+  #resumed: PromiseWithResolvers<void> | undefined;
   #stopped = false;
 
   constructor(clock: Clock, state: () => StateMachine) {
@@ -41,7 +40,7 @@ export class HistoryTasks {
 
   /** Pauses scrubbing until `resume`, because the backend is about to close. */
   suspend(): void {
-    if (!this.#stopped) this.#resumed ??= deferred();
+    if (!this.#stopped) this.#resumed ??= Promise.withResolvers();
   }
 
   /**

@@ -1,5 +1,4 @@
 import { assert } from '../../base/assert.ts';
-import { type Deferred, deferred } from '../../base/deferred.ts';
 import { ok, type Result } from '../../base/result.ts';
 import { discardedKvs } from '../../mvcc/kv-format.ts';
 import { costs, type Sliced } from '../../mvcc/slices.ts';
@@ -55,7 +54,7 @@ export class LogApplier {
   readonly #batches: { readonly operation: Sliced<void>; readonly done: () => void }[] = [];
   #nextSlice: Timer | undefined;
   /** Set while a snapshot waits for the batches before it. */
-  #idle: Deferred<void> | undefined;
+  #idle: PromiseWithResolvers<void> | undefined;
   /** The last applied entry, if the backend has not been committed since. */
   #uncommitted: Entry | undefined;
 
@@ -167,7 +166,7 @@ export class LogApplier {
     const { state, raft, transport, version } = this.#parts;
     const { metadata } = snapshot;
     if (this.#batches.length > 0 && !lifecycle.stopped) {
-      await (this.#idle ??= deferred()).promise;
+      await (this.#idle ??= Promise.withResolvers()).promise;
       if (lifecycle.stopped) return;
     }
     assert(metadata.index > state.appliedIndex, 'snapshot must be ahead of the applied index');

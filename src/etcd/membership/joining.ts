@@ -1,5 +1,4 @@
 import { must } from '../../base/assert.ts';
-import { deferred } from '../../base/deferred.ts';
 import type { Address } from '../../platform/network.ts';
 import type { Platform } from '../../platform/platform.ts';
 import type { MemberId } from '../../raft/types.ts';
@@ -165,7 +164,7 @@ async function queryOthers(
 ): Promise<{ readonly listings: readonly Listing[]; readonly failure: string | undefined }> {
   const listings: Listing[] = [];
   let failure: string | undefined;
-  const responded = deferred<void>();
+  const responded = Promise.withResolvers<void>();
   const queries = cluster.members
     .filter((other) => other !== own)
     .map(async ({ name: peer, peerAddress }) => {
@@ -179,7 +178,7 @@ async function queryOthers(
     });
   const all = Promise.all(queries);
   if (waitsFrom === 'first-response') await Promise.race([all, responded.promise]);
-  const timeout = deferred<void>();
+  const timeout = Promise.withResolvers<void>();
   const timer = platform.clock.setTimer(slowPeerMillisMax, () => timeout.resolve());
   await Promise.race([all, timeout.promise]);
   timer.cancel();
@@ -202,7 +201,7 @@ export function startedBeforeError(
  * @throws NetworkError, or an Error if the response is missing or invalid
  */
 export async function queryMembers(platform: Platform, address: Address): Promise<MembersResponse> {
-  const response = deferred<MembersResponse>();
+  const response = Promise.withResolvers<MembersResponse>();
   const link = await platform.network.links.connect(address, {
     message: (message) => {
       if (isMembersResponse(message)) response.resolve(message);

@@ -1,4 +1,3 @@
-import { deferred, type Deferred } from '../../base/deferred.ts';
 import { defineLimit } from '../../base/limits.ts';
 import type { LeaseId } from '../../mvcc/types.ts';
 import type { Clock, Timer } from '../../platform/clock.ts';
@@ -29,7 +28,7 @@ export interface PeerRequestsOptions {
 export type LeaseOperation = 'renew' | 'remaining';
 
 interface PendingRequest {
-  readonly response: Deferred<unknown>;
+  readonly response: PromiseWithResolvers<unknown>;
   readonly timer: Timer;
   /** The member to which a lease request was sent. */
   readonly leader: MemberId | undefined;
@@ -139,7 +138,7 @@ export class PeerRequests {
     if (this.#pending.size >= pendingMax.value) return Promise.reject(tooManyRequestsError());
     const { clock, idPrefix, timeoutMillis } = this.#options;
     const requestId = `${idPrefix}-${this.#next++}`;
-    const response = deferred<unknown>();
+    const response = Promise.withResolvers<unknown>();
     const timer = clock.setTimer(timeoutMillis, () => {
       this.#pending.delete(requestId);
       response.reject(timeoutError());

@@ -1,5 +1,4 @@
 import { assert } from '../../base/assert.ts';
-import { type Deferred, deferred } from '../../base/deferred.ts';
 import { Fifo } from '../../base/fifo.ts';
 import type { Message } from '../../grpc/message.ts';
 import type { Metadata } from '../../grpc/metadata.ts';
@@ -41,7 +40,7 @@ export class GatewayCall implements ServerCall {
   #full = false;
   #cancelled = false;
   #status: GrpcStatus | undefined;
-  #waiting: Deferred<void> | undefined;
+  #waiting: PromiseWithResolvers<void> | undefined;
   #timer: Timer | undefined;
 
   /** @param timeoutMillis the time until the deadline, or undefined for none */
@@ -122,7 +121,7 @@ export class GatewayCall implements ServerCall {
         continue;
       }
       if (this.#status !== undefined) return this.#status;
-      this.#waiting = deferred();
+      this.#waiting = Promise.withResolvers();
       await this.#waiting.promise;
       this.#waiting = undefined;
     }

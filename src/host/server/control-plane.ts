@@ -16,7 +16,6 @@ import { gzipIfLarge } from '../../platform/os/http/gzip.ts';
 import { physicalMemoryBytes } from '../../platform/os/memory-limits.ts';
 import { authorityKeyFile, tlsFiles } from '../../platform/os/net/tls.ts';
 import type { Platform } from '../../platform/platform.ts';
-import { deferred } from '../../base/deferred.ts';
 import { consoleFiles } from '../console-files.ts';
 import { isOfLocalCluster, localHostVariable } from '../data-directory.ts';
 import { writeFileAtomically } from '../files/atomic-file.ts';
@@ -78,7 +77,7 @@ export function prepareControlPlane(host: ControlPlaneHost): {
   // The user of a local cluster owns its hosts.
   const isLocal =
     localHostVariable in process.env || (config.mode === 'single-host' && isOfLocalCluster(directory));
-  const bootstrapped = deferred<void>();
+  const bootstrapped = Promise.withResolvers<void>();
   const adapters: ControlPlaneAdapters = {
     identities: host.identities,
     rootKeys,

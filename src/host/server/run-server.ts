@@ -4,7 +4,6 @@ import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { must } from '../../base/assert.ts';
-import { deferred } from '../../base/deferred.ts';
 import { UserError } from '../../base/user-error.ts';
 import { createApiClient } from '../../client/http-api-client.ts';
 import { runTogether } from '../../client/run-together.ts';
@@ -100,7 +99,7 @@ export async function runServer(
   const access = await prepareAccess(directory, config, options);
   excludeFromProxy([config.serviceCidr, config.clusterCidr, `.svc.${domainOf(config.network)}`]);
   const platform = await createComponentPlatform(config.name, config.pkiDirectory);
-  const listening = deferred<void>();
+  const listening = Promise.withResolvers<void>();
   addCertificateMetrics(platform, config.pkiDirectory);
   if (config.copyOf !== undefined) reportCopy(platform);
   const client = createApiClient(platform, {

@@ -1,6 +1,5 @@
 import { MessageChannel, type MessagePort } from 'node:worker_threads';
 
-import { deferred, type Deferred } from '../../base/deferred.ts';
 import type { RevocationList } from '../../cluster/revocation/revocation-list.ts';
 import { EtcdError, type GrpcCode } from '../../etcd/errors.ts';
 import { LinkEtcdClient } from '../../etcd/client/link-client.ts';
@@ -74,7 +73,7 @@ export async function startStoreWorker(
   const failed = new Promise<string>((resolve) => {
     fail = resolve;
   });
-  const pending = new Map<number, Deferred<unknown>>();
+  const pending = new Map<number, PromiseWithResolvers<unknown>>();
   await new Promise<void>((resolve, reject) => {
     worker.on('message', (report: StoreThreadReport) => {
       if (report.type === 'started') resolve();
@@ -91,7 +90,7 @@ export async function startStoreWorker(
         pending.delete(id);
       } else if (report.type === 'failed') fail(report.message);
     });
-    worker.once('error', (error) => {
+    worker.once('error', (error: Error) => {
       reject(error);
       fail(`the store thread crashed: ${error.stack ?? error.message}`);
     });
@@ -100,7 +99,7 @@ export async function startStoreWorker(
   const proxyMethod =
     (method: keyof StoreAdministration) =>
     (...args: readonly unknown[]): Promise<unknown> => {
-      const response = deferred<unknown>();
+      const response = Promise.withResolvers<unknown>();
       const id = nextId++;
       pending.set(id, response);
       worker.postMessage({ type: 'request', id, method, args } satisfies StoreThreadCommand);

@@ -3,7 +3,6 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 import { fatalErrorOf, tailOf, type Children } from './children.ts';
 import { UserError } from '../../base/user-error.ts';
-import { deferred } from '../../base/deferred.ts';
 
 const pollMillis = 100;
 
@@ -13,7 +12,7 @@ export class Deadline {
   readonly #seconds: number;
   readonly #children: Children;
   readonly #signal: AbortSignal;
-  #woken = deferred<void>();
+  #woken = Promise.withResolvers<void>();
 
   constructor(millis: number, children: Children, signal: AbortSignal) {
     this.#endsAt = performance.now() + millis;
@@ -25,7 +24,7 @@ export class Deadline {
   /** Makes the current waits check their conditions at once. */
   readonly wake = (): void => {
     this.#woken.resolve();
-    this.#woken = deferred();
+    this.#woken = Promise.withResolvers();
   };
 
   /**

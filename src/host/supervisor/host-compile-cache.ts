@@ -6,7 +6,7 @@ import { dirname } from 'node:path';
  * themselves, because they are another user there. Nodes get it read-only, so that no pod can change it.
  */
 export function hostCompileCache(): string | undefined {
-  const own = (module as { getCompileCacheDir?(): string | undefined }).getCompileCacheDir?.();
+  const own = module.getCompileCacheDir();
   // Node adds a subdirectory for its version and the user.
   return own === undefined ? undefined : dirname(own);
 }

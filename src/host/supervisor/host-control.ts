@@ -15,7 +15,6 @@ import { fatalErrorOf, tailOf, type Child, type Children } from './children.ts';
 import { roleOf, type ClusterHosts } from './cluster-hosts.ts';
 import { hostsOf } from './cluster-plan.ts';
 import type { ControlRequest, HostAction, RunningCluster } from './control.ts';
-import { deferred } from '../../base/deferred.ts';
 
 /** Several times the start of a whole cluster on two cores. */
 const startMillisMax = 30_000;
@@ -34,7 +33,7 @@ export class HostControl {
   readonly #hosts: ClusterHosts;
   readonly #children: Children;
   #remarks: Remarks;
-  readonly #started = deferred<void>();
+  readonly #started = Promise.withResolvers<void>();
   #queue: Promise<unknown> = Promise.resolve();
 
   constructor(hosts: ClusterHosts, children: Children, remarks: Remarks) {

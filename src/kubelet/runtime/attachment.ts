@@ -1,4 +1,3 @@
-import { deferred } from '../../base/deferred.ts';
 import type { ContainerHandle } from './isolation/isolation.ts';
 import type { OutputReader } from './output-tap.ts';
 import type { RunningContainer } from './running-container.ts';
@@ -18,7 +17,7 @@ export async function attachTo(
   log.tap.add(reader);
   const isWriter = options.input && handle.input !== undefined;
   const input = isWriter ? await program.openInput(() => options.interactive.drained()) : undefined;
-  const detached = deferred<void>();
+  const detached = Promise.withResolvers<void>();
   // With a TTY, stdin stays open so that a client can reattach, as kubectl expects and containerd does.
   const closesInput = handle.input === 'once' && handle.terminal !== true;
   const endInput = (): void => {

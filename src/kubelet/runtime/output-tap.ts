@@ -1,4 +1,3 @@
-import { deferred } from '../../base/deferred.ts';
 import type { OutputStream } from '../../platform/processes.ts';
 
 /** An attached client that receives a container's output as it is copied to the log. */
@@ -15,7 +14,7 @@ export interface OutputReader {
  */
 export class OutputTap {
   readonly #readers = new Set<OutputReader>();
-  #changed = deferred<void>();
+  #changed = Promise.withResolvers<void>();
   #hasExited = false;
 
   get mustWait(): boolean {
@@ -43,7 +42,7 @@ export class OutputTap {
 
   async whenReady(): Promise<void> {
     while (this.mustWait) {
-      this.#changed = deferred();
+      this.#changed = Promise.withResolvers();
       await this.#changed.promise;
     }
   }

@@ -7,7 +7,6 @@
  * - No removal of a path begins while it is claimed.
  */
 
-import { deferred, type Deferred } from '../../base/deferred.ts';
 import { RuntimeError } from './runtime.ts';
 
 /** The number of images that a node downloads at once. */
@@ -34,7 +33,7 @@ export async function reportCancellation<T>(
  */
 export class PullLocks {
   readonly #holders = new Map<string, number>();
-  readonly #waiters = new Set<Deferred<void>>();
+  readonly #waiters = new Set<PromiseWithResolvers<void>>();
   readonly #claims = new Set<ReadonlySet<string>>();
 
   /** Runs `work` while it holds the lock `key`, which admits `holdersMax` callers at once. */
@@ -87,7 +86,7 @@ export class PullLocks {
   }
 
   async #waitForRelease(signal: AbortSignal | undefined): Promise<void> {
-    const waiter = deferred<void>();
+    const waiter = Promise.withResolvers<void>();
     const wake = (): void => waiter.resolve();
     this.#waiters.add(waiter);
     signal?.addEventListener('abort', wake);

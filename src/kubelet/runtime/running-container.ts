@@ -1,4 +1,3 @@
-import { deferred } from '../../base/deferred.ts';
 import type { Clock, Timer } from '../../platform/clock.ts';
 import type { DetachedProcess } from '../../platform/processes.ts';
 import type { ContainerLog } from './container-log.ts';
@@ -9,7 +8,7 @@ export class RunningContainer {
   readonly log: ContainerLog;
   readonly #clock: Clock;
   readonly #signal: (action: 'stop' | 'kill') => Promise<void>;
-  readonly #exited = deferred<void>();
+  readonly #exited = Promise.withResolvers<void>();
   #killTimer: Timer | undefined;
   #killAtMillis = Number.POSITIVE_INFINITY;
   /** Settles when SIGKILL has been sent or has failed. It never settles if its timer is cancelled. */

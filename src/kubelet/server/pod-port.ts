@@ -1,5 +1,4 @@
 import { must } from '../../base/assert.ts';
-import { deferred } from '../../base/deferred.ts';
 import { searchPath } from '../../linux/network-commands.ts';
 import { NetworkError, ProcessError } from '../../platform/errors.ts';
 import type { Platform } from '../../platform/platform.ts';
@@ -58,7 +57,7 @@ async function connectInside(
   events: StreamEvents,
   directError: NetworkError,
 ): Promise<ByteStream> {
-  const connected = deferred<void>();
+  const connected = Promise.withResolvers<void>();
   let isConnected = false;
   const child = await processes.spawn({
     command: ['nsenter', `--net=${networkPath}`, 'perl', '-MIO::Socket::IP', '-e', relay, '--', String(port)],

@@ -1,5 +1,4 @@
 import { assert } from '../../base/assert.ts';
-import { deferred } from '../../base/deferred.ts';
 import type { Clock, Timer } from '../clock.ts';
 
 /** The longest delay that `setTimeout` accepts. A longer one fires immediately. */
@@ -31,7 +30,7 @@ export class BrowserClock implements Clock {
 
   sleep(delayMillis: number, signal?: AbortSignal): Promise<boolean> {
     if (signal?.aborted === true) return Promise.resolve(false);
-    const slept = deferred<boolean>();
+    const slept = Promise.withResolvers<boolean>();
     const abort = (): void => {
       timer.cancel();
       slept.resolve(false);

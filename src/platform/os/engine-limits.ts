@@ -52,7 +52,7 @@ export function tuneForStore(): void {
   }, storeHeapCheckMillis).unref();
 }
 
-/** The size of both semi-spaces under Node.js 20. Later versions let them grow to 128 MiB. */
+/** The size of both semi-spaces. By default, V8 lets them grow to 64 MiB. */
 const youngGenerationBytesMax = 32 * 1024 ** 2;
 const youngGenerationCheckMillis = 100;
 
@@ -79,8 +79,8 @@ const largeHeapCheckMillis = 5000;
  * after every 64 MiB of new buffers, which a server that encodes large lists allocates every few seconds.
  */
 export function collectBuffersWithLargeHeap(): void {
-  // The flag belongs to the V8 of Node.js 24, which the release ships. V8 prints an error for an unknown flag.
-  if (!process.versions.v8.startsWith('13.6.') || isSmallHost()) return;
+  // The flag belongs to the V8 of Node.js 26, which the release ships. V8 prints an error for an unknown flag.
+  if (!process.versions.v8.startsWith('14.6.') || isSmallHost()) return;
   const timer = setInterval(() => {
     if (getHeapStatistics().used_heap_size < largeHeapBytes) return;
     setFlagsFromString('--external-memory-accounted-in-global-limit');

@@ -43,17 +43,15 @@ export function readIfPossible(path: string): string {
  */
 export function storeMemoryQuotaBytes(): number {
   const flags = [process.env['NODE_OPTIONS'] ?? '', ...process.execArgv].join(' ');
-  const major = Number.parseInt(process.versions.node, 10);
-  const heapBytes = oldGenerationBytes(getHeapStatistics().heap_size_limit, flags, major);
+  const heapBytes = oldGenerationBytes(getHeapStatistics().heap_size_limit, flags);
   return Math.floor(Math.min(heapBytes / 2, physicalMemoryBytes() / 4));
 }
 
 /**
  * Returns the limit of V8's old generation. V8 reports only its sum with the young generation, which has three
- * semi-spaces. If no flag sets either size, this assumes the largest default semi-space: 16 MiB up to Node 22,
- * and 64 MiB later.
+ * semi-spaces. If no flag sets either size, this assumes the largest default semi-space, 32 MiB.
  */
-export function oldGenerationBytes(heapLimitBytes: number, flags: string, nodeMajor: number): number {
+export function oldGenerationBytes(heapLimitBytes: number, flags: string): number {
   const bytesOf = (space: 'old' | 'semi'): number => {
     const matches = flags
       .replaceAll('_', '-')
@@ -61,6 +59,6 @@ export function oldGenerationBytes(heapLimitBytes: number, flags: string, nodeMa
     return Number([...matches].at(-1)?.[1] ?? 0) * mebibyte;
   };
   if (bytesOf('old') > 0) return Math.min(bytesOf('old'), heapLimitBytes);
-  const semiSpaceBytes = bytesOf('semi') || (nodeMajor <= 22 ? 16 : 64) * mebibyte;
+  const semiSpaceBytes = bytesOf('semi') || 32 * mebibyte;
   return Math.max(heapLimitBytes - 3 * semiSpaceBytes, heapLimitBytes / 2);
 }

@@ -3,7 +3,6 @@ import { isPodTerminal } from '../../api/pods/state.ts';
 import type { ApiObject } from '../../api/types/meta.ts';
 import type { ResourceList } from '../../api/types/node.ts';
 import type { Pod } from '../../api/types/pod.ts';
-import { groupedBy } from '../../base/lists.ts';
 import type { ApiClient, ResourceRef } from '../../client/api-client.ts';
 import { nodes, podMetrics } from '../../client/resources.ts';
 import { NetworkError } from '../../platform/errors.ts';
@@ -64,7 +63,7 @@ export class UsagePoller {
   async poll(): Promise<void> {
     const poll = ++this.#polls;
     const { items } = await this.#client.resource(nodeMetrics).list();
-    const podsByNode = groupedBy(this.#listPods(), ({ spec }) => spec.nodeName);
+    const podsByNode = Map.groupBy(this.#listPods(), ({ spec }) => spec.nodeName);
     for (const { metadata, timestamp, usage } of items) {
       const { name } = metadata;
       const measured = (podsByNode.get(name) ?? []).filter(

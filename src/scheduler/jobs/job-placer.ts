@@ -1,5 +1,4 @@
 import { must } from '../../base/assert.ts';
-import { groupedBy } from '../../base/lists.ts';
 import { SchedulingCycle } from '../cycle/cycle.ts';
 import { buildDecisionRecord, type DecisionRecord } from '../cycle/decision-record.ts';
 import { findInDomains, requiresTopology } from '../cycle/required-topology.ts';
@@ -300,7 +299,7 @@ export class JobPlacer {
       const pod = podOf(job, i, '');
       return { ...pod, shape: shapeWith(pod.shape, requests) };
     });
-    const byNode = groupedBy(placement, ({ node }) => node);
+    const byNode = Map.groupBy(placement, ({ node }) => node);
     const left = new Map(
       Array.from(byNode, ([node, own]) => [node, own.flatMap(({ devices = [] }) => devices)]),
     );

@@ -1,5 +1,4 @@
 import { Heap } from '../../base/heap.ts';
-import { groupedBy } from '../../base/lists.ts';
 import { describe, type CheckedPolicy } from './checked-policy.ts';
 import type { JobCluster } from './job-cluster.ts';
 import type { JobPlacer } from './job-placer.ts';
@@ -341,7 +340,7 @@ export class JobTimeline implements Timeline {
     let offers = offersOf(bins, startMillis, endMillis, demand);
     const label = sharedTopologyOf(job);
     if (label !== undefined) {
-      const domains = [...groupedBy(offers, ({ bin }) => bin.node!.labels[label])];
+      const domains = [...Map.groupBy(offers, ({ bin }) => bin.node!.labels[label])];
       offers = domains.find(([domain, own]) => domain && roomOf(own) >= job.podCount)?.[1] ?? [];
     }
     if (roomOf(offers) < job.podCount) return undefined;

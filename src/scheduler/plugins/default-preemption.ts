@@ -1,6 +1,5 @@
 import { matchesLabelSelector } from '../../api/meta/selector.ts';
 import { fnv1a64 } from '../../base/hash.ts';
-import { groupedBy } from '../../base/lists.ts';
 import type { ClusterObjects, DisruptionBudget } from '../state/cluster-objects.ts';
 import { fields, integer, type Decoder } from '../config/decoders.ts';
 import type { Nomination, Plugin, Trial } from '../framework.ts';
@@ -187,7 +186,7 @@ const budgetFinders = new WeakMap<
 function budgetFinderOf(objects: ClusterObjects): BudgetFinder {
   const cached = budgetFinders.get(objects);
   if (cached?.generation === objects.generation) return cached.find;
-  const byNamespace = groupedBy(objects.disruptionBudgets, ([name]) => name.slice(0, name.indexOf('/')));
+  const byNamespace = Map.groupBy(objects.disruptionBudgets, ([name]) => name.slice(0, name.indexOf('/')));
   const byShape = new WeakMap<PodShape, readonly DisruptionBudget[]>();
   const find: BudgetFinder = (shape) => {
     let budgets = byShape.get(shape);

@@ -1,6 +1,5 @@
 import { execFileSync } from 'node:child_process';
 
-import { groupedBy } from '../../base/lists.ts';
 import { scriptPath } from '../../host/program.ts';
 
 /** The output of `drydock describe-commands`. */
@@ -88,7 +87,7 @@ function section(command: CommandDescription, heading: string, described: Map<st
   const options = command.options.filter(
     (option) => !unimplementedFlags.some(({ marker }) => option.description.includes(marker)),
   );
-  const byFirstPath = groupedBy(
+  const byFirstPath = Map.groupBy(
     options.filter(({ group }) => group !== undefined),
     (flag) => firstPathOf(flag, path, described),
   );

@@ -29,7 +29,7 @@ export const runcRemedy =
 export function copyNode(tree, arch, path = process.execPath) {
   const remedy = `pass an official build of Node.js for linux-${arch} from nodejs.org with --node PATH`;
   const node = resolveProgram(path, remedy);
-  // Official builds need libatomic from version 25. The install script names it if a host lacks it.
+  // Official builds need libatomic. The install script names it if a host lacks it.
   const file = readProgram(node, arch, 'libatomic.so.1', remedy);
   const text = file.toString('latin1');
   // These are the name that the inspector reports, and the symbol that Node.js looks up in a native module.
@@ -39,10 +39,8 @@ export function copyNode(tree, arch, path = process.execPath) {
     throw new ReleaseError(
       `cannot include ${node}, because it is not Node.js for Linux on ${arch}: ${remedy}`,
     );
-  if (version.localeCompare('20.19', 'en', { numeric: true }) < 0)
-    throw new ReleaseError(
-      `cannot include Node.js ${version}, because drydock needs 20.19 or later: ${remedy}`,
-    );
+  if (Number.parseInt(version, 10) < 26)
+    throw new ReleaseError(`cannot include Node.js ${version}, because drydock needs 26 or later: ${remedy}`);
   const [licence] = readNear(node, [
     'LICENSE',
     '../LICENSE',

@@ -22,8 +22,8 @@ const text = fc.string({
   maxLength: 4,
 });
 
-it('matches the same inputs as the search of RE2JS', () => {
-  fc.assert(
+it('matches the same inputs as the search of RE2JS', async () => {
+  await fc.assert(
     fc.property(pattern, fc.array(text, { minLength: 10 }), (source, texts) => {
       const [ours, theirs] = [compileRegex(source), RE2JS.compile(source)];
       expect(texts.map((one) => ours.test(one))).toEqual(texts.map((one) => theirs.matcher(one).find()));

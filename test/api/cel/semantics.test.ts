@@ -179,9 +179,9 @@ it('preserves set semantics when a set is concatenated with a list', () => {
 });
 
 describe('properties', () => {
-  it('matches 64-bit integer arithmetic', () => {
+  it('matches 64-bit integer arithmetic', async () => {
     const int = fc.bigInt({ min: -(2n ** 40n), max: 2n ** 40n });
-    fc.assert(
+    await fc.assert(
       fc.property(int, int, (a, b) => {
         expect(run(`string(${a} + ${b})`)).toBe(String(a + b));
         expect(run(`string((${a}) - (${b}))`)).toBe(String(a - b));
@@ -190,28 +190,30 @@ describe('properties', () => {
     );
   });
 
-  it('parses any string that strings.quote produces', () => {
-    fc.assert(
+  it('parses any string that strings.quote produces', async () => {
+    await fc.assert(
       fc.property(fc.string({ unit: 'grapheme' }), (text) => {
         expect(run(`x == ${run('strings.quote(x)', text) as string}`, text)).toBe(true);
       }),
     );
   });
 
-  it('round-trips JSON values', () => {
-    fc.assert(
+  it('round-trips JSON values', async () => {
+    // Above 2 ** 53, JSON.stringify prints the shortest digits that identify a double, which are not its value.
+    const withAllDigits = (_, value) => (Number.isInteger(value) ? JSON.rawJSON(value.toFixed(0)) : value);
+    await fc.assert(
       fc.property(fc.jsonValue({ maxDepth: 3 }), (json) => {
-        expect(run('x', json)).toEqual(parseExactJson(JSON.stringify(json)));
+        expect(run('x', json)).toEqual(parseExactJson(JSON.stringify(json, withAllDigits)));
         expect(run('x == x', json)).toBe(true);
       }),
     );
   });
 
-  it('reports a compile error instead of throwing on arbitrary input', () => {
+  it('reports a compile error instead of throwing on arbitrary input', async () => {
     const token = fc.constantFrom(
       ..."( ) [ ] { } . ? : , + - * / % ! && || == < in x a 1 1.5 'a' has size all map true null".split(' '),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(token, { maxLength: 12 }), (tokens) => {
         const program = compile(tokens.join(' '), environment);
         if (program.ok) program.value.run(() => valueOfJson({ a: [1] }));

@@ -71,8 +71,8 @@ class Model {
 }
 
 describe('server-side apply on a map', () => {
-  it('matches a reference model, including conflicts', () => {
-    fc.assert(
+  it('matches a reference model, including conflicts', async () => {
+    await fc.assert(
       fc.property(steps, (list) => {
         const model = new Model();
         // One manager always owns a field, because apply treats objects without managedFields specially.

@@ -50,12 +50,12 @@ function randomSubset(value: unknown, shouldKeep: () => boolean): unknown {
   );
 }
 
-it('computes the same fields for a new object as a comparison with an empty object', () => {
+it('computes the same fields for a new object as a comparison with an empty object', async () => {
   const resource = builtinResources.find(({ kind }) => kind === 'Pod')!;
   const { schema } = resource;
   const empty = emptyObject(schema);
-  fc.assert(
-    fc.property(fc.infiniteStream(fc.integer({ min: 0, max: 9 })), (randomDigits) => {
+  await fc.assert(
+    fc.property(fc.iterator(fc.integer({ min: 0, max: 9 }), { minLength: Infinity }), (randomDigits) => {
       const object = randomSubset(pod, () => randomDigits.next().value !== 0) as JsonMap;
       const reset = resetFieldsOf(resource, '');
       const { changed } = compareObjects(empty, object, schema);

@@ -19,8 +19,8 @@ function textsOf(set: FieldSet): ReadonlySet<string> {
 }
 
 describe('a field set', () => {
-  it('behaves like a set of paths under every operation', () => {
-    fc.assert(
+  it('behaves like a set of paths under every operation', async () => {
+    await fc.assert(
       fc.property(paths, paths, (first, second) => {
         const [a, b] = [setOf(first), setOf(second)];
         const [textsA, textsB] = [textsOf(a), textsOf(b)];
@@ -39,8 +39,8 @@ describe('a field set', () => {
     );
   });
 
-  it('round-trips through FieldsV1 with a deterministic key order', () => {
-    fc.assert(
+  it('round-trips through FieldsV1 with a deterministic key order', async () => {
+    await fc.assert(
       fc.property(paths, (list) => {
         const set = setOf(list);
         const again = fieldSetFromV1(JSON.parse(JSON.stringify(set.toFieldsV1())));
@@ -71,10 +71,10 @@ describe('a field set', () => {
     ]);
   });
 
-  it('is not parsed from invalid FieldsV1', () => {
+  it('is not parsed from invalid FieldsV1', async () => {
     for (const wrong of [null, 3, [], { x: {} }, { 'f:a': 1 }, { 'f:a': { 'q:b': {} } }]) {
       expect(fieldSetFromV1(wrong)).toBeUndefined();
     }
-    fc.assert(fc.property(fc.jsonValue(), (value) => void fieldSetFromV1(value)));
+    await fc.assert(fc.property(fc.jsonValue(), (value) => void fieldSetFromV1(value)));
   });
 });

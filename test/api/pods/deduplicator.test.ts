@@ -20,7 +20,7 @@ it('shares the equal parts of one owner’s pods', () => {
   expect(b.spec.nodeName).toBe('b');
 });
 
-it('never changes the JSON of a pod', () => {
+it('never changes the JSON of a pod', async () => {
   const { value } = fc.letrec((tie) => ({
     value: fc.oneof(
       { maxDepth: 3 },
@@ -33,7 +33,7 @@ it('never changes the JSON of a pod', () => {
     const texts = specs.map((spec) => textOf(spec));
     expect(parseAll(texts).map((pod) => JSON.stringify(pod))).toEqual(texts);
   });
-  fc.assert(property, { numRuns: propertyRuns(500) });
+  await fc.assert(property, { numRuns: propertyRuns(500) });
 });
 
 it('retains neither large pods nor those of many owners', () => {

@@ -23,11 +23,11 @@ it('returns the same object if it is complete or malformed', () => {
   expect(withDefaults({ spec: {} }, structNamed('autoscaling/v1.Scale'))).toEqual({ spec: {} });
 });
 
-it('is idempotent, preserves set fields and keeps canonical objects canonical', () => {
+it('is idempotent, preserves set fields and keeps canonical objects canonical', async () => {
   const structs = allStructs().filter((struct) =>
     /v1\.(Pod|Service|Replication|Persistent)/.test(struct.name),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc
         .constantFrom(...structs)

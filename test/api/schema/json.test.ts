@@ -16,8 +16,8 @@ function strict(text: string, type: string): string {
 }
 
 describe('a JSON body of any kind', () => {
-  it('with arbitrary values is decoded or rejected with 400', () => {
-    fc.assert(
+  it('with arbitrary values is decoded or rejected with 400', async () => {
+    await fc.assert(
       fc.property(
         fc
           .constantFrom(...kinds)
@@ -37,9 +37,9 @@ describe('a JSON body of any kind', () => {
     );
   });
 
-  it('with corrupted text is decoded or rejected with 400', () => {
+  it('with corrupted text is decoded or rejected with 400', async () => {
     const pods = arbitraryObject(structNamed('v1.Pod')).map((object) => JSON.stringify(object));
-    fc.assert(
+    await fc.assert(
       fc.property(pods, fc.nat(), fc.string({ maxLength: 3 }), (text, seed, inserted) => {
         const at = seed % (text.length + 1);
         const broken = text.slice(0, at) + inserted + text.slice(at + (seed % 3));
@@ -50,8 +50,8 @@ describe('a JSON body of any kind', () => {
     );
   });
 
-  it('reports duplicate and unknown fields', () => {
-    fc.assert(
+  it('reports duplicate and unknown fields', async () => {
+    await fc.assert(
       fc.property(fc.constantFrom(...kinds), fc.stringMatching(/^zz[a-z]{1,6}$/), (struct, name) => {
         expect(strict(`{"metadata":{"${name}":1}}`, struct.name)).toContain(
           `strict decoding error: unknown field "metadata.${name}"`,

@@ -25,17 +25,17 @@ describe('every type', () => {
   const groupVersions = [...new Set(types.map(({ name }) => name.slice(0, name.lastIndexOf('.'))))];
   it.each(groupVersions)(
     'of %s round-trips through protobuf and has a stable canonical form',
-    (groupVersion) => {
+    async (groupVersion) => {
       const structs = types.filter(({ name }) => name.slice(0, name.lastIndexOf('.')) === groupVersion);
-      for (const struct of structs) expectRoundTrip(struct);
+      for (const struct of structs) await expectRoundTrip(struct);
     },
   );
 });
 
 const writer = new ProtoWriter();
 
-function expectRoundTrip(struct: Struct): void {
-  fc.assert(
+async function expectRoundTrip(struct: Struct) {
+  await fc.assert(
     fc.property(arbitraryObject(struct), (object) => {
       const once = canonicalize(object, struct);
       if (!once.ok) throw new Error(once.error);
@@ -76,8 +76,8 @@ it('encodes maps in sorted key order, even where JavaScript orders keys differen
 });
 
 describe('arbitrary bytes', () => {
-  it('neither crash nor hang the reader', () => {
-    fc.assert(
+  it('neither crash nor hang the reader', async () => {
+    await fc.assert(
       fc.property(fc.constantFrom(...types), fc.uint8Array({ maxLength: 200 }), (struct, raw) => {
         const dot = struct.name.lastIndexOf('.');
         const version = struct.name.slice(0, dot).replace('meta/', '');
@@ -90,12 +90,12 @@ describe('arbitrary bytes', () => {
     );
   });
 
-  it('in a corrupted message are decoded or rejected with 400', () => {
+  it('in a corrupted message are decoded or rejected with 400', async () => {
     const pod = { spec: { containers: [{ name: 'c', image: 'i', env: [{ name: 'A', value: 'b' }] }] } };
     const canonical = canonicalize(pod, 'v1.Pod');
     if (!canonical.ok) throw new Error(canonical.error);
     const whole = encodeProtobuf(canonical.value.value, 'v1.Pod');
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.tuple(fc.nat(whole.length - 1), fc.nat(255)), { maxLength: 4 }), (edits) => {
         const bytes = whole.slice();
         for (const [at, value] of edits) bytes[at] = value;

@@ -110,8 +110,8 @@ describe('the schema of a custom resource', () => {
     expect(second && !second.ok && [...second.error.keys()]).toEqual(['x']);
   });
 
-  it('accepts any object without throwing, and pruning and defaulting are idempotent', () => {
-    fc.assert(
+  it('accepts any object without throwing, and pruning and defaulting are idempotent', async () => {
+    await fc.assert(
       fc.property(
         fc.dictionary(fc.constantFrom('spec', 'metadata', 'x'), fc.jsonValue(), { noNullPrototype: true }),
         (object) => {

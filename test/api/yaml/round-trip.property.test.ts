@@ -27,8 +27,8 @@ const { value } = fc.letrec((tie) => ({
   ),
 }));
 
-it('every reader returns the value that was written, in every layout', () => {
-  fc.assert(
+it('every reader returns the value that was written, in every layout', async () => {
+  await fc.assert(
     fc.property(value, fc.boolean(), fc.nat(5), (given, isKubernetesStyle, inlineDepth) => {
       const written = formatYaml(given, { isKubernetesStyle, isInline: (depth) => depth >= inlineDepth });
       expect(readYaml(written).value).toEqual({ value: given, duplicates: [] });
@@ -40,8 +40,8 @@ it('every reader returns the value that was written, in every layout', () => {
   );
 });
 
-it('a request of any text gives a value or an error, and never an exception', () => {
-  fc.assert(
+it('a request of any text gives a value or an error, and never an exception', async () => {
+  await fc.assert(
     fc.property(fc.string({ unit: piece, maxLength: 12 }), (body) => {
       const read = readYaml(body);
       if (read.ok) expect(readYaml(formatYaml(read.value.value)).value.value).toEqual(read.value.value);

@@ -126,8 +126,8 @@ describe('rule coverage', () => {
     ),
   ]);
 
-  it('reports every request that the wanted rule allows and the owned rules do not', () => {
-    fc.assert(
+  it('reports every request that the wanted rule allows and the owned rules do not', async () => {
+    await fc.assert(
       fc.property(fc.array(rule, { maxLength: 4 }), rule, (owned, wanted) => {
         const missing = missingRules(owned, [wanted]);
         const lost = requests.filter(

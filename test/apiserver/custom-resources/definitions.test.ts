@@ -1,6 +1,5 @@
 import { describe, expect, it } from 'vitest';
 
-import { deferred } from '../../../src/base/deferred.ts';
 import { Harness } from '../harness.ts';
 import type { Json } from '../harness.ts';
 import { settle } from '../test-platform.ts';
@@ -95,7 +94,7 @@ describe('a definition that is deleted', () => {
   it('leaves a new definition and its objects alone if it was created during a slow cleanup', async () => {
     const h = await defining();
     await h.must('POST', things, thing({}));
-    const resume = deferred<void>();
+    const resume = Promise.withResolvers<void>();
     h.etcd.beforeTxn = ({ success: [first] }) => {
       if (first.type !== 'delete-range' || !first.request.key.endsWith('/things/a')) return undefined;
       h.etcd.beforeTxn = undefined;

@@ -6,7 +6,6 @@ import { PriorityLevels } from '../../../src/apiserver/flow-control/priority-lev
 import type { PriorityLevel } from '../../../src/apiserver/flow-control/priority-levels.ts';
 import { shareSeats } from '../../../src/apiserver/flow-control/seat-shares.ts';
 import { flowControlObjects } from '../../../src/apiserver/flow-control/default-objects.ts';
-import { deferred } from '../../../src/base/deferred.ts';
 import { describeRecorded, recordedJson } from '../../api/recorded.ts';
 import { Harness, pods } from '../harness.ts';
 import type { Json } from '../harness.ts';
@@ -59,8 +58,8 @@ describe('fair queues', () => {
     expect(seated.map(({ user }) => user).indexOf('other')).toBe(settings.seats);
   });
 
-  it('deal each flow a stable hand of distinct queues', () => {
-    fc.assert(
+  it('deal each flow a stable hand of distinct queues', async () => {
+    await fc.assert(
       fc.property(
         fc.string(),
         fc.integer({ min: 1, max: 128 }),
@@ -87,8 +86,8 @@ describe('seat allocation', () => {
     { minLength: 1, maxLength: 10 },
   );
 
-  it('distributes all seats within the needs and the limits of each level', () => {
-    fc.assert(
+  it('distributes all seats within the needs and the limits of each level', async () => {
+    await fc.assert(
       fc.property(fc.nat(2_000), claims, (seats, requested) => {
         const shares = shareSeats(seats, requested);
         const sumOf = (key: 'kept' | 'needed' | 'most') =>
@@ -196,11 +195,11 @@ describe('a flood', () => {
       }
     };
     // Simulate a store whose responses arrive together in one packet.
-    let packet = deferred<void>();
+    let packet = Promise.withResolvers<void>();
     const pass = (): Promise<void> => packet.promise;
     const deliver = (): void => {
       packet.resolve();
-      packet = deferred<void>();
+      packet = Promise.withResolvers<void>();
     };
     const range = h.etcd.range.bind(h.etcd);
     h.etcd.range = (request) => pass().then(() => range(request));
@@ -252,7 +251,7 @@ describe('a flood', () => {
 
   it('does not delay the completed requests of other users', async () => {
     const h = await Harness.start({ more: { authorizationMode: ['AlwaysAllow'] } });
-    const packet = deferred<void>();
+    const packet = Promise.withResolvers<void>();
     h.etcd.beforeTxn = () => packet.promise;
     const completed: string[] = [];
     const create = async (user: string): Promise<void> => {

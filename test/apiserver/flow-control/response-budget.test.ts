@@ -66,7 +66,7 @@ it('makes room in a full pool at the cost of the heaviest tenant, and never of a
 it('stays within its limits however responses grow, and ends empty', async () => {
   const step = fc.record({ user: fc.nat(7), size: fc.nat(9), grows: fc.option(fc.nat(), { freq: 2 }) });
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { minLength: 40, maxLength: 60 }), async (steps) => {
+    fc.property(fc.array(step, { minLength: 40, maxLength: 60 }), async (steps) => {
       const { read, budget } = setUp();
       const accounts = [read('first', megabytes(0))];
       const largestOf = (some) => Math.max(0, ...[...some].map(({ bytes }) => bytes));

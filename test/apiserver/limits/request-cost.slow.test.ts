@@ -6,7 +6,6 @@ import { measureJson, countValues } from '../../../src/api/schema/value-count.ts
 import { userOf } from '../../../src/apiserver/authentication/user.ts';
 import { LargeRequests } from '../../../src/apiserver/limits/large-requests.ts';
 import { encodeUtf8 } from '../../../src/base/bytes.ts';
-import { deferred } from '../../../src/base/deferred.ts';
 import { StepPacer } from '../../../src/platform/step-pacer.ts';
 import { Harness, configMap, configMaps, pod, pods } from '../harness.ts';
 import type { Json, TestResponse } from '../harness.ts';
@@ -47,8 +46,8 @@ function definitionOf(kind: string, spec: Json): Json {
   };
 }
 
-it('counts the same values in JSON text as in its decoded form', () => {
-  fc.assert(
+it('counts the same values in JSON text as in its decoded form', async () => {
+  await fc.assert(
     fc.property(fc.jsonValue(), fc.nat(2), (value, indent) => {
       expect(measureJson(encodeUtf8(JSON.stringify(value, null, indent))).count).toBe(countValues(value));
     }),
@@ -166,7 +165,7 @@ describe('steps', () => {
 
 describe('many large requests', () => {
   it('executes three large writes of a tenant at once, and serves others meanwhile', async () => {
-    const stalled = deferred<void>();
+    const stalled = Promise.withResolvers<void>();
     const txn = h.etcd.txn.bind(h.etcd);
     const spy = vi
       .spyOn(h.etcd, 'txn')

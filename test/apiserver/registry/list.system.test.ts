@@ -157,36 +157,31 @@ describe('later pages', () => {
 
   it('come from the cache and show the state at the start of the list', async () => {
     await fc.assert(
-      fc.asyncProperty(
-        writes,
-        fc.array(writes),
-        fc.integer({ min: 1, max: 3 }),
-        async (first, later, limit) => {
-          const h = await Harness.start();
-          let count = 0;
-          const write = async (steps: readonly (readonly [string, boolean])[] = []): Promise<void> => {
-            for (const [one, stays] of steps) {
-              await h.call('DELETE', `${configMaps}/${one}`);
-              if (stays) await h.must('POST', configMaps, configMap(one, { count: String(count++) }));
-            }
-            await h.must('POST', '/api/v1/namespaces/kube-public/configmaps', configMap(`a${count++}`));
-            await settle();
-          };
-          await write(first);
-          const { items } = await h.must('GET', configMaps);
-          const range = vi.spyOn(h.etcd, 'range');
-          let token = '';
-          for (let at = 0; at === 0 || token !== ''; at += limit) {
-            const page = await h.must('GET', `${configMaps}?limit=${limit}&continue=${token}`);
-            expect(page['items']).toEqual(items.slice(at, at + limit));
-            expect(page['metadata'].remainingItemCount ?? 0).toBe(Math.max(0, items.length - at - limit));
-            token = page['metadata'].continue ?? '';
-            await write(later[at]);
+      fc.property(writes, fc.array(writes), fc.integer({ min: 1, max: 3 }), async (first, later, limit) => {
+        const h = await Harness.start();
+        let count = 0;
+        const write = async (steps: readonly (readonly [string, boolean])[] = []): Promise<void> => {
+          for (const [one, stays] of steps) {
+            await h.call('DELETE', `${configMaps}/${one}`);
+            if (stays) await h.must('POST', configMaps, configMap(one, { count: String(count++) }));
           }
-          expect(range.mock.calls.filter(([{ rangeEnd }]) => rangeEnd !== undefined)).toEqual([]);
-          await h.server.stop();
-        },
-      ),
+          await h.must('POST', '/api/v1/namespaces/kube-public/configmaps', configMap(`a${count++}`));
+          await settle();
+        };
+        await write(first);
+        const { items } = await h.must('GET', configMaps);
+        const range = vi.spyOn(h.etcd, 'range');
+        let token = '';
+        for (let at = 0; at === 0 || token !== ''; at += limit) {
+          const page = await h.must('GET', `${configMaps}?limit=${limit}&continue=${token}`);
+          expect(page['items']).toEqual(items.slice(at, at + limit));
+          expect(page['metadata'].remainingItemCount ?? 0).toBe(Math.max(0, items.length - at - limit));
+          token = page['metadata'].continue ?? '';
+          await write(later[at]);
+        }
+        expect(range.mock.calls.filter(([{ rangeEnd }]) => rangeEnd !== undefined)).toEqual([]);
+        await h.server.stop();
+      }),
       { numRuns: 40 },
     );
   });
@@ -214,8 +209,8 @@ describe('later pages', () => {
 });
 
 describe('continue tokens', () => {
-  it('round-trip, and invalid ones are rejected', () => {
-    fc.assert(
+  it('round-trip, and invalid ones are rejected', async () => {
+    await fc.assert(
       fc.property(
         fc.integer({ min: 1, max: 2 ** 50 }),
         fc.string({ unit: 'binary-ascii' }),

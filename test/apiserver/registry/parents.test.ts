@@ -1,6 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
 
-import { deferred } from '../../../src/base/deferred.ts';
 import { definitions, odd, odds, serving, version } from '../custom-resources/odd-kind.ts';
 import { settle } from '../test-platform.ts';
 
@@ -26,7 +25,7 @@ describe.each([
     await h.must('POST', '/api/v1/namespaces', { metadata: { name: 'tenant' } });
     await settle();
     const txn = h.etcd.txn.bind(h.etcd);
-    const gate = deferred<void>();
+    const gate = Promise.withResolvers<void>();
     let key = '';
     vi.spyOn(h.etcd, 'txn').mockImplementationOnce(async (request) => {
       key = request.compare[0].key;

@@ -277,12 +277,12 @@ it('converts CEL integers to JSON exactly', () => {
   expect(jsonOfValue(valueOfJson(1e300))).toBe(1e300);
 });
 
-it('writes a value with a bigint as JSON.stringify writes the rest', () => {
+it('writes a value with a bigint as JSON.stringify writes the rest', async () => {
   const property = fc.property(fc.jsonValue(), fc.constantFrom(undefined, 2), (rest, indent) => {
     const expected = JSON.stringify({ a: 0, rest, absent: undefined }, null, indent).replace('0', `${odd}`);
     expect(stringifyJson({ a: odd, rest, absent: undefined }, indent)).toBe(expected);
   });
-  fc.assert(property, { seed: 1 });
+  await fc.assert(property, { seed: 1 });
 });
 
 it('rounds nothing in a manifest before the server sees it', () => {

@@ -20,10 +20,10 @@ function configMap(): EncodedObject {
 
 const head = { kind: 'ConfigMapList', apiVersion: 'v1', metadata: {} };
 
-it('encodes the current objects in order after any changes, whatever runs are cached', () => {
+it('encodes the current objects in order after any changes, whatever runs are cached', async () => {
   const place = fc.integer({ min: 0, max: 400 });
   const change = fc.record({ at: place, removed: fc.integer({ min: 0, max: 70 }), added: fc.nat(70) });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.array(change, { maxLength: 4 }), { maxLength: 12 }), (rounds) => {
       const objects = Array.from({ length: 300 }, configMap);
       for (const changes of [[], ...rounds]) {

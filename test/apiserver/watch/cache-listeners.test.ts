@@ -27,8 +27,8 @@ const change = fc
   .filter(([current, previous]) => current !== undefined || previous !== undefined);
 
 describe('watch cache listeners', () => {
-  it('with a pin receive exactly the changes that their selector would show', () => {
-    fc.assert(
+  it('with a pin receive exactly the changes that their selector would show', async () => {
+    await fc.assert(
       fc.property(fc.array(change, { maxLength: 20 }), node, (changes, value) => {
         const listeners = new CacheListeners();
         const events = changes.map(([current, previous], i) => new CacheEvent(i + 1, current, previous));

@@ -294,7 +294,7 @@ const step = fc.oneof(
 describe('any watch', () => {
   it('applied to its initial state equals the list', async () => {
     await fc.assert(
-      fc.asyncProperty(fc.array(step, { maxLength: 25 }), async (steps) => {
+      fc.property(fc.array(step, { maxLength: 25 }), async (steps) => {
         const h = await Harness.start();
         const watches: { watch: WatchClient; selector: string; from: Map<string, string> }[] = [];
         let i = 0;

@@ -55,12 +55,12 @@ function machineStep(name: string, arch: string, about: string, setup: Command[]
   };
 }
 
-function cloneStep(major: number): Step {
+function cloneStep(): Step {
   return {
-    name: `clone-${major}`,
-    about: `run npm ci, npm start and npm test in a fresh clone on Node.js ${major}, without root or data`,
+    name: 'clone',
+    about: 'run npm ci, npm start and npm test in a fresh clone, without root or data',
     inputs: [''],
-    commands: [['.ci/check-clone', String(major)]],
+    commands: [['.ci/check-clone']],
   };
 }
 
@@ -154,8 +154,7 @@ export function listSteps(version: string, archiveFlags: readonly string[]): Ste
       inputs: [''],
       commands: [words('env DRYDOCK_THOROUGH=1 DRYDOCK_STRICT_TESTS=1 npm test'), words('npm run check')],
     },
-    cloneStep(20),
-    cloneStep(24),
+    cloneStep(),
     {
       name: 'archive',
       about: 'build the release archive',

@@ -189,7 +189,7 @@ describe('reconcileSlices', () => {
     expect(writesOf(reconcileSlices(service(), [serving('a')], twice))).toEqual([0, 0, 1]);
   });
 
-  it('matches the pods after one reconcile, and is idempotent', () => {
+  it('matches the pods after one reconcile, and is idempotent', async () => {
     const pods = fc
       .uniqueArray(fc.integer({ min: 0, max: 250 }), { maxLength: 250 })
       .chain((ids) =>
@@ -199,7 +199,7 @@ describe('reconcileSlices', () => {
           ),
         ),
       );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(pods, { minLength: 1, maxLength: 5 }), (history) => {
         let slices: EndpointSlice[] = [];
         for (const present of history) {

@@ -101,7 +101,7 @@ describe('a Deployment', () => {
   it('never has fewer pods available, nor more pods, than its strategy allows', async () => {
     const share = fc.oneof(fc.integer({ min: 0, max: 4 }), fc.constantFrom('0%', '25%', '50%', '100%'));
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.integer({ min: 1, max: 9 }),
         share,
         share,

@@ -1,7 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
-import { deferred } from '../../../src/base/deferred.ts';
 import type { ReplicationController } from '../../../src/api/types/core.ts';
 import type { Pod } from '../../../src/api/types/pod.ts';
 import { EventRecorder } from '../../../src/client/event-recorder.ts';
@@ -30,7 +29,7 @@ async function setup() {
   const close = (resource: 'pods' | 'replicationcontrollers'): void => {
     if (open !== undefined) return;
     gated = `/${resource}?`;
-    const opened = deferred<void>();
+    const opened = Promise.withResolvers<void>();
     gate = opened.promise;
     open = opened.resolve;
   };
@@ -245,7 +244,7 @@ describe('the replication controller', () => {
       fc.record({ do: fc.constantFrom('close', 'open', 'break', 'compact', 'advance'), value: fc.nat(500) }),
     );
     await fc.assert(
-      fc.asyncProperty(fc.array(step, { maxLength: 25 }), async (steps) => {
+      fc.property(fc.array(step, { maxLength: 25 }), async (steps) => {
         const { platform, server, pods, scaleTo, close, open, end } = await setup();
         let maxDesired = 3;
         let desired = 3;

@@ -2,7 +2,6 @@ import { afterEach, describe, expect, it } from 'vitest';
 
 import type { PersistentVolumeClaim } from '../../../src/api/types/storage.ts';
 import type { StatefulSet } from '../../../src/api/types/apps.ts';
-import { deferred } from '../../../src/base/deferred.ts';
 import { expectationExpiryMillis } from '../../../src/controllers/expectations.ts';
 import { statefulSet } from '../../../src/controllers/workloads/statefulset.ts';
 import { meta } from '../builders.ts';
@@ -107,7 +106,7 @@ describe('a StatefulSet', () => {
 
   it('does not wait for the pods of a predecessor that it replaced during a reconcile', async () => {
     lab = new ControllerHarness(statefulSet);
-    const replaced = deferred();
+    const replaced = Promise.withResolvers();
     lab.platform.network.http.handlers.set(1, async (request) => {
       if (request.method === 'POST' && request.path.includes('claims')) await replaced.promise;
       return await lab.server.handle(request);

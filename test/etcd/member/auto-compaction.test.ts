@@ -83,10 +83,10 @@ describe('periodic compaction', () => {
     expect(compacted).toHaveLength(10);
   });
 
-  it('never compacts within the retention period, and compacts older revisions at the next check', () => {
+  it('never compacts within the retention period, and compacts older revisions at the next check', async () => {
     const steps = fc.array(fc.record({ writes: fc.nat(5), leading: fc.boolean() }), { maxLength: 60 });
-    return fc.assert(
-      fc.asyncProperty(fc.integer({ min: 1, max: 200 }), steps, async (retentionMinutes, all) => {
+    return await fc.assert(
+      fc.property(fc.integer({ min: 1, max: 200 }), steps, async (retentionMinutes, all) => {
         const retentionMillis = retentionMinutes * minute;
         const { clock, world, compacted } = setUp({ mode: 'periodic', retentionMillis });
         const checkMillis = Math.min(retentionMillis, hour) / 10;

@@ -48,15 +48,18 @@ function plain(node: JsonNode): unknown {
 }
 
 describe('messages as JSON', () => {
-  it.each(allMessages.map((type) => [type.name, type] as const))('%s survives a round trip', (_, type) => {
-    fc.assert(
-      fc.property(valueOf(type), (value) => {
-        const text = JSON.stringify(toJson(type, value));
-        expect(type.decode(type.encode(fromJson(type, read(text)) as typeof value))).toEqual(value);
-      }),
-      { numRuns: propertyRuns(20) },
-    );
-  });
+  it.each(allMessages.map((type) => [type.name, type] as const))(
+    '%s survives a round trip',
+    async (_, type) => {
+      await fc.assert(
+        fc.property(valueOf(type), (value) => {
+          const text = JSON.stringify(toJson(type, value));
+          expect(type.decode(type.encode(fromJson(type, read(text)) as typeof value))).toEqual(value);
+        }),
+        { numRuns: propertyRuns(20) },
+      );
+    },
+  );
 
   it('accept both name styles, quoted numbers and URL-safe base64, and ignore unknown fields', () => {
     const expected = { key: Uint8Array.of(0xff, 0xef), limit: 5, rangeEnd: Uint8Array.of(0x66) };
@@ -146,8 +149,8 @@ describe('messages as JSON', () => {
     expect(() => read('['.repeat(100_000))).toThrow(JsonError);
   });
 
-  it('are accepted and rejected as by JSON.parse', () => {
-    fc.assert(
+  it('are accepted and rejected as by JSON.parse', async () => {
+    await fc.assert(
       fc.property(fc.json(), (text) => {
         expect(plain(read(text))).toEqual(JSON.parse(text));
       }),
@@ -170,7 +173,7 @@ describe('messages as JSON', () => {
       ' ',
       '\\',
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(letters, { maxLength: 12 }), (parts) => {
         const text = parts.join('');
         let expected: { readonly value: unknown } | undefined;

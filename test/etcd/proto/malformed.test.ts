@@ -70,7 +70,7 @@ describe('malformed messages', () => {
     );
   });
 
-  it('get the same errors from the hand-written codecs and from the tables', () => {
+  it('get the same errors from the hand-written codecs and from the tables', async () => {
     const pairs = [
       [requests.decodeRangeRequest, pb.RangeRequest],
       [requests.decodePutRequest, pb.PutRequest],
@@ -81,7 +81,7 @@ describe('malformed messages', () => {
     ] as const;
     // Small values form tags of known fields, short lengths and groups.
     const bytes = fc.array(fc.oneof(fc.nat(20), fc.nat(255)), { maxLength: 30 });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.constantFrom(...pairs), bytes, ([handWritten, { decode }], list) => {
         const given = Uint8Array.from(list);
         expect(errorOf(() => handWritten(given))).toBe(errorOf(() => decode(given)));

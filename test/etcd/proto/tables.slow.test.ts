@@ -89,20 +89,23 @@ describe('the tables of etcd’s messages', () => {
     }
   });
 
-  it.each(allMessages.map((type) => [type.name, type] as const))('%s survives a round trip', (_, type) => {
-    fc.assert(
-      fc.property(valueOf(type), (value) => {
-        expect(type.decode(type.encode(value))).toEqual(value);
-      }),
-      { numRuns: 30 },
-    );
-  });
+  it.each(allMessages.map((type) => [type.name, type] as const))(
+    '%s survives a round trip',
+    async (_, type) => {
+      await fc.assert(
+        fc.property(valueOf(type), (value) => {
+          expect(type.decode(type.encode(value))).toEqual(value);
+        }),
+        { numRuns: 30 },
+      );
+    },
+  );
 
   it.each(ofBoth.map((type) => [type.name, type] as const))(
     '%s has the same encoding and JSON as in protobufjs',
-    (_, type) => {
+    async (_, type) => {
       const expectedType = upstreamType(type)!;
-      fc.assert(
+      await fc.assert(
         fc.property(valueOf(type), (value) => {
           const message = expectedType.decode(type.encode(value));
           expect(type.decode(new Uint8Array(expectedType.encode(message).finish()))).toEqual(value);
@@ -114,8 +117,8 @@ describe('the tables of etcd’s messages', () => {
     },
   );
 
-  it('decode any bytes or reject them with a ProtoError', () => {
-    fc.assert(
+  it('decode any bytes or reject them with a ProtoError', async () => {
+    await fc.assert(
       fc.property(fc.constantFrom(...allMessages), fc.uint8Array({ maxLength: 60 }), (type, bytes) => {
         try {
           type.decode(bytes);

@@ -50,11 +50,11 @@ function tableKeyValue(kv: KeyValue) {
 }
 
 /** Checks that a request survives a round trip through the hand-written codec, as decoded by the table. */
-function expectRoundTrip<T extends object>(
+async function expectRoundTrip<T extends object>(
   type: MessageType<T>,
   through: (bytes: Uint8Array) => Uint8Array,
-): void {
-  fc.assert(
+) {
+  await fc.assert(
     fc.property(valueOf(type), (value) => {
       expect(type.decode(through(type.encode(value)))).toEqual(value);
     }),
@@ -70,24 +70,26 @@ function holdsEmptyOp({ success, failure }: TxnRequest): boolean {
 }
 
 describe('the hand-written request codecs', () => {
-  it('agree with the table on ranges', () => {
-    expectRoundTrip(pb.RangeRequest, (bytes) =>
+  it('agree with the table on ranges', async () => {
+    await expectRoundTrip(pb.RangeRequest, (bytes) =>
       requests.encodeRangeRequest(requests.decodeRangeRequest(bytes)),
     );
   });
 
-  it('agree with the tables on puts, deletes and compactions', () => {
-    expectRoundTrip(pb.PutRequest, (bytes) => requests.encodePutRequest(requests.decodePutRequest(bytes)));
-    expectRoundTrip(pb.DeleteRangeRequest, (bytes) =>
+  it('agree with the tables on puts, deletes and compactions', async () => {
+    await expectRoundTrip(pb.PutRequest, (bytes) =>
+      requests.encodePutRequest(requests.decodePutRequest(bytes)),
+    );
+    await expectRoundTrip(pb.DeleteRangeRequest, (bytes) =>
       requests.encodeDeleteRangeRequest(requests.decodeDeleteRangeRequest(bytes)),
     );
-    expectRoundTrip(pb.CompactionRequest, (bytes) =>
+    await expectRoundTrip(pb.CompactionRequest, (bytes) =>
       requests.encodeCompactionRequest(requests.decodeCompactionRequest(bytes)),
     );
   });
 
-  it('agree with the table on transactions, and mark empty operations', () => {
-    fc.assert(
+  it('agree with the table on transactions, and mark empty operations', async () => {
+    await fc.assert(
       fc.property(valueOf(pb.TxnRequest), (value) => {
         const decoded = requests.decodeTxnRequest(pb.TxnRequest.encode(value));
         expect(holdsEmptyOp(decoded)).toBe(hasEmptyOp(value));
@@ -98,8 +100,8 @@ describe('the hand-written request codecs', () => {
     );
   });
 
-  it('agree with the table on watches', () => {
-    fc.assert(
+  it('agree with the table on watches', async () => {
+    await fc.assert(
       fc.property(valueOf(pb.WatchRequest), (value) => {
         const call = requests.decodeWatchRequest(pb.WatchRequest.encode(value));
         const none = Object.values(value).every((member) => member === undefined);
@@ -130,7 +132,7 @@ describe('the hand-written request codecs', () => {
     expect(() => requests.decodeTxnRequest(nested)).not.toThrow();
   });
 
-  it('decode any bytes or reject them with a ProtoError', () => {
+  it('decode any bytes or reject them with a ProtoError', async () => {
     const decoders = [
       requests.decodeRangeRequest,
       requests.decodePutRequest,
@@ -144,7 +146,7 @@ describe('the hand-written request codecs', () => {
       responses.decodeTxnResponse,
       responses.decodeWatchResponse,
     ];
-    fc.assert(
+    await fc.assert(
       fc.property(fc.constantFrom(...decoders), fc.uint8Array({ maxLength: 60 }), (decode, bytes) => {
         try {
           decode(bytes);
@@ -210,13 +212,13 @@ function settledTxn(txn: TableTxn): TableTxn {
 }
 
 describe('the hand-written response codecs', () => {
-  it('agree with the table on ranges, and round-trip them', () => {
+  it('agree with the table on ranges, and round-trip them', async () => {
     const range = fc.record({
       kvs: fc.array(keyValues, { maxLength: 5 }),
       count: fc.nat(),
       more: fc.boolean(),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(headerFields, range, (at, { kvs, count, more }) => {
         const records = kvs.map(encodeKeyValue);
         const bytes = responses.encodeRangeResponse(header, at, { records, count, more });
@@ -234,8 +236,8 @@ describe('the hand-written response codecs', () => {
     );
   });
 
-  it('agree with the tables on puts and deletes, and round-trip them', () => {
-    fc.assert(
+  it('agree with the tables on puts and deletes, and round-trip them', async () => {
+    await fc.assert(
       fc.property(headerFields, fc.option(keyValues, { nil: undefined }), (at, prevKv) => {
         const put = prevKv === undefined ? {} : { prevKv };
         const bytes = responses.encodePutResponse(header, at, put);
@@ -247,7 +249,7 @@ describe('the hand-written response codecs', () => {
         expect(back).toEqual(put);
       }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(headerFields, fc.nat(), fc.array(keyValues, { maxLength: 4 }), (at, deleted, prevKvs) => {
         const bytes = responses.encodeDeleteRangeResponse(header, at, { deleted, prevKvs });
         expect(pb.DeleteRangeResponse.decode(bytes)).toEqual({
@@ -286,7 +288,7 @@ describe('the hand-written response codecs', () => {
     expect(revisions(txn())).toEqual([[0]]);
   });
 
-  it('agree with the table on watch responses', () => {
+  it('agree with the table on watch responses', async () => {
     const bytes = responses.encodeWatchNotice(
       header,
       { revision: 9, raftTerm: 3 },
@@ -299,7 +301,7 @@ describe('the hand-written response codecs', () => {
       watchId: -1n,
     });
     expect(responses.decodeWatchResponse(bytes)).toMatchObject(expected);
-    fc.assert(
+    await fc.assert(
       fc.property(headerFields, fc.nat(), fc.boolean(), (at, watchId, fragment) => {
         const head = responses.encodeWatchHead(header, at, watchId, fragment);
         expect(pb.WatchResponse.decode(head)).toMatchObject({
@@ -311,8 +313,8 @@ describe('the hand-written response codecs', () => {
     );
   });
 
-  it('support any 64-bit watch ID', () => {
-    fc.assert(
+  it('support any 64-bit watch ID', async () => {
+    await fc.assert(
       fc.property(headerFields, fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n }), (at, id) => {
         const writer = new ProtoWriter();
         writer.big(1, id);

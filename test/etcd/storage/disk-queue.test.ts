@@ -9,7 +9,7 @@ const step = fc.constantFrom('append', 'commit-only', 'snapshot', 'sync-ends', '
 
 it('passes writes to the log and reports them in order, and starts none during a snapshot', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { minLength: 8, maxLength: 30 }), async (steps) => {
+    fc.property(fc.array(step, { minLength: 8, maxLength: 30 }), async (steps) => {
       const [started, written, syncs] = [[], [], []];
       let [count, followUps, isInstalling, overlaps] = [0, 0, false, 0];
       const start = (term, mustSync) => {

@@ -45,37 +45,32 @@ class Host {
 it("delivers to each peer's device and to no former one, as nodes join, leave and change addresses", async () => {
   const histories = fc.array(fc.shuffledSubarray([1, 2, 3, 4, 200]), { minLength: 2, maxLength: 5 });
   await fc.assert(
-    fc.asyncProperty(
-      histories,
-      fc.boolean(),
-      fc.constantFrom(1400, 1500, 9000),
-      async (steps, isIpv6, mtu) => {
-        const hosts = [];
-        for (const step of steps) {
-          const nodes = step.map((n, i) => ({
-            host: (hosts[i] ??= new Host()),
-            via: isIpv6 ? `fd77::${n}` : `192.168.${n}.1`,
-            podCidr: `10.42.${i}.0/24`,
-            gateway: `10.42.${i}.1`,
-          }));
-          const peersOf = (host) => nodes.filter((node) => node.host !== host);
-          for (const { host, via: local, gateway } of nodes) {
-            host.underlay = { mtu, addr_info: [{ local, prefixlen: 24 }] };
-            await applyVxlan(host, 'vx', { local, gateway, peers: peersOf(host) });
-          }
-          for (const { host, via } of nodes) {
-            const { local, neighbor, fdb } = host.device;
-            const routes = [...neighbor].map(([hop, mac]) => `${hop} ${mac} ${fdb.get(mac)}`);
-            expect(routes.toSorted()).toEqual(
-              peersOf(host).map((peer) => `${peer.gateway} ${peer.host.device.address} ${peer.via}`),
-            );
-            expect([local, fdb.size]).toEqual([via, nodes.length - 1]);
-            // The headers are those of Ethernet, VXLAN, UDP and IP.
-            expect(host.device.mtu + 14 + 8 + 8 + (isIpv6 ? 40 : 20)).toBe(Math.min(mtu, 1500));
-          }
+    fc.property(histories, fc.boolean(), fc.constantFrom(1400, 1500, 9000), async (steps, isIpv6, mtu) => {
+      const hosts = [];
+      for (const step of steps) {
+        const nodes = step.map((n, i) => ({
+          host: (hosts[i] ??= new Host()),
+          via: isIpv6 ? `fd77::${n}` : `192.168.${n}.1`,
+          podCidr: `10.42.${i}.0/24`,
+          gateway: `10.42.${i}.1`,
+        }));
+        const peersOf = (host) => nodes.filter((node) => node.host !== host);
+        for (const { host, via: local, gateway } of nodes) {
+          host.underlay = { mtu, addr_info: [{ local, prefixlen: 24 }] };
+          await applyVxlan(host, 'vx', { local, gateway, peers: peersOf(host) });
         }
-      },
-    ),
+        for (const { host, via } of nodes) {
+          const { local, neighbor, fdb } = host.device;
+          const routes = [...neighbor].map(([hop, mac]) => `${hop} ${mac} ${fdb.get(mac)}`);
+          expect(routes.toSorted()).toEqual(
+            peersOf(host).map((peer) => `${peer.gateway} ${peer.host.device.address} ${peer.via}`),
+          );
+          expect([local, fdb.size]).toEqual([via, nodes.length - 1]);
+          // The headers are those of Ethernet, VXLAN, UDP and IP.
+          expect(host.device.mtu + 14 + 8 + 8 + (isIpv6 ? 40 : 20)).toBe(Math.min(mtu, 1500));
+        }
+      }
+    }),
     { numRuns: propertyRuns(50) },
   );
 });

@@ -244,7 +244,7 @@ it("keeps a pod's limits above those of its containers during resizes, and ends 
   const sizes = fc.array(fc.tuple(limits, limits), { minLength: 2, maxLength: 4 });
   const path = 'kubepods/burstable/podu1';
   await fc.assert(
-    fc.asyncProperty(sizes, async (steps) => {
+    fc.property(sizes, async (steps) => {
       const { files, platform, openNode } = fakeHost();
       const [node, cgroups] = [await openNode(), await Cgroups.detect(platform)];
       const read = (child) =>

@@ -215,7 +215,7 @@ describe('a layer', () => {
       fc.record({ path, hardLink: path }),
     );
     let accepted = 0;
-    const property = fc.asyncProperty(fc.array(entry, { maxLength: 6 }), async (files) => {
+    const property = fc.property(fc.array(entry, { maxLength: 6 }), async (files) => {
       const bytes = tar(files);
       const archive = new ArchiveFile(
         { read: async (from, length) => bytes.subarray(from, from + length) },

@@ -83,7 +83,7 @@ describe('a seccomp filter', () => {
     }
   });
 
-  it('returns the action of the first rule that matches a call', () => {
+  it('returns the action of the first rule that matches a call', async () => {
     // These calls have consecutive numbers, which the compiler merges into ranges.
     const calls = ['read', 'write', 'open', 'close'];
     const values = fc.constantFrom(0, 1, 2 ** 32, 2 ** 32 + 1);
@@ -98,7 +98,7 @@ describe('a seccomp filter', () => {
       action: fc.constantFrom('SCMP_ACT_ALLOW', 'SCMP_ACT_TRAP'),
       args: fc.array(argument, { maxLength: 2 }),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(rule), fc.tuple(values, values), (syscalls, given) => {
         const filter = compileFilter({ defaultAction: 'SCMP_ACT_LOG', syscalls }, amd64);
         const matching = syscalls.filter(({ args }) => args.every((each) => holds(each, given[each.index])));

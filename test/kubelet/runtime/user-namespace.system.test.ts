@@ -15,8 +15,7 @@ exec unshare --net --mount --uts --ipc --pid --fork --kill-child --mount-proc sh
 
 /** Runs user-namespace-node.ts as the root of a user namespace with `ids` IDs. */
 async function observe(ids: number, ...args: string[]) {
-  const loader = join(import.meta.dirname, '../../strip-types.js');
-  const node = [process.execPath, '--import', loader, join(import.meta.dirname, 'user-namespace-node.ts')];
+  const node = [process.execPath, join(import.meta.dirname, 'user-namespace-node.ts')];
   const child = spawn('unshare', ['--user', 'sh', '-c', hostScript, 'sh', ...node, ...args], {
     stdio: ['pipe', 'pipe', 'inherit', 'pipe'],
   });

@@ -1,7 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
 
 import { encodeUtf8 } from '../../../src/base/bytes.ts';
-import { deferred } from '../../../src/base/deferred.ts';
 import { grpcCode } from '../../../src/grpc/status.ts';
 import { PluginError } from '../../../src/kubelet/plugins/plugin-client.ts';
 import { openEmpty } from '../../../src/kubelet/runtime/files.ts';
@@ -331,7 +330,7 @@ describe('failures', () => {
   ])('a mount that hangs is not accessed for %s until it responds', (_feature, pod) =>
     withCsi(async (lab) => {
       const { files, processes } = lab.world.platform;
-      const exit = deferred();
+      const exit = Promise.withResolvers();
       const spawn = vi.spyOn(processes, 'spawn').mockResolvedValue({ exited: exit.promise, signal() {} });
       const resolve = vi.spyOn(files, 'resolve');
       await start(lab, { driver: { spec: { fsGroupPolicy: 'File' } }, pod });

@@ -332,8 +332,8 @@ const aPermission: fc.Arbitrary<Permission> = fc
   .map(([range, type]) => ({ ...range, type }));
 
 describe('permissions compared with a naive model, for every form of range (A5 in auth-store.ts)', () => {
-  test('a read or write is allowed if every key that it reaches is', () => {
-    fc.assert(
+  test('a read or write is allowed if every key that it reaches is', async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.array(aPermission, { maxLength: 4 }), { maxLength: 3 }),
         fc.array(aRange, { minLength: 1, maxLength: 8 }),
@@ -459,8 +459,8 @@ const aRequest: fc.Arbitrary<AuthRequest> = fc.oneof(
     .map(([name, range]): AuthRequest => ({ type: 'role-revoke-permission', name, ...range })),
 );
 
-test('a store reopened at any point behaves like one that stayed open (A3 and A4 in auth-store.ts)', () => {
-  fc.assert(
+test('a store reopened at any point behaves like one that stayed open (A3 and A4 in auth-store.ts)', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.tuple(aRequest, fc.boolean()), { maxLength: 40 }), (history) => {
       const stayed = new Fixture();
       const reopened = new Fixture();

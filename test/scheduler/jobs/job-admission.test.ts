@@ -283,7 +283,7 @@ describe('a queue policy on a cluster', () => {
     ]);
   });
 
-  it('never overcommits a node, and runs every job in the end, through outages and failovers', () => {
+  it('never overcommits a node, and runs every job in the end, through outages and failovers', async () => {
     const step = fc.record({
       kind: fc.constantFrom('submit', 'submit', 'finish', 'kubelet', 'outage', 'failover', 'lose'),
       podCount: fc.integer({ min: 1, max: 4 }),
@@ -343,6 +343,6 @@ describe('a queue policy on a cluster', () => {
         expect([...jobs.keys()]).toEqual([]);
       },
     );
-    fc.assert(property, { seed: 26, numRuns: propertyRuns(30) });
+    await fc.assert(property, { seed: 26, numRuns: propertyRuns(30) });
   });
 });

@@ -22,7 +22,7 @@ function tryEverything(pass: Pass): void {
 
 it.each(['easy', 'conservative', 'srtf'])('trials that are undone change no decision of %s', (policy) =>
   fc.assert(
-    fc.asyncProperty(anyJobs(anyGpuSize), async (jobs) => {
+    fc.property(anyJobs(anyGpuSize), async (jobs) => {
       const around = (pass: Pass, schedule: () => void) => {
         tryEverything(pass);
         schedule();
@@ -60,7 +60,7 @@ it.each([
 
 it.each([1000, 9000])('shows a consistent cluster while nodes fail for %i ms', (nodeDownMillis) =>
   fc.assert(
-    fc.asyncProperty(anyJobs(anyGpuSize), fc.nat(), async (jobs, seed) => {
+    fc.property(anyJobs(anyGpuSize), fc.nat(), async (jobs, seed) => {
       const around = (pass: Pass, schedule: () => void) => {
         const used = pass.running.flatMap(({ placement }) => placement.map(({ node }) => node));
         expect(pass.nodes.map(({ name }) => name)).toEqual(expect.arrayContaining(used));

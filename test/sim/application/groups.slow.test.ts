@@ -23,7 +23,7 @@ it(
   { timeout: 600_000 },
   async () => {
     const candidates = separableExamples().filter(({ flags }) => Object.values(flags).join() === 'rollout');
-    const property = fc.asyncProperty(
+    const property = fc.property(
       fc.shuffledSubarray(candidates, { minLength: 2, maxLength: 3 }),
       async (examples) => {
         const cache = new TestCache(dirname(fileWith('')), 'runs');

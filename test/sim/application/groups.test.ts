@@ -139,7 +139,7 @@ describe('groups', () => {
   it('have the same scenarios for the examples together as alone', async () => {
     const scenariosOf = async (objects) =>
       (await split(objects)).groups.map(({ name, plan }) => [name, plan.value.application]);
-    const property = fc.asyncProperty(
+    const property = fc.property(
       fc.shuffledSubarray(separableExamples(), { minLength: 2 }),
       async (examples) => {
         const alone = await Promise.all(examples.map(({ objects }) => scenariosOf(objects)));

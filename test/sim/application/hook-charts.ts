@@ -32,7 +32,7 @@ export function jobWith({ kind, metadata: { name } }) {
   return { ...plain('Job', 'migrate', { spec: { template: { spec } } }), apiVersion: 'batch/v1' };
 }
 
-export function generateRelease(seed: number) {
+export async function generateRelease(seed: number) {
   const events = fc.constantFrom(
     'pre-install,pre-upgrade',
     'pre-install',
@@ -51,7 +51,9 @@ export function generateRelease(seed: number) {
     fc.option(options, { freq: 4 }),
     options,
   );
-  const [kind, name, ofNeeded, ofJob] = fc.sample(choices, { seed: 1, numRuns: seed, unbiased: true }).at(-1);
+  const [kind, name, ofNeeded, ofJob] = (
+    await fc.sample(choices, { seed: 1, numRuns: seed, plugins: [fc.unbiased()] })
+  ).at(-1);
   const needed = plain(kind, name);
   return [ofNeeded === null ? needed : hook(needed, ...ofNeeded), hook(jobWith(needed), ...ofJob)];
 }

@@ -65,7 +65,7 @@ const guessing = rows.map((row) =>
 describe('renaming objects, variables and arguments, and reordering documents', () => {
   it.each(guessing)('keeps or reports each guess about $name, and adds none', async (row) => {
     const { plan: before } = await load(join(root, row.name, 'faulty.yaml'), row.flags);
-    const property = fc.asyncProperty(renamings, async (renaming) => {
+    const property = fc.property(renamings, async (renaming) => {
       const { file, flags, rename } = renamed(row, renaming);
       const { plan } = await load(file, flags);
       const lines = guessesOf(plan).map(lineOf);
@@ -88,7 +88,7 @@ describe('renaming objects, variables and arguments, and reordering documents', 
 
   it.each(oneOf(guessing))('keeps or explains the finding of $name, and adds no error', async (row) => {
     const { report: before } = await run(join(root, row.name, 'faulty.yaml'), row.flags);
-    const { file, flags } = renamed(row, fc.sample(renamings, rows.length)[guessing.indexOf(row)]);
+    const { file, flags } = renamed(row, (await fc.sample(renamings, rows.length))[guessing.indexOf(row)]);
     const { report } = await run(file, flags);
     const errorsOf = ({ findings }) =>
       findings.flatMap(({ severity, cause }) => (severity === 'error' ? cause : []));

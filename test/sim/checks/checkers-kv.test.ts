@@ -318,7 +318,7 @@ describe('linearizability', () => {
 
   it('accepts overlapping calls of all kinds on a real store, and detects any corrupted response', () =>
     fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.array(fc.record({ client: fc.nat(3), sample: fc.nat(1_000_000) }), {
           minLength: 4,
           maxLength: 80,

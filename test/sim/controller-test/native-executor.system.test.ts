@@ -188,8 +188,7 @@ describe('the native executor', () => {
       new SupervisedProcess({ command: ['/bin/sh', '-c', 'sleep 600 & echo $$,$!; wait'], env: process.env }, workspace, {
         logged: (pids) => process.stdout.write(JSON.stringify([workspace.directory, pids]), () => process.kill(process.pid, 'SIGKILL')),
       });`;
-    const loader = join(packageDirectory, 'test/strip-types.js');
-    const { stdout } = spawn(process.execPath, ['--import', loader, '--input-type=module', '-e', script]);
+    const { stdout } = spawn(process.execPath, ['--input-type=module', '-e', script]);
     const [workspace, pids] = JSON.parse((await stdout.toArray()).join(''));
     await eventually(() => [...pids.split(',').filter(isRunning), existsSync(workspace)]).toEqual([false]);
   });

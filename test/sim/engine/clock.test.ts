@@ -47,7 +47,7 @@ describe('HostClock', () => {
 
   it('fires each timer on time and never early, however the rate changes', () =>
     fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.array(fc.integer({ min: 0, max: 5000 }), { minLength: 1, maxLength: 10 }),
         fc.array(
           fc.record({

@@ -36,7 +36,7 @@ async function linked(seed: number, network: object = {}) {
 describe('links', () => {
   it('deliver in order and without gaps despite loss and temporary clogs and cuts', () =>
     fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.integer({ min: 1, max: 1_000_000 }),
         fc.array(fc.record({ at: fc.integer({ min: 0, max: 500 }), fault: fc.integer({ min: 0, max: 4 }) }), {
           maxLength: 8,

@@ -144,7 +144,7 @@ describe('World', () => {
       import { hashOfSmallRun } from './test/sim/scenario/small-run.ts';
       console.log(await hashOfSmallRun(7));
     `;
-    const flags = ['--import', './test/strip-types.js', '--input-type=module'];
+    const flags = ['--input-type=module'];
     const output = execFileSync(process.execPath, [...flags, '-e', script], {
       encoding: 'utf8',
     });

@@ -11,7 +11,6 @@ import {
 import type { TestHost } from '../../../../sim/live/test-hosts/test-host.ts';
 import { isPodReady } from '../../../../src/api/pods/state.ts';
 import { must } from '../../../../src/base/assert.ts';
-import { deferred } from '../../../../src/base/deferred.ts';
 import { sum } from '../../../../src/base/lists.ts';
 import type { ApiClient } from '../../../../src/client/api-client.ts';
 import { configMaps, deployments, endpointSlices, events, pods } from '../../../../src/client/resources.ts';
@@ -35,7 +34,7 @@ export async function cutPower(
   const readRestarts = async () =>
     (await servingWebPods(api)).get(host.name)?.status?.containerStatuses?.[0]?.restartCount;
   const restartsBefore = must(await readRestarts());
-  const cut = deferred<number>();
+  const cut = Promise.withResolvers<number>();
   const crashed = host.crash({ silently: true, onCut: () => cut.resolve(Date.now()) });
   const cutAt = await cut.promise;
   const secondsUntil = (time = Date.now()): number => (time - cutAt) / 1000;

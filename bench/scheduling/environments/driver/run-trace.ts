@@ -1,5 +1,4 @@
 import type { Pod } from '../../../../src/api/types/pod.ts';
-import { deferred } from '../../../../src/base/deferred.ts';
 import type { Informer } from '../../../../src/client/informer.ts';
 import { pods } from '../../../../src/client/resources.ts';
 import { createInformer } from '../../../../src/client/shared-informer.ts';
@@ -78,7 +77,7 @@ export async function probeScheduler(
 }
 
 function firstResponse(informer: Informer<Pod>): Promise<boolean> {
-  const response = deferred<boolean>();
+  const response = Promise.withResolvers<boolean>();
   const check = ({ spec, status }: Pod): void => {
     if (spec.nodeName !== undefined || (status?.conditions ?? []).length > 0) response.resolve(true);
   };

@@ -1,6 +1,5 @@
 import type { Pod } from '../../../../src/api/types/pod.ts';
 import { must } from '../../../../src/base/assert.ts';
-import { deferred } from '../../../../src/base/deferred.ts';
 import { UserError } from '../../../../src/base/user-error.ts';
 import type { Informer } from '../../../../src/client/informer.ts';
 import type { Timer } from '../../../../src/platform/clock.ts';
@@ -125,7 +124,7 @@ export class TraceDriver {
   #endedCount = 0;
   #timer: Timer | undefined;
   #isOver = false;
-  readonly #finished = deferred<void>();
+  readonly #finished = Promise.withResolvers<void>();
 
   /** Starts the trace's clock. */
   constructor(parts: DriverParts, workload: Workload) {

@@ -3,7 +3,6 @@ import type { Host } from '../../../../sim/engine/host.ts';
 import { World } from '../../../../sim/engine/world.ts';
 import { failoverTiming, SchedulingServers } from '../../../../sim/scenario/scheduling/scheduling-servers.ts';
 import { assert, must } from '../../../../src/base/assert.ts';
-import { deferred } from '../../../../src/base/deferred.ts';
 import type { Platform } from '../../../../src/platform/platform.ts';
 import type { PolicySource } from '../../../../src/scheduler/framework.ts';
 import { runTrace } from '../driver/run-trace.ts';
@@ -51,7 +50,7 @@ export async function runSimulated(
   const failed = new AbortController();
   const leaderElection = faultSpanMillis > 0 ? failoverTiming : idleTiming;
   const faults: string[] = [];
-  const elected = deferred<void>();
+  const elected = Promise.withResolvers<void>();
   let leader: Host | undefined;
   let result: DriverResult | undefined;
   const servers = new SchedulingServers(world, ({ host, platform, client }, signal) => {

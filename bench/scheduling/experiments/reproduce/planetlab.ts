@@ -1,4 +1,3 @@
-import { groupedBy } from '../../../../src/base/lists.ts';
 import { runPlan } from '../../replay/run.ts';
 import { tradeOffFigure } from '../../report/figures/trade-off-figure.ts';
 import { findTraces, type DataLayout } from './data.ts';
@@ -52,9 +51,9 @@ export const planetlab: Experiment = {
   },
   figures: (results) =>
     Array.from(
-      groupedBy(results, ({ trace }) => trace),
+      Map.groupBy(results, ({ trace }) => trace),
       ([day, ofDay]) => {
-        const byPolicy = groupedBy(ofDay, ({ setting }) => setting.replace(/\d+/, 'N'));
+        const byPolicy = Map.groupBy(ofDay, ({ setting }) => setting.replace(/\d+/, 'N'));
         const curves = Array.from(byPolicy, ([label, rows]) => ({
           label,
           points: rows.map(({ setting, values: [x, y] }) => ({

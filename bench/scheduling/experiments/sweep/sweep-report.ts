@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { must } from '../../../../src/base/assert.ts';
-import { appended, groupedBy } from '../../../../src/base/lists.ts';
+import { appended } from '../../../../src/base/lists.ts';
 import { comparisonSections } from '../../report/comparison-sections.ts';
 import { csvLine, csvOf, type Row } from '../../report/csv.ts';
 import { fileNameOf } from '../../report/file-name.ts';
@@ -47,7 +47,7 @@ export function writeSweepReport(
   store: ResultStore,
   manifest: SweepManifest,
 ): readonly ConditionsComparison[] {
-  const groups = groupedBy(runs, ({ point }) => describeConditions(point.conditions));
+  const groups = Map.groupBy(runs, ({ point }) => describeConditions(point.conditions));
   const comparisons: ConditionsComparison[] = [];
   const points: PointMeans[] = [];
   const sections: Section[] = [];

@@ -1,4 +1,3 @@
-import { groupedBy } from '../../../../src/base/lists.ts';
 import type { EtcdClient, Watch } from '../../../../src/etcd/client/client.ts';
 import type { Event } from '../../../../src/mvcc/types.ts';
 import type { Clock } from '../../../../src/platform/clock.ts';
@@ -76,5 +75,5 @@ export class HistoryCollector {
 }
 
 function byRevision(events: readonly Event[]): ReadonlyMap<number, readonly Event[]> {
-  return groupedBy(events, ({ kv }) => kv.modRevision);
+  return Map.groupBy(events, ({ kv }) => kv.modRevision);
 }

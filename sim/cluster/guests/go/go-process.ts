@@ -1,7 +1,6 @@
 /** The host side of Go's js/wasm port, for one process. */
 
 import { decodeUtf8, encodeUtf8 } from '../../../../src/base/bytes.ts';
-import { deferred } from '../../../../src/base/deferred.ts';
 import { parseIpv4 } from '../../../../src/base/ipv4.ts';
 import type { Timer } from '../../../../src/platform/clock.ts';
 import type { OutputStream } from '../../../../src/platform/processes.ts';
@@ -55,7 +54,7 @@ class Halt extends Error {}
 
 export class GoProcess implements GuestProcess {
   readonly #environment: GuestEnvironment;
-  readonly #exit = deferred<number>();
+  readonly #exit = Promise.withResolvers<number>();
   readonly exited = this.#exit.promise;
   /** Undefined once the program has ended, so that its memory can be freed. */
   #exports: GoExports | undefined;

@@ -8,7 +8,6 @@
  */
 
 import { concatBytes, encodeUtf8 } from '../../../../src/base/bytes.ts';
-import { deferred } from '../../../../src/base/deferred.ts';
 import { NetworkError } from '../../../../src/platform/errors.ts';
 import type { HttpRequest, HttpResponse } from '../../../../src/platform/http.ts';
 import type { GuestConnection, GuestServers } from '../guest.ts';
@@ -84,7 +83,7 @@ export class GoServers implements GuestServers {
   }
 
   accept(port: number, { method, path, headers, body }: HttpRequest): GuestConnection {
-    const { promise: result, resolve, reject } = deferred<HttpResponse>();
+    const { promise: result, resolve, reject } = Promise.withResolvers<HttpResponse>();
     const lines = Object.entries({ host: 'localhost', ...headers, 'content-length': body.length }).map(
       ([name, value]) => `${name}: ${value}\r\n`,
     );

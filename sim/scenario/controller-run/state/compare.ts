@@ -1,6 +1,5 @@
 /** Compares the checkpoints of a run with those of the fault-free runs. */
 
-import { groupedBy } from '../../../../src/base/lists.ts';
 import { compareStrings } from '../../../../src/base/order.ts';
 import { kindOf, type Checkpoint, type ObjectKey } from './checkpoint.ts';
 import { isWithin, timeText, type Fields } from './fields.ts';
@@ -171,7 +170,7 @@ function isReordered(path: string, want: Fields, got: Fields): boolean {
     const paths = Object.keys(fields)
       .filter((one) => isWithin(one, list))
       .toSorted(compareStrings);
-    return [...groupedBy(paths, (one) => one.slice(0, one.indexOf(']', list.length)))]
+    return [...Map.groupBy(paths, (one) => one.slice(0, one.indexOf(']', list.length)))]
       .map(([item, all]) => JSON.stringify(all.map((one) => [one.slice(item.length), fields[one]])))
       .toSorted(compareStrings)
       .join();

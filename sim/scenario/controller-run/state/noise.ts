@@ -1,6 +1,5 @@
 /** Learns what differs between fault-free runs, so that the comparison can ignore it. */
 
-import { groupedBy } from '../../../../src/base/lists.ts';
 import { compareStrings } from '../../../../src/base/order.ts';
 import { kindOf, type Checkpoint, type ObjectKey, type ObjectState } from './checkpoint.ts';
 import { prefixesOf, type Fields } from './fields.ts';
@@ -40,7 +39,7 @@ export function groupObjects(
   objects: readonly ObjectState[],
   mask: (key: ObjectKey) => ObjectKey,
 ): Record<ObjectKey, ObjectGroup> {
-  const members = groupedBy(objects, ({ key }) => mask(key));
+  const members = Map.groupBy(objects, ({ key }) => mask(key));
   return Object.fromEntries(
     [...members].map(([key, group]) => [
       key,

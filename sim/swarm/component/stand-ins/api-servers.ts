@@ -2,7 +2,6 @@ import { type JsonMap, mapOf } from '../../../../src/api/formats/json.ts';
 import { unknownAround } from '../../../../src/api/schema/protobuf-envelope.ts';
 import type { ApiObject } from '../../../../src/api/types/meta.ts';
 import { concatBytes, decodeUtf8, encodeUtf8 } from '../../../../src/base/bytes.ts';
-import { deferred } from '../../../../src/base/deferred.ts';
 import { jsonResponse } from '../../../../src/cluster/join/join-service.ts';
 import type { EtcdClient } from '../../../../src/etcd/client/client.ts';
 import { type Event, noLease } from '../../../../src/mvcc/types.ts';
@@ -178,7 +177,7 @@ export class ApiServers {
   async #exchange({ chain }: ApiParts, { platform }: Instance, step: ApiStep): Promise<number> {
     const run = this.#run;
     const id = `request-${++this.#requestCount}`;
-    const ended = deferred<void>();
+    const ended = Promise.withResolvers<void>();
     let isAborted = false;
     const request: HttpServerRequest = {
       ...this.#requestOf(step, id),

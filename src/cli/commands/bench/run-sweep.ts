@@ -10,7 +10,6 @@ import { failureOf, type TaskOutcome } from '../../../../bench/scheduling/runs/t
 import { mergeWarnings, summarizeWarnings } from '../../../../bench/scheduling/runs/warnings.ts';
 import { parseSeeds, seedsIn } from '../../../../sim/runner/seeds.ts';
 import { InvalidTextError } from '../../../base/decode-text.ts';
-import { groupedBy } from '../../../base/lists.ts';
 import { UserError } from '../../../base/user-error.ts';
 import { readUserText } from '../../../host/files/input-file.ts';
 import { usageError } from '../../../host/options.ts';
@@ -109,7 +108,7 @@ async function sweep(
 }
 
 function warningsOf(runs: readonly SweepRun[], store: ResultStore): readonly string[] {
-  const groups = groupedBy(runs, ({ point }) => describeConditions(point.conditions));
+  const groups = Map.groupBy(runs, ({ point }) => describeConditions(point.conditions));
   const warnings = new Map<string, readonly string[]>();
   for (const [title, own] of groups)
     warnings.set(title, summarizeWarnings(own.map(({ key }) => store.read(key)!)));

@@ -1,6 +1,5 @@
 import { dnsConfigMap, parseDnsSettings, type DnsSettings } from '../../../api/services/dns-settings.ts';
 import type { ConfigMap } from '../../../api/types/core.ts';
-import { deferred } from '../../../base/deferred.ts';
 import { configMaps, endpointSlices, services } from '../../../client/resources.ts';
 import type { Informers } from '../../../client/shared-informer.ts';
 import { ClusterZone } from '../../../dns/cluster-zone.ts';
@@ -35,7 +34,7 @@ export function createDnsRecords(
   { informers, upstream, ...zone }: DnsRecordsOptions,
 ): DnsRecords {
   const [serviceInformer, sliceInformer] = [informers.get(services), informers.get(endpointSlices)];
-  const [startup, settingsLoaded] = [deferred<void>(), deferred<void>()];
+  const [startup, settingsLoaded] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
   const { namespace, name } = dnsConfigMap;
   const settingsInformer = informers.get(configMaps, { namespace, fieldSelector: `metadata.name=${name}` });
   let settings = parseDnsSettings();

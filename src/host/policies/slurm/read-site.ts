@@ -2,7 +2,6 @@
 
 import { basename, dirname, resolve } from 'node:path';
 
-import { groupedBy } from '../../../base/lists.ts';
 import type { Association, Qos, SlurmSite } from '../../../scheduler/jobs/policies/slurm/site.ts';
 import type { SettingsFile } from '../../../scheduler/loading/bundle.ts';
 import { whileLoading } from '../../../scheduler/loading/link-policy.ts';
@@ -84,7 +83,7 @@ export function readSlurmSite(
 }
 
 function rejectRepeats(names: readonly string[]): void {
-  for (const [name, { length }] of groupedBy(names, (each) => each))
+  for (const [name, { length }] of Map.groupBy(names, (each) => each))
     if (length > 1)
       throw new Error(`the ${name} is listed twice: export one cluster, with the columns User and Partition`);
 }
@@ -92,7 +91,7 @@ function rejectRepeats(names: readonly string[]): void {
 function parentsFirst(associations: readonly Association[]): Association[] {
   const accounts = associations.filter(({ user }) => user === '');
   const names = new Set(accounts.map(({ account }) => account));
-  const children = groupedBy(accounts, ({ parentAccount }) => parentAccount);
+  const children = Map.groupBy(accounts, ({ parentAccount }) => parentAccount);
   const ordered = accounts.filter(({ parentAccount }) => !names.has(parentAccount));
   for (const { account } of ordered) ordered.push(...(children.get(account) ?? []));
   if (ordered.length < accounts.length) throw new Error('the parents of the accounts form a cycle');

@@ -24,8 +24,6 @@ import { open } from 'node:fs/promises';
 import type { Transaction } from 'lmdb';
 
 import { assert, must } from '../../../base/assert.ts';
-import { deferred } from '../../../base/deferred.ts';
-import type { Deferred } from '../../../base/deferred.ts';
 import {
   backendFormat,
   checkBackendVersions,
@@ -139,7 +137,7 @@ export class LmdbBackend implements Backend {
   #environment: Environment;
   readonly #lock: DiskLock;
   readonly #commitMillis: number;
-  readonly #failure = deferred<Error>();
+  readonly #failure = Promise.withResolvers<Error>();
   #error: Error | undefined;
 
   /** All blocks, sorted by first revision. Each view has a copy. */
@@ -178,8 +176,8 @@ export class LmdbBackend implements Backend {
   /** The number of committed steps and of durable steps. */
   #finished = 0;
   #durable = 0;
-  #flushes: { readonly step: number; readonly done: Deferred<void> }[] = [];
-  #drained: Deferred<void> | undefined;
+  #flushes: { readonly step: number; readonly done: PromiseWithResolvers<void> }[] = [];
+  #drained: PromiseWithResolvers<void> | undefined;
   #timer: ReturnType<typeof setTimeout> | undefined;
 
   /** Durable blocks whose bytes are still in the heap, oldest first. */
@@ -237,7 +235,7 @@ export class LmdbBackend implements Backend {
    */
   drained(): Promise<void> {
     if (this.#isDrained() || this.#error !== undefined) return Promise.resolve();
-    this.#drained ??= deferred<void>();
+    this.#drained ??= Promise.withResolvers<void>();
     return this.#drained.promise;
   }
 
@@ -336,7 +334,7 @@ export class LmdbBackend implements Backend {
   flush(): Promise<void> {
     if (this.#error !== undefined) return Promise.reject(this.#error);
     if (this.#durable === this.#finished) return Promise.resolve();
-    const done = deferred<void>();
+    const done = Promise.withResolvers<void>();
     this.#flushes.push({ step: this.#finished, done });
     this.#write();
     return done.promise;
@@ -351,7 +349,7 @@ export class LmdbBackend implements Backend {
     // Move to the latest durable state, which contains every block that is not pending.
     const environment = this.#environment;
     environment.root.resetReadTxn();
-    const closed = deferred<void>();
+    const closed = Promise.withResolvers<void>();
     const view: LmdbView = new LmdbView(
       this.#blocks.slice(0, this.#blocks.length - this.#stepBlocks.length),
       pending,

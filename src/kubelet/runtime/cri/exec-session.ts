@@ -1,5 +1,4 @@
 import { decodeUtf8, emptyBytes, encodeUtf8 } from '../../../base/bytes.ts';
-import { deferred } from '../../../base/deferred.ts';
 import { NetworkError } from '../../../platform/errors.ts';
 import type { Platform } from '../../../platform/platform.ts';
 import type { ExitStatus } from '../../../platform/processes.ts';
@@ -36,7 +35,7 @@ export async function openExecSession(
       `unsupported streaming URL ${url} from the container runtime: expected plain HTTP`,
     );
   }
-  const exited = deferred<ExitStatus>();
+  const exited = Promise.withResolvers<ExitStatus>();
   // Callers need not await the exit, so avoid an unhandled rejection.
   exited.promise.catch(() => {});
   const { terminal, output, interactive } = options;
@@ -111,7 +110,7 @@ export async function openExecSession(
 
 const signalCodes = { SIGINT: 130, SIGKILL: 137, SIGTERM: 143 } as const;
 
-function settle(text: string, exited: ReturnType<typeof deferred<ExitStatus>>): void {
+function settle(text: string, exited: ReturnType<typeof Promise.withResolvers<ExitStatus>>): void {
   let parsed: Status | null;
   try {
     parsed = JSON.parse(text) as Status | null;

@@ -1,5 +1,4 @@
 import { decodeUtf8 } from '../../../base/bytes.ts';
-import { deferred } from '../../../base/deferred.ts';
 import { DiskError, ProcessError } from '../../../platform/errors.ts';
 import type { Platform } from '../../../platform/platform.ts';
 import type { ChildProcess } from '../../../platform/processes.ts';
@@ -53,7 +52,7 @@ export class LayerTools {
   async run(command: readonly [string, ...string[]], options: ToolOptions = {}): Promise<ToolResult> {
     const { input, signal } = options;
     const output = { stdout: '', stderr: '' };
-    let drained = deferred<void>();
+    let drained = Promise.withResolvers<void>();
     let child: ChildProcess;
     try {
       child = await this.#platform.processes.spawn({
@@ -81,7 +80,7 @@ export class LayerTools {
     try {
       for await (const chunk of input ?? []) {
         if (hasExited) break;
-        drained = deferred();
+        drained = Promise.withResolvers();
         if (child.pipes?.write(chunk) === false) await drained.promise;
       }
       child.pipes?.end();

@@ -85,9 +85,9 @@ export function enterPodCommand({ networkPath, pod, shares }: ContainerSpec): re
 }
 
 /** Adds the user namespace, whose mappings `exchangeIdsScript` fills in. */
-export function asOwner({ mounts, linux, process, ...rest }: ReturnType<typeof buildBundleConfig>) {
+export function asOwner({ mounts, linux, process: main, ...rest }: ReturnType<typeof buildBundleConfig>) {
   const kept = ['CAP_DAC_OVERRIDE'];
-  const all = [...new Set([...process.capabilities.bounding, ...kept])];
+  const all = [...new Set([...main.capabilities.bounding, ...kept])];
   const own = linux.namespaces.filter(
     (each) => !('type' in each && /^(network|ipc)$/.test(String(each.type))),
   );
@@ -99,7 +99,7 @@ export function asOwner({ mounts, linux, process, ...rest }: ReturnType<typeof b
       .map((mount) => (mount.type === 'sysfs' ? bindMount('/sys', '/sys', 'rprivate', 'rro') : mount)),
     linux: { ...linux, namespaces: [{ type: 'user' }, ...own], uidMappings: [], gidMappings: [] },
     process: {
-      ...process,
+      ...main,
       capabilities: { bounding: all, effective: kept, permitted: kept, inheritable: kept, ambient: kept },
     },
   };

@@ -1,7 +1,6 @@
 import { Worker } from 'node:worker_threads';
 
 import { must } from '../../../base/assert.ts';
-import { type Deferred, deferred } from '../../../base/deferred.ts';
 import type { Bcrypt } from '../../credentials.ts';
 
 /**
@@ -32,7 +31,7 @@ type HashResult = { readonly id: number } & ({ readonly hash: string } | { reado
 
 class BcryptThread {
   readonly #worker = new Worker(code, { eval: true, workerData: import.meta.resolve('bcryptjs') });
-  readonly #waiting = new Map<number, Deferred<string>>();
+  readonly #waiting = new Map<number, PromiseWithResolvers<string>>();
   #id = 0;
 
   constructor() {
@@ -48,7 +47,7 @@ class BcryptThread {
 
   hash(password: string, salt: string): Promise<string> {
     const id = ++this.#id;
-    const waiting = deferred<string>();
+    const waiting = Promise.withResolvers<string>();
     this.#waiting.set(id, waiting);
     this.#worker.ref();
     this.#worker.postMessage({ id, password, salt });

@@ -4,8 +4,6 @@ import type { FileHandle } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { promisify } from 'node:util';
 
-import { deferred } from '../../../base/deferred.ts';
-import type { Deferred } from '../../../base/deferred.ts';
 import { compareStrings } from '../../../base/order.ts';
 
 import { DiskError } from '../../errors.ts';
@@ -119,7 +117,7 @@ class OsDiskFile implements DiskFile {
   #operations = 0;
   #hasSynced = false;
   /** Resolves when no operation is in progress. `close` waits for it. */
-  #idle: Deferred<void> | undefined;
+  #idle: PromiseWithResolvers<void> | undefined;
 
   constructor(path: string, handle: FileHandle, isNew: boolean) {
     this.path = path;
@@ -193,7 +191,7 @@ class OsDiskFile implements DiskFile {
       // A closed descriptor can be reused immediately, so the rest of a partial write could go to another
       // file.
       if (this.#operations > 0) {
-        this.#idle ??= deferred<void>();
+        this.#idle ??= Promise.withResolvers<void>();
         await this.#idle.promise;
       }
       await this.#handle.close();

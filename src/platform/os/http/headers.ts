@@ -1,7 +1,6 @@
 import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
 
 import { must } from '../../../base/assert.ts';
-import { appended } from '../../../base/lists.ts';
 import type { HttpResponse } from '../../http.ts';
 
 /** Returns the headers with one string per name. */
@@ -30,11 +29,6 @@ export function repeatedHeaders(
   const { rawHeaders, headers } = message;
   // `rawHeaders` alternates names and values.
   if (rawHeaders.length === 2 * Object.keys(headers).length) return undefined;
-  // Avoid `headersDistinct`, which in Node 20.19 throws for a header named `constructor`.
-  const all = new Map<string, string[]>();
-  for (let i = 0; i < rawHeaders.length; i += 2) {
-    const name = rawHeaders[i]!.toLowerCase();
-    all.set(name, appended(all.get(name), rawHeaders[i + 1]!));
-  }
-  return Object.fromEntries([...all].filter(([, values]) => values.length > 1));
+  const all = Object.entries(message.headersDistinct as Record<string, string[]>);
+  return Object.fromEntries(all.filter(([, values]) => values.length > 1));
 }

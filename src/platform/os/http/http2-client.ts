@@ -4,7 +4,6 @@ import { isIP } from 'node:net';
 import { connect as connectTls, createSecureContext } from 'node:tls';
 import type { ConnectionOptions, TLSSocket } from 'node:tls';
 
-import { deferred } from '../../../base/deferred.ts';
 import { percentEncoded } from '../../../base/percent.ts';
 import { NetworkError } from '../../errors.ts';
 import type { HttpRequest, HttpRequestOptions, HttpResponse } from '../../http.ts';
@@ -95,7 +94,7 @@ class Connection {
   isRetired = false;
   readonly #address: Address;
   readonly #socket: TLSSocket;
-  readonly #connected = deferred<void>();
+  readonly #connected = Promise.withResolvers<void>();
   /** Undefined if the server does not support HTTP/2. */
   #session: ClientHttp2Session | undefined;
   #requests = 0;
@@ -133,7 +132,7 @@ class Connection {
   async request(request: HttpRequest, options: HttpRequestOptions): Promise<HttpResponse | undefined> {
     const address = this.#address;
     const { bytesRead } = this.#socket;
-    const head = deferred<IncomingHttpHeaders>();
+    const head = Promise.withResolvers<IncomingHttpHeaders>();
     let stream: ClientHttp2Stream | undefined;
     const deadline = startResponseDeadline(address, options, (error) => {
       if (this.#socket.bytesRead === bytesRead) this.#startSilence();

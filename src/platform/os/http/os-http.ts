@@ -8,11 +8,10 @@ import type {
 } from 'node:http';
 import { Agent as HttpsAgent, createServer as createTlsServer, request as httpsRequest } from 'node:https';
 import type { Socket } from 'node:net';
-import type { ConnectionOptions } from 'node:tls';
+import { Server as TlsServer, type ConnectionOptions } from 'node:tls';
 
 import { assert } from '../../../base/assert.ts';
 import { emptyBytes } from '../../../base/bytes.ts';
-import { deferred } from '../../../base/deferred.ts';
 
 import { percentEncoded } from '../../../base/percent.ts';
 import { latestOf } from '../../../base/reloadable.ts';
@@ -46,7 +45,6 @@ import { proxyError } from './proxy-tunnel.ts';
 import { serveRequest, serveUpgrade } from './served-request.ts';
 import { takeOver } from '../net/socket-stream.ts';
 import { connectError, tryDial } from '../system-errors.ts';
-import { WebSocketOnlyRequest } from './web-socket-upgrades.ts';
 import { divertHttp2 } from './http2-sniffer.ts';
 import {
   noMaterialError,
@@ -132,8 +130,14 @@ export class OsHttp implements Http {
     const { tls, http2, upgrades = false } = options;
     const onRequestFromOwnAddress: typeof onRequest = (request, response) =>
       whenFromOwnAddress(request.socket, () => onRequest(request, response));
+    // Java's HttpClient and `curl --http2` offer `h2c` in an ordinary POST, which must not count as an upgrade.
     const parsing: ServerOptions =
-      upgrades === 'websocket' ? { ...headLimit, IncomingMessage: WebSocketOnlyRequest } : headLimit;
+      upgrades === 'websocket'
+        ? {
+            ...headLimit,
+            shouldUpgradeCallback: ({ headers }) => headers.upgrade?.toLowerCase() === 'websocket',
+          }
+        : headLimit;
     const protocols = http2 === undefined ? ['http/1.1'] : ['h2', 'http/1.1'];
     const material = tls === 'mutual' ? this.#material() : tls;
     const server =
@@ -161,9 +165,9 @@ export class OsHttp implements Http {
       recordSigners(server, tls);
     }
     if (options.examinesCertificates === true) examineCertificates(server);
-    if ('setTicketKeys' in server) reconnectUntimelyClients(server);
+    if (server instanceof TlsServer) reconnectUntimelyClients(server);
     server.keepAliveTimeout = serverIdleMillisMax;
-    if (material !== 'none' && 'setSecureContext' in server)
+    if (material !== 'none' && server instanceof TlsServer)
       followTls(server, material, (latest) => serverTlsOptions(latest, protocols));
     const listener = await listenOn(server, address);
     if (options.servesInProcess !== true) return listener;
@@ -206,7 +210,7 @@ export class OsHttp implements Http {
   ): Promise<HttpResponse> {
     const { signal } = options;
     if (signal?.aborted === true) throw abortedError(address);
-    const head = deferred<HttpResponse>();
+    const head = Promise.withResolvers<HttpResponse>();
     const requestOptions: RequestOptions = {
       host: address.host,
       port: address.port,

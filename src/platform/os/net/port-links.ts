@@ -4,7 +4,8 @@ import { decodeFrame, encodeFrame } from './link-frames.ts';
 
 /** The subset of a MessagePort, Worker or `parentPort` that a link needs. */
 export interface MessagePortLike {
-  postMessage(value: unknown, transfer?: readonly ArrayBuffer[]): void;
+  postMessage(value: unknown): void;
+  postMessage(value: unknown, transfer: ArrayBuffer[]): void;
   on(event: 'message', listener: (value: unknown) => void): unknown;
   once(event: 'close', listener: () => void): unknown;
   close(): void;

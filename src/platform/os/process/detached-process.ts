@@ -5,7 +5,6 @@ import type { FileHandle } from 'node:fs/promises';
 import { join } from 'node:path';
 
 import { emptyBytes } from '../../../base/bytes.ts';
-import { deferred } from '../../../base/deferred.ts';
 import type {
   DetachedExit,
   DetachedInput,
@@ -61,8 +60,8 @@ export class OsDetachedProcess implements DetachedProcess {
   readonly #directory: string;
   readonly #watch: DirectoryWatch;
   readonly #streams = { stdout: new Segments('stdout'), stderr: new Segments('stderr') };
-  readonly #exit = deferred<DetachedExit | undefined>();
-  readonly #complete = deferred<void>();
+  readonly #exit = Promise.withResolvers<DetachedExit | undefined>();
+  readonly #complete = Promise.withResolvers<void>();
   #isChecking = false;
   #needsCheck = false;
   #ended = false;

@@ -3,7 +3,6 @@ import { accessSync, constants, readFileSync, statSync } from 'node:fs';
 import { open, readFile } from 'node:fs/promises';
 import { delimiter, join, resolve } from 'node:path';
 
-import { deferred } from '../../../base/deferred.ts';
 import { ProcessError } from '../../errors.ts';
 import type { DetachedProcess, LaunchSpec } from '../../processes.ts';
 import { DirectoryWatch, OsDetachedProcess } from './detached-process.ts';
@@ -29,7 +28,7 @@ interface Report {
 export async function launch(spec: LaunchSpec): Promise<DetachedProcess> {
   const { directory, command, prepares = false } = spec;
   requireProgram(spec);
-  const reported = deferred<Report | undefined>();
+  const reported = Promise.withResolvers<Report | undefined>();
   const check = async (hasEnded: boolean): Promise<void> => {
     const report = await readReport(directory);
     if (hasEnded || (report !== undefined && (!prepares || report.outcome !== undefined))) {

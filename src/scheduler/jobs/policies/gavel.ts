@@ -1,4 +1,4 @@
-import { appended, groupedBy } from '../../../base/lists.ts';
+import { appended } from '../../../base/lists.ts';
 import type { Candidate, JobInfo, LinearSolver, Pass, QueuePolicyDefinition } from '../queue-policy.ts';
 import { byMostRoom, fillNodes } from './fill-nodes.ts';
 import { applyGrants, inRounds, roundParameters, type Grant } from './rounds.ts';
@@ -137,7 +137,7 @@ class GavelScheduler {
     const eligible = pass.eligible(job);
     const known = this.#jobs.get(job);
     if (known?.eligible === eligible) return known.accounts;
-    const byModel = groupedBy(eligible, ({ node }) => node.gpus.model);
+    const byModel = Map.groupBy(eligible, ({ node }) => node.gpus.model);
     const accounts = [...byModel].flatMap(([model, candidates]) => {
       const placement = fillNodes(byMostRoom(candidates), job.podCount);
       if (placement === undefined) return [];

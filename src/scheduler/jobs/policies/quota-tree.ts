@@ -1,4 +1,3 @@
-import { groupedBy } from '../../../base/lists.ts';
 import type { Size } from '../queue-policy.ts';
 import { resourceNames } from './sizes.ts';
 
@@ -155,7 +154,7 @@ export function selectByCohort<T extends { readonly queue: QuotaNode }>(
   depth = 0,
 ): T | undefined {
   if (entries.length <= 1) return entries[0];
-  return [...groupedBy(entries, ({ queue }) => queue.path[depth]).values()]
+  return [...Map.groupBy(entries, ({ queue }) => queue.path[depth]).values()]
     .map((members) => selectByCohort(members, compare, depth + 1)!)
     .reduce((best, each) => (compare(each, best, depth) < 0 ? each : best));
 }

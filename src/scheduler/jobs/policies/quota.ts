@@ -1,4 +1,3 @@
-import { groupedBy } from '../../../base/lists.ts';
 import type { JobInfo, Pass, QueuePolicyDefinition } from '../queue-policy.ts';
 import { Backlog, compareRanks, type Ranked } from './backlog.ts';
 import { startByPreempting } from './make-room.ts';
@@ -160,7 +159,7 @@ class QuotaScheduler {
       if (this.#blocks(job.tenant) === 'true') blocked.add(job.tenant);
       return false;
     });
-    return groupedBy(contenders, ({ queue }) => queue);
+    return Map.groupBy(contenders, ({ queue }) => queue);
   }
 
   #attemptsFor(pass: Pass, job: JobInfo): readonly Attempt[] {

@@ -1,4 +1,3 @@
-import { groupedBy } from '../../../base/lists.ts';
 import type { Candidate, Placement, QueuePolicyDefinition } from '../queue-policy.ts';
 import { invalid } from './parameters.ts';
 
@@ -55,7 +54,7 @@ function domainOf(
   const parts: Domain[] =
     label === undefined
       ? candidates.map(({ node, room }) => ({ room, content: node.name }))
-      : [...groupedBy(candidates, ({ node }) => node.labels[label]).values()].map((group) =>
+      : [...Map.groupBy(candidates, ({ node }) => node.labels[label]).values()].map((group) =>
           domainOf(group, labels, depth + 1, byDepth),
         );
   const domain = {

@@ -17,7 +17,7 @@ describe('on interchangeable processors', () => {
     ['conservative', (jobs: TestJob[]) => conservativeStarts(jobs, 12)],
   ])('%s is the textbook algorithm', (policy, reference) =>
     fc.assert(
-      fc.asyncProperty(overestimated, async (jobs) => {
+      fc.property(overestimated, async (jobs) => {
         expect(await startsOf(policy, '3x4c16g', jobs)).toEqual(reference(jobs));
       }),
       { numRuns: propertyRuns(25) },
@@ -27,12 +27,12 @@ describe('on interchangeable processors', () => {
 
 describe('on fragmented nodes with exact estimates', () => {
   /** Checks that no job starts later than any time that `promise` records for it. */
-  const keepsPromises = (
+  const keepsPromises = async (
     policy: string,
     promise: (pass: Pass, record: (job: JobInfo, atMillis: number) => void) => void,
   ) =>
-    fc.assert(
-      fc.asyncProperty(anyJobs(anyGpuSize), async (jobs) => {
+    await fc.assert(
+      fc.property(anyJobs(anyGpuSize), async (jobs) => {
         const latest = jobs.map(() => Infinity);
         const starts = await startsOf(policy, gpuCluster, jobs, {
           around(pass, schedule) {

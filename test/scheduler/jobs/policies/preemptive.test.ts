@@ -8,7 +8,7 @@ import { anyGpuSize, anyJobs, gpuCluster, runJobs } from './run-jobs.ts';
 describe('srtf and srsf', () => {
   it.each(['srtf', 'srsf'])('%s is the textbook algorithm on interchangeable processors', (policy) =>
     fc.assert(
-      fc.asyncProperty(anyJobs(fc.record({ pods: fc.integer({ min: 1, max: 12 }) })), async (jobs) => {
+      fc.property(anyJobs(fc.record({ pods: fc.integer({ min: 1, max: 12 }) })), async (jobs) => {
         const { ends } = await runJobs(policy, '3x4c16g', jobs);
         expect(ends).toEqual(shortestRemainingEnds(jobs, 12, policy === 'srsf'));
       }),
@@ -18,7 +18,7 @@ describe('srtf and srsf', () => {
 
   it('leave a job waiting only if it does not fit beside the jobs that rank before it', () =>
     fc.assert(
-      fc.asyncProperty(anyJobs(anyGpuSize), async (jobs) => {
+      fc.property(anyJobs(anyGpuSize), async (jobs) => {
         const wronglyWaiting: string[] = [];
         await runJobs('srtf', gpuCluster, jobs, {
           around({ pending, running }, schedule) {

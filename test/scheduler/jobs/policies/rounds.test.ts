@@ -69,9 +69,9 @@ describe('gavel', () => {
     );
   });
 
-  it('is max-min fairness in GPUs on one model', () => {
+  it('is max-min fairness in GPUs on one model', async () => {
     const sizes = fc.array(fc.integer({ min: 1, max: 16 }), { minLength: 1, maxLength: 8 });
-    fc.assert(
+    await fc.assert(
       fc.property(sizes, (all) => {
         const demands = all.toSorted((a, b) => a - b).map((gpus) => ({ count: 2, gpus, speeds: [3] }));
         let left = 32;

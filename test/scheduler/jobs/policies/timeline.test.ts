@@ -56,7 +56,7 @@ it('moves a reservation back for a direct start, and forward only in compress', 
 
 it('gives the earliest start on fragmented nodes', () =>
   fc.assert(
-    fc.asyncProperty(anyJobs(anyGpuSize), async (jobs) => {
+    fc.property(anyJobs(anyGpuSize), async (jobs) => {
       const schedule = (pass: Pass): void => {
         const endOf = (job: JobInfo) => job.startMillis! + job.estimateMillis;
         const times = [pass.nowMillis, ...pass.running.map(endOf)];

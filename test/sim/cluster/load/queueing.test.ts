@@ -91,12 +91,12 @@ describe('a server agrees with queueing theory', () => {
 });
 
 describe('sharing CPUs', () => {
-  it('gives no claim more than it wants, wastes nothing, and follows the weights', () => {
+  it('gives no claim more than it wants, wastes nothing, and follows the weights', async () => {
     const claim = fc.record({
       weight: fc.integer({ min: 2, max: 4096 }),
       wanted: fc.integer({ min: 1, max: 8 }),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(claim, { minLength: 1, maxLength: 8 }),
         fc.integer({ min: 1, max: 16 }),

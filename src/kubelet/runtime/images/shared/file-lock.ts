@@ -6,7 +6,6 @@
  */
 
 import { decodeUtf8 } from '../../../../base/bytes.ts';
-import { deferred } from '../../../../base/deferred.ts';
 import { ProcessError } from '../../../../platform/errors.ts';
 import type { Processes } from '../../../../platform/processes.ts';
 import { RuntimeError } from '../../runtime.ts';
@@ -30,7 +29,7 @@ export async function withFileLock<T>(
   { path, mode, waitSecondsMax, signal }: FileLock,
   work: () => Promise<T>,
 ): Promise<T> {
-  const locked = deferred<undefined>();
+  const locked = Promise.withResolvers<undefined>();
   let problem = '';
   const holder = await processes
     .spawn({

@@ -8,33 +8,26 @@ import { afterAll, describe, expect, it } from 'vitest';
 import { scriptPath } from '../../src/host/program.ts';
 import { requires } from '../requirements.ts';
 import { scenarioWith } from '../sim/cluster/guests/scripted-guest.ts';
-import { toolCache } from '../tools.ts';
 
-describe('versions of Node.js', { ...requires('node-versions'), timeout: 480_000 }, () => {
+describe('the features of Node.js', { timeout: 480_000 }, () => {
   const cwd = mkdtempSync(join(tmpdir(), 'drydock-node-versions-'));
   afterAll(() => rmSync(cwd, { recursive: true }));
   const write = (name: string, text: string) => writeFileSync(join(cwd, name), text);
-  const machines = {
-    20: { TZ: 'UTC', LC_ALL: 'C' },
-    24: { TZ: 'Asia/Kolkata', LC_ALL: 'tr_TR.UTF-8' },
-    26: { TZ: 'America/Denver', LC_ALL: 'de_DE.UTF-8' },
-  };
-  const sim = (major: keyof typeof machines, ...args: string[]) =>
-    promisify(execFile)(join(toolCache, `node/${major}/bin/node`), [scriptPath('drydock'), 'sim', ...args], {
-      cwd,
-      env: machines[major],
-    });
+  const sim = (machine, ...args: string[]) =>
+    promisify(execFile)(process.execPath, [scriptPath('drydock'), 'sim', ...args], { cwd, env: machine });
+  const inDenver = { TZ: 'America/Denver', LC_ALL: 'de_DE.UTF-8' };
 
-  it('give a seed the same trace hash', async () => {
-    const hashOn = async (major) =>
-      JSON.parse((await sim(major, 'leader-crash', '--seed=7', '--json')).stdout).traceHash;
-    const hash = await hashOn(20);
+  it('give a seed the same trace hash in every time zone and locale', async () => {
+    const hashOn = async (machine) =>
+      JSON.parse((await sim(machine, 'leader-crash', '--seed=7', '--json')).stdout).traceHash;
+    const hash = await hashOn({ TZ: 'UTC', LC_ALL: 'C' });
     expect(hash).toMatch(/^[0-9a-f]{16}$/);
-    expect({ 24: await hashOn(24), 26: await hashOn(26) }).toEqual({ 24: hash, 26: hash });
+    expect(await hashOn({ TZ: 'Asia/Kolkata', LC_ALL: 'tr_TR.UTF-8' })).toBe(hash);
+    expect(await hashOn(inDenver)).toBe(hash);
   });
 
   const listScenarios = (cache) =>
-    promisify(execFile)(join(toolCache, 'node/24/bin/node'), [scriptPath('drydock'), 'sim', 'list'], {
+    promisify(execFile)(process.execPath, [scriptPath('drydock'), 'sim', 'list'], {
       env: { XDG_CACHE_HOME: cache, NODE_DEBUG_NATIVE: 'COMPILE_CACHE' },
     });
 
@@ -51,7 +44,7 @@ describe('versions of Node.js', { ...requires('node-versions'), timeout: 480_000
     expect(readdirSync(foreign)).toEqual([]);
   });
 
-  it("keep a server's young generation at the size that it has on Node.js 20", async () => {
+  it("keep a server's young generation at 32 MiB", async () => {
     const script = `
       const { limitYoungGeneration } = await import('./src/platform/os/engine-limits.ts');
       const kept = [];
@@ -62,7 +55,7 @@ describe('versions of Node.js', { ...requires('node-versions'), timeout: 480_000
       console.log(String(getHeapSpaceStatistics().find((space) => space.space_name === 'new_space').space_size >> 20));`;
     const mebibytesWhen = async (mode) => {
       const args = ['--max-semi-space-size=64', '--input-type=module', '--eval', script, mode];
-      return Number((await promisify(execFile)(join(toolCache, 'node/24/bin/node'), args)).stdout);
+      return Number((await promisify(execFile)(process.execPath, args)).stdout);
     };
     expect(await mebibytesWhen('default')).toBeGreaterThan(32);
     expect(await mebibytesWhen('limited')).toBeLessThanOrEqual(32);
@@ -77,7 +70,7 @@ describe('versions of Node.js', { ...requires('node-versions'), timeout: 480_000
       for (let i = 0; i < 600; i++, globalThis.check?.()) log[i % 25] = Array.from({ length: 10_000 }, () => ({ i }));`;
     const collectionsWith = async (tuning) => {
       const args = ['--trace-gc', '--max-semi-space-size=2', '--input-type=module', '--eval', script, tuning];
-      const { stdout } = await promisify(execFile)(join(toolCache, 'node/24/bin/node'), args);
+      const { stdout } = await promisify(execFile)(process.execPath, args);
       return stdout.split('Mark-Compact').length - 1;
     };
     expect(await collectionsWith('tuneForStore')).toBeLessThan(await collectionsWith('tuneForService'));
@@ -96,7 +89,7 @@ describe('versions of Node.js', { ...requires('node-versions'), timeout: 480_000
       globalThis.kept = Array.from({ length: 30 }, () => new Array(1e6).fill(0));
       console.log(JSON.stringify([whenSmall, isChanged()]));`;
     const args = ['--no-warnings', '--input-type=module', '--eval', script];
-    const output = await promisify(execFile)(join(toolCache, 'node/24/bin/node'), args);
+    const output = await promisify(execFile)(process.execPath, args);
     expect(output).toEqual({ stdout: '[false,true]\n', stderr: '' });
   });
 
@@ -111,7 +104,7 @@ describe('versions of Node.js', { ...requires('node-versions'), timeout: 480_000
       setInterval(() => {}, 1000);`,
     );
     write('guest.yaml', scenarioWith({ program: 'guest.cjs' }, { duration: '3s' }));
-    const { stderr } = await sim(26, 'guest.yaml', '--seed=1', '--log');
+    const { stderr } = await sim(inDenver, 'guest.yaml', '--seed=1', '--log');
     expect(stderr).toContain('<< 0 true UTC 1/1/1970, 12:00:00');
     expect(stderr).not.toContain('DeprecationWarning');
   });
@@ -122,7 +115,7 @@ describe('versions of Node.js', { ...requires('node-versions'), timeout: 480_000
       'clock.yaml',
       'name: clock\nextensions: [./clock.ts]\ncluster: {store: 1}\nexpect: {always: [clock]}\nduration: 1s\n',
     );
-    const { code, stdout, stderr } = await sim(26, 'clock.yaml', '--seed=1').catch((error) => error);
+    const { code, stdout, stderr } = await sim(inDenver, 'clock.yaml', '--seed=1').catch((error) => error);
     expect(stdout + stderr).toContain('Temporal.Now.instant');
     expect(code).toBe(1);
   });
