@@ -11,6 +11,7 @@ import type { Disk, DiskFile, DiskLock } from '../../disk.ts';
 import { decodeName } from './file-names.ts';
 import { lockDirectory } from './directory-lock.ts';
 import { diskError, onDisk, systemCode } from '../system-errors.ts';
+import { closeWithOwner } from './owned-handles.ts';
 import { removeTree } from './remove-tree.ts';
 import { withBallast, writeSpareFile } from './reserved-space.ts';
 
@@ -122,7 +123,7 @@ class OsDiskFile implements DiskFile {
   constructor(path: string, handle: FileHandle, isNew: boolean) {
     this.path = path;
     this.#isNew = isNew;
-    this.#handle = handle;
+    this.#handle = closeWithOwner(this, handle);
   }
 
   size(): Promise<number> {
@@ -172,7 +173,7 @@ class OsDiskFile implements DiskFile {
     if (own.ino !== named.ino || this.#operations > 1) return false;
     if (!writeSpareFile(error, this.path, bytes, { mode: own.mode & 0o7777, isForStart: false }))
       return false;
-    this.#handle = await open(this.path, 'r+');
+    this.#handle = closeWithOwner(this, await open(this.path, 'r+'));
     await old.close();
     return true;
   }

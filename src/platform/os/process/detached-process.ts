@@ -15,6 +15,7 @@ import type {
 } from '../../processes.ts';
 import { endDetachedInput, openDetachedInput } from './detached-input.ts';
 import { isProcessAlive } from './process-stat.ts';
+import { closeWithOwner } from '../disk/owned-handles.ts';
 import { diskError, systemCode } from '../system-errors.ts';
 
 /**
@@ -201,6 +202,7 @@ class Segments {
       if (this.#open?.segment !== segment) {
         await this.#close();
         this.#open = { segment, file: await open(pathOf(segment), 'r'), isWhole: false };
+        closeWithOwner(this.#open, this.#open.file);
       }
       const current = this.#open!;
       const buffer = new Uint8Array(chunkBytes);
