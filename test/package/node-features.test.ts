@@ -44,21 +44,20 @@ describe('the features of Node.js', { timeout: 480_000 }, () => {
     expect(readdirSync(foreign)).toEqual([]);
   });
 
-  it("keep a server's young generation at 32 MiB", async () => {
+  it('close a file that its owner has dropped, and continue', async () => {
     const script = `
-      const { limitYoungGeneration } = await import('./src/platform/os/engine-limits.ts');
-      const kept = [];
-      globalThis.setInterval = (check) => ((globalThis.check = check), { unref() {} });
-      if (process.argv[1] === 'limited') limitYoungGeneration();
-      for (let i = 0; i < 400; i++, globalThis.check?.()) kept.push(Array.from({ length: 10_000 }, () => ({ i })));
-      const { getHeapSpaceStatistics } = await import('node:v8');
-      console.log(String(getHeapSpaceStatistics().find((space) => space.space_name === 'new_space').space_size >> 20));`;
-    const mebibytesWhen = async (mode) => {
-      const args = ['--max-semi-space-size=64', '--input-type=module', '--eval', script, mode];
-      return Number((await promisify(execFile)(process.execPath, args)).stdout);
-    };
-    expect(await mebibytesWhen('default')).toBeGreaterThan(32);
-    expect(await mebibytesWhen('limited')).toBeLessThanOrEqual(32);
+      const { OsDisk } = await import('./src/platform/os/disk/os-disk.ts');
+      const { readdirSync } = await import('node:fs');
+      const { setTimeout: sleep } = await import('node:timers/promises');
+      const count = () => readdirSync('/proc/self/fd').length;
+      await (await new OsDisk().open('package.json', 'read')).close();
+      const before = count();
+      await new OsDisk().open('package.json', 'read').then(() => {});
+      for (let i = 0; i < 500 && count() > before; i++) await sleep(10, gc());
+      await sleep(10, gc());
+      console.log(count() - before);`;
+    const args = ['--expose-gc', '--input-type=module', '--eval', script];
+    expect(await promisify(execFile)(process.execPath, args)).toEqual({ stdout: '0\n', stderr: '' });
   });
 
   it("mark a store's small heap less often than that of another service", async () => {

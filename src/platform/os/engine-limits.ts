@@ -1,4 +1,4 @@
-import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from 'node:v8';
+import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 
 import { physicalMemoryBytes } from './memory-limits.ts';
 
@@ -50,24 +50,6 @@ export function tuneForStore(): void {
     if (wanted !== percent) limitHeapGrowth(wanted);
     percent = wanted;
   }, storeHeapCheckMillis).unref();
-}
-
-/** The size of both semi-spaces. By default, V8 lets them grow to 64 MiB. */
-const youngGenerationBytesMax = 32 * 1024 ** 2;
-const youngGenerationCheckMillis = 100;
-
-/**
- * Stops the growth of the young generation while that of the calling thread is at its limit. V8 reads
- * `--max-semi-space-size` only at startup, and installed units do not pass it.
- */
-export function limitYoungGeneration(): void {
-  let factor = 2;
-  setInterval(() => {
-    const young = getHeapSpaceStatistics().find(({ space_name: name }) => name === 'new_space');
-    const wanted = (young?.space_size ?? 0) < youngGenerationBytesMax ? 2 : 1;
-    if (wanted !== factor) setFlagsFromString(`--semi-space-growth-factor=${wanted}`);
-    factor = wanted;
-  }, youngGenerationCheckMillis).unref();
 }
 
 /** Marking a heap of this size takes a few hundred milliseconds. */
