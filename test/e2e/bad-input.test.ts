@@ -18,6 +18,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
+import { joinImageStore } from '../../src/host/images/join-store.ts';
 import { requires } from '../requirements.ts';
 import { shareOf } from '../thorough.ts';
 import { drydock, eventually, runCommand } from './live-cluster.ts';
@@ -85,13 +86,15 @@ async function expectFailure(code: 1 | 2, args: readonly string[], data?: string
 let copies = 0;
 
 /** Copies the data directory of a cluster that has run, and points its configuration at the copy. */
-function copyOfCluster(): string {
+async function copyOfCluster(): Promise<string> {
   const copy = join(directory, `copy-${++copies}`);
   cpSync(template, copy, { recursive: true });
   for (const file of ['server-1/server.json', 'agent-1/agent.json']) {
     const path = join(copy, file);
     writeFileSync(path, readFileSync(path, 'utf8').replaceAll(template, copy));
   }
+  // Otherwise the first start would do this, and so change the copy.
+  await joinImageStore({ dataDirectory: copy, ids: undefined, stopPods: async () => {} });
   return copy;
 }
 
@@ -285,7 +288,7 @@ describe('ports in use', () => {
       const fresh = await expectFailure(1, ['up', '--data-dir', 'unborn', ...clusterFlags]);
       expect(fresh).toMatch(new RegExp(`127\\.0\\.0\\.1:${port} is in use: .*--base-port`));
       expect(existsSync(join(directory, 'unborn'))).toBe(false);
-      const copy = copyOfCluster();
+      const copy = await copyOfCluster();
       const path0 = join(copy, port === basePort + 20 ? 'agent-1' : 'server-1');
       const command = port === basePort + 20 ? 'agent' : 'server';
       expect(await expectFailure(1, [command, '--data-dir', path0], copy)).toContain(`127.0.0.1:${port}`);
@@ -467,13 +470,13 @@ describe('a data directory', () => {
   ];
 
   it.each(cases)('%s', async (_, corrupt, args, message) => {
-    const copy = copyOfCluster();
+    const copy = await copyOfCluster();
     corrupt(copy);
     expect(await expectFailure(1, args(copy), copy)).toMatch(message);
   });
 
   it('makes `up` report the error of the server that failed', async () => {
-    const copy = copyOfCluster();
+    const copy = await copyOfCluster();
     truncateSync(segmentOf(copy), 10);
     const message = await expectFailure(1, upOn(copy), join(copy, 'server-1'));
     expect(message).toMatch(/server-1 failed: the log is damaged: .*replace this member/);
@@ -487,10 +490,10 @@ describe('a data directory', () => {
   });
 
   it('of a stopped cluster has no status, and a dead process is not shown', async () => {
-    const copy = copyOfCluster();
+    const copy = await copyOfCluster();
     const status = ['status', '--data-dir', copy];
     const message = new RegExp(
-      `no server of ${copy} is running: start the cluster with \`drydock up --data-dir`,
+      `no server of ${copy} is running: start the cluster with \`drydock local start --data-dir`,
     );
     for (const flags of [[], ['--json'], ['--leader-pid']]) {
       expect(await expectFailure(1, [...status, ...flags], copy)).toMatch(message);
@@ -503,7 +506,7 @@ describe('a data directory', () => {
   });
 
   it('with a torn WAL tail is truncated and served, and is locked against a second server', async () => {
-    const copy = copyOfCluster();
+    const copy = await copyOfCluster();
     const bytes = readFileSync(segmentOf(copy));
     const last = frameOffsets(bytes).at(-1)!;
     const end = last + 16 + bytes.readUInt32LE(last);
@@ -524,7 +527,7 @@ describe('a data directory', () => {
   });
 
   it('with a partial snapshot that was never installed is served, and the snapshot is removed', async () => {
-    const copy = copyOfCluster();
+    const copy = await copyOfCluster();
     const half = join(copy, 'server-1/etcd/db-999');
     mkdirSync(half);
     writeFileSync(join(half, 'data.mdb'), 'half');

@@ -89,7 +89,7 @@ describe('the release archive', { ...requires('archive'), timeout: 300_000 }, ()
     );
     const modules = join(directory, 'node_modules');
     const shipped = readdirSync(modules, { recursive: true }).filter((path) => path.endsWith('.node'));
-    expect(version).toMatch(/^v24\./);
+    expect(version).toMatch(/^v26\./);
     expect(loaded).toHaveLength(2);
     expect(shipped.map((path) => join(modules, path)).toSorted()).toEqual(loaded.toSorted());
   });
@@ -110,7 +110,7 @@ describe('the release archive', { ...requires('archive'), timeout: 300_000 }, ()
     const { archive, versions } = buildRelease(output, { ...arm64Programs, arch: 'arm64', gzipLevel: 1 });
     expect(archive).toMatch(/-linux-arm64\.tar\.gz$/);
     expect(versions).toEqual({
-      node: expect.stringMatching(/^24\.\d+\.\d+$/),
+      node: expect.stringMatching(/^26\.\d+\.\d+$/),
       runc: expect.stringMatching(/^1\./),
     });
     execFileSync('tar', ['-xf', archive, '--strip-components=1'], { cwd: output });

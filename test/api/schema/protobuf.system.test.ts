@@ -33,6 +33,7 @@ describe('every type', () => {
 });
 
 const writer = new ProtoWriter();
+const withBigInts = (_, value) => (typeof value === 'bigint' ? JSON.rawJSON(String(value)) : value);
 
 async function expectRoundTrip(struct: Struct) {
   await fc.assert(
@@ -46,7 +47,7 @@ async function expectRoundTrip(struct: Struct) {
       writeStruct(writer, struct, once.value.value);
       const read = readMessage(struct, writer.finish());
       const expected = asFromProtobuf(once.value.value, struct);
-      expect(JSON.stringify(read)).toBe(JSON.stringify(expected));
+      expect(JSON.stringify(read, withBigInts)).toBe(JSON.stringify(expected, withBigInts));
     }),
     { numRuns: 20 },
   );

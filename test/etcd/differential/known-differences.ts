@@ -166,6 +166,21 @@ export const knownDifferences: readonly KnownDifference[] = [
     },
   },
   {
+    reason: 'drydock ends a watch stream whose user loses access, and etcd continues it',
+    align: (step, etcd, drydock) =>
+      'settle' in step
+        ? Object.fromEntries(
+            Object.entries(etcd as ResponseFields).map(([name, stream]) => {
+              const own = (drydock as ResponseFields)[name] as ResponseFields;
+              return [
+                name,
+                name.startsWith('of ') && isCutShort(own, stream as ResponseFields) ? own : stream,
+              ];
+            }),
+          )
+        : etcd,
+  },
+  {
     reason: '3.5.19 added a /readyz check that fails on a learner (etcd#19280)',
     align: (step, etcd, drydock) => {
       if (!('http' in step) || (!hasStatus(drydock, 200) && !hasStatus(drydock, 503))) return etcd;
@@ -184,6 +199,16 @@ export const knownDifferences: readonly KnownDifference[] = [
     },
   },
 ];
+
+/** Reports whether a stream has ended for lack of access, and agreed with etcd's until then. */
+function isCutShort({ ended, ...watches }: ResponseFields, etcd: ResponseFields): boolean {
+  return (
+    (same(ended, badToken) || same(ended, denied)) &&
+    Object.entries(watches as Record<string, unknown[]>).every(([id, messages]) =>
+      same(messages, (etcd[id] as unknown[] | undefined)?.slice(0, messages.length)),
+    )
+  );
+}
 
 /** Adjusts a method's successful response. */
 function onResponse(
