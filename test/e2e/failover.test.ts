@@ -3,6 +3,7 @@ import { existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
+import { localContextOf } from '../../src/host/files/kubeconfig.ts';
 import type { Pod } from '../../src/api/types/pod.ts';
 import type { ApiClient } from '../../src/client/api-client.ts';
 import * as resources from '../../src/client/resources.ts';
@@ -43,7 +44,7 @@ describe('drydock up', () => {
       '--kubeconfig',
       summary.kubeconfig,
       '--context',
-      'server-2',
+      `${localContextOf(cluster.dataDirectory)}-server-2`,
       '--json',
     );
     const { servers, work } = JSON.parse(stdout);
