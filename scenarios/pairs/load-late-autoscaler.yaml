@@ -3,6 +3,7 @@
 name: load-late-autoscaler
 about: An autoscaler adds pods too late for a sudden rise in load.
 modes: [sim, real]
+images: [{stand-in: '*'}]
 cluster: {servers: 1, agents: 1, timing: default}
 objects:
   - apiVersion: apps/v1

@@ -3,6 +3,7 @@
 name: load-noisy-neighbour
 about: A batch job takes the CPU of a server whose request is too small.
 modes: [sim, real]
+images: [{stand-in: '*'}]
 cluster: {servers: 1, agents: [{capacity: {cpu: 400m}}], timing: default}
 objects:
   - apiVersion: apps/v1

@@ -3,6 +3,7 @@
 name: load-probe-cascade
 about: Liveness probes restart servers that are only busy.
 modes: [sim, real]
+images: [{stand-in: '*'}]
 cluster: {servers: 1, agents: 1, timing: default}
 objects:
   - apiVersion: apps/v1

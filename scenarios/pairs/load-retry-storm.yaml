@@ -3,6 +3,7 @@
 name: load-retry-storm
 about: Retries keep a database overloaded long after a short spike.
 modes: [sim, real]
+images: [{stand-in: '*'}]
 cluster: {servers: 1, agents: 1, timing: default}
 objects:
   - apiVersion: apps/v1

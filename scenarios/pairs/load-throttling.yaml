@@ -3,6 +3,7 @@
 name: load-throttling
 about: A CPU limit throttles a server on an idle node.
 modes: [sim, real]
+images: [{stand-in: '*'}]
 cluster: {servers: 1, agents: 1, timing: default}
 objects:
   - apiVersion: apps/v1

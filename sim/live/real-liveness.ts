@@ -1,5 +1,4 @@
-import { violationOf } from '../checks/assertions/monitor.ts';
-import type { PodsRunning } from '../checks/assertions/pods-running.ts';
+import { violationOf, type Monitor } from '../checks/assertions/monitor.ts';
 import { pickCore } from '../checks/checkers/liveness.ts';
 import type { Violation } from '../cluster/observations.ts';
 import type { Expectations } from '../scenario/scenario.ts';
@@ -73,7 +72,7 @@ export async function awaitProgress(
 export async function awaitFinals(
   site: LiveCluster,
   { finally: finals, withinMillis }: Expectations,
-  pods: readonly PodsRunning[],
+  pods: readonly Monitor[],
 ): Promise<readonly Violation[]> {
   const deadline = performance.now() + withinMillis;
   while (!pods.every(({ holds }) => holds) && performance.now() < deadline) await sleep(retryMillis);

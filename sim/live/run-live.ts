@@ -9,6 +9,9 @@ import { ScenarioError } from '../cluster/input/scenario-error.ts';
 import type { Checker, Violation } from '../cluster/observations.ts';
 import { OfflineChecker } from '../checks/checkers/offline/offline-checker.ts';
 import { checkersForRealRun } from '../checks/checkers/offline/supported-checkers.ts';
+import { awaitSettled } from './await-settled.ts';
+import type { CreateParts, LiveAccess, LivePart, PartResult } from './live-access.ts';
+import { liveParts } from './live-parts.ts';
 import { LiveObjects } from './live-objects.ts';
 import { HistoryCollector } from '../checks/checkers/offline/history-collector.ts';
 import { coverageOf } from '../scenario/run-coverage.ts';
@@ -56,6 +59,8 @@ export interface RealOptions {
   readonly onLog?: (line: string) => void;
   /** Receives progress messages. */
   readonly onProgress?: (line: string) => void;
+  /** Further workloads and observers, for a scenario with servers and agents. */
+  readonly parts?: readonly CreateParts[];
   /** Wraps the workload's store clients. Tests inject bugs here to verify that the checkers find them. */
   readonly storeClient?: (etcd: StoreConnection) => StoreConnection;
 }
@@ -115,6 +120,8 @@ class LiveRun {
   readonly #gaps: string[] = [];
   #services: LiveServices | undefined;
   #measured: { readonly services?: readonly ServiceReport[] } = {};
+  #parts: readonly LivePart[] = [];
+  readonly #results: PartResult[] = [];
   #over = false;
 
   constructor(scenario: Scenario, options: RealOptions) {
@@ -173,6 +180,7 @@ class LiveRun {
     } finally {
       this.#over = true;
       await this.#stopServices();
+      for (const part of this.#parts) this.#results.push(await part.close());
       this.#offlineChecker.close();
       this.#truth.close();
       for (const reader of this.#readers) reader.close();
@@ -182,7 +190,7 @@ class LiveRun {
     this.#progress('checking');
     const all = [...checkers, ...boundCheckers(expect.bounds, this.#scenario.workload.service)];
     this.#check([...all, this.#responses]);
-    const violations = this.#violations
+    const violations = [...this.#violations, ...this.#results.flatMap((one) => one.violations ?? [])]
       .map((violation) => ({ ...violation, message: cluster.view.withNames(violation.message) }))
       .toSorted((a, b) => a.atMillis - b.atMillis);
     const passed = violations.length === 0;
@@ -211,6 +219,7 @@ class LiveRun {
       skippedCheckers,
       notes: [...privileges.notes, ...notes],
       ...this.#measured,
+      ...(Object.assign({}, ...this.#results.map(({ report }) => report)) as Partial<RealReport>),
       ...(passed ? {} : { folder: this.#directory }),
     };
   }
@@ -230,13 +239,23 @@ class LiveRun {
       awaitRead: (revision) => this.#awaitHistory(() => revision <= 1 || this.#truth.revisions.has(revision)),
       storeClient: this.#options.storeClient ?? ((etcd) => etcd),
     });
-    const booted = actors.boot(scenario.workload);
     const { service } = scenario.workload;
     const hosts = cluster instanceof TestHostCluster ? cluster : undefined;
-    if (hosts !== undefined) this.#live.bus.add([hosts.orders]);
-    if (hosts && service) this.#services = new LiveServices(scenario, hosts, this.#live.bus);
-    const failed = hosts === undefined ? booted : Promise.race([booted, hosts.orders.refusal.promise]);
-    const measuring = this.#services?.run().then(() => failed) ?? failed;
+    const { promise: failed, reject: fail } = Promise.withResolvers<never>();
+    const live = hosts && this.#accessOf(hosts);
+    if (live !== undefined) {
+      this.#live.bus.add([live.cluster.orders]);
+      live.cluster.orders.refusal.promise.catch(fail);
+      if (service) this.#services = new LiveServices(scenario, live.cluster, this.#live.bus);
+      this.#parts = [...liveParts, ...(this.#options.parts ?? [])].flatMap((create) => create(live));
+    }
+    const start = async (): Promise<void> => {
+      if (live !== undefined) await awaitSettled(live, () => this.#over);
+      cluster.begin();
+      this.#progress('run started');
+      actors.boot(scenario.workload).catch(fail);
+      for (const part of [this.#services, ...this.#parts]) part?.run?.().catch(fail);
+    };
     const api = cluster.apiClient(0);
     const watching = this.#pollContinuously(cluster);
     const timeline = new Timeline<TargetHost>(this.#platform, {
@@ -247,11 +266,12 @@ class LiveRun {
       state: this.#live.bus.state,
       isReal: true,
       notice: (text) => this.#notices.push(text),
-      perform: (step, stage) => performLive(step, stage, api),
+      perform: (step, stage) => performLive(step, { ...stage, ...(live && { live }) }, api),
       refreshRoles: () => this.#findLeader(cluster),
       guestHosts: (name) => (name === outsideHost ? [cluster.host(name)] : undefined),
       conditions: this.#live.conditions,
-      haveResponded: () => this.#services?.haveResponded !== false,
+      haveResponded: () => [this.#services, ...this.#parts].every((part) => part?.haveResponded !== false),
+      start,
       done: (action, hosts) => {
         this.#steps.set(action, (this.#steps.get(action) ?? 0) + 1);
         this.#progress([action, ...hosts.map(({ name }) => name)].join(' '));
@@ -259,16 +279,31 @@ class LiveRun {
     });
     this.#timeline = timeline;
     try {
-      await Promise.race([timeline.run(), failed, measuring, watching]);
+      await Promise.race([timeline.run(), failed, watching]);
       hasEnded = true;
-      await Promise.race([this.#settle(cluster, timeline), failed, measuring]);
+      for (const part of this.#parts) await Promise.race([part.timelineEnded?.(), failed]);
+      await Promise.race([this.#settle(cluster, timeline), failed]);
       await this.#stopServices();
+      for (const part of this.#parts) await Promise.race([part.conclude?.(), failed]);
       if (service !== undefined) this.#offlineChecker.emit({ type: 'services-measured', ...this.#measured });
     } finally {
       // Do this even after a failed step, or a revision that was not read yet would look lost.
       actors.close();
       await this.#readRemaining(cluster);
     }
+  }
+
+  #accessOf(cluster: TestHostCluster): LiveAccess {
+    return {
+      scenario: this.#scenario,
+      cluster,
+      api: cluster.apiClient(0),
+      bus: this.#live.bus,
+      directory: this.#directory,
+      images: cluster.images,
+      disruptions: () => this.#timeline?.disruptions ?? [],
+      notice: (text) => this.#notices.push(text),
+    };
   }
 
   async #settle(cluster: LiveCluster, timeline: Timeline<TargetHost>): Promise<void> {
@@ -317,7 +352,9 @@ class LiveRun {
   #effects(checkers: readonly Checker[], skipped: readonly string[]): readonly ItemEffect[] {
     const { effects = [], disruptions = [] } = this.#timeline ?? {};
     const { expect, modes } = this.#scenario;
-    const finals: readonly unknown[] = expect.finally.filter(({ type }) => type === 'pods-running');
+    const finals: readonly unknown[] = expect.finally.filter(({ type }) =>
+      ['pods-running', 'settled', 'cel'].includes(type),
+    );
     const written = writtenEffects(this.#scenario, {
       checkers,
       disruptions,
@@ -328,7 +365,11 @@ class LiveRun {
         'its selector never matched a pod',
     });
     // A scenario for both modes leaves these checkers to the simulation.
-    return [...effects, ...written.filter(({ name }) => !modes.includes('sim') || !skipped.includes(name))];
+    return [
+      ...effects,
+      ...this.#results.flatMap((one) => one.effects ?? []),
+      ...written.filter(({ name }) => !modes.includes('sim') || !skipped.includes(name)),
+    ];
   }
 
   async #start(cluster: LiveCluster): Promise<void> {
@@ -348,7 +389,6 @@ class LiveRun {
       await this.#pollStatus(cluster);
     }
     if (this.#over) return;
-    cluster.begin();
     const credentials = this.#scenario.workload.auth === undefined ? {} : { credentials: auditor };
     for (const member of cluster.members) {
       const endpoints = [cluster.directAddress(member)];
@@ -356,7 +396,6 @@ class LiveRun {
       this.#readers.push(reader);
       this.#truth.follow(member.name, reader);
     }
-    this.#progress('run started');
   }
 
   /** Polls briefly until there is a leader, because responses and elections are slow on a busy machine. */

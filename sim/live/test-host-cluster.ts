@@ -1,4 +1,4 @@
-import { appendFileSync, realpathSync, writeFileSync } from 'node:fs';
+import { appendFileSync, existsSync, readFileSync, realpathSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 
 import type { TargetHost } from '../engine/fault-target.ts';
@@ -16,7 +16,12 @@ import type { Platform } from '../../src/platform/platform.ts';
 import { noMember, type MemberId } from '../../src/raft/types.ts';
 import { formatJoinToken, parseJoinToken, type JoinToken } from '../../src/cluster/join/join-token.ts';
 import { expireAgentCertificates } from './test-hosts/host-faults.ts';
-import { apiPort, HostedCluster } from './test-hosts/hosted-cluster.ts';
+import { findImage, type StoredImage } from '../../src/kubelet/runtime/images/image-list.ts';
+import { ScenarioError } from '../cluster/input/scenario-error.ts';
+import { isStandIn, standInExpression } from '../scenario/images.ts';
+import type { RunImage } from './images/run-image.ts';
+import { imagesOf } from './images/wanted-images.ts';
+import { adminKubeconfig, apiPort, HostedCluster } from './test-hosts/hosted-cluster.ts';
 import type { TestHost } from './test-hosts/test-host.ts';
 import { TestHosts } from './test-hosts/test-hosts.ts';
 import { ClientHost } from './client-host.ts';
@@ -88,6 +93,10 @@ export class TestHostCluster extends RealTimeTarget<HostPath> implements LiveClu
   readonly #clientHosts: readonly ClientHost[];
   readonly #apiAddresses: Address[] = [];
   readonly #fail: LiveClusterOptions['onEnded'];
+  readonly #scenario: Scenario;
+  readonly #folder: string;
+  #images: readonly RunImage[] = [];
+  #hasBegun = false;
   #isClosed = false;
 
   private constructor(
@@ -101,6 +110,8 @@ export class TestHostCluster extends RealTimeTarget<HostPath> implements LiveClu
     const settings = scenario.cluster;
     const { servers, timing, nodes, agents = 0 } = settings;
     this.#needs = needs;
+    this.#scenario = scenario;
+    this.#folder = folder;
     this.orders = new Orders(scenario, join(folder, 'orders'), {
       seed,
       now: () => this.now,
@@ -208,6 +219,31 @@ export class TestHostCluster extends RealTimeTarget<HostPath> implements LiveClu
     };
   }
 
+  /** Milliseconds since `begin`, and 0 before it. */
+  override get now(): number {
+    return this.#hasBegun ? super.now : 0;
+  }
+
+  override begin(): void {
+    super.begin();
+    this.#hasBegun = true;
+  }
+
+  /** Empty before `start`. */
+  get images(): readonly RunImage[] {
+    return this.#images;
+  }
+
+  /** The path of an administrator's kubeconfig, which works on this machine after `start`. */
+  get kubeconfig(): string {
+    return join(this.#folder, 'kubeconfig');
+  }
+
+  /** The switch that connects the hosts, with its faults. */
+  get machines(): TestHosts {
+    return this.#machines;
+  }
+
   get servers(): readonly TargetHost[] {
     return this.members;
   }
@@ -232,15 +268,38 @@ export class TestHostCluster extends RealTimeTarget<HostPath> implements LiveClu
         port: await clientMachine.forwardPort(apiPort, machine.address),
       });
     const clients = this.members.map((_, i) => this.apiClient(i));
-    const files = { orders: resolve(this.orders.directory), traefik: this.#needs.traefik };
-    if (this.agents.length > 0) await installStandIns(clients, files);
+    const config = readFileSync(this.members[0]!.machine.pathOf(adminKubeconfig), 'utf8');
+    const server = `https://127.0.0.1:${this.#apiAddresses[0]!.port}`;
+    writeFileSync(this.kubeconfig, config.replaceAll(/https:\/\/[^\s"]+/g, server), { mode: 0o600 });
+    const images = this.#scenario.images.standIns.map(({ pattern }) => standInExpression(pattern));
+    const files = { images, orders: resolve(this.orders.directory), traefik: this.#needs.traefik };
+    if (this.agents.length > 0 && images.length > 0) await installStandIns(clients, files);
+    if (this.agents.length > 0) await this.#importImages();
     if (this.#needs.cpus.size > 0) this.#enforceCapacities();
+  }
+
+  async #importImages(): Promise<void> {
+    const { images, versions } = this.#scenario;
+    for (const { path, name } of images.archives)
+      for (const { machine } of this.agents) {
+        const args = ['image', 'import', resolve(path), ...(name === undefined ? [] : ['--name', name])];
+        const { code, stderr } = await this.#cluster.run(machine, ...args);
+        if (code !== 0) throw new ScenarioError(stderr.trim());
+      }
+    const list = this.agents[0]!.machine.pathOf('/var/lib/drydock/agent/images/images.json');
+    const stored = existsSync(list) ? (JSON.parse(readFileSync(list, 'utf8')) as StoredImage[]) : [];
+    this.#images = [...new Set(versions.flatMap(imagesOf))].map((image) => {
+      if (isStandIn(images, image)) return { image, source: 'stand-in' };
+      const digest = findImage(stored, image)?.id;
+      if (digest === undefined) throw new ScenarioError(`no archive has the image ${image}`);
+      return { image, source: 'archive', digest };
+    });
   }
 
   #enforceCapacities(): void {
     for (const [name, cpu] of this.#needs.cpus) {
       try {
-        enforceCapacity(this.#machineOf({ name }), cpu);
+        enforceCapacity(this.machineOf({ name }), cpu);
       } catch (error) {
         return this.#fail(name, `failed to limit the CPU of its pods: ${String(error)}`);
       }
@@ -249,7 +308,7 @@ export class TestHostCluster extends RealTimeTarget<HostPath> implements LiveClu
   }
 
   directAddress(member: RealMember): Address {
-    return storeOf(this.#machineOf(member));
+    return storeOf(this.machineOf(member));
   }
 
   addActor(): Promise<readonly Address[]> {
@@ -273,7 +332,7 @@ export class TestHostCluster extends RealTimeTarget<HostPath> implements LiveClu
   }
 
   protected override makePath(from: TargetHost, to: TargetHost): HostPath {
-    const link = [this.#machineOf(from), this.#machineOf(to)] as const;
+    const link = [this.machineOf(from), this.machineOf(to)] as const;
     return new HostPath(link, (percent) => {
       if (percent > 0) this.hits.hit(percent === 100 ? 'packet-cut' : 'packet-lost');
       this.#machines.lose([link], percent).catch((error: unknown) => {
@@ -283,7 +342,8 @@ export class TestHostCluster extends RealTimeTarget<HostPath> implements LiveClu
     });
   }
 
-  #machineOf({ name }: Pick<TargetHost, 'name'>): TestHost {
+  /** Returns the namespaces of a server, an agent or a client host. */
+  machineOf({ name }: Pick<TargetHost, 'name'>): TestHost {
     return must(this.#machines.all.find((machine) => machine.name === name));
   }
 }

@@ -24,6 +24,7 @@ import { ObjectCatalog } from '../manifests/object-catalog.ts';
 import type { ManifestFiles, ReadFile } from '../manifests/read-files.ts';
 import { ineffectiveSettings } from './ineffective-settings.ts';
 import { mentionsAccessControl } from './direct-access.ts';
+import { readImageSources } from './images.ts';
 import { leanNotice, validateLeanControlPlane } from './lean-control-plane.ts';
 import { readNodeGroups, readServerZones } from './read-hosts.ts';
 import { firstNodesOf, readPools } from './read-pools.ts';
@@ -247,6 +248,8 @@ function readContent(
     modes: raw.modes ?? ['sim'],
     cluster,
     manifests: [...first, ...manifests.value],
+    versions: catalog.versions,
+    images: readImageSources(raw.images ?? [], directory),
     ...(dump && { dump: { ...dump, manifestCount: first.length } }),
     usesAccessControl: mentionsAccessControl([
       raw.timeline,

@@ -4,6 +4,7 @@ import type { RawGuest } from '../cluster/guests/guest-spec.ts';
 import type { RawObject } from '../manifests/object-catalog.ts';
 import type { Workloads } from './workloads/registry.ts';
 import type { RawStep } from './read-timeline.ts';
+import type { RawImageSource } from './images.ts';
 import type { Mode } from './scenario.ts';
 import type { RawCluster } from './cluster-settings.ts';
 
@@ -14,6 +15,7 @@ export interface RawScenario {
   readonly modes?: readonly Mode[];
   readonly extensions?: readonly string[];
   readonly cluster: RawCluster;
+  readonly images?: readonly RawImageSource[];
   readonly 'stand-ins'?: boolean;
   readonly 'hook-timeout'?: string;
   readonly objects?: readonly RawObject[];

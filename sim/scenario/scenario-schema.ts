@@ -1,4 +1,5 @@
 import { manifestSchema, schemaDefinitions, type Action } from './actions/action.ts';
+import { imagesSchema } from './images.ts';
 import { actions } from './action-registry.ts';
 import { assertionNameSchema as name, conditionSchemas } from '../checks/assertions/assertion.ts';
 import { expectationsSchemaWith } from './read-expectations.ts';
@@ -45,7 +46,7 @@ const topLevelSchema = (extensions: Extensions): Schema =>
         items: { enum: modes },
         minItems: 1,
         uniqueItems: true,
-        description: '[sim], or [sim, real] if it can also run on real processes',
+        description: '[sim], [real] or [sim, real]',
       },
       extensions: {
         type: 'array',
@@ -58,6 +59,7 @@ const topLevelSchema = (extensions: Extensions): Schema =>
       cluster: objectSchema(
         Object.fromEntries(Object.entries(clusterSettings).map(([key, { schema }]) => [key, schema])),
       ),
+      images: imagesSchema,
       'stand-ins': { type: 'boolean' },
       'hook-timeout': durationSchema,
       objects: { type: 'array', items: manifestSchema },

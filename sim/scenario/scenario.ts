@@ -19,6 +19,7 @@ import type { ClientDemand } from '../checks/availability/client-rate.ts';
 import type { PoolSpec } from '../cluster/pools/pool.ts';
 import type { Workloads } from './workloads/registry.ts';
 import type { ScenarioPolicy } from './scenario-policy.ts';
+import type { ImageSources } from './images.ts';
 import type { Provider } from '../cluster/cloud/cloud.ts';
 import type { RawCluster } from './cluster-settings.ts';
 import type { YamlPath } from '../../src/api/yaml/node.ts';
@@ -39,6 +40,9 @@ export interface Scenario {
   readonly cluster: ScenarioCluster;
   /** Objects that the operator applies, in order, as soon as the API is available. */
   readonly manifests: readonly Manifest[];
+  /** Every version of each object, including those that steps apply or patch. */
+  readonly versions: readonly Manifest[];
+  readonly images: ImageSources;
   /** Set if the cluster starts from a dump, whose objects are the first `manifestCount` of `manifests`. */
   readonly dump?: DumpedCluster & { readonly manifestCount: number };
   /** Whether the scenario may depend on the built-in roles, flow control or APIServices. */

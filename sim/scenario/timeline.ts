@@ -75,6 +75,8 @@ export interface TimelineOptions<H extends TargetHost> {
   readonly done: (action: string, hosts: readonly H[]) => void;
   /** Called when the scenario's objects have been applied. */
   readonly installed?: () => void;
+  /** Called after `installed`. The first step waits for it, and for the first response of each workload. */
+  readonly start?: () => Promise<void>;
   /** Returns the hosts of the scenario's controller with this name, if it has one. */
   readonly guestHosts?: (name: string) => readonly H[] | undefined;
   /** Called after the last step. */
@@ -170,6 +172,10 @@ export class Timeline<H extends TargetHost> {
       await deployReleases(scenario.manifests.slice(dumped), operator(), { isInstall: true });
       this.#options.installed?.();
       this.lastStepMillis = world.now;
+    }
+    if (this.#options.start !== undefined) {
+      await this.#options.start();
+      if (api !== undefined) await this.#awaitResponses();
     }
     for (const step of scenario.timeline) {
       try {

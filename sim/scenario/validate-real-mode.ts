@@ -80,14 +80,7 @@ export function validateRealMode(
     if (workload.api?.[key] !== undefined)
       report(['workload', 'api', key], ` is only available in simulation; remove it, ${remedy}`);
   for (const [i, final] of (expect.finally ?? []).entries()) {
-    for (const name of [
-      'processes-running',
-      'leases-expired',
-      'release',
-      'cel',
-      'settled',
-      'stays',
-    ] as const) {
+    for (const name of ['processes-running', 'leases-expired', 'release'] as const) {
       if (final[name] === undefined) continue;
       report(['expect', 'finally', i, name], ` is only available in simulation; remove it, ${remedy}`);
     }
@@ -95,13 +88,8 @@ export function validateRealMode(
   for (const name of ['faulty-minority', 'hung-disk'] as const)
     if (expect[name] !== undefined)
       report(['expect', name], ` is only available in simulation; remove it, ${remedy}`);
-  if (expect.eventually !== undefined || expect.always?.some((one) => typeof one !== 'string') === true) {
-    report(['expect'], ` has assertions, which are only available in simulation; remove them, ${remedy}`);
-  }
-  for (const { line, trigger, action, value, user } of timeline) {
+  for (const { line, action, value, user } of timeline) {
     if (user !== undefined) errorAt(line, `user is only available in simulation; remove it, ${remedy}`);
-    if (trigger.type === 'when' && ['cel', 'settled'].includes(trigger.condition.type))
-      errorAt(line, `${trigger.condition.type} is only available in simulation; remove it, ${remedy}`);
     const role = action.roles(value).find((one) => typeof one === 'string' && leaseRoles.has(one));
     if (role !== undefined) {
       errorAt(line, `the target ${roleText(role)} is only available in simulation; name a host, ${remedy}`);

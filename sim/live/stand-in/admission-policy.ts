@@ -34,6 +34,8 @@ const homeVariable = { name: 'HOME', value: '/' };
 
 /** Paths on this machine. Without `traefik`, its image is replaced like any other. */
 export interface StandInFiles {
+  /** The regular expressions of the images to replace. */
+  readonly images: readonly string[];
   readonly orders: string;
   readonly traefik: string | undefined;
 }
@@ -60,7 +62,7 @@ function append(field: string, path: string, items: readonly object[]): string {
 }
 
 /** Returns the CEL expression of the JSON patch for one list of containers. `c` is the one at the index `i`. */
-function patchOf(list: string, mounts: readonly object[], hasTraefik: boolean): string {
+function patchOf(list: string, isReplaced: string, mounts: readonly object[], hasTraefik: boolean): string {
   const at = (field: string): string => `"/spec/${list}/" + string(i) + "/${field}"`;
   const set = (field: string, value: string): string =>
     `JSONPatch{op: "add", path: ${at(field)}, value: ${value}}`;
@@ -86,10 +88,12 @@ function patchOf(list: string, mounts: readonly object[], hasTraefik: boolean): 
       ${append(`c.${probe}.httpGet.httpHeaders`, at(`${probe}/httpGet/httpHeaders`), [header])} :
       ${removals.join(' + ')} + [${set(`${probe}/exec`, '{"command": ["true"]}')}])`;
   });
-  return `object.spec.?${list}.orValue([]).transformList(i, c, c.image != "host", ${[...changes, ...probes].join(' + ')}).flatten()`;
+  return `object.spec.?${list}.orValue([]).transformList(i, c, ${isReplaced}, ${[...changes, ...probes].join(' + ')}).flatten()`;
 }
 
-function policySpecOf({ orders, traefik }: StandInFiles): object {
+function policySpecOf({ orders, traefik, images }: StandInFiles): object {
+  const matches = images.map((expression) => `c.image.matches(${JSON.stringify(expression)})`);
+  const isReplaced = `c.image != "host" && (${matches.join(' || ')})`;
   // The image `host` has only the node's installed software, and these may be anywhere.
   const paths = Object.entries({
     [nodePath]: process.execPath,
@@ -101,10 +105,11 @@ function policySpecOf({ orders, traefik }: StandInFiles): object {
   const mounts = paths.map(([mountPath], i) => ({ name: `${name}-${i}`, mountPath }));
   const expressions = [
     append('object.spec.volumes', '"/spec/volumes"', volumes),
-    ...['initContainers', 'containers'].map((list) => patchOf(list, mounts, traefik !== undefined)),
+    ...['initContainers', 'containers'].map((list) =>
+      patchOf(list, isReplaced, mounts, traefik !== undefined),
+    ),
   ];
-  const hasImage =
-    '(object.spec.containers + object.spec.?initContainers.orValue([])).exists(c, c.image != "host")';
+  const hasImage = `(object.spec.containers + object.spec.?initContainers.orValue([])).exists(c, ${isReplaced})`;
   return {
     matchConstraints: {
       resourceRules: [{ apiGroups: [''], apiVersions: ['v1'], operations: ['CREATE'], resources: ['pods'] }],
@@ -121,7 +126,11 @@ export async function installStandIns(clients: readonly ApiClient[], files: Stan
     const object = { apiVersion: `${group}/v1`, kind, metadata: { name }, spec };
     return clients[0]!.resource({ group, version: 'v1', resource, kind, namespaced: false }).create(object);
   };
-  await create('MutatingAdmissionPolicy', 'mutatingadmissionpolicies', policySpecOf(files));
+  await create(
+    'MutatingAdmissionPolicy',
+    'mutatingadmissionpolicies',
+    policySpecOf({ ...files, images: [...files.images, `^${name}$`] }),
+  );
   await create('MutatingAdmissionPolicyBinding', 'mutatingadmissionpolicybindings', { policyName: name });
   const until = performance.now() + activationMillisMax;
   for (const client of clients) {

@@ -69,7 +69,7 @@ export class Orders implements Checker {
     const { cluster, manifests, file, lineAt } = this.#scenario;
     const { seed, now, cpus } = this.#run;
     const restore = (all: readonly Container[] = []): Container[] =>
-      all.map((one) => ({ ...one, image: replacedImageOf(one) ?? 'host' }));
+      all.map((one) => ({ ...one, image: replacedImageOf(one) ?? one.image }));
     const [containers, initContainers] = [admitted.spec.containers, admitted.spec.initContainers].map(
       restore,
     );
@@ -81,6 +81,7 @@ export class Orders implements Checker {
     const known = [...state.list(services), ...planned];
     const node = cpus.get(pod.spec.nodeName!);
     for (const container of [...initContainers!, ...containers!]) {
+      if (container.image !== 'host' && replacedImageOf(container) === undefined) continue;
       const refuse = (problem: string): never => {
         const subject = `container ${container.name} of pod ${pod.metadata.name}`;
         throw new ScenarioError(

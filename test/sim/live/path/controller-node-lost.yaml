@@ -1,6 +1,7 @@
 name: controller-node-lost
 about: The node of the only ingress controller loses power.
 modes: [sim, real]
+images: [{stand-in: '*'}]
 cluster: {servers: 1, agents: 2, timing: fast}
 objects:
   - file: ../../../../manifests/traefik.yaml

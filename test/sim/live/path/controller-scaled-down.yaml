@@ -1,6 +1,7 @@
 name: controller-scaled-down
 about: The ingress controller is scaled to 0.
 modes: [sim, real]
+images: [{stand-in: '*'}]
 cluster: {servers: 1, agents: 2, timing: fast}
 objects:
   - file: ../../../../manifests/traefik.yaml

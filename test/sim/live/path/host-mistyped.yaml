@@ -1,6 +1,7 @@
 name: host-mistyped
 about: The host of an Ingress is mistyped.
 modes: [sim, real]
+images: [{stand-in: '*'}]
 cluster: {servers: 1, agents: 2, timing: fast}
 objects:
   - file: ../../../../manifests/traefik.yaml

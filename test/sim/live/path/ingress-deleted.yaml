@@ -1,6 +1,7 @@
 name: ingress-deleted
 about: The only Ingress is deleted.
 modes: [sim, real]
+images: [{stand-in: '*'}]
 cluster: {servers: 1, agents: 2, timing: fast}
 objects:
   - file: ../../../../manifests/traefik.yaml

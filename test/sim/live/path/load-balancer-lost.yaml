@@ -1,6 +1,7 @@
 name: load-balancer-lost
 about: A Service loses its load balancer.
 modes: [sim, real]
+images: [{stand-in: '*'}]
 cluster: {servers: 1, agents: 2, timing: fast}
 objects:
   - file: manifests/shop.yaml

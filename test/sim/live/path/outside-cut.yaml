@@ -1,6 +1,7 @@
 name: outside-cut
 about: The nodes are cut off from the clients.
 modes: [sim, real]
+images: [{stand-in: '*'}]
 cluster: {servers: 1, agents: 2, timing: fast}
 objects:
   - file: manifests/shop.yaml

@@ -1,0 +1,9 @@
+/** An image that a real run's containers name, and what runs for it. */
+export type RunImage = { readonly image: string } & (
+  | {
+      readonly source: 'archive' | 'store' | 'registry';
+      /** The digest of the image's config, which is its ID. It is the same for every source of one image. */
+      readonly digest: string;
+    }
+  | { readonly source: 'stand-in' }
+);

@@ -1,0 +1,4 @@
+import type { CreateParts } from './live-access.ts';
+
+/** Each creates the parts that a scenario needs of its kind. */
+export const liveParts: readonly CreateParts[] = [];
