@@ -41,6 +41,7 @@ export class ClusterHost implements TargetHost {
   #isPaused = false;
   #isFull = false;
   #isClosed = false;
+  isDiskFull = false;
   #work: Promise<void> = Promise.resolve();
 
   constructor(options: ClusterHostOptions) {
@@ -110,6 +111,15 @@ export class ClusterHost implements TargetHost {
     });
   }
 
+  stop(): void {
+    if (!this.#isUp) return;
+    this.#isUp = false;
+    this.#enqueue('terminate its process', async () => {
+      const leaving = this.#expectExit();
+      if (leaving !== undefined) await this.#stop(leaving);
+    });
+  }
+
   restart(): void {
     if (this.#isUp) this.crash();
     this.#isUp = true;
@@ -142,6 +152,7 @@ export class ClusterHost implements TargetHost {
   setDiskFull(full: boolean): void {
     // A process that exits while its disk is full is not a failure, until it is started again.
     if (full) this.#isFull = true;
+    this.isDiskFull = full;
     if (full) this.#options.hits.hit('disk-full');
     this.#enqueue(full ? 'fill its disk' : 'free its disk', () => this.machine.setDiskFull(full));
   }

@@ -70,6 +70,21 @@ export class TestHost {
     return this.#power !== undefined;
   }
 
+  /** The PID of the host's init process on this machine. The host must be up. */
+  get initPid(): number {
+    return must(this.#power, `${this.name} is down`).init;
+  }
+
+  /** The words that make a command run as root on the host. */
+  get prefix(): readonly string[] {
+    return this.#host.prefix;
+  }
+
+  /** The words that make a command of the machine use only the host's network. */
+  get networkPrefix(): readonly string[] {
+    return this.#host.networkPrefix;
+  }
+
   /**
    * Translates a path on the host to one that is accessible from outside. It must be below /var/lib or
    * /var/log.
