@@ -3,7 +3,7 @@
 import type { ApiClient } from '../../src/client/api-client.ts';
 import type { ObservationBus, Violation } from '../cluster/observations.ts';
 import type { ItemEffect } from '../scenario/effects.ts';
-import type { Scenario } from '../scenario/scenario.ts';
+import type { Scenario, Step } from '../scenario/scenario.ts';
 import type { Disruption } from '../scenario/timeline.ts';
 import type { RunImage } from './images/run-image.ts';
 import type { RealReport } from './real-report.ts';
@@ -23,12 +23,22 @@ export interface LiveAccess {
   readonly images: readonly RunImage[];
   /** The steps that have injected a fault or changed an object so far. */
   disruptions(): readonly Disruption[];
+  /** The steps that have started so far, except those that were skipped. */
+  steps(): readonly StepTimes[];
   /** Adds a notice to the report. */
   notice(text: string): void;
 }
 
+export interface StepTimes {
+  readonly step: Step;
+  readonly atMillis: number;
+  endMillis?: number;
+}
+
 /** A workload or an observer of a real run. It is created before the scenario's objects are applied. */
 export interface LivePart {
+  /** Called when the application has settled, before the clock starts. With false, the run ends without its timeline. */
+  prepare?(): Promise<boolean>;
   /** Called when the application has settled, just after the clock has started. A rejection ends the run. */
   run?(): Promise<void>;
   /** While this is false, the first step waits, for a few seconds at most. */

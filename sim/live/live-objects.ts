@@ -27,7 +27,12 @@ export class LiveObjects {
       ),
     );
     this.finals = expect.finally.flatMap((one) =>
-      one.type === 'pods-running' || one.type === 'settled' || one.type === 'cel' ? [monitorOf(one)] : [],
+      one.type === 'pods-running' ||
+      one.type === 'settled' ||
+      one.type === 'cel' ||
+      one.type === 'job-succeeded'
+        ? [monitorOf(one)]
+        : [],
     );
     this.bus = new ObservationBus(now, [...this.conditions.values(), ...this.finals].map(observerOf));
     this.containers = new LiveContainers(this.bus);

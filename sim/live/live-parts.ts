@@ -1,4 +1,5 @@
+import { dataParts } from './data/live-data.ts';
 import type { CreateParts } from './live-access.ts';
 
 /** Each creates the parts that a scenario needs of its kind. */
-export const liveParts: readonly CreateParts[] = [];
+export const liveParts: readonly CreateParts[] = [dataParts];

@@ -1,6 +1,8 @@
 import type { CheckerName } from '../checks/checkers/registry.ts';
+import type { DataReport } from '../checks/data/data-report.ts';
 import { MissingDenial, ScenarioError } from '../cluster/input/scenario-error.ts';
 import type { Violation } from '../cluster/observations.ts';
+import { CommandFailure } from '../scenario/actions/exec.ts';
 import type { SimulationReport } from '../scenario/report.ts';
 import { AssertionError } from '../../src/base/assert.ts';
 import { ActorError } from './real-actors.ts';
@@ -16,6 +18,8 @@ export interface RealReport extends Omit<SimulationReport, 'podProblems'> {
   readonly skippedCheckers: readonly CheckerName[];
   /** The scenario settings that have no effect on real processes. */
   readonly notes: readonly string[];
+  /** The result of each entry of the workloads `set` and `register`. */
+  readonly data?: readonly DataReport[];
   /** The directory with the data and logs of a failed run. */
   readonly folder?: string;
 }
@@ -23,6 +27,8 @@ export interface RealReport extends Omit<SimulationReport, 'podProblems'> {
 /** Converts the error that ended a run early to a violation. */
 export function violationOf(error: unknown, atMillis: number): Violation {
   if (error instanceof ActorError) return { where: error.actor, ...violationOf(error.cause, atMillis) };
+  if (error instanceof ScenarioError && error.cause instanceof CommandFailure)
+    return { checker: 'exec', atMillis, message: error.message };
   if (error instanceof ScenarioError)
     return {
       checker: error.cause instanceof MissingDenial ? 'step-denied' : 'scenario',

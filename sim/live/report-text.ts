@@ -1,5 +1,6 @@
 import { serviceLines } from '../checks/availability/service-text.ts';
-import { effectLines, verdictText, violationLines } from '../runner/report-text.ts';
+import { dataLines } from '../checks/data/data-report.ts';
+import { effectLines, labelled, verdictText, violationLines } from '../runner/report-text.ts';
 import type { Scenario } from '../scenario/scenario.ts';
 import type { RealReport } from './real-report.ts';
 
@@ -27,6 +28,7 @@ export function renderReal(scenario: Scenario, report: RealReport, title?: strin
     ...effectLines(report),
     ...rows.map(([name, text]) => `  ${name.padEnd(10)} ${text}`),
     ...serviceLines(report.services),
+    ...labelled('writes', (report.data ?? []).flatMap(dataLines)),
     ...violationLines(report),
   ].join('\n');
 }

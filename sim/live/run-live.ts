@@ -10,8 +10,10 @@ import type { Checker, Violation } from '../cluster/observations.ts';
 import { OfflineChecker } from '../checks/checkers/offline/offline-checker.ts';
 import { checkersForRealRun } from '../checks/checkers/offline/supported-checkers.ts';
 import { awaitSettled } from './await-settled.ts';
-import type { CreateParts, LiveAccess, LivePart, PartResult } from './live-access.ts';
+import type { CreateParts, LiveAccess, LivePart, PartResult, StepTimes } from './live-access.ts';
 import { liveParts } from './live-parts.ts';
+import { runExecStep } from './data/exec-step.ts';
+import type { ExecContext } from '../scenario/actions/exec.ts';
 import { LiveObjects } from './live-objects.ts';
 import { HistoryCollector } from '../checks/checkers/offline/history-collector.ts';
 import { coverageOf } from '../scenario/run-coverage.ts';
@@ -122,6 +124,7 @@ class LiveRun {
   #measured: { readonly services?: readonly ServiceReport[] } = {};
   #parts: readonly LivePart[] = [];
   readonly #results: PartResult[] = [];
+  readonly #stepTimes = new Set<StepTimes>();
   #over = false;
 
   constructor(scenario: Scenario, options: RealOptions) {
@@ -251,6 +254,10 @@ class LiveRun {
     }
     const start = async (): Promise<void> => {
       if (live !== undefined) await awaitSettled(live, () => this.#over);
+      if ((await Promise.all(this.#parts.map(async (part) => await part.prepare?.()))).includes(false)) {
+        this.#endEarly();
+        return await failed;
+      }
       cluster.begin();
       this.#progress('run started');
       actors.boot(scenario.workload).catch(fail);
@@ -266,7 +273,21 @@ class LiveRun {
       state: this.#live.bus.state,
       isReal: true,
       notice: (text) => this.#notices.push(text),
-      perform: (step, stage) => performLive(step, { ...stage, ...(live && { live }) }, api),
+      perform: async (step, stage) => {
+        const times: StepTimes = { step, atMillis: cluster.now };
+        const commands: ExecContext | undefined = live && {
+          runCommand: (one, context) => runExecStep(one, context, live),
+        };
+        this.#stepTimes.add(times);
+        try {
+          return await performLive(step, { ...stage, ...(live && { live }), ...commands }, api);
+        } catch (error) {
+          this.#stepTimes.delete(times);
+          throw error;
+        } finally {
+          times.endMillis = cluster.now;
+        }
+      },
       refreshRoles: () => this.#findLeader(cluster),
       guestHosts: (name) => (name === outsideHost ? [cluster.host(name)] : undefined),
       conditions: this.#live.conditions,
@@ -302,6 +323,7 @@ class LiveRun {
       directory: this.#directory,
       images: cluster.images,
       disruptions: () => this.#timeline?.disruptions ?? [],
+      steps: () => [...this.#stepTimes],
       notice: (text) => this.#notices.push(text),
     };
   }
@@ -353,7 +375,7 @@ class LiveRun {
     const { effects = [], disruptions = [] } = this.#timeline ?? {};
     const { expect, modes } = this.#scenario;
     const finals: readonly unknown[] = expect.finally.filter(({ type }) =>
-      ['pods-running', 'settled', 'cel'].includes(type),
+      ['pods-running', 'settled', 'cel', 'job-succeeded'].includes(type),
     );
     const written = writtenEffects(this.#scenario, {
       checkers,

@@ -24,6 +24,8 @@ const assignment = /(?<![\w.-])([\w.-]+)=([^\s,&"']+)/g;
 /** A reference to another variable or to a file is not a credential. */
 const reference = /^(?:\$[({]|\/|$)/;
 const appliedAnnotation = 'kubectl.kubernetes.io/last-applied-configuration';
+/** A shorter value of a Secret occurs in any text. */
+const knownValueLengthMin = 4;
 /** The API server validates these keys as JSON. */
 const jsonKeys = new Set(['.dockerconfigjson', '.dockercfg']);
 
@@ -45,6 +47,17 @@ export class Redaction {
   /** Redacts any plain data: a scenario, a step, an object or a list of objects. */
   data<T>(value: T): T {
     return this.#walk(value, {}) as T;
+  }
+
+  /** Redacts the output of a program, which may have any line of a value of `secrets`. */
+  output(text: string, secrets: readonly { readonly data?: Readonly<Record<string, string>> }[]): string {
+    const known = secrets
+      .flatMap(({ data = {} }) => Object.values(data))
+      .flatMap((value) => decodeUtf8(decodeBase64(value) ?? new Uint8Array()).split('\n'))
+      .map((line) => line.trim())
+      .filter((line) => line.length >= knownValueLengthMin && text.includes(line))
+      .toSorted((a, b) => b.length - a.length);
+    return this.#text(known.reduce((rest, line) => rest.replaceAll(line, this.#placeholder(line)), text));
   }
 
   /** Redacts what a scenario has read from one path. */

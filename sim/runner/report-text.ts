@@ -320,7 +320,7 @@ function podProblemLines({ podProblems }: TimedReport): readonly string[] {
 }
 
 /** Indents lines, and puts a label before the first. */
-function labelled(label: string, lines: readonly string[]): readonly string[] {
+export function labelled(label: string, lines: readonly string[]): readonly string[] {
   return lines.map((line, i) => `  ${(i === 0 ? label : '').padEnd(10)} ${line}`);
 }
 

@@ -13,6 +13,7 @@ import { defragment } from './actions/defragment.ts';
 import { deleteAction } from './actions/delete.ts';
 import { cordon, drain, uncordon } from './actions/drain.ts';
 import { evict } from './actions/evict.ts';
+import { exec } from './actions/exec.ts';
 import { expireCertificates, rejoin } from './actions/expire-certificates.ts';
 import { disk } from './actions/disk.ts';
 import { copyDisk, oldDisk, swapDisks, wipe } from './actions/disks.ts';
@@ -106,6 +107,7 @@ export const actions: readonly Action[] = [
   scale,
   rollout,
   evict,
+  exec,
   drain,
   cordon,
   uncordon,

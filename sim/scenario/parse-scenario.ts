@@ -50,6 +50,8 @@ import type { Manifest } from '../manifests/manifest.ts';
 import { noticeOf } from '../manifests/releases.ts';
 import { idleText } from '../manifests/chaos/chaos-plan.ts';
 import type { Located } from '../manifests/merge.ts';
+import { withRealDefaults } from './real-defaults.ts';
+import { dataEntriesOf, validateDataWorkloads } from './workloads/data-workloads.ts';
 import { readRemedy } from './remedy/read-remedy.ts';
 import type { Unused } from './remedy/unused-parts.ts';
 import { formatPath } from '../manifests/fields.ts';
@@ -86,7 +88,8 @@ export function parseScenario(
 ): Parsed {
   const document = documentOf(text, file);
   if (!document.ok) return err([document.error]);
-  const { root, value } = document.value;
+  const { root } = document.value;
+  const value = withRealDefaults(document.value.value, file);
   if ('component' in mapOf(value))
     return err([
       `${file}: this needs a store or a cluster, but the scenario runs one component; inspect it with \`drydock sim replay\``,
@@ -219,6 +222,7 @@ function readContent(
       isStoreOnly: cluster.agents === undefined,
       added: extensions.checkers,
       clients: raw.workload?.service ?? [],
+      hasFinalReads: dataEntriesOf(raw.workload).length > 0,
     },
     report,
   );
@@ -230,6 +234,7 @@ function readContent(
   validateJoins(raw, cluster, report);
   checkWorkloads(raw, extensions, report);
   validateServiceWorkload(raw, scope, report);
+  validateDataWorkloads(raw, scope, report);
   const rates = readRates(raw, readFile, report);
   validateApiLoads(raw, scope, report);
   if (raw.modes?.includes('real') === true) validateRealMode(raw, scope, timeline, report, errorAt);

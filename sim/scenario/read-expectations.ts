@@ -62,7 +62,7 @@ const finalConditions = {
 };
 
 const finalChoices =
-  '`pods-running: {count: 3}`, `cel: EXPRESSION`, `processes-running: {count: 3}`, `leases-expired: true`, `converged: true` or `release: newer`';
+  '`pods-running: {count: 3}`, `cel: EXPRESSION`, `job-succeeded: NAME`, `processes-running: {count: 3}`, `leases-expired: true`, `converged: true` or `release: newer`';
 
 /** Returns the schema of `expect`. `added` are the names of the extensions' checkers. */
 export function expectationsSchemaWith(added: readonly string[]): Schema {
@@ -100,17 +100,20 @@ export function readExpectations(
     isStoreOnly,
     added,
     clients,
+    hasFinalReads = false,
   }: {
     readonly scope: ScenarioScope;
     readonly isStoreOnly: boolean;
     readonly added: ReadonlyMap<string, () => Checker>;
     readonly clients: readonly ServiceTarget[];
+    /** Whether there is a `set` or a `register`, which `within` also applies to. */
+    readonly hasFinalReads?: boolean;
   },
   report: Report,
 ): Expectations {
   const at = (key: string, i: number) => ({ path: ['expect', key, i], scope, report });
   const { always = [], eventually = [], finally: finals = [], within } = raw;
-  if (within !== undefined && raw.finally === undefined) {
+  if (within !== undefined && raw.finally === undefined && !hasFinalReads) {
     report(['expect', 'within'], ' only applies to `finally`; add `finally` or remove it');
   } else if (within !== undefined && durationMillis(within) === 0) {
     report(['expect', 'within'], ` is ${within}; expected a positive duration such as 60s`);
@@ -193,7 +196,7 @@ function readFinal(
     return undefined;
   }
   const staysMillis = durationMillis(raw.stays ?? '0s');
-  if ((raw.cel ?? raw['pods-running'] ?? raw.settled) !== undefined)
+  if ((raw.cel ?? raw['pods-running'] ?? raw.settled ?? raw['job-succeeded']) !== undefined)
     return { ...readCondition(raw, context), staysMillis };
   for (const key of ['stays', 'name'] as const) {
     if (key in raw) report([...path, key], ' does not apply to this condition; remove it');

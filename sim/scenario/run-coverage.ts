@@ -1,4 +1,5 @@
 import type { Checker, Violation } from '../cluster/observations.ts';
+import { exec } from './actions/exec.ts';
 import { outcomesOf, type RunDifference, type SimulationReport } from './report.ts';
 import type { Scenario } from './scenario.ts';
 import type { ItemEffect } from './effects.ts';
@@ -33,7 +34,8 @@ export function coverageOf(
     expect.livenessMillis !== undefined ||
     expect.hungDiskMillis !== undefined ||
     expect.faultyMinorityMillis !== undefined ||
-    workload.service !== undefined ||
+    (workload.service ?? workload.set ?? workload.register) !== undefined ||
+    timeline.some(({ action }) => action === exec) ||
     timeline.some(({ trigger }) => trigger.type === 'when');
   if (!hasExpectation && !Object.values(outcomes).includes('held'))
     addIdle('no check was exercised; add checks to `expect`, and a workload or objects that exercise them');

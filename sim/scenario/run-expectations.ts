@@ -1,3 +1,6 @@
+import type { Pod } from '../../src/api/types/pod.ts';
+import type { JobName } from '../checks/assertions/job-succeeded.ts';
+import { findBehaviour, type Behaviour } from '../cluster/containers/behaviour.ts';
 import { ClusterRelease } from '../checks/checkers/cluster-release.ts';
 import { Converged } from '../checks/checkers/converged.ts';
 import { ProcessesRunning } from '../checks/checkers/processes-running.ts';
@@ -29,7 +32,7 @@ export class RunExpectations {
   /** By the assertion's condition. */
   readonly #effects = new Map<object, (state: ClusterState) => EffectResult>();
 
-  constructor({ timeline, expect }: Scenario, world: World, cluster: () => Cluster) {
+  constructor({ timeline, expect, cluster: { behaviours } }: Scenario, world: World, cluster: () => Cluster) {
     for (const { trigger } of timeline) {
       if (trigger.type === 'when' && trigger.condition.type !== 'leader')
         this.conditions.set(trigger.condition, monitorOf(trigger.condition));
@@ -40,7 +43,11 @@ export class RunExpectations {
       name = monitor.name,
     ): Monitor => {
       this.#monitors.push([name, monitor]);
-      this.#effects.set(condition, (state) => conditionEffect(condition, monitor, state));
+      this.#effects.set(condition, (state) =>
+        condition.type === 'job-succeeded'
+          ? jobEffect(condition.job, behaviours, state)
+          : conditionEffect(condition, monitor, state),
+      );
       return monitor;
     };
     this.#always = expect.invariants.map(
@@ -143,6 +150,26 @@ function conditionEffect(
   );
 }
 
+/** By default a simulated Job succeeds whatever its command would find, so only a behaviour makes that a result. */
+function jobEffect(
+  { namespace, name }: JobName,
+  behaviours: readonly Behaviour[],
+  state: ClusterState,
+): EffectResult {
+  const jobPods = [...state.history.ofKind('Pod')]
+    .flatMap((track) => (track.at(-1)?.object as Pod | undefined) ?? [])
+    .filter(({ metadata }) => metadata.namespace === namespace && metadata.labels?.['job-name'] === name);
+  const isModelled = (pod: Pod): boolean =>
+    pod.spec.containers.some((container) => {
+      const behaviour = findBehaviour(behaviours, pod, container);
+      return (behaviour?.exit ?? behaviour?.['depends-on']) !== undefined;
+    });
+  return (
+    jobPods.every(isModelled) ||
+    'the Job runs no command in simulation; give it a behaviour with `exit` or `depends-on`, or use `--real`'
+  );
+}
+
 function startOf({ whenever, fromMillis }: EventuallyAssertion): Start {
   if (whenever !== undefined) return { type: 'whenever', monitor: monitorOf(whenever) };
   return fromMillis === undefined ? { type: 'last-step' } : { type: 'time', millis: fromMillis };
@@ -151,6 +178,7 @@ function startOf({ whenever, fromMillis }: EventuallyAssertion): Start {
 function finalMonitorOf(expected: FinalExpectation, world: World, cluster: () => Cluster): Monitor {
   switch (expected.type) {
     case 'pods-running':
+    case 'job-succeeded':
     case 'settled':
     case 'cel':
       return monitorOf(expected);

@@ -24,6 +24,7 @@ import type { Scenario } from './scenario.ts';
 import { SettlePhase } from './settle-phase.ts';
 import { apiAddressesFrom } from '../cluster/server-host.ts';
 import { bootWorkloads } from './workloads/boot-workloads.ts';
+import { dataEntriesOf, needsRealRun } from './workloads/data-workloads.ts';
 import type { StoreConnection } from './workloads/workload.ts';
 import { World } from '../engine/world.ts';
 import { runTwice } from './determinism.ts';
@@ -370,6 +371,9 @@ class Simulation {
           this.#cluster.containers.effects.missing(behaviour) ?? true,
         );
       }),
+      ...dataEntriesOf(this.#scenario.workload).map(({ kind, index, name }) =>
+        itemEffect({ kind: 'expectation', name, line: lineAt(['workload', kind, index]) }, needsRealRun),
+      ),
       ...writtenEffects(this.#scenario, {
         ...application,
         checkers: this.#checkers,

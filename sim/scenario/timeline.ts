@@ -367,6 +367,7 @@ export class Timeline<H extends TargetHost> {
       case 'leader':
         return this.#options.cluster.store.leader() !== undefined;
       case 'pods-running':
+      case 'job-succeeded':
       case 'settled':
       case 'cel':
         return this.#options.conditions.get(condition)!.holds;

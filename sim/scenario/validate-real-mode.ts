@@ -16,7 +16,7 @@ const remedy = 'or remove `real` from `modes`';
 const supported = {
   group: 'count zone labels taints capacity',
   client:
-    'name namespace port main-port role every rate timeout retries backoff via host path controller bounds',
+    'name namespace port protocol main-port role every rate timeout retries backoff via host path controller bounds',
   behaviour: 'workload image labels container start ready cpu serve depends-on',
   serve: 'cpu wait distribution workers queue abandoned',
   cpu: 'at after use',

@@ -91,6 +91,8 @@ function timingProblem(target: ServiceTarget): string | undefined {
 
 function pathProblem(target: ServiceTarget, objects: readonly NewObject<ApiObject>[]): string | undefined {
   const { via, host, controller = 'none' } = target;
+  if (target.protocol === 'tcp' && (via === 'ingress' || (host ?? target.path) !== undefined))
+    return '.protocol is tcp, but `host`, `path` and `via: ingress` need HTTP; remove one';
   if (host !== undefined && !isOutside(target)) return '.host has no effect; add `via: ingress`';
   if (target.controller !== undefined && via !== 'ingress')
     return '.controller has no effect; add `via: ingress`';

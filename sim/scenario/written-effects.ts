@@ -7,6 +7,7 @@ import { secondsText } from '../engine/core/seconds-text.ts';
 import { itemEffect, type EffectResult, type ItemEffect } from './effects.ts';
 import type { Scenario, WrittenExpectation } from './scenario.ts';
 import type { Disruption } from './timeline.ts';
+import { isDataKind } from './workloads/data-workloads.ts';
 import { LoadBound } from '../checks/checkers/api-load-bounds.ts';
 
 /** A write that is acknowledged this soon after a fault may have been committed before it. */
@@ -35,7 +36,7 @@ export class StoreResponseCount implements Checker {
 export function writtenEffects(scenario: Scenario, run: FinishedRun): readonly ItemEffect[] {
   const { workload, expect, lineAt } = scenario;
   const names = Object.entries(workload).flatMap(([name, value]) =>
-    name === 'service' || value === false ? [] : name,
+    name === 'service' || isDataKind(name) || value === false ? [] : name,
   );
   return [
     ...names.map((name) =>

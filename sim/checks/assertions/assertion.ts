@@ -5,13 +5,16 @@ import { PodsRunning, type PodsRunningOptions } from './pods-running.ts';
 import { durationMillis, durationSchema, objectSchema, type Schema } from '../../cluster/input/schema.ts';
 import { validateLabels, type ScenarioScope } from '../../cluster/input/scenario-scope.ts';
 import { CelMonitor, validateExpression } from './cel-monitor.ts';
+import { jobNameOf, JobSucceeded, type JobName } from './job-succeeded.ts';
 import type { Monitor } from './monitor.ts';
 import { Settled } from '../operations/settled.ts';
+import { namespaceOf } from '../../manifests/manifest.ts';
 import { formatPath } from '../../manifests/fields.ts';
 
 /** A condition on the cluster's objects and processes. */
 export type StateCondition =
   | { readonly type: 'pods-running'; readonly options: PodsRunningOptions }
+  | { readonly type: 'job-succeeded'; readonly job: JobName }
   | { readonly type: 'settled'; readonly name: string }
   | { readonly type: 'cel'; readonly expression: string; readonly name: string };
 
@@ -28,6 +31,7 @@ export interface EventuallyAssertion extends AlwaysAssertion {
 /** A schema-valid condition, as written in YAML. */
 export interface RawCondition {
   readonly 'pods-running'?: PodsRunningOptions;
+  readonly 'job-succeeded'?: string;
   readonly cel?: string;
   readonly settled?: true;
   readonly name?: string;
@@ -53,6 +57,11 @@ export const conditionSchemas = {
     labels: { type: 'object', additionalProperties: { type: 'string' } },
     namespace: { type: 'string' },
   }),
+  'job-succeeded': {
+    type: 'string',
+    pattern: '^([^/]+/)?[^/]+$',
+    description: 'NAME or NAMESPACE/NAME of a Job',
+  },
   settled: { const: true },
   cel: { type: 'string', minLength: 1, description: 'a CEL expression in quotes' },
 };
@@ -81,9 +90,9 @@ interface Context {
 
 /** Reads a condition and reports its errors. */
 export function readCondition(raw: RawCondition, { path, scope, report }: Context): StateCondition {
-  const { cel, settled, name, 'pods-running': options } = raw;
-  if ([cel, options, settled].filter((one) => one !== undefined).length !== 1)
-    report(path, ' needs exactly one of `cel` and `pods-running`, or `settled`');
+  const { cel, settled, name, 'pods-running': options, 'job-succeeded': job } = raw;
+  if ([cel, options, settled, job].filter((one) => one !== undefined).length !== 1)
+    report(path, ' needs exactly one of `cel` and `pods-running`, or `settled` or `job-succeeded`');
   if (settled === true) return { type: 'settled', name: name ?? 'settled' };
   if (cel !== undefined) {
     const problem = validateExpression(cel);
@@ -91,6 +100,11 @@ export function readCondition(raw: RawCondition, { path, scope, report }: Contex
     return { type: 'cel', expression: cel, name: name ?? formatPath(path).replace(/^expect\./, '') };
   }
   if (name !== undefined) report([...path, 'name'], ' only applies to `cel`; remove it');
+  if (job !== undefined) {
+    const problem = validateJob(jobNameOf(job), scope);
+    if (problem !== undefined) report([...path, 'job-succeeded'], `: ${problem}`);
+    return { type: 'job-succeeded', job: jobNameOf(job) };
+  }
   const problem = options && (validateCounts(options) ?? validateLabels(options, scope));
   if (problem !== undefined) report([...path, 'pods-running'], `: ${problem}`);
   return { type: 'pods-running', options: options ?? {} };
@@ -112,6 +126,16 @@ export function readEventually(raw: RawEventually, context: Context): Eventually
   };
 }
 
+function validateJob({ name, namespace }: JobName, { catalog }: ScenarioScope): string | undefined {
+  const known = catalog.versions
+    .filter(({ resource }) => resource.kind === 'Job')
+    .map((manifest) => `${namespaceOf(manifest)}/${manifest.object.metadata.name}`);
+  if (!catalog.isComplete || known.includes(`${namespace}/${name}`)) return undefined;
+  const remedy =
+    known.length === 0 ? 'add it to `objects`, or `apply` it in a step' : `use ${known.join(' or ')}`;
+  return `the scenario creates no Job ${namespace}/${name}; ${remedy}`;
+}
+
 function validateCounts({
   count: exact,
   'at-least': least,
@@ -125,6 +149,7 @@ function validateCounts({
 /** Returns a monitor of a condition in simulation. */
 export function monitorOf(condition: StateCondition): Monitor {
   if (condition.type === 'settled') return new Settled(condition.name);
+  if (condition.type === 'job-succeeded') return new JobSucceeded(condition.job);
   return condition.type === 'cel'
     ? new CelMonitor(condition.expression, condition.name)
     : new PodsRunning(condition.options, { seesProcesses: true });

@@ -13,6 +13,8 @@ export interface FailedRequest extends RequestFailure {
   readonly inRotation: readonly string[];
   /** Set if another request would have succeeded at the same time. */
   readonly isPartial?: boolean;
+  /** In a real run, the result of a direct request to each endpoint, by its address. */
+  readonly probeErrors?: ReadonlyMap<string, string | undefined>;
 }
 
 /** Explains failures while they happen, because the cluster's state moves on. */

@@ -140,6 +140,9 @@ export class ServiceDiagnosis implements OutageExplainer {
     if (recent.length === 0 || this.#service().spec.type === 'ExternalName')
       return this.#diagnosis({ reason: 'no-pods', cause: this.#noPodsText() }, []);
     const failures = recent.map((record) => this.#failureOf(record, sentMillis));
+    const healthy = recent.filter((_, i) => failures[i] === undefined);
+    const unexplained = this.#unexplainedFailures(request, healthy);
+    if (unexplained !== undefined) return unexplained;
     // If a pod is healthy, the failure is that of the endpoint to which the proxy still sent the request.
     if (failures.includes(undefined) && request.tried.length > 0 && quorum === undefined)
       return this.partial(request);
@@ -181,6 +184,15 @@ export class ServiceDiagnosis implements OutageExplainer {
       quorum === undefined ? explanation : lostQuorum(explanation, request),
       groups.flatMap(({ pods }) => pods),
     );
+  }
+
+  /** A fault of one pod does not explain an outage in which pods without a fault have failed too. */
+  #unexplainedFailures({ probeErrors }: FailedRequest, healthy: readonly PodRecord[]): Diagnosis | undefined {
+    const failed = healthy.filter(({ ip = '' }) => probeErrors?.get(ip) !== undefined);
+    if (probeErrors === undefined || probeErrors.size < 2 || failed.length === 0) return undefined;
+    const pods = failed.map(({ pod }) => pod);
+    const cause = `${this.#subjectOf(pods, false)} had no fault but failed too (${probeErrors.get(failed[0]!.ip!)}), so the cause is in the application or in one of its dependencies`;
+    return this.#diagnosis({ reason: 'unknown', cause }, pods);
   }
 
   obstacle(sinceMillis: number): Diagnosis | undefined {

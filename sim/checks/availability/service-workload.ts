@@ -16,6 +16,8 @@ export interface ServiceTarget extends RawPolicy {
   readonly namespace?: string;
   /** The number or name of a port of the Service. Defaults to its first TCP port. */
   readonly port?: number | string;
+  /** With `tcp`, a request of a real run only opens a connection. A simulation does not distinguish the two. */
+  readonly protocol?: 'http' | 'tcp';
   /** The interval between requests. Defaults to 100 ms. */
   readonly every?: string;
   /** Instead of `every`, the requests per second of many independent clients. */
@@ -62,6 +64,7 @@ export const serviceWorkloadSchema: Schema = {
       name: { type: 'string', minLength: 1 },
       namespace: { type: 'string', minLength: 1 },
       port: { type: ['integer', 'string'], description: 'the number or name of a port of the Service' },
+      protocol: { enum: ['http', 'tcp'] },
       every: durationSchema,
       rate: rateSchema,
       ...policyKeys,

@@ -13,6 +13,8 @@ import type { ByteStream, Streams } from '../../../src/platform/streams.ts';
 const statusLineLength = 'HTTP/1.1 200'.length;
 
 export interface LiveRequest {
+  /** With `tcp`, the request succeeds as soon as the connection is open. */
+  readonly protocol?: 'http' | 'tcp' | undefined;
   readonly path: string;
   readonly headers: Readonly<Record<string, string>>;
   readonly timeoutMillis: number;
@@ -24,7 +26,7 @@ export interface LiveRequest {
 export async function sendRequest(
   from: Pick<Streams, 'connect'>,
   to: Address,
-  { path, headers, timeoutMillis, failingStatus }: LiveRequest,
+  { protocol, path, headers, timeoutMillis, failingStatus }: LiveRequest,
 ): Promise<string | undefined> {
   let settle!: (failure: string | undefined) => void;
   const result = new Promise<string | undefined>((resolve) => (settle = resolve));
@@ -40,6 +42,7 @@ export async function sendRequest(
   let stream: ByteStream | undefined;
   try {
     stream = await from.connect(to, { data, drained: () => {}, ended: closed, closed }, { timeoutMillis });
+    if (protocol === 'tcp') return undefined;
     const lines = Object.entries({ host: `${to.host}:${to.port}`, connection: 'close', ...headers }).map(
       ([name, value]) => `${name}: ${value}\r\n`,
     );

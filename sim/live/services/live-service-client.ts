@@ -177,7 +177,13 @@ export class LiveServiceClient {
     // An ingress controller responds with 404 if it has no rule.
     const failingStatus = route === undefined ? 500 : 400;
     const send = (to: Address): Promise<string | undefined> =>
-      sendRequest(from.sockets, to, { path, headers, timeoutMillis, failingStatus });
+      sendRequest(from.sockets, to, {
+        protocol: this.#target.protocol,
+        path,
+        headers,
+        timeoutMillis,
+        failingStatus,
+      });
     const port = this.#port.value;
     const endpoints = index
       .published(service, port)
@@ -209,6 +215,7 @@ export class LiveServiceClient {
     // The only endpoint has failed the request, even if it has recovered since.
     const tried = probed.filter((_, i) => results[i] !== undefined || isOnly).map((one) => one.host);
     const inRotation = probed.map((one) => one.host);
-    return { sentMillis, error, tried, inRotation, isPartial: tried.length < probed.length };
+    const probeErrors = new Map(probed.map(({ host: ip }, i) => [ip, results[i]]));
+    return { sentMillis, error, tried, inRotation, probeErrors, isPartial: tried.length < probed.length };
   }
 }

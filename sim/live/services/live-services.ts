@@ -3,19 +3,16 @@
  * has: the store's history, and the faults that the run has injected. The state of a container is what its
  * pod's status reports.
  *
- * Invariants:
- * - `stop` waits for every request that was sent, so the reports lack no result.
- * - A pod's ended containers are emitted before its started ones, so a restart never shows both runs at once.
+ * Invariant: `stop` waits for every request that was sent, so the reports lack no result.
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import type { Pod } from '../../../src/api/types/pod.ts';
-import { endpointSlices, pods } from '../../../src/client/resources.ts';
+import { endpointSlices } from '../../../src/client/resources.ts';
 import { NodeFaults } from '../../checks/availability/node-faults.ts';
 import { PodHistory } from '../../checks/availability/pod-history.ts';
 import { everyMillisOf, type ServiceTarget } from '../../checks/availability/service-workload.ts';
-import { isKind, type ContainerProcess } from '../../cluster/cluster-state.ts';
+import { isKind } from '../../cluster/cluster-state.ts';
 import type { Checker, FactType, Observation, ObservationBus } from '../../cluster/observations.ts';
 import type { ServiceReport } from '../../cluster/service-report.ts';
 import { EndpointIndex } from '../../cluster/traffic/endpoint-index.ts';
@@ -28,7 +25,6 @@ export class LiveServices implements Checker {
   readonly factTypes: readonly FactType[] = ['object-changed', 'container-changed'];
   readonly #targets: readonly ServiceTarget[];
   readonly #cluster: TestHostCluster;
-  readonly #bus: ObservationBus;
   readonly #history = new PodHistory();
   readonly #endpoints: EndpointIndex;
   readonly #clients: readonly LiveServiceClient[];
@@ -39,7 +35,6 @@ export class LiveServices implements Checker {
   constructor(scenario: Scenario, cluster: TestHostCluster, bus: ObservationBus) {
     const targets = (this.#targets = scenario.workload.service ?? []);
     this.#cluster = cluster;
-    this.#bus = bus;
     this.#endpoints = new EndpointIndex(bus.state);
     const faults = new NodeFaults(cluster, cluster.agents);
     const network = { world: cluster, containers: () => [], containersAt: () => [] };
@@ -69,8 +64,6 @@ export class LiveServices implements Checker {
     if (observation.type !== 'object-changed') return;
     const { object, change } = observation;
     if (isKind(object, endpointSlices)) this.#endpoints.update(object, change === 'DELETED');
-    if (isKind(object, pods))
-      this.#updateContainers(object.metadata.uid, change === 'DELETED' ? [] : processesOf(object));
   }
 
   /** Sends requests until `stop` is called. Rejects only because of a bug. */
@@ -108,37 +101,4 @@ export class LiveServices implements Checker {
       await sleep(everyMillis - (this.#cluster.now % everyMillis) + 1);
     }
   }
-
-  #updateContainers(podUid: string, current: readonly ContainerProcess[]): void {
-    const previous = this.#bus.state.containers(podUid);
-    const isIn = (list: readonly ContainerProcess[], { pid }: ContainerProcess): boolean =>
-      list.some((one) => one.pid === pid);
-    for (const process of previous.filter((one) => !isIn(current, one)))
-      this.#bus.emit({ type: 'container-changed', change: 'ended', process });
-    for (const process of current)
-      this.#bus.emit({
-        type: 'container-changed',
-        change: isIn(previous, process) ? 'readiness' : 'started',
-        process,
-      });
-  }
-}
-
-/** A status has no PIDs, so each run of a container gets a number that is unique within its pod. */
-function processesOf({ metadata, spec, status }: Pod): readonly ContainerProcess[] {
-  const { uid: podUid, namespace = 'default', name: pod } = metadata;
-  return (status?.containerStatuses ?? []).flatMap(
-    ({ name: container, state, ready, restartCount }, i, all) =>
-      state?.running === undefined
-        ? []
-        : {
-            node: spec.nodeName ?? '',
-            pid: restartCount * all.length + i,
-            podUid,
-            namespace,
-            pod,
-            container,
-            ready,
-          },
-  );
 }

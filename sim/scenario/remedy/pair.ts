@@ -26,7 +26,7 @@ type Run = Pick<SimulationReport, 'violations' | 'untested' | 'effects'>;
 export type Paired<R> = R & { readonly remedy?: R & { readonly changes: readonly string[] } };
 
 /** These are expectations, although `expect` does not name them. */
-const impliedExpectations = ['step-denied', neverAnsweredName, 'health'];
+const impliedExpectations = ['step-denied', 'exec', neverAnsweredName, 'health'];
 
 /** Runs a scenario, and then its remedy if it has one. */
 export async function runPair<R>(scenario: Scenario, run: (one: Scenario) => Promise<R>): Promise<Paired<R>> {

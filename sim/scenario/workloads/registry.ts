@@ -3,6 +3,7 @@ import { objectSchema, type Schema } from '../../cluster/input/schema.ts';
 import { apiWorkload, type ApiWorkload } from './api-workload.ts';
 import { authWorkload, type AuthWorkload } from './auth-workload.ts';
 import { compactWorkload, type CompactWorkload } from './compact-workload.ts';
+import { dataWorkloadSchemas, type DataWorkloads } from './data-workloads.ts';
 import { kvWorkload, type KvWorkload } from './kv-workload.ts';
 import { leaseWorkload, type LeaseWorkload } from './lease-workload.ts';
 import { lockWorkload, type LockWorkload } from './lock-workload.ts';
@@ -14,7 +15,7 @@ import { requestsWorkload, type RequestsWorkload } from './requests/requests-wor
 import { secretsWorkload, type SecretsWorkload } from './secrets-workload.ts';
 
 /** The `workload` section of a scenario file. */
-export interface Workloads {
+export interface Workloads extends DataWorkloads {
   readonly kv?: KvWorkload;
   readonly watch?: WatchWorkload;
   readonly lease?: LeaseWorkload;
@@ -53,6 +54,7 @@ export function workloadsSchemaWith(added: readonly Workload[]): Schema {
     ...Object.fromEntries([...workloads, ...added].map(({ name, schema }) => [name, schema])),
     service: serviceWorkloadSchema,
     health: { type: 'boolean' },
+    ...dataWorkloadSchemas,
   });
 }
 
@@ -85,6 +87,8 @@ export function needsGrpc(chosen: Workloads): boolean {
     api: _api,
     service: _service,
     health: _health,
+    set: _set,
+    register: _register,
     ...others
   } = chosen;
   if (auth !== undefined || snapshot !== undefined || membership !== undefined) return true;

@@ -1,7 +1,9 @@
 import { decodeUtf8, emptyBytes, encodeUtf8 } from '../../../base/bytes.ts';
 import { NetworkError } from '../../../platform/errors.ts';
+import type { HttpRequest, HttpResponse } from '../../../platform/http.ts';
 import type { Platform } from '../../../platform/platform.ts';
 import type { ExitStatus } from '../../../platform/processes.ts';
+import type { ByteStream, StreamEvents } from '../../../platform/streams.ts';
 import { SpdyConnection } from '../../../streaming/spdy-connection.ts';
 import type { SpdyStream } from '../../../streaming/spdy-connection.ts';
 import { RuntimeError } from '../runtime.ts';
@@ -35,6 +37,21 @@ export async function openExecSession(
       `unsupported streaming URL ${url} from the container runtime: expected plain HTTP`,
     );
   }
+  const address = { host: host.replace(/^\[(.*)\]$/, '$1'), port: Number(port) };
+  return await openCommandStream(
+    (request, accept) => network.http.request(address, { ...request, path }, { tls: 'none' }, accept),
+    options,
+  );
+}
+
+/** Like `openExecSession`, for any server of the protocol. `send` adds the path, and sends the upgrade request. */
+export async function openCommandStream(
+  send: (
+    request: Omit<HttpRequest, 'path'>,
+    accept: (stream: ByteStream) => StreamEvents,
+  ) => Promise<HttpResponse>,
+  options: AttachOptions,
+): Promise<ContainerProcess> {
   const exited = Promise.withResolvers<ExitStatus>();
   // Callers need not await the exit, so avoid an unhandled rejection.
   exited.promise.catch(() => {});
@@ -42,26 +59,21 @@ export async function openExecSession(
   let connection: SpdyConnection | undefined;
   const headers = { connection: 'Upgrade', upgrade: 'SPDY/3.1', 'x-stream-protocol-version': streamProtocol };
   try {
-    const response = await network.http.request(
-      { host: host.replace(/^\[(.*)\]$/, '$1'), port: Number(port) },
-      { method: 'POST', path, headers, body: emptyBytes },
-      { tls: 'none' },
-      (stream) => {
-        connection = new SpdyConnection(stream, 'client', {
-          opened: () => ({ data: () => {}, ended: () => {}, broken: () => {} }),
-          drained: () => interactive.drained(),
-          closed: () => {
-            exited.reject(
-              new RuntimeError(
-                'Unavailable',
-                'the container runtime closed the stream before the process exited',
-              ),
-            );
-          },
-        });
-        return connection;
-      },
-    );
+    const response = await send({ method: 'POST', headers, body: emptyBytes }, (stream) => {
+      connection = new SpdyConnection(stream, 'client', {
+        opened: () => ({ data: () => {}, ended: () => {}, broken: () => {} }),
+        drained: () => interactive.drained(),
+        closed: () => {
+          exited.reject(
+            new RuntimeError(
+              'Unavailable',
+              'the container runtime closed the stream before the process exited',
+            ),
+          );
+        },
+      });
+      return connection;
+    });
     if (connection === undefined) {
       throw new RuntimeError(
         'Unavailable',

@@ -1,0 +1,40 @@
+apiVersion: v1
+kind: Service
+metadata: {name: etcd}
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector: {app: etcd}
+  ports: [{name: client, port: 2379}, {name: peer, port: 2380}]
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata: {name: etcd}
+spec:
+  serviceName: etcd
+  replicas: 3
+  podManagementPolicy: Parallel
+  selector: {matchLabels: {app: etcd}}
+  template:
+    metadata: {labels: {app: etcd}}
+    spec:
+      affinity:
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - {topologyKey: kubernetes.io/hostname, labelSelector: {matchLabels: {app: etcd}}}
+      volumes: [{name: data, emptyDir: {}}]
+      containers:
+        - name: etcd
+          image: etcd:1
+          env: [{name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}]
+          volumeMounts: [{name: data, mountPath: /data}]
+          command:
+            - etcd
+            - --name=$(POD)
+            - --data-dir=/data/etcd
+            - --listen-client-urls=http://0.0.0.0:2379
+            - --listen-peer-urls=http://0.0.0.0:2380
+            - --advertise-client-urls=http://$(POD).etcd:2379
+            - --initial-advertise-peer-urls=http://$(POD).etcd:2380
+            - --initial-cluster=etcd-0=http://etcd-0.etcd:2380,etcd-1=http://etcd-1.etcd:2380,etcd-2=http://etcd-2.etcd:2380
+          readinessProbe: {httpGet: {path: /health, port: 2379}, periodSeconds: 1}

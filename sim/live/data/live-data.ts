@@ -1,0 +1,168 @@
+/**
+ * Runs the workloads `set` and `register` as a part of a real run, and turns their histories into its verdict.
+ *
+ * Invariant: the final reads begin only when all faults are cleared, and have been so for the entry's `recovery`.
+ */
+
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+
+import { DisjointSets } from '../../../src/base/disjoint-sets.ts';
+import { pods } from '../../../src/client/resources.ts';
+import { firstValue, type DataOperation } from '../../checks/data/data-history.ts';
+import { dataReportOf, registerViolations, setViolations } from '../../checks/data/data-report.ts';
+import { checkRegister } from '../../checks/data/register-checker.ts';
+import { exec } from '../../scenario/actions/exec.ts';
+import { countFaultyPaths } from '../../scenario/actions/link-effects.ts';
+import { itemEffect } from '../../scenario/effects.ts';
+import { dataEntriesOf, type DataEntry } from '../../scenario/workloads/data-workloads.ts';
+import type { CreateParts, LiveAccess, LivePart, PartResult } from '../live-access.ts';
+import { healAllHosts } from '../real-liveness.ts';
+import { CommandShell } from './command-shell.ts';
+import { commandAccessOf } from './container-exec.ts';
+import { DataWorkload } from './data-workload.ts';
+
+const historyFile = 'data-history.jsonl';
+const pollMillis = 100;
+
+export const dataParts: CreateParts = (access) => {
+  const entries = dataEntriesOf(access.scenario.workload);
+  return entries.length === 0 ? [] : [new LiveData(access, entries)];
+};
+
+/** The workloads use `performance.now()`, because the run's clock stands still while they prepare. */
+const now = (): number => performance.now();
+
+class LiveData implements LivePart {
+  readonly #access: LiveAccess;
+  readonly #workloads: readonly DataWorkload[];
+  /** The workload that sent each value. */
+  readonly #senders = new Map<string, DataWorkload>();
+  #running: readonly Promise<void>[] = [];
+  /** The value of `now` at which the timeline started. */
+  #originMillis: number | undefined;
+  /** When a fault was last seen, on the run's clock. */
+  #faultMillis = -Infinity;
+  #watcher: NodeJS.Timeout | undefined;
+  #isClosed = false;
+
+  constructor(access: LiveAccess, entries: readonly DataEntry[]) {
+    this.#access = access;
+    const commands = commandAccessOf(access);
+    this.#workloads = entries.map((entry) => {
+      const workload: DataWorkload = new DataWorkload({
+        entry,
+        now,
+        sleep,
+        redact: commands.redact,
+        listPods: () => access.bus.state.list(pods),
+        openShell: (pod, container, script) => new CommandShell(commands.exec, pod, container, script),
+        wasSent: (value) => this.#senders.has(value),
+        nextValue: () => {
+          const value = String(firstValue + this.#senders.size);
+          this.#senders.set(value, workload);
+          return value;
+        },
+      });
+      return workload;
+    });
+  }
+
+  async prepare(): Promise<boolean> {
+    const { withinMillis } = this.#access.scenario.expect;
+    return (await Promise.all(this.#workloads.map((one) => one.prepare(withinMillis)))).every(Boolean);
+  }
+
+  async run(): Promise<void> {
+    this.#originMillis = now() - this.#access.cluster.now;
+    this.#watcher = setInterval(() => this.#watchFaults(), pollMillis);
+    this.#running = this.#workloads.map((one) => one.run());
+    await Promise.all(this.#running);
+  }
+
+  async conclude(): Promise<void> {
+    const { cluster, scenario } = this.#access;
+    this.#watchFaults();
+    healAllHosts(cluster);
+    await Promise.all([...cluster.members, ...cluster.agents].map(({ settled }) => settled));
+    // A fault that cannot be cleared must not postpone the final reads without end.
+    clearInterval(this.#watcher);
+    const stepEnds = this.#access.steps().filter(({ step }) => step.action !== exec);
+    const wasFaulty = this.#faultMillis > (stepEnds.at(-1)?.endMillis ?? 0) + 2 * pollMillis;
+    const lastMillis = Math.max(
+      wasFaulty ? this.#faultMillis : -Infinity,
+      ...stepEnds.map(({ endMillis = cluster.now }) => endMillis),
+    );
+    await Promise.all(
+      this.#workloads.map(async (workload, i) => {
+        while (cluster.now < lastMillis + workload.entry.recoveryMillis && !this.#isClosed)
+          await sleep(pollMillis);
+        workload.stop();
+        await this.#running[i];
+        await workload.readFinally(scenario.expect.withinMillis, this.#originMillis!);
+      }),
+    );
+  }
+
+  close(): PartResult {
+    this.#isClosed = true;
+    clearInterval(this.#watcher);
+    for (const workload of this.#workloads) workload.close();
+    const originMillis = this.#originMillis ?? now();
+    const histories = new Map(this.#workloads.map((one) => [one, one.historySince(originMillis)]));
+    const all = [...histories.values()].flat().toSorted((a, b) => a.invokedMillis - b.invokedMillis);
+    const file = join(this.#access.directory, historyFile);
+    writeFileSync(file, all.map((one) => `${JSON.stringify(one)}\n`).join(''));
+    const results = this.#workloads.map((one) => this.#judge(one, histories, originMillis));
+    return {
+      violations: results.flatMap(({ violations }) => violations),
+      effects: results.map(({ effect }) => effect),
+      report: { data: results.map(({ report }) => report) },
+    };
+  }
+
+  #watchFaults(): void {
+    const { cluster } = this.#access;
+    const isFaulty = [...cluster.members, ...cluster.agents].some(
+      ({ isUp, pausedUntilMillis }) => !isUp || pausedUntilMillis > 0,
+    );
+    if (isFaulty || countFaultyPaths(cluster) > 0) this.#faultMillis = cluster.now;
+  }
+
+  #judge(
+    workload: DataWorkload,
+    histories: ReadonlyMap<DataWorkload, readonly DataOperation[]>,
+    originMillis: number,
+  ) {
+    const { kind, index, name } = workload.entry;
+    const steps = this.#access.steps().map(({ step, atMillis }) => ({
+      action: step.action.name,
+      line: step.line,
+      atMillis: Math.round(atMillis),
+    }));
+    const set = workload.comparisonSince(originMillis);
+    const register =
+      kind === 'register' && this.#originMillis !== undefined
+        ? checkRegister(this.#sharing(workload).flatMap((one) => histories.get(one)!))
+        : undefined;
+    const report = dataReportOf(name, histories.get(workload)!, steps, { set, register });
+    const violations = [
+      ...(set === undefined ? [] : setViolations(report, set)),
+      ...(register === undefined ? [] : registerViolations(name, register, steps)),
+    ];
+    const undecided =
+      register?.type === 'undecided' && 'its history is too concurrent to check; use fewer pods';
+    const line = this.#access.scenario.lineAt(['workload', kind, index]);
+    const effect = violations.length > 0 || (workload.gap ?? (undecided || true));
+    return { report, violations, effect: itemEffect({ kind: 'expectation', name, line }, effect) };
+  }
+
+  /** Returns the workloads that use the same register, which shows in their reading each other's values. */
+  #sharing(workload: DataWorkload): readonly DataWorkload[] {
+    const groups = new DisjointSets<DataWorkload>();
+    for (const reader of this.#workloads)
+      for (const { value = '' } of reader.history) groups.join(reader, this.#senders.get(value) ?? reader);
+    return this.#workloads.filter((one) => groups.find(one) === groups.find(workload));
+  }
+}

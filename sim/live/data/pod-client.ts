@@ -1,0 +1,73 @@
+/** Runs the commands of one workload in one pod, and records them. */
+
+import type { Pod } from '../../../src/api/types/pod.ts';
+import { err } from '../../../src/base/result.ts';
+import type { DataOperation } from '../../checks/data/data-history.ts';
+import type { DataEntry } from '../../scenario/workloads/data-workloads.ts';
+import type { CommandResult, Shell } from './command-shell.ts';
+import { podName } from './container-exec.ts';
+
+export interface ClientOptions {
+  readonly entry: DataEntry;
+  readonly now: () => number;
+  readonly openShell: (pod: Pod, container: string | undefined, script: string) => Shell;
+  /** Removes credentials from a command's output. */
+  readonly redact: (text: string) => string;
+  /** Returns a value that is unique within the run, and notes that it is sent. */
+  readonly nextValue: () => string;
+}
+
+export interface Attempt {
+  /** Undefined if the command was not sent, so that it cannot have taken effect. */
+  readonly operation: DataOperation | undefined;
+  readonly result: CommandResult;
+}
+
+export class PodClient {
+  readonly name: string;
+  readonly #pod: Pod;
+  readonly #options: ClientOptions;
+  /** Each command has its own shell, so that a write that hangs does not delay the reads. */
+  readonly #shells = new Map<DataOperation['type'], Shell>();
+  #isClosed = false;
+
+  constructor(pod: Pod, options: ClientOptions) {
+    this.name = podName(pod);
+    this.#pod = pod;
+    this.#options = options;
+  }
+
+  get isClosed(): boolean {
+    return this.#isClosed;
+  }
+
+  /** The times are taken before the request is sent and after the result has arrived, so a delay only widens them. */
+  async perform(type: DataOperation['type'], timeoutMillis: number): Promise<Attempt> {
+    const { entry, now, openShell, nextValue, redact } = this.#options;
+    if (this.#isClosed) return { operation: undefined, result: err('was interrupted') };
+    const shell = this.#shells.get(type) ?? openShell(this.#pod, entry.place.container, entry[type]!);
+    this.#shells.set(type, shell);
+    const problem = await shell.open();
+    if (problem !== undefined) return { operation: undefined, result: err(problem) };
+    const value = type === 'write' ? nextValue() : undefined;
+    const invokedMillis = now();
+    const raw = await shell.run(value ?? '', timeoutMillis);
+    const result = raw.ok ? raw : err(redact(raw.error));
+    const operation = {
+      workload: entry.name,
+      type,
+      pod: this.name,
+      node: this.#pod.spec.nodeName!,
+      invokedMillis,
+      completedMillis: now(),
+      ...(value !== undefined && { value }),
+      ...(!result.ok && { error: result.error }),
+    };
+    return { operation, result };
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    for (const shell of this.#shells.values()) shell.close();
+  }
+}
