@@ -143,15 +143,14 @@ export function registerViolations(
 
 /** Returns the lines of one workload for the text report. */
 export function dataLines(report: DataReport): readonly string[] {
-  const { workload, reads, lost, isLinearizable, commonError, phases } = report;
-  const counts = ({ acknowledged, failed }: Pick<Phase, 'acknowledged' | 'failed'>): string =>
-    `${acknowledged} writes acknowledged, ${failed} failed`;
+  const { workload, acknowledged, failed, reads, lost, isLinearizable, commonError, phases } = report;
   const order =
     isLinearizable === undefined ? '' : `, ${reads} reads, ${isLinearizable ? '' : 'not '}linearizable`;
   return [
-    `${workload}: ${counts(report)}${lost ? `, ${lost.length} lost` : order}`,
+    `${workload}: ${acknowledged} writes acknowledged, ${failed} failed${lost ? `, ${lost.length} lost` : order}`,
     ...(phases.length === 1 ? [] : phases).map(
-      (phase) => `  ${phaseText(phase.step)}: ${counts(phase)}${lost ? `, ${phase.lost} lost` : ''}`,
+      (one) =>
+        `  ${phaseText(one.step)}: ${one.acknowledged} acknowledged, ${one.failed} failed${lost ? `, ${one.lost} lost` : ''}`,
     ),
     ...(commonError ? [`  ${commonError.count} of the failed writes ${commonError.text}`] : []),
   ];

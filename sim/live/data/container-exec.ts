@@ -103,7 +103,7 @@ export function excerptOf(output: string): string {
     .replaceAll(/\s*\n\s*/g, ' | ')
     .replaceAll(/\p{Cc}/gu, ' ');
   // A part of a word would escape the redaction of Secrets.
-  return line.length > errorLengthMax ? `…${line.slice(-errorLengthMax).replace(/^\S+/, '')}` : line;
+  return line.length > errorLengthMax ? `…${line.slice(-errorLengthMax).replace(/^\S{1,100}/, '')}` : line;
 }
 
 export function podName({ metadata }: Pod): string {

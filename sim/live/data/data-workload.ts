@@ -13,7 +13,6 @@ import { compareSet, FinalRounds, type SetComparison, type SetRead } from '../..
 import { selectsPod } from '../../cluster/admin/pod-selection.ts';
 import { roleText } from '../../cluster/roles.ts';
 import { writeKeys, type DataEntry } from '../../scenario/workloads/data-workloads.ts';
-import { excerptOf } from './container-exec.ts';
 import { PodClient, type Attempt, type ClientOptions } from './pod-client.ts';
 
 export interface DataWorkloadOptions extends ClientOptions {
@@ -24,6 +23,7 @@ export interface DataWorkloadOptions extends ClientOptions {
 
 const clientsMax = 32;
 const operationsMax = 200_000;
+const outputShownMax = 200;
 const retryMillis = 250;
 /** The least timeout of `setup` and of the first and final reads, which may be long. */
 const slowCommandMillis = 10_000;
@@ -173,7 +173,7 @@ export class DataWorkload {
     this.#ignored = new Set(lines.filter((line) => !wasSent(line)));
     // Another entry may have overwritten a register.
     const isValid = entry.kind === 'set' ? values.some((one) => own.has(one)) : values.length === 1;
-    const printed = lines.length === 0 ? 'nothing' : JSON.stringify(excerptOf(lines.join('\n')));
+    const printed = lines.length === 0 ? 'nothing' : `\`${lines.join(' | ').slice(0, outputShownMax)}\``;
     const expected = entry.kind === 'set' ? 'each value on a line of its own' : 'only the latest value';
     this.#lastProblem = isValid
       ? ''

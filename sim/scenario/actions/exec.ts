@@ -42,7 +42,7 @@ export const exec: PortableAction<ExecStep> = {
     ),
     description: '{pod: db-0, command: [pg_isready]}',
   },
-  check({ command: _, ...place }, scope) {
+  check(place, scope) {
     const problem = validatePlace(place, scope);
     return problem && `selects nothing: ${problem}`;
   },

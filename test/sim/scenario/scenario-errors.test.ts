@@ -549,7 +549,7 @@ const values: Row[] = [
   [
     '{pods-running:',
     '{pod-running:',
-    's.yaml:11: unknown key pod-running in expect.finally[0]; expected one of pods-running, settled, cel, processes-running, converged, leases-expired, release, name, stays; did you mean pods-running?',
+    's.yaml:11: unknown key pod-running in expect.finally[0]; expected one of pods-running, job-succeeded, settled, cel, processes-running, converged, leases-expired, release, name, stays; did you mean pods-running?',
   ],
   [
     'clients: 1',
