@@ -88,6 +88,8 @@ export class ClusterState {
   /** The names of the paused nodes, as of the last tick. */
   pausedNodes: readonly string[] = [];
   readonly podNetwork = new PodNetworkFaults();
+  /** The claims that a `volume` step has filled, by UID. A simulation calls `onWrite` for each request that fails there. */
+  readonly fullClaims = new Map<string, { readonly node: string; readonly onWrite: () => void }>();
   /** The `api-load` steps that have started. */
   readonly apiLoads: LoadTally[] = [];
   /** Called with each change of an object, for a step that reacts to them. */

@@ -44,10 +44,14 @@ export interface TargetHost {
   crash(how?: { readonly silently?: boolean }): void;
   crashAfterEvents(events: number): void;
   kill(): void;
+  /** Sends SIGTERM to the main process, and does not wait for its exit. */
+  stop(): void;
   restart(): void;
   pause(forMillis: number): void;
   /** Stops the host's processes and starts those of `release` on the same data. */
   install(release: Release): void;
+  /** Only on real hosts. */
+  readonly isDiskFull?: boolean;
   /** Leaves the disk without free space, or restores its original capacity. */
   setDiskFull(full: boolean): void;
   /** Renews the host's certificates, if it has any, without a restart. */

@@ -13,6 +13,7 @@ export class ClientHost implements TargetHost {
   crash = (): void => this.#unsupported();
   crashAfterEvents = (): void => this.#unsupported();
   kill = (): void => this.#unsupported();
+  stop = (): void => this.#unsupported();
   restart = (): void => this.#unsupported();
   pause = (): void => this.#unsupported();
   install = (): void => this.#unsupported();

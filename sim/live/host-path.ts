@@ -1,9 +1,10 @@
+import { assert } from '../../src/base/assert.ts';
 import type { TargetPath } from '../engine/fault-target.ts';
 import type { PathFaults, RecurringFault } from '../engine/network/path.ts';
 import type { TestHost } from './test-hosts/test-host.ts';
 
 /**
- * The network path from one test host to another. The switch between them can only drop packets. For TCP, a
+ * The network path from one test host to another. The switch between them drops its packets. For TCP, a
  * temporary clog is the same as a cut, because lost packets are retransmitted.
  */
 export class HostPath implements TargetPath {
@@ -30,7 +31,7 @@ export class HostPath implements TargetPath {
       set lossProbability(loss) {
         changed(loss);
       },
-      // Scenarios that use these faults are rejected before the run.
+      // faults/injected-faults.ts reads these.
       latencyMillis: undefined,
       slowness: 1,
       bytesPerSecond: undefined,
@@ -73,10 +74,12 @@ export class HostPath implements TargetPath {
       this.#cut = false;
       this.#clogged = false;
     });
+    Object.assign(this.faults, { latencyMillis: undefined, slowness: 1, bytesPerSecond: undefined });
   }
 
-  /** Scenarios that reset connections are rejected before the run. */
-  resetConnections(): void {}
+  resetConnections(): void {
+    assert(false, 'the connections of real hosts are reset through RealFaults');
+  }
 
   get #percent(): number {
     return this.#cut || this.#clogged ? 100 : Math.round((this.#loss ?? 0) * 100);

@@ -6,11 +6,11 @@
  */
 
 import { UserError } from '../../src/base/user-error.ts';
-import { failureOf, outputOf } from '../../src/host/namespaces/commands.ts';
 import { optionalParts, probeNamespaces } from '../../src/host/namespaces/support.ts';
-import { spawnInUserNamespace, type IdMapping } from '../../src/host/namespaces/user-namespace.ts';
+import type { IdMapping } from '../../src/host/namespaces/user-namespace.ts';
 import { hasOciRuntime } from '../../src/host/runtime/node-runtime.ts';
 import type { Scenario } from '../scenario/scenario.ts';
+import { FaultSupport, requireFaults } from './faults/fault-support.ts';
 import { missingForHosts } from './test-hosts/test-hosts.ts';
 
 /**
@@ -19,38 +19,27 @@ import { missingForHosts } from './test-hosts/test-hosts.ts';
  *
  * @throws UserError with exit code 2 and a remedy if the scenario cannot run on this machine
  */
-export async function choosePrivileges({ file, timeline }: Scenario): Promise<{
+export async function choosePrivileges(scenario: Scenario): Promise<{
   readonly ids?: IdMapping;
   readonly notes: readonly string[];
   readonly agentFlags: readonly string[];
 }> {
   const runtime = ['--runtime', hasOciRuntime() ? 'oci' : 'namespaces'];
   const withoutDisks = missingForHosts();
-  if (withoutDisks === undefined) return { notes: [], agentFlags: runtime };
+  if (withoutDisks === undefined) {
+    return { notes: await requireFaults(scenario, FaultSupport.of(undefined), {}), agentFlags: runtime };
+  }
   const { ids, missing } = await probeNamespaces();
   if (ids === undefined) {
     const { what, cause, remedy } = missing[0]!;
-    throw new UserError(`cannot run ${file} without ${what}: ${cause}; ${remedy}`, { exitCode: 2 });
+    throw new UserError(`cannot run ${scenario.file} without ${what}: ${cause}; ${remedy}`, { exitCode: 2 });
   }
-  const filter = await spawnInUserNamespace(ids, [
-    'unshare',
-    '--net',
-    'nft',
-    'add',
-    'table',
-    'bridge',
-    'probe',
-  ]);
-  const withoutFilter = failureOf(await outputOf(filter));
-  const problems = {
-    disk: `cannot fill a directory; for disks of their own, ${withoutDisks}`,
-    nftables: withoutFilter && `needs nftables (${withoutFilter}): ${optionalParts.nftables.remedy}`,
-  };
-  const errors = timeline.flatMap(({ line, action }) => {
-    const problem = action.real?.needs && problems[action.real.needs];
-    return problem === undefined ? [] : `${file}:${line}: ${action.name} ${problem}`;
+  const support = FaultSupport.of(ids);
+  const withoutFilter = await support.checkFilter();
+  const notes = await requireFaults(scenario, support, {
+    disk: `cannot fill a directory; use a \`volume\` step for the claims of a pod, or for disks of their own, ${withoutDisks}`,
+    nftables: withoutFilter,
   });
-  if (errors.length > 0) throw new UserError(errors.join('\n'), { exitCode: 2 });
   return {
     ids,
     agentFlags: [...runtime, ...(withoutFilter === undefined ? [] : ['--proxy', 'userspace-bridge'])],
@@ -60,6 +49,7 @@ export async function choosePrivileges({ file, timeline }: Scenario): Promise<{
         ? []
         : [`without nftables, the proxy retries other endpoints, ${optionalParts.nftables.cost}`]),
       ...missing.map(({ what, cost }) => `without ${what}, ${cost}`),
+      ...notes,
     ],
   };
 }

@@ -1,5 +1,6 @@
 import { dataParts } from './data/live-data.ts';
+import { createFaultParts } from './faults/injected-faults.ts';
 import type { CreateParts } from './live-access.ts';
 
 /** Each creates the parts that a scenario needs of its kind. */
-export const liveParts: readonly CreateParts[] = [dataParts];
+export const liveParts: readonly CreateParts[] = [dataParts, createFaultParts];

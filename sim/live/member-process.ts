@@ -36,6 +36,8 @@ export class MemberProcess implements RealMember {
   readonly client: MemberClient;
   readonly #options: MemberProcessOptions;
   #child: ManagedProcess | undefined;
+  /** The process that has been sent SIGTERM, so that its exit is expected. */
+  #terminated: ManagedProcess | undefined;
   #isIdKnown: boolean;
   #wanted = false;
   #closed = false;
@@ -76,6 +78,13 @@ export class MemberProcess implements RealMember {
     this.#wanted = false;
     this.#options.hits.hit('kill');
     this.#child?.kill();
+  }
+
+  stop(): void {
+    if (!this.#wanted) return;
+    this.#wanted = false;
+    this.#terminated = this.#child;
+    this.#child?.signal('SIGTERM');
   }
 
   /** A power loss cannot be simulated here, so this only kills the process. */
@@ -140,7 +149,7 @@ export class MemberProcess implements RealMember {
     this.#pausedUntilMillis = 0;
     void child.exited.then((status) => {
       this.#child = undefined;
-      if (!child.isKilled) {
+      if (!child.isKilled && child !== this.#terminated) {
         this.#wanted = false;
         onEnded(`exited unexpectedly: ${status}; last output: ${lastLines.join(' | ')}`);
       } else if (this.#wanted) this.#spawn();

@@ -53,6 +53,7 @@ import { upgradeNodes } from './actions/upgrade-nodes.ts';
 import { backupActions } from './actions/backup.ts';
 import { removeServer, secretsEncrypt, rotateCa } from './actions/server-commands.ts';
 import { terminate } from './actions/terminate.ts';
+import { volume } from './actions/volume.ts';
 import { apiLoad } from './actions/api-load.ts';
 
 export const perturbationActions: readonly Action[] = [...writePerturbations, ...informerPerturbations];
@@ -89,6 +90,7 @@ export const actions: readonly Action[] = [
   halfOpen,
   heal,
   disk,
+  volume,
   wipe,
   swapDisks,
   copyDisk,

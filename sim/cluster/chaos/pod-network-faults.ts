@@ -2,7 +2,7 @@ import type { RandomStream } from '../../engine/core/random-streams.ts';
 import type { Impairment } from '../../manifests/chaos/experiment.ts';
 
 /** A fault of the packets in one direction. Its ends are sets of pod UIDs, and undefined stands for any peer. */
-interface PodNetworkFault extends Impairment {
+export interface PodNetworkFault extends Impairment {
   /** The kind and name of its experiment. */
   readonly title: string;
   readonly from: ReadonlySet<string> | undefined;

@@ -12,7 +12,15 @@ import type { Bottleneck } from './capacity.ts';
 const operations = ['read', 'write', 'sync'] as const;
 
 /** Returns the name of the first claim that a container mounts for writing. */
-export function claimOf({ metadata, spec }: Pod, { volumeMounts = [] }: Container): string | undefined {
+export function claimOf(pod: Pod, container: Container): string | undefined {
+  return writtenClaimsOf(pod, container)[0];
+}
+
+/** Returns the names of the claims that a container mounts for writing. */
+export function writtenClaimsOf(
+  { metadata, spec }: Pod,
+  { volumeMounts = [] }: Container,
+): readonly string[] {
   return volumeMounts
     .map(({ name, readOnly }) => {
       const volume = readOnly === true ? undefined : spec.volumes?.find((one) => one.name === name);
@@ -20,7 +28,7 @@ export function claimOf({ metadata, spec }: Pod, { volumeMounts = [] }: Containe
         ? `${metadata.name}-${name}`
         : mapOf(volume?.['persistentVolumeClaim'])['claimName'];
     })
-    .find((claim) => typeof claim === 'string');
+    .filter((claim) => typeof claim === 'string');
 }
 
 export function isSlow({ faults }: HostDisk, nowMillis: number): boolean {
@@ -51,6 +59,13 @@ export function failsRequest(disk: HostDisk): boolean {
     if (error instanceof DiskError) return true;
     throw error;
   }
+}
+
+export function fullBottleneck(claim: string): Bottleneck {
+  return {
+    clause: `the volume of its claim ${claim} was full`,
+    remedy: 'expand the claim, or store less on it',
+  };
 }
 
 export function diskBottleneck(claim: string, problem: 'was slow' | 'returned errors'): Bottleneck {

@@ -13,6 +13,7 @@ import { amountOf } from '../input/ranges.ts';
 import { workloadOf } from '../pod-owner.ts';
 import type { ServiceNetwork } from '../traffic/service-network.ts';
 import { Capacity, Holding } from './capacity.ts';
+import { fullBottleneck } from './claim-disk.ts';
 import type { Counters } from './counters.ts';
 
 export class ClusterCapacities {
@@ -82,8 +83,7 @@ export class ClusterCapacities {
           resource: 'volume',
           unit: 'bytes',
           sizeOf,
-          clause: `the volume of its claim ${name} was full`,
-          remedy: 'expand the claim, or store less on it',
+          ...fullBottleneck(name),
         }),
       );
     this.#volumes.set(volume.metadata.uid, holding);

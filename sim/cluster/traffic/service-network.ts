@@ -13,6 +13,7 @@ import {
   endpointSlices,
   namespaces,
   networkPolicies,
+  persistentVolumeClaims,
   pods,
   services,
   statefulSets,
@@ -25,7 +26,14 @@ import type { World } from '../../engine/world.ts';
 import { isKind, type ClusterState } from '../cluster-state.ts';
 import type { RunningContainer } from '../containers/running-container.ts';
 import { selects } from '../containers/pod-ports.ts';
-import { diskBottleneck, failsRequest, isSlow, mayFail, requestMillis } from '../load/claim-disk.ts';
+import {
+  diskBottleneck,
+  failsRequest,
+  fullBottleneck,
+  isSlow,
+  mayFail,
+  requestMillis,
+} from '../load/claim-disk.ts';
 import { workloadOf } from '../pod-owner.ts';
 import { isReallyReady } from '../pod-problems.ts';
 import { EndpointIndex, serviceKey } from './endpoint-index.ts';
@@ -129,7 +137,7 @@ export class ServiceNetwork {
   /** Whether a fault of a pod's network or disk makes results random, so that no earlier one can be reused. */
   get isRandom(): boolean {
     for (const disk of this.#disks) if (mayFail(disk) || isSlow(disk, this.world.now)) return true;
-    return this.state.podNetwork.active.size > 0;
+    return this.state.podNetwork.active.size + this.state.fullClaims.size > 0;
   }
 
   objectChanged(object: ApiObject, isDeleted: boolean): void {
@@ -261,6 +269,17 @@ export class ServiceNetwork {
     timeoutMillis: number,
   ): number | RequestFailure {
     const [{ disk }, { now }] = [this.world.host(facts.node), this.world];
+    const { fullClaims } = this.state;
+    const full =
+      fullClaims.size === 0
+        ? undefined
+        : fullClaims.get(
+            this.state.get(persistentVolumeClaims, pod.metadata.namespace, claim)?.metadata.uid ?? '',
+          );
+    if (full !== undefined) {
+      full.onWrite();
+      return overloaded(workloadOf(pod, this.state), 'failed requests', fullBottleneck(claim));
+    }
     if (!mayFail(disk) && !isSlow(disk, now)) return 0;
     const workload = workloadOf(pod, this.state);
     if (failsRequest(disk))

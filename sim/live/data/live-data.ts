@@ -18,6 +18,7 @@ import { countFaultyPaths } from '../../scenario/actions/link-effects.ts';
 import { itemEffect } from '../../scenario/effects.ts';
 import { dataEntriesOf, type DataEntry } from '../../scenario/workloads/data-workloads.ts';
 import type { CreateParts, LiveAccess, LivePart, PartResult } from '../live-access.ts';
+import { clearPodFaults } from '../faults/injected-faults.ts';
 import { healAllHosts } from '../real-liveness.ts';
 import { CommandShell } from './command-shell.ts';
 import { commandAccessOf } from './container-exec.ts';
@@ -85,6 +86,7 @@ class LiveData implements LivePart {
     const { cluster, scenario } = this.#access;
     this.#watchFaults();
     healAllHosts(cluster);
+    await clearPodFaults(this.#access);
     await Promise.all([...cluster.members, ...cluster.agents].map(({ settled }) => settled));
     // A fault that cannot be cleared must not postpone the final reads without end.
     clearInterval(this.#watcher);

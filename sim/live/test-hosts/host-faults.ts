@@ -5,13 +5,15 @@ import { assert, must } from '../../../src/base/assert.ts';
 import { proxyComponent } from '../../../src/cluster/settings.ts';
 import { saveNodeCertificate } from '../../../src/host/pki/node-certificate-files.ts';
 import type { NetworkPart } from '../../engine/fault-target.ts';
+import { faultTable } from '../faults/shaping-script.ts';
 import type { TestHost } from './test-host.ts';
 
 const dayMillis = 24 * 60 * 60 * 1000;
 const pollMillis = 100;
 
 const flushScripts: Readonly<Record<NetworkPart, string>> = {
-  nftables: 'nft flush ruleset',
+  // The injected delays stand for the network, so they stay.
+  nftables: `nft list tables | sed '/ ${faultTable}$/d; s/^/delete /' | nft -f -`,
   routes: 'ip route flush proto 220 && ip route flush dev drydock0',
   // The host's network manager would restore the default route.
   link: 'route=$(ip route show default) && ip link set eth0 down && ip link set eth0 up && ${route:+ip route replace $route}',
@@ -19,8 +21,7 @@ const flushScripts: Readonly<Record<NetworkPart, string>> = {
 };
 
 /** Prints the state that `flushScripts` remove, without what changes with pods and Services. */
-const stateScript =
-  "nft list tables | sort; { ip route show proto 220; ip route show dev drydock0; } | cut -d' ' -f1; cat /proc/sys/net/ipv4/ip_forward";
+const stateScript = `nft list tables | grep -v ${faultTable} | sort; { ip route show proto 220; ip route show dev drydock0; } | cut -d' ' -f1; cat /proc/sys/net/ipv4/ip_forward`;
 
 /** Removes a part of the host's network state. Rejects unless it is back within `millisMax`. */
 export async function flushAndAwaitRepair(

@@ -3,7 +3,7 @@ import { kubeVersionPattern } from '../../manifests/newer-api.ts';
 import type { Result } from '../../../src/base/result.ts';
 import type { ApiClient } from '../../../src/client/api-client.ts';
 import type { Snapshot } from '../../checks/checkers/cluster/convergence/snapshot.ts';
-import type { ClusterState } from '../../cluster/cluster-state.ts';
+import type { ClusterState, ContainerProcess } from '../../cluster/cluster-state.ts';
 import { type Schema, objectSchema, labelsSchema, either } from '../../cluster/input/schema.ts';
 import type { FactSink } from '../../cluster/observations.ts';
 import type { NodePool } from '../../cluster/pools/pool.ts';
@@ -13,7 +13,7 @@ import type { Task } from '../../cluster/admin/task.ts';
 import type { Host } from '../../engine/host.ts';
 import type { ScenarioScope } from '../../cluster/input/scenario-scope.ts';
 import type { World } from '../../engine/world.ts';
-import type { FaultTarget, TargetHost } from '../../engine/fault-target.ts';
+import type { FaultTarget, TargetHost, TargetPath } from '../../engine/fault-target.ts';
 import type { Cloud } from '../../cluster/cloud/cloud.ts';
 import type { Damage } from '../../checks/operations/damage.ts';
 import type { StoreHosts } from '../../cluster/store-hosts.ts';
@@ -45,13 +45,28 @@ export interface TargetContext<H extends TargetHost = TargetHost> {
 export interface OperatorContext<H extends TargetHost = TargetHost> extends TargetContext<H> {
   /** The operator's client. Its calls can fail like those of any other client, so actions retry them. */
   readonly api: ApiClient;
-  /** Only a simulation has the ground truth. */
-  readonly state?: ClusterState;
+  /** The ground truth of a simulation, or what a real run has read from the store and has injected. */
+  readonly state: ClusterState;
+  /** Set only on real servers and agents. */
+  readonly real?: RealFaults;
+}
+
+/** Injects the faults that act inside real hosts. */
+export interface RealFaults {
+  /**
+   * Makes the hosts have the delays of the paths, and the state's `podNetwork` and `fullClaims`. The run calls it after each step.
+   *
+   * @throws ScenarioError if real hosts cannot have one of them
+   */
+  apply(): Promise<void>;
+  /** Resets the connections of the paths, and returns their number. */
+  resetConnections(paths: readonly TargetPath[]): Promise<number>;
+  /** Sends SIGKILL to containers of one pod, and returns how many were still running. */
+  killContainers(containers: readonly ContainerProcess[]): Promise<number>;
 }
 
 export interface SimulationContext extends OperatorContext<Host> {
   readonly world: World;
-  readonly state: ClusterState;
   readonly facts: FactSink;
   readonly store: StoreHosts;
   /** False in a store-only cluster, where `api` has no server. */
@@ -89,7 +104,7 @@ export interface Performed<H = Host> {
 export type Action<Written = unknown, Value = Written> =
   | SimulatedAction<Written, Value>
   | PortableAction<Written, Value>
-  | PartlyPortableAction<Written>;
+  | PartlyPortableAction<Written, Value>;
 
 /** One role, or a list of them. */
 export type Roles = Role | readonly Role[];
@@ -129,13 +144,16 @@ export interface SimulatedAction<Written, Value = Written> extends ActionBase<Wr
  */
 export type RealDeployment = 'relays' | 'hosts';
 
+/** What a step can need of the machine. `shaping` delays packets, and `volumes` keeps the claims in memory. */
+export type MachineFeature = 'nftables' | 'disk' | 'shaping' | 'resets' | 'volumes';
+
 interface RealSupport<Value = unknown> {
   /**
    * Returns why the deployment does not support the value, in the format of `check`, or undefined if it does.
    */
   problem(value: Value, deployment: RealDeployment): string | undefined;
-  /** What it needs on test hosts that an ordinary user may lack. */
-  readonly needs?: 'nftables' | 'disk';
+  /** Returns what the value needs on servers and agents that the machine or an ordinary user may lack. */
+  needs?(value: Value): readonly MachineFeature[];
 }
 
 /** An action that works both in simulation and on real processes. */
@@ -147,12 +165,15 @@ export interface PortableAction<Written, Value = Written> extends ActionBase<Wri
   ): Performed<H> | Promise<Performed<H>>;
 }
 
-/** An action of which real processes support only a subset, with a separate implementation. */
-export interface PartlyPortableAction<Value> extends ActionBase<Value, Value> {
+/** An action that has a separate implementation for real processes, which may support only a subset. */
+export interface PartlyPortableAction<Written, Value = Written> extends ActionBase<Written, Value> {
   readonly real: RealSupport<Value> & {
-    perform<H extends TargetHost>(value: Value, context: OperatorContext<H>): Performed<H>;
+    perform<H extends TargetHost>(
+      value: Value,
+      context: OperatorContext<H>,
+    ): Performed<H> | Promise<Performed<H>>;
   };
-  perform(value: Value, context: SimulationContext): Performed;
+  perform(value: Value, context: SimulationContext): Performed | Promise<Performed>;
 }
 
 export function isPartlyPortable(
@@ -165,7 +186,7 @@ export function isPartlyPortable(
 export const supportedEverywhere: RealSupport = { problem: () => undefined };
 
 /** The `real` field of an action that drops all packets of a path. */
-export const blocksPaths: RealSupport = { ...supportedEverywhere, needs: 'nftables' };
+export const blocksPaths: RealSupport = { ...supportedEverywhere, needs: () => ['nftables'] };
 
 /** The `real` field of an action that needs servers and agents, and so is unavailable behind relays. */
 export const supportedOnHosts: RealSupport = {

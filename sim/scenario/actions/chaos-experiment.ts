@@ -6,14 +6,20 @@ import { deleteObject, find, retryConflicts, withVersion } from '../../cluster/a
 import { pauseImage, type Experiment, type NetworkEffect } from '../../manifests/chaos/experiment.ts';
 import type { PodChoice } from '../../manifests/chaos/pod-choice.ts';
 import { ScenarioError } from '../../cluster/input/scenario-error.ts';
-import type { SimulationContext } from './action.ts';
+import type { ContainerProcess } from '../../cluster/cluster-state.ts';
+import type { OperatorContext } from './action.ts';
 import { withNewTask } from './procedure.ts';
+
+export interface ChaosContext extends OperatorContext {
+  /** Sends SIGKILL to the containers. Returns a promise only if that takes time. */
+  kill(containers: readonly ContainerProcess[]): Promise<unknown> | undefined | void;
+}
 
 /** Injects one experiment's fault, and waits until it is over. Reports whether it affected a pod. */
 export async function runExperiment(
   experiment: Experiment,
   durationMillis: number,
-  context: SimulationContext,
+  context: ChaosContext,
 ): Promise<boolean> {
   const { title, effect } = experiment;
   const victims = choose(experiment.pods, title, context);
@@ -35,8 +41,8 @@ export async function runExperiment(
         .filter(({ container }) => effect.containers.includes(container));
       if (running.length === 0 && victims.length > 0)
         throw new ScenarioError(`${title} selects no running container; correct its containerNames`);
-      for (const { node, pid } of running)
-        context.world.host(node).processes.running.get(pid)?.signal('SIGKILL');
+      const killing = context.kill(running);
+      if (killing !== undefined) await killing;
       break;
     }
     case 'pod-failure': {
@@ -53,7 +59,7 @@ export async function runExperiment(
   return victims.length > 0;
 }
 
-function choose(choice: PodChoice, title: string, context: SimulationContext): readonly Pod[] {
+function choose(choice: PodChoice, title: string, context: ChaosContext): readonly Pod[] {
   const { state, world } = context;
   const matching = state
     .list(pods)
@@ -72,11 +78,7 @@ function choose(choice: PodChoice, title: string, context: SimulationContext): r
 }
 
 /** Gives each container `replacement` as its image, or else the image that it has in `pod`. */
-async function setImages(
-  pod: Pod,
-  replacement: string | undefined,
-  context: SimulationContext,
-): Promise<void> {
+async function setImages(pod: Pod, replacement: string | undefined, context: ChaosContext): Promise<void> {
   const { name, namespace = 'default', uid } = pod.metadata;
   const containers = pod.spec.containers.map((one) => ({ name: one.name, image: replacement ?? one.image }));
   await retryConflicts(`changing the images of Pod ${name}`, context, async () => {
@@ -92,7 +94,7 @@ async function impairNetwork(
   victims: readonly Pod[],
   { target, direction, impairment }: NetworkEffect,
   { title, durationMillis }: { readonly title: string; readonly durationMillis: number },
-  context: SimulationContext,
+  context: ChaosContext,
 ): Promise<void> {
   const [near, far] = [
     uidsOf(victims),
@@ -105,8 +107,13 @@ async function impairNetwork(
   ];
   const { active } = context.state.podNetwork;
   for (const fault of faults) active.add(fault);
-  await context.sleep(durationMillis);
-  for (const fault of faults) active.delete(fault);
+  try {
+    if (context.real !== undefined) await context.real.apply();
+    await context.sleep(durationMillis);
+  } finally {
+    for (const fault of faults) active.delete(fault);
+  }
+  if (context.real !== undefined) await context.real.apply();
 }
 
 function uidsOf(chosen: readonly Pod[]): ReadonlySet<string> {

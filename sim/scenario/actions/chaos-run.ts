@@ -1,8 +1,7 @@
 import type { ChaosPlan, SchedulePlan } from '../../manifests/chaos/chaos-plan.ts';
 import type { Experiment } from '../../manifests/chaos/experiment.ts';
 import { ScenarioError } from '../../cluster/input/scenario-error.ts';
-import type { SimulationContext } from './action.ts';
-import { runExperiment } from './chaos-experiment.ts';
+import { runExperiment, type ChaosContext } from './chaos-experiment.ts';
 import { withNewTask } from './procedure.ts';
 
 const scheduleRunsMax = 3600;
@@ -14,12 +13,12 @@ export class ChaosRun {
   readonly omissions = new Set<string>();
   /** The error of the first experiment that found no target. */
   error: ScenarioError | undefined;
-  readonly #context: SimulationContext;
+  readonly #context: ChaosContext;
   readonly #openEndedMillis: number;
   readonly #started = new Set<Experiment>();
 
   /** `openEndedMillis` is the duration of what Chaos Mesh would keep until it is deleted. */
-  constructor(context: SimulationContext, openEndedMillis: number) {
+  constructor(context: ChaosContext, openEndedMillis: number) {
     this.#context = context;
     this.#openEndedMillis = openEndedMillis;
   }
@@ -32,7 +31,9 @@ export class ChaosRun {
     const openEndedMillis = leftMillis === Infinity ? this.#openEndedMillis : leftMillis;
     switch (plan.type) {
       case 'unsupported':
-        this.omissions.add(`${plan.title} is not simulated, because ${plan.reason}`);
+        this.omissions.add(
+          `${plan.title} is not ${this.#context.real === undefined ? 'simulated' : 'run'}, because ${plan.reason}`,
+        );
         return;
       case 'experiment':
         return this.#inject(plan, Math.min(plan.durationMillis ?? openEndedMillis, leftMillis));

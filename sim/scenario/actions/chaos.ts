@@ -3,8 +3,18 @@ import { experimentsOf, readChaosPlan, type LocatedPlan } from '../../manifests/
 import { isChaosObject } from '../../manifests/chaos/experiment.ts';
 import type { RawObject } from '../../manifests/object-catalog.ts';
 import { resultOf, type EffectResult } from '../effects.ts';
-import { manifestSchema, type SimulationContext, type SimulatedAction } from './action.ts';
+import {
+  manifestSchema,
+  supportedOnHosts,
+  type MachineFeature,
+  type OperatorContext,
+  type PartlyPortableAction,
+  type Performed,
+  type SimulationContext,
+} from './action.ts';
 import { apply } from './apply.ts';
+import type { ChaosContext } from './chaos-experiment.ts';
+import { killRealContainers, killSimulatedContainers } from './kill-containers.ts';
 import { ChaosRun } from './chaos-run.ts';
 import type { Manifest } from '../../manifests/manifest.ts';
 import { hostFault } from './footprint.ts';
@@ -13,7 +23,7 @@ import { hostFault } from './footprint.ts';
 const openEndedMillisDefault = 60_000;
 
 /** `chaos: {file: kill.yaml}` runs Chaos Mesh experiments one after the other, and waits until they are over. */
-export const chaos: SimulatedAction<RawObject, readonly LocatedPlan[]> = {
+export const chaos: PartlyPortableAction<RawObject, readonly LocatedPlan[]> = {
   name: 'chaos',
   ...hostFault,
   targets(plans) {
@@ -39,18 +49,56 @@ export const chaos: SimulatedAction<RawObject, readonly LocatedPlan[]> = {
     }
     return ok(plans);
   },
-  async perform(value, context) {
-    const runs: LocatedRun[] = [];
-    for (const plan of value) runs.push(await run(plan, openEndedMillisDefault, context));
-    return { hosts: [], effect: conclude(runs, false, context) };
+  real: {
+    problem: (plans, deployment) => supportedOnHosts.problem(plans, deployment) ?? realProblem(plans),
+    needs: featuresOf,
+    perform: (plans, context) => runInTurn(plans, onRealHosts(context)),
   },
+  perform: (plans, context) => runInTurn(plans, inSimulation(context)),
 };
+
+async function runInTurn(plans: readonly LocatedPlan[], context: ChaosContext): Promise<Performed<never>> {
+  const runs: LocatedRun[] = [];
+  for (const plan of plans) runs.push(await run(plan, openEndedMillisDefault, context));
+  return { hosts: [], effect: conclude(runs, false, context) };
+}
+
+function inSimulation(context: SimulationContext): ChaosContext {
+  return { ...context, kill: (containers) => killSimulatedContainers(containers, context.world) };
+}
+
+function onRealHosts(context: OperatorContext): ChaosContext {
+  return { ...context, kill: (containers) => killRealContainers(containers, context) };
+}
+
+/** Returns why a real cluster cannot run one of the experiments. */
+function realProblem(plans: readonly LocatedPlan[]): string | undefined {
+  const failure = plans
+    .flatMap(({ plan }) => experimentsOf(plan))
+    .find(({ effect }) => effect.type === 'pod-failure');
+  return (
+    failure &&
+    `has ${failure.title}, whose pod-failure is only available in simulation; use pod-kill or container-kill`
+  );
+}
+
+function featuresOf(plans: readonly LocatedPlan[]): readonly MachineFeature[] {
+  const experiments = plans.flatMap(({ plan }) => experimentsOf(plan));
+  return experiments.some(({ effect }) => effect.type === 'network') ? ['nftables', 'shaping'] : [];
+}
 
 /** Returns the action of an `apply` step whose objects include experiments. They start together, after the others. */
 export function applyWithChaos(
   plans: readonly LocatedPlan[],
   scenarioMillis: number,
-): SimulatedAction<RawObject, readonly Manifest[]> {
+): PartlyPortableAction<RawObject, readonly Manifest[]> {
+  const perform = async (value: readonly Manifest[], context: ChaosContext): Promise<Performed<never>> => {
+    const { effect } = await apply.perform(value, context);
+    context.task.release();
+    const millis = Math.max(openEndedMillisDefault, scenarioMillis - context.world.now);
+    const runs = await Promise.all(plans.map((plan) => run(plan, millis, context)));
+    return { hosts: [], effect: conclude(runs, resultOf(effect) === true, context) };
+  };
   return {
     touches: apply.touches,
     targets: apply.targets,
@@ -58,13 +106,12 @@ export function applyWithChaos(
     schema: apply.schema,
     isOperation: true,
     roles: () => [],
-    async perform(value, context: SimulationContext) {
-      const { effect } = await apply.perform(value, context);
-      context.task.release();
-      const millis = Math.max(openEndedMillisDefault, scenarioMillis - context.world.now);
-      const runs = await Promise.all(plans.map((plan) => run(plan, millis, context)));
-      return { hosts: [], effect: conclude(runs, resultOf(effect) === true, context) };
+    real: {
+      problem: (_value, deployment) => chaos.real.problem(plans, deployment),
+      needs: () => featuresOf(plans),
+      perform: (value, context) => perform(value, onRealHosts(context)),
     },
+    perform: (value, context) => perform(value, inSimulation(context)),
   };
 }
 
@@ -73,7 +120,7 @@ type LocatedRun = readonly [location: string, run: ChaosRun];
 async function run(
   { plan, location }: LocatedPlan,
   openEndedMillis: number,
-  context: SimulationContext,
+  context: ChaosContext,
 ): Promise<LocatedRun> {
   const chaosRun = new ChaosRun(context, openEndedMillis);
   await chaosRun.run(plan);
@@ -82,11 +129,7 @@ async function run(
 }
 
 /** Reports what did not run, and returns the effect of the step. */
-function conclude(
-  runs: readonly LocatedRun[],
-  hasOtherEffect: boolean,
-  context: SimulationContext,
-): EffectResult {
+function conclude(runs: readonly LocatedRun[], hasOtherEffect: boolean, context: ChaosContext): EffectResult {
   const omitted = runs.flatMap(([, { omissions }]) => [...omissions]);
   // `sim test` takes its gaps from the notices of steps.
   for (const text of omitted) context.notice(`is incomplete: ${text}`);

@@ -90,7 +90,7 @@ export const disk: PartlyPortableAction<DiskFault> = {
     return full !== undefined && room !== undefined ? 'sets both full and room; remove one' : undefined;
   },
   real: {
-    needs: 'disk',
+    needs: () => ['disk'],
     problem(value, deployment) {
       const { host: _, full: _full, ...others } = value;
       const [other] = Object.keys(others);

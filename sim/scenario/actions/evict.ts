@@ -20,7 +20,7 @@ export const evict: PortableAction<PodSelector> = {
   },
   async perform(value, context) {
     const victims = await readPods(value, context);
-    for (const { metadata } of victims) context.state?.evictedByStep.add(metadata.uid);
+    for (const { metadata } of victims) context.state.evictedByStep.add(metadata.uid);
     await evictPods(victims, context);
     return {
       hosts: [],

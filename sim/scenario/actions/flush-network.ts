@@ -29,7 +29,7 @@ export const flushNetwork: PortableAction<Flush> = {
     description: '{host: agent-1, what: nftables}',
   },
   roles: (value) => rolesOf(value.host),
-  real: { ...supportedOnHosts, needs: 'nftables' },
+  real: { ...supportedOnHosts, needs: () => ['nftables'] },
   perform({ host, what }, context) {
     const hosts = hostsOf(host, context);
     for (const { name, commands } of hosts) {

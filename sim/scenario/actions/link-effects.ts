@@ -37,9 +37,11 @@ export function isDegraded({ faults }: TargetPath): boolean {
   return lossProbability > 0 || slowness > 1 || (latencyMillis?.[1] ?? 0) > 0 || bytesPerSecond !== undefined;
 }
 
+export const noConnectionText = 'the links had no connection';
+
 /** Must be called before the connections are broken. */
 export function connectionEffect(paths: readonly TargetPath[]): Effect {
-  return paths.some(({ hasConnections }) => hasConnections !== false) || 'the links had no connection';
+  return paths.some(({ hasConnections }) => hasConnections !== false) || noConnectionText;
 }
 
 function allPaths<H extends TargetHost>(world: FaultTarget<H>): readonly TargetPath[] {

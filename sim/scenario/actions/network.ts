@@ -1,4 +1,4 @@
-import type { PortableAction } from './action.ts';
+import { supportedEverywhere, type PortableAction } from './action.ts';
 import {
   bandwidthRangeSchema,
   sampleBytesPerSecond,
@@ -58,13 +58,9 @@ export const network: PortableAction<NetworkFault> = {
       : undefined;
   },
   real: {
-    needs: 'nftables',
-    problem(value, deployment) {
-      const { latency, bandwidth, slow } = value;
-      if (deployment === 'relays' || [latency, bandwidth, slow].every((one) => one === undefined))
-        return undefined;
-      return 'delays packets, but the switch between test hosts can only drop them; set only loss';
-    },
+    ...supportedEverywhere,
+    needs: ({ latency, bandwidth, slow }) =>
+      (latency ?? bandwidth ?? slow) === undefined ? ['nftables'] : ['nftables', 'shaping'],
   },
   perform(value, context) {
     const fault = value;

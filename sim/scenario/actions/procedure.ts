@@ -7,7 +7,7 @@ import { Task } from '../../cluster/admin/task.ts';
 import type { ClusterState } from '../../cluster/cluster-state.ts';
 import type { ScenarioScope } from '../../cluster/input/scenario-scope.ts';
 import type { Role } from '../../cluster/roles.ts';
-import type { SimulationContext } from './action.ts';
+import type { OperatorContext, SimulationContext } from './action.ts';
 
 /** One step fails or drains at most this many nodes or zones, so that its length is bounded. */
 export const targetsMax = 9;
@@ -21,7 +21,7 @@ export const procedure = {
 } as const;
 
 /** Restarts the time limit of requests, because a procedure may take longer than any one request should. */
-export function withNewTask(context: SimulationContext): SimulationContext {
+export function withNewTask<C extends OperatorContext>(context: C): C {
   return { ...context, task: new Task(context.task.clock, context.task.timeoutMillis) };
 }
 

@@ -1,4 +1,4 @@
-import type { PortableAction } from './action.ts';
+import { supportedEverywhere, type PortableAction } from './action.ts';
 import {
   validateSelector,
   selectorProperties,
@@ -6,7 +6,7 @@ import {
   selectPaths,
   type PathSelector,
 } from './path-selector.ts';
-import { connectionEffect } from './link-effects.ts';
+import { connectionEffect, noConnectionText } from './link-effects.ts';
 import { linkFault } from './footprint.ts';
 
 /**
@@ -24,14 +24,13 @@ export const reset: PortableAction<PathSelector> = {
   },
   roles: (value) => selectorRoles(value),
   check: (value) => validateSelector(value),
-  real: {
-    problem: (_value, deployment) =>
-      deployment === 'relays'
-        ? undefined
-        : 'resets connections, which the switch between test hosts does not support; use `cut`',
-  },
+  real: { ...supportedEverywhere, needs: () => ['resets'] },
   perform(value, context) {
     const { hosts, paths } = selectPaths(value, context);
+    if (context.real !== undefined)
+      return context.real
+        .resetConnections(paths)
+        .then((count) => ({ hosts, effect: count > 0 || noConnectionText }));
     const effect = connectionEffect(paths);
     for (const path of paths) path.resetConnections();
     return { hosts, effect };

@@ -46,11 +46,6 @@ const rows: readonly (readonly [string, string, string])[] = [
   ],
   [
     'store: 3',
-    'servers: 3, agents: 0',
-    's.yaml:8: network delays packets, but the switch between test hosts can only drop them; set only loss, or remove `real` from `modes`',
-  ],
-  [
-    'store: 3',
     'store: 3, spares: 1',
     's.yaml:3: cluster.spares is not supported on real processes; remove it, or remove `real` from `modes`',
   ],
