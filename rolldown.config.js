@@ -109,6 +109,7 @@ const program = {
     drydock: 'src/cli/drydock.ts',
     'store-thread': 'src/host/store/store-thread.ts',
     'testing-process': 'sim/envtest/testing/testing-process.ts',
+    'image-process': 'sim/live/images/image-process.ts',
     'sim-worker': 'sim/runner/sim-worker.ts',
     'swarm-worker': 'sim/swarm/runner/worker.ts',
     'application-worker': 'sim/application/runner/worker.ts',

@@ -16,7 +16,7 @@ import { hashState } from './state-hash.ts';
 import type { RecentWrites } from '../../src/apiserver/storage/recent-writes.ts';
 
 const registryPrefix = '/registry/';
-const eventsPrefix = '/registry/events/';
+export const eventsPrefix = '/registry/events/';
 /** Heartbeats and events are ignored, because they make up most writes and hold no state. */
 const ignoredPrefixes = ['/registry/leases/kube-node-lease/', eventsPrefix];
 

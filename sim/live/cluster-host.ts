@@ -23,6 +23,8 @@ export interface ClusterHostOptions {
   /** Rotates the host's certificates. Rejects on failure. */
   readonly renew: () => Promise<void>;
   readonly hits: FaultHits;
+  /** Returns the time of the run. */
+  readonly now: () => number;
   /** Called when an operation fails or the process exits unexpectedly. */
   readonly onFailed: (what: string) => void;
 }
@@ -38,7 +40,7 @@ export class ClusterHost implements TargetHost {
   #process: HostProcess | undefined;
   #isUp = false;
   #isCrashing = false;
-  #isPaused = false;
+  #pausedUntilMillis = 0;
   #isFull = false;
   #isClosed = false;
   isDiskFull = false;
@@ -78,8 +80,9 @@ export class ClusterHost implements TargetHost {
     return !this.#isCrashing && this.machine.isUp;
   }
 
+  /** 0 unless the host is paused. */
   get pausedUntilMillis(): number {
-    return this.#isPaused ? Infinity : 0;
+    return this.#pausedUntilMillis > this.#options.now() ? this.#pausedUntilMillis : 0;
   }
 
   /** Resolves when all operations queued so far are done. */
@@ -139,13 +142,12 @@ export class ClusterHost implements TargetHost {
 
   pause(forMillis: number): void {
     this.#options.hits.hit('pause');
+    this.#pausedUntilMillis = Math.max(this.#pausedUntilMillis, this.#options.now()) + forMillis;
     this.#enqueue('pause', async () => {
       if (!this.machine.isUp) return;
-      this.#isPaused = true;
       this.machine.signalAll('SIGSTOP');
       await new Promise((resume) => setTimeout(resume, forMillis));
       if (this.machine.isUp) this.machine.signalAll('SIGCONT');
-      this.#isPaused = false;
     });
   }
 

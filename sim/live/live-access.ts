@@ -6,6 +6,8 @@ import type { ItemEffect } from '../scenario/effects.ts';
 import type { Scenario, Step } from '../scenario/scenario.ts';
 import type { Disruption } from '../scenario/timeline.ts';
 import type { RunImage } from './images/run-image.ts';
+import type { RecordedCall } from '../scenario/recording/recording.ts';
+import type { LiveContainers } from './live-containers.ts';
 import type { RealReport } from './real-report.ts';
 import type { TestHostCluster } from './test-host-cluster.ts';
 
@@ -17,6 +19,8 @@ export interface LiveAccess {
   readonly api: ApiClient;
   /** Delivers the changes of objects and containers. Its `state` has the present objects, and the run's gaps. */
   readonly bus: ObservationBus;
+  /** A fault that ends containers must report that here, because their status lags behind. */
+  readonly containers: LiveContainers;
   /** For the files that the run keeps. */
   readonly directory: string;
   /** The images of the scenario's objects and steps. */
@@ -25,8 +29,10 @@ export interface LiveAccess {
   disruptions(): readonly Disruption[];
   /** The steps that have started so far, except those that were skipped. */
   steps(): readonly StepTimes[];
+  /** Resolves when `bus` has delivered every write that was acknowledged before the call. */
+  catchUp(): Promise<void>;
   /** Adds a notice to the report. */
-  notice(text: string): void;
+  readonly notice: (text: string) => void;
 }
 
 export interface StepTimes {
@@ -54,6 +60,8 @@ export interface LivePart {
 export interface PartResult {
   readonly violations?: readonly Violation[];
   readonly effects?: readonly ItemEffect[];
+  /** The operations of its clients, for the viewer. */
+  readonly calls?: readonly RecordedCall[];
   /** Further fields of the report. */
   readonly report?: Partial<RealReport>;
 }

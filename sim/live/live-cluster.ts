@@ -45,8 +45,6 @@ export interface LiveClusterOptions {
   readonly etcd: readonly string[];
   /** The IDs of the test hosts' user namespace, if they need one. */
   readonly ids?: IdMapping | undefined;
-  /** Further flags of each agent. */
-  readonly agentFlags?: readonly string[] | undefined;
   /** The directory for logs and data. */
   readonly folder: string;
   readonly onLog: (line: string) => void;

@@ -1,6 +1,7 @@
 import { dataParts } from './data/live-data.ts';
 import { createFaultParts } from './faults/injected-faults.ts';
+import { imageParts } from './images/report-images.ts';
 import type { CreateParts } from './live-access.ts';
 
 /** Each creates the parts that a scenario needs of its kind. */
-export const liveParts: readonly CreateParts[] = [dataParts, createFaultParts];
+export const liveParts: readonly CreateParts[] = [imageParts, dataParts, createFaultParts];

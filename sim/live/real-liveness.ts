@@ -1,4 +1,3 @@
-import { violationOf, type Monitor } from '../checks/assertions/monitor.ts';
 import { pickCore } from '../checks/checkers/liveness.ts';
 import type { Violation } from '../cluster/observations.ts';
 import type { Expectations } from '../scenario/scenario.ts';
@@ -65,21 +64,14 @@ export async function awaitProgress(
   return undefined;
 }
 
-/**
- * Waits for the final expectations and returns those that are not met in time. The caller keeps `pods` up to
- * date.
- */
-export async function awaitFinals(
+/** Returns the violation of `converged`, if the scenario expects it and the members do not agree in time. */
+export async function checkConverged(
   site: LiveCluster,
   { finally: finals, withinMillis }: Expectations,
-  pods: readonly Monitor[],
 ): Promise<readonly Violation[]> {
-  const deadline = performance.now() + withinMillis;
-  while (!pods.every(({ holds }) => holds) && performance.now() < deadline) await sleep(retryMillis);
-  const found = pods.filter(({ holds }) => !holds).map((one) => violationOf(one, site.now));
-  if (!finals.some(({ type }) => type === 'converged')) return found;
+  if (!finals.some(({ type }) => type === 'converged')) return [];
   const message = await awaitConverged(site, withinMillis);
-  return message === undefined ? found : [...found, { checker: 'converged', atMillis: site.now, message }];
+  return message === undefined ? [] : [{ checker: 'converged', atMillis: site.now, message }];
 }
 
 /** Resolves with undefined as soon as the members agree, or with their difference after `withinMillis`. */

@@ -5,6 +5,7 @@ import type { Violation } from '../cluster/observations.ts';
 import { CommandFailure } from '../scenario/actions/exec.ts';
 import type { SimulationReport } from '../scenario/report.ts';
 import { AssertionError } from '../../src/base/assert.ts';
+import type { RunImage } from './images/run-image.ts';
 import { ActorError } from './real-actors.ts';
 
 /**
@@ -20,8 +21,12 @@ export interface RealReport extends Omit<SimulationReport, 'podProblems'> {
   readonly notes: readonly string[];
   /** The result of each entry of the workloads `set` and `register`. */
   readonly data?: readonly DataReport[];
-  /** The directory with the data and logs of a failed run. */
+  /** What ran for each image. */
+  readonly images?: readonly RunImage[];
+  /** The directory with the run's logs and history. A temporary one remains only after a failure. */
   readonly folder?: string;
+  /** Set if the cluster still runs. */
+  readonly kept?: { readonly dataDir: string; readonly kubeconfig: string };
 }
 
 /** Converts the error that ended a run early to a violation. */

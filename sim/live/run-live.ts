@@ -9,6 +9,11 @@ import { ScenarioError } from '../cluster/input/scenario-error.ts';
 import type { Checker, Violation } from '../cluster/observations.ts';
 import { OfflineChecker } from '../checks/checkers/offline/offline-checker.ts';
 import { checkersForRealRun } from '../checks/checkers/offline/supported-checkers.ts';
+import { must } from '../../src/base/assert.ts';
+import { UserError } from '../../src/base/user-error.ts';
+import { reportDamage, type Damage } from '../checks/operations/damage.ts';
+import { whyUnsettled } from '../checks/operations/settled.ts';
+import { RunRecord } from './record/run-record.ts';
 import { awaitSettled } from './await-settled.ts';
 import type { CreateParts, LiveAccess, LivePart, PartResult, StepTimes } from './live-access.ts';
 import { liveParts } from './live-parts.ts';
@@ -33,7 +38,7 @@ import { TestHostCluster } from './test-host-cluster.ts';
 import { openLiveCluster } from './open-live-cluster.ts';
 import { performLive } from './perform-live.ts';
 import { RealActors } from './real-actors.ts';
-import { awaitFinals, awaitProgress, healCore, healAllHosts } from './real-liveness.ts';
+import { awaitProgress, checkConverged, healCore, healAllHosts } from './real-liveness.ts';
 import { violationOf, type RealReport } from './real-report.ts';
 import type { LiveCluster } from './live-cluster.ts';
 import type { RealMember } from './real-member.ts';
@@ -61,6 +66,10 @@ export interface RealOptions {
   readonly onLog?: (line: string) => void;
   /** Receives progress messages. */
   readonly onProgress?: (line: string) => void;
+  /** Ends the run early. Its report is then meaningless. */
+  readonly signal?: AbortSignal;
+  /** After a failure, leaves the servers and agents running for as long as this process does. */
+  readonly keeps?: boolean;
   /** Further workloads and observers, for a scenario with servers and agents. */
   readonly parts?: readonly CreateParts[];
   /** Wraps the workload's store clients. Tests inject bugs here to verify that the checkers find them. */
@@ -73,12 +82,15 @@ const findLeaderMillisMax = 2000;
 const readRemainingMillisMax = 20_000;
 const reactionMillisMax = 60_000;
 const pollMillis = 50;
+const catchUp = { pollMillis: 2, millisMax: 5000 };
+/** The time in which a change of endpoints reaches the proxies, and a client sends its next requests. */
+const propagationMillis = 1000;
 
 /**
  * Runs a scenario on this machine in real time and checks the result. Store members run as plain processes,
- * and servers and agents run on test hosts.
+ * and servers and agents run as a local cluster.
  *
- * @throws UserError with exit code 2 and a remedy if this machine lacks something that the scenario needs
+ * @throws UserError with exit code 2 and a remedy if this machine lacks something that the scenario needs, such as an image
  */
 export async function runLive(scenario: Scenario, options: RealOptions): Promise<RealReport> {
   const privileges =
@@ -125,6 +137,10 @@ class LiveRun {
   #parts: readonly LivePart[] = [];
   readonly #results: PartResult[] = [];
   readonly #stepTimes = new Set<StepTimes>();
+  readonly #damages: Violation[] = [];
+  #record: RunRecord | undefined;
+  readonly #stopping = new AbortController();
+  #hasConcluded = false;
   #over = false;
 
   constructor(scenario: Scenario, options: RealOptions) {
@@ -144,21 +160,25 @@ class LiveRun {
       (message) => this.#addViolation('no-lost-ack', message),
       (revision, events) => {
         this.#offlineChecker.read(revision);
-        this.#live.read(revision, events);
+        for (const event of this.#live.read(revision, events)) this.#record?.addEvent(event);
       },
     );
   }
 
   async run(privileges: Awaited<ReturnType<typeof choosePrivileges>>): Promise<RealReport> {
-    const { seed, drydock = [process.execPath, scriptPath('drydock')], command, onLog } = this.#options;
-    const { expect } = this.#scenario;
+    const {
+      seed,
+      drydock = [process.execPath, scriptPath('drydock')],
+      command,
+      onLog,
+      signal,
+    } = this.#options;
     const startedAt = performance.now();
     const { site: cluster, notes } = await openLiveCluster(this.#platform, this.#scenario, {
       seed,
       drydock,
       etcd: command ?? [...drydock, 'etcd'],
       ids: privileges.ids,
-      agentFlags: privileges.agentFlags,
       folder: this.#directory,
       onLog: onLog ?? (() => {}),
       onEnded: (host, how) => {
@@ -173,43 +193,105 @@ class LiveRun {
     // Make sure that child processes do not outlive this one, however it exits.
     const killAll = (): void => void cluster.close();
     process.once('exit', killAll);
-    const { checkers, skippedCheckers } = checkersForRealRun(expect.always);
+    let closing: Promise<void> | undefined;
+    const close = (): Promise<void> =>
+      (closing ??= cluster.close().finally(() => process.off('exit', killAll)));
+    if (cluster instanceof TestHostCluster) {
+      this.#record = new RunRecord(this.#scenario, cluster, this.#live.bus.state);
+      this.#live.bus.add([this.#record]);
+    }
+    signal?.addEventListener('abort', this.#endEarly);
     let playedMillis = 0;
     try {
+      if (signal?.aborted === true) this.#endEarly();
       await Promise.race([this.#run(cluster), this.#ended]);
       playedMillis = cluster.now;
     } catch (error) {
+      // The machine lacks something, so there is no result.
+      if (error instanceof UserError && this.#timeline === undefined) {
+        await this.#stopObserving();
+        await close();
+        throw error;
+      }
       this.#violations.push(violationOf(error, cluster.now));
-    } finally {
-      this.#over = true;
-      await this.#stopServices();
-      for (const part of this.#parts) this.#results.push(await part.close());
-      this.#offlineChecker.close();
-      this.#truth.close();
-      for (const reader of this.#readers) reader.close();
-      await cluster.close();
-      process.off('exit', killAll);
     }
-    this.#progress('checking');
-    const all = [...checkers, ...boundCheckers(expect.bounds, this.#scenario.workload.service)];
-    this.#check([...all, this.#responses]);
-    const violations = [...this.#violations, ...this.#results.flatMap((one) => one.violations ?? [])]
-      .map((violation) => ({ ...violation, message: cluster.view.withNames(violation.message) }))
+    let kept: RealReport['kept'];
+    try {
+      await this.#stopObserving();
+      this.#progress('checking');
+      const report = this.#report(cluster, playedMillis || cluster.now);
+      const hasFailed = report.verdict === 'failed';
+      if (
+        hasFailed &&
+        this.#options.keeps === true &&
+        signal?.aborted !== true &&
+        this.#timeline &&
+        cluster instanceof TestHostCluster
+      ) {
+        await cluster.keep();
+        kept = { dataDir: cluster.directory, kubeconfig: cluster.kubeconfig };
+      } else await close();
+      const isSaved = this.#options.directory !== undefined || (hasFailed && signal?.aborted !== true);
+      const complete = {
+        ...report,
+        realMillis: performance.now() - startedAt,
+        notes: [...privileges.notes, ...notes],
+        ...(isSaved && { folder: this.#directory }),
+        ...(kept && { kept }),
+      };
+      if (!isSaved) rmSync(this.#directory, { recursive: true, force: true });
+      else
+        this.#record?.write(
+          this.#directory,
+          complete,
+          this.#results.flatMap(({ calls = [] }) => calls),
+        );
+      return complete;
+    } finally {
+      if (kept === undefined) await close();
+      else process.off('exit', killAll);
+    }
+  }
+
+  async #stopObserving(): Promise<void> {
+    this.#over = true;
+    this.#stopping.abort();
+    await this.#stopServices();
+    for (const part of this.#parts) this.#results.push(await part.close());
+    this.#record?.stop();
+    this.#offlineChecker.close();
+    this.#truth.close();
+    for (const reader of this.#readers) reader.close();
+  }
+
+  /** Runs the checkers on what the run has observed. */
+  #report(cluster: LiveCluster, playedMillis: number): Omit<RealReport, 'realMillis' | 'notes'> {
+    const { expect, workload, file, name, notices } = this.#scenario;
+    const { bus, expectations } = this.#live;
+    const { checkers, skippedCheckers } = checkersForRealRun(expect.always);
+    const replayed = [...checkers, ...boundCheckers(expect.bounds, workload.service)];
+    this.#check([...replayed, this.#responses, ...(this.#record ? [this.#record.storeObserver] : [])]);
+    const all = [...replayed, ...expectations.checkers];
+    const redact = (text: string): string => this.#record?.redact(text) ?? text;
+    const violations = [
+      ...this.#violations,
+      ...bus.finish(),
+      ...this.#damages,
+      ...this.#results.flatMap((one) => one.violations ?? []),
+    ]
+      .map((violation) => ({ ...violation, message: redact(cluster.view.withNames(violation.message)) }))
       .toSorted((a, b) => a.atMillis - b.atMillis);
-    const passed = violations.length === 0;
-    if (passed && this.#options.directory === undefined)
-      rmSync(this.#directory, { recursive: true, force: true });
     return {
       mode: 'real',
-      scenario: this.#scenario.name,
-      seed,
-      verdict: passed ? 'passed' : 'failed',
+      scenario: name,
+      seed: this.#options.seed,
+      verdict: violations.length === 0 ? 'passed' : 'failed',
       violations: violations.map(withCheckerRequirement),
-      ...coverageOf(all, violations, new Map(), this.#scenario, {
+      ...coverageOf(all, violations, expectations.emptySelections, this.#scenario, {
         effects: expect.checksEffects ? this.#effects(all, skippedCheckers) : undefined,
-        gaps: [...this.#gaps, ...this.#live.bus.state.gaps].map((text) => gapOf(text, this.#scenario.file)),
+        gaps: [...this.#gaps, ...bus.state.gaps].map((text) => gapOf(text, file)),
       }),
-      simulatedMillis: playedMillis || cluster.now,
+      simulatedMillis: playedMillis,
       events: this.#offlineChecker.count,
       traceHash: '',
       steps: Object.fromEntries(this.#steps),
@@ -217,13 +299,10 @@ class LiveRun {
       points: {},
       branches: {},
       probes: {},
-      realMillis: performance.now() - startedAt,
-      notices: [...this.#scenario.notices, ...this.#notices],
+      notices: [...notices, ...this.#notices],
       skippedCheckers,
-      notes: [...privileges.notes, ...notes],
       ...this.#measured,
       ...(Object.assign({}, ...this.#results.map(({ report }) => report)) as Partial<RealReport>),
-      ...(passed ? {} : { folder: this.#directory }),
     };
   }
 
@@ -247,21 +326,48 @@ class LiveRun {
     const { promise: failed, reject: fail } = Promise.withResolvers<never>();
     const live = hosts && this.#accessOf(hosts);
     if (live !== undefined) {
+      this.#notices.push(...live.cluster.installed.notices);
+      this.#live.followSecrets(live.api, this.#platform, this.#stopping.signal).catch(fail);
       this.#live.bus.add([live.cluster.orders]);
       live.cluster.orders.refusal.promise.catch(fail);
       if (service) this.#services = new LiveServices(scenario, live.cluster, this.#live.bus);
       this.#parts = [...liveParts, ...(this.#options.parts ?? [])].flatMap((create) => create(live));
     }
     const start = async (): Promise<void> => {
-      if (live !== undefined) await awaitSettled(live, () => this.#over);
+      if (live !== undefined) {
+        const { state } = live.bus;
+        const { podLogs } = must(this.#record);
+        await awaitSettled(scenario, {
+          state,
+          podLogs,
+          catchUp: () => live.catchUp(),
+          isOver: () => this.#over,
+        });
+      }
+      if (this.#over) return await failed;
       if ((await Promise.all(this.#parts.map(async (part) => await part.prepare?.()))).includes(false)) {
         this.#endEarly();
         return await failed;
       }
       cluster.begin();
+      this.#record?.begin();
       this.#progress('run started');
       actors.boot(scenario.workload).catch(fail);
       for (const part of [this.#services, ...this.#parts]) part?.run?.().catch(fail);
+    };
+    const done = (action: string, targets: readonly TargetHost[]): void => {
+      this.#steps.set(action, (this.#steps.get(action) ?? 0) + 1);
+      this.#record?.recorder.step(action, targets);
+      this.#noteHosts(cluster);
+      this.#progress([action, ...targets.map(({ name }) => name)].join(' '));
+    };
+    const procedures = live && {
+      live,
+      state: live.bus.state,
+      catchUp: () => live.catchUp(),
+      record: done,
+      report: (damage: Damage) => reportDamage(this.#damages, damage, cluster.now),
+      fail,
     };
     const api = cluster.apiClient(0);
     const watching = this.#pollContinuously(cluster);
@@ -274,13 +380,15 @@ class LiveRun {
       isReal: true,
       notice: (text) => this.#notices.push(text),
       perform: async (step, stage) => {
+        // A cluster that is kept must stay as it is.
+        if (this.#over) return await new Promise<never>(() => {});
         const times: StepTimes = { step, atMillis: cluster.now };
         const commands: ExecContext | undefined = live && {
           runCommand: (one, context) => runExecStep(one, context, live),
         };
         this.#stepTimes.add(times);
         try {
-          return await performLive(step, { ...stage, ...(live && { live }), ...commands }, api);
+          return await performLive(step, { ...stage, ...procedures, ...commands }, api);
         } catch (error) {
           this.#stepTimes.delete(times);
           throw error;
@@ -288,15 +396,13 @@ class LiveRun {
           times.endMillis = cluster.now;
         }
       },
-      refreshRoles: () => this.#findLeader(cluster),
+      refreshRoles: () => this.#findLeader(cluster).then(() => this.#readObjects(cluster)),
+      stepsEnded: () => this.#live.expectations.stepsEnded(cluster.now),
       guestHosts: (name) => (name === outsideHost ? [cluster.host(name)] : undefined),
-      conditions: this.#live.conditions,
+      conditions: this.#live.expectations.conditions,
       haveResponded: () => [this.#services, ...this.#parts].every((part) => part?.haveResponded !== false),
       start,
-      done: (action, hosts) => {
-        this.#steps.set(action, (this.#steps.get(action) ?? 0) + 1);
-        this.#progress([action, ...hosts.map(({ name }) => name)].join(' '));
-      },
+      done,
     });
     this.#timeline = timeline;
     try {
@@ -320,8 +426,10 @@ class LiveRun {
       cluster,
       api: cluster.apiClient(0),
       bus: this.#live.bus,
+      containers: this.#live.containers,
+      catchUp: () => this.#pollStatus(cluster).then(() => this.#readObjects(cluster)),
       directory: this.#directory,
-      images: cluster.images,
+      images: cluster.installed.images,
       disruptions: () => this.#timeline?.disruptions ?? [],
       steps: () => [...this.#stepTimes],
       notice: (text) => this.#notices.push(text),
@@ -341,7 +449,34 @@ class LiveRun {
     await timeline.finish();
     this.#services?.extend();
     if (expect.checksEffects) await this.#awaitReaction(cluster, timeline);
-    this.#violations.push(...(await awaitFinals(cluster, expect, this.#live.finals)));
+    await this.#pollStatus(cluster);
+    await this.#readObjects(cluster);
+    this.#violations.push(...(await this.#live.awaitFinals(() => this.#over)));
+    this.#violations.push(...(await checkConverged(cluster, expect)));
+    this.#hasConcluded = true;
+  }
+
+  /** Waits until the objects are as new as the members' latest status, so that no condition holds on an older state. */
+  async #readObjects({ view, members, agents }: LiveCluster): Promise<void> {
+    if (agents.length === 0) return;
+    const revision = Math.max(...members.map((member) => view.statusOf(member)?.revision ?? 0));
+    const until = performance.now() + catchUp.millisMax;
+    while (this.#live.revision < revision && !this.#over && performance.now() < until)
+      await this.#platform.clock.sleep(catchUp.pollMillis);
+  }
+
+  /** Passes on what no status reports yet: the nodes that have lost their containers, and those that are paused. */
+  #noteHosts(cluster: LiveCluster): void {
+    if (!(cluster instanceof TestHostCluster)) return;
+    const { bus, containers } = this.#live;
+    const off = cluster.agents.filter(({ hasPower }) => !hasPower).map(({ name }) => name);
+    if (off.length > 0) containers.end(({ node }) => off.includes(node));
+    const paused = cluster.agents
+      .filter((host) => host.pausedUntilMillis > cluster.now)
+      .map(({ name }) => name);
+    if (paused.join() === bus.state.pausedNodes.join()) return;
+    bus.state.pausedNodes = paused;
+    bus.emit({ type: 'pauses-changed' });
   }
 
   async #stopServices(): Promise<void> {
@@ -350,18 +485,31 @@ class LiveRun {
     if (services !== undefined) this.#measured = { services: await services.stop() };
   }
 
-  /** Waits for a fixed time after the last step, because real processes have no ground truth, and then for the Services. */
+  /**
+   * Waits for the effects of the last step, and then for the Services. A fault that is still in effect gets a fixed time,
+   * because real processes have no ground truth.
+   */
   async #awaitReaction(cluster: LiveCluster, timeline: Timeline<TargetHost>): Promise<void> {
     const { file, lineAt, cluster: settings } = this.#scenario;
     const timing = timingOf[settings.timing];
-    const mayEvict = this.#live.finals.length > 0 && timeline.hasFaults();
+    const mayEvict = this.#live.hasFinals && timeline.hasFaults();
     const evictionMillis = mayEvict ? detectionMillisOf(timing) + timing.controllers.evictionAfterMillis : 0;
     const millis = timeline.lastStepMillis + evictionMillis + quietMillis - cluster.now;
     if (millis > reactionMillisMax)
       this.#gaps.push(
         `${file}:${lineAt(['duration'])}: the run ended before the eviction of pods from a lost node; increase \`duration\``,
       );
-    else if (millis > 0) await this.#platform.clock.sleep(millis);
+    else {
+      const last = timeline.disruptions.at(-1)?.step;
+      const isOngoing =
+        last !== undefined && last === this.#scenario.timeline.at(-1) && last.action.isOperation !== true;
+      const mayEndEarly = cluster.agents.length > 0 && !timeline.hasFaults() && !isOngoing;
+      const leastMillis = last === undefined ? 0 : timeline.lastStepMillis + propagationMillis;
+      const isAtRest = (): boolean =>
+        mayEndEarly && cluster.now >= leastMillis && whyUnsettled(this.#live.bus.state) === undefined;
+      for (const until = cluster.now + millis; cluster.now < until && !isAtRest();)
+        await this.#platform.clock.sleep(pollMillis);
+    }
     const until = cluster.now + reactionMillisMax;
     while (this.#services?.hasOutage === true && cluster.now < until)
       await this.#platform.clock.sleep(pollMillis);
@@ -373,18 +521,16 @@ class LiveRun {
 
   #effects(checkers: readonly Checker[], skipped: readonly string[]): readonly ItemEffect[] {
     const { effects = [], disruptions = [] } = this.#timeline ?? {};
-    const { expect, modes } = this.#scenario;
-    const finals: readonly unknown[] = expect.finally.filter(({ type }) =>
-      ['pods-running', 'settled', 'cel', 'job-succeeded'].includes(type),
-    );
+    const { modes } = this.#scenario;
     const written = writtenEffects(this.#scenario, {
       checkers,
       disruptions,
       responses: this.#responses,
       ...this.#measured,
-      assertionEffect: ({ condition }) =>
-        this.#live.finals[finals.indexOf(condition)]?.emptySelection === undefined ||
-        'its selector never matched a pod',
+      assertionEffect: ({ path, condition }) =>
+        this.#hasConcluded || path[0] === 'always'
+          ? this.#live.expectations.effectOf(condition, this.#live.bus.state)
+          : 'the run ended early',
     });
     // A scenario for both modes leaves these checkers to the simulation.
     return [
@@ -407,8 +553,8 @@ class LiveRun {
           `the members were not ready within ${startMillisMax} ms; see ${this.#directory}`,
         );
       }
-      await clock.sleep(pollMillis);
       await this.#pollStatus(cluster);
+      if (!isReady(cluster)) await clock.sleep(pollMillis);
     }
     if (this.#over) return;
     const credentials = this.#scenario.workload.auth === undefined ? {} : { credentials: auditor };
@@ -435,6 +581,8 @@ class LiveRun {
     for (;;) {
       await this.#platform.clock.sleep(statusIntervalMillis);
       if (this.#over) return await new Promise<never>(() => {});
+      this.#noteHosts(cluster);
+      this.#live.bus.emit({ type: 'tick' });
       await this.#pollStatus(cluster);
     }
   }

@@ -1,53 +1,69 @@
-import { appendFileSync, existsSync, readFileSync, realpathSync, writeFileSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { appendFileSync, realpathSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 
-import type { TargetHost } from '../engine/fault-target.ts';
-import type { NodeTemplate } from '../cluster/node-groups.ts';
-import type { Scenario, ScenarioCluster } from '../scenario/scenario.ts';
-import { worstPlacementSource } from '../scenario/scheduling/worst-placement.ts';
+import { ApiError } from '../../src/api/meta/status.ts';
 import { assert, must } from '../../src/base/assert.ts';
 import { UserError } from '../../src/base/user-error.ts';
-import { findProgram } from '../../src/host/namespaces/commands.ts';
-import { isOutside, outsideHost } from '../checks/availability/service-workload.ts';
 import type { ApiClient } from '../../src/client/api-client.ts';
-import type { Address } from '../../src/platform/network.ts';
+import { createApiClient } from '../../src/client/http-api-client.ts';
+import { nodes } from '../../src/client/resources.ts';
+import { formatJoinToken, type JoinToken } from '../../src/cluster/join/join-token.ts';
 import { GrpcError } from '../../src/grpc/status.ts';
+import { disksDirectory } from '../../src/host/data-directory.ts';
+import { writeFileAtomically } from '../../src/host/files/atomic-file.ts';
+import { kubeconfig } from '../../src/host/files/kubeconfig.ts';
+import { findProgram } from '../../src/host/namespaces/commands.ts';
+import { optionalParts } from '../../src/host/namespaces/support.ts';
+import { widestIdMapping } from '../../src/host/namespaces/user-namespace.ts';
+import { pinOf } from '../../src/host/pki/ca-pin.ts';
+import { roleOf } from '../../src/host/supervisor/cluster-hosts.ts';
+import { nodesOf } from '../../src/host/supervisor/cluster-plan.ts';
+import { updatePlannedNodes } from '../../src/host/supervisor/planned-nodes.ts';
+import { NetworkError } from '../../src/platform/errors.ts';
+import type { Address } from '../../src/platform/network.ts';
+import { ConsoleLogger } from '../../src/platform/os/console-logger.ts';
+import { createOsPlatform } from '../../src/platform/os/os-platform.ts';
 import type { Platform } from '../../src/platform/platform.ts';
 import { noMember, type MemberId } from '../../src/raft/types.ts';
-import { formatJoinToken, parseJoinToken, type JoinToken } from '../../src/cluster/join/join-token.ts';
-import { expireAgentCertificates } from './test-hosts/host-faults.ts';
-import { findImage, type StoredImage } from '../../src/kubelet/runtime/images/image-list.ts';
+import { isOutside, outsideHost } from '../checks/availability/service-workload.ts';
 import { ScenarioError } from '../cluster/input/scenario-error.ts';
-import { isStandIn, standInExpression } from '../scenario/images.ts';
-import type { RunImage } from './images/run-image.ts';
-import { imagesOf } from './images/wanted-images.ts';
-import { adminKubeconfig, apiPort, HostedCluster } from './test-hosts/hosted-cluster.ts';
-import type { TestHost } from './test-hosts/test-host.ts';
-import { TestHosts } from './test-hosts/test-hosts.ts';
+import type { TargetHost } from '../engine/fault-target.ts';
+import { clusterSettings } from '../scenario/cluster-settings.ts';
+import { traefikImage } from '../scenario/real-entrance.ts';
+import { imagesOf, isStandIn, standInExpression } from '../scenario/images.ts';
+import type { Scenario } from '../scenario/scenario.ts';
 import { ClientHost } from './client-host.ts';
 import { ClusterHost, type ClusterHostOptions } from './cluster-host.ts';
 import { HostPath } from './host-path.ts';
-import { MemberClient } from './member-client.ts';
+import type { InstalledImages } from './images/install-images.ts';
+import { checkImageFiles, prepareImages } from './images/prepare-images.ts';
 import type { LiveCluster, LiveClusterOptions } from './live-cluster.ts';
+import { LocalHosts } from './local-hosts.ts';
+import { hasSharedClaims, planScenario } from './local-plan.ts';
+import { MemberClient } from './member-client.ts';
+import { divideCpus, hasCpuQuotas } from './node-cpus.ts';
 import type { RealMember } from './real-member.ts';
-import { divideCpus, enforceCapacity, hasCpuQuotas, reservationFlags, type NodeCpu } from './node-cpus.ts';
-import { installStandIns } from './stand-in/admission-policy.ts';
+import { RealTimeTarget } from './real-time-target.ts';
+import { installStandIns, standInMounts } from './stand-in/admission-policy.ts';
 import { Orders } from './stand-in/orders.ts';
 import { StoreView } from './store-view.ts';
-import { RealTimeTarget } from './real-time-target.ts';
+import { expireAgentCertificates } from './test-hosts/host-faults.ts';
+import type { HostGroup } from './test-hosts/host-group.ts';
+import type { HostProcess } from './test-hosts/host-process.ts';
+import { apiPort } from './test-hosts/hosted-cluster.ts';
+import type { TestHost } from './test-hosts/test-host.ts';
 
 /** This socket is on the host's disk, so it can be reached from outside regardless of network faults. */
 const storeSocket = '/var/lib/etcd.sock';
-const diskMegabytes = 1024;
+const clientsHost = 'clients';
 const requestTimeoutMillis = 3000;
 const statusMillisMax = 10_000;
+/** Many times the start of a server or an agent on a busy machine. */
+const startMillisMax = 120_000;
 const retryMillis = 50;
-
-/** What a scenario needs of this machine. */
-interface Needs {
-  readonly cpus: ReadonlyMap<string, NodeCpu>;
-  readonly traefik: string | undefined;
-}
+/** These set the Raft timing. Other settings of the store have an `option`. */
+const storeKeys = new Set(['tick', 'election-ticks']);
 
 /** A server's host, with its store member. */
 class ServerHost extends ClusterHost implements RealMember {
@@ -76,7 +92,7 @@ class ServerHost extends ClusterHost implements RealMember {
 }
 
 /**
- * Runs `drydock server` and `drydock agent` on test hosts named `server-1`, `agent-1` and so on. API clients
+ * Runs a scenario's servers and agents as a local cluster, on hosts named `server-1`, `agent-1` and so on. API clients
  * connect from an extra host, `clients`, so network faults affect them. Store clients connect locally to their
  * member.
  */
@@ -87,95 +103,43 @@ export class TestHostCluster extends RealTimeTarget<HostPath> implements LiveClu
   readonly store: LiveCluster['store'];
   readonly orders: Orders;
   readonly outside: TestHost | undefined;
-  readonly #needs: Needs;
-  readonly #machines: TestHosts;
-  readonly #cluster: HostedCluster;
+  /** The hosts with their switch. */
+  readonly machines: HostGroup;
+  /** Empty before `start`. */
+  installed: InstalledImages = { images: [], notices: [] };
+  readonly #scenario: Scenario;
+  readonly #options: LiveClusterOptions;
+  readonly #local: LocalHosts;
   readonly #clientHosts: readonly ClientHost[];
   readonly #apiAddresses: Address[] = [];
-  readonly #fail: LiveClusterOptions['onEnded'];
-  readonly #scenario: Scenario;
-  readonly #folder: string;
-  #images: readonly RunImage[] = [];
+  /** The agents that wait for the servers. Undefined once those are ready. */
+  #held: HostProcess[] | undefined = [];
   #hasBegun = false;
-  #isClosed = false;
+  #closing: Promise<void> | undefined;
 
   private constructor(
     platform: Platform,
-    machines: TestHosts,
+    local: LocalHosts,
     scenario: Scenario,
-    needs: Needs,
-    { seed, drydock, folder, onLog, onEnded, agentFlags = [] }: LiveClusterOptions,
+    options: LiveClusterOptions,
   ) {
-    super(seed);
-    const settings = scenario.cluster;
-    const { servers, timing, nodes, agents = 0 } = settings;
-    this.#needs = needs;
+    super(options.seed);
+    const { servers, agents } = local.plan;
     this.#scenario = scenario;
-    this.#folder = folder;
-    this.orders = new Orders(scenario, join(folder, 'orders'), {
-      seed,
-      now: () => this.now,
-      cpus: needs.cpus,
+    this.#options = options;
+    this.#local = local;
+    this.machines = local.group;
+    this.orders = new Orders(scenario, ordersIn(local.directory), options.seed);
+    this.outside = this.machines.all.find(({ name }) => name === outsideHost);
+    this.#clientHosts = clientsOf(scenario).map((name) => new ClientHost(name));
+    this.members = servers.map(({ name }) => new ServerHost(platform, this.#hostOptions(name)));
+    this.agents = agents.map(({ nodeName: name }) => {
+      const expireCertificates = (): Promise<void> =>
+        expireAgentCertificates(this.machineOf({ name }), this.members[0]!.machine, undefined, (host) =>
+          local.dataDirectoryOf(host.name),
+        );
+      return new ClusterHost({ ...this.#hostOptions(name), expireCertificates });
     });
-    this.outside = machines.all.find(({ name }) => name === outsideHost);
-    this.#clientHosts = machines.all.slice(servers + agents).map(({ name }) => new ClientHost(name));
-    this.#machines = machines;
-    this.#fail = onEnded;
-    const { hits } = this;
-    const cluster = new HostedCluster({
-      drydock,
-      first: must(machines.all[0]),
-      failover: timing,
-      isLocal: true,
-      serverFlags: ['--etcd-socket', storeSocket, ...policyFlags(settings, folder)],
-      onOutput: ({ name }, text) => {
-        appendFileSync(join(folder, `${name}.log`), text);
-        for (const line of text.trimEnd().split('\n'))
-          onLog(`${(this.now / 1000).toFixed(3)} ${name} ${line}`);
-      },
-    });
-    this.#cluster = cluster;
-    const optionsOf = (machine: TestHost, launch: ClusterHostOptions['launch']): ClusterHostOptions => ({
-      machine,
-      launch,
-      hits,
-      changeAddress: async () => {
-        const previous = machine.address;
-        await machine.changeAddress();
-        must(machines.all.at(-1)).redirectForwards(previous, machine.address);
-      },
-      renew: async () => {
-        const { code, stderr } = await cluster.run(machine, 'certs', 'rotate');
-        assert(code === 0, stderr);
-      },
-      onFailed: (what) => onEnded(machine.name, what),
-    });
-    // A scenario's tokens have the pin of the simulated CA.
-    const tokenFlags = (token: JoinToken | undefined): readonly string[] =>
-      token === undefined
-        ? []
-        : ['--token', formatJoinToken({ ...token, pin: parseJoinToken(cluster.token('agent')).pin })];
-    this.members = machines.all.slice(0, servers).map(
-      (host) =>
-        new ServerHost(
-          platform,
-          optionsOf(host, () => cluster.launchServer(host, ['--advertise-address', host.address])),
-        ),
-    );
-    this.agents = machines.all.slice(servers, servers + agents).map(
-      (host, i) =>
-        new ClusterHost({
-          ...optionsOf(host, (token) =>
-            cluster.launchAgent(host, undefined, [
-              ...nodeFlags(nodes[i]!),
-              ...reservationFlags(needs.cpus.get(host.name)),
-              ...tokenFlags(token),
-              ...agentFlags,
-            ]),
-          ),
-          expireCertificates: () => expireAgentCertificates(host, must(machines.all[0])),
-        }),
-    );
     this.view = new StoreView(this.members);
     this.store = {
       hosts: this.members,
@@ -184,39 +148,51 @@ export class TestHostCluster extends RealTimeTarget<HostPath> implements LiveClu
     };
   }
 
-  /** Boots the hosts. `notes` lists the scenario settings that have no effect on them. */
+  /** Creates the cluster's files and its network. `notes` lists what has no effect there. @throws UserError */
   static async open(
     platform: Platform,
     scenario: Scenario,
     options: LiveClusterOptions,
   ): Promise<{ readonly site: TestHostCluster; readonly notes: readonly string[] }> {
-    const { cluster, file, workload } = scenario;
-    const needs = { cpus: divideCpus(scenario), traefik: findTraefik(scenario) };
-    const names = [
-      ...Array.from({ length: cluster.servers }, (_, i) => `server-${i + 1}`),
-      ...Array.from({ length: cluster.agents ?? 0 }, (_, i) => `agent-${i + 1}`),
-      ...(workload.service?.some(isOutside) === true ? [outsideHost] : []),
-      'clients',
-    ];
-    // A node's own processes reach a cluster IP only if it has a default route.
-    const router = workload.service && { behindRouter: [] };
-    const machines = await TestHosts.create(names, { diskMegabytes, ids: options.ids, ...router });
-    const usesCpu = cluster.behaviours.some(({ cpu, serve }) => (cpu ?? serve?.cpu) !== undefined);
-    if ((usesCpu || needs.cpus.size > 0) && !hasCpuQuotas(must(machines.all[0]))) {
-      await machines.close();
-      const remedy = 'run it as root, or delegate the cgroup controller `cpu` to this user';
-      throw new UserError(`cannot run ${file}, because CPU limits cannot be enforced; ${remedy}`, {
-        exitCode: 2,
-      });
-    }
-    const settings = Object.keys(cluster.settings);
-    return {
-      site: new TestHostCluster(platform, machines, scenario, needs, options),
-      notes:
-        settings.length === 0
+    await checkImageFiles(scenario);
+    if (scenario.images.standIns.length > 0) divideCpus(scenario);
+    const traefik = findTraefik(scenario);
+    const hasDisks = options.ids === undefined;
+    const sharesVolumes = !hasDisks || hasSharedClaims(scenario);
+    const local = new LocalHosts(
+      (directory) =>
+        planScenario(scenario, directory, {
+          ids: options.ids ?? widestIdMapping(),
+          mounts: scenario.images.standIns.length === 0 ? [] : standInMounts(ordersIn(directory), traefik),
+          sharesVolumes,
+        }),
+      { drydock: options.drydock, hasDisks, clients: clientsOf(scenario) },
+    );
+    try {
+      const notices = await local.open();
+      const ignored = Object.keys(scenario.cluster.given).filter(
+        (key) => storeKeys.has(key) || clusterSettings[key]?.option !== undefined,
+      );
+      const notes = [
+        ...notices,
+        // The choice of privileges reports a missing packet filter.
+        ...local.missing.flatMap(({ what, cost }) =>
+          what === optionalParts.nftables.what ? [] : `without ${what}, ${cost}`,
+        ),
+        ...(hasDisks && sharesVolumes
+          ? [
+              'all claims are in one directory, because some are shared, so a crash keeps their unsynced writes',
+            ]
+          : []),
+        ...(ignored.length === 0
           ? []
-          : [`${settings.join(', ')}: ignored, because servers use their own settings`],
-    };
+          : [`${ignored.join(', ')}: ignored, because servers use their own settings`]),
+      ];
+      return { site: new TestHostCluster(platform, local, scenario, options), notes };
+    } catch (error) {
+      await local.close();
+      throw error;
+    }
   }
 
   /** Milliseconds since `begin`, and 0 before it. */
@@ -227,21 +203,17 @@ export class TestHostCluster extends RealTimeTarget<HostPath> implements LiveClu
   override begin(): void {
     super.begin();
     this.#hasBegun = true;
+    this.orders.begin();
   }
 
-  /** Empty before `start`. */
-  get images(): readonly RunImage[] {
-    return this.#images;
+  /** The directory of the local cluster. */
+  get directory(): string {
+    return this.#local.directory;
   }
 
-  /** The path of an administrator's kubeconfig, which works on this machine after `start`. */
+  /** The path of an administrator's kubeconfig, which works on this machine after `start`, whatever the network faults. */
   get kubeconfig(): string {
-    return join(this.#folder, 'kubeconfig');
-  }
-
-  /** The switch that connects the hosts, with its faults. */
-  get machines(): TestHosts {
-    return this.#machines;
+    return join(this.directory, 'kubeconfig');
   }
 
   get servers(): readonly TargetHost[] {
@@ -252,59 +224,118 @@ export class TestHostCluster extends RealTimeTarget<HostPath> implements LiveClu
     return [...this.members, ...this.agents, ...this.#clientHosts];
   }
 
-  /** Starts the servers one at a time, because each joins the earlier ones, and then all agents. */
-  async start(): Promise<void> {
-    for (const host of this.members) {
-      host.restart();
-      await host.settled;
-      await host.fetchId();
-    }
-    for (const host of this.agents) host.restart();
-    await Promise.all(this.agents.map(({ settled }) => settled));
-    const clientMachine = must(this.#machines.all.at(-1));
-    for (const { machine } of this.members)
-      this.#apiAddresses.push({
-        host: '127.0.0.1',
-        port: await clientMachine.forwardPort(apiPort, machine.address),
-      });
-    const clients = this.members.map((_, i) => this.apiClient(i));
-    const config = readFileSync(this.members[0]!.machine.pathOf(adminKubeconfig), 'utf8');
-    const server = `https://127.0.0.1:${this.#apiAddresses[0]!.port}`;
-    writeFileSync(this.kubeconfig, config.replaceAll(/https:\/\/[^\s"]+/g, server), { mode: 0o600 });
-    const images = this.#scenario.images.standIns.map(({ pattern }) => standInExpression(pattern));
-    const files = { images, orders: resolve(this.orders.directory), traefik: this.#needs.traefik };
-    if (this.agents.length > 0 && images.length > 0) await installStandIns(clients, files);
-    if (this.agents.length > 0) await this.#importImages();
-    if (this.#needs.cpus.size > 0) this.#enforceCapacities();
+  /** Returns the directory of a server or an agent, as its host sees it. */
+  dataDirectoryOf(name: string): string {
+    return this.#local.dataDirectoryOf(name);
   }
 
-  async #importImages(): Promise<void> {
-    const { images, versions } = this.#scenario;
-    for (const { path, name } of images.archives)
-      for (const { machine } of this.agents) {
-        const args = ['image', 'import', resolve(path), ...(name === undefined ? [] : ['--name', name])];
-        const { code, stderr } = await this.#cluster.run(machine, ...args);
-        if (code !== 0) throw new ScenarioError(stderr.trim());
-      }
-    const list = this.agents[0]!.machine.pathOf('/var/lib/drydock/agent/images/images.json');
-    const stored = existsSync(list) ? (JSON.parse(readFileSync(list, 'utf8')) as StoredImage[]) : [];
-    this.#images = [...new Set(versions.flatMap(imagesOf))].map((image) => {
-      if (isStandIn(images, image)) return { image, source: 'stand-in' };
-      const digest = findImage(stored, image)?.id;
-      if (digest === undefined) throw new ScenarioError(`no archive has the image ${image}`);
-      return { image, source: 'archive', digest };
+  /** Starts all hosts at once, and gets the images meanwhile. @throws UserError if an image is unavailable */
+  async start(): Promise<void> {
+    [this.installed] = await Promise.all([prepareImages(this.#scenario, this.#local), this.#startHosts()]);
+  }
+
+  async #startHosts(): Promise<void> {
+    for (const host of [...this.members, ...this.agents]) host.restart();
+    await Promise.all([
+      ...this.#clientHosts.map((host) => this.machineOf(host).boot()),
+      ...this.members.map(({ settled }) => settled),
+      this.#local.awaitNameserver(),
+    ]);
+    if (this.#closing !== undefined) return;
+    for (const { child } of must(this.#held)) child.stdin!.destroy();
+    this.#held = undefined;
+    await Promise.all([...this.members.map((host) => host.fetchId()), this.#forwardApi()]);
+    const images = this.#scenario.images.standIns.map(({ pattern }) => standInExpression(pattern));
+    const clients = this.members.map((_, i) => this.apiClient(i));
+    if (this.agents.length === 0) return;
+    if (images.length > 0) await installStandIns(clients, images, findTraefik(this.#scenario) !== undefined);
+    await Promise.all(this.agents.map(({ settled }) => settled));
+    this.#requireCpuQuotas();
+    await this.#completeNodes(clients[0]!);
+    this.#local.rememberProbe();
+  }
+
+  async #forwardApi(): Promise<void> {
+    const servers: { name: string; apiListen: Address }[] = [];
+    for (const { name, machine } of this.members) {
+      const port = await this.machines.host(clientsHost).forwardPort(apiPort, machine.address);
+      this.#apiAddresses.push({ host: '127.0.0.1', port });
+      servers.push({ name, apiListen: { host: '127.0.0.1', port: await machine.forwardPort(apiPort) } });
+    }
+    writeFileAtomically(this.kubeconfig, kubeconfig(servers, this.#local.admin, undefined, this.directory));
+  }
+
+  #requireCpuQuotas(): void {
+    const { cluster, file, images } = this.#scenario;
+    const usesCpu =
+      images.standIns.length > 0 &&
+      cluster.behaviours.some(({ cpu, serve }) => (cpu ?? serve?.cpu) !== undefined);
+    if (!usesCpu && !cluster.nodes.some(({ capacity }) => 'cpu' in capacity)) return;
+    if (hasCpuQuotas(this.agents[0]!.machine)) return;
+    const remedy = 'run it as root, or delegate the cgroup controller `cpu` to this user';
+    throw new UserError(`cannot run ${file}, because CPU limits cannot be enforced; ${remedy}`, {
+      exitCode: 2,
     });
   }
 
-  #enforceCapacities(): void {
-    for (const [name, cpu] of this.#needs.cpus) {
+  /** Waits for all nodes to register, and gives them the labels that a kubelet may not set. */
+  async #completeNodes(client: ApiClient): Promise<void> {
+    const until = performance.now() + startMillisMax;
+    for (let problem = 'some have not registered'; this.#closing === undefined; await sleep(retryMillis)) {
       try {
-        enforceCapacity(this.machineOf({ name }), cpu);
+        if ((await client.resource(nodes).list()).items.length === this.agents.length)
+          return await updatePlannedNodes(client, nodesOf(this.#local.plan.settings));
       } catch (error) {
-        return this.#fail(name, `failed to limit the CPU of its pods: ${String(error)}`);
+        if (!(error instanceof ApiError || error instanceof NetworkError)) throw error;
+        problem = error.message;
       }
+      if (performance.now() > until) throw new ScenarioError(`failed to set up the nodes: ${problem}`);
     }
-    this.schedule(retryMillis, 'capacity', () => this.#enforceCapacities());
+  }
+
+  #hostOptions(name: string): ClusterHostOptions {
+    const { drydock, onEnded } = this.#options;
+    const machine = this.machineOf({ name });
+    return {
+      machine,
+      hits: this.hits,
+      now: () => this.now,
+      launch: (token) => this.#launch(machine, token),
+      changeAddress: async () => {
+        const previous = machine.address;
+        await machine.changeAddress();
+        this.machines.host(clientsHost).redirectForwards(previous, machine.address);
+      },
+      renew: async () => {
+        const args = ['certs', 'rotate', `--${roleOf(name)}-dir`, this.dataDirectoryOf(name)];
+        const { code, stderr } = await machine.run(drydock[0]!, [...drydock.slice(1), ...args]);
+        assert(code === 0, stderr);
+      },
+      onFailed: (what) => onEnded(name, what),
+    };
+  }
+
+  #launch(machine: TestHost, token: JoinToken | undefined): ReturnType<ClusterHostOptions['launch']> {
+    const { name, address } = machine;
+    const { folder, onLog } = this.#options;
+    const isServer = roleOf(name) === 'server';
+    const flags = isServer
+      ? ['--etcd-socket', storeSocket, '--advertise-address', address]
+      : // A scenario's tokens have the pin of the simulated CA.
+        token === undefined
+        ? []
+        : ['--token', formatJoinToken({ ...token, pin: pinOf(this.#local.admin.ca) })];
+    // A local node otherwise reports the machine's loopback, which no outside client reaches.
+    if (!isServer && this.outside !== undefined) flags.push('--node-external-ip', address);
+    const held = isServer ? undefined : this.#held;
+    const log = (text: string): void => {
+      appendFileSync(join(folder, `${name}.log`), text);
+      for (const line of text.trimEnd().split('\n')) onLog(`${(this.now / 1000).toFixed(3)} ${name} ${line}`);
+    };
+    const process = this.#local.launch(machine, flags, log, held !== undefined);
+    held?.push(process);
+    const readyText = isServer ? 'ready to serve client requests' : 'kubelet started';
+    return { process, ready: process.waitForOutput(readyText, startMillisMax) };
   }
 
   directAddress(member: RealMember): Address {
@@ -317,39 +348,55 @@ export class TestHostCluster extends RealTimeTarget<HostPath> implements LiveClu
 
   apiClient(first: number): ApiClient {
     const at = first % this.#apiAddresses.length;
-    return this.#cluster.clientAt(
-      [...this.#apiAddresses.slice(at), ...this.#apiAddresses.slice(0, at)],
+    const logger = new ConsoleLogger({ level: 'warn' });
+    return createApiClient(createOsPlatform({ hostname: clientsHost, tls: this.#local.admin, logger }), {
+      servers: [...this.#apiAddresses.slice(at), ...this.#apiAddresses.slice(0, at)],
+      tls: 'mutual',
+      userAgent: 'test-hosts',
       requestTimeoutMillis,
-    );
+    });
   }
 
-  async close(): Promise<void> {
-    this.#isClosed = true;
+  /** Ends the run, but leaves the hosts as they are for as long as this process runs. */
+  async keep(): Promise<void> {
+    this.#endRun();
+    await this.#local.keep();
+  }
+
+  close(): Promise<void> {
+    this.#endRun();
+    return (this.#closing ??= this.#local.close());
+  }
+
+  #endRun(): void {
     this.endTimers();
     for (const host of [...this.members, ...this.agents]) host.close();
     for (const { client } of this.members) client.close();
-    await this.#machines.close();
   }
 
   protected override makePath(from: TargetHost, to: TargetHost): HostPath {
     const link = [this.machineOf(from), this.machineOf(to)] as const;
     return new HostPath(link, (percent) => {
       if (percent > 0) this.hits.hit(percent === 100 ? 'packet-cut' : 'packet-lost');
-      this.#machines.lose([link], percent).catch((error: unknown) => {
+      this.machines.lose([link], percent).catch((error: unknown) => {
         // Ignore failures of timeline steps that run after the end.
-        if (!this.#isClosed) this.#fail(from.name, `failed to change a network path: ${String(error)}`);
+        if (this.#closing === undefined)
+          this.#options.onEnded(from.name, `failed to change a network path: ${String(error)}`);
       });
     });
   }
 
   /** Returns the namespaces of a server, an agent or a client host. */
   machineOf({ name }: Pick<TargetHost, 'name'>): TestHost {
-    return must(this.#machines.all.find((machine) => machine.name === name));
+    return this.machines.host(name);
   }
 }
 
-function findTraefik({ workload, file }: Scenario): string | undefined {
+function findTraefik({ workload, file, images, versions }: Scenario): string | undefined {
   if (workload.service?.some(({ via }) => via === 'ingress') !== true) return undefined;
+  const isReplaced = (image: string): boolean =>
+    new RegExp(traefikImage).test(image) && isStandIn(images, image);
+  if (!versions.flatMap(imagesOf).some(isReplaced)) return undefined;
   const path = findProgram('traefik');
   if (path !== undefined) return realpathSync(path);
   throw new UserError(`cannot run ${file} without an ingress controller; put \`traefik\` on the PATH`, {
@@ -357,19 +404,12 @@ function findTraefik({ workload, file }: Scenario): string | undefined {
   });
 }
 
-function policyFlags({ policy, placement }: ScenarioCluster, folder: string): readonly string[] {
-  if (placement === undefined) return policy === undefined ? [] : ['--policy', policy.text];
-  const file = join(folder, 'worst-placement.js');
-  writeFileSync(file, worstPlacementSource());
-  // With the highest weight, one point of the file outweighs the scores of all others.
-  return ['--policy', `${policy?.text ?? 'kube-default'}+${file}(weight=1000000)`];
+function clientsOf({ workload }: Scenario): readonly string[] {
+  return [...(workload.service?.some(isOutside) === true ? [outsideHost] : []), clientsHost];
 }
 
-function nodeFlags({ labels, taints }: NodeTemplate): readonly string[] {
-  return [
-    ...Object.entries(labels).map(([key, value]) => `--node-label=${key}=${value}`),
-    ...taints.map(({ key, value = '', effect }) => `--node-taint=${key}=${value}:${effect}`),
-  ];
+function ordersIn(directory: string): string {
+  return join(directory, disksDirectory, 'orders');
 }
 
 function storeOf(machine: TestHost): Address {

@@ -4,6 +4,7 @@ import { dirname, isAbsolute, relative, resolve } from 'node:path';
 import { quoteArgument } from '../../src/host/command-line.ts';
 import type { FileReference } from '../manifests/object-catalog.ts';
 import type { LoadExtension } from '../scenario/extensions/extensions.ts';
+import { rebaseImageSource } from '../scenario/images.ts';
 import { formatErrors, parseScenario, type ParsedScenario } from '../scenario/parse-scenario.ts';
 import type { PairRun } from '../scenario/remedy/pair.ts';
 import type { RawScenario } from '../scenario/raw-scenario.ts';
@@ -261,6 +262,7 @@ export function rebaseManifests(scenario: RawScenario, from: string, to: string)
       },
     }),
     ...(extensions && { extensions: extensions.map(rebasePath) }),
+    ...(scenario.images && { images: scenario.images.map((item) => rebaseImageSource(item, rebasePath)) }),
     ...(objects && { objects: objects.map(rebase) }),
     ...(controllers && {
       controllers: controllers.map((one) => ({

@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
@@ -6,7 +6,7 @@ import { gunzipSync } from 'node:zlib';
 import { formatYaml } from '../../src/api/yaml/format.ts';
 import { UserError } from '../../src/base/user-error.ts';
 import { packageDirectory } from '../../src/host/program.ts';
-import type { PageData, Recording } from '../scenario/recording/recording.ts';
+import { recordingFile, type PageData, type Recording } from '../scenario/recording/recording.ts';
 import { readKeyOf, type ReadFile } from '../manifests/read-files.ts';
 import { parseScenario } from '../scenario/parse-scenario.ts';
 import { pairVerdictOf } from '../scenario/remedy/pair.ts';
@@ -44,6 +44,11 @@ export async function recordPage(
 ): Promise<Omit<PageData, 'worker'>> {
   const record = async (one: ScenarioSource) => pageDataOf(one, await recordRun(one, seed), flag);
   const scenario = source.type === 'file' ? loadScenario(source, seed) : undefined;
+  if (scenario?.modes.includes('sim') === false)
+    throw new UserError(
+      `${scenario.file} runs only on real processes: run it with --real, and view the directory that its report names`,
+      { exitCode: 2 },
+    );
   if (scenario?.remedy === undefined) return await record(source);
   const first = await record({ ...source, only: 'outage' });
   const remedy = await record({ ...source, only: 'remedy' });
@@ -51,9 +56,24 @@ export async function recordPage(
   return { ...first, pair: { outcome, reason, changes: scenario.remedy.changes, remedy } };
 }
 
+/** Returns the page that a real run has saved, or undefined if `path` is not the directory of one. @throws UserError */
+export function readSavedPage(path: string): Omit<PageData, 'worker'> | undefined {
+  const file = join(path, recordingFile);
+  if (!existsSync(file)) return undefined;
+  try {
+    const page = JSON.parse(readFileSync(file, 'utf8')) as Omit<PageData, 'worker'>;
+    const { version, report } = page.recording;
+    // The name and the seed become part of a file name and of the page's title.
+    if (version === 1 && /^[\w.-]+$/.test(report.scenario) && Number.isInteger(report.seed)) return page;
+  } catch (error) {
+    if (!(error instanceof SyntaxError || error instanceof TypeError)) throw error;
+  }
+  throw new UserError(`${file} is not a recording of this release; run the scenario again`, { exitCode: 2 });
+}
+
 /** Renders a self-contained HTML page, which can also rerun the scenario. */
 export function renderViewPage(data: Omit<PageData, 'worker'>): string {
-  return htmlOf({ ...data, worker: readScript('worker') });
+  return htmlOf({ ...data, worker: data.recording.outputs === undefined ? readScript('worker') : '' });
 }
 
 function pageDataOf(

@@ -1,6 +1,10 @@
 /** The key `images` of a scenario: where a real run finds its images, and which of them run as stand-ins. */
 
-import { either, objectSchema, type Schema } from '../cluster/input/schema.ts';
+import { listOf, mapOf, textOf } from '../../src/api/formats/json.ts';
+import type { Manifest } from '../manifests/manifest.ts';
+import { podTemplateOf } from '../manifests/pod-templates.ts';
+import { either, objectSchema, type Report, type Schema } from '../cluster/input/schema.ts';
+import type { RawScenario } from './raw-scenario.ts';
 
 export type RawImageSource =
   | string
@@ -64,9 +68,8 @@ export function readImageSources(items: readonly RawImageSource[], directory: st
 /** Returns the regular expression, valid in JavaScript and in CEL, that matches the images of a pattern. */
 export function standInExpression(pattern: string): string {
   const literal = (part: string): string => part.replaceAll(/[$()+.?[\\\]^{|}]/g, '\\$&');
-  // A pattern without a tag or a digest matches all of them.
-  const version = /[:@][^/]*$/.test(pattern) ? '' : '([:@][^/]*)?';
-  return `^${pattern.split('*').map(literal).join('.*')}${version}$`;
+  // As in a behaviour's `image`, a pattern may omit the registry and leading directories, and the tag and the digest.
+  return `^(.*/)?${pattern.split('*').map(literal).join('.*')}(:[^/@]*)?(@.*)?$`;
 }
 
 /** Reports whether a container with this image runs a stand-in. */
@@ -74,4 +77,32 @@ export function isStandIn({ standIns }: ImageSources, image: string): boolean {
   return (
     image !== 'host' && standIns.some(({ pattern }) => new RegExp(standInExpression(pattern)).test(image))
   );
+}
+
+/** Returns the images of an object's pods, except for `host`. */
+export function imagesOf(manifest: Manifest): readonly string[] {
+  const { initContainers, containers } = mapOf(podTemplateOf(manifest)?.['spec']);
+  return [...listOf(initContainers), ...listOf(containers)]
+    .map((container) => textOf(mapOf(container)['image']))
+    .filter((image) => image !== '' && image !== 'host');
+}
+
+/** Reports the uses of `images` and `settle-timeout` that could have no effect. */
+export function validateImages(raw: RawScenario, report: Report): void {
+  for (const key of ['images', 'settle-timeout'] as const) {
+    if (raw[key] === undefined) continue;
+    if (raw.modes?.includes('real') !== true)
+      report([key], ' applies only to real runs; add `real` to `modes`');
+    else if (raw.cluster.store !== undefined || raw.cluster.agents === 0)
+      report([key], ' requires nodes; set `servers: 1` and `agents: 3` in cluster');
+  }
+  for (const { index } of readImageSources(raw.images ?? [], '').registries.slice(1))
+    report(['images', index], ' is a second file of registries; merge the two');
+}
+
+/** Returns an item with its path passed through `rebase`. */
+export function rebaseImageSource(item: RawImageSource, rebase: (path: string) => string): RawImageSource {
+  if (typeof item === 'string') return rebase(item);
+  if ('archive' in item) return { ...item, archive: rebase(item.archive) };
+  return 'registries' in item ? { registries: rebase(item.registries) } : item;
 }

@@ -24,7 +24,7 @@ import { ObjectCatalog } from '../manifests/object-catalog.ts';
 import type { ManifestFiles, ReadFile } from '../manifests/read-files.ts';
 import { ineffectiveSettings } from './ineffective-settings.ts';
 import { mentionsAccessControl } from './direct-access.ts';
-import { readImageSources } from './images.ts';
+import { readImageSources, validateImages } from './images.ts';
 import { leanNotice, validateLeanControlPlane } from './lean-control-plane.ts';
 import { readNodeGroups, readServerZones } from './read-hosts.ts';
 import { firstNodesOf, readPools } from './read-pools.ts';
@@ -69,6 +69,9 @@ interface ValidationError {
   readonly line: number;
   readonly text: string;
 }
+
+/** Several restarts of a container that waits for another fit in it. */
+const settleTimeoutDefault = '2m';
 
 /** Only the first few errors are shown, because later ones are often caused by them. */
 const errorsShownMax = 5;
@@ -238,6 +241,7 @@ function readContent(
   const rates = readRates(raw, readFile, report);
   validateApiLoads(raw, scope, report);
   if (raw.modes?.includes('real') === true) validateRealMode(raw, scope, timeline, report, errorAt);
+  validateImages(raw, report);
   if (cluster.controlPlane === 'lean') validateLeanControlPlane(raw, report);
   // Building a program can take minutes, so it waits until the rest is valid.
   const guests = errors.length > 0 ? [] : readGuests(controllers, prepareGuest, report);
@@ -253,6 +257,7 @@ function readContent(
     modes: raw.modes ?? ['sim'],
     cluster,
     manifests: [...first, ...manifests.value],
+    settleMillis: durationMillis(raw['settle-timeout'] ?? settleTimeoutDefault),
     versions: catalog.versions,
     images: readImageSources(raw.images ?? [], directory),
     ...(dump && { dump: { ...dump, manifestCount: first.length } }),

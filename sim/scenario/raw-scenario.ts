@@ -16,6 +16,7 @@ export interface RawScenario {
   readonly extensions?: readonly string[];
   readonly cluster: RawCluster;
   readonly images?: readonly RawImageSource[];
+  readonly 'settle-timeout'?: string;
   readonly 'stand-ins'?: boolean;
   readonly 'hook-timeout'?: string;
   readonly objects?: readonly RawObject[];

@@ -1,4 +1,5 @@
 import type { Pod } from '../../src/api/types/pod.ts';
+import { must } from '../../src/base/assert.ts';
 import type { JobName } from '../checks/assertions/job-succeeded.ts';
 import { findBehaviour, type Behaviour } from '../cluster/containers/behaviour.ts';
 import { ClusterRelease } from '../checks/checkers/cluster-release.ts';
@@ -18,7 +19,7 @@ import { findMisspelling } from '../checks/assertions/cel-spelling.ts';
 import type { ClusterState } from '../cluster/cluster-state.ts';
 import type { EffectResult } from './effects.ts';
 
-/** The conditions and assertions of one simulated run. */
+/** The conditions and assertions of one run. */
 export class RunExpectations {
   /** The monitors of the steps' `when` conditions. */
   readonly conditions = new Map<Condition, Monitor>();
@@ -32,7 +33,12 @@ export class RunExpectations {
   /** By the assertion's condition. */
   readonly #effects = new Map<object, (state: ClusterState) => EffectResult>();
 
-  constructor({ timeline, expect, cluster: { behaviours } }: Scenario, world: World, cluster: () => Cluster) {
+  /** A real run has neither `world` nor `cluster`, and so only conditions on objects and containers. */
+  constructor(
+    { timeline, expect, cluster: { behaviours } }: Scenario,
+    world?: World,
+    cluster?: () => Cluster,
+  ) {
     for (const { trigger } of timeline) {
       if (trigger.type === 'when' && trigger.condition.type !== 'leader')
         this.conditions.set(trigger.condition, monitorOf(trigger.condition));
@@ -44,7 +50,7 @@ export class RunExpectations {
     ): Monitor => {
       this.#monitors.push([name, monitor]);
       this.#effects.set(condition, (state) =>
-        condition.type === 'job-succeeded'
+        condition.type === 'job-succeeded' && world !== undefined
           ? jobEffect(condition.job, behaviours, state)
           : conditionEffect(condition, monitor, state),
       );
@@ -70,7 +76,18 @@ export class RunExpectations {
     });
     this.#finals = expect.finally.map(
       (one) =>
-        new Finally(track(one, finalMonitorOf(one, world, cluster)), one.staysMillis, { isEarly: true }),
+        new Finally(
+          track(
+            one,
+            finalMonitorOf(
+              one,
+              () => must(world),
+              () => must(cluster)(),
+            ),
+          ),
+          one.staysMillis,
+          { isEarly: true },
+        ),
     );
     this.#withinMillis = expect.withinMillis;
   }
@@ -175,7 +192,7 @@ function startOf({ whenever, fromMillis }: EventuallyAssertion): Start {
   return fromMillis === undefined ? { type: 'last-step' } : { type: 'time', millis: fromMillis };
 }
 
-function finalMonitorOf(expected: FinalExpectation, world: World, cluster: () => Cluster): Monitor {
+function finalMonitorOf(expected: FinalExpectation, world: () => World, cluster: () => Cluster): Monitor {
   switch (expected.type) {
     case 'pods-running':
     case 'job-succeeded':
@@ -187,7 +204,7 @@ function finalMonitorOf(expected: FinalExpectation, world: World, cluster: () =>
         cluster().agents.reduce((sum, { processes }) => sum + processes.running.size, 0),
       );
     case 'converged':
-      return new Converged(() => cluster().store, world.atlas.damaged);
+      return new Converged(() => cluster().store, world().atlas.damaged);
     case 'leases-expired':
       return new LeasesExpired(() => cluster().store);
     case 'release':

@@ -18,10 +18,9 @@ import type { Scenario } from './scenario.ts';
 import type { Cloud } from '../cluster/cloud/cloud.ts';
 import { StorageDriver } from '../cluster/cloud/storage-driver.ts';
 import { NodeAutoscaler } from '../cluster/pools/node-autoscaler.ts';
-import type { Damage } from '../checks/operations/damage.ts';
+import { reportDamage, type Damage } from '../checks/operations/damage.ts';
 import type { Host } from '../engine/host.ts';
 import { identityOfUser } from '../cluster/load/load-clients.ts';
-import { equalJson } from '../../src/api/formats/json.ts';
 import type { ChainBuilder } from './chain/chain-builder.ts';
 import { AddedSteps } from './extensions/added-steps.ts';
 import type { OpenAccess } from './extensions/cluster-access.ts';
@@ -91,23 +90,6 @@ export class ScenarioOperator {
       );
   }
 
-  #report(damage: Damage): void {
-    const { reason, cause, objects, culprit } = damage;
-    if (
-      this.violations.some(
-        ({ checker, diagnosis }) => checker === reason && equalJson(diagnosis?.culprit, culprit),
-      )
-    )
-      return;
-    this.violations.push({
-      checker: reason,
-      atMillis: this.#options.world.now,
-      message: cause,
-      objects,
-      diagnosis: damage,
-    });
-  }
-
   #record(action: string, hosts: readonly Host[]): void {
     const { world, recorder } = this.#options;
     world.trace('step', undefined, `${action} ${hosts.map(({ name }) => name).join(' ')}`);
@@ -141,7 +123,7 @@ export class ScenarioOperator {
     const api = cluster.apiClient(platform, 'operator');
     const hasApi = scenario.cluster.agents !== undefined;
     const record = this.#record.bind(this);
-    const report = this.#report.bind(this);
+    const report = (damage: Damage): void => reportDamage(this.violations, damage, this.#options.world.now);
     const added = new AddedSteps(scenario, state.gaps);
     const timeline: Timeline<Host> = new Timeline(platform, {
       scenario,

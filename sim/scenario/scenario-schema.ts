@@ -60,6 +60,7 @@ const topLevelSchema = (extensions: Extensions): Schema =>
         Object.fromEntries(Object.entries(clusterSettings).map(([key, { schema }]) => [key, schema])),
       ),
       images: imagesSchema,
+      'settle-timeout': durationSchema,
       'stand-ins': { type: 'boolean' },
       'hook-timeout': durationSchema,
       objects: { type: 'array', items: manifestSchema },

@@ -43,6 +43,8 @@ export interface Scenario {
   /** Every version of each object, including those that steps apply or patch. */
   readonly versions: readonly Manifest[];
   readonly images: ImageSources;
+  /** How long a real run waits for progress before its application has settled. With 0, it does not wait at all. */
+  readonly settleMillis: number;
   /** Set if the cluster starts from a dump, whose objects are the first `manifestCount` of `manifests`. */
   readonly dump?: DumpedCluster & { readonly manifestCount: number };
   /** Whether the scenario may depend on the built-in roles, flow control or APIServices. */

@@ -18,7 +18,7 @@ import { replacementNotices } from '../cluster/guests/replaced-components.ts';
 import { Guests, loadGuests, type LoadedGuest } from '../cluster/guests/guests.ts';
 import { Perturbations } from '../cluster/perturbations/perturbations.ts';
 import { Probes } from '../checks/probes/probes.ts';
-import { Recorder } from './recording/recorder.ts';
+import { recordWorld, type Recorder } from './recording/recorder.ts';
 import type { Recording } from './recording/recording.ts';
 import type { Scenario } from './scenario.ts';
 import { SettlePhase } from './settle-phase.ts';
@@ -210,7 +210,7 @@ class Simulation {
     }
     if (scenario.addOnGaps?.size) observers.push(new LostAddOns(scenario.addOnGaps));
     if (recordedText !== undefined) {
-      this.recorder = new Recorder(this.world, () => this.#cluster.store, recordedText);
+      this.recorder = recordWorld(this.world, () => this.#cluster.store, recordedText);
       observers.push(this.recorder);
     }
     this.#bus = new ObservationBus(() => this.world.now, [...this.#checkers, ...observers]);

@@ -5,6 +5,8 @@ import type { YamlPath } from '../../src/api/yaml/node.ts';
 import { boundNames } from '../checks/checkers/bounds.ts';
 import { isOutside } from '../checks/availability/service-workload.ts';
 import type { ScenarioScope } from '../cluster/input/scenario-scope.ts';
+import type { Behaviour } from '../cluster/containers/behaviour.ts';
+import { isStandIn, readImageSources } from './images.ts';
 import { findEntrance } from './real-entrance.ts';
 import type { RawScenario } from './raw-scenario.ts';
 import type { Step } from './scenario.ts';
@@ -23,9 +25,33 @@ const supported = {
   'depends-on': 'service namespace port for timeout retries backoff',
 };
 
+/** Returns the paths of the keys of a behaviour that a stand-in cannot follow. */
+export function keysBeyondStandIns(behaviour: Behaviour): readonly YamlPath[] {
+  const beyond = (keys: string, path: YamlPath, value: object = {}): readonly YamlPath[] =>
+    Object.keys(value).flatMap((key) => (keys.split(' ').includes(key) ? [] : [[...path, key]]));
+  return [
+    ...beyond(supported.behaviour, [], behaviour),
+    ...beyond(supported.serve, ['serve'], behaviour.serve),
+    ...(['cpu', 'depends-on'] as const).flatMap((key) =>
+      (typeof behaviour[key] === 'object' ? behaviour[key] : []).flatMap((item, i) =>
+        beyond(supported[key], [key, i], item),
+      ),
+    ),
+  ];
+}
+
 /** Reports the features of a scenario with `modes: [sim, real]` that real processes do not support. */
 export function validateRealMode(
-  { cluster, extensions, behaviours = [], controllers, workload = {}, expect }: RawScenario,
+  {
+    modes,
+    images = [],
+    cluster,
+    extensions,
+    behaviours = [],
+    controllers,
+    workload = {},
+    expect,
+  }: RawScenario,
   { objects }: Pick<ScenarioScope, 'objects'>,
   timeline: readonly Step[],
   report: Report,
@@ -38,24 +64,30 @@ export function validateRealMode(
   };
   for (const [i, group] of (typeof cluster.agents === 'object' ? cluster.agents : []).entries()) {
     allowOnly(supported.group, ['cluster', 'agents', i], group);
-    allowOnly('cpu', ['cluster', 'agents', i, 'capacity'], group.capacity);
+    allowOnly('cpu memory pods', ['cluster', 'agents', i, 'capacity'], group.capacity);
   }
   for (const [i, target] of (workload.service ?? []).entries()) {
     allowOnly(supported.client, ['workload', 'service', i], target);
     const entrance = objects && isOutside(target) ? findEntrance(target, objects) : undefined;
     if (entrance?.ok === false) report(['workload', 'service', i, 'via'], ` ${entrance.error}, ${remedy}`);
   }
+  // With other patterns, the run checks a behaviour when a stand-in gets it.
+  const sources = readImageSources(images, '');
+  const replacesAll = sources.standIns.some(({ pattern }) => pattern === '*');
   for (const [i, behaviour] of behaviours.entries()) {
-    allowOnly(supported.behaviour, ['behaviours', i], behaviour);
-    allowOnly(supported.serve, ['behaviours', i, 'serve'], behaviour.serve);
-    for (const key of ['cpu', 'depends-on'] as const)
-      for (const [j, item] of (typeof behaviour[key] === 'object' ? behaviour[key] : []).entries())
-        allowOnly(supported[key], ['behaviours', i, key, j], item);
+    if (!replacesAll && (behaviour.image === undefined || !isStandIn(sources, behaviour.image))) continue;
+    for (const path of keysBeyondStandIns(behaviour))
+      report(['behaviours', i, ...path], ` is only available in simulation; remove it, ${remedy}`);
   }
+  if (behaviours.length > 0 && sources.standIns.length === 0 && modes?.includes('sim') !== true)
+    report(
+      ['behaviours'],
+      ' have no effect on real images; remove them, add `sim` to `modes`, or add a `stand-in` to `images`',
+    );
   // The cause of a failure decides whether it is a loss, and a real run cannot identify these causes.
   if (
     boundNames(expect.bounds ?? {}, workload.service).includes('lost-requests') &&
-    (behaviours.length > 0 || workload.service?.some(isOutside))
+    ((behaviours.length > 0 && sources.standIns.length > 0) || workload.service?.some(isOutside))
   )
     report(
       ['expect', 'bounds', 'lost-requests'],

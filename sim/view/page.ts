@@ -17,6 +17,7 @@ import { resourceChart } from './resource-chart.ts';
 import { ObjectTimeline } from './object-timeline.ts';
 import type { Tracks } from './tracks.ts';
 import { pairPanel, showsRemedy } from './pair-panel.ts';
+import { OutputPanel } from './output-panel.ts';
 import { Overview } from './overview.ts';
 import {
   cachesPanel,
@@ -55,6 +56,7 @@ class Page {
   readonly #resources: Tracks;
   readonly #health: HealthTracks;
   readonly #objects: ObjectTimeline;
+  readonly #outputs: OutputPanel | undefined;
   readonly #violations: HTMLElement;
   readonly #steps = element('div');
   readonly #pods = element('div');
@@ -80,6 +82,7 @@ class Page {
     this.#resources = resourceChart(data.recording, moveTo);
     this.#health = new HealthTracks(data.recording, moveTo);
     this.#objects = new ObjectTimeline(data.recording, moveTo);
+    this.#outputs = data.recording.outputs && new OutputPanel(data.recording.outputs, moveTo);
     this.#violations = violationsPanel(data.recording, moveTo);
     const first = data.recording.violations[0]?.atMillis ?? firstOutageMillis(data.recording);
     const { t, from, to } = readHash();
@@ -115,6 +118,8 @@ class Page {
     const { pair } = this.#data;
     const verdict = pair?.outcome ?? shownVerdict(report);
     const run = pair === undefined ? '' : `${showsRemedy() ? 'with' : 'without'} the remedy, `;
+    const isReal = this.#outputs !== undefined;
+    document.body.classList.toggle('real', isReal);
     // Without pods, the store is the subject of the scenario.
     const isAboutStore = this.#recording.pods.length === 0;
     document.body.append(
@@ -129,7 +134,7 @@ class Page {
           element(
             'span',
             { className: 'note' },
-            `${run}seed ${report.seed}, ${secondsText(endMillis, 3)}, trace ${report.traceHash}`,
+            `${run}seed ${report.seed}, ${secondsText(endMillis, 3)}, ${isReal ? 'on a real cluster' : `trace ${report.traceHash}`}`,
           ),
         ),
         element(
@@ -172,9 +177,10 @@ class Page {
           this.#resources.section,
           this.#health.section,
           this.#objects.section,
+          this.#outputs?.section ?? '',
           fold(
             'packets',
-            'Members, packets and clients',
+            isReal ? 'Members and clients' : 'Members, packets and clients',
             isAboutStore,
             element('section', {}, this.#lanes.canvas, this.#hint),
           ),
@@ -194,7 +200,7 @@ class Page {
           this.#steps,
           this.#violations,
           this.#pods,
-          fold('store', 'Store members and logs', isAboutStore, this.#store),
+          isReal ? '' : fold('store', 'Store members and logs', isAboutStore, this.#store),
           ...(this.#recording.caches.length === 0
             ? []
             : [fold('caches', 'Informer caches', false, this.#caches)]),
@@ -280,6 +286,7 @@ class Page {
     this.#resources.showCursor(at);
     this.#health.showAt(at);
     this.#objects.showAt(at);
+    this.#outputs?.showAt(at);
     this.#pods.replaceChildren(
       podsPanel(this.#recording, at, (pod) => this.#objects.stateAt(`Pod ${pod}`, at)) ?? '',
     );

@@ -15,6 +15,7 @@ main { display: grid; grid-template-columns: minmax(0, 1fr) clamp(300px, 22%, 40
 td:first-child { white-space: nowrap; }
 .caches td { white-space: nowrap; font-size: 12px; } .caches td:first-child { white-space: normal; overflow-wrap: anywhere; }
 .violation { border: 2px solid var(--bad); border-radius: 8px; padding: 8px 12px; margin-bottom: 8px; overflow-wrap: anywhere; }
+.violation { white-space: pre-wrap; }
 .violation b { color: var(--bad); }
 #chain { list-style: none; margin: 0; padding: 0; }
 #chain li { display: grid; grid-template-columns: 92px 80px minmax(0, 1fr); gap: 10px; align-items: baseline; padding: 2px 0; overflow-wrap: anywhere; }
@@ -47,6 +48,10 @@ button.time { padding: 0 4px; font-variant-numeric: tabular-nums; }
 .track .load { background: linear-gradient(to top, var(--leader) var(--share), var(--bad) var(--share) var(--excess), var(--line) var(--excess)); }
 .track .requests { background: linear-gradient(to top, var(--leader) var(--share), var(--bad) var(--share)); }
 .track .violation-mark { top: 0; bottom: 0; margin-left: -2px; background: var(--bad); }
+.output { position: relative; max-height: 320px; overflow: auto; margin-top: 6px; font: 12px/1.5 ui-monospace, monospace; }
+.output div { white-space: pre-wrap; overflow-wrap: anywhere; padding-left: 12ch; text-indent: -12ch; } .output .later { opacity: 0.5; }
+.output span { display: inline-block; width: 11ch; margin-right: 1ch; text-indent: 0; text-align: right; color: var(--faint); }
+#outputs select { max-width: 100%; } .real ol.steps input, .real :is(#seed, [for=seed], #run, #fork, #without) { display: none; }
 ol.steps { list-style: none; margin: 0; padding: 0; max-height: 260px; overflow: auto; }
 ol.steps li { display: flex; gap: 8px; align-items: baseline; }
 ol.steps li.past { color: var(--faint); }

@@ -33,6 +33,11 @@ export function sharedImagesDirectory(): string {
   return join(userDataDirectory(), 'images');
 }
 
+/** Returns the parent of the directories in which `drydock sim --real` keeps its logs and histories. */
+export function runsDirectory(): string {
+  return join(userDataDirectory(), 'runs');
+}
+
 export const defaultClusterName = 'default';
 
 /** @throws UserError if `name` is not a valid name of a local cluster */
@@ -96,7 +101,7 @@ export function holds(role: HostRole, directory: string): boolean {
 /** The subdirectory of a cluster's data directory that has each host's /var/lib and /var/log. */
 export const disksDirectory = 'hosts';
 
-/** Set to the name of a local cluster's host in namespaces, for the server or agent that runs there, and for the servers of `sim --real`. */
+/** Set to the name of a local cluster's host in namespaces, for the server or agent that runs there. */
 export const localHostVariable = 'DRYDOCK_LOCAL_HOST';
 
 /** Set for an agent that starts together with its servers. The supervisor ends its standard input when they are ready. */

@@ -42,6 +42,7 @@ export type ScriptName =
   | 'application-worker'
   | 'controller-worker'
   | 'bench-worker'
+  | 'image-process'
   | 'store-thread';
 
 /** Returns the path of a bundled script that runs as a process or a worker thread. */

@@ -1,5 +1,6 @@
 /** Describes what an operation damaged, whether or not a request failed. */
 
+import { equalJson } from '../../../src/api/formats/json.ts';
 import { matchesLabelSelector } from '../../../src/api/meta/selector.ts';
 import { isPodTerminating } from '../../../src/api/pods/state.ts';
 import type { ApiObject } from '../../../src/api/types/meta.ts';
@@ -8,9 +9,20 @@ import { podDisruptionBudgets } from '../../../src/client/resources.ts';
 import { objectLabel, type ClusterState } from '../../cluster/cluster-state.ts';
 import { namespaceOf, type Manifest } from '../../manifests/manifest.ts';
 import { culpritOf, type DamageReason, type Diagnosis } from '../../cluster/service-report.ts';
+import type { Violation } from '../../cluster/observations.ts';
 import { workloadOf } from '../../cluster/pod-owner.ts';
 
 export type Damage = Diagnosis & { readonly reason: DamageReason };
+
+/** Adds the violation for a damage, unless `violations` has one of its reason for the same culprit. */
+export function reportDamage(violations: Violation[], damage: Damage, atMillis: number): void {
+  const { reason, cause, objects, culprit } = damage;
+  if (
+    violations.some(({ checker, diagnosis }) => checker === reason && equalJson(diagnosis?.culprit, culprit))
+  )
+    return;
+  violations.push({ checker: reason, atMillis, message: cause, objects, diagnosis: damage });
+}
 
 /** `obstacle` is why the pod is still on its node. */
 export function blockedDrain(pod: Pod, obstacle: string, state: ClusterState): Damage {

@@ -120,6 +120,17 @@ class LiveData implements LivePart {
     return {
       violations: results.flatMap(({ violations }) => violations),
       effects: results.map(({ effect }) => effect),
+      calls: all
+        .filter(({ invokedMillis }) => invokedMillis >= 0)
+        .map(({ workload, pod, type, value = '', error, invokedMillis, completedMillis }) => ({
+          client: pod.slice(pod.indexOf('/') + 1),
+          called: invokedMillis,
+          returned: error === undefined ? completedMillis : -1,
+          operation: `${type} ${value}`.trim(),
+          key: workload,
+          outcome: error ?? 'done',
+          revision: 0,
+        })),
       report: { data: results.map(({ report }) => report) },
     };
   }

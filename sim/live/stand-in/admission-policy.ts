@@ -1,5 +1,5 @@
 /**
- * Replaces the images of a real run, because test hosts have no registry. An admission policy makes each container run
+ * Replaces the images that a scenario names under `stand-in`. An admission policy makes each such container run
  * the stand-in (server.ts) on the node's own files, or the machine's Traefik in place of that image.
  *
  * Invariants:
@@ -11,9 +11,11 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 import { ApiError } from '../../../src/api/meta/status.ts';
-import type { Container } from '../../../src/api/types/pod.ts';
+import type { Container, Pod } from '../../../src/api/types/pod.ts';
 import type { ApiClient } from '../../../src/client/api-client.ts';
 import { pods } from '../../../src/client/resources.ts';
+import { makeDirectory } from '../../../src/host/files/atomic-file.ts';
+import type { Mount } from '../../../src/host/namespaces/private-root.ts';
 import { packageDirectory } from '../../../src/host/program.ts';
 import { probeHeader } from '../../cluster/containers/adapt-pod.ts';
 import { probeKinds } from '../../cluster/containers/behaviour.ts';
@@ -32,17 +34,29 @@ const uidVariable = { name: 'DRYDOCK_POD_UID', valueFrom: { fieldRef: { fieldPat
 /** Traefik exits if it cannot search its home, and only root can search that of the image `host`. */
 const homeVariable = { name: 'HOME', value: '/' };
 
-/** Paths on this machine. Without `traefik`, its image is replaced like any other. */
-export interface StandInFiles {
-  /** The regular expressions of the images to replace. */
-  readonly images: readonly string[];
-  readonly orders: string;
-  readonly traefik: string | undefined;
+/** Returns what the nodes need of this machine. Without `traefik`, its image is replaced like any other. */
+export function standInMounts(orders: string, traefik: string | undefined): readonly Mount[] {
+  makeDirectory(orders);
+  return Object.entries({
+    [ordersPath]: orders,
+    ...(traefik !== undefined && { [traefikPath]: traefik }),
+  }).map(([target, source]) => ({ source, target, isReadOnly: true }));
 }
 
 /** Returns the image in whose place a container runs the stand-in. */
 export function replacedImageOf({ command, args }: Container): string | undefined {
   return command?.[1] === scriptPath ? args?.[1] : undefined;
+}
+
+/** Returns a pod with the images that it had before the policy replaced any. */
+export function withOwnImages(pod: Pod): Pod {
+  const restore = (all: readonly Container[] = []): Container[] =>
+    all.map((one) => ({ ...one, image: replacedImageOf(one) ?? one.image }) as Container);
+  const { containers, initContainers } = pod.spec;
+  return {
+    ...pod,
+    spec: { ...pod.spec, containers: restore(containers), initContainers: restore(initContainers) },
+  };
 }
 
 /** Returns a CEL literal. The values of a map must have one type. */
@@ -91,23 +105,21 @@ function patchOf(list: string, isReplaced: string, mounts: readonly object[], ha
   return `object.spec.?${list}.orValue([]).transformList(i, c, ${isReplaced}, ${[...changes, ...probes].join(' + ')}).flatten()`;
 }
 
-function policySpecOf({ orders, traefik, images }: StandInFiles): object {
+function policySpecOf(images: readonly string[], hasTraefik: boolean): object {
   const matches = images.map((expression) => `c.image.matches(${JSON.stringify(expression)})`);
   const isReplaced = `c.image != "host" && (${matches.join(' || ')})`;
   // The image `host` has only the node's installed software, and these may be anywhere.
   const paths = Object.entries({
     [nodePath]: process.execPath,
     [scriptPath]: join(packageDirectory, 'dist/stand-in.mjs'),
-    [ordersPath]: orders,
-    ...(traefik !== undefined && { [traefikPath]: traefik }),
+    [ordersPath]: ordersPath,
+    ...(hasTraefik && { [traefikPath]: traefikPath }),
   });
   const volumes = paths.map(([, path], i) => ({ name: `${name}-${i}`, hostPath: { path } }));
   const mounts = paths.map(([mountPath], i) => ({ name: `${name}-${i}`, mountPath }));
   const expressions = [
     append('object.spec.volumes', '"/spec/volumes"', volumes),
-    ...['initContainers', 'containers'].map((list) =>
-      patchOf(list, isReplaced, mounts, traefik !== undefined),
-    ),
+    ...['initContainers', 'containers'].map((list) => patchOf(list, isReplaced, mounts, hasTraefik)),
   ];
   const hasImage = `(object.spec.containers + object.spec.?initContainers.orValue([])).exists(c, ${isReplaced})`;
   return {
@@ -120,8 +132,17 @@ function policySpecOf({ orders, traefik, images }: StandInFiles): object {
   };
 }
 
-/** Creates the policy, and resolves when the server of every client applies it. @throws ScenarioError */
-export async function installStandIns(clients: readonly ApiClient[], files: StandInFiles): Promise<void> {
+/**
+ * Creates the policy for the images that match these regular expressions, and resolves when the server of every client
+ * applies it.
+ *
+ * @throws ScenarioError
+ */
+export async function installStandIns(
+  clients: readonly ApiClient[],
+  images: readonly string[],
+  hasTraefik: boolean,
+): Promise<void> {
   const create = (kind: string, resource: string, spec: object): Promise<unknown> => {
     const object = { apiVersion: `${group}/v1`, kind, metadata: { name }, spec };
     return clients[0]!.resource({ group, version: 'v1', resource, kind, namespaced: false }).create(object);
@@ -129,7 +150,7 @@ export async function installStandIns(clients: readonly ApiClient[], files: Stan
   await create(
     'MutatingAdmissionPolicy',
     'mutatingadmissionpolicies',
-    policySpecOf({ ...files, images: [...files.images, `^${name}$`] }),
+    policySpecOf([...images, `^${name}$`], hasTraefik),
   );
   await create('MutatingAdmissionPolicyBinding', 'mutatingadmissionpolicybindings', { policyName: name });
   const until = performance.now() + activationMillisMax;

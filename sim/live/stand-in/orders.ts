@@ -6,7 +6,7 @@
  * - A stand-in never reads a part of a file.
  */
 
-import { mkdirSync, renameSync, writeFileSync } from 'node:fs';
+import { chmodSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 import type { Container, Pod } from '../../../src/api/types/pod.ts';
@@ -26,36 +26,46 @@ import { ScenarioError } from '../../cluster/input/scenario-error.ts';
 import { planServe } from '../../cluster/load/serve.ts';
 import type { Checker, FactType, Observation } from '../../cluster/observations.ts';
 import type { Scenario } from '../../scenario/scenario.ts';
-import type { NodeCpu } from '../node-cpus.ts';
-import { replacedImageOf } from './admission-policy.ts';
-import type { Order } from './protocol.ts';
-
-interface Run {
-  readonly seed: number;
-  /** The milliseconds since the start of the run. */
-  readonly now: () => number;
-  /** By the name of a node that has a capacity. */
-  readonly cpus: ReadonlyMap<string, NodeCpu>;
-}
+import { keysBeyondStandIns } from '../../scenario/validate-real-mode.ts';
+import { divideCpus } from '../node-cpus.ts';
+import { replacedImageOf, withOwnImages } from './admission-policy.ts';
+import { epochFile, type Order } from './protocol.ts';
 
 export class Orders implements Checker {
   readonly name = 'stand-ins';
   readonly factTypes: readonly FactType[] = ['object-changed'];
-  readonly directory: string;
   readonly refusal = Promise.withResolvers<never>();
   readonly #scenario: Scenario;
-  readonly #run: Run;
+  readonly #directory: string;
+  readonly #seed: number;
 
-  constructor(scenario: Scenario, directory: string, run: Run) {
-    this.directory = directory;
+  /** `directory` must exist if the scenario has stand-ins. */
+  constructor(scenario: Scenario, directory: string, seed: number) {
     this.#scenario = scenario;
-    this.#run = run;
-    mkdirSync(directory, { recursive: true, mode: 0o755 });
+    this.#directory = directory;
+    this.#seed = seed;
+    // A stand-in may run as any user.
+    if (scenario.images.standIns.length > 0) chmodSync(directory, 0o755);
+  }
+
+  /** Notifies the stand-ins that the run's clock has started. */
+  begin(): void {
+    if (this.#scenario.images.standIns.length === 0) return;
+    this.#write(epochFile, Date.now());
+  }
+
+  #write(name: string, content: unknown): void {
+    const path = join(this.#directory, name);
+    writeFileSync(`${path}.new`, JSON.stringify(content));
+    chmodSync(`${path}.new`, 0o644);
+    renameSync(`${path}.new`, path);
   }
 
   observe(observation: Observation, state: ClusterState): undefined {
     if (observation.type !== 'object-changed' || !isKind(observation.object, pods)) return;
     const { object, previous } = observation;
+    const { initContainers = [], containers } = object.spec;
+    if (![...initContainers, ...containers].some(replacedImageOf)) return;
     if (object.spec.nodeName === undefined || (previous as Pod | undefined)?.spec.nodeName !== undefined)
       return;
     try {
@@ -67,21 +77,15 @@ export class Orders implements Checker {
 
   #writeOrders(admitted: Pod, state: ClusterState): void {
     const { cluster, manifests, file, lineAt } = this.#scenario;
-    const { seed, now, cpus } = this.#run;
-    const restore = (all: readonly Container[] = []): Container[] =>
-      all.map((one) => ({ ...one, image: replacedImageOf(one) ?? one.image }));
-    const [containers, initContainers] = [admitted.spec.containers, admitted.spec.initContainers].map(
-      restore,
-    );
-    const pod = { ...admitted, spec: { ...admitted.spec, containers, initContainers } } as Pod;
+    const pod = withOwnImages(admitted);
     // The Services of the objects may be created after the pod.
     const planned = manifests
       .map(({ object }) => ({ ...object, metadata: { namespace: 'default', ...object.metadata } }))
       .filter(isService) as Service[];
     const known = [...state.list(services), ...planned];
-    const node = cpus.get(pod.spec.nodeName!);
-    for (const container of [...initContainers!, ...containers!]) {
-      if (container.image !== 'host' && replacedImageOf(container) === undefined) continue;
+    const node = divideCpus(this.#scenario).get(pod.spec.nodeName!);
+    for (const container of [...pod.spec.initContainers!, ...pod.spec.containers]) {
+      if (replacedImageOf(container) === undefined) continue;
       const refuse = (problem: string): never => {
         const subject = `container ${container.name} of pod ${pod.metadata.name}`;
         throw new ScenarioError(
@@ -105,7 +109,7 @@ export class Orders implements Checker {
         return { ...call, service: `${name}.${namespace}.svc.cluster.local.`, port: tested.value.port };
       });
       const ports = servedPorts(pod, container.name, [], known);
-      const place = { cores: node?.cores, seed, epochMillis: Date.now() - now() };
+      const place = { cores: node?.cores, seed: this.#seed };
       const order: Order = {
         pod,
         containerName: container.name,
@@ -114,9 +118,7 @@ export class Orders implements Checker {
         calls,
         ...place,
       };
-      const path = join(this.directory, `${pod.metadata.uid}-${container.name}.json`);
-      writeFileSync(`${path}.new`, JSON.stringify(order), { mode: 0o644 });
-      renameSync(`${path}.new`, path);
+      this.#write(`${pod.metadata.uid}-${container.name}.json`, order);
     }
   }
 }
@@ -133,7 +135,9 @@ export function findProblem(
   if (lastingContainers(pod).reduce((sum, one) => sum + limitOf(one), 0) > nodeMillis)
     return "the CPU limits of its pod exceed its node's capacity; lower them";
   if (behaviour === undefined) return undefined;
-  if (container.image === 'host') return 'it runs a program of its own; remove its behaviour';
+  const [unsupported] = keysBeyondStandIns(behaviour);
+  if (unsupported !== undefined)
+    return `a stand-in cannot follow \`${unsupported.join('.')}\` of its behaviour; remove that, or run its image`;
   const { cpu = 0, serve } = behaviour;
   const steps = typeof cpu === 'object' ? cpu.map(({ use }) => use) : [cpu];
   const { cpuMillis, workers } = planServe(serve ?? {});

@@ -12,6 +12,9 @@ export const checkHeader = 'x-drydock-check';
 /** The client's timeout in milliseconds, which calls without a timeout of their own inherit. */
 export const timeoutHeader = 'x-drydock-timeout';
 
+/** The file beside the orders that has the Unix time of the timeline's start in milliseconds, from then on. */
+export const epochFile = 'epoch.json';
+
 /** What one container has to do. Its file is `POD_UID-CONTAINER.json`. */
 export interface Order {
   readonly pod: Pod;
@@ -23,8 +26,6 @@ export interface Order {
   /** The cores of its node, as a list for `taskset`. Undefined if the node has all of them. */
   readonly cores: string | undefined;
   readonly seed: number;
-  /** The Unix time of the run's start, in milliseconds. */
-  readonly epochMillis: number;
 }
 
 /** Returns the failure of the last attempt, or undefined as soon as one succeeds. */

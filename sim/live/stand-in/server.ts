@@ -28,6 +28,9 @@ const checkMillis = 1000;
 /** A check fails only if no endpoint responds, but the proxy chooses one at random. */
 const checkPolicy = policyOf({ retries: 2 }, checkMillis);
 
+/** Until the timeline starts, it counts as this far ahead, so that no step of `cpu` comes early. */
+const settleMillisMax = 24 * 60 * 60 * 1000;
+
 export class StandIn {
   readonly #order: Order;
   readonly #container: Container;
@@ -36,17 +39,21 @@ export class StandIn {
   readonly #pool: WorkerPool | undefined;
   /** The dependencies whose last check has failed. */
   readonly #missing: Set<ServiceDependency>;
+  readonly #startedAtMillis = Date.now();
+  /** The Unix time at which the run's clock is 0. */
+  #epochMillis: number;
   #plan: RunPlan;
 
-  constructor(order: Order) {
+  /** `epochMillis` is undefined if the timeline has not started yet. */
+  constructor(order: Order, epochMillis = Date.now() + settleMillisMax) {
+    this.#epochMillis = epochMillis;
     const { behaviour, calls, seed, pod } = order;
     const { initContainers = [], containers } = pod.spec;
     const container = [...initContainers, ...containers].find(({ name }) => name === order.containerName)!;
     this.#order = order;
     this.#container = container;
     const random = (this.#random = new RandomStream(`${seed}/${pod.metadata.uid}/${Date.now()}`));
-    const command = { millis: 0, exitCode: 0 };
-    this.#plan = planRun({ ...order, container, command, earlierExits: 0, nowMillis: this.#now, random });
+    this.#plan = this.#planRun();
     const schedule = { after: (millis: number, fire: () => void) => setTimeout(fire, millis) };
     this.#pool =
       behaviour.serve && new WorkerPool(planServe(behaviour.serve), this.#burner, schedule, random);
@@ -54,7 +61,22 @@ export class StandIn {
   }
 
   get #now(): number {
-    return Date.now() - this.#order.epochMillis;
+    return Date.now() - this.#epochMillis;
+  }
+
+  /** Moves the plan to the run's clock, once the timeline has started. */
+  begin(epochMillis: number): void {
+    const shift = this.#epochMillis - epochMillis;
+    const { readyAtMillis, listensAtMillis } = this.#plan;
+    this.#epochMillis = epochMillis;
+    const start = { readyAtMillis: readyAtMillis + shift, listensAtMillis: listensAtMillis + shift };
+    this.#plan = { ...this.#planRun(), ...start };
+  }
+
+  #planRun(): RunPlan {
+    const [container, random, command] = [this.#container, this.#random, { millis: 0, exitCode: 0 }];
+    const nowMillis = this.#startedAtMillis - this.#epochMillis;
+    return planRun({ ...this.#order, container, command, earlierExits: 0, nowMillis, random });
   }
 
   get #isReady(): boolean {
@@ -82,11 +104,11 @@ export class StandIn {
 
   async #useCpu(): Promise<never> {
     for (;;) {
-      const startMillis = this.#now;
+      const [startMillis, startedAt] = [this.#now, Date.now()];
       const cpus = this.#plan.cpu.findLast(({ fromMillis }) => fromMillis <= startMillis)?.amount ?? 0;
       await new Promise<void>((done) => this.#burner.work(Math.min(1, cpus) * periodMillis, done));
-      const lateMillis = this.#now - startMillis - periodMillis;
-      if (lateMillis > 0) this.#plan = delayPlan(this.#plan, startMillis, lateMillis);
+      const lateMillis = Date.now() - startedAt - periodMillis;
+      if (lateMillis > 0) this.#plan = delayPlan(this.#plan, startedAt - this.#epochMillis, lateMillis);
       else await sleep(-lateMillis);
     }
   }

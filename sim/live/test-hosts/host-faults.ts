@@ -53,10 +53,11 @@ export async function expireAgentCertificates(
   host: TestHost,
   server: TestHost,
   ageDays = 366,
+  directoryOf = (one: TestHost): string => `/var/lib/drydock/${one === host ? 'agent' : 'server'}`,
 ): Promise<void> {
   const { loadAuthority, requestCertificate } = await import('../../../src/platform/os/crypto/pki.ts');
   const { certificateSignerOf } = await import('../../../src/platform/os/crypto/certificate-signer.ts');
-  const sign = certificateSignerOf(await loadAuthority(server.pathOf('/var/lib/drydock/server/pki')));
+  const sign = certificateSignerOf(await loadAuthority(server.pathOf(`${directoryOf(server)}/pki`)));
   for (const [kind, commonName, organizations] of [
     ['client', `system:node:${host.name}`, ['system:nodes']],
     ['proxy', `system:${proxyComponent}`, []],
@@ -68,6 +69,6 @@ export async function expireAgentCertificates(
       notBeforeMillis: Date.now() - ageDays * dayMillis,
       notAfterMillis: Date.now() + (365 - ageDays) * dayMillis,
     });
-    saveNodeCertificate(host.pathOf('/var/lib/drydock/agent/pki'), kind, { cert, key });
+    saveNodeCertificate(host.pathOf(`${directoryOf(host)}/pki`), kind, { cert, key });
   }
 }

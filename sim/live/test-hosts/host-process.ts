@@ -11,11 +11,11 @@ const outputCharsMax = 100_000;
 export class HostProcess {
   /** Resolves with the exit code, or with null if a signal or the host's crash ended it. */
   readonly exited: Promise<number | null>;
-  readonly #child: ChildProcess;
+  readonly child: ChildProcess;
   #output = '';
 
   constructor(child: ChildProcess, onOutput: (text: string) => void = () => {}) {
-    this.#child = child;
+    this.child = child;
     this.exited = once(child, 'close').then(([code]) => code as number | null);
     for (const stream of [child.stdout, child.stderr]) {
       stream?.on('data', (chunk: Buffer) => {
@@ -27,7 +27,7 @@ export class HostProcess {
   }
 
   get hasEnded(): boolean {
-    return this.#child.exitCode !== null || this.#child.signalCode !== null;
+    return this.child.exitCode !== null || this.child.signalCode !== null;
   }
 
   /** The end of its output. */
@@ -37,7 +37,7 @@ export class HostProcess {
 
   /** Its PID as seen from outside the host. */
   get pid(): number {
-    return must(lastChildOf(must(this.#child.pid)), `process ${this.#child.pid} has no child`);
+    return must(lastChildOf(must(this.child.pid)), `process ${this.child.pid} has no child`);
   }
 
   /** Sends a signal, and resolves with the exit code once the process has exited. */

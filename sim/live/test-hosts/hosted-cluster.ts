@@ -10,7 +10,6 @@ import type { Address } from '../../../src/platform/network.ts';
 import { ConsoleLogger } from '../../../src/platform/os/console-logger.ts';
 import { createOsPlatform } from '../../../src/platform/os/os-platform.ts';
 import type { FailoverProfile } from '../../../src/cluster/timing.ts';
-import { localHostVariable } from '../../../src/host/data-directory.ts';
 import { readKubeconfig } from '../../../src/host/files/kubeconfig-file.ts';
 import type { HostProcess } from './host-process.ts';
 import type { Output, TestHost } from './test-host.ts';
@@ -30,8 +29,6 @@ export interface HostedClusterOptions {
   readonly failover?: FailoverProfile;
   /** Flags for every start of a server. */
   readonly serverFlags?: readonly string[];
-  /** Runs the servers as those of a local cluster, which admit the image `host` in every namespace. */
-  readonly isLocal?: boolean;
   /** Receives the output of servers and agents. */
   readonly onOutput?: (host: TestHost, text: string) => void;
 }
@@ -137,18 +134,13 @@ export class HostedCluster {
   }
 
   async #prepareDefaultNamespace(): Promise<void> {
-    const { first, isLocal = false } = this.#options;
-    if (!isLocal)
-      await admitHostImage(
-        this.clientAt([{ host: '127.0.0.1', port: await first.forwardPort(apiPort) }], startMillisMax),
-      );
+    const port = await this.#options.first.forwardPort(apiPort);
+    await admitHostImage(this.clientAt([{ host: '127.0.0.1', port }], startMillisMax));
   }
 
   #start(host: TestHost, args: readonly string[]): HostProcess {
-    const { drydock, isLocal, onOutput } = this.#options;
-    const prefix =
-      isLocal === true && args[0] === 'server' ? ['env', `${localHostVariable}=${host.name}`] : [];
-    const [program, ...first] = [...prefix, ...drydock];
+    const { drydock, onOutput } = this.#options;
+    const [program, ...first] = drydock;
     const started = host.start(must(program), [...first, ...args], (text) => onOutput?.(host, text));
     this.#processes.set(host, started);
     return started;

@@ -1,8 +1,9 @@
-import { spawn, type ChildProcess, type StdioOptions } from 'node:child_process';
+import { spawn, type ChildProcess, type SpawnOptions, type StdioOptions } from 'node:child_process';
 import { appendFileSync, existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { assert, must } from '../../../src/base/assert.ts';
+import { quote } from '../../../src/base/shell.ts';
 import { signalIfRunning } from '../../../src/host/managed-process.ts';
 import { outputOf, toolEnvironment, type Output } from '../../../src/host/namespaces/commands.ts';
 import type { HostSwitch } from '../../../src/host/namespaces/host-switch.ts';
@@ -29,9 +30,18 @@ for pod in $(grep -oE '/run/drydock(/memory|(/pods|-user-namespaces)/[^/ ]+) ' /
 mkdir -p "$disk/units"
 [ ! -e /etc/systemd/system ] || mount -n --bind "$disk/units" /etc/systemd/system`;
 
+/** Moves a directory to the host's disk at its first boot, and mounts it from there. */
+const dataScript = (directory: string): string => `
+[ -d "$disk/data" ] || { cp -a ${quote(directory)} "$disk/data"; sync -f "$disk/data"; }
+mount -n --bind "$disk/data" ${quote(directory)}`;
+
 export interface TestHostOptions extends Omit<NamespaceHostOptions, 'earlyScript' | 'initScript'> {
   /** The file system that is mounted at `disk`. Without one, the disk is a directory of this machine. */
   readonly device: HostDisk | undefined;
+  /** A further directory of the host that is on its `device`, if it has one. It starts as a copy of the machine's. */
+  readonly dataDirectory?: string;
+  /** Receives the PID of each init process. */
+  readonly onBoot?: (init: number) => void;
   readonly init: 'bash' | 'systemd';
   /** Receives the output of started programs, and systemd's journal. */
   readonly logFile: string | undefined;
@@ -55,12 +65,16 @@ export class TestHost {
 
   constructor(hostSwitch: HostSwitch, options: TestHostOptions) {
     const hasSystemd = options.init === 'systemd';
+    const data = options.device && options.dataDirectory;
     this.name = options.name;
     this.address = options.address;
     this.#options = options;
     this.#host = new NamespaceHost(hostSwitch, {
       ...options,
-      earlyScript: (hasSystemd ? privateDirectoriesScript : '') + earlyScript,
+      earlyScript:
+        (hasSystemd ? privateDirectoriesScript : '') +
+        earlyScript +
+        (data === undefined ? '' : dataScript(data)),
       initScript: hasSystemd ? systemdScript : undefined,
     });
     this.sockets = new SocketBroker(() => this.#host.networkPrefix);
@@ -86,15 +100,18 @@ export class TestHost {
   }
 
   /**
-   * Translates a path on the host to one that is accessible from outside. It must be below /var/lib or
-   * /var/log.
+   * Translates a path on the host to one that is accessible from outside. It must be below /var/lib, /var/log or
+   * `dataDirectory`.
    */
   pathOf(path: string): string {
+    const { dataDirectory, device } = this.#options;
+    if (dataDirectory !== undefined && `${path}/`.startsWith(`${dataDirectory}/`))
+      return device === undefined ? path : join(device.path, 'data', path.slice(dataDirectory.length));
     const [, directory, rest] = must(
       /^\/var\/(lib|log)(\/.*)?$/.exec(path),
       `${path} is not on the host's disk`,
     );
-    return join(this.#options.device?.path ?? this.#options.disk, must(directory), rest ?? '');
+    return join(device?.path ?? this.#options.disk, must(directory), rest ?? '');
   }
 
   /** Returns the host's cgroup directories as seen from this machine. */
@@ -131,6 +148,7 @@ export class TestHost {
       stdio: ['pipe', 'ignore', 'ignore'],
     });
     this.#power = { init, guard };
+    this.#options.onBoot?.(init);
     if (this.#options.init !== 'systemd') return;
     const booted = await this.run('timeout', [String(systemdSecondsMax), 'sh', '-c', waitForSystemd]);
     assert(booted.code === 0, () => `systemd failed to start on ${this.name}: ${booted.stderr}`);
@@ -171,9 +189,14 @@ export class TestHost {
   }
 
   /** Starts a program that runs until it is stopped or the host crashes. `onOutput` receives its output. */
-  start(command: string, args: readonly string[] = [], onOutput?: (text: string) => void): HostProcess {
+  start(
+    command: string,
+    args: readonly string[] = [],
+    onOutput?: (text: string) => void,
+    { stdio = ['ignore', 'pipe', 'pipe'], env }: Pick<SpawnOptions, 'stdio' | 'env'> = {},
+  ): HostProcess {
     const { logFile } = this.#options;
-    return new HostProcess(this.#spawn(command, args, ['ignore', 'pipe', 'pipe']), (text) => {
+    return new HostProcess(this.#spawn(command, args, stdio, env), (text) => {
       if (logFile !== undefined && this.isUp) appendFileSync(logFile, text);
       onOutput?.(text);
     });
@@ -237,13 +260,20 @@ export class TestHost {
     }
   }
 
-  #spawn(command: string, args: readonly string[], stdio: StdioOptions): ChildProcess {
+  #spawn(
+    command: string,
+    args: readonly string[],
+    stdio: StdioOptions,
+    env?: NodeJS.ProcessEnv,
+  ): ChildProcess {
     assert(this.isUp, `${this.name} is down`);
     const [program, ...words] = [...this.#host.prefix, command, ...args];
     const child = spawn(program!, words, {
       stdio,
       cwd: '/',
-      env: {
+      // Ctrl-C must reach only this process, which then stops the host.
+      detached: true,
+      env: env ?? {
         PATH: toolEnvironment()['PATH'],
         HOME: '/var/lib/home',
         // A host with systemd has its own installation and /etc, and so its own cache and records of data directories.

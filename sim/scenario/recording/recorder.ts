@@ -1,5 +1,6 @@
 import type { ApiObject } from '../../../src/api/types/meta.ts';
 import type { MemberId } from '../../../src/raft/types.ts';
+import type { FaultTarget, TargetHost } from '../../engine/fault-target.ts';
 import type { Host } from '../../engine/host.ts';
 import type { KvOperation, KvOutcome } from '../../cluster/kv-history.ts';
 import type { PacketListener } from '../../engine/network/packet-tap.ts';
@@ -35,11 +36,39 @@ const termsMax = 2000;
 
 type Writable<T> = { -readonly [K in keyof T]: T[K] };
 
+type RecordedWorld = Pick<FaultTarget, 'now' | 'hosts'>;
+
+/** What a recorder needs to know about the hosts. */
+interface HostFacts {
+  nameOf(member: MemberId): string;
+  isAgent(host: TargetHost): boolean;
+  /** Whether a server's member reports that it has opened its log. */
+  reportsBoots(): boolean;
+  /** Only a simulation can inspect a member. */
+  progressOf?(host: TargetHost): Omit<RecordedProgress, 'at' | 'host'> | undefined;
+}
+
+/** Returns the recorder of a simulation, which also sees its packets. `store` is not called until the world is set up. */
+export function recordWorld(world: World, store: () => StoreHosts, scenario: string): Recorder {
+  const facts: HostFacts = {
+    nameOf: (member) => store().withNames(member),
+    isAgent: (host) => isAgent(host as Host),
+    reportsBoots: () => !store().isLean,
+    progressOf(host) {
+      const member = store().member(host as Host);
+      if (member === undefined) return undefined;
+      const { raftIndex: last, revision } = member.status();
+      return { last, committed: member.committed, applied: member.applied, revision };
+    },
+  };
+  return (world.fabric.tap.listener = new Recorder(world, facts, scenario));
+}
+
 /** Records a run's observations and packets for the viewer. Recording does not change the trace hash. */
 export class Recorder implements Checker, PacketListener {
   readonly name = 'recorder';
-  readonly #world: World;
-  readonly #store: () => StoreHosts;
+  readonly #world: RecordedWorld;
+  readonly #facts: HostFacts;
   readonly #scenario: string;
   readonly #hosts: RecordedHost[] = [];
   readonly #indexes = new Map<string, number>();
@@ -61,12 +90,11 @@ export class Recorder implements Checker, PacketListener {
   readonly #open = new Map<string, Writable<RecordedCall>>();
   #newestVersion = 0;
 
-  /** `scenario` is the text of the scenario file. `store` is not called until the world is set up. */
-  constructor(world: World, store: () => StoreHosts, scenario: string) {
+  /** `scenario` is the text of the scenario file. */
+  constructor(world: RecordedWorld, facts: HostFacts, scenario: string) {
     this.#world = world;
-    this.#store = store;
+    this.#facts = facts;
     this.#scenario = scenario;
-    world.fabric.tap.listener = this;
   }
 
   observe(observation: Observation, state: ClusterState): undefined {
@@ -163,7 +191,7 @@ export class Recorder implements Checker, PacketListener {
   }
 
   /** Records a completed timeline step. */
-  step(action: string, hosts: readonly Host[]): void {
+  step(action: string, hosts: readonly TargetHost[]): void {
     const at = this.#world.now;
     this.#steps.push({ at, action, hosts: hosts.map(({ name }) => this.#index(name)) });
     for (const host of hosts) this.#recordPower(at, host);
@@ -245,23 +273,22 @@ export class Recorder implements Checker, PacketListener {
   /** Records a member's progress if it has changed. */
   #recordProgress(at: number, id: MemberId): void {
     const host = this.#hostOf(id);
-    const member = this.#store().member(this.#world.hosts[host]!);
-    if (member === undefined) return;
-    const { raftIndex: last, revision } = member.status();
-    const { committed, applied } = member;
+    const progress = this.#facts.progressOf?.(this.#world.hosts[host]!);
+    if (progress === undefined) return;
+    const { last, committed, applied, revision } = progress;
     const before = this.#progress.findLast((one) => one.host === host);
     if (before?.last === last && before.committed === committed && before.applied === applied) return;
     this.#record(this.#progress, { at, host, last, committed, applied, revision }, 'progress updates');
   }
 
   /** Records whether a step left the host down or paused. */
-  #recordPower(at: number, host: Host): void {
+  #recordPower(at: number, host: TargetHost & { readonly pausedUntilMillis?: number }): void {
     const index = this.#index(host.name);
+    const { pausedUntilMillis: pausedUntil = 0 } = host;
     if (!host.isUp) this.#record(this.#power, { at, host: index, up: false }, 'restarts');
-    else if (host.pausedUntilMillis > at) {
-      const pausedUntil = host.pausedUntilMillis;
+    else if (pausedUntil > at) {
       this.#record(this.#power, { at, host: index, up: true, pausedUntil }, 'restarts');
-    } else if (this.#hosts[index]?.kind === 'agent' || this.#store().isLean) {
+    } else if (this.#hosts[index]?.kind === 'agent' || !this.#facts.reportsBoots()) {
       // A server with a log is up again when its member has opened it.
       this.#record(this.#power, { at, host: index, up: true }, 'restarts');
     }
@@ -300,13 +327,13 @@ export class Recorder implements Checker, PacketListener {
       const next = host.name;
       this.#indexes.set(next, this.#hosts.length);
       const kind = next.startsWith('server-') ? 'server' : 'client';
-      this.#hosts.push({ name: next, kind: isAgent(host) ? 'agent' : kind });
+      this.#hosts.push({ name: next, kind: this.#facts.isAgent(host) ? 'agent' : kind });
     }
     return this.#indexes.get(name) ?? -1;
   }
 
   #hostOf(member: MemberId): number {
-    return this.#index(this.#store().withNames(member));
+    return this.#index(this.#facts.nameOf(member));
   }
 }
 

@@ -29,6 +29,8 @@ export interface Recording {
   readonly pods: readonly RecordedPod[];
   readonly objects: readonly RecordedObject[];
   readonly caches: readonly RecordedCache[];
+  /** The events, and then each container's log. Only a real run has them. */
+  readonly outputs?: readonly RecordedOutput[];
   /** Notes about data that was omitted because the run was too long. */
   readonly left: readonly string[];
 }
@@ -53,6 +55,18 @@ export interface PageData {
     readonly changes: readonly string[];
     readonly remedy: Omit<PageData, 'worker' | 'pair'>;
   };
+}
+
+/** The file in the directory of a real run that has its `PageData`, without `worker`. */
+export const recordingFile = 'recording.json';
+
+export interface RecordedOutput {
+  readonly title: string;
+  /** Its path in the run's directory. That file also has the `omitted` first lines. */
+  readonly file: string;
+  readonly omitted: number;
+  /** The lines from before the timeline have negative times. */
+  readonly lines: readonly { readonly at: number; readonly text: string }[];
 }
 
 export interface RecordedHost {

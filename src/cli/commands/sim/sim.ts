@@ -4,8 +4,6 @@ import { Option, type Command } from 'commander';
 
 import { loadGuests } from '../../../../sim/cluster/guests/guests.ts';
 import { isComponentScenario } from '../../../../sim/swarm/component/component-scenario.ts';
-import { runPair } from '../../../../sim/scenario/remedy/pair.ts';
-import type { Scenario } from '../../../../sim/scenario/scenario.ts';
 import { UserError } from '../../../base/user-error.ts';
 import { invocation } from '../../../host/command-line.ts';
 import { openSimulatedDecisionLog } from '../../../host/files/decision-log.ts';
@@ -15,7 +13,7 @@ import { flagsText } from './controller-options.ts';
 import { addHistoryCommand } from './history.ts';
 import { addListCommand } from './list.ts';
 import { addReplayCommand } from './replay.ts';
-import { runLive } from '../../../../sim/live/run-live.ts';
+import { runReal, type RealFlags } from './real.ts';
 import { costHint, isCostly, startProgressBar } from '../../../../sim/runner/costly-run.ts';
 import { tuneEngineForGuests } from '../../../../sim/runner/engine-tuning.ts';
 import { missedProbes, renderRuns, renderRun, renderSweep } from '../../../../sim/runner/report-text.ts';
@@ -56,7 +54,7 @@ import {
 import { runAnyScenario } from '../../../../sim/swarm/runner/scenario-run.ts';
 import { sweepAny } from '../../../../sim/swarm/runner/sweep.ts';
 
-interface SimOptions extends SecretsFlag, SwarmFlags {
+interface SimOptions extends RealFlags, SecretsFlag, SwarmFlags {
   readonly seed?: string;
   readonly seeds?: string;
   readonly minutes?: string;
@@ -126,8 +124,13 @@ export function addSimCommand(program: Command): void {
     .option(...includeSecretsOption)
     .option(
       '--real',
-      'run on real processes in real time, with the same checkers; scenarios with servers and agents run each host in namespaces, and only disk faults require root',
+      'run in real time on this machine; servers and agents are a local cluster, in which each container runs its own image',
     )
+    .option(
+      '--out <dir>',
+      "with --real: new directory for the run's logs and history (default: one below ~/.local/share/drydock/runs)",
+    )
+    .option('--keep', 'with --real: after a failure, leave the cluster running for inspection with kubectl')
     .option('--json', 'print the report as JSON')
     .addHelpText(
       'after',
@@ -159,6 +162,9 @@ Exit codes:
     )
     .action(async (file: string | undefined, options: SimOptions) => {
       const source = selectSource(file, options);
+      for (const flag of ['keep', 'out'] as const)
+        if (options[flag] !== undefined && options.real !== true)
+          throw new UserError(`--${flag} applies to a real run; add --real`, { exitCode: 2 });
       if ((options.seeds ?? options.minutes ?? options.firstSeed) !== undefined)
         await runSweep(source, options);
       else await runOne(source, options);
@@ -208,7 +214,15 @@ async function runOne(source: AnySource, options: SimOptions): Promise<void> {
   }
   if (mode === 'real' && !isComponentScenario(scenario)) {
     requireLinux('drydock sim --real');
-    await runReal(source, scenario, seed, options);
+    await runReal(scenario, seed, options, (run) => {
+      const report = withOutcome(run, sourceThresholds(source, options, scenario));
+      process.stdout.write(
+        options.json === true
+          ? `${JSON.stringify(published(report), null, 2)}\n`
+          : renderRuns<RealReport>(report, (one, title) => renderReal(scenario, one, title)),
+      );
+      return report.verdict === 'failed' ? 1 : 0;
+    });
     return;
   }
   if (options.decisions !== undefined && 'remedy' in scenario && scenario.remedy !== undefined)
@@ -233,31 +247,6 @@ async function runOne(source: AnySource, options: SimOptions): Promise<void> {
       : renderRuns<TimedReport>(report, (one, title) => renderRun(scenario, one, title)),
   );
   if (report.verdict === 'failed') process.exitCode = 1;
-}
-
-async function runReal(
-  source: AnySource,
-  scenario: Scenario,
-  seed: number,
-  options: SimOptions,
-): Promise<void> {
-  const printLine = (line: string): void => void process.stderr.write(`${line}\n`);
-  for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => process.exit(130));
-  const run = await runPair(scenario, (one) =>
-    runLive(one, {
-      seed,
-      onProgress: printLine,
-      ...(options.log === true ? { onLog: printLine } : {}),
-    }),
-  );
-  const report = withOutcome(run, sourceThresholds(source, options, scenario));
-  process.stdout.write(
-    options.json === true
-      ? `${JSON.stringify(published(report), null, 2)}\n`
-      : renderRuns<RealReport>(report, (one, title) => renderReal(scenario, one, title)),
-  );
-  // Exit explicitly, because the run's open connections would keep the process alive.
-  process.exit(report.verdict === 'failed' ? 1 : 0);
 }
 
 async function runSweep(source: AnySource, options: SimOptions): Promise<void> {

@@ -1,6 +1,10 @@
+import { join } from 'node:path';
+
 import type { Command } from 'commander';
 
-import { recordPage, renderViewPage, servePage } from '../../../../sim/runner/view-page.ts';
+import { recordingFile } from '../../../../sim/scenario/recording/recording.ts';
+import { UserError } from '../../../base/user-error.ts';
+import { readSavedPage, recordPage, renderViewPage, servePage } from '../../../../sim/runner/view-page.ts';
 import { shownVerdict } from '../../../../sim/scenario/shown-verdict.ts';
 import { integerOption } from '../../../host/options.ts';
 import { stdoutColors } from '../../../host/terminal/colors.ts';
@@ -18,10 +22,14 @@ interface ViewOptions extends SwarmFlags, SecretsFlag {
   readonly json?: boolean;
 }
 
+const savedRunFlags = new Set(['out', 'serve', 'port', 'json']);
+
 /** Adds `drydock sim view`. */
 export function addViewCommand(sim: Command): void {
   addScenarioArguments(sim.command('view'))
-    .description('write a run as a self-contained, interactive HTML page')
+    .description(
+      'write a run as a self-contained, interactive HTML page; for a real run, name its directory instead of a scenario',
+    )
     .option('--seed <n>', 'seed of the run', '1')
     .option('--out <file>', 'output file (default: NAME-SEED.html in the current directory)')
     .option('--serve', 'serve the page on 127.0.0.1 instead of writing it')
@@ -38,11 +46,22 @@ Examples:
     .action(view);
 }
 
-async function view(file: string | undefined, options: ViewOptions): Promise<void> {
+async function view(file: string | undefined, options: ViewOptions, command: Command): Promise<void> {
+  const saved = file === undefined ? undefined : readSavedPage(file);
   const source = scenarioSourceOf(selectSource(file, options));
-  if (file !== undefined) recordInput(file);
+  if (file !== undefined) recordInput(saved === undefined ? file : join(file, recordingFile));
+  const [flag] =
+    saved === undefined
+      ? []
+      : Object.keys(options).filter(
+          (name) => !savedRunFlags.has(name) && command.getOptionValueSource(name) === 'cli',
+        );
+  if (flag !== undefined)
+    throw new UserError(`${file} has a finished run, so only --out, --serve, --port and --json apply to it`, {
+      exitCode: 2,
+    });
   checkOutputs({ flag: '--out', path: options.out });
-  const page = await recordPage(source, parseSeed(options.seed), options);
+  const page = saved ?? (await recordPage(source, parseSeed(options.seed), options));
   const { recording, pair } = page;
   if (options.json === true) {
     process.stdout.write(
@@ -60,6 +79,10 @@ async function view(file: string | undefined, options: ViewOptions): Promise<voi
   const out = options.out ?? `${report.scenario}-${report.seed}.html`;
   writeOutput({ flag: '--out', path: out }, html);
   const seconds = (report.simulatedMillis / 1000).toFixed(1);
-  const summary = `${pair?.outcome.replace('-', ' ') ?? shownVerdict(report)}, ${seconds} simulated seconds, ${messages.length} packets`;
+  const extent =
+    saved === undefined
+      ? `${seconds} simulated seconds, ${messages.length} packets`
+      : `${seconds} seconds on a real cluster`;
+  const summary = `${pair?.outcome.replace('-', ' ') ?? shownVerdict(report)}, ${extent}`;
   process.stdout.write(`${stdoutColors.green('✔')} ${out}: ${summary}; open it in a browser\n`);
 }

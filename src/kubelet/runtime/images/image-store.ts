@@ -226,6 +226,23 @@ export class ImageStore {
     }
   }
 
+  /**
+   * Records an image as imported under this name, so that all nodes of a local cluster have it. `stored` may be from
+   * another list of the same storage. Returns false if its files are gone.
+   */
+  async adopt(image: string, stored = this.#find(image)): Promise<boolean> {
+    const name = parseReference(image)?.name;
+    if (stored?.layerFormat !== layerFormat || name === undefined) return false;
+    const named = name.includes('@')
+      ? name
+      : stored.digests.find((each) => repositoryOf(each) === repositoryOf(name));
+    return await this.#storage.record(
+      { ...stored, digest: named?.split('@')[1] ?? stored.id },
+      name,
+      'imported',
+    );
+  }
+
   /** Removes an image. Another process than the agent, whose garbage collection calls this, must set `isByUser`. */
   async remove(image: string, { isByUser = false } = {}): Promise<void> {
     const id = this.#find(image)?.id;

@@ -1,0 +1,19 @@
+import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+
+import { runsDirectory } from '../../../src/host/data-directory.ts';
+import { makeDirectory } from '../../../src/host/files/atomic-file.ts';
+
+/** The number of runs that the user's directory retains. */
+export const runsMax = 50;
+const runName = /^\d{8}T\d{6}-.+-\w{6}$/;
+
+/** Creates the directory of a new run among those of the user, and removes the oldest. @throws DiskError */
+export function createRunDirectory(scenario: string, parent = runsDirectory()): string {
+  makeDirectory(parent);
+  const earlier = readdirSync(parent).filter((name) => runName.test(name));
+  for (const name of earlier.toSorted().slice(0, 1 - runsMax))
+    rmSync(join(parent, name), { recursive: true, force: true });
+  const time = new Date().toISOString().replaceAll(/[-:]|\..*/g, '');
+  return mkdtempSync(join(parent, `${time}-${scenario}-`));
+}
