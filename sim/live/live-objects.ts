@@ -59,7 +59,8 @@ export class LiveObjects {
       .filter(({ type, kv }) => type === 'put' && kv.key.startsWith(eventsPrefix))
       .map(({ kv }) => JSON.parse(decodeUtf8(kv.value)) as CoreEvent);
     for (const { type, involvedObject, reason = '', message = '' } of events)
-      if (type === 'Warning') this.bus.state.applyWarning(involvedObject.uid ?? '', { reason, message, revision });
+      if (type === 'Warning')
+        this.bus.state.applyWarning(involvedObject.uid ?? '', { reason, message, revision });
     return events;
   }
 
@@ -67,7 +68,12 @@ export class LiveObjects {
   async followSecrets(api: ApiClient, platform: Platform, signal: AbortSignal): Promise<void> {
     const emit = (change: 'ADDED' | 'MODIFIED' | 'DELETED', secret: Secret): void => {
       const object = { ...secret, apiVersion: 'v1', kind: 'Secret' };
-      this.bus.emit({ type: 'object-changed', change, object, revision: Number(secret.metadata.resourceVersion) });
+      this.bus.emit({
+        type: 'object-changed',
+        change,
+        object,
+        revision: Number(secret.metadata.resourceVersion),
+      });
     };
     const informer = createInformer(api, platform, secrets);
     informer.addHandler({

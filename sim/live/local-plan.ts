@@ -9,7 +9,12 @@ import { disksDirectory } from '../../src/host/data-directory.ts';
 import { makeDirectory } from '../../src/host/files/atomic-file.ts';
 import type { Mount } from '../../src/host/namespaces/private-root.ts';
 import type { IdMapping } from '../../src/host/namespaces/user-namespace.ts';
-import { planCluster, planDefaults, type ClusterPlan, type ServerConfig } from '../../src/host/supervisor/cluster-plan.ts';
+import {
+  planCluster,
+  planDefaults,
+  type ClusterPlan,
+  type ServerConfig,
+} from '../../src/host/supervisor/cluster-plan.ts';
 import { localClusterFormat } from '../../src/migrations/local-cluster.ts';
 import { changeAddress } from '../scenario/actions/change-address.ts';
 import type { Scenario, ScenarioCluster } from '../scenario/scenario.ts';
