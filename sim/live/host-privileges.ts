@@ -8,26 +8,22 @@
 import { UserError } from '../../src/base/user-error.ts';
 import { optionalParts, probeNamespaces } from '../../src/host/namespaces/support.ts';
 import type { IdMapping } from '../../src/host/namespaces/user-namespace.ts';
-import { hasOciRuntime } from '../../src/host/runtime/node-runtime.ts';
 import type { Scenario } from '../scenario/scenario.ts';
 import { FaultSupport, requireFaults } from './faults/fault-support.ts';
 import { missingForHosts } from './test-hosts/test-hosts.ts';
 
 /**
  * Returns the IDs of the user namespace, or none if the hosts need none. `notes` lists what the run loses by it.
- * `agentFlags` name the modes that this machine allows, because an agent does not choose a weaker one by itself.
  *
  * @throws UserError with exit code 2 and a remedy if the scenario cannot run on this machine
  */
 export async function choosePrivileges(scenario: Scenario): Promise<{
   readonly ids?: IdMapping;
   readonly notes: readonly string[];
-  readonly agentFlags: readonly string[];
 }> {
-  const runtime = ['--runtime', hasOciRuntime() ? 'oci' : 'namespaces'];
   const withoutDisks = missingForHosts();
   if (withoutDisks === undefined) {
-    return { notes: await requireFaults(scenario, FaultSupport.of(undefined), {}), agentFlags: runtime };
+    return { notes: await requireFaults(scenario, FaultSupport.of(undefined), {}) };
   }
   const { ids, missing } = await probeNamespaces();
   if (ids === undefined) {
@@ -42,7 +38,6 @@ export async function choosePrivileges(scenario: Scenario): Promise<{
   });
   return {
     ids,
-    agentFlags: [...runtime, ...(withoutFilter === undefined ? [] : ['--proxy', 'userspace-bridge'])],
     notes: [
       `disks are directories, so a crash keeps unsynced writes; for disks of their own, ${withoutDisks}`,
       ...(withoutFilter === undefined

@@ -1,6 +1,5 @@
-import { isPartlyPortable, type Performed, type TargetContext } from '../scenario/actions/action.ts';
+import { isPartlyPortable, type OperatorContext, type Performed } from '../scenario/actions/action.ts';
 import type { TargetHost } from '../engine/fault-target.ts';
-import { ClusterState } from '../cluster/cluster-state.ts';
 import { ScenarioError } from '../cluster/input/scenario-error.ts';
 import type { Step } from '../scenario/scenario.ts';
 import { must } from '../../src/base/assert.ts';
@@ -14,14 +13,13 @@ import type { LiveAccess } from './live-access.ts';
  */
 export async function performLive(
   { action, value }: Step,
-  stage: TargetContext & { readonly live?: LiveAccess },
+  stage: Omit<OperatorContext, 'api' | 'real'> & { readonly live?: LiveAccess },
   api: ApiClient | undefined,
 ): Promise<Performed<TargetHost>> {
   const real = stage.live && faultsOf(stage.live);
   const operated = {
     ...stage,
     ...(real && { real }),
-    state: stage.live?.bus.state ?? new ClusterState(),
     get api() {
       return must(api, 'this step requires API servers');
     },

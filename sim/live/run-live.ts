@@ -93,8 +93,7 @@ const propagationMillis = 1000;
  * @throws UserError with exit code 2 and a remedy if this machine lacks something that the scenario needs, such as an image
  */
 export async function runLive(scenario: Scenario, options: RealOptions): Promise<RealReport> {
-  const privileges =
-    scenario.cluster.agents === undefined ? { notes: [], agentFlags: [] } : await choosePrivileges(scenario);
+  const privileges = scenario.cluster.agents === undefined ? { notes: [] } : await choosePrivileges(scenario);
   return new LiveRun(scenario, options).run(privileges);
 }
 
@@ -361,10 +360,9 @@ class LiveRun {
       this.#noteHosts(cluster);
       this.#progress([action, ...targets.map(({ name }) => name)].join(' '));
     };
-    const procedures = live && {
-      live,
-      state: live.bus.state,
-      catchUp: () => live.catchUp(),
+    const procedures = {
+      ...(live && { live, catchUp: () => live.catchUp() }),
+      state: this.#live.bus.state,
       record: done,
       report: (damage: Damage) => reportDamage(this.#damages, damage, cluster.now),
       fail,

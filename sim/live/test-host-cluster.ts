@@ -158,7 +158,7 @@ export class TestHostCluster extends RealTimeTarget<HostPath> implements LiveClu
     if (scenario.images.standIns.length > 0) divideCpus(scenario);
     const traefik = findTraefik(scenario);
     const hasDisks = options.ids === undefined;
-    const sharesVolumes = !hasDisks || hasSharedClaims(scenario);
+    const sharesVolumes = hasSharedClaims(scenario);
     const local = new LocalHosts(
       (directory) =>
         planScenario(scenario, directory, {

@@ -155,6 +155,7 @@ export class ScenarioOperator {
           perform: (action, value) => timeline.performAdded(added.read(action, value, step.line)),
           record,
           report,
+          fail: (error) => this.#options.world.loop.fail(undefined, error),
         });
       },
       placement: this.#options.placement,

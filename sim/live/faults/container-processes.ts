@@ -7,7 +7,6 @@ import type { ContainerRecord, StoredSandbox } from '../../../src/kubelet/runtim
 import type { LiveAccess } from '../live-access.ts';
 import { runOn } from './fault-host.ts';
 
-const podsDirectory = '/var/lib/drydock/agent/pods';
 const supervisorDepthMax = 8;
 
 /** Returns the runtime's records of a pod's containers, including earlier attempts. A host that is down has none. */
@@ -16,9 +15,9 @@ export async function readContainers(
   node: string,
   podUid: string,
 ): Promise<readonly ContainerRecord[]> {
-  const script = `for file in ${podsDirectory}/*_"$1"/state.json; do cat "$file" 2>/dev/null || :; done`;
+  const script = `for file in "$2"/pods/*_"$1"/state.json; do cat "$file" 2>/dev/null || :; done`;
   const text = await runOn(cluster.machineOf({ name: node }), 'read the containers of a pod', script, {
-    args: [podUid],
+    args: [podUid, cluster.dataDirectoryOf(node)],
   });
   return text ? (JSON.parse(text) as StoredSandbox).containers : [];
 }

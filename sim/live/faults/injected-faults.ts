@@ -133,7 +133,11 @@ class InjectedFaults implements RealFaults, LivePart {
   async killContainers(containers: readonly ContainerProcess[]): Promise<number> {
     const { node, podUid } = must(containers[0]);
     const names = containers.map(({ container }) => container);
-    return await killContainers(this.#live, node, podUid, names);
+    const killed = await killContainers(this.#live, node, podUid, names);
+    this.#live.containers.end(
+      (one) => one.podUid === podUid && containers.some(({ pid }) => pid === one.pid),
+    );
+    return killed;
   }
 
   async close(): Promise<PartResult> {

@@ -49,6 +49,16 @@ export interface OperatorContext<H extends TargetHost = TargetHost> extends Targ
   readonly state: ClusterState;
   /** Set only on real servers and agents. */
   readonly real?: RealFaults;
+  /** Set only in simulation. */
+  readonly cloud?: Cloud;
+  /** Set only in a real run. Resolves when `state` has every write that was acknowledged before the call. */
+  catchUp?(): Promise<void>;
+  /** Records a part of the action as a step of its own. */
+  record(action: string, hosts: readonly H[]): void;
+  /** Fails the run, but lets it continue. */
+  report(damage: Damage): void;
+  /** Ends the run with an error from work that has outlived its step. */
+  fail(error: unknown): void;
 }
 
 /** Injects the faults that act inside real hosts. */
@@ -81,10 +91,6 @@ export interface SimulationContext extends OperatorContext<Host> {
   perform(action: string, value: unknown): Promise<Performed>;
   /** Returns the present as the convergence rules see it. */
   snapshot(): Snapshot;
-  /** Records a part of the action as a step of its own. */
-  record(action: string, hosts: readonly Host[]): void;
-  /** Fails the run, but lets it continue. */
-  report(damage: Damage): void;
 }
 
 /** The result of an action. */

@@ -8,7 +8,7 @@ import { ConditionTimeout, ScenarioError } from '../../cluster/input/scenario-er
 import { objectSchema } from '../../cluster/input/schema.ts';
 import { namespaceOf, type Manifest } from '../../manifests/manifest.ts';
 import type { RawObject } from '../../manifests/object-catalog.ts';
-import { manifestSchema, type SimulationContext, type SimulatedAction } from './action.ts';
+import { supportedOnHosts, manifestSchema, type OperatorContext, type PortableAction } from './action.ts';
 import { hostFault } from './footprint.ts';
 import { procedure, withNewTask } from './procedure.ts';
 import { scaleWorkload } from './scale.ts';
@@ -30,9 +30,10 @@ interface Deploy<T, Reference> {
  * `deploy: {objects: [{file: app}]}` applies manifests, and reports the replicas that this removes by accident. With
  * `scaled-up`, an autoscaled workload first gets one more replica than its manifest has, as it would under load.
  */
-export const deploy: SimulatedAction<Deploy<RawObject, object>, Deploy<Manifest, NamedObject>> = {
+export const deploy: PortableAction<Deploy<RawObject, object>, Deploy<Manifest, NamedObject>> = {
   ...procedure,
   name: 'deploy',
+  real: supportedOnHosts,
   ...hostFault,
   targets: ({ remove = [] }) => ({ writes: 'manifests', deleted: remove }),
   schema: objectSchema(
@@ -99,7 +100,7 @@ async function checkReplicas(
   manifest: Manifest,
   apply: () => Promise<void>,
   isScaledUp: boolean,
-  context: SimulationContext,
+  context: OperatorContext,
 ): Promise<void> {
   const { state } = context;
   const { object, resource } = manifest;
@@ -112,6 +113,7 @@ async function checkReplicas(
   if (isScaledUp && before === written && before > 0 && before < (autoscaler?.spec.maxReplicas ?? 0))
     await scaleWorkload(workload, ++before, context);
   await apply();
+  if (context.catchUp) await context.catchUp();
   const after = read()?.spec.replicas ?? before;
   // Without an autoscaler, a lower number in the manifest is intended.
   if (after < before && after === (written ?? 1) && (autoscaler !== undefined || written === undefined))

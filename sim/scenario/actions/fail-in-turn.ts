@@ -8,8 +8,8 @@ import { sampleMillis, stepRandom } from '../../cluster/input/ranges.ts';
 import { ConditionTimeout } from '../../cluster/input/scenario-error.ts';
 import { durationMillis, durationSchema, objectSchema } from '../../cluster/input/schema.ts';
 import { zoneLabel } from '../../cluster/node-groups.ts';
-import type { Host } from '../../engine/host.ts';
-import type { SimulationContext, SimulatedAction } from './action.ts';
+import type { TargetHost } from '../../engine/fault-target.ts';
+import { supportedOnHosts, type OperatorContext, type PortableAction } from './action.ts';
 import { holdsWithin, placedPods, procedure, targetsMax, withinDefault } from './procedure.ts';
 import { hostFault } from './footprint.ts';
 
@@ -28,10 +28,11 @@ const lingerMillis = 3000;
  * `fail-in-turn: {each: zone, for: 7m}` fails one node or zone after another, until every workload has lost the one
  * that has most of its pods. The application must settle after each.
  */
-export const failInTurn: SimulatedAction<FailInTurn> = {
+export const failInTurn: PortableAction<FailInTurn> = {
   ...procedure,
   name: 'fail-in-turn',
   ...hostFault,
+  real: { ...supportedOnHosts, needs: ({ by }) => (by === 'cut' ? ['nftables'] : []) },
   touches: ({ by }) => ({ requests: by === 'cut' ? 'connections' : 'none' }),
   schema: objectSchema(
     {
@@ -81,9 +82,9 @@ export const failInTurn: SimulatedAction<FailInTurn> = {
 };
 
 async function fail(
-  hosts: readonly Host[],
+  hosts: readonly TargetHost[],
   { by = 'crash', for: downtime, until }: FailInTurn,
-  context: SimulationContext,
+  context: OperatorContext,
 ): Promise<void> {
   const { state, world } = context;
   const before = podsByOwner(state);

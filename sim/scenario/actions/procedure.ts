@@ -1,4 +1,4 @@
-/** What the actions have in common that consist of several steps, and choose them from the ground truth. */
+/** What the actions have in common that consist of several steps, and choose them from the cluster's state. */
 
 import { isPodActive } from '../../../src/api/pods/state.ts';
 import type { Pod } from '../../../src/api/types/pod.ts';
@@ -7,7 +7,7 @@ import { Task } from '../../cluster/admin/task.ts';
 import type { ClusterState } from '../../cluster/cluster-state.ts';
 import type { ScenarioScope } from '../../cluster/input/scenario-scope.ts';
 import type { Role } from '../../cluster/roles.ts';
-import type { OperatorContext, SimulationContext } from './action.ts';
+import type { OperatorContext } from './action.ts';
 
 /** One step fails or drains at most this many nodes or zones, so that its length is bounded. */
 export const targetsMax = 9;
@@ -29,7 +29,7 @@ export function withNewTask<C extends OperatorContext>(context: C): C {
 export async function holdsWithin(
   millis: number,
   holds: () => boolean,
-  context: SimulationContext,
+  context: OperatorContext,
 ): Promise<boolean> {
   const deadline = context.world.now + millis;
   while (!holds()) {

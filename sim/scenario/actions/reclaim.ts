@@ -3,7 +3,14 @@ import type { Pod } from '../../../src/api/types/pod.ts';
 import { nodes, pods } from '../../../src/client/resources.ts';
 import { deleteObject, patchObject } from '../../cluster/admin/requests.ts';
 import { durationMillis, durationSchema, objectSchema } from '../../cluster/input/schema.ts';
-import { rolesOf, rolesSchema, type SimulationContext, type SimulatedAction, type Roles } from './action.ts';
+import {
+  supportedOnHosts,
+  rolesOf,
+  rolesSchema,
+  type OperatorContext,
+  type PortableAction,
+  type Roles,
+} from './action.ts';
 import { cordon, isEvictable, uncordon } from './drain.ts';
 import { holdsWithin, placedPods, procedure, withNewTask } from './procedure.ts';
 import { ScenarioError } from '../../cluster/input/scenario-error.ts';
@@ -22,8 +29,9 @@ const bootMillisMax = 60_000;
  * `reclaim: {host: {zone: a}}` takes machines away, as a provider does with spot capacity. Their pods have `notice` to
  * terminate, whatever their disruption budgets. After `for`, the nodes return without pods or images.
  */
-export const reclaim: SimulatedAction<Reclaim> = {
+export const reclaim: PortableAction<Reclaim> = {
   name: 'reclaim',
+  real: supportedOnHosts,
   ...hostFault,
   schema: objectSchema({ host: rolesSchema, notice: durationSchema, for: durationSchema }, ['host']),
   roles: (value) => rolesOf(value.host),
@@ -48,7 +56,7 @@ export const reclaim: SimulatedAction<Reclaim> = {
     context.record('crash', hosts);
     for (const pod of remaining()) await deletePod(pod, 0, context);
     for (const name of names) {
-      cloud.imagesOf(name).clear();
+      cloud?.imagesOf(name).clear();
       // The provider knows that the machine is gone, so its disks can be detached.
       const ref = { resource: nodes, name, namespace: undefined };
       await patchObject(
@@ -73,7 +81,7 @@ export const reclaim: SimulatedAction<Reclaim> = {
 /** Records why the pod terminates, as an eviction does. */
 async function markReclaimed(
   { metadata: { name, namespace, uid } }: Pod,
-  context: SimulationContext,
+  context: OperatorContext,
 ): Promise<void> {
   const conditions = [{ type: 'DisruptionTarget', status: 'True', reason: 'NodeReclaimed' }];
   try {
@@ -92,7 +100,7 @@ async function markReclaimed(
 function deletePod(
   { metadata: { name, namespace, uid }, spec }: Pod,
   secondsMax: number,
-  context: SimulationContext,
+  context: OperatorContext,
 ): Promise<void> {
   const gracePeriodSeconds = Math.min(spec.terminationGracePeriodSeconds ?? secondsMax, secondsMax);
   return deleteObject(

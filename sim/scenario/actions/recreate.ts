@@ -4,7 +4,7 @@ import { isApiError } from '../../../src/api/meta/status.ts';
 import { must } from '../../../src/base/assert.ts';
 import { err, ok } from '../../../src/base/result.ts';
 import { pods } from '../../../src/client/resources.ts';
-import type { SimulationContext, SimulatedAction } from './action.ts';
+import { supportedOnHosts, type OperatorContext, type PortableAction } from './action.ts';
 import { retry } from '../../cluster/admin/retry.ts';
 import { pendingEffect } from '../effects.ts';
 import { hostFault } from './footprint.ts';
@@ -16,8 +16,9 @@ const pollMillis = 200;
  * waits until it is gone, and creates it again from `objects`. It runs in the background, so the next step
  * does not wait for it.
  */
-export const recreate: SimulatedAction<{ readonly pod: string }, NewObject<Pod> | undefined> = {
+export const recreate: PortableAction<{ readonly pod: string }, NewObject<Pod> | undefined> = {
   name: 'recreate',
+  real: supportedOnHosts,
   ...hostFault,
   targets: (object) => (object === undefined ? {} : { pods: { pod: must(object.metadata.name) } }),
   schema: {
@@ -42,9 +43,7 @@ export const recreate: SimulatedAction<{ readonly pod: string }, NewObject<Pod> 
     // Without the step's task, there is no time limit: the pod's node may be unreachable for any time.
     const { api, sleep } = context;
     const { effect, occur } = pendingEffect('the run ended before the pod was created again');
-    recreatePod(object, name, { api, sleep }).then(occur, (error: unknown) =>
-      context.world.loop.fail(undefined, error),
-    );
+    recreatePod(object, name, { api, sleep }).then(occur, (error: unknown) => context.fail(error));
     return { hosts: [], effect };
   },
 };
@@ -52,7 +51,7 @@ export const recreate: SimulatedAction<{ readonly pod: string }, NewObject<Pod> 
 async function recreatePod(
   object: NewObject<Pod>,
   name: string,
-  context: Pick<SimulationContext, 'api' | 'sleep'>,
+  context: Pick<OperatorContext, 'api' | 'sleep'>,
 ): Promise<void> {
   const client = context.api.resource<Pod>(pods);
   const namespace = object.metadata.namespace ?? 'default';

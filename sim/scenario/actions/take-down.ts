@@ -9,7 +9,7 @@ import { readReference } from '../../cluster/admin/object-reference.ts';
 import { get } from '../../cluster/admin/requests.ts';
 import { ScenarioError } from '../../cluster/input/scenario-error.ts';
 import { durationMillis, durationSchema, objectSchema } from '../../cluster/input/schema.ts';
-import type { SimulatedAction } from './action.ts';
+import { supportedOnHosts, type PortableAction } from './action.ts';
 import { holdsWithin, placedPods, procedure, withNewTask } from './procedure.ts';
 import { scaleWorkload } from './scale.ts';
 import { hostFault } from './footprint.ts';
@@ -26,9 +26,10 @@ const options = { namespace: { type: 'string' }, for: durationSchema };
  * `take-down: {service: db, for: 1m}` scales the workloads of a Service to zero and back. It reports each container
  * that restarts while a dependency is down, because a restart cannot help.
  */
-export const takeDown: SimulatedAction<TakeDown> = {
+export const takeDown: PortableAction<TakeDown> = {
   ...procedure,
   name: 'take-down',
+  real: supportedOnHosts,
   ...hostFault,
   targets: ({ service }) => ({ service }),
   schema: objectSchema({ service: { type: 'string' }, ...options }, ['service', 'for']),
@@ -65,7 +66,8 @@ export const takeDown: SimulatedAction<TakeDown> = {
     await holdsWithin(durationMillis(downtime), collectDependents, context);
     for (const { metadata, status } of before) {
       const pod = state.byUid(metadata.uid) as Pod | undefined;
-      if (pod === undefined || !dependents.has(metadata.uid)) continue;
+      // A real container does not reveal why it restarts, so each restart during the downtime counts.
+      if (pod === undefined || !(context.real !== undefined || dependents.has(metadata.uid))) continue;
       const counts = new Map(allContainerStatuses(status).map((one) => [one.name, one.restartCount]));
       const restarted = allContainerStatuses(pod.status).find(
         (one) => one.restartCount > (counts.get(one.name) ?? 0),

@@ -8,8 +8,8 @@ import { stepRandom } from '../../cluster/input/ranges.ts';
 import { ScenarioError } from '../../cluster/input/scenario-error.ts';
 import { durationMillis, durationSchema, objectSchema } from '../../cluster/input/schema.ts';
 import { workloadOf } from '../../cluster/pod-owner.ts';
-import type { Host } from '../../engine/host.ts';
-import type { SimulationContext, SimulatedAction } from './action.ts';
+import type { TargetHost } from '../../engine/fault-target.ts';
+import { supportedOnHosts, type OperatorContext, type PortableAction } from './action.ts';
 import { cordon, isEvictable, uncordon } from './drain.ts';
 import { holdsWithin, placedPods, procedure, targetsMax, withinDefault, withNewTask } from './procedure.ts';
 import { hostFault } from './footprint.ts';
@@ -23,9 +23,10 @@ const settledAttemptsMax = 3;
  * `upgrade-nodes: {}` drains the nodes back to back, like the upgrade of a node pool. Only disruption budgets and
  * terminating pods delay it. Each node returns without images.
  */
-export const upgradeNodes: SimulatedAction<{ readonly within?: string }> = {
+export const upgradeNodes: PortableAction<{ readonly within?: string }> = {
   ...procedure,
   name: 'upgrade-nodes',
+  real: supportedOnHosts,
   ...hostFault,
   schema: objectSchema({ within: durationSchema }),
   async perform(value, context) {
@@ -33,13 +34,13 @@ export const upgradeNodes: SimulatedAction<{ readonly within?: string }> = {
     const random = stepRandom('upgrade-nodes', value, context);
     const blocked = new Set<string>();
     const ownerOf = (pod: Pod): string => workloadOf(pod, context.state).metadata.uid;
-    const podsOn = ({ name }: Host): readonly Pod[] =>
+    const podsOn = ({ name }: TargetHost): readonly Pod[] =>
       placedPods(context.state).filter(
         (pod) => pod.spec.nodeName === name && isEvictable(pod) && !blocked.has(ownerOf(pod)),
       );
     const original = new Set(placedPods(context.state).map(({ metadata }) => metadata.uid));
     // The worst order takes the original pods first, so that their replacements have the least time.
-    const loadOf = (host: Host): number =>
+    const loadOf = (host: TargetHost): number =>
       podsOn(host).filter((pod) => original.has(pod.metadata.uid) && isPodReady(pod)).length;
     const left = new Set(context.hosts('agents').filter((host) => podsOn(host).length > 0));
     const effect = left.size > 0 || 'no node had a pod to evict';
@@ -55,9 +56,10 @@ export const upgradeNodes: SimulatedAction<{ readonly within?: string }> = {
       await cordon.perform(host.name, withNewTask(context));
       context.record('drain', [host]);
       const isDrained = await drainPods(podsOn(host), durationMillis(within), context);
-      if (isDrained) context.cloud.imagesOf(host.name).clear();
+      if (isDrained) context.cloud?.imagesOf(host.name).clear();
       await uncordon.perform(host.name, withNewTask(context));
       context.record('uncordon', [host]);
+      if (context.catchUp) await context.catchUp();
       if (isDrained) continue;
       if (whyUnsettled(context.state) !== undefined)
         return {
@@ -80,7 +82,7 @@ export const upgradeNodes: SimulatedAction<{ readonly within?: string }> = {
 async function drainPods(
   victims: readonly Pod[],
   withinMillis: number,
-  context: SimulationContext,
+  context: OperatorContext,
 ): Promise<boolean> {
   const { state, world } = context;
   const rejections = new Map(victims.map((pod) => [pod, '']));
