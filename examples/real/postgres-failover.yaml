@@ -1,6 +1,5 @@
 about: With asynchronous replication, the promoted standby lacks what the old primary committed while it was cut off.
 modes: [real]
-cluster: {servers: 1, agents: 2}
 images: [patroni.tar] # ./build-image patroni patroni postgresql-17
 objects: [{file: manifests/patroni.yaml}]
 workload:
@@ -12,8 +11,8 @@ workload:
       every: 200ms
       recovery: 5s
 timeline:
-  - {at: 3s, cut: {pod: pg-0}}
-  - {at: +28s, heal: all}
+  - {at: 3s, cut: {pods: {role: primary}}}
+  - {at: +30s, heal: all}
 remedy:
   about: Patroni's strict synchronous mode makes each commit wait for the standby.
   objects:

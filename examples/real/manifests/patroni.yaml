@@ -44,7 +44,7 @@ kind: StatefulSet
 metadata: {name: pg}
 spec:
   serviceName: pg
-  replicas: 2
+  replicas: 3
   selector: {matchLabels: {app: pg}}
   template:
     metadata: {labels: {app: pg, cluster-name: pg}}

@@ -223,7 +223,8 @@ export function validateLabels(
   // A policy can add any label.
   if (versions.some(({ resource }) => resource.kind === 'MutatingAdmissionPolicy')) return undefined;
   const place = namespace === undefined ? {} : { namespace };
-  if (workloadsOf({ pods: labels, ...place }, scope).length > 0) return undefined;
+  if (workloadsOf({ pods: withoutAddedLabels(labels, versions), ...place }, scope).length > 0)
+    return undefined;
   const texts = [
     ...new Set(
       workloadsOf({ pods: {}, ...place }, scope).map((one) => labelsText(labelsOf(podTemplateOf(one)!))),
@@ -237,6 +238,17 @@ export function validateLabels(
       ? '`objects` has no pods; add one'
       : `their labels are ${shown.join('; ')}${suggestion(labelsText(labels), texts)}`;
   return `no pod in \`objects\` has the labels ${labelsText(labels)}: ${found}`;
+}
+
+/** An application that may patch pods can label them, as Patroni does with `role`. No template has those keys. */
+function withoutAddedLabels(labels: Labels, versions: readonly Manifest[]): Labels {
+  const mayPatchPods = versions
+    .filter(({ resource }) => ['Role', 'ClusterRole'].includes(resource.kind))
+    .flatMap(({ object }) => listOf(mapOf(object)['rules']).map(mapOf))
+    .some(({ resources, verbs }) => listOf(resources).includes('pods') && listOf(verbs).includes('patch'));
+  if (!mayPatchPods) return labels;
+  const keys = new Set(versions.flatMap((one) => Object.keys(labelsOf(podTemplateOf(one) ?? {}))));
+  return Object.fromEntries(Object.entries(labels).filter(([key]) => keys.has(key)));
 }
 
 /** Returns an error if none of the selected pods has a container of this name. */
