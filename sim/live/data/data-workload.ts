@@ -159,7 +159,7 @@ export class DataWorkload {
           ? (await this.#perform(client, type)).operation !== undefined
           : (await this.#read(client, false)) !== undefined;
       const nextMillis = startMillis + Math.max(entry.everyMillis, isSent ? 0 : retryMillis);
-      while (isActive() && now() < nextMillis) await sleep(Math.min(retryMillis, nextMillis - now()));
+      for (let left; isActive() && (left = nextMillis - now()) > 0;) await sleep(Math.min(retryMillis, left));
     }
   }
 

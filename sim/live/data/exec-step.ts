@@ -56,7 +56,7 @@ async function runIn(
       if (pod?.spec.nodeName === undefined) throw new RuntimeError('NotFound', 'the pod is not on a node');
       const child = await exec({ pod, container, command: words, hasInput: false, output });
       hasStarted = true;
-      const leftMillis = startedMillis + timeoutMillis - clock.monotonicMillis();
+      const leftMillis = Math.max(0, startedMillis + timeoutMillis - clock.monotonicMillis());
       const late = new Promise<undefined>(
         (resolve) => (timer = setTimeout(() => resolve(undefined), leftMillis)),
       );

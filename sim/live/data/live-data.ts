@@ -90,12 +90,8 @@ class LiveData implements LivePart {
     await Promise.all([...cluster.members, ...cluster.agents].map(({ settled }) => settled));
     // A fault that cannot be cleared must not postpone the final reads without end.
     clearInterval(this.#watcher);
-    const stepEnds = this.#access.steps().filter(({ step }) => step.action !== exec);
-    const wasFaulty = this.#faultMillis > (stepEnds.at(-1)?.endMillis ?? 0) + 2 * pollMillis;
-    const lastMillis = Math.max(
-      wasFaulty ? this.#faultMillis : -Infinity,
-      ...stepEnds.map(({ endMillis = cluster.now }) => endMillis),
-    );
+    const steps = this.#access.steps().filter(({ step }) => step.action !== exec);
+    const lastMillis = Math.max(this.#faultMillis, ...steps.map(({ endMillis = cluster.now }) => endMillis));
     await Promise.all(
       this.#workloads.map(async (workload, i) => {
         while (cluster.now < lastMillis + workload.entry.recoveryMillis && !this.#isClosed)
@@ -136,11 +132,12 @@ class LiveData implements LivePart {
   }
 
   #watchFaults(): void {
-    const { cluster } = this.#access;
+    const { cluster, bus } = this.#access;
     const isFaulty = [...cluster.members, ...cluster.agents].some(
       ({ isUp, pausedUntilMillis }) => !isUp || pausedUntilMillis > 0,
     );
-    if (isFaulty || countFaultyPaths(cluster) > 0) this.#faultMillis = cluster.now;
+    const hasPodFaults = bus.state.podNetwork.active.size + bus.state.fullClaims.size > 0;
+    if (isFaulty || hasPodFaults || countFaultyPaths(cluster) > 0) this.#faultMillis = cluster.now;
   }
 
   #judge(

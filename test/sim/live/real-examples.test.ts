@@ -1,0 +1,48 @@
+/** Builds the images of examples/real from Debian's packages, and runs its pairs and its tutorial. */
+import { readdirSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { describe, expect, it } from 'vitest';
+
+import { scriptPath } from '../../../src/host/program.ts';
+import { readPage, readSteps, root } from '../../docs/pages.ts';
+import { runSteps } from '../../docs/run-guide.ts';
+import { requires } from '../../requirements.ts';
+import { isThorough } from '../../thorough.ts';
+import { findTool } from '../../tools.ts';
+
+const example = 'examples/real';
+const files = readdirSync(join(root, example)).filter((name) => name.endsWith('.yaml'));
+
+const run = (script) =>
+  runSteps(script, {
+    example,
+    variables: {
+      DRYDOCK: `${process.execPath} ${scriptPath('drydock')}`,
+      PATH: `${dirname(findTool('helm'))}:${process.env.PATH}`,
+    },
+  });
+
+describe('examples/real', { ...requires('test-hosts', 'helm'), timeout: 1_200_000 }, () => {
+  it.each(files)('%s is valid, and points to --real', async (file) => {
+    const { stdout } = await run([{ script: `drydock sim ${example}/${file} 2>&1\n`, exitCode: 2 }]);
+    expect(stdout).toContain('runs only on real processes: use --real');
+  });
+
+  // Each of these downloads packages, and takes minutes.
+  if (!isThorough) return;
+
+  it.each(files)('%s fails only without its remedy', async (file) => {
+    const [build] = readPage(`${example}/${file}`).match(/\.\/build-image .*/);
+    const script = `cd ${example}\n${build}\ndrydock sim ${file} --real --out runs\n`;
+    expect((await run([{ script, exitCode: 0 }])).stdout).toMatch(
+      /reproduced .*: (set|register) is violated only/,
+    );
+  });
+
+  it('the tutorial finds lost writes, and their remedy', async () => {
+    const { stdout } = await run(readSteps('docs/guides/lost-writes.md'));
+    const lost = [...stdout.matchAll(/set: .* (\d+) lost/g)].map(([, count]) => Number(count));
+    expect(lost.map((count) => count > 0)).toEqual([true, true, true, false]);
+    expect(lost[1]).toBeLessThan(lost[0]);
+  });
+});
