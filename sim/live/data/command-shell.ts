@@ -70,18 +70,18 @@ export class CommandShell implements Shell {
       if (!isCurrent()) return child.signal('SIGKILL');
       this.#process = child;
       const { exitCode } = await child.exited;
-      if (isCurrent()) this.#abandon(`lost its shell, which exited with ${exitCode}${this.#details('')}`);
+      if (isCurrent()) this.#abandon(`lost the shell, which exited with ${exitCode}${this.#details('')}`);
     };
     const connected = connect().catch((error: unknown) => {
       if (!(error instanceof RuntimeError)) throw error;
-      if (isCurrent()) this.#abandon(`lost its shell: ${error.message}`);
+      if (isCurrent()) this.#abandon(`lost the shell: ${error.message}`);
     });
     const result = await Promise.race([started, connected.then(() => started)]);
     return result.ok ? undefined : `did not start: it ${result.error}`;
   }
 
   run(value: string, timeoutMillis: number): Promise<CommandResult> {
-    if (this.#process === undefined) return Promise.resolve(err('lost its shell'));
+    if (this.#process === undefined) return Promise.resolve(err('lost the shell'));
     const result = this.#awaitResult(timeoutMillis);
     this.#process.pipes?.write(encodeUtf8(`${value}\n`));
     return result;

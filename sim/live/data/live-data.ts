@@ -173,6 +173,8 @@ class LiveData implements LivePart {
     const groups = new DisjointSets<DataWorkload>();
     for (const reader of this.#workloads)
       for (const { value = '' } of reader.history) groups.join(reader, this.#senders.get(value) ?? reader);
-    return this.#workloads.filter((one) => groups.find(one) === groups.find(workload));
+    return this.#workloads.filter(
+      (one) => one.entry.kind === 'register' && groups.find(one) === groups.find(workload),
+    );
   }
 }

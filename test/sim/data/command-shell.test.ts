@@ -46,7 +46,7 @@ it('returns a long output whole, and fails one that exceeds the limit', async ()
 });
 
 it('fails a command whose shell dies', async () => {
-  expect((await shellOf('echo 1; kill -9 0')('')).error).toMatch(/^lost its shell/);
+  expect((await shellOf('echo 1; kill -9 0')('')).error).toMatch(/^lost the shell/);
 });
 
 it('reports why the shell did not start', async () => {
