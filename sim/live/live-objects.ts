@@ -84,8 +84,11 @@ export class LiveObjects {
     await informer.run(signal);
   }
 
-  /** Waits until the expectations are decided, counting from now, and returns those that are not met. */
-  async awaitFinals(isOver: () => boolean): Promise<readonly Violation[]> {
+  /**
+   * Waits until the expectations are decided, counting from now, and returns those that are not met. It returns undefined if an
+   * assertion has failed the run before that.
+   */
+  async awaitFinals(isOver: () => boolean): Promise<readonly Violation[] | undefined> {
     const { bus, expectations } = this;
     const finishedAtMillis = bus.nowMillis;
     const isDecided = (): boolean =>
@@ -93,6 +96,6 @@ export class LiveObjects {
     while (!isDecided() && !isOver()) await sleep(pollMillis);
     return expectations.isDecided(bus.nowMillis, finishedAtMillis)
       ? expectations.finalViolations(bus.nowMillis, finishedAtMillis)
-      : [];
+      : undefined;
   }
 }

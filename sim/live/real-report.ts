@@ -15,6 +15,8 @@ import { ActorError } from './real-actors.ts';
 export interface RealReport extends Omit<SimulationReport, 'podProblems'> {
   readonly mode: 'real';
   readonly realMillis: number;
+  /** The time from applying the objects until the timeline started. */
+  readonly settleMillis?: number;
   /** The checkers that were skipped because they need the members' internal state. */
   readonly skippedCheckers: readonly CheckerName[];
   /** The scenario settings that have no effect on real processes. */

@@ -13,6 +13,11 @@ export function renderReal(scenario: Scenario, report: RealReport, title?: strin
   const counted = Object.entries(faults).map(([name, times]) => `${name} ${times}`);
   const rows: readonly (readonly [string, string])[] = [
     ['ran', `${(simulatedMillis / 1000).toFixed(1)} s of ${(realMillis / 1000).toFixed(1)} s total`],
+    ...(report.settleMillis === undefined
+      ? []
+      : [
+          ['settled', `${(report.settleMillis / 1000).toFixed(1)} s after the objects were applied`] as const,
+        ]),
     ['observed', `${events} requests, responses and changes`],
     ...(report.images ?? []).map((one): [string, string] =>
       one.source === 'stand-in'

@@ -139,6 +139,7 @@ class LiveRun {
   readonly #damages: Violation[] = [];
   #record: RunRecord | undefined;
   readonly #stopping = new AbortController();
+  #settleMillis: number | undefined;
   #hasConcluded = false;
   #over = false;
 
@@ -291,6 +292,7 @@ class LiveRun {
         gaps: [...this.#gaps, ...bus.state.gaps].map((text) => gapOf(text, file)),
       }),
       simulatedMillis: playedMillis,
+      ...(this.#settleMillis !== undefined && { settleMillis: this.#settleMillis }),
       events: this.#offlineChecker.count,
       traceHash: '',
       steps: Object.fromEntries(this.#steps),
@@ -333,6 +335,7 @@ class LiveRun {
       this.#parts = [...liveParts, ...(this.#options.parts ?? [])].flatMap((create) => create(live));
     }
     const start = async (): Promise<void> => {
+      const appliedAt = performance.now();
       if (live !== undefined) {
         const { state } = live.bus;
         const { podLogs } = must(this.#record);
@@ -348,6 +351,7 @@ class LiveRun {
         this.#endEarly();
         return await failed;
       }
+      if (live !== undefined) this.#settleMillis = performance.now() - appliedAt;
       cluster.begin();
       this.#record?.begin();
       this.#progress('run started');
@@ -449,9 +453,9 @@ class LiveRun {
     if (expect.checksEffects) await this.#awaitReaction(cluster, timeline);
     await this.#pollStatus(cluster);
     await this.#readObjects(cluster);
-    this.#violations.push(...(await this.#live.awaitFinals(() => this.#over)));
-    this.#violations.push(...(await checkConverged(cluster, expect)));
-    this.#hasConcluded = true;
+    const unmet = await this.#live.awaitFinals(() => this.#over);
+    this.#violations.push(...(unmet ?? []), ...(await checkConverged(cluster, expect)));
+    this.#hasConcluded = unmet !== undefined;
   }
 
   /** Waits until the objects are as new as the members' latest status, so that no condition holds on an older state. */

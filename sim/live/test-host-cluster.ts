@@ -20,6 +20,7 @@ import { pinOf } from '../../src/host/pki/ca-pin.ts';
 import { roleOf } from '../../src/host/supervisor/cluster-hosts.ts';
 import { nodesOf } from '../../src/host/supervisor/cluster-plan.ts';
 import { updatePlannedNodes } from '../../src/host/supervisor/planned-nodes.ts';
+import { isReady } from '../../src/host/supervisor/verify.ts';
 import { NetworkError } from '../../src/platform/errors.ts';
 import type { Address } from '../../src/platform/network.ts';
 import { ConsoleLogger } from '../../src/platform/os/console-logger.ts';
@@ -242,9 +243,14 @@ export class TestHostCluster extends RealTimeTarget<HostPath> implements LiveClu
       this.#local.awaitNameserver(),
     ]);
     if (this.#closing !== undefined) return;
+    await this.#forwardApi();
+    const platform = this.#createClientPlatform();
+    // An agent that calls a server too early backs off.
+    for (const address of this.#apiAddresses)
+      await this.#until('start the servers', () => isReady(platform, address));
     for (const { child } of must(this.#held)) child.stdin!.destroy();
     this.#held = undefined;
-    await Promise.all([...this.members.map((host) => host.fetchId()), this.#forwardApi()]);
+    await Promise.all(this.members.map((host) => host.fetchId()));
     const images = this.#scenario.images.standIns.map(({ pattern }) => standInExpression(pattern));
     const clients = this.members.map((_, i) => this.apiClient(i));
     if (this.agents.length === 0) return;
@@ -279,18 +285,28 @@ export class TestHostCluster extends RealTimeTarget<HostPath> implements LiveClu
   }
 
   /** Waits for all nodes to register, and gives them the labels that a kubelet may not set. */
-  async #completeNodes(client: ApiClient): Promise<void> {
+  #completeNodes(client: ApiClient): Promise<void> {
+    return this.#until('set up the nodes', async () => {
+      if ((await client.resource(nodes).list()).items.length < this.agents.length) return false;
+      await updatePlannedNodes(client, nodesOf(this.#local.plan.settings));
+      return true;
+    });
+  }
+
+  /** Retries a step of the start until it returns true. @throws ScenarioError */
+  async #until(operation: string, attempt: () => Promise<boolean>): Promise<void> {
     const until = performance.now() + startMillisMax;
-    for (let problem = 'some have not registered'; this.#closing === undefined; await sleep(retryMillis)) {
+    for (let problem = "see the hosts' logs"; this.#closing === undefined; await sleep(retryMillis)) {
       try {
-        if ((await client.resource(nodes).list()).items.length === this.agents.length)
-          return await updatePlannedNodes(client, nodesOf(this.#local.plan.settings));
+        if (await attempt()) return;
       } catch (error) {
         if (!(error instanceof ApiError || error instanceof NetworkError)) throw error;
         problem = error.message;
       }
-      if (performance.now() > until) throw new ScenarioError(`failed to set up the nodes: ${problem}`);
+      if (performance.now() > until)
+        throw new ScenarioError(`failed to ${operation} within ${startMillisMax / 1000} s: ${problem}`);
     }
+    throw new ScenarioError(`failed to ${operation}, because the run has ended`);
   }
 
   #hostOptions(name: string): ClusterHostOptions {
@@ -346,10 +362,18 @@ export class TestHostCluster extends RealTimeTarget<HostPath> implements LiveClu
     return Promise.resolve(this.members.map(({ machine }) => storeOf(machine)));
   }
 
+  /** Each result has connections of its own. */
+  #createClientPlatform(): Platform {
+    return createOsPlatform({
+      hostname: clientsHost,
+      tls: this.#local.admin,
+      logger: new ConsoleLogger({ level: 'warn' }),
+    });
+  }
+
   apiClient(first: number): ApiClient {
     const at = first % this.#apiAddresses.length;
-    const logger = new ConsoleLogger({ level: 'warn' });
-    return createApiClient(createOsPlatform({ hostname: clientsHost, tls: this.#local.admin, logger }), {
+    return createApiClient(this.#createClientPlatform(), {
       servers: [...this.#apiAddresses.slice(at), ...this.#apiAddresses.slice(0, at)],
       tls: 'mutual',
       userAgent: 'test-hosts',

@@ -4,7 +4,6 @@ import { listOf, mapOf, textOf } from '../../src/api/formats/json.ts';
 import type { Manifest } from '../manifests/manifest.ts';
 import { podTemplateOf } from '../manifests/pod-templates.ts';
 import { either, objectSchema, type Report, type Schema } from '../cluster/input/schema.ts';
-import type { RawScenario } from './raw-scenario.ts';
 
 export type RawImageSource =
   | string
@@ -87,8 +86,15 @@ export function imagesOf(manifest: Manifest): readonly string[] {
     .filter((image) => image !== '' && image !== 'host');
 }
 
+interface ImageKeys {
+  readonly modes?: readonly string[];
+  readonly images?: readonly RawImageSource[];
+  readonly 'settle-timeout'?: string;
+  readonly cluster: { readonly store?: unknown; readonly agents?: unknown };
+}
+
 /** Reports the uses of `images` and `settle-timeout` that could have no effect. */
-export function validateImages(raw: RawScenario, report: Report): void {
+export function validateImages(raw: ImageKeys, report: Report): void {
   for (const key of ['images', 'settle-timeout'] as const) {
     if (raw[key] === undefined) continue;
     if (raw.modes?.includes('real') !== true)

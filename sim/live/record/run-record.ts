@@ -17,6 +17,7 @@ import {
   type PageData,
   type RecordedCall,
   type RecordedOutput,
+  type Recording,
 } from '../../scenario/recording/recording.ts';
 import { scenarioText } from '../../scenario/scenario-text.ts';
 import type { Scenario } from '../../scenario/scenario.ts';
@@ -151,6 +152,7 @@ export class RunRecord implements Checker {
       recording: {
         ...recording,
         objects,
+        health: hostHealthOf(recording),
         calls: allCalls,
         outputs,
         endMillis: Math.max(1, recording.endMillis),
@@ -162,4 +164,21 @@ export class RunRecord implements Checker {
     };
     writeFileSync(join(directory, recordingFile), JSON.stringify(page));
   }
+}
+
+/** Returns when the steps had each server and agent down or paused. */
+function hostHealthOf({ hosts, power }: Recording): Recording['health'] {
+  return hosts.flatMap(({ name, kind }, host) => {
+    const changes = power.filter((one) => one.host === host);
+    const downtimes = changes.flatMap(({ at, up, pausedUntil }, i) => {
+      if (up && pausedUntil === undefined) return [];
+      const untilMillis = pausedUntil ?? changes[i + 1]?.at;
+      return {
+        problem: up ? 'paused' : 'down',
+        fromMillis: at,
+        ...(untilMillis !== undefined && { untilMillis }),
+      };
+    });
+    return kind === 'client' ? [] : { name, kind: 'host' as const, startMillis: 0, downtimes };
+  });
 }

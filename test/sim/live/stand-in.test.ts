@@ -39,7 +39,6 @@ async function startStandIn(behaviour: object, calls: readonly object[] = []) {
     calls,
     ports: [port],
     seed: 1,
-    epochMillis: Date.now(),
   };
   const child = spawn(process.execPath, [
     'dist/stand-in.mjs',
@@ -130,6 +129,7 @@ describe('a real run', requires('test-hosts', 'workloads'), () => {
       stringify({
         name: 's',
         modes: ['real'],
+        images: [{ 'stand-in': '*' }],
         cluster: { servers: 1, agents: [{ capacity: { cpu: '400m' } }], timing: 'fast' },
         objects: [
           ...files.map((one) => ({ file: join(process.cwd(), one) })),
@@ -157,7 +157,7 @@ describe('a real run', requires('test-hosts', 'workloads'), () => {
       }),
     );
     const path = `PATH=${join(toolCache, 'workloads/traefik')}:${process.env['PATH']}`;
-    const places = [path, `TMPDIR=${dirname(file)}`];
+    const places = [path, `TMPDIR=${dirname(file)}`, `XDG_DATA_HOME=${dirname(file)}`];
     const { stdout, stderr } = await runCommand([
       'env',
       ...places,

@@ -61,11 +61,12 @@ describe('sim --real without root', requires('user-namespaces', 'network-tools')
     const cluster = { servers: 1, agents: [{ zone: 'a' }, { zone: 'b' }], placement: 'worst' };
     writeFileSync(file, JSON.stringify({ name: 's', modes: ['real'], cluster, duration: '1s', ...fields }));
     const command = [process.execPath, drydock, 'sim', file, '--real', '--json'];
-    return runCommand([...asUser, 'env', `TMPDIR=${directory}`, ...command]);
+    return runCommand([...asUser, 'env', `TMPDIR=${directory}`, `XDG_DATA_HOME=${directory}`, ...command]);
   };
 
   it('measures and explains the outages of real Services', async () => {
     const { code, stdout, stderr } = await run({
+      images: [{ 'stand-in': '*' }],
       objects,
       workload: { service: [{ name: 'together' }, { name: 'apart' }] },
       timeline: [
@@ -87,7 +88,7 @@ describe('sim --real without root', requires('user-namespaces', 'network-tools')
       expect.objectContaining({ extent: 'partial', reason: 'node-failure' }),
     );
     expect(notes).toContainEqual(expect.stringContaining('a crash keeps unsynced writes'));
-    expect(readdirSync(directory).filter((name) => name.startsWith('drydock-hosts-'))).toEqual([]);
+    expect(readdirSync(directory).filter((name) => name.startsWith('drydock-cluster-'))).toEqual([]);
   }, 240_000);
 
   it('rejects a fault that needs root before it starts', async () => {

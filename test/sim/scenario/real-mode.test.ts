@@ -85,6 +85,7 @@ describe('validation of real mode', () => {
           name: 's',
           modes: ['real'],
           cluster: { servers: 1, agents: [{ zone: 'a', ...group }], placement: 'worst' },
+          images: [{ 'stand-in': 'web' }],
           objects,
           behaviours: [{ image: 'web', start: '1s', ...behaviour }],
           workload: { service: [{ name: 'web', ...target }] },
@@ -101,10 +102,7 @@ describe('validation of real mode', () => {
     });
 
     it.each([
-      [
-        { group: { capacity: { memory: '1Gi' } } },
-        'agents[0].capacity.memory is only available in simulation',
-      ],
+      [{ group: { capacity: { 'example.com/gpu': 1 } } }, 'example.com/gpu is only available in simulation'],
       [{ target: { delay: '1s' } }, 'service[0].delay is only available in simulation'],
       [{ target: { via: 'ingress' } }, 'service[0].via needs Traefik behind a load balancer'],
       [{ target: { via: 'load-balancer' } }, 'service[0].via needs a real load balancer'],
@@ -125,7 +123,7 @@ describe('validation of real mode', () => {
     [{ serve: { cpu: '5ms' } }, {}, 500, undefined],
     [undefined, { resources: { limits: { cpu: '1' } } }, 500, "exceed its node's capacity"],
     [{ start: '1s' }, { livenessProbe: { exec: { command: ['true'] } } }, undefined, 'would always pass'],
-    [{ start: '1s' }, { image: 'host' }, undefined, 'a program of its own'],
+    [{ stop: '1s' }, {}, undefined, 'cannot follow `stop`'],
   ])(
     'decides whether a stand-in can follow %j in %j on a node of %s',
     (behaviour, fields, millis, problem) => {

@@ -1,7 +1,7 @@
 /** Runs `drydock sim --real`. */
 
 import { fork } from 'node:child_process';
-import { existsSync, readdirSync } from 'node:fs';
+import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 
 import { createRunDirectory } from '../../../../sim/live/record/run-directory.ts';
@@ -56,6 +56,11 @@ export async function runReal(
       onProgress: printLine,
       ...(directory !== undefined && { directory }),
       ...(flags.log === true && { onLog: printLine }),
+    }).catch((error: unknown) => {
+      // A run that could not start has nothing to keep.
+      if (error instanceof UserError && directory !== undefined && flags.out === undefined)
+        rmSync(directory, { recursive: true, force: true });
+      throw error;
     });
     if (interruption.signal.aborted) process.exit(interruptedCode);
     return report;

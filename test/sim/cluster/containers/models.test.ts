@@ -178,6 +178,7 @@ describe('the validation of a scenario', () => {
     const fields = {
       modes: ['sim', 'real'],
       cluster: { servers: 1, agents: 1 },
+      images: [{ 'stand-in': '*' }],
       behaviours: [{ stop: '1s' }],
     };
     expect(errorsOf(fields)).toEqual([
