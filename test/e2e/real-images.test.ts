@@ -117,7 +117,9 @@ eventually isClean || { leftovers >&2; false; }`);
       expect(await page.textContent('#verdict')).toBe('failed');
       expect(await page.textContent('.output')).toContain('Normal Scheduled Pod default/app');
       const titles = await page.locator('#outputs option').allTextContents();
-      await page.selectOption('#outputs select', { index: titles.findIndex((title) => / c1$/.test(title)) });
+      await page.selectOption('#outputs select', {
+        index: titles.findIndex((title) => title.endsWith(' c1')),
+      });
       expect(await page.textContent('.output')).toMatch(/stored <b>redacted-\d+.*bye/);
     }, 400_000);
 

@@ -30,10 +30,22 @@ for pod in $(grep -oE '/run/drydock(/memory|(/pods|-user-namespaces)/[^/ ]+) ' /
 mkdir -p "$disk/units"
 [ ! -e /etc/systemd/system ] || mount -n --bind "$disk/units" /etc/systemd/system`;
 
+/**
+ * Takes the PID of a host's init process, and kills it when standard input closes. Each line replaces the list of paused
+ * nsenter processes, which are killed too, because the host cannot end before they have reaped their children.
+ */
+const guardScript = 'while read -r line; do paused=$line; done; kill -9 "$1" $paused';
+
 /** Moves a directory to the host's disk at its first boot, and mounts it from there. */
 const dataScript = (directory: string): string => `
 [ -d "$disk/data" ] || { cp -a ${quote(directory)} "$disk/data"; sync -f "$disk/data"; }
 mount -n --bind "$disk/data" ${quote(directory)}`;
+
+/** `guard` kills `init` if this process dies, because neither systemd nor a paused host would notice that. */
+interface Power {
+  readonly init: number;
+  readonly guard: ChildProcess;
+}
 
 export interface TestHostOptions extends Omit<NamespaceHostOptions, 'earlyScript' | 'initScript'> {
   /** The file system that is mounted at `disk`. Without one, the disk is a directory of this machine. */
@@ -59,8 +71,7 @@ export class TestHost {
   readonly #forwards = new Map<PortRelay, { host: string }>();
   /** The running nsenter processes. They are outside the host's PID namespace, and their children are inside. */
   readonly #children = new Set<ChildProcess>();
-  /** `guard` kills `init` if this process dies, because neither systemd nor a paused host would notice that. */
-  #power: { readonly init: number; readonly guard: ChildProcess } | undefined;
+  #power: Power | undefined;
   #booting: Promise<void> | undefined;
 
   constructor(hostSwitch: HostSwitch, options: TestHostOptions) {
@@ -143,10 +154,11 @@ export class TestHost {
 
   async #boot(): Promise<void> {
     const init = await this.#host.boot();
-    const guard = spawn('sh', ['-c', `read -r _ || kill -9 ${init}`], {
+    const guard = spawn('sh', ['-c', guardScript, 'sh', String(init)], {
       detached: true,
       stdio: ['pipe', 'ignore', 'ignore'],
     });
+    guard.stdin.on('error', () => {});
     this.#power = { init, guard };
     this.#options.onBoot?.(init);
     if (this.#options.init !== 'systemd') return;
@@ -162,12 +174,12 @@ export class TestHost {
    */
   async crash({ silently = false, onCut = (): void => {} } = {}): Promise<void> {
     const { device } = this.#options;
-    await this.#powerOff(async (init) => {
+    await this.#powerOff(async (power) => {
       onCut();
       if (silently) await this.#host.setConnected(false);
       // The disk fails before the processes die, because unmounting their overlays would sync it. They are paused so
       // that they cannot react to that.
-      this.#signalTree(init, 'SIGSTOP');
+      this.#signalTree(power, 'SIGSTOP');
       device?.cutPower();
     });
     await device?.recover();
@@ -175,7 +187,7 @@ export class TestHost {
 
   /** Pauses or resumes every process on the host. */
   signalAll(signal: 'SIGSTOP' | 'SIGCONT'): void {
-    if (this.#power !== undefined) this.#signalTree(this.#power.init, signal);
+    if (this.#power !== undefined) this.#signalTree(this.#power, signal);
   }
 
   /** Makes the disk completely full, or frees that space again. */
@@ -236,23 +248,24 @@ export class TestHost {
     for (const relay of this.#forwards.keys()) await relay.close();
   }
 
-  async #powerOff(prepare?: (init: number) => Promise<void>): Promise<void> {
-    const { init, guard } = must(this.#power, `${this.name} is down`);
+  async #powerOff(prepare?: (power: Power) => Promise<void>): Promise<void> {
+    const power = must(this.#power, `${this.name} is down`);
     this.#power = undefined;
     try {
-      await prepare?.(init);
+      await prepare?.(power);
     } finally {
       // nsenter must reap its child. It pauses itself when it finds the child paused, so one signal may not be enough.
       const timer = setInterval(() => this.#children.forEach((child) => child.kill('SIGCONT')), 10);
-      guard.kill('SIGKILL');
+      power.guard.kill('SIGKILL');
       await this.#host.powerOff().finally(() => clearInterval(timer));
       this.sockets.close();
       for (const [relay, { host }] of this.#forwards) relay.resetConnectionsTo(host);
     }
   }
 
-  #signalTree(init: number, signal: NodeJS.Signals): void {
+  #signalTree({ init, guard }: Power, signal: NodeJS.Signals): void {
     const pids = [init, ...[...this.#children].flatMap(({ pid }) => pid ?? [])];
+    guard.stdin!.write(`${signal === 'SIGSTOP' ? pids.slice(1).join(' ') : ''}\n`);
     // A parent is signalled before its children are listed, so that a paused one cannot add another.
     for (const pid of pids) {
       signalIfRunning(pid, signal);
