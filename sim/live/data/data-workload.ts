@@ -132,8 +132,10 @@ export class DataWorkload {
       hasFinalRead = reads.length > 0 || rounds.result !== undefined;
       if (entry.kind === 'set' ? rounds.isConclusive(now()) : hasFinalRead) break;
       if (!rounds.isClean && now() >= stoppedMillis + withinMillis) break;
-      // A read that has this write and lacks earlier ones does not merely lag.
-      if (!rounds.isClean && reads.length > 0) await this.#perform(clients[turn % clients.length]!, 'write');
+      // A read that has this write and lacks earlier ones does not merely lag. And a read may fail only because the
+      // application is empty.
+      if (!rounds.isClean && clients.length > 0)
+        await this.#perform(clients[turn % clients.length]!, 'write');
       await sleep(retryMillis);
     }
     if (this.#isClosed) return;

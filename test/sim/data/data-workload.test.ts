@@ -64,6 +64,17 @@ it('reports a loss soon if the reads have later writes', async () => {
   expect(result.seconds).toBeLessThan(8);
 });
 
+it('reports the loss of everything, although a read of an empty set fails', async () => {
+  let isWiped = false;
+  const { lost, history } = await run({
+    read: ({ stored }) => {
+      if (Date.now() > 1000 && !isWiped) [isWiped, stored.length] = [true, 0];
+      return stored.length === 0 ? err('exited with 1') : undefined;
+    },
+  });
+  expect(lost).toHaveLength(history.findIndex(({ type }) => type === 'read'));
+});
+
 it('waits for a replica that lags', async () => {
   const result = await run({
     read: ({ stored }) => ok(stored.slice(0, Date.now() < 40_000 ? 5 : undefined).join('\n')),

@@ -1,7 +1,8 @@
 /** Builds the images of examples/real from Debian's packages, and runs its pairs and its tutorial. */
-import { readdirSync } from 'node:fs';
+import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { describe, expect, it } from 'vitest';
+import { afterAll, describe, expect, it } from 'vitest';
 
 import { scriptPath } from '../../../src/host/program.ts';
 import { readPage, readSteps, root } from '../../docs/pages.ts';
@@ -13,10 +14,14 @@ import { findTool } from '../../tools.ts';
 const example = 'examples/real';
 const files = readdirSync(join(root, example)).filter((name) => name.endsWith('.yaml'));
 
+const data = mkdtempSync(join(tmpdir(), 'examples-data-'));
+afterAll(() => rmSync(data, { recursive: true, force: true }));
+
 const run = (script) =>
   runSteps(script, {
     example,
     variables: {
+      XDG_DATA_HOME: data,
       DRYDOCK: `${process.execPath} ${scriptPath('drydock')}`,
       PATH: `${dirname(findTool('helm'))}:${process.env.PATH}`,
     },
@@ -33,7 +38,7 @@ describe('examples/real', { ...requires('test-hosts', 'helm'), timeout: 1_200_00
 
   it.each(files)('%s fails only without its remedy', async (file) => {
     const [build] = readPage(`${example}/${file}`).match(/\.\/build-image .*/);
-    const script = `cd ${example}\n${build}\ndrydock sim ${file} --real --out runs\n`;
+    const script = `cd ${example}\n${build}\ndrydock sim ${file} --real\n`;
     expect((await run([{ script, exitCode: 0 }])).stdout).toMatch(
       /reproduced .*: (set|register) is violated only/,
     );
