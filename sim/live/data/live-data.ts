@@ -112,7 +112,7 @@ class LiveData implements LivePart {
     const all = [...histories.values()].flat().toSorted((a, b) => a.invokedMillis - b.invokedMillis);
     const file = join(this.#access.directory, historyFile);
     writeFileSync(file, all.map((one) => `${JSON.stringify(one)}\n`).join(''));
-    const results = this.#workloads.map((one) => this.#judge(one, histories, originMillis));
+    const results = this.#workloads.map((one) => this.#check(one, histories, originMillis));
     return {
       violations: results.flatMap(({ violations }) => violations),
       effects: results.map(({ effect }) => effect),
@@ -140,7 +140,7 @@ class LiveData implements LivePart {
     if (isFaulty || hasPodFaults || countFaultyPaths(cluster) > 0) this.#faultMillis = cluster.now;
   }
 
-  #judge(
+  #check(
     workload: DataWorkload,
     histories: ReadonlyMap<DataWorkload, readonly DataOperation[]>,
     originMillis: number,
