@@ -10,6 +10,7 @@ import { optionalParts, probeNamespaces } from '../../src/host/namespaces/suppor
 import type { IdMapping } from '../../src/host/namespaces/user-namespace.ts';
 import type { Scenario } from '../scenario/scenario.ts';
 import { FaultSupport, requireFaults } from './faults/fault-support.ts';
+import { hasSharedClaims } from './local-plan.ts';
 import { missingForHosts } from './test-hosts/test-hosts.ts';
 
 /**
@@ -22,8 +23,11 @@ export async function choosePrivileges(scenario: Scenario): Promise<{
   readonly notes: readonly string[];
 }> {
   const withoutDisks = missingForHosts();
+  const volumes = hasSharedClaims(scenario)
+    ? 'cannot fill a claim while another has the access mode ReadWriteMany or ReadOnlyMany; use ReadWriteOnce'
+    : undefined;
   if (withoutDisks === undefined) {
-    return { notes: await requireFaults(scenario, FaultSupport.of(undefined), {}) };
+    return { notes: await requireFaults(scenario, FaultSupport.of(undefined), { volumes }) };
   }
   const { ids, missing } = await probeNamespaces();
   if (ids === undefined) {
@@ -35,6 +39,7 @@ export async function choosePrivileges(scenario: Scenario): Promise<{
   const notes = await requireFaults(scenario, support, {
     disk: `cannot fill a directory; use a \`volume\` step for the claims of a pod, or for disks of their own, ${withoutDisks}`,
     nftables: withoutFilter,
+    volumes,
   });
   return {
     ids,

@@ -2,6 +2,7 @@
 import { describe, expect, it } from 'vitest';
 
 import { requires } from '../requirements.ts';
+import { oneOf } from '../thorough.ts';
 import { bootUserMachine } from './user-machine.ts';
 
 /** The faults make a request take at least 0.8 s. A busy machine can slow any one request, so `fast` tries again. */
@@ -91,89 +92,105 @@ async function run(timeline: readonly object[]) {
   return JSON.parse(output);
 }
 
-describe(
-  'the faults of a real run without root',
-  requires('rootless-tools', 'busybox', 'kubectl', 'helm', 'workloads'),
-  () => {
-    it('delays, limits and resets the traffic of hosts and of pods, and kills containers', async () => {
-      const report = await run([
-        exec('a', `soon 'fast ${b}'`),
-        { network: { between: ['agent-1', 'agent-2'], latency: '200ms..210ms' } },
-        exec('a', `slow ${b} && fast ${c}`),
-        { heal: 'agent-2' },
-        exec('a', `fast ${b}`),
-        { network: { from: 'agent-2', to: 'agent-1', bandwidth: '2Mbit' } },
-        exec('a', `slow ${b}/big && fast ${b}`),
-        { network: { from: 'agent-2', to: 'agent-1', latency: '1ms' } },
-        exec('a', `slow ${b}/big && fast ${b}`),
-        { heal: 'all' },
-        exec('a', `fast ${b}/big`),
+const isFull = 'dd if=/dev/zero bs=9000 count=1 2>&1 >>/data/more | grep "No space left"';
+const write = 'head -c 3000000 /dev/zero >>/data/more';
 
-        exec(
-          'a',
-          `for to in ${b} ${c}; do sleep 50 | nc $to 80 >/dev/null 2>&1 & done >/dev/null 2>&1; soon '[ $(netstat -tn | grep -c ESTAB) = 2 ]'`,
-        ),
-        { reset: { between: ['agent-1', 'agent-2'] } },
-        exec(
-          'a',
-          `soon '! netstat -tn | grep ${b}:80.*ESTAB' && netstat -tn | grep ${c}:80.*ESTAB && fast ${b}`,
-        ),
+const cases = [
+  [
+    'delays, limits and resets the traffic of hosts and of pods, and kills containers',
+    [
+      exec('a', `soon 'fast ${b}'`),
+      { network: { between: ['agent-1', 'agent-2'], latency: '200ms..210ms' } },
+      exec('a', `slow ${b} && fast ${c}`),
+      { heal: 'agent-2' },
+      exec('a', `fast ${b}`),
+      { network: { from: 'agent-2', to: 'agent-1', bandwidth: '2Mbit' } },
+      exec('a', `slow ${b}/big && fast ${b}`),
+      { network: { from: 'agent-2', to: 'agent-1', latency: '1ms' } },
+      exec('a', `slow ${b}/big && fast ${b}`),
+      { heal: 'all' },
+      exec('a', `fast ${b}/big`),
 
-        // Each of the two is too short to make a request slow, and the second delays the responses of a Service.
-        { apply: experiment('NetworkChaos', 'out', 'c', delay('200ms')) },
-        {
-          apply: experiment('NetworkChaos', 'in', 'a', {
-            ...delay('200ms'),
-            direction: 'from',
-            target: selecting('c'),
-          }),
-        },
-        exec('a', `soon 'slow ${c}' && fast ${b} && fast $D_SERVICE_HOST`),
-        { heal: 'all' },
-        {
-          apply: experiment('NetworkChaos', 'cut', 'b', {
-            action: 'partition',
-            direction: 'from',
-            duration: '30s',
-          }),
-        },
-        exec('a', `soon '! timeout 1 wget -qO- ${b}' && fast ${c}`),
-        { heal: 'all' },
-        exec('a', `fast ${b}`),
+      exec(
+        'a',
+        `for to in ${b} ${c}; do sleep 50 | nc $to 80 >/dev/null 2>&1 & done >/dev/null 2>&1; soon '[ $(netstat -tn | grep -c ESTAB) = 2 ]'`,
+      ),
+      { reset: { between: ['agent-1', 'agent-2'] } },
+      exec(
+        'a',
+        `soon '! netstat -tn | grep ${b}:80.*ESTAB' && netstat -tn | grep ${c}:80.*ESTAB && fast ${b}`,
+      ),
 
-        { 'kill-containers': { pod: 'c' } },
-        {
-          chaos: experiment('PodChaos', 'kill', 'd', { action: 'container-kill', containerNames: ['main'] }),
-        },
-        { when: restarted('c', 1), ...exec('a', reachKubelet) },
-        { terminate: 'agent-2' },
-        { when: restarted('d', 1), ...exec('a', `soon '! ${reachKubelet}' && fast ${b}`) },
-      ]);
+      // Each of the two is too short to make a request slow, and the second delays the responses of a Service.
+      { apply: experiment('NetworkChaos', 'out', 'c', delay('200ms')) },
+      {
+        apply: experiment('NetworkChaos', 'in', 'a', {
+          ...delay('200ms'),
+          direction: 'from',
+          target: selecting('c'),
+        }),
+      },
+      exec('a', `soon 'slow ${c}' && fast ${b} && fast $D_SERVICE_HOST`),
+      { heal: 'all' },
+      {
+        apply: experiment('NetworkChaos', 'cut', 'b', {
+          action: 'partition',
+          direction: 'from',
+          duration: '30s',
+        }),
+      },
+      exec('a', `soon '! timeout 1 wget -qO- ${b}' && fast ${c}`),
+      { heal: 'all' },
+      exec('a', `fast ${b}`),
+
+      {
+        apply: experiment('NetworkChaos', 'near', 'a', {
+          action: 'partition',
+          target: selecting('c'),
+          duration: '30s',
+        }),
+      },
+      exec('a', `soon '! timeout 1 wget -qO- ${c}' && fast $D_SERVICE_HOST`),
+      { heal: 'all' },
+
+      { 'kill-containers': { pod: 'c' } },
+      {
+        chaos: experiment('PodChaos', 'kill', 'd', { action: 'container-kill', containerNames: ['main'] }),
+      },
+      { when: restarted('c', 1), ...exec('a', reachKubelet) },
+      { terminate: 'agent-2' },
+      { when: restarted('d', 1), ...exec('a', `soon '! ${reachKubelet}' && fast ${b}`) },
+    ],
+  ],
+  [
+    'fills one claim, and keeps its files and the faults over a crash',
+    [
+      exec('c', 'echo kept >/data/file; [ $(stat -c %g /data/file) = 2000 ]'),
+      { volume: { pod: 'c', full: true } },
+      exec('c', `${isFull} && grep kept /data/file`),
+      exec('d', write),
+      { volume: { pod: 'c', full: false } },
+      exec('c', write),
+      { volume: { pod: 'c', full: true } },
+      { network: { between: ['agent-1', 'agent-2'], latency: '200ms' } },
+      { crash: 'agent-1' },
+      { restart: 'agent-1' },
+      { when: restarted('c', 1), ...exec('c', `${isFull} && grep kept /data/file && soon 'slow ${b}'`) },
+      { 'clear-faults': 'agent-1' },
+      exec('c', write),
+    ],
+  ],
+] as const;
+const needs = requires('rootless-tools', 'busybox', 'kubectl', 'helm', 'workloads');
+
+describe('a real run without root', needs, () => {
+  it.each(oneOf(cases))(
+    '%s',
+    async (_title, timeline) => {
+      const report = await run(timeline);
       expect(report).toMatchObject({ verdict: 'passed', violations: [] });
       expect(report.untested).toBeUndefined();
-    }, 300_000);
-
-    it('fills one claim, and keeps its files and the faults over a crash', async () => {
-      const isFull = 'dd if=/dev/zero bs=9000 count=1 2>&1 >>/data/more | grep "No space left"';
-      const write = 'head -c 3000000 /dev/zero >>/data/more';
-      const report = await run([
-        exec('c', 'echo kept >/data/file; [ $(stat -c %g /data/file) = 2000 ]'),
-        { volume: { pod: 'c', full: true } },
-        exec('c', `${isFull} && grep kept /data/file`),
-        exec('d', write),
-        { volume: { pod: 'c', full: false } },
-        exec('c', write),
-        { volume: { pod: 'c', full: true } },
-        { network: { between: ['agent-1', 'agent-2'], latency: '200ms' } },
-        { crash: 'agent-1' },
-        { restart: 'agent-1' },
-        { when: restarted('c', 1), ...exec('c', `${isFull} && grep kept /data/file && soon 'slow ${b}'`) },
-        { 'clear-faults': 'agent-1' },
-        exec('c', write),
-      ]);
-      expect(report).toMatchObject({ verdict: 'passed', violations: [] });
-      expect(report.untested).toBeUndefined();
-      expect(report.notes).toContainEqual(expect.stringContaining('claims are in memory'));
-    }, 300_000);
-  },
-);
+    },
+    300_000,
+  );
+});

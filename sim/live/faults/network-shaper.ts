@@ -104,5 +104,10 @@ function guarded(
     return `nsenter --net=${path} sh -ec ${quote(script)} || { ! ${isThere} && echo missing; }`;
   }
   const usesBridge = [...stages, ...lines.values()].some(({ device }) => device === bridge);
-  return usesBridge ? `[ -e /sys/class/net/${bridge} ] || { echo missing; exit; }\n${script}` : script;
+  if (!usesBridge) return script;
+  // With br_netfilter, a request through a Service to a pod of the same node is bridged, and so passes no stage.
+  const setting = '/proc/sys/net/bridge/bridge-nf-call-iptables';
+  return `[ -e /sys/class/net/${bridge} ] || { echo missing; exit; }
+[ ! -e ${setting} ] || echo 0 >${setting}
+${script}`;
 }
