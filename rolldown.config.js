@@ -114,6 +114,7 @@ const program = {
     'swarm-worker': 'sim/swarm/runner/worker.ts',
     'application-worker': 'sim/application/runner/worker.ts',
     'controller-worker': 'sim/controller-test/runner/controller-worker.ts',
+    'image-digests': 'sim/runner/image-digests/main.ts',
     'bench-worker': 'bench/scheduling/bench-worker.ts',
     ...libraryEntries,
   },

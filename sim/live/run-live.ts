@@ -94,7 +94,9 @@ const propagationMillis = 1000;
  */
 export async function runLive(scenario: Scenario, options: RealOptions): Promise<RealReport> {
   const privileges = scenario.cluster.agents === undefined ? { notes: [] } : await choosePrivileges(scenario);
-  return new LiveRun(scenario, options).run(privileges);
+  // Measured behaviours describe the images, which run themselves here.
+  const behaviours = scenario.cluster.behaviours.filter(({ measured }) => measured === undefined);
+  return new LiveRun({ ...scenario, cluster: { ...scenario.cluster, behaviours } }, options).run(privileges);
 }
 
 function isReady({ view, members }: LiveCluster): boolean {

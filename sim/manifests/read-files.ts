@@ -25,14 +25,33 @@ export interface RenderOptions {
   readonly kubeVersion?: string;
   /** Follows the objects of Flux and Argo CD, and reports what cannot be rendered instead of throwing. */
   readonly follows?: boolean;
+  /** Returns, instead of the path's content, a JSON list of those images that are on the machine, each with its digest. */
+  readonly digests?: DigestQuery;
+}
+
+export interface DigestQuery {
+  readonly images: readonly string[];
+  /** They come before the store of local clusters. `name` selects or renames one image. */
+  readonly archives: readonly { readonly path: string; readonly name?: string }[];
 }
 
 /** Returns a key that is equal for two reads with the same result. */
 export function readKeyOf(
   path: string,
-  { namespace, values, set, release, upgrade, charts, follows, kubeVersion }: RenderOptions = {},
+  { namespace, values, set, release, upgrade, charts, follows, kubeVersion, digests }: RenderOptions = {},
 ): string {
-  return JSON.stringify([path, namespace, values, set, release, upgrade, charts, follows, kubeVersion]);
+  return JSON.stringify([
+    path,
+    namespace,
+    values,
+    set,
+    release,
+    upgrade,
+    charts,
+    follows,
+    kubeVersion,
+    ...(digests ? [digests] : []),
+  ]);
 }
 
 /**

@@ -1,8 +1,11 @@
 import { existsSync, statSync } from 'node:fs';
 import { dirname, isAbsolute, relative, resolve } from 'node:path';
 
+import { mapOf } from '../../src/api/formats/json.ts';
+import { readDocument } from '../../src/api/yaml/document.ts';
 import { quoteArgument } from '../../src/host/command-line.ts';
 import type { FileReference } from '../manifests/object-catalog.ts';
+import type { ReadFile } from '../manifests/read-files.ts';
 import type { LoadExtension } from '../scenario/extensions/extensions.ts';
 import { rebaseImageSource } from '../scenario/images.ts';
 import { formatErrors, parseScenario, type ParsedScenario } from '../scenario/parse-scenario.ts';
@@ -179,6 +182,21 @@ export function loadRawScenario(source: ScenarioSource, seed: number): RawScenar
   };
 }
 
+/** Loads a scenario as if its file of measured behaviours were empty, because that may not exist yet. @throws UserError */
+export function loadUnmeasured(name: string): {
+  readonly scenario: ParsedScenario;
+  readonly directory: string;
+} {
+  const { path } = locateScenario(name);
+  const [text, directory] = [readScenarioText(path), dirname(path)];
+  const document = readDocument(text, 'scenario');
+  const { measured } = mapOf(document.ok ? document.value.value : undefined);
+  const read = fileReader(directory);
+  const readFile: ReadFile = (file, options) => (file === measured ? '[]' : read(file, options));
+  const scenario = readScenario(text, relative('', path), directory, undefined, prepareGuestLazily, readFile);
+  return { scenario, directory };
+}
+
 /** Returns the directory that the scenario's manifest paths are relative to. @throws UserError */
 export function baseDirectoryOf(source: ScenarioSource): string {
   return source.type === 'file' ? dirname(locateScenario(source.file).path) : process.cwd();
@@ -209,11 +227,12 @@ export function readScenario(
   directory: string,
   loadExtension: LoadExtension = (path) => readExtension(path, directory),
   prepare = prepareGuest,
+  readFile = fileReader(directory),
 ): ParsedScenario {
   const parsed = parseScenario(
     text,
     file,
-    fileReader(directory),
+    readFile,
     (policy) => readScenarioPolicy(policy, directory),
     (program) => prepare(program, directory),
     loadExtension,
@@ -254,6 +273,7 @@ export function rebaseManifests(scenario: RawScenario, from: string, to: string)
     ...scenario,
     // A remedy has the same keys, but any of them may be missing.
     ...(remedy && { remedy: { ...rebaseManifests(remedy as unknown as RawScenario, from, to) } }),
+    ...(scenario.measured !== undefined && { measured: rebasePath(scenario.measured) }),
     ...(cluster && {
       cluster: {
         ...cluster,

@@ -26,6 +26,7 @@ import { ineffectiveSettings } from './ineffective-settings.ts';
 import { mentionsAccessControl } from './direct-access.ts';
 import { readImageSources, validateImages } from './images.ts';
 import { leanNotice, validateLeanControlPlane } from './lean-control-plane.ts';
+import { readMeasured } from './read-measured.ts';
 import { readNodeGroups, readServerZones } from './read-hosts.ts';
 import { firstNodesOf, readPools } from './read-pools.ts';
 import { isInlinePolicy, type LoadScenarioPolicy, type ScenarioPolicy } from './scenario-policy.ts';
@@ -243,6 +244,15 @@ function readContent(
   if (raw.modes?.includes('real') === true) validateRealMode(raw, scope, timeline, report, errorAt);
   validateImages(raw, report);
   if (cluster.controlPlane === 'lean') validateLeanControlPlane(raw, report);
+  const read = errors.length > 0 ? ok(undefined) : readMeasured(raw, { readFile, directory }, catalog);
+  if (!read.ok) report(['measured'], `: ${read.error}`);
+  const measured = read.ok ? read.value : undefined;
+  for (const [i, behaviour] of cluster.behaviours.entries())
+    if ('measured' in behaviour && behaviour.measured?.archive !== undefined)
+      report(
+        ['behaviours', i, 'measured'],
+        ' is checked only in a file; name that with the key `measured` of the scenario',
+      );
   // Building a program can take minutes, so it waits until the rest is valid.
   const guests = errors.length > 0 ? [] : readGuests(controllers, prepareGuest, report);
   if (errors.length > 0 || !manifests.ok) return failure();
@@ -255,7 +265,8 @@ function readContent(
     file,
     raw,
     modes: raw.modes ?? ['sim'],
-    cluster,
+    cluster: { ...cluster, behaviours: [...cluster.behaviours, ...(measured?.behaviours ?? [])] },
+    ...(measured && { measuredGaps: measured.gaps }),
     manifests: [...first, ...manifests.value],
     settleMillis: durationMillis(raw['settle-timeout'] ?? settleTimeoutDefault),
     versions: catalog.versions,
@@ -271,6 +282,7 @@ function readContent(
       ...(cluster.controlPlane === 'lean' ? [leanNotice] : []),
       ...(dump?.notices ?? []),
       ...catalog.notices,
+      ...(measured?.notices ?? []),
       ...(policy?.notices ?? []),
       ...rates.flatMap((rate) => rate?.notice ?? []),
       ...[...ineffectiveSettings(raw, scope)].map(

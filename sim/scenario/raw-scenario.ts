@@ -21,6 +21,7 @@ export interface RawScenario {
   readonly 'hook-timeout'?: string;
   readonly objects?: readonly RawObject[];
   readonly controllers?: readonly RawGuest[];
+  readonly measured?: string;
   readonly behaviours?: readonly Behaviour[];
   readonly workload?: Workloads;
   readonly timeline?: readonly RawStep[];

@@ -76,7 +76,9 @@ export function differencesAndGaps(run: FinishedRun): {
   });
   const hiding = found.filter(({ name }) => hidingDifferences.has(name));
   const gaps = [
-    ...[...scenario.gaps, ...state.gaps].map((text) => gapOf(text, scenario.file)),
+    ...[...scenario.gaps, ...(scenario.measuredGaps ?? []), ...state.gaps].map((text) =>
+      gapOf(text, scenario.file),
+    ),
     ...hiding.map(({ name, text }) => ({ name, text: `${name}: ${text}` })),
   ];
   return { differences: found, gaps };

@@ -66,6 +66,11 @@ const topLevelSchema = (extensions: Extensions): Schema =>
       objects: { type: 'array', items: manifestSchema },
       controllers: guestsSchema,
       behaviours: behavioursSchema,
+      measured: {
+        type: 'string',
+        minLength: 1,
+        description: 'the path of a file that `drydock sim measure` has written',
+      },
       workload: workloadsSchemaWith(extensions.workloads),
       timeline: { type: 'array', items: stepSchema(extensions.actions) },
       expect: expectationsSchemaWith([...extensions.checkers.keys()]),

@@ -75,6 +75,8 @@ export interface Scenario {
   readonly trustsCluster?: boolean;
   /** The second run of a pair, and what its patch changed. */
   readonly remedy?: { readonly scenario: Scenario; readonly changes: readonly string[] } | undefined;
+  /** Why measured behaviours may not describe the images. A real run does not use those behaviours. */
+  readonly measuredGaps?: readonly string[];
   /** Set in the second run of a pair, where behaviours need not take effect. */
   readonly isRemedy?: boolean;
   /** The NodePools of Karpenter that are not applied, because `objects` lacks their definition. */

@@ -364,7 +364,7 @@ class Simulation {
       ...cluster.behaviours.flatMap((behaviour, i) => {
         const { guessed, workload, image, container, labels, exit, fail } = behaviour;
         const isDefault = image === '*' && (workload ?? container ?? labels ?? exit ?? fail) === undefined;
-        if (guessed !== undefined || isDefault) return [];
+        if ((guessed ?? behaviour.measured) !== undefined || isDefault) return [];
         const name = `behaviour of ${workload ?? container ?? image ?? labelsText(labels ?? {})}`;
         return itemEffect(
           { kind: 'behaviour', name, line: lineAt(['behaviours', i]), ...(isRemedy && { isOptional: true }) },

@@ -43,6 +43,7 @@ export type ScriptName =
   | 'controller-worker'
   | 'bench-worker'
   | 'image-process'
+  | 'image-digests'
   | 'store-thread';
 
 /** Returns the path of a bundled script that runs as a process or a worker thread. */

@@ -61,7 +61,8 @@ export function allAssumptions({
   notes,
   notices,
 }: TestPlan): readonly Assumption[] {
-  const { failover } = application.settings;
+  const { failover, behaviours } = application.settings;
+  const isMeasured = behaviours.some(({ measured }) => measured !== undefined);
   const returns = secondsText(durationMillis(downtimes[failover]['node-loss']), 0);
   const [detected, replaced] = failover === 'fast' ? ['4 s', '7 s (--failover fast)'] : ['50 s', '6 minutes'];
   return [
@@ -71,7 +72,9 @@ export function allAssumptions({
     },
     {
       topic: 'start',
-      text: `Containers take ${defaults.start} to start and stop at once; use --behaviours to describe yours.`,
+      text: isMeasured
+        ? `Containers that were not measured take ${defaults.start} to start and stop at once.`
+        : `Containers take ${defaults.start} to start and stop at once; use --behaviours to describe yours.`,
     },
     ...assumptions,
     ...inputAssumptions(notes, notices),

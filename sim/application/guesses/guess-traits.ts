@@ -125,7 +125,11 @@ export function scenarioBehaviours(
   }
   const isForRuns = ([key]: readonly [string, unknown]): boolean => !workloadKeys.some((one) => one === key);
   return [
-    ...stated.map((one) => Object.fromEntries(Object.entries(one).filter(isForRuns))),
+    // The test itself checks the images of measured entries, so the runs do not look for their archives.
+    ...stated.map(({ measured, ...one }) => ({
+      ...Object.fromEntries(Object.entries(one).filter(isForRuns)),
+      ...(measured && { measured: { image: measured.image, digest: measured.digest } }),
+    })),
     ...entries.values(),
   ];
 }

@@ -7,6 +7,8 @@ import { join } from 'node:path';
 import { confine, readConfinedInput } from '../../../src/host/files/confined-file.ts';
 import { isDirectory } from '../../../src/host/files/manifest-directory.ts';
 import { usageError } from '../../../src/host/options.ts';
+import { findStaleImages } from '../../cluster/containers/measured-images.ts';
+import type { Untested } from '../findings/coverage.ts';
 import { parseBehaviours } from '../parse-behaviours.ts';
 import type { Behaviour } from '../../cluster/containers/behaviour.ts';
 import type { Manifest, Unsimulated } from '../../manifests/manifest.ts';
@@ -196,4 +198,28 @@ export function loadBehaviours(file: string, catalog: ObjectCatalog): readonly B
   const parsed = parseBehaviours(text, file, catalog);
   if (!parsed.ok) throw usageError(formatErrors(parsed.error));
   return parsed.value;
+}
+
+/** Returns a gap for each image that the measured entries of `--behaviours` may not describe. @throws UserError */
+export function checkMeasured(
+  path: string | undefined,
+  behaviours: readonly Behaviour[],
+  catalog: ObjectCatalog,
+): { readonly gaps: readonly Untested[]; readonly notices: readonly string[] } {
+  if (path === undefined) return { gaps: [], notices: [] };
+  try {
+    const evidence = { readFile: fileReader(process.cwd()), path, archives: [] };
+    const { stale, notices } = findStaleImages(behaviours, catalog.versions, evidence);
+    return {
+      gaps: stale.map(({ image, text }) => ({
+        topic: 'object',
+        id: `untested/measured/${image}`,
+        text: `${path}: ${text}.`,
+        isGap: true,
+      })),
+      notices: notices.map((notice) => `${path}: ${notice}`),
+    };
+  } catch (error) {
+    throw usageError(`invalid --behaviours ${JSON.stringify(path)}: ${(error as Error).message}`);
+  }
 }

@@ -96,18 +96,33 @@ const behaviourKeys: Schema = {
   ),
 };
 
+const measured = objectSchema(
+  {
+    image: name,
+    digest: {
+      type: 'string',
+      pattern: '^sha(256|512):[0-9a-f]+$',
+      description: 'a digest such as sha256:0f3c',
+    },
+    archive: { type: 'string', minLength: 1 },
+  },
+  ['image', 'digest'],
+);
+
 function behavioursWith(keys: Schema): Schema {
   return { type: 'array', maxItems: behavioursMax, items: objectSchema({ ...behaviourKeys, ...keys }) };
 }
 
 /** The JSON Schema of a scenario's behaviours. */
 export const behavioursSchema = behavioursWith({
+  measured,
   setting: name,
   guessed: listOf({ enum: Object.keys(behaviourKeys) }),
 });
 
 /** The JSON Schema of the list in the file of `--behaviours`. */
 export const behavioursFileSchema = behavioursWith({
+  measured,
   quorum: times,
   singleton: { type: 'boolean' },
   metrics: listOf(portOrName, 0),

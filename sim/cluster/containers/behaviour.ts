@@ -108,6 +108,8 @@ export interface Behaviour {
   readonly 'depends-on'?: readonly Dependency[];
   readonly exec?: readonly ScriptedCommand[];
   readonly http?: readonly ScriptedResponse[];
+  /** The image on which `drydock sim measure` has measured the entry. `archive` is relative to the entry's file. */
+  readonly measured?: { readonly image: string; readonly digest: string; readonly archive?: string };
   /** The keys that `drydock sim test` has guessed. */
   readonly guessed?: readonly string[];
   /** The number of the workload's pods that must be up for its Services to respond. */
@@ -194,9 +196,13 @@ export function appliedEntries(
     );
   };
   const general = behaviours.filter((one) => one.workload === undefined && selectsContainer(one));
-  return behaviours
+  const entries = behaviours
     .filter((one) => one.workload !== undefined && selectsContainer(one) && belongsTo(pod, one.workload))
     .concat(general);
+  // What the user states corrects a measurement.
+  return entries.length < 2
+    ? entries
+    : entries.toSorted((a, b) => Number('measured' in a) - Number('measured' in b));
 }
 
 /** Returns the value of `workload` that selects the pods of an object. */

@@ -68,8 +68,13 @@ export function validateBehaviours(
       if ('backoff' in dependency && !('retries' in dependency))
         report([...path, 'depends-on', j, 'backoff'], ' has no effect; add `retries`');
     }
-    // A guess may concern a version or a hook that this scenario does not apply.
-    if (objects === undefined || !catalog.isComplete || behaviour.guessed !== undefined) continue;
+    // A guess or a measurement may concern a version or a hook that this scenario does not apply.
+    if (
+      objects === undefined ||
+      !catalog.isComplete ||
+      (behaviour.guessed ?? behaviour.measured) !== undefined
+    )
+      continue;
     for (const key of ['exec', 'http'].filter((one) => one in behaviour))
       reportUnused([...path, key], ' responds only to your own controllers, but there are none; remove it');
     const { labels = {} } = behaviour;

@@ -143,7 +143,9 @@ export class DependencyCalls {
     // A route that has never worked remains the cause while a fault also stops the pod at its end.
     if (!this.#responded.has(key) && this.#blocked.has(route)) return this.#blocked.get(route);
     // A Service that has never responded is still being deployed, or is reported by itself.
-    if ((isLazy(call) || isGuessed(server)) && !this.#responded.has(key)) return undefined;
+    // A measurement has shown that requests fail without it, so a fault before its first response must not go unnoticed.
+    const isAssumed = isGuessed(server) || (isLazy(call) && server.behaviour?.measured === undefined);
+    if (isAssumed && !this.#responded.has(key)) return undefined;
     const diagnosis = dependencyFailed(workloadOf(server.pod, this.network.state), key, isPartial);
     const { service, dependency = service } = failure.diagnosis?.details ?? {};
     const details = { ...diagnosis.details, service: key, ...(dependency !== undefined && { dependency }) };

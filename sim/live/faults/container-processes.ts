@@ -52,3 +52,16 @@ export async function killContainers(
     (await runOn(live.cluster.machineOf({ name: node }), 'kill containers', script.join('\n')))?.length ?? 0
   );
 }
+
+/** Returns the PID, on its host, of the first process of each running container of a pod, by name. */
+export async function findFirstProcesses(
+  live: LiveAccess,
+  node: string,
+  podUid: string,
+): Promise<ReadonlyMap<string, number>> {
+  const running = (await readContainers(live, node, podUid)).filter(({ state }) => state === 'Running');
+  const script = running.map((one) => `${findScript(one)}\necho "$pid"`).join('\n');
+  const lines =
+    (await runOn(live.cluster.machineOf({ name: node }), 'find containers', script))?.split('\n') ?? [];
+  return new Map(running.flatMap(({ name }, i) => (lines[i] ? [[name, Number(lines[i])] as const] : [])));
+}

@@ -5,6 +5,7 @@ import { confine } from '../../../src/host/files/confined-file.ts';
 import { isDirectory, manifestsBelow } from '../../../src/host/files/manifest-directory.ts';
 import { readKeyOf, type ReadFile } from '../../manifests/read-files.ts';
 import type { Rendering } from '../../manifests/rendering.ts';
+import { readDigests } from '../image-digests/read-digests.ts';
 import { readManifestText } from './manifest-text.ts';
 import { needsRendering, render, toolFor } from './render-manifests.ts';
 import { renderingSecondsMax, withTimeLimit } from './repository/limits.ts';
@@ -21,6 +22,7 @@ export function fileReader(
   const renderings = new Map<string, Rendering>();
   return (name, options = {}) => {
     const path = resolve(directory, name);
+    if (options.digests !== undefined) return readDigests(options.digests, path);
     if (options.follows === true) confine(path);
     const tool = toolFor(path);
     if (

@@ -12,6 +12,7 @@ import { requireLinux } from '../../system-support.ts';
 import { flagsText } from './controller-options.ts';
 import { addHistoryCommand } from './history.ts';
 import { addListCommand } from './list.ts';
+import { addMeasureCommand } from './measure.ts';
 import { addReplayCommand } from './replay.ts';
 import { runReal, type RealFlags } from './real.ts';
 import { costHint, isCostly, startProgressBar } from '../../../../sim/runner/costly-run.ts';
@@ -170,6 +171,7 @@ Exit codes:
       else await runOne(source, options);
     });
   addTestCommand(sim);
+  addMeasureCommand(sim);
   addListCommand(sim);
   addShrinkCommand(sim);
   addReplayCommand(sim);

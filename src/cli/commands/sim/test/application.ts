@@ -4,6 +4,7 @@ import { availableParallelism } from 'node:os';
 import { dirname } from 'node:path';
 
 import {
+  checkMeasured,
   loadBehaviours,
   type ApplicationInput,
 } from '../../../../../sim/application/runner/application-input.ts';
@@ -133,6 +134,7 @@ function loadInput(
   // Behaviours may describe the containers of either version.
   for (const manifest of old?.manifests ?? []) catalog.record(manifest);
   const behaviours = options.behaviours === undefined ? [] : loadBehaviours(options.behaviours, catalog);
+  const measured = checkMeasured(options.behaviours, behaviours, catalog);
   const planOptions = {
     settings: { ...settings, faults, behaviours },
     input: { nodes, experiments, foreign, notes },
@@ -141,12 +143,16 @@ function loadInput(
     services: options.service ?? [],
     ...(from && { from }),
   };
-  const notices = [...current.notices, ...(replacesScheduler(options) ? [placementNotice] : [])];
+  const notices = [
+    ...current.notices,
+    ...measured.notices,
+    ...(replacesScheduler(options) ? [placementNotice] : []),
+  ];
   const source: ApplicationTest['source'] = {
     words: argumentsText(input.paths, { ...options, ...(from && { from: oldInput.paths[0]! }) }),
     ...parseOverrides(options),
   };
-  return { current, from, history, planOptions, source, notices };
+  return { current, from, history, planOptions, source, notices, staleGaps: measured.gaps };
 }
 
 /** Plans the whole input as one application. */
@@ -176,7 +182,7 @@ function planWhole({ current, planOptions, notices }: ReturnType<typeof loadInpu
 /** Plans the groups that the flags select. */
 export function loadGroups(input: ApplicationInput, oldInput: ApplicationInput, options: TestOptions) {
   const loaded = loadInput(input, oldInput, options, false);
-  const { current, from, history, planOptions, source, notices } = loaded;
+  const { current, from, history, planOptions, source, notices, staleGaps } = loaded;
   const { settings, services } = planOptions;
   const all = planGroups(from === undefined ? [current] : [current, from], planOptions, options.namespace);
   const isSelection = options.group !== undefined || services.length > 0;
@@ -212,6 +218,7 @@ export function loadGroups(input: ApplicationInput, oldInput: ApplicationInput, 
         ...(one.isMinor && { isMinor: one.isMinor }),
       })),
       ...objectGaps(notes, unsimulated),
+      ...staleGaps,
     ],
     assumptions: inputAssumptions(current.notes, notices).filter(
       ({ topic }) => !isSelection || topic === 'input',

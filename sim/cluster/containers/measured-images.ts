@@ -1,0 +1,89 @@
+/**
+ * Checks that measured behaviours still describe the images of the manifests.
+ *
+ * Invariant: an image whose present digest is unknown is never taken for unchanged.
+ */
+
+import type { Manifest } from '../../manifests/manifest.ts';
+import type { DigestQuery, ReadFile } from '../../manifests/read-files.ts';
+import { appliedEntries, type Behaviour } from './behaviour.ts';
+import { containersOf } from './validate-behaviours.ts';
+
+export type ArchiveReference = DigestQuery['archives'][number];
+
+export interface StaleImage {
+  readonly image: string;
+  /** `SUBJECT, because CAUSE; REMEDY`, where the subject names the gap. */
+  readonly text: string;
+}
+
+export interface ImageEvidence {
+  readonly readFile: ReadFile;
+  /** The path of the behaviours file, as `readFile` takes it. */
+  readonly path: string;
+  /** The archives of a scenario. They take precedence over those that the file has recorded. */
+  readonly archives: readonly ArchiveReference[];
+}
+
+/** Returns the images that the behaviours do not describe, and notices about unused entries. @throws as `readFile` does */
+export function findStaleImages(
+  behaviours: readonly Behaviour[],
+  manifests: readonly Manifest[],
+  { readFile, path, archives }: ImageEvidence,
+): { readonly stale: readonly StaleImage[]; readonly notices: readonly string[] } {
+  const entries = behaviours.filter(({ measured }) => measured !== undefined);
+  if (entries.length === 0) return { stale: [], notices: [] };
+  const uses = manifests.flatMap(containersOf).flatMap(({ pod, container }) =>
+    appliedEntries(entries, pod, container).map((entry) => ({
+      entry,
+      image: container.image ?? '',
+      recorded: entry.measured!,
+    })),
+  );
+  // A name with a digest cannot stand for other content.
+  const tagged = uses.filter(({ image, recorded }) => image === recorded.image && !image.includes('@'));
+  const directory = path.slice(0, path.lastIndexOf('/') + 1);
+  const recordedArchives = tagged.flatMap(({ recorded: { archive, image } }) =>
+    archive === undefined
+      ? []
+      : { path: archive.startsWith('/') ? archive : directory + archive, name: image },
+  );
+  const query = {
+    images: [...new Set(tagged.map(({ image }) => image))],
+    archives: [...archives, ...recordedArchives],
+  };
+  const digests = new Map(
+    tagged.length === 0
+      ? []
+      : (JSON.parse(readFile('.', { digests: query }) as string) as [string, string][]),
+  );
+  const stale = new Map<string, string>();
+  for (const use of uses) {
+    const { image, recorded } = use;
+    const digest = digests.get(image);
+    const subject = `the measured behaviours of image ${image}`;
+    if (image !== recorded.image)
+      stale.set(
+        image,
+        `${subject} are stale, because they were measured on ${recorded.image}; run \`drydock sim measure\` again`,
+      );
+    else if (tagged.includes(use) && digest === undefined)
+      stale.set(
+        image,
+        `${subject} cannot be checked, because no archive or local store has the image; provide it, or pin it with a digest`,
+      );
+    else if (tagged.includes(use) && digest !== recorded.digest)
+      stale.set(
+        image,
+        `${subject} are stale, because its digest is now ${digest}; run \`drydock sim measure\` again`,
+      );
+  }
+  const unused = entries.filter((entry) => !uses.some((use) => use.entry === entry));
+  return {
+    stale: [...stale].map(([image, text]) => ({ image, text })),
+    notices: unused.map(
+      ({ workload, container, measured }) =>
+        `the measured behaviour of ${workload ?? measured!.image}${container === undefined ? '' : ` (container ${container})`} matches no container`,
+    ),
+  };
+}
