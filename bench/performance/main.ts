@@ -11,6 +11,7 @@ const benchmarks = new Map<string, readonly [summary: string, nodeArguments?: st
   ['controllers', ['the search for planted bugs', 'bench/performance/controllers/main.ts']],
   ['etcd', ['the store, compared with etcd']],
   ['hosts', ['servers and agents on test hosts']],
+  ['measured', ['simulations from measured behaviours, compared with real images']],
   ['scheduling', ['replays of scheduling traces']],
   ['services', ['policies in a replay, compared with a local cluster']],
   ['sim', ['the simulator', '--max-semi-space-size=64 dist/program/bench/sim.js']],
