@@ -254,7 +254,9 @@ export class TestHostCluster extends RealTimeTarget<HostPath> implements LiveClu
     const images = this.#scenario.images.standIns.map(({ pattern }) => standInExpression(pattern));
     const clients = this.members.map((_, i) => this.apiClient(i));
     if (this.agents.length === 0) return;
-    if (images.length > 0) await installStandIns(clients, images, findTraefik(this.#scenario) !== undefined);
+    const hasTraefik = findTraefik(this.#scenario) !== undefined;
+    if (images.length > 0)
+      await this.#until('set up the stand-ins', () => installStandIns(clients, images, hasTraefik));
     await Promise.all(this.agents.map(({ settled }) => settled));
     this.#requireCpuQuotas();
     await this.#completeNodes(clients[0]!);

@@ -8,9 +8,7 @@
  */
 
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 
-import { ApiError } from '../../../src/api/meta/status.ts';
 import type { Container, Pod } from '../../../src/api/types/pod.ts';
 import type { ApiClient } from '../../../src/client/api-client.ts';
 import { pods } from '../../../src/client/resources.ts';
@@ -19,15 +17,10 @@ import type { Mount } from '../../../src/host/namespaces/private-root.ts';
 import { packageDirectory } from '../../../src/host/program.ts';
 import { probeHeader } from '../../cluster/containers/adapt-pod.ts';
 import { probeKinds } from '../../cluster/containers/behaviour.ts';
-import { ScenarioError } from '../../cluster/input/scenario-error.ts';
 import { traefikImage } from '../../scenario/real-entrance.ts';
 
 const group = 'admissionregistration.k8s.io';
 const name = 'drydock-stand-ins';
-/** A server applies a policy once its informer has seen it, which takes milliseconds on an idle machine. */
-const activationMillisMax = 30_000;
-/** Only a dry run shows that a server applies the policy, and the start of the run waits for it. */
-const pollMillis = 50;
 const [nodePath, scriptPath, traefikPath] = ['/drydock-node', '/drydock-stand-in.mjs', '/drydock-traefik'];
 const ordersPath = '/drydock-orders';
 const uidVariable = { name: 'DRYDOCK_POD_UID', valueFrom: { fieldRef: { fieldPath: 'metadata.uid' } } };
@@ -133,47 +126,35 @@ function policySpecOf(images: readonly string[], hasTraefik: boolean): object {
 }
 
 /**
- * Creates the policy for the images that match these regular expressions, and resolves when the server of every client
- * applies it.
- *
- * @throws ScenarioError
+ * Applies the policy for the images that match these regular expressions. Repeat the call until it returns true, which
+ * means that the server of every client uses the policy. Rejects with ApiError or NetworkError.
  */
 export async function installStandIns(
   clients: readonly ApiClient[],
   images: readonly string[],
   hasTraefik: boolean,
-): Promise<void> {
-  const create = (kind: string, resource: string, spec: object): Promise<unknown> => {
+): Promise<boolean> {
+  const options = { type: 'apply', fieldManager: name } as const;
+  const apply = (kind: string, resource: string, spec: object): Promise<unknown> => {
     const object = { apiVersion: `${group}/v1`, kind, metadata: { name }, spec };
-    return clients[0]!.resource({ group, version: 'v1', resource, kind, namespaced: false }).create(object);
+    return clients[0]!
+      .resource({ group, version: 'v1', resource, kind, namespaced: false })
+      .patch(name, object, options);
   };
-  await create(
+  await apply(
     'MutatingAdmissionPolicy',
     'mutatingadmissionpolicies',
     policySpecOf([...images, `^${name}$`], hasTraefik),
   );
-  await create('MutatingAdmissionPolicyBinding', 'mutatingadmissionpolicybindings', { policyName: name });
-  const until = performance.now() + activationMillisMax;
-  for (const client of clients) {
-    for (let problem; (problem = await findProblem(client)) !== undefined; await sleep(pollMillis))
-      if (performance.now() > until)
-        throw new ScenarioError(`failed to replace the images of pods: ${problem}`);
-  }
-}
-
-async function findProblem(client: ApiClient): Promise<string | undefined> {
-  const metadata = { name, namespace: 'default' };
+  await apply('MutatingAdmissionPolicyBinding', 'mutatingadmissionpolicybindings', { policyName: name });
   const spec = { containers: [{ name, image: name }] };
-  try {
-    // An apply is the client's only way to create an object in a dry run.
-    const options = { type: 'apply', namespace: 'default', fieldManager: name, dryRun: 'All' } as const;
+  const probe = { apiVersion: 'v1', kind: 'Pod', metadata: { name, namespace: 'default' }, spec };
+  for (const client of clients) {
+    // Only a dry run shows that a server uses the policy.
     const pod = await client
       .resource(pods)
-      .patch(name, { apiVersion: 'v1', kind: 'Pod', metadata, spec }, options);
-    return pod.spec.containers[0]!.image === 'host' ? undefined : 'a server does not apply the policy';
-  } catch (error) {
-    // A new cluster has no service account yet.
-    if (!(error instanceof ApiError)) throw error;
-    return error.message;
+      .patch(name, probe, { ...options, namespace: 'default', dryRun: 'All' });
+    if (pod.spec.containers[0]!.image !== 'host') return false;
   }
+  return true;
 }

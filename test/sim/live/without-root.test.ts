@@ -58,7 +58,12 @@ describe('sim --real without root', requires('user-namespaces', 'network-tools')
 
   const run = (fields: object) => {
     const file = join(directory, 's.yaml');
-    const cluster = { servers: 1, agents: [{ zone: 'a' }, { zone: 'b' }], placement: 'worst' };
+    const cluster = {
+      servers: 1,
+      agents: [{ zone: 'a' }, { zone: 'b' }],
+      placement: 'worst',
+      timing: 'fast',
+    };
     writeFileSync(file, JSON.stringify({ name: 's', modes: ['real'], cluster, duration: '1s', ...fields }));
     const command = [process.execPath, drydock, 'sim', file, '--real', '--json'];
     return runCommand([...asUser, 'env', `TMPDIR=${directory}`, `XDG_DATA_HOME=${directory}`, ...command]);
