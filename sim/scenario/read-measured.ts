@@ -2,7 +2,7 @@
 
 import { mapOf } from '../../src/api/formats/json.ts';
 import { err, ok, type Result } from '../../src/base/result.ts';
-import { parseBehaviours } from '../application/parse-behaviours.ts';
+import { parseBehaviours } from './parse-behaviours.ts';
 import type { Behaviour } from '../cluster/containers/behaviour.ts';
 import { findStaleImages, type ArchiveReference } from '../cluster/containers/measured-images.ts';
 import type { ObjectCatalog } from '../manifests/object-catalog.ts';

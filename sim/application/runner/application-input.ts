@@ -9,7 +9,7 @@ import { isDirectory } from '../../../src/host/files/manifest-directory.ts';
 import { usageError } from '../../../src/host/options.ts';
 import { findStaleImages } from '../../cluster/containers/measured-images.ts';
 import type { Untested } from '../findings/coverage.ts';
-import { parseBehaviours } from '../parse-behaviours.ts';
+import { parseBehaviours } from '../../scenario/parse-behaviours.ts';
 import type { Behaviour } from '../../cluster/containers/behaviour.ts';
 import type { Manifest, Unsimulated } from '../../manifests/manifest.ts';
 import { kubeVersionPattern } from '../../manifests/newer-api.ts';

@@ -4,7 +4,7 @@ import { dirname, relative, resolve } from 'node:path';
 
 import { formatYaml } from '../../../src/api/yaml/format.ts';
 import { UserError } from '../../../src/base/user-error.ts';
-import { findDigests } from '../../runner/image-digests/find-digests.ts';
+import { findDigests } from '../../../src/host/images/find-digests.ts';
 import type { ParsedScenario } from '../../scenario/parse-scenario.ts';
 import type { RawScenario } from '../../scenario/raw-scenario.ts';
 import { runLive } from '../run-live.ts';

@@ -2,7 +2,7 @@
 
 import { UserError } from '../../../src/base/user-error.ts';
 import type { DigestQuery } from '../../manifests/read-files.ts';
-import { findDigests } from './find-digests.ts';
+import { findDigests } from '../../../src/host/images/find-digests.ts';
 
 try {
   const found = await findDigests(JSON.parse(process.argv[2]!) as DigestQuery);

@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { keepingUrls } from '../../../sim/scenario/controller-run/webhooks.ts';
 import { defaultChanges } from '../../../sim/controller-test/default-changes.ts';
 import { placeController } from '../../../sim/controller-test/assemble-test.ts';
-import { parseBehaviours } from '../../../sim/application/parse-behaviours.ts';
+import { parseBehaviours } from '../../../sim/scenario/parse-behaviours.ts';
 import { standInsFor, standInsForController } from '../../../sim/application/stand-ins.ts';
 import { changeTitle } from '../../../sim/controller-test/explain.ts';
 import { parseChanges } from '../../../sim/controller-test/parse-changes.ts';

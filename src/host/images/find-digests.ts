@@ -2,18 +2,23 @@
 
 import { existsSync } from 'node:fs';
 
-import { withLayout } from '../../../src/host/admin/agent-images.ts';
-import { sharedImagesDirectory } from '../../../src/host/data-directory.ts';
-import { openSharedDirectory } from '../../../src/host/images/cluster-link.ts';
-import { withUserErrors } from '../../../src/host/images/user-errors.ts';
-import { architecture } from '../../../src/host/machine.ts';
-import { withImageFiles } from '../../../src/kubelet/runtime/images/image-files.ts';
-import { findImage, type StoredImage } from '../../../src/kubelet/runtime/images/image-list.ts';
-import { importedList } from '../../../src/kubelet/runtime/images/shared/shared-directory.ts';
-import { parseReference, shortNameOf } from '../../../src/kubelet/runtime/images/reference.ts';
-import { SavedImages } from '../../../src/kubelet/runtime/images/saved-images.ts';
-import { createOsPlatform } from '../../../src/platform/os/os-platform.ts';
-import type { DigestQuery } from '../../manifests/read-files.ts';
+import { withLayout } from '../admin/agent-images.ts';
+import { sharedImagesDirectory } from '../data-directory.ts';
+import { openSharedDirectory } from './cluster-link.ts';
+import { withUserErrors } from './user-errors.ts';
+import { architecture } from '../machine.ts';
+import { withImageFiles } from '../../kubelet/runtime/images/image-files.ts';
+import { findImage, type StoredImage } from '../../kubelet/runtime/images/image-list.ts';
+import { importedList } from '../../kubelet/runtime/images/shared/shared-directory.ts';
+import { parseReference, shortNameOf } from '../../kubelet/runtime/images/reference.ts';
+import { SavedImages } from '../../kubelet/runtime/images/saved-images.ts';
+import { createOsPlatform } from '../../platform/os/os-platform.ts';
+
+interface DigestQuery {
+  readonly images: readonly string[];
+  /** `name` selects or renames one image. */
+  readonly archives: readonly { readonly path: string; readonly name?: string }[];
+}
 
 export interface FoundDigest {
   /** The digest of the image's config. */

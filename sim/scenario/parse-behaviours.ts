@@ -6,7 +6,7 @@ import { behavioursFileSchema } from '../cluster/containers/behaviour-schema.ts'
 import { validateBehaviours } from '../cluster/containers/validate-behaviours.ts';
 import { objectSchema } from '../cluster/input/schema.ts';
 import { scopeOf } from '../cluster/input/scenario-scope.ts';
-import { compileSchema, schemaErrors } from '../scenario/schema-errors.ts';
+import { compileSchema, schemaErrors } from './schema-errors.ts';
 import type { Behaviour } from '../cluster/containers/behaviour.ts';
 import type { ObjectCatalog } from '../manifests/object-catalog.ts';
 import { formatPath } from '../manifests/fields.ts';
