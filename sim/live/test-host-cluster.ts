@@ -298,7 +298,10 @@ export class TestHostCluster extends RealTimeTarget<HostPath> implements LiveClu
   /** Retries a step of the start until it returns true. @throws ScenarioError */
   async #until(operation: string, attempt: () => Promise<boolean>): Promise<void> {
     const until = performance.now() + startMillisMax;
-    for (let problem = "see the hosts' logs"; this.#closing === undefined; await sleep(retryMillis)) {
+    // On a busy machine, frequent attempts would delay what they wait for.
+    const pause = (): Promise<void> =>
+      sleep(Math.max(retryMillis, (performance.now() + startMillisMax - until) / 10));
+    for (let problem = "see the hosts' logs"; this.#closing === undefined; await pause()) {
       try {
         if (await attempt()) return;
       } catch (error) {

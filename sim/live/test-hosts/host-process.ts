@@ -13,15 +13,20 @@ export class HostProcess {
   readonly exited: Promise<number | null>;
   readonly child: ChildProcess;
   #output = '';
+  /** Each is called once, at the next output or at the exit. */
+  readonly #waiters: (() => void)[] = [];
 
   constructor(child: ChildProcess, onOutput: (text: string) => void = () => {}) {
     this.child = child;
     this.exited = once(child, 'close').then(([code]) => code as number | null);
+    const wake = (): void => this.#waiters.splice(0).forEach((waiter) => waiter());
+    child.once('exit', wake);
     for (const stream of [child.stdout, child.stderr]) {
       stream?.on('data', (chunk: Buffer) => {
         const text = chunk.toString();
         this.#output = (this.#output + text).slice(-outputCharsMax);
         onOutput(text);
+        wake();
       });
     }
   }
@@ -55,7 +60,10 @@ export class HostProcess {
           `${this.hasEnded ? 'the process exited' : `timed out after ${millisMax} ms`} without the output "${text}":\n${this.#output}`,
         );
       }
-      await new Promise((resume) => setTimeout(resume, 10));
+      await new Promise<void>((resume) => {
+        const timer = setTimeout(resume, until - performance.now() + 1);
+        this.#waiters.push(() => resume(clearTimeout(timer)));
+      });
     }
   }
 }
