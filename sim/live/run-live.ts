@@ -486,7 +486,9 @@ class LiveRun {
   async #stopServices(): Promise<void> {
     const services = this.#services;
     this.#services = undefined;
-    if (services !== undefined) this.#measured = { services: await services.stop() };
+    // Clients that have not started would report their Services as missing.
+    if (services !== undefined && this.#settleMillis !== undefined)
+      this.#measured = { services: await services.stop() };
   }
 
   /**
