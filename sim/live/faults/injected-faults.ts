@@ -8,6 +8,7 @@
  */
 
 import { must } from '../../../src/base/assert.ts';
+import { sum } from '../../../src/base/lists.ts';
 import { persistentVolumeClaims, persistentVolumes, pods } from '../../../src/client/resources.ts';
 import type { PodNetworkFault } from '../../cluster/chaos/pod-network-faults.ts';
 import { isKind, type ClusterState, type ContainerProcess } from '../../cluster/cluster-state.ts';
@@ -102,7 +103,9 @@ class InjectedFaults implements RealFaults, LivePart {
         ),
       ),
     );
-    return counts.reduce((sum, count) => sum + count, 0);
+    const total = sum(counts);
+    this.#live.cluster.hits.hit('connection-reset', total);
+    return total;
   }
 
   async apply(): Promise<void> {
@@ -134,6 +137,7 @@ class InjectedFaults implements RealFaults, LivePart {
     const { node, podUid } = must(containers[0]);
     const names = containers.map(({ container }) => container);
     const killed = await killContainers(this.#live, node, podUid, names);
+    this.#live.cluster.hits.hit('kill', killed);
     this.#live.containers.end(
       (one) => one.podUid === podUid && containers.some(({ pid }) => pid === one.pid),
     );

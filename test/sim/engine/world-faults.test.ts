@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 
+import { ClusterState } from '../../../sim/cluster/cluster-state.ts';
 import type { ApiClient } from '../../../src/client/api-client.ts';
 import { actions } from '../../../sim/scenario/action-registry.ts';
 import type { SimulationContext } from '../../../sim/scenario/actions/action.ts';
@@ -43,6 +44,7 @@ async function storm(seed: number, runOn: Engine) {
   const context: SimulationContext = {
     world,
     api: {} as ApiClient,
+    state: new ClusterState(),
     facts: { emit: () => {} },
     hosts: (role) => (role === 'servers' ? hosts : [world.host(role)]),
     sleep: async () => {},

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 
+import { ClusterState } from '../../../sim/cluster/cluster-state.ts';
 import type { ApiClient } from '../../../src/client/api-client.ts';
 import type { SimulationContext } from '../../../sim/scenario/actions/action.ts';
 import {
@@ -30,6 +31,7 @@ function createContext(count = 4, seed = 1) {
   const context: SimulationContext = {
     world,
     api: {} as ApiClient,
+    state: new ClusterState(),
     store: { member: () => undefined },
     facts: { emit: () => {} },
     hosts: (role) => (role === 'servers' ? servers : [world.host(role)]),

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 
+import { ClusterState } from '../../../sim/cluster/cluster-state.ts';
 import type { PortableAction } from '../../../sim/scenario/actions/action.ts';
 import { deleteAction } from '../../../sim/scenario/actions/delete.ts';
 import { evict } from '../../../sim/scenario/actions/evict.ts';
@@ -155,7 +156,12 @@ describe('a step whose first response is lost', () => {
       subresource: (_method, _name, _subresource, { body }) => replace(body.deleteOptions?.preconditions.uid),
     };
     const task = new Task({ monotonicMillis: () => 0 }, 1000);
-    await action.perform(value, { api: { resource: () => client }, task, sleep: async () => {} });
+    await action.perform(value, {
+      api: { resource: () => client },
+      state: new ClusterState(),
+      task,
+      sleep: async () => {},
+    });
     return pod.metadata;
   }
   const ref = { resource: pods, name: 'p', namespace: 'default' };

@@ -1,5 +1,6 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 
+import { ClusterState } from '../../../sim/cluster/cluster-state.ts';
 import type { ApiError } from '../../../src/api/meta/status.ts';
 import { decodeUtf8, encodeUtf8 } from '../../../src/base/bytes.ts';
 import { createApiClient } from '../../../src/client/http-api-client.ts';
@@ -62,7 +63,11 @@ async function setUp() {
     step: (name: string, value: object | string) =>
       run(1, () => {
         const action = actions.find((each) => each.name === name)!;
-        const context = { world, hosts: () => [host] } as unknown as SimulationContext;
+        const context = {
+          world,
+          state: new ClusterState(),
+          hosts: () => [host],
+        } as unknown as SimulationContext;
         void action.perform(
           typeof value === 'string' ? value : { component: 'scheduler', ...value },
           context,

@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 
+import { ClusterState } from '../../../sim/cluster/cluster-state.ts';
 import type { ApiClient } from '../../../src/client/api-client.ts';
 import type { SimulationContext } from '../../../sim/scenario/actions/action.ts';
 import { actions } from '../../../sim/scenario/action-registry.ts';
@@ -50,6 +51,7 @@ describe('actions', () => {
       b,
       c,
       api: {} as ApiClient,
+      state: new ClusterState(),
       store: { member: () => undefined },
       facts: { emit: () => {} },
       hosts: (role) => [world.host(role)],

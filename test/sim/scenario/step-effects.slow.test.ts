@@ -112,6 +112,8 @@ const tables = {
       [{ reclaim: { host: 'agent-1', for: '1s' } }, 'had a pod'],
       [{ 'take-down': { service: 'web', for: '1s' } }, 'no workload'],
       [{ 'kill-containers': { pods: labels } }, 'no pod currently matches'],
+      [{ volume: { pods: labels, full: true } }, 'no pod currently matches'],
+      [{ exec: { pods: labels, command: ['true'] } }, '--real'],
       [
         {
           chaos: {
