@@ -1,6 +1,5 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 
-import { ClusterState } from '../../../sim/cluster/cluster-state.ts';
 import type { ApiError } from '../../../src/api/meta/status.ts';
 import { decodeUtf8, encodeUtf8 } from '../../../src/base/bytes.ts';
 import { createApiClient } from '../../../src/client/http-api-client.ts';
