@@ -33,7 +33,7 @@ describe('the table of costs', () => {
   });
 
   it('keeps the turn of a file that is measured again, and gives a new file the cheapest turn', () => {
-    const known = ['core', 0, 1, 2, 3, 4].map((turn) => ({ file: `${turn}`, cpuSeconds: 9, turn }));
+    const known = ['core', 0, 1, 2, 3, 4, 5, 6, 7].map((turn) => ({ file: `${turn}`, cpuSeconds: 9, turn }));
     const measured = ['2', 'new'].map((file) => ({ file, cpuSeconds: 1 }));
     expect(updateCosts(known, measured)).toEqual(
       known.toSpliced(3, 1, { file: '2', cpuSeconds: 1, turn: 2 }, { file: 'new', cpuSeconds: 1, turn: 2 }),
@@ -75,7 +75,7 @@ describe('the table of unit costs', () => {
 });
 
 describe('a rotation', () => {
-  it.each([0, 1, 2, 3, 4])('has the core, and stays within its budget in turn %i', (rotation) => {
+  it.each([0, 1, 2, 3, 4, 5, 6, 7])('has the core, and stays within its budget in turn %i', (rotation) => {
     const selected = select(rotation, { related: files });
     expect(costOf(selected), 'move a file to a cheaper turn').toBeLessThanOrEqual(rotationCpuSecondsMax);
     expect(selected).toEqual(
@@ -90,8 +90,8 @@ describe('a rotation', () => {
     );
   });
 
-  it('reaches every file within five rotations, whatever has changed', () => {
-    const selected = [6, 7, 8, 9, 10].flatMap((rotation) => select(rotation, { related: files }));
+  it('reaches every file within eight rotations, whatever has changed', () => {
+    const selected = [6, 7, 8, 9, 10, 11, 12, 13].flatMap((rotation) => select(rotation, { related: files }));
     expect(new Set(selected)).toEqual(new Set(files));
   });
 
@@ -111,7 +111,7 @@ describe('a rotation', () => {
   });
 
   it('gives a file consecutive samples in its turns', () => {
-    expect([1, 6, 11].map(sampleOf)).toEqual([0, 1, 2]);
+    expect([1, 9, 17].map(sampleOf)).toEqual([0, 1, 2]);
   });
 });
 

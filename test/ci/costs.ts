@@ -6,9 +6,9 @@ import { root } from './projects.ts';
 
 /** The budget of all system and slow files. Beyond it, the core and one turn would not fit into a rotation. */
 export const totalCpuSecondsMax = 8000;
-/** The budget of those in one rotation. With `npm test`, it takes just under 30 minutes on two cores. */
-export const rotationCpuSecondsMax = 2400;
-export const turnCount = 5;
+/** The budget of those in one rotation. With `npm test` and the tools' installation, it takes under 30 minutes on two cores. */
+export const rotationCpuSecondsMax = 1900;
+export const turnCount = 8;
 
 export interface Measurement {
   readonly file: string;
