@@ -6,11 +6,12 @@
 import type { Pod } from '../../../src/api/types/pod.ts';
 import { decodeUtf8 } from '../../../src/base/bytes.ts';
 import { configMaps, secrets } from '../../../src/client/resources.ts';
+import { readAll } from '../../../src/client/server-pool.ts';
 import { kubeletCaConfigMap } from '../../../src/cluster/server/bootstrap-objects.ts';
 import { readKubeconfig } from '../../../src/host/files/kubeconfig-file.ts';
 import { openCommandStream } from '../../../src/kubelet/runtime/cri/exec-session.ts';
 import { RuntimeError, type ContainerProcess } from '../../../src/kubelet/runtime/runtime.ts';
-import type { ExternalTls, HttpResponse } from '../../../src/platform/http.ts';
+import type { ExternalTls } from '../../../src/platform/http.ts';
 import type { Address } from '../../../src/platform/network.ts';
 import { createOsPlatform } from '../../../src/platform/os/os-platform.ts';
 import type { Platform } from '../../../src/platform/platform.ts';
@@ -85,7 +86,8 @@ function kubeletExec({ network }: Platform, endpointOf: KubeletEndpoint): Contai
             { tls, signal: abort.signal },
             accept,
           );
-          if (response.status !== 101) throw new RuntimeError('Unavailable', await textOf(response));
+          if (response.status !== 101)
+            throw new RuntimeError('Unavailable', excerptOf(decodeUtf8(await readAll(response))));
           return response;
         },
         { terminal: false, input: hasInput, output, interactive: { drained: () => {} } },
@@ -108,10 +110,4 @@ export function excerptOf(output: string): string {
 
 export function podName({ metadata }: Pod): string {
   return `${metadata.namespace}/${metadata.name}`;
-}
-
-async function textOf({ body }: HttpResponse): Promise<string> {
-  let text = '';
-  for await (const bytes of body instanceof Uint8Array ? [body] : body) text += decodeUtf8(bytes);
-  return excerptOf(text);
 }

@@ -1,5 +1,6 @@
 /** Runs the phases of a measurement on an application that has settled. */
 
+import { sum } from '../../../src/base/lists.ts';
 import type { Container } from '../../../src/api/types/pod.ts';
 import { pods, services } from '../../../src/client/resources.ts';
 import { preStopMillisOf } from '../../checks/availability/container-incidents.ts';
@@ -224,7 +225,7 @@ export class ApplicationMeasurement implements LivePart {
     if (clients.length === 0)
       this.#note(id, 'its requests, because no HTTP client in `workload.service` reaches it');
     const costs = clients.flatMap((client) => use?.requestMillis.get(client) ?? []);
-    const mean = costs.reduce((a, b) => a + b, 0) / costs.length;
+    const mean = sum(costs) / costs.length;
     return {
       ...(starts.length > 0 && concludeStart(starts)),
       ...stop?.keys,
