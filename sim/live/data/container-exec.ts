@@ -107,7 +107,3 @@ export function excerptOf(output: string): string {
   // A part of a word would escape the redaction of Secrets.
   return line.length > errorLengthMax ? `…${line.slice(-errorLengthMax).replace(/^\S{1,100}/, '')}` : line;
 }
-
-export function podName({ metadata }: Pod): string {
-  return `${metadata.namespace}/${metadata.name}`;
-}

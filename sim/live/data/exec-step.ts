@@ -1,6 +1,7 @@
 /** Performs the step `exec` on a real cluster. */
 
 import type { Pod } from '../../../src/api/types/pod.ts';
+import { keyOf } from '../../../src/client/informer.ts';
 import { pods } from '../../../src/client/resources.ts';
 import { RuntimeError } from '../../../src/kubelet/runtime/runtime.ts';
 import { noPodError, sampleOf, selectsPod } from '../../cluster/admin/pod-selection.ts';
@@ -11,7 +12,7 @@ import { secondsText } from '../../engine/core/seconds-text.ts';
 import type { OperatorContext } from '../../scenario/actions/action.ts';
 import { CommandFailure, type ExecStep } from '../../scenario/actions/exec.ts';
 import type { LiveAccess } from '../live-access.ts';
-import { commandAccessOf, excerptOf, podName, type ContainerExec } from './container-exec.ts';
+import { commandAccessOf, excerptOf, type ContainerExec } from './container-exec.ts';
 
 const outputLengthMax = 4096;
 /** How long a container may be down, for example because an earlier step has restarted it. */
@@ -27,9 +28,7 @@ export async function runExecStep(step: ExecStep, context: OperatorContext, live
   if (matches.length === 0) throw noPodError(selector);
   const chosen = sampleOf(matches, selector.count, stepRandom('exec', step, context));
   const problems = await Promise.all(chosen.map((pod) => runIn(pod, step, context.task, state, exec)));
-  const failures = chosen.flatMap((pod, i) =>
-    problems[i] ? `in ${podName(pod)} ${redact(problems[i])}` : [],
-  );
+  const failures = chosen.flatMap((pod, i) => (problems[i] ? `in ${keyOf(pod)} ${redact(problems[i])}` : []));
   const text = typeof command === 'string' ? command.trim() : command.join(' ');
   if (failures.length > 0) throw new CommandFailure(`\`${redact(text)}\` ${failures.join(', and ')}`);
 }

@@ -2,10 +2,10 @@
 
 import type { Pod } from '../../../src/api/types/pod.ts';
 import { err } from '../../../src/base/result.ts';
+import { keyOf } from '../../../src/client/informer.ts';
 import type { DataOperation } from '../../checks/data/data-history.ts';
 import type { DataEntry } from '../../scenario/workloads/data-workloads.ts';
 import type { CommandResult, Shell } from './command-shell.ts';
-import { podName } from './container-exec.ts';
 
 export interface ClientOptions {
   readonly entry: DataEntry;
@@ -32,7 +32,7 @@ export class PodClient {
   #isClosed = false;
 
   constructor(pod: Pod, options: ClientOptions) {
-    this.name = podName(pod);
+    this.name = keyOf(pod);
     this.#pod = pod;
     this.#options = options;
   }
