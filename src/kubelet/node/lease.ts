@@ -72,9 +72,13 @@ export class NodeLease {
   }
 
   async #announceStop(): Promise<void> {
-    const renewTime = formatMicroTime(this.#platform.clock.wallMillis());
-    const patch = { metadata: { annotations: { [plannedStopAnnotation]: renewTime } }, spec: { renewTime } };
     try {
+      const lease = this.#lease ?? (await this.#read());
+      if (lease === undefined) return;
+      const renewTime = formatMicroTime(this.#platform.clock.wallMillis());
+      // The UID keeps a delayed request from changing a later Lease with the same name.
+      const metadata = { uid: lease.metadata.uid, annotations: { [plannedStopAnnotation]: renewTime } };
+      const patch = { metadata, spec: { renewTime } };
       await this.#leases.patch(this.#options.nodeName, patch, { type: 'merge', namespace: leaseNamespace });
     } catch (error) {
       const problem = containFailure(this.#platform, 'background-task', error, { task: 'node lease' });
