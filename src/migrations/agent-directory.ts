@@ -1,6 +1,11 @@
 import { mapOf, textOf, type JsonMap } from '../api/formats/json.ts';
 import { Format } from './format.ts';
 
+/**
+ * Version 10 adds `version` to agent.json, version 11 the stops in `forced.restarts`, and version 12 the `grant` of pod
+ * sandboxes. A directory without a version is from 0.4.0 or earlier. 0.6.0 ignores `isolation`, reserved-space/ and
+ * overfull-volumes.json, which is harmless and needs no version.
+ */
 export const agentDirectoryFormat = new Format('agent directory format', 12);
 
 /** The subdirectories of an agent's directory. One that is missing has no entries, and the time 0. */

@@ -1,6 +1,10 @@
 import type { JsonMap } from '../api/formats/json.ts';
 import { Format } from './format.ts';
 
+/**
+ * Version 2 adds `version`, `agents`, and `namespaces` in place of `loopbackBlock`. Version 3 adds `nodes`, `definition`,
+ * `capacity` in the agent.json of its nodes, and images in the shared store.
+ */
 export const localClusterFormat = new Format('local cluster format', 3);
 
 /**

@@ -1,7 +1,11 @@
 import type { JsonMap } from '../api/formats/json.ts';
 import { Format } from './format.ts';
 
-/** drydock's own snapshot files. The entries are the same in all versions, and the trailer has the file's version. */
+/**
+ * drydock's own snapshot files. The entries are the same in all versions, and the trailer has the file's version.
+ * Version 2 adds `started` of members, and version 3 the encrypted keys and tokens. Version 4 adds earlier keys and the
+ * network and admission settings, version 5 `appliesManifestSubdirectories`, and version 6 `copyOf`.
+ */
 export const snapshotFormat = new Format('snapshot format', 6);
 
 /** Only the snapshot of a restored copy declares version 6, so that 0.6.0, which ignores `copyOf`, restores the others. */

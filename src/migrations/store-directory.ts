@@ -2,9 +2,12 @@ import { Format } from './format.ts';
 
 /** The layout of the backend's records. */
 export const backendFormat = new Format('backend format', 1);
-/** The kinds of record that the store keeps in its backend. */
+/**
+ * The kinds of record that the store keeps in its backend. Version 2 adds bootstrap records, version 3 the IDs of
+ * replaced clusters, and version 4 the bumped revision.
+ */
 export const storeDirectoryFormat = new Format('store directory format', 4);
-/** The records of the write-ahead log. */
+/** The records of the write-ahead log. Version 2 adds a version to each segment. */
 export const logFormat = new Format('log format', 2);
 
 /** Releases before 0.5.0 stored no `directoryFormat`. @throws UserError if a newer release has used `directory` */

@@ -80,7 +80,8 @@ export interface MembersRequest {
 
 /**
  * The versions of the messages on a link. Members of 0.6.0 speak version 5, but announce version 2. A new version must
- * be accepted for one release before any member announces it.
+ * be accepted for one release before any member announces it. Version 2 adds `started` of members, version 3
+ * `peerUrl`, version 4 `canWin`, and version 5 `recordedUrl`.
  */
 export const peerFormat = new Format('peer protocol', 5, 2);
 
