@@ -5,8 +5,10 @@ import type { PolicySource, Profile } from '../framework.ts';
 import type { AdmissionSettings } from '../jobs/admission/job-admission.ts';
 
 /**
- * Version 2 added `version` and `admission` to TermStart, version 5 the input `eviction-failed`, and version 6 the nodes'
- * usage and storage capacity. ../cycle/recorded-fixes.ts has the differences in behavior.
+ * Version 2 adds `version` and `admission` to TermStart. Version 3 adds retries for preemption, and version 4 those after
+ * each observed binding, and of gangs after the first node or a changed claim. Version 5 adds the input
+ * `eviction-failed`, version 6 the nodes' usage and storage capacity, and version 7 the nodes that extenders receive for
+ * a gang.
  */
 export const recordingVersion = 7;
 
