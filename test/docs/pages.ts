@@ -8,6 +8,7 @@
  * `<!-- copy-backup HOST -->` mark steps that the reader performs by hand.
  *
  * A `console` block takes the same words. It has one command after `$`, and then its output, with `...` for omissions.
+ * With the word `real`, it runs in a copy of examples/real, after the block that builds its image.
  */
 import { readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
@@ -38,7 +39,8 @@ export function readTranscripts(page) {
   const matches = readPage(page).matchAll(/^```console\b(.*)\n\$ ((?:.*\\\n)*.*\n)([\s\S]*?)^```$/gm);
   return [...matches].map(([, words, script, shown]) => {
     const options = optionsOf(words);
-    return { script, shown, exitCode: Number(options.exit ?? 0), hosts: options.hosts?.split(',') };
+    const exitCode = Number(options.exit ?? 0);
+    return { script, shown, exitCode, hosts: options.hosts?.split(','), isReal: 'real' in options };
   });
 }
 

@@ -5,23 +5,12 @@ import { requires } from '../requirements.ts';
 import { readFiles, readTranscripts } from './pages.ts';
 import { expectShown, runLocally, runSteps } from './run-guide.ts';
 
-/** Another trace can select another node, and shift a time by some seconds. */
-const withoutTrace = (text) =>
-  text
-    .replaceAll(/agent-\d/g, 'agent')
-    .replaceAll(/ +(\d+\.\d) s\b/g, (_, seconds) => ` ${Math.round(seconds / 60)} min`);
-
 describe('the README', requires('bash'), () => {
-  const [scenario, comparison, ...others] = readTranscripts('README.md').filter(({ hosts }) => !hosts);
+  // The system tests compare the transcripts of real hosts and of real images.
+  const [comparison, ...others] = readTranscripts('README.md').filter(
+    ({ hosts, isReal }) => !hosts && !isReal,
+  );
   const files = readFiles('README.md');
-  const example = 'examples/outages/replicas-together';
-
-  it('shows the failure of its scenario, which the fixed application passes', async () => {
-    const script = `sed -i s/faulty.yaml/fixed.yaml/ lost-node.yaml && ${scenario.script.trim()} > fixed.txt\n`;
-    const { stdout, read } = await runSteps([scenario, { script, exitCode: 0 }], { example, files });
-    expectShown(stdout, scenario.shown, withoutTrace);
-    expect(read('fixed.txt')).toMatch(/^✔ passed/);
-  });
 
   it('shows the comparison of its policy', async () => {
     const { stdout } = await runSteps([comparison], { files });

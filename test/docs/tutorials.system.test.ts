@@ -48,7 +48,7 @@ describe('the manual', { timeout: 900_000 }, () => {
       const [h1, , h3] = hosts.all;
       const hostNamed = (name) => hosts.all.find((host) => host.name === name);
       for (const host of hosts.all) await prepare(host, release);
-      // The first server's token, until a step creates another.
+      // The first server's token, until a step creates another. The reader copies it to the hosts that join.
       let token = '';
       let exports = setPath;
       const run = (host, script) => runOn(host, exports + script);
@@ -69,7 +69,8 @@ describe('the manual', { timeout: 900_000 }, () => {
             await manualActions[step.manual.action](hostNamed(step.manual.host));
             continue;
           }
-          const script = `SERVER_TOKEN=${token}\n${joinSteps([step]).replaceAll('10.0.0.100', '10.77.0.100').replaceAll('10.0.0.1', h1.address)}`;
+          const copyToken = step.script.includes('--join') ? `echo ${token} >server-token\n` : '';
+          const script = `${copyToken}${joinSteps([step]).replaceAll('10.0.0.100', '10.77.0.100').replaceAll('10.0.0.1', h1.address)}`;
           const [stdout] = await Promise.all<string>(
             (step.hosts ?? ['h1']).map((name) => run(hostNamed(name), script)),
           );

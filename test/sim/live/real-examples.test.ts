@@ -5,8 +5,8 @@ import { dirname, join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 
 import { scriptPath } from '../../../src/host/program.ts';
-import { readPage, readSteps, root } from '../../docs/pages.ts';
-import { runSteps } from '../../docs/run-guide.ts';
+import { readPage, readSteps, readTranscripts, root } from '../../docs/pages.ts';
+import { expectShown, runSteps } from '../../docs/run-guide.ts';
 import { requires } from '../../requirements.ts';
 import { isThorough } from '../../thorough.ts';
 import { findTool } from '../../tools.ts';
@@ -41,6 +41,17 @@ describe('examples/real', { ...requires('test-hosts', 'helm'), timeout: 1_200_00
     const script = `cd ${example}\n${build}\ndrydock sim ${file} --real\n`;
     expect((await run([{ script, exitCode: 0 }])).stdout).toMatch(
       /reproduced .*: (set|register) is violated only/,
+    );
+  });
+
+  it('the README shows the lost writes of Redis', async () => {
+    const build = readSteps('README.md').find(({ script }) => script.includes('./build-image'));
+    const [transcript, ...others] = readTranscripts('README.md').filter(({ isReal }) => isReal);
+    expect(others).toEqual([]);
+    const { stdout } = await run([{ ...build, script: `{ ${build.script}} >&2\n` }, transcript]);
+    // The counts vary between runs, but lost writes must remain distinct from none.
+    expectShown(stdout, transcript.shown, (text) =>
+      text.replaceAll(/\d+ (writes acknowledged|failed)/g, '$1').replaceAll(/[1-9]\d* lost/g, 'some lost'),
     );
   });
 
