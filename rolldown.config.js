@@ -159,18 +159,6 @@ const standIn = {
 export const packageBundles = [...browserScripts, program, sucrase, cniPlugin, standIn];
 
 /**
- * `npm run bench -- sim` is bundled like the program, so that it measures the code that `drydock sim` runs.
- *
- * @type {import('rolldown').BuildOptions}
- */
-export const simulatorBenchmark = {
-  input: 'bench/performance/sim/main.ts',
-  platform: 'node',
-  external,
-  output: { file: 'dist/program/bench/sim.js', minify: false, codeSplitting: false },
-};
-
-/**
  * The simulator for `npm run mutants`, with the plugins that plant a bug. It is bundled like the program, so
  * that a search takes the CPU time of `drydock sim`.
  *

@@ -8,13 +8,12 @@ const compiled = (name: string): string => `dist/bench/performance/${name}/main.
 /** What each benchmark measures, and Node's arguments unless it is the compiled main.ts of its directory. */
 const benchmarks = new Map<string, readonly [summary: string, nodeArguments?: string]>([
   ['apiserver', ["the API server's CPU time, memory and startup time"]],
+  ['commands', ['the CPU time and peak memory of each command and library function']],
   ['controllers', ['the search for planted bugs', 'bench/performance/controllers/main.ts']],
   ['etcd', ['the store, compared with etcd']],
   ['hosts', ['servers and agents on test hosts']],
   ['measured', ['simulations from measured behaviours, compared with real images']],
-  ['scheduling', ['replays of scheduling traces']],
   ['services', ['policies in a replay, compared with a local cluster']],
-  ['sim', ['the simulator', '--max-semi-space-size=64 dist/program/bench/sim.js']],
   [
     'upstream',
     [

@@ -10,7 +10,7 @@ import { join, resolve } from 'node:path';
 import { Command, Option } from 'commander';
 
 import type { ServiceReport } from '../../../sim/cluster/service-report.ts';
-import { program } from '../command-usage.ts';
+import { scriptPath } from '../../../src/host/program.ts';
 import { progress, renderTable } from '../report.ts';
 import { cases, type MeasuredCase } from './cases.ts';
 
@@ -35,7 +35,7 @@ const options = new Command('npm run bench -- measured')
   .parse()
   .opts<{ readonly only: readonly string[]; readonly directory: string }>();
 const directory = resolve(options.directory);
-const drydock = resolve(program);
+const drydock = scriptPath('drydock');
 
 function writeScenario({ name, client }: MeasuredCase, title: string, timeline: readonly object[]): string {
   const file = join(directory, `${name}-${title.toLowerCase().replaceAll(/\W+/g, '-')}.yaml`);

@@ -11,8 +11,8 @@ import { join } from 'node:path';
 
 import { Command } from 'commander';
 
+import { scriptPath } from '../../../src/host/program.ts';
 import { meanOf } from '../../scheduling/statistics/summary.ts';
-import { program } from '../command-usage.ts';
 import { formatFigure, progress, renderTable } from '../report.ts';
 
 const trace = 'synthetic,services=6,service-load=0.2,duration=1h';
@@ -35,7 +35,7 @@ function run(command: string, words: readonly string[]): string {
   return execFileSync(command, words, { encoding: 'utf8', stdio: 'pipe', maxBuffer: 2 ** 26 });
 }
 
-const drydock = (...words: string[]): string => run(process.execPath, [program, ...words]);
+const drydock = (...words: string[]): string => run(process.execPath, [scriptPath('drydock'), ...words]);
 const kubectl = (...words: string[]): string =>
   run('kubectl', [`--kubeconfig=${join(dataDirectory, 'kubeconfig')}`, ...words]);
 

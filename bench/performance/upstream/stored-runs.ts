@@ -11,8 +11,7 @@ import { runTimedSimulation, type TimedReport } from '../../../sim/runner/scenar
 import { readScenario } from '../../../sim/runner/source.ts';
 import type { RawScenario } from '../../../sim/scenario/raw-scenario.ts';
 import type { ApiObject } from '../../../src/api/types/meta.ts';
-import { CpuTime } from '../sim/cpu-time.ts';
-import { isStall } from '../sim/runs.ts';
+import { CpuTime } from './cpu-time.ts';
 import { scenarioText } from '../../../sim/scenario/scenario-text.ts';
 
 type Change = Observation & { readonly type: 'object-changed' };
@@ -64,7 +63,8 @@ export class StoredRuns {
       seed,
       log: true,
       recorders: [recorder],
-      isFatal: isStall,
+      // These violations show that the cluster will not settle.
+      isFatal: ({ checker }) => ['no-stalls', 'cluster-converges', 'no-hot-loop'].includes(checker),
     });
     const json = JSON.stringify({
       scenarioHash,

@@ -56,9 +56,6 @@ async function buildPackage() {
 async function buildDeveloperTools() {
   const tsc = 'node_modules/typescript/bin/tsc';
   execFileSync(process.execPath, [tsc, '-p', 'tsconfig.build.json'], { stdio: 'inherit' });
-  const { build } = await import('rolldown');
-  const { simulatorBenchmark } = await import('../../../rolldown.config.js');
-  await build(simulatorBenchmark);
 }
 
 const packageOutputs = [

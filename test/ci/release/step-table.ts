@@ -3,7 +3,7 @@ import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 
 import { areMet, requirements, type Requirement } from '../../requirements.ts';
-import { lastReleaseCommit, toolCache } from '../../tools.ts';
+import { lastReleaseCommit, releaseDirectory, toolCache } from '../../tools.ts';
 import { guestTestInputs } from '../../vm/guest-tests.ts';
 import { listTestFiles } from '../projects.ts';
 import { swarmSeedsOf } from './swarm-seeds.ts';
@@ -137,6 +137,19 @@ export function listSteps(version: string, archiveFlags: readonly string[]): Ste
       inputs: ['bench/mutants/', 'test/sim/found'],
       setup: [build],
       commands: [words(`npm run mutants -- --witnesses-only --jobs ${availableParallelism()}`)],
+    },
+    {
+      name: 'speed',
+      about: 'compare the CPU time and peak memory of each command with those of the last release',
+      inputs: ['bench/performance/commands/', '.ci/released-commits'],
+      findMissing: () => findMissing('release-history', ...publicData),
+      setup: [installTools],
+      commands: [
+        [
+          ...words('npm run bench -- commands --baseline'),
+          join(toolCache, releaseDirectory, 'dist/program/cli/drydock.js'),
+        ],
+      ],
     },
     conformanceStep(),
     {

@@ -17,12 +17,6 @@ const status = {
   ],
 };
 
-export const clusterDumpSizes = [100, 1000];
-
-export function clusterDumpPath(nodeCount: number): string {
-  return `bench/results/cluster-${nodeCount}.json`;
-}
-
 /**
  * Returns a dump of nodes in three zones, each with a DaemonSet pod and 29 others, that request about 60% of the CPU.
  * An application has 10 replicas on average and a Service. Some have a budget, a priority, anti-affinity or spreading.
