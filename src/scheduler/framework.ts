@@ -57,6 +57,8 @@ export interface Plugin {
 
   /** Returns a rejection if pods of this shape cannot run on the node. */
   filter?(pod: PodShape, node: NodeView): Verdict;
+  /** Returns an upper bound on how many more pods of this shape `filter` accepts on the node. */
+  room?(pod: PodShape, node: NodeView): number;
   /** Returns a filter that may depend on several nodes, or undefined if every node passes (kube: Skip). */
   preFilter?(pod: PodView, snapshot: NodeSnapshot): NodeFilter | undefined;
   /** Makes room for a pod that has no feasible node. The first plugin that returns a nomination wins. */

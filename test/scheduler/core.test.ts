@@ -1,6 +1,8 @@
 import { describe, expect, it } from 'vitest';
 
 import type { Plugin } from '../../src/scheduler/framework.ts';
+import { nodeResourcesFit } from '../../src/scheduler/plugins/node-resources-fit.ts';
+import { defaultPolicy } from '../../src/scheduler/policies/registry.ts';
 import { CoreDriver } from './core-driver.ts';
 import type { NodeOptions, PodOptions } from './objects.ts';
 
@@ -86,6 +88,39 @@ describe('gangs', () => {
     for (const name of ['b', 'c']) world.node(name, small);
     world.now = 1000;
     expect(world.decide()).toEqual(['p → b', 'q → c']);
+  });
+
+  it('are not tried pod by pod again while the free resources cannot suffice', () => {
+    let calls = 0;
+    const world = new CoreDriver({}, { name: 'Counting', filter: () => void calls++ });
+    world.node('a', small);
+    for (const name of ['p', 'q', 'r']) world.pod(name, oneCpu, member(3));
+    expect(world.decide()[0]).toBe(`p: only 1 of 3 pods of the group fit: ${noCpu(1)}`);
+    world.node('b', small);
+    [world.now, calls] = [60_000, 0];
+    expect(world.decide()[0]).toBe(`p: at most 2 of 3 pods of the group fit: ${noCpu(1)}`);
+    expect(calls).toBe(0);
+    world.node('c', small);
+    world.now = 120_000;
+    expect(world.decide()).toEqual(['p → a', 'q → b', 'r → c']);
+  });
+
+  it('do not wait for a resource that the configuration ignores', () => {
+    const plugins = defaultPolicy.plugins.map((each) =>
+      each.plugin.name === 'NodeResourcesFit'
+        ? { ...each, plugin: nodeResourcesFit({ ignoredResourceGroups: ['example.com'] }) }
+        : each,
+    );
+    const world = new CoreDriver({
+      profiles: new Map([['default-scheduler', { ...defaultPolicy, plugins }]]),
+    });
+    world.node('a', { allocatable: { cpu: '1', 'example.com/seat': '1' } });
+    for (const name of ['p', 'q'])
+      world.pod(name, { requests: { cpu: '1', 'example.com/seat': '2' } }, member(2));
+    expect(world.decide()[0]).toContain('only 1 of 2');
+    world.node('b', small);
+    world.now = 60_000;
+    expect(world.decide()).toEqual(['p → a', 'q → b']);
   });
 });
 

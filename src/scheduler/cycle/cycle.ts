@@ -115,6 +115,8 @@ type ClusterScorer = Required<Pick<Plugin, 'preScore'>>;
 export class SchedulingCycle implements QueueRules {
   /** The plugins that implement Reserve or Permit. */
   readonly reservers: readonly Plugin[];
+  /** The filter that can bound how many pods a node accepts, if there is one. */
+  readonly bounder: Plugin | undefined;
   readonly #profile: Profile;
   readonly #breakTie: TieBreaker;
   readonly #filters: readonly LocalFilter[];
@@ -150,6 +152,7 @@ export class SchedulingCycle implements QueueRules {
     this.reservers = plugins
       .map(({ plugin }) => plugin)
       .filter((plugin) => (plugin.reserve ?? plugin.unreserve ?? plugin.permit) !== undefined);
+    this.bounder = plugins.find(({ plugin }) => plugin.filter && plugin.room)?.plugin;
     this.#breakTie = createTieBreaker(profile.tieBreak, randomInteger, profile.seed);
     this.#filters = withPoint(plugins, 'filter').map(({ plugin }) => plugin);
     this.#clusterFilters = withPoint(plugins, 'preFilter').map(({ plugin }) => plugin);

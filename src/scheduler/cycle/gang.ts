@@ -37,7 +37,15 @@ export function mayCompleteGang(event: ClusterEvent, shape: PodShape): boolean {
   return isArrival && gangOf(event.pod.shape)?.key === gangOf(shape)?.key;
 }
 
+/** Why the members of a gang did not fit. */
+export interface GangFailure {
+  readonly reason: string;
+  readonly rejectors: ReadonlySet<string>;
+}
+
 interface Members {
+  /** The failure of the last attempt that tried each pod. */
+  failure?: GangFailure;
   /** Pending pods by uid. */
   readonly waiting: Map<string, PodView>;
   readonly placed: Set<string>;
@@ -68,6 +76,15 @@ export class Gangs {
     members.waiting.delete(uid);
     members.placed.delete(uid);
     if (members.waiting.size + members.placed.size === 0) this.#members.delete(key);
+  }
+
+  recordFailure(pod: PodView, failure: GangFailure): void {
+    const members = this.#membersOf(pod);
+    if (members !== undefined) members.failure = failure;
+  }
+
+  lastFailureOf({ shape }: PodView): GangFailure | undefined {
+    return this.#members.get(gangOf(shape)?.key ?? '')?.failure;
   }
 
   placedUids({ key }: Gang): readonly string[] {

@@ -1,3 +1,4 @@
+import { sum } from '../../base/lists.ts';
 import { pluginsOf, type ExtenderResults } from '../extenders/extender-results.ts';
 import type { Nomination, QueuedPod } from '../framework.ts';
 import type { PodView } from '../state/pod-view.ts';
@@ -5,7 +6,7 @@ import type { Action } from './action.ts';
 import type { DecideOptions, Decision, Unschedulable } from './cycle.ts';
 import { buildDecisionRecord, type DecisionRecord } from './decision-record.ts';
 import { planGangPreemption, withWholeGangs } from './gang-preemption.ts';
-import { gangOf, gangScheduling } from './gang.ts';
+import { gangOf, gangScheduling, type GangFailure } from './gang.ts';
 import { confinePod, domainsFor, topologyShapeOf } from './required-topology.ts';
 import { Reservations, type FailedPod, type ReservedPod } from './reservations.ts';
 import type { SchedulerState } from './scheduler-state.ts';
@@ -48,6 +49,8 @@ export class Placer {
    */
   place(attempt: Attempt, now: number): readonly Action[] {
     const { entries, needed } = attempt;
+    const rejections = this.#rejectIfStillTooLarge(attempt, now);
+    if (rejections !== undefined) return rejections;
     const domains = this.#domainsOf(entries.map(({ pod }) => pod));
     const earlier: FailedPod[] = [];
     let { placed, failed } = this.#reserveAll(attempt, domains[0], now);
@@ -62,6 +65,25 @@ export class Placer {
     for (const each of placed) actions.push(...this.reservations.permit(each, now));
     for (const each of failed) actions.push(...this.reject(each, now));
     return actions;
+  }
+
+  /**
+   * A large gang is retried whenever a pod ends, and each try would filter and score the nodes for most of its members.
+   * So once that has explained the failure, the gang is rejected for as long as the free resources cannot suffice.
+   */
+  #rejectIfStillTooLarge(attempt: Attempt, now: number): readonly Action[] | undefined {
+    const { cache, gangs, pending } = this.#state;
+    const failure = gangs.lastFailureOf(attempt.entries[0]!.pod);
+    if (failure === undefined) return undefined;
+    const entries = attempt.entries.filter(({ pod }) => pending.has(pod.uid));
+    let fitMax = 0;
+    for (const [shape, { length }] of Map.groupBy(entries, ({ pod }) => pod.shape)) {
+      const { bounder } = this.#state.cycleOf(shape);
+      if (bounder === undefined || !failure.rejectors.has(bounder.name)) return undefined;
+      fitMax += Math.min(length, sum(cache.snapshot().nodes.map((node) => bounder.room!(shape, node))));
+    }
+    if (fitMax >= attempt.needed) return undefined;
+    return this.#requeueGang(attempt, entries, `at most ${fitMax}`, failure, now);
   }
 
   /** Returns the domains to try, or just undefined if the pods require no topology. Placed members fix the domain. */
@@ -122,15 +144,25 @@ export class Placer {
     failedInOtherDomains: readonly FailedPod[],
     now: number,
   ): readonly Action[] {
-    const { needed } = attempt;
     for (const each of placed.toReversed()) this.reservations.unreserve(each);
     const reason = failed[0]?.message ?? 'pods were deleted in the meantime';
-    const message = `only ${placed.length} of ${needed} pods of the group fit: ${reason}`;
     const rejectors = new Set([gangScheduling, ...failed.flatMap((each) => [...each.rejectors])]);
     for (const each of failedInOtherDomains) for (const name of each.rejectors) rejectors.add(name);
     // No plugin has rejected a pod if there are no nodes, so any event may help.
     if (rejectors.size === 1) rejectors.clear();
     const entries = [...placed, ...failed].map(({ entry }) => entry);
+    if (failed.length > 0) this.#state.gangs.recordFailure(failed[0]!.entry.pod, { reason, rejectors });
+    return this.#requeueGang(attempt, entries, `only ${placed.length}`, { reason, rejectors }, now);
+  }
+
+  #requeueGang(
+    attempt: Attempt,
+    entries: readonly QueuedPod[],
+    howMany: string,
+    { reason, rejectors }: GangFailure,
+    now: number,
+  ): readonly Action[] {
+    const message = `${howMany} of ${attempt.needed} pods of the group fit: ${reason}`;
     const pods = entries.map((entry) => this.#latestOf(entry)!);
     const plan = this.#planPreemption(pods, attempt);
     return entries.flatMap((entry, i) =>

@@ -3,6 +3,7 @@ import { amountNamed } from '../state/amounts.ts';
 import { nvidiaGpu } from '../state/gpus.ts';
 import type { NodeView } from '../state/node-view.ts';
 import type { PodShape } from '../state/pod-view.ts';
+import { roomForRequests } from '../state/room.ts';
 import type { GivenAmounts } from './queue-policy.ts';
 
 /**
@@ -10,26 +11,14 @@ import type { GivenAmounts } from './queue-policy.ts';
  * the filters, because a configuration may ignore it. For pods that share GPUs, the result is an upper bound.
  */
 export function roomOn(node: NodeView, { requests, gpu }: PodShape): number {
-  const { allocatable, requested } = node;
-  let room = node.podCountMax - node.entries.size;
-  if (requests.milliCpu > 0)
-    room = Math.min(room, (allocatable.milliCpu - requested.milliCpu) / requests.milliCpu);
-  if (requests.memoryBytes > 0)
-    room = Math.min(room, (allocatable.memoryBytes - requested.memoryBytes) / requests.memoryBytes);
-  if (room < 1) return 0;
-  if (gpu !== undefined) {
-    let shares = 0;
-    for (const left of node.gpus.milliLeft) if (left >= gpu.milli) shares += Math.floor(left / gpu.milli);
-    room = Math.min(room, shares / gpu.count);
-    if (room < 1) return 0;
-  }
-  for (const name in requests.others) {
-    const [amount, total] = [amountNamed(requests.others, name), amountNamed(allocatable.others, name)];
-    if (amount > 0 && total > 0)
-      room = Math.min(room, (total - amountNamed(requested.others, name)) / amount);
-  }
-  return Math.max(0, Math.floor(room));
+  const room = roomForRequests(node, requests, isLacking);
+  if (room === 0 || gpu === undefined) return room;
+  let shares = 0;
+  for (const left of node.gpus.milliLeft) if (left >= gpu.milli) shares += Math.floor(left / gpu.milli);
+  return Math.min(room, Math.floor(shares / gpu.count));
 }
+
+const isLacking = (name: string, node: NodeView): boolean => amountNamed(node.allocatable.others, name) === 0;
 
 export function shapeWith(shape: PodShape, given: GivenAmounts | undefined): PodShape {
   if (given === undefined) return shape;

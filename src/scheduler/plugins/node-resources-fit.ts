@@ -8,6 +8,7 @@ import {
   type Plugin,
   type Verdict,
 } from '../framework.ts';
+import { roomForRequests } from '../state/room.ts';
 import type { NodeView } from '../state/node-view.ts';
 import type { PodShape } from '../state/pod-view.ts';
 import { cpuAndMemory, resourceSpecs, resourceUse, type ResourceSpec } from './resources.ts';
@@ -70,6 +71,7 @@ export function nodeResourcesFit(args: NodeResourcesFitArgs = {}): Plugin {
     name: 'NodeResourcesFit',
     reads: 'resources',
     filter: (pod, node) => checkFit(pod, node, ignored),
+    room: (pod, node) => roomForRequests(node, pod.requests, ignored),
     score: scorerOf(scoringStrategy),
   };
 }
