@@ -2,6 +2,7 @@ import { dumpedKinds, type ClusterDump } from '../../sim/manifests/dumps/cluster
 import { isNodePod, nodePodsOf, podsOnNode, type NodePods } from '../../sim/manifests/dumps/node-pods.ts';
 import { admitPod } from '../../sim/manifests/dumps/pods.ts';
 import { schedulerInputsOf } from '../../sim/manifests/dumps/scheduler-inputs.ts';
+import { SharedParts } from '../../sim/manifests/dumps/shared-parts.ts';
 import { isPodTerminal, isPodTerminating } from '../../src/api/pods/state.ts';
 import type { Node } from '../../src/api/types/node.ts';
 import type { Pod, PodSpec } from '../../src/api/types/pod.ts';
@@ -66,6 +67,7 @@ export class Inventory {
   readonly hasUsage: boolean;
   readonly warn: (line: string) => void;
   readonly #views = new PodViews();
+  readonly #replacements = new SharedParts();
   readonly #applications = new Map<string, Application>();
   readonly #nodePods: NodePods;
   readonly #byNode: ReadonlyMap<string | undefined, readonly PlanPod[]>;
@@ -214,7 +216,7 @@ export class Inventory {
     const replacement =
       template === undefined || spec.nodeName === undefined
         ? undefined
-        : admitPod(replacementOf(object, template), this.dump).pod;
+        : this.#replacements.of(application.name, admitPod(replacementOf(object, template), this.dump).pod);
     const { shape, claims } = viewOf(replacement ?? object);
     const platforms = proven ?? this.#nodesByApplication.get(application.name) ?? this.nodes;
     const needs = [

@@ -5,6 +5,7 @@ import type { Pod } from '../../../src/api/types/pod.ts';
 import { unknownFieldsAnnotation } from '../../../src/scheduler/state/placement-fields.ts';
 import { decodeObject, withoutPrivateFields } from './decode-object.ts';
 import { builtinResourceOf, newestVersions, unwrapEvent } from './items.ts';
+import { SharedParts } from './shared-parts.ts';
 
 /** An object, a watch event or an empty list, and its place in the input, such as `line 12`. */
 export interface DumpItem {
@@ -98,6 +99,7 @@ export class ClusterDump {
   }
 
   *#decodeAll(items: Iterable<DumpItem>, isWhole: boolean): Generator<DumpEntry> {
+    const shared = new SharedParts();
     for (const item of items) {
       const { object: given, event } = unwrapEvent(item.value);
       const kind = textOf(given['kind']);
@@ -123,7 +125,9 @@ export class ClusterDump {
         const paths = unknownFields.map((path) => path.replaceAll(/\[\d+\]/g, ''));
         for (const path of paths)
           if (this.#unknownFields.size < listedFieldsMax) this.#unknownFields.add(`${kind} ${path}`);
-        yield { object: isWhole ? object : notingUnknownFields(object, paths), ...entry, isDecoded: true };
+        const group = `${kind} ${object.metadata.namespace} ${object.metadata.ownerReferences?.[0]?.name}`;
+        const kept = isWhole ? object : shared.of(group, notingUnknownFields(object, paths));
+        yield { object: kept, ...entry, isDecoded: true };
       }
     }
   }

@@ -20,8 +20,8 @@ const subcommands: ReadonlyMap<string, () => Promise<AddCommand>> = new Map([
   ['pods', async () => (await import('./pods.ts')).addPodsCommand],
 ]);
 
-/** The subcommands that keep whole traces in memory. `sweep` does so only for policies, and those of `suite` are small. */
-const replayingCommands = new Set(['replay', 'compare', 'whatif', 'reproduce']);
+/** The subcommands that keep whole traces or dumps in memory. `sweep` does so only for policies, and those of `suite` are small. */
+const replayingCommands = new Set(['replay', 'compare', 'whatif', 'reproduce', 'plan']);
 
 /** Returns a function that adds `drydock bench`: with the subcommand that `args` run, or else with all. */
 export async function loadBenchCommand([command, subcommand = '']: readonly string[]): Promise<AddCommand> {
