@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 
-import { tuneHeapForTraces } from './trace-heap.ts';
+import { tuneHeapForPlans, tuneHeapForTraces } from './trace-heap.ts';
 
 type AddCommand = (parent: Command) => void;
 
@@ -20,8 +20,8 @@ const subcommands: ReadonlyMap<string, () => Promise<AddCommand>> = new Map([
   ['pods', async () => (await import('./pods.ts')).addPodsCommand],
 ]);
 
-/** The subcommands that keep whole traces or dumps in memory. `sweep` does so only for policies, and those of `suite` are small. */
-const replayingCommands = new Set(['replay', 'compare', 'whatif', 'reproduce', 'plan']);
+/** The subcommands that keep whole traces in memory. `sweep` does so only for policies, and those of `suite` are small. */
+const replayingCommands = new Set(['replay', 'compare', 'whatif', 'reproduce']);
 
 /** Returns a function that adds `drydock bench`: with the subcommand that `args` run, or else with all. */
 export async function loadBenchCommand([command, subcommand = '']: readonly string[]): Promise<AddCommand> {
@@ -36,6 +36,7 @@ export async function loadBenchCommand([command, subcommand = '']: readonly stri
     for (const add of adders) add(bench);
     bench.hook('preAction', (_, action) => {
       if (replayingCommands.has(action.name())) tuneHeapForTraces();
+      if (action.name() === 'plan') tuneHeapForPlans();
     });
   };
 }

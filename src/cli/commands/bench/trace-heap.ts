@@ -6,3 +6,8 @@ const heapGrowthPercent = 25;
 export function tuneHeapForTraces(): void {
   limitHeapGrowth(heapGrowthPercent);
 }
+
+/** A plan's trials create much garbage, which the limit for traces would collect too often. */
+export function tuneHeapForPlans(): void {
+  limitHeapGrowth(3 * heapGrowthPercent);
+}
