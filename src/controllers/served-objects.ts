@@ -65,7 +65,7 @@ export class ServedObjects {
    * NotFound.
    */
   readonly #refs = new Map<KindName, ServedRef>();
-  /** By `resource.group`, until when the first list of a newly defined or discovered resource is awaited. */
+  /** By `resource.group`, until when the discovery of a newly defined resource is awaited. */
   readonly #awaited = new Map<string, number>();
 
   /** Aborted to run discovery before its time. */
@@ -140,22 +140,22 @@ export class ServedObjects {
     }
   }
 
-  /** Reports whether a new resource has not been listed yet. Each resource counts for at most `syncMillisMax`. */
-  awaitsResource(): boolean {
+  /** Reports whether a served resource has never been listed. Its informer publishes the cause. */
+  hasUnlistedResource(): boolean {
+    return this.#monitors.values().some(({ informer }) => !informer.synced);
+  }
+
+  /** Reports whether a new definition's resource has not been discovered. Each counts for at most `syncMillisMax`. */
+  awaitsDiscovery(): boolean {
     const nowMillis = this.#platform.clock.monotonicMillis();
     for (const [name, deadline] of this.#awaited) if (deadline <= nowMillis) this.#awaited.delete(name);
-    for (const { ref, informer } of this.#monitors.values())
-      if (informer.synced) this.#awaited.delete(resourceNameOf(ref));
+    for (const { ref } of this.#monitors.values()) this.#awaited.delete(resourceNameOf(ref));
     return this.#awaited.size > 0;
   }
 
   /** Runs discovery before its time. */
   discoverSoon(): void {
     this.#pause.abort();
-  }
-
-  #awaitResource(name: string): void {
-    this.#awaited.set(name, this.#platform.clock.monotonicMillis() + syncMillisMax);
   }
 
   #syncMonitors(served: readonly ServedRef[]): void {
@@ -187,7 +187,6 @@ export class ServedObjects {
     const stop = new AbortController();
     this.#monitors.set(name, { ref, informer, stop });
     this.#refs.set(name, ref);
-    this.#awaitResource(resourceNameOf(ref));
     informer.addHandler({
       added: (object) => this.#notify(object, (handler) => handler.changed?.(undefined, object)),
       updated: (before, object) => this.#notify(object, (handler) => handler.changed?.(before, object)),
@@ -196,7 +195,7 @@ export class ServedObjects {
     if (ref.resource === 'customresourcedefinitions')
       informer.addHandler({
         added: ({ metadata }) => {
-          this.#awaitResource(metadata.name);
+          this.#awaited.set(metadata.name, this.#platform.clock.monotonicMillis() + syncMillisMax);
           this.discoverSoon();
         },
         deleted: ({ metadata }) => void this.#awaited.delete(metadata.name),

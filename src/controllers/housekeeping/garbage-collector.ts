@@ -17,7 +17,7 @@ import { OwnedObjects } from './owned-objects.ts';
 const workers = 5;
 /** The interval at which an orphaning deletion checks whether new resources have been listed. */
 const newResourceMillis = 1000;
-/** The longest time for which new resources delay one orphaning deletion. */
+/** The longest time for which definitions that are not served delay one orphaning deletion. */
 const orphaningMillisMax = 30_000;
 /** Capacity of the cache of absent owners. Entries stay valid because uids are never reused. */
 const absentMax = defineLimit('controllers.absent-owners', 500, [1, 4]);
@@ -177,7 +177,7 @@ class GarbageCollector {
   #mayHaveUnlistedDependents({ metadata: { deletionTimestamp = '' } }: ApiObject): boolean {
     const { platform, served } = this.#context;
     const waitedMillis = platform.clock.wallMillis() - (parseTime(deletionTimestamp) ?? 0);
-    return waitedMillis < orphaningMillisMax && served.awaitsResource();
+    return served.hasUnlistedResource() || (waitedMillis < orphaningMillisMax && served.awaitsDiscovery());
   }
 
   async #setOwners(object: ApiObject, owners: readonly OwnerReference[]): Promise<void> {

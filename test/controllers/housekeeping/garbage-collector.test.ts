@@ -120,16 +120,17 @@ describe('an orphaning deletion with a dependent of a custom kind', () => {
     expect(widgetOwners()).toEqual([[]]);
   });
 
-  it('waits for the first list of the resource', async () => {
+  it.each([10, 300])('waits for the first list of the resource, which fails for %d s', async (seconds) => {
     const owner = await start();
     failLists();
     define();
     serveWidget(owner);
     await lab.advanceSeconds(3);
     orphan(owner);
-    await lab.advanceSeconds(10);
+    await lab.advanceSeconds(seconds);
+    expect(remainingNames()).toEqual(['web']);
     lab.server.intercept = () => undefined;
-    await lab.advanceSeconds(15);
+    await lab.advanceSeconds(Math.min(1.5 * seconds, 90));
     expect(remainingNames()).toEqual([]);
     expect(widgetOwners()).toEqual([[]]);
   });
