@@ -214,7 +214,8 @@ describe('a cluster of five hosts', requires('test-hosts'), () => {
 
   it('creates and deletes a token', async () => {
     const { stdout } = await cluster.run(h3, 'token', 'create');
-    const [, token = '', id = ''] = /--token ((\w+)\.\S+)/.exec(stdout) ?? [];
+    const [, token = '', id = ''] =
+      /echo ((\w+)\.\S+) >agent-token\)\n.* --token-file agent-token$/m.exec(stdout) ?? [];
     expect((await cluster.run(h1, 'token', 'list')).stdout).toContain(id);
     expect(await cluster.run(h1, 'token', 'delete', id)).toMatchObject({ code: 0 });
     const flags = ['--server', `https://${h1.address}:6443`, '--token', token, '--data-dir', '/var/lib/late'];

@@ -128,10 +128,7 @@ describe('the install script', { ...requires('systemd-hosts', 'archive', 'kubect
       const output = await succeed(h1, `${proxy} sh install.sh server --agent --failover fast`);
       const [join] = /sh install.sh agent --server .*/.exec(output);
       const token = await succeed(h1, 'cat /var/lib/drydock/server/agent-token');
-      await succeed(
-        h2,
-        `tar -xf drydock-*.gz; cd drydock-*/; ${join.replace(/--token .*/, `--token ${token}`)}`,
-      );
+      await succeed(h2, `tar -xf drydock-*.gz; cd drydock-*/; echo ${token} >agent-token; ${join}`);
       // Everything that the script has reported as installed is durable.
       await cutPower(h2);
       await vi.waitFor(() => succeed(h2, 'systemctl is-active drydock-agent'), polling);

@@ -22,7 +22,7 @@ export function addAgentCommand(program: Command): void {
       `
 Examples:
   Join a cluster (\`drydock token create\` on a server prints this command):
-    drydock agent --server https://10.0.0.1:6443 --token abcdef.0123456789abcdef.5f3a…
+    drydock agent --server https://10.0.0.1:6443 --token-file agent-token
   Restart an agent that has already joined:
     drydock agent
   Restart an agent of \`drydock up\` that was stopped:

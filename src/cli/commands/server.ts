@@ -45,7 +45,7 @@ Examples:
   Start a new cluster (this prints the commands for joining it):
     drydock server
   Add two more servers on other hosts, to tolerate the loss of any one:
-    drydock server --join https://10.0.0.1:6443 --token abcdef.0123456789abcdef.5f3a…
+    drydock server --join https://10.0.0.1:6443 --token-file server-token
   Run pods on the servers too, so that three hosts are a whole cluster (add --agent on each):
     drydock server --agent
   Validate /etc/drydock/config.yaml, whose keys are the names of these flags:

@@ -128,7 +128,7 @@ const copyLines = [
 function replacementLines(url: string, hasUsedToken: boolean): readonly string[] {
   return [
     `Start the server as usual. To add servers, run this on hosts without a server's data, with ${hasUsedToken ? 'the same token' : 'a token from `drydock token create --server`'}:`,
-    `  drydock server --join ${url} --token TOKEN`,
+    `  drydock server --join ${url} --token-file FILE`,
     `If an agent knows no current server's address or name, restart it with --server ${url}`,
   ];
 }

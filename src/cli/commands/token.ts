@@ -17,6 +17,7 @@ import {
   tokenHoursDefault,
 } from '../../host/server/join-tokens.ts';
 import { addAdministratorOption } from '../flags/administrator-option.ts';
+import { saveTokenCommand, tokenFiles } from '../../host/server/join-instructions.ts';
 
 /** Adds `drydock token`, which manages the tokens that hosts use to join the cluster. */
 export function addTokenCommand(program: Command): void {
@@ -27,7 +28,7 @@ export function addTokenCommand(program: Command): void {
   addAdministratorOption(
     token
       .command('create')
-      .description('create a join token and print the command to run on the new host')
+      .description('create a join token and print the commands to run on the new host')
       .option('--server', 'create a token for a server instead of an agent')
       .option('--hours <n>', 'token lifetime in hours; 0 means it never expires', String(tokenHoursDefault))
       .option('--quiet', 'print only the token, for scripts'),
@@ -45,9 +46,10 @@ Examples:
       const joiner = options.server === true ? 'server' : 'agent';
       const text = formatJoinToken(await createJoinToken(client, { ca, joiner, hours }));
       const flag = joiner === 'server' ? '--join' : '--server';
-      const line = options.quiet === true ? text : `drydock ${joiner} ${flag} ${serverUrl()} --token ${text}`;
-      process.stdout.write(`${line}\n`);
-      if (options.quiet === true) return;
+      if (options.quiet === true) return void process.stdout.write(`${text}\n`);
+      process.stdout.write(
+        `${saveTokenCommand(joiner, text)}\ndrydock ${joiner} ${flag} ${serverUrl()} --token-file ${tokenFiles[joiner]}\n`,
+      );
       process.stderr.write(
         'To install drydock as a service there, replace `drydock` with `sh install.sh`.\n',
       );

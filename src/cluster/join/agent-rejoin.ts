@@ -56,7 +56,7 @@ export function invalidCertificateError(
 ): UserError {
   const attempt = cause === undefined ? '' : `, and it failed to rejoin (${cause.message})`;
   return new UserError(
-    `the certificate of node ${nodeName} ${problem}${attempt}: if this host's clock is wrong, correct it. Otherwise, run \`drydock token create\` on a server, and start the agent once with that token: \`drydock agent --server ${httpsUrl(server)} --token TOKEN\`. The node keeps its name and its pods`,
+    `the certificate of node ${nodeName} ${problem}${attempt}: if this host's clock is wrong, correct it. Otherwise, run \`drydock token create\` on a server, and start the agent once with that token: \`drydock agent --server ${httpsUrl(server)} --token-file FILE\`. The node keeps its name and its pods`,
     { cause },
   );
 }

@@ -70,6 +70,11 @@ export function lacksInitialTokens(directory: string, { bindHost, hasJoined }: S
   return bindHost !== undefined && hasJoined !== true && !existsSync(join(directory, tokenFiles.server));
 }
 
+/** Returns a command that writes the token's file on the new host. Other users could read a token in a flag. */
+export function saveTokenCommand(joiner: JoinRole, token: string): string {
+  return `(umask 077 && echo ${token} >${tokenFiles[joiner]})`;
+}
+
 /** Returns how to use and join the cluster. `program` is the command that other hosts run. */
 export function joinInstructions(
   directory: string,
@@ -78,22 +83,24 @@ export function joinInstructions(
 ): string {
   const url = httpsUrl(config.apiListen);
   // Print the tokens only to a terminal. Other output may go to a log whose readers must not be able to join.
-  const tokenArgument = (joiner: JoinRole): string => {
+  const stepsOf = (joiner: JoinRole, command: string): string => {
     const file = join(directory, tokenFiles[joiner]);
-    return process.stdout.isTTY ? readFileSync(file, 'utf8').trim() : `$(cat ${file})`;
+    const token = process.stdout.isTTY ? readFileSync(file, 'utf8').trim() : undefined;
+    const lines = [
+      token === undefined ? `# First copy ${file} from this host.` : saveTokenCommand(joiner, token),
+      `${program} ${command} --token-file ${tokenFiles[joiner]}`,
+    ];
+    return lines.map((line) => `  ${line}`).join('\n');
   };
-  const tokenNote = process.stdout.isTTY
-    ? ''
-    : 'The token files exist only on this host, so copy their contents into these commands.\n';
   return `
 The cluster runs. To use it from this host:
   export KUBECONFIG=${join(directory, kubeconfigFile)}
   kubectl get nodes
 To add a node that runs pods, run this on it:
-  ${program} agent --server ${url} --token ${tokenArgument('agent')}
+${stepsOf('agent', `agent --server ${url}`)}
 To tolerate the loss of any one server, run this on two more hosts:
-  ${program} server${runsAgent(directory, undefined) ? ' --agent' : ''} --join ${url} --token ${tokenArgument('server')}
-${tokenNote}${hasOwnToken ? 'Your own token lets servers and agents join, and does not expire. The agent token expires' : 'The tokens expire'} after ${tokenHoursDefault} hours; \`drydock token create\` creates new ones.
+${stepsOf('server', `server${runsAgent(directory, undefined) ? ' --agent' : ''} --join ${url}`)}
+${hasOwnToken ? 'Your own token lets servers and agents join, and does not expire. The agent token expires' : 'The tokens expire'} after ${tokenHoursDefault} hours; \`drydock token create\` creates new ones.
 
 `;
 }

@@ -30,8 +30,8 @@ The script changes nothing and exits with status 1 if:
 
 Examples:
   sh install.sh server --agent
-  sh install.sh server --agent --join https://10.0.0.1:6443 --token TOKEN
-  sh install.sh agent --server https://10.0.0.1:6443 --token TOKEN
+  sh install.sh server --agent --join https://10.0.0.1:6443 --token-file server-token
+  sh install.sh agent --server https://10.0.0.1:6443 --token-file agent-token
   sh install.sh
 EOF
 }
