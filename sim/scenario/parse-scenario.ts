@@ -33,11 +33,10 @@ import { readMeasured } from './read-measured.ts';
 import { readNodeGroups, readServerZones } from './read-hosts.ts';
 import { firstNodesOf, readPools } from './read-pools.ts';
 import { isInlinePolicy, type LoadScenarioPolicy, type ScenarioPolicy } from './scenario-policy.ts';
-import { validatorOf } from './scenario-validator.ts';
+import { scenarioSchemaErrors } from './scenario-validator.ts';
 import { validateJoins } from './validate-joins.ts';
 import { validateRealMode } from './validate-real-mode.ts';
 import type { Scenario, ScenarioCluster } from './scenario.ts';
-import { schemaErrors } from './schema-errors.ts';
 import { ModelGaps } from './model-gaps/model-gaps.ts';
 import { readTimeline } from './read-timeline.ts';
 import { timingOf } from '../../src/cluster/timing.ts';
@@ -153,13 +152,9 @@ function readContent(
     errorAt(lineAt(['extensions', i]), `extensions[${i}]: ${message}`),
   );
   if (errors.length > 0) return failure();
-  const validate = validatorOf(extensions);
-  if (!validate(value)) {
-    for (const { path, key, message } of schemaErrors(validate.errors ?? [])) {
-      errorAt(lineAt(path, key), message);
-    }
-    return failure();
-  }
+  for (const { path, key, message } of scenarioSchemaErrors(value, extensions))
+    errorAt(lineAt(path, key), message);
+  if (errors.length > 0) return failure();
   const raw = value as RawScenario;
   const lineOfPath = (path: YamlPath): number => {
     const last = path.at(-1);

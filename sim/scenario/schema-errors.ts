@@ -109,16 +109,20 @@ function formatValue(value: unknown): string {
   return text.length > shownCharactersMax ? `${text.slice(0, shownCharactersMax)}…` : text;
 }
 
+/**
+ * Inlining and optimizing take longer than they save, because a process validates few files. So does the
+ * meta-schema: compiling already rejects unknown keywords and values of the wrong type.
+ */
+export const compilerOptions = {
+  allowUnionTypes: true,
+  inlineRefs: false,
+  code: { optimize: false },
+  logger: false,
+  meta: false,
+  validateSchema: false,
+} as const;
+
 /** Returns a validator whose errors have the details that `schemaErrors` needs. */
 export function compileSchema<T>(schema: object): ValidateFunction<T> {
-  // Inlining and optimizing take longer than they save, because a process validates few files. So does the
-  // meta-schema: compiling already rejects unknown keywords and values of the wrong type.
-  const compiler = {
-    inlineRefs: false,
-    code: { optimize: false },
-    logger: false,
-    meta: false,
-    validateSchema: false,
-  } as const;
-  return new Ajv({ allErrors: true, verbose: true, allowUnionTypes: true, ...compiler }).compile<T>(schema);
+  return new Ajv({ ...compilerOptions, allErrors: true, verbose: true }).compile<T>(schema);
 }
