@@ -117,7 +117,7 @@ export const commandGroups: Readonly<Record<string, Commands>> = {
   'Test applications and controllers': {
     sim: {
       summary: 'simulate a failure scenario; `sim test` tests manifests',
-      load: async () => (await import('./commands/sim/sim.ts')).addSimCommand,
+      load: async () => (await import('./commands/sim/sim.ts')).loadSimCommand(process.argv.slice(2)),
     },
     envtest: {
       summary: "provide the executables for controller-runtime's envtest",

@@ -1,82 +1,40 @@
-import { availableParallelism } from 'node:os';
-
 import { Option, type Command } from 'commander';
 
-import { loadGuests } from '../../../../sim/cluster/guests/guests.ts';
-import { isComponentScenario } from '../../../../sim/swarm/component/component-scenario.ts';
-import { UserError } from '../../../base/user-error.ts';
-import { invocation } from '../../../host/command-line.ts';
-import { openSimulatedDecisionLog } from '../../../host/files/decision-log.ts';
-import { integerOption } from '../../../host/options.ts';
-import { requireLinux } from '../../system-support.ts';
-import { flagsText } from './controller-options.ts';
-import { addHistoryCommand } from './history.ts';
-import { addListCommand } from './list.ts';
-import { addMeasureCommand } from './measure.ts';
-import { addReplayCommand } from './replay.ts';
-import { runReal, type RealFlags } from './real.ts';
-import { costHint, isCostly, startProgressBar } from '../../../../sim/runner/costly-run.ts';
 import { tuneEngineForGuests } from '../../../../sim/runner/engine-tuning.ts';
-import { missedProbes, renderRuns, renderRun, renderSweep } from '../../../../sim/runner/report-text.ts';
-import type { RealReport } from '../../../../sim/live/real-report.ts';
-import { renderReal } from '../../../../sim/live/report-text.ts';
-import type { TimedReport } from '../../../../sim/runner/scenario-run.ts';
-import { addScenarioArguments, parseSeed } from './scenario-arguments.ts';
-import { addSchemaCommand } from './schema.ts';
-import { announceSearch, chooseFirstSeed, parseMinutes, parseSeeds } from '../../../../sim/runner/seeds.ts';
-import { addShrinkCommand } from './shrink.ts';
-import { addTestCommand } from './test/test.ts';
-import { addViewCommand } from './view.ts';
-import { failLevels, gapLevels, type FailLevel, type GapLevel } from '../../../../sim/search/fail-on.ts';
-import {
-  exportedText,
-  includeSecretsOption,
-  type SecretsFlag,
-} from '../../../../sim/runner/exported-scenario.ts';
-import { published, withOutcome } from '../../../../sim/runner/run-outcome.ts';
-import {
-  loadAnyScenario,
-  loadComponentScenario,
-  scenarioSourceOf,
-  selectSource,
-  sourceThresholds,
-  type AnySource,
-  type SwarmFlags,
-} from '../../../../sim/swarm/runner/source.ts';
-import {
-  baseDirectoryOf,
-  checkMode,
-  loadRawScenario,
-  loadScenario,
-  locateScenario,
-  rebaseManifests,
-  sourceText,
-} from '../../../../sim/runner/source.ts';
-import { runAnyScenario } from '../../../../sim/swarm/runner/scenario-run.ts';
-import { sweepAny } from '../../../../sim/swarm/runner/sweep.ts';
+import { includeSecretsOption } from '../../../../sim/runner/exported-scenario.ts';
+import { failLevels, gapLevels } from '../../../../sim/search/fail-on.ts';
+import type { SimOptions } from './run.ts';
+import { addScenarioArguments } from './scenario-arguments.ts';
 
-interface SimOptions extends RealFlags, SecretsFlag, SwarmFlags {
-  readonly seed?: string;
-  readonly seeds?: string;
-  readonly minutes?: string;
-  readonly firstSeed?: string;
-  readonly failFast?: boolean;
-  readonly failOn?: FailLevel;
-  readonly failOnGaps?: GapLevel;
-  readonly details?: boolean;
-  readonly jobs?: string;
-  readonly shard?: string;
-  readonly checkDeterminism?: boolean;
-  readonly json?: boolean;
-  readonly log?: boolean;
-  readonly print?: boolean;
-  readonly decisions?: string;
-  readonly real?: boolean;
+type AddCommand = (parent: Command) => void;
+
+/** The subcommands, in the order of the help. Loading all of them takes twice as long as loading one. */
+const subcommands: ReadonlyMap<string, () => Promise<AddCommand>> = new Map([
+  ['test', async () => (await import('./test/test.ts')).addTestCommand],
+  ['measure', async () => (await import('./measure.ts')).addMeasureCommand],
+  ['list', async () => (await import('./list.ts')).addListCommand],
+  ['shrink', async () => (await import('./shrink.ts')).addShrinkCommand],
+  ['replay', async () => (await import('./replay.ts')).addReplayCommand],
+  ['view', async () => (await import('./view.ts')).addViewCommand],
+  ['history', async () => (await import('./history.ts')).addHistoryCommand],
+  ['schema', async () => (await import('./schema.ts')).addSchemaCommand],
+]);
+
+/** Returns a function that adds `drydock sim`, with the subcommands that `args` can run or list. */
+export async function loadSimCommand([command, ...args]: readonly string[]): Promise<AddCommand> {
+  const needsAll = command !== 'sim' || args.includes('--help') || args.includes('-h');
+  const needed = [...subcommands].filter(([name]) => needsAll || args.includes(name));
+  const adders = await Promise.all(needed.map(([, load]) => load()));
+  // The compile cache is valid only for code that is loaded before V8's flags change.
+  if (needed.length === 0) await import('./run.ts');
+  return (program) => {
+    const sim = addSimCommand(program);
+    for (const add of adders) add(sim);
+  };
 }
 
-/** Adds `drydock sim` and its subcommands. */
-export function addSimCommand(program: Command): void {
-  const sim = addScenarioArguments(program.command('sim'))
+function addSimCommand(program: Command): Command {
+  return addScenarioArguments(program.command('sim'))
     // Flags that follow a subcommand belong to the subcommand.
     .enablePositionalOptions()
     .hook('preAction', tuneEngineForGuests)
@@ -161,150 +119,7 @@ Exit codes:
   2  the scenario or a flag is invalid
   130  a sweep was interrupted; it first reports the seeds that have finished`,
     )
-    .action(async (file: string | undefined, options: SimOptions) => {
-      const source = selectSource(file, options);
-      for (const flag of ['keep', 'out'] as const)
-        if (options[flag] !== undefined && options.real !== true)
-          throw new UserError(`--${flag} applies to a real run; add --real`, { exitCode: 2 });
-      if ((options.seeds ?? options.minutes ?? options.firstSeed) !== undefined)
-        await runSweep(source, options);
-      else await runOne(source, options);
-    });
-  addTestCommand(sim);
-  addMeasureCommand(sim);
-  addListCommand(sim);
-  addShrinkCommand(sim);
-  addReplayCommand(sim);
-  addViewCommand(sim);
-  addHistoryCommand(sim);
-  addSchemaCommand(sim);
-}
-
-async function runOne(source: AnySource, options: SimOptions): Promise<void> {
-  if (options.details === true)
-    throw new UserError('--details applies to a sweep; add --seeds or --minutes', { exitCode: 2 });
-  const seed = parseSeed(options.seed ?? '1');
-  const component = loadComponentScenario(source, seed);
-  if (options.print === true) {
-    if (component !== undefined) return void process.stdout.write(exportedText(component, options));
-    const raw = loadRawScenario(scenarioSourceOf(source), seed);
-    // The printed copy of a shipped scenario must find its manifests when it is saved in this directory.
-    const isShipped = source.type === 'file' && locateScenario(source.file).isShipped;
-    process.stdout.write(
-      exportedText(isShipped ? rebaseManifests(raw, baseDirectoryOf(source), '.') : raw, options),
+    .action(async (file: string | undefined, options: SimOptions) =>
+      (await import('./run.ts')).runScenario(file, options),
     );
-    return;
-  }
-  if (options.real === true && source.replace !== undefined)
-    throw new UserError('--replace runs only in simulation, and cannot be combined with --real', {
-      exitCode: 2,
-    });
-  if (component !== undefined && (options.real ?? options.decisions) !== undefined)
-    throw new UserError('--real and --decisions need a cluster, but this scenario runs one component', {
-      exitCode: 2,
-    });
-  const scenario = component ?? loadScenario(scenarioSourceOf(source), seed);
-  const mode = options.real === true ? 'real' : 'sim';
-  if (!isComponentScenario(scenario)) checkMode(scenario, mode);
-  if (mode === 'real' && options.checkDeterminism === true) {
-    throw new UserError(
-      '--check-determinism cannot be combined with --real, because real runs are not deterministic',
-      {
-        exitCode: 2,
-      },
-    );
-  }
-  if (mode === 'real' && !isComponentScenario(scenario)) {
-    requireLinux('drydock sim --real');
-    await runReal(scenario, seed, options, (run) => {
-      const report = withOutcome(run, sourceThresholds(source, options, scenario));
-      process.stdout.write(
-        options.json === true
-          ? `${JSON.stringify(published(report), null, 2)}\n`
-          : renderRuns<RealReport>(report, (one, title) => renderReal(scenario, one, title)),
-      );
-      return report.verdict === 'failed' ? 1 : 0;
-    });
-    return;
-  }
-  if (options.decisions !== undefined && 'remedy' in scenario && scenario.remedy !== undefined)
-    throw new UserError('--decisions records one run; add --only outage or --only remedy', { exitCode: 2 });
-  const onLog = options.log === true ? (line: string) => void process.stderr.write(`${line}\n`) : undefined;
-  const decisions = options.decisions === undefined ? undefined : openSimulatedDecisionLog(options.decisions);
-  const isLong = source.type === 'file' && !isComponentScenario(scenario) && isCostly(scenario);
-  if (isLong) process.stderr.write(costHint(scenario));
-  const bar = isLong && onLog === undefined ? startProgressBar(scenario) : undefined;
-  const run = await runAnyScenario(scenario, {
-    seed,
-    twice: options.checkDeterminism === true,
-    ...(onLog === undefined ? {} : { onLog }),
-    ...(decisions && { onDecision: (record) => decisions.write(record) }),
-    onProgress: (nowMillis) => bar?.update(Math.floor(nowMillis / 1000)),
-  }).finally(() => bar?.stop());
-  decisions?.finish();
-  const report = withOutcome(run, sourceThresholds(source, options, scenario));
-  process.stdout.write(
-    options.json === true
-      ? `${JSON.stringify(published(report), null, 2)}\n`
-      : renderRuns<TimedReport>(report, (one, title) => renderRun(scenario, one, title)),
-  );
-  if (report.verdict === 'failed') process.exitCode = 1;
-}
-
-async function runSweep(source: AnySource, options: SimOptions): Promise<void> {
-  const firstSeed = chooseFirstSeed(options);
-  for (const flag of ['seed', 'print', 'log', 'real'] as const) {
-    if (options[flag] !== undefined)
-      throw new UserError(
-        `--${flag} applies to a single run and cannot be combined with --seeds or --minutes${flag === 'seed' ? '; --first-seed repeats a timed search' : ''}`,
-        {
-          exitCode: 2,
-        },
-      );
-  }
-  const seeds = parseSeeds(options.seeds, options.shard, firstSeed);
-  const minutes = options.minutes === undefined ? undefined : parseMinutes(options.minutes);
-  const jobs = integerOption('--jobs', options.jobs ?? String(availableParallelism()), 1, 1024);
-  // Report an invalid scenario before any thread starts.
-  const scenario = loadAnyScenario(source, seeds.from);
-  if (!isComponentScenario(scenario)) await loadGuests(scenario.guests);
-  if (source.type === 'file' && !isComponentScenario(scenario)) process.stderr.write(costHint(scenario));
-  const flags = flagsText(options, [
-    'minutes',
-    'shard',
-    'checkDeterminism',
-    'failOn',
-    'failOnGaps',
-    'failFast',
-  ]);
-  const command = `${invocation()} sim ${sourceText(scenarioSourceOf(source))} ${flags}`;
-  const start = firstSeed === undefined ? {} : announceSearch(firstSeed, command);
-  let isInterrupted = false;
-  const interruption = new Promise<void>((resolve) => {
-    // The listeners stay, because npm forwards a signal that the terminal has already sent.
-    for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => resolve());
-  }).then(() => {
-    isInterrupted = true;
-  });
-  const swept = await sweepAny({
-    interruption,
-    source,
-    seeds,
-    jobs,
-    twice: options.checkDeterminism === true,
-    millisMax: minutes && minutes * 60_000,
-    failFast: options.failFast === true,
-    thresholds: sourceThresholds(source, options, scenario),
-  });
-  const report =
-    missedProbes(swept, source).length > 0
-      ? ({ ...swept, verdict: 'failed', outcome: 'failed' } as const)
-      : swept;
-  process.stdout.write(
-    options.json === true
-      ? `${JSON.stringify({ ...start, ...report }, null, 2)}\n`
-      : renderSweep(scenarioSourceOf(source), report, { details: options.details === true, isInterrupted }),
-    () => void interruption.then(() => process.exit(130)),
-  );
-  if (report.verdict === 'failed') process.exitCode = 1;
 }
