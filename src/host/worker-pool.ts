@@ -1,3 +1,5 @@
+import { getCompileCacheDir } from 'node:module';
+import { dirname } from 'node:path';
 import { Worker, type WorkerOptions } from 'node:worker_threads';
 
 import { Semaphore } from '../base/semaphore.ts';
@@ -59,7 +61,10 @@ export class WorkerPool<Request, Response> {
   }
 
   #start(): Worker {
-    const thread = new Worker(this.#options.script, this.#options.workerOptions?.());
+    const thread = new Worker(this.#options.script, {
+      ...sharedCompileCache(),
+      ...this.#options.workerOptions?.(),
+    });
     const fail = (error: unknown): void => {
       this.#threads.get(thread)?.(error);
       this.#threads.delete(thread);
@@ -68,4 +73,10 @@ export class WorkerPool<Request, Response> {
     thread.on('exit', (code) => fail(new ThreadExit(`its thread exited with code ${code}`)));
     return thread.on('error', fail);
   }
+}
+
+/** A thread does not inherit the compile cache. Node gives each set of V8 flags its own directory in it. */
+function sharedCompileCache(): WorkerOptions {
+  const directory = getCompileCacheDir();
+  return directory === undefined ? {} : { env: { ...process.env, NODE_COMPILE_CACHE: dirname(directory) } };
 }
