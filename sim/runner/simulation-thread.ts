@@ -42,8 +42,8 @@ export interface WorkerResponse {
   readonly memoryBytes: number;
 }
 
-/** Simulated messages are short-lived. V8's default of 48 MB promotes too many, which costs 10% of the time. */
-const youngGenerationMegabytes = 192;
+/** Half of V8's default. A larger young generation saves less than 1% of the CPU time. */
+const youngGenerationMegabytes = 48;
 
 /**
  * A worker that holds more memory than this after a seed is replaced. There is no limit during a seed, because

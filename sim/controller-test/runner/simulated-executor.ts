@@ -27,7 +27,6 @@ export type WorkerResult =
   /** The message of a UserError. */
   | { readonly error: string };
 
-const youngGenerationMegabytes = 96;
 /** A worker with a larger heap after a run is replaced. */
 const heapBytesMax = 1024 * 2 ** 20;
 
@@ -60,12 +59,11 @@ export class SimulatedExecutor implements Executor {
     if (reusesRuns) this.#cache.load();
     tuneEngineForGuests();
     this.concurrency = concurrency;
-    const resourceLimits = { maxYoungGenerationSizeMb: youngGenerationMegabytes };
     this.#pool = new WorkerPool({
       script,
       threadsMax: concurrency,
       // The flags of a program that embeds drydock may be invalid here.
-      workerOptions: () => ({ workerData: test, resourceLimits, execArgv: [] }),
+      workerOptions: () => ({ workerData: test, execArgv: [] }),
       isReusable: (result) => 'record' in result && result.heapBytes <= heapBytesMax,
     });
   }
