@@ -33,10 +33,12 @@ export function equalJson(a: unknown, b: unknown): boolean {
     return true;
   }
   if (!isMap(a) || !isMap(b)) return false;
-  const keys = Object.keys(a);
-  if (keys.length !== Object.keys(b).length) return false;
-  for (const key of keys) if (!Object.hasOwn(b, key) || !equalJson(a[key], b[key])) return false;
-  return true;
+  // The keys are usually in the same order, which saves their lookup.
+  const keys = Object.keys(b);
+  let count = 0;
+  for (const key in a)
+    if ((key !== keys[count++] && !Object.hasOwn(b, key)) || !equalJson(a[key], b[key])) return false;
+  return count === keys.length;
 }
 
 /** Sets an own property. Plain assignment would treat `__proto__` as the prototype. */
