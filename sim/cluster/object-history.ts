@@ -87,8 +87,9 @@ export class ObjectHistory {
 
   /** Returns the gaps in a cache, oldest first. `cache` is its name, with or without the host. */
   relistGapsOf(cache: string): readonly RelistGap[] {
+    const suffix = ` ${cache}`;
     return [...this.#positions]
-      .filter(([name]) => ` ${name}`.endsWith(` ${cache}`))
+      .filter(([name]) => name === cache || name.endsWith(suffix))
       .flatMap(([, positions]) =>
         positions.flatMap(({ list, revision: until, atMillis }, i) => {
           const before = positions[i - 1];

@@ -1,6 +1,7 @@
 import { isSidecar } from '../../../src/api/pods/all-containers.ts';
 import type { ApiObject, NewObject, ObjectMeta } from '../../../src/api/types/meta.ts';
 import type { Container, PodSpec } from '../../../src/api/types/pod.ts';
+import { memoized } from '../../../src/base/memo.ts';
 import { matchesGlob } from '../../../src/base/text.ts';
 import type { RawPolicy } from '../load/request-policy.ts';
 import type { Serve } from '../load/serve.ts';
@@ -252,9 +253,13 @@ export function repositoryOf(image = ''): string {
 
 /** A pattern may omit the image's registry and leading directories, and its tag and digest. */
 export function matchesImage(pattern: string, image: string): boolean {
-  const withoutDigest = image.replace(/@.*$/, '');
-  return [image, withoutDigest, withoutDigest.replace(/:[^/]*$/, '')].some((name) => {
-    const parts = name.split('/');
-    return parts.some((_, i) => matchesGlob(pattern, parts.slice(i).join('/')));
-  });
+  return pattern === '*' || namesOfImage(image).some((name) => matchesGlob(pattern, name));
 }
+
+const namesOfImage = memoized({ lengthMax: 512 }, (image): readonly string[] => {
+  const withoutDigest = image.replace(/@.*$/, '');
+  return [...new Set([image, withoutDigest, withoutDigest.replace(/:[^/]*$/, '')])].flatMap((name) => {
+    const parts = name.split('/');
+    return parts.map((_, i) => parts.slice(i).join('/'));
+  });
+});

@@ -1,6 +1,7 @@
 /** The building blocks with which each layer describes and validates its part of a scenario file. */
 
 import type { YamlPath } from '../../../src/api/yaml/node.ts';
+import { memoized } from '../../../src/base/memo.ts';
 import { ScenarioError } from './scenario-error.ts';
 
 /** A JSON Schema (draft 7) fragment. Validation errors quote its `description` as the expected value. */
@@ -78,7 +79,8 @@ const millisPerUnit: Readonly<Record<string, number>> = {
   h: 3_600_000,
 };
 
-export function durationMillis(text: string): number {
+/** Checkers read the durations of behaviours at every tick. */
+export const durationMillis = memoized({ lengthMax: 64 }, (text): number => {
   if (!wholeDuration.test(text))
     throw new ScenarioError(`invalid duration "${text}": expected a value such as 250ms, 10s or 1.5m`);
   // parseDurationMillis rounds differently, which would change the runs of existing scenarios.
@@ -86,7 +88,7 @@ export function durationMillis(text: string): number {
     (sum, [, amount, unit]) => sum + Number(amount) * millisPerUnit[unit!]!,
     0,
   );
-}
+});
 
 /** Reports an error at a path. The message is appended directly to the text of the path. */
 export type Report = (path: YamlPath, message: string) => void;

@@ -8,6 +8,8 @@ interface Entry {
   readonly slices: Map<string, EndpointSlice>;
   /** By port name. */
   readonly published: Map<string, readonly ProxyEndpoint[]>;
+  /** The UIDs of the pods in the slices, once they were needed. */
+  uids?: readonly string[];
 }
 
 const none: readonly ProxyEndpoint[] = [];
@@ -52,9 +54,17 @@ export class EndpointIndex {
 
   /** Returns the Service's pods that have an address, whether or not they are ready. */
   members(service: Service): readonly Pod[] {
-    const uids = [...(this.#entries.get(serviceKey(service))?.slices.values() ?? [])]
-      .flatMap(({ endpoints }) => endpoints ?? [])
-      .map(({ targetRef }) => targetRef?.uid ?? '');
-    return [...new Set(uids)].flatMap((uid) => (this.#state.byUid(uid) as Pod | undefined) ?? []);
+    const entry = this.#entries.get(serviceKey(service));
+    if (entry === undefined) return [];
+    entry.uids ??= [
+      ...new Set(
+        [...entry.slices.values()]
+          .flatMap(({ endpoints }) => endpoints ?? [])
+          .map(({ targetRef }) => targetRef?.uid ?? ''),
+      ),
+    ];
+    return entry.uids
+      .map((uid) => this.#state.byUid(uid) as Pod | undefined)
+      .filter((pod) => pod !== undefined);
   }
 }

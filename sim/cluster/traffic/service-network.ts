@@ -333,12 +333,14 @@ export class ServiceNetwork {
 
   #withoutEndpoints({ service, port }: ServiceRequest): RequestFailure {
     const members = typeof port.targetPort === 'string' ? this.endpoints.members(service) : [];
+    const declares = ({ spec }: Pod): boolean =>
+      [...spec.containers, ...(spec.initContainers ?? [])].some(({ ports = [] }) =>
+        ports.some(({ name }) => name === port.targetPort),
+      );
     // A pod without an address is not a member yet.
-    const selected = members.length === 0 ? [] : this.state.list(pods).filter((one) => selects(service, one));
-    const isDeclared = [...members, ...selected]
-      .flatMap(({ spec }) => [...spec.containers, ...(spec.initContainers ?? [])])
-      .some(({ ports = [] }) => ports.some(({ name }) => name === port.targetPort));
-    return members.length === 0 || isDeclared
+    return members.length === 0 ||
+      members.some(declares) ||
+      this.state.list(pods).some((one) => selects(service, one) && declares(one))
       ? { error: 'the Service has no endpoints' }
       : wrongTargetPort(service, port, members[0]!);
   }

@@ -128,7 +128,8 @@ export class FileInode {
   /** Everything beyond the end of the file reads as zeros already, so only the last sector has old contents. */
   #appendZeros(end: number): void {
     const from = Math.ceil(this.#sizeBytes / sectorBytes);
-    if (this.#sizeBytes % sectorBytes !== 0)
+    // If the file ends in unsynced padding, that sector is dirty already.
+    if (this.#sizeBytes % sectorBytes !== 0 && this.#padded?.to !== from)
       this.#markDirty(this.#sizeBytes, Math.min(end, from * sectorBytes));
     if (this.#padded !== undefined && this.#padded.to !== from) this.#listPadded(this.#padded);
     (this.#padded ??= { from, to: from }).to = Math.ceil(end / sectorBytes);

@@ -10,6 +10,7 @@ const staleMillisMax = 300_000;
 
 /** Reports whether a mutating webhook or policy can have selected the write of this version of an object. */
 export function mayBeMutated(object: ApiObject, { history, exemptions }: ClusterState): boolean {
+  if (matchersSince(history, -Infinity).length === 0) return false;
   const { uid, namespace, resourceVersion } = object.metadata;
   const track = history.track(uid) ?? [];
   const written = track.findLast((one) => one.object.metadata.resourceVersion === resourceVersion);

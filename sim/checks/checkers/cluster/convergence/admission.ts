@@ -86,8 +86,20 @@ export function mayRejectPod(
   });
 }
 
+/** For each version of an owner, whether the pods of its template are invalid. */
+const invalidPods = new WeakMap<
+  ApiObject,
+  { readonly template: PodTemplateSpec; readonly isInvalid: boolean }
+>();
+
+function isInvalidPod(owner: ApiObject, template: PodTemplateSpec): boolean {
+  if (invalidPods.get(owner)?.template !== template)
+    invalidPods.set(owner, { template, isInvalid: failsValidation(owner, template) });
+  return invalidPods.get(owner)!.isInvalid;
+}
+
 /** The API validates a pod more strictly than a template. */
-function isInvalidPod(owner: ApiObject, { metadata, spec }: PodTemplateSpec): boolean {
+function failsValidation(owner: ApiObject, { metadata, spec }: PodTemplateSpec): boolean {
   const { strategy } = builtinResources.find(({ kind }) => kind === 'Pod')!;
   const claims = ((owner as StatefulSet).spec.volumeClaimTemplates ?? []).map(({ metadata: { name } }) => ({
     name,

@@ -93,9 +93,12 @@ function scaleOf(pods: readonly Pod[], { state }: Snapshot): TotalScale {
 function* quotaDiscrepancies(quota: ResourceQuota, state: ClusterState): Iterable<Discrepancy> {
   const { hard = {}, used = {} } = quota.status ?? {};
   yield* mismatch(quota, 'status.hard', hard, quota.spec.hard ?? {});
+  let builtinUsage: ReturnType<typeof quotaUsage> | undefined;
   for (const name of Object.keys({ ...hard, ...used })) {
     const definition = state.get(definitions, undefined, name.replace('count/', ''));
-    const usage = quotaUsage(quota, state.all(), definition && definedBy(definition));
+    const usage = definition
+      ? quotaUsage(quota, state.all(), definedBy(definition))
+      : (builtinUsage ??= quotaUsage(quota, state.all()));
     const [text, actual] = [used[name], usage.get(name) ?? mustParseQuantity('0')];
     // Events are not recorded, and a resource that is not served has no usage.
     if (
