@@ -86,6 +86,7 @@ echo '${JSON.stringify(scenario)}' >shop.yaml; echo '[]' >own.yaml`);
       (
         await json('test app.yaml --behaviours measured.yaml --faults rollout --seed 1 --skip-remedies')
       ).untested.filter(({ id }) => id?.includes('measured'));
+    expect(await staleIn()).toEqual([]);
     await sh(
       'echo new >app/www/index.html; rm app.tar; drydock image build app --tag app:1 --output app.tar',
     );

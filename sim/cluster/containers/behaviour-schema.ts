@@ -104,6 +104,7 @@ const measured = objectSchema(
       pattern: '^sha(256|512):[0-9a-f]+$',
       description: 'a digest such as sha256:0f3c',
     },
+    configuration: { type: 'string', minLength: 1 },
     archive: { type: 'string', minLength: 1 },
   },
   ['image', 'digest'],

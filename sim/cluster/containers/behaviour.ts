@@ -110,7 +110,12 @@ export interface Behaviour {
   readonly exec?: readonly ScriptedCommand[];
   readonly http?: readonly ScriptedResponse[];
   /** The image on which `drydock sim measure` has measured the entry. `archive` is relative to the entry's file. */
-  readonly measured?: { readonly image: string; readonly digest: string; readonly archive?: string };
+  readonly measured?: {
+    readonly image: string;
+    readonly digest: string;
+    readonly configuration?: string;
+    readonly archive?: string;
+  };
   /** The keys that `drydock sim test` has guessed. */
   readonly guessed?: readonly string[];
   /** The number of the workload's pods that must be up for its Services to respond. */

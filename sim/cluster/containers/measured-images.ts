@@ -1,13 +1,18 @@
 /**
- * Checks that measured behaviours still describe the images of the manifests.
+ * Checks that measured behaviours still describe the images of the manifests, and their configuration.
  *
  * Invariant: an image whose present digest is unknown is never taken for unchanged.
  */
 
-import type { Manifest } from '../../manifests/manifest.ts';
+import { sortedJson } from '../../../src/api/formats/json.ts';
+import type { Pod } from '../../../src/api/types/pod.ts';
+import { namedObjects } from '../../../src/apiserver/authorization/node/pod-references.ts';
+import { fnv1a64 } from '../../../src/base/hash.ts';
+import { fieldAt } from '../../manifests/fields.ts';
+import { namespaceOf, type Manifest } from '../../manifests/manifest.ts';
 import type { DigestQuery, ReadFile } from '../../manifests/read-files.ts';
 import { appliedEntries, type Behaviour } from './behaviour.ts';
-import { containersOf } from './validate-behaviours.ts';
+import { containersOf, type Candidate } from './validate-behaviours.ts';
 
 export type ArchiveReference = DigestQuery['archives'][number];
 
@@ -25,6 +30,23 @@ export interface ImageEvidence {
   readonly archives: readonly ArchiveReference[];
 }
 
+/** Returns a digest of the container's command, variables and ConfigMaps. Secrets are left out, so that it reveals none. */
+export function configurationOf({ pod, container }: Candidate, manifests: readonly Manifest[]): string {
+  const { command, args, env, envFrom, volumeMounts = [] } = container;
+  const volumes = (pod.spec as Pod['spec']).volumes?.filter(({ name }) =>
+    volumeMounts.some((mount) => mount.name === name),
+  );
+  const named = namedObjects({ metadata: {}, spec: { containers: [container], volumes } } as unknown as Pod);
+  const contents = manifests
+    .filter((one) => one.object.kind === 'ConfigMap' && namespaceOf(one) === pod.metadata?.namespace)
+    .filter(({ object }) =>
+      named.some(({ resource, name }) => resource === 'configmaps' && name === object.metadata.name),
+    )
+    .map(({ object }) => sortedJson([fieldAt(object, 'data') ?? {}, fieldAt(object, 'binaryData') ?? {}]));
+  const text = sortedJson([{ command, args, env, envFrom }, [...new Set(contents)].toSorted()]);
+  return `c${fnv1a64(text).toString(16)}`;
+}
+
 /** Returns the images that the behaviours do not describe, and notices about unused entries. @throws as `readFile` does */
 export function findStaleImages(
   behaviours: readonly Behaviour[],
@@ -38,6 +60,7 @@ export function findStaleImages(
       entry,
       image: container.image ?? '',
       recorded: entry.measured!,
+      configuration: configurationOf({ pod, container }, manifests),
     })),
   );
   // A name with a digest cannot stand for other content.
@@ -76,6 +99,11 @@ export function findStaleImages(
       stale.set(
         image,
         `${subject} are stale, because its digest is now ${digest}; run \`drydock sim measure\` again`,
+      );
+    else if (use.configuration !== (recorded.configuration ?? use.configuration))
+      stale.set(
+        image,
+        `${subject} are stale, because the command, variables or ConfigMaps of its container have changed; run \`drydock sim measure\` again`,
       );
   }
   const unused = entries.filter((entry) => !uses.some((use) => use.entry === entry));

@@ -30,7 +30,7 @@ import { siblingsOf } from './pod-ports.ts';
 const listedMax = 8;
 const durationKeys = new Set(['pull', 'start', 'ready', 'stop', 'at', 'after', 'for', 'wait', 'backoff']);
 
-interface Candidate {
+export interface Candidate {
   readonly pod: PodLike;
   readonly container: Container;
 }

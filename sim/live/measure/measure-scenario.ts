@@ -5,6 +5,9 @@ import { dirname, relative, resolve } from 'node:path';
 import { formatYaml } from '../../../src/api/yaml/format.ts';
 import { UserError } from '../../../src/base/user-error.ts';
 import { findDigests } from '../../../src/host/images/find-digests.ts';
+import { appliedEntries } from '../../cluster/containers/behaviour.ts';
+import { configurationOf } from '../../cluster/containers/measured-images.ts';
+import { containersOf } from '../../cluster/containers/validate-behaviours.ts';
 import type { ParsedScenario } from '../../scenario/parse-scenario.ts';
 import type { RawScenario } from '../../scenario/raw-scenario.ts';
 import { runLive } from '../run-live.ts';
@@ -63,10 +66,16 @@ export async function measuredText(
 ): Promise<string> {
   const images = behaviours.map(({ measured }) => measured!.image);
   const found = await findDigests({ images, archives: scenario.images.archives });
+  const containers = scenario.versions.flatMap(containersOf);
   const entries = behaviours.map((entry) => {
     const archive = found.get(entry.measured!.image)?.archive;
-    if (archive === undefined) return entry;
-    return { ...entry, measured: { ...entry.measured, archive: relative(dirname(resolve(path)), archive) } };
+    const use = containers.find(({ pod, container }) => appliedEntries([entry], pod, container).length > 0);
+    const measured = {
+      ...entry.measured,
+      ...(use && { configuration: configurationOf(use, scenario.versions) }),
+      ...(archive !== undefined && { archive: relative(dirname(resolve(path)), archive) }),
+    };
+    return { ...entry, measured };
   });
   const notes =
     unmeasured.length === 0 ? [] : ['#', '# Not measured:', ...unmeasured.map((text) => `# - ${text}`)];

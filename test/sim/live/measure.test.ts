@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 
 import { findBehaviour } from '../../../sim/cluster/containers/behaviour.ts';
+import { configurationOf } from '../../../sim/cluster/containers/measured-images.ts';
 import { containersOf } from '../../../sim/cluster/containers/validate-behaviours.ts';
 import { CallGraph } from '../../../sim/live/measure/call-graph.ts';
 import { concludeLoss, concludeStart, concludeStop } from '../../../sim/live/measure/conclusions.ts';
@@ -127,6 +128,34 @@ describe('the key `measured`', () => {
   ])('with the digests %j and %j has the gaps %j', (digests, fields, names) => {
     expect(parse([entry()], digests, fields).value.measuredGaps.map((text) => gapOf(text).name)).toEqual(
       names.map((name) => `the measured behaviours of image ${name}`),
+    );
+  });
+
+  it.each([
+    ['nothing', () => {}, false],
+    ['the replicas', ({ app }) => (app.spec.replicas = 7), false],
+    ['another ConfigMap', ({ other }) => (other.data.mode = 'slow'), false],
+    ['an argument', ({ container }) => (container.args = ['--warm-up']), true],
+    ['a variable', ({ container }) => (container.env = [{ name: 'MODE', value: 'slow' }]), true],
+    ['a mounted ConfigMap', ({ mounted }) => (mounted.data.mode = 'slow'), true],
+  ])('after a change of %s', (_, change, isStale) => {
+    const app = web('web:1');
+    const [container] = app.spec.template.spec.containers;
+    const [mounted, other] = ['mounted', 'other'].map((name) => ({
+      apiVersion: 'v1',
+      kind: 'ConfigMap',
+      metadata: { name },
+      data: { mode: 'fast' },
+    }));
+    app.spec.template.spec.volumes = [{ name: 'files', configMap: { name: 'mounted' } }];
+    container.volumeMounts = [{ name: 'files', mountPath: '/etc/web' }];
+    const objects = [app, mounted, other];
+    const { versions } = parse([entry()], same, { objects }).value;
+    const recorded = entry();
+    recorded.measured.configuration = configurationOf(versions.flatMap(containersOf)[0], versions);
+    change({ app, container, mounted, other });
+    expect(parse([recorded], same, { objects }).value.measuredGaps).toEqual(
+      isStale ? [expect.stringContaining('variables or ConfigMaps of its container have changed')] : [],
     );
   });
 
