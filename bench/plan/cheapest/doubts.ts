@@ -25,9 +25,10 @@ import {
   type Unknown,
   type UnknownField,
 } from '../vouches.ts';
+import { findStorageNodes } from './replicated-storage.ts';
 
 export interface Doubt extends Unknown {
-  /** Undefined for a field of a node. */
+  /** Undefined for a doubt about a node. */
   readonly pod: PlanPod | undefined;
   readonly reason: string;
   /** The node of the pod or the field. Undefined if the pod runs on none. */
@@ -62,14 +63,18 @@ export function findDoubts(inventory: Inventory): readonly Doubt[] {
       node,
     }));
   });
-  const ofNodes = nodes.flatMap((node) =>
-    unknownFieldsOf('Node', node).map((each) => ({
-      ...notModelled(each),
-      pod: undefined,
-      node,
-      isUnproven: false,
-    })),
-  );
+  const drivers = findStorageNodes(dump);
+  const ofNodes = nodes.flatMap((node) => {
+    const driver = drivers.get(node.metadata.name);
+    const storage = {
+      vouch: `spec.csi.driver=${driver}`,
+      reason: `it may store replicas of the volumes of ${driver}`,
+    };
+    return [
+      ...unknownFieldsOf('Node', node).map((each) => notModelled(each)),
+      ...(driver ? [storage] : []),
+    ].map((each) => ({ ...each, pod: undefined, node, isUnproven: false }));
+  });
   return [...ofPods, ...ofNodes];
 }
 

@@ -45,6 +45,23 @@ describe('what a plan does not know', () => {
     expect(rulePrices.map(({ cost }) => cost)).toEqual([1]);
   });
 
+  it.each([
+    ['driver.longhorn.io', [], ['a0', 'a1', 'a2']],
+    ['driver.longhorn.io', ['spec.csi.driver=driver.longhorn.io'], ['a1']],
+    ['ebs.csi.aws.com', [], ['a1']],
+  ])(
+    'keeps the nodes that may store replicas of a volume of %s, with the vouches %j',
+    async (driver, vouch, left) => {
+      const volume = {
+        kind: 'PersistentVolume',
+        metadata: { name: 'disk' },
+        spec: { claimRef: { name: 'data' }, csi: { driver, volumeHandle: 'disk' } },
+      };
+      const managers = pods('longhorn-manager', 0.1, ['a0', 'a1', 'a2'], { kind: 'DaemonSet' });
+      expect((await cheapest([web, volume, managers], { vouch })).left).toEqual(left);
+    },
+  );
+
   it('keeps every node that a pod which does not run yet may need', async () => {
     const spec = { ...claims, nodeSelector: { [hostname]: 'a0' } };
     expect((await cheapest([web, cronJob(1, spec)])).left).toEqual(['a0']);
