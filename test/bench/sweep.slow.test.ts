@@ -31,6 +31,19 @@ function setUp(text = experiment) {
 }
 
 describe('bench sweep', () => {
+  it('computes the runs of a policy again when a file that it reads has changed', async () => {
+    const { sweep, write, path, csv } = setUp(experiment.replace('./mine.ts(k=$k)', './learned.ts(k=$k)'));
+    const weight = `Number(process.getBuiltinModule('node:fs').readFileSync(${JSON.stringify(path('weight'))}))`;
+    write('in/learned.ts', policy(`k * ${weight}`));
+    write('weight', '1');
+    await sweep('out');
+    expect(await sweep('out')).toContain('0 computed, 12 reused');
+    write('weight', '-1');
+    expect(await sweep('out')).toContain('8 computed, 4 reused');
+    await sweep('fresh');
+    expect(csv('out/statistics.csv')).toEqual(csv('fresh/statistics.csv'));
+  });
+
   it('runs each combination as bench replay would, and draws it against each variable', async () => {
     const { sweep, csv, path } = setUp();
     expect(await sweep('out')).toContain('12 runs: 12 computed, 0 reused');

@@ -1,5 +1,5 @@
 import { createHash, randomUUID } from 'node:crypto';
-import { mkdirSync, readFileSync, renameSync, statSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 /** The results of a sweep, as one file per run in `DIRECTORY/runs`. A kill leaves each complete or absent. */
@@ -38,6 +38,10 @@ export class ResultStore<Result> {
     const temporary = join(this.directory, `${randomUUID()}.tmp`);
     writeFileSync(temporary, fileText(JSON.stringify(result)));
     renameSync(temporary, this.#pathOf(key));
+  }
+
+  delete(key: string): void {
+    rmSync(this.#pathOf(key), { force: true });
   }
 
   #pathOf(key: string): string {

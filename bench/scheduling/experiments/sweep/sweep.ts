@@ -26,6 +26,12 @@ export interface Sweep<Point extends SweepPoint, Result> {
   readonly seeds: readonly number[];
   /** Returns plain data with everything that determines a result, apart from the program and the point's files. */
   identityOf(point: Point, seed: number): unknown;
+  /** Set if points can run a user's program that may read more than their files. */
+  readonly programs?: {
+    /** Returns undefined for a point without such a program. */
+    nameOf(point: Point): string | undefined;
+    agree(stored: Result, repeated: Result): boolean;
+  };
   /** Names a point in a message. */
   describe(point: Point): string;
   /** Calls `onOutcome` once for each run, in any order. If that throws, it stops and rejects. */

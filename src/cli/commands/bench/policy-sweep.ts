@@ -18,6 +18,7 @@ import {
 import { mergeWarnings, summarizeWarnings } from '../../../../bench/scheduling/runs/warnings.ts';
 import { UserError } from '../../../base/user-error.ts';
 import { policyNameOf } from '../../../host/policies/policy-text.ts';
+import { readPolicyBundle } from '../../../host/policies/read-bundle.ts';
 import { scriptPath } from '../../../host/program.ts';
 import { renderSections } from './result-tables.ts';
 
@@ -50,9 +51,24 @@ export function policyRuns<Point extends PolicyPoint>(
     plan: { ...plan, seed },
     detail: detailOf(seed),
   });
+  const ownPolicies = new Set(
+    new Set(points.map(({ plan }) => plan.policy))
+      .values()
+      .filter((policy) =>
+        readPolicyBundle(policy, process.cwd()).parts.some(
+          ({ type }) => type === 'module' || type === 'command',
+        ),
+      ),
+  );
   return {
     points,
     seeds,
+    programs: {
+      // A run on a real cluster never repeats its decisions.
+      nameOf: ({ plan: { policy }, venue }) =>
+        ownPolicies.has(policy) && venue === undefined ? policyNameOf(policy) : undefined,
+      agree: (stored, repeated) => stored.report.decisionHash === repeated.report.decisionHash,
+    },
     identityOf: (point, seed) => [taskOf(point, seed), point.venue],
     describe: ({ plan, conditions }) => `${policyNameOf(plan.policy)} on ${describeConditions(conditions)}`,
     // The replays run on all threads, and then the runs on clusters one at a time.

@@ -4,6 +4,7 @@ import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 
 import { ResultStore } from '../../../../bench/scheduling/experiments/sweep/result-store.ts';
+import { deleteStaleResults } from '../../../../bench/scheduling/experiments/sweep/stale-results.ts';
 import { sweepRunsOf } from '../../../../bench/scheduling/experiments/sweep/sweep-runs.ts';
 import type { Sweep, SweepPoint, SweepRun } from '../../../../bench/scheduling/experiments/sweep/sweep.ts';
 import { counted } from '../../../../bench/scheduling/report/tables.ts';
@@ -80,6 +81,10 @@ export async function runSweep<Point extends SweepPoint, Result extends object>(
   const store = new ResultStore<Result>(directory);
   const shared = sharedDirectory === undefined ? undefined : new SharedStore<Result>(sharedDirectory);
   await inOutDirectory(directory, async () => {
+    for (const program of shards === undefined
+      ? await deleteStaleResults(sweep, selected, store, threads)
+      : [])
+      logWarning(`${program} no longer repeats its stored decisions, so its runs are computed again`);
     const missing = selected.filter(
       ({ key, point }) => !store.has(key, [...(shards ?? []), ...(shared && point.isShared ? [shared] : [])]),
     );
