@@ -77,12 +77,16 @@ async function main(): Promise<void> {
   const runOwn = prepareBuild('own', scriptPath('drydock'));
   const runBaseline = options.baseline === undefined ? undefined : prepareBuild('baseline', options.baseline);
   const rows: Row[] = [];
+  const failures: string[] = [];
   for (const name of command.args.length > 0 ? command.args : caseNames) {
     for (const scale of options.scale === undefined ? [1, 10] : [Number(options.scale)]) {
       const comparisons = await compareCase(
         () => runOwn(name, scale),
         runBaseline && (() => runBaseline(name, scale)),
-      );
+      ).catch((error: Error) => {
+        failures.push(`${name} failed at scale ${scale}: ${error.message}`);
+        return [];
+      });
       rows.push(...comparisons.map((comparison) => ({ ...comparison, scale })));
     }
   }
@@ -95,7 +99,8 @@ async function main(): Promise<void> {
     options.json,
   );
   const lost = new Set(rows.filter(({ losses }) => losses.length > 0).map(({ name }) => name));
-  if (lost.size > 0) throw new Error(`more than a fifth above the baseline: ${[...lost].join(', ')}`);
+  if (lost.size > 0) failures.push(`more than a fifth above the baseline: ${[...lost].join(', ')}`);
+  if (failures.length > 0) throw new Error(failures.join('\n'));
 }
 
 runAndExit('commands', main);
