@@ -2,6 +2,7 @@ import { assert } from '../base/assert.ts';
 import { emptyBytes } from '../base/bytes.ts';
 import { err, ok } from '../base/result.ts';
 import type { Result } from '../base/result.ts';
+import { EntryList } from './entry-list.ts';
 import { noMember } from './types.ts';
 import type { ConfState, Entry, HardState, Index, Snapshot, Term } from './types.ts';
 
@@ -83,10 +84,10 @@ export class MemoryStorage implements Storage {
   #hardState: HardState = { term: 0 as Term, vote: noMember, commit: 0 as Index };
   #confState: ConfState;
   #snapshot: Snapshot;
-  /** Index and term of the entry before `#entries[0]`. */
+  /** Index and term of the entry before the first one. */
   #compactedIndex: Index;
   #compactedTerm: Term;
-  #entries: Entry[] = [];
+  #entries: EntryList;
 
   /**
    * Starts from the latest snapshot: `bootstrapSnapshot` for an initial member, or `emptySnapshot` for a
@@ -97,6 +98,7 @@ export class MemoryStorage implements Storage {
     this.#confState = snapshot.metadata.confState;
     this.#compactedIndex = snapshot.metadata.index;
     this.#compactedTerm = snapshot.metadata.term;
+    this.#entries = new EntryList(snapshot.metadata.index + 1);
   }
 
   initialState(): { readonly hardState: HardState; readonly confState: ConfState } {
@@ -106,16 +108,20 @@ export class MemoryStorage implements Storage {
   entries(lo: Index, hi: Index, maxBytes: number): Result<readonly Entry[], StorageError> {
     if (lo <= this.#compactedIndex) return err('compacted');
     if (hi > this.lastIndex() + 1) return err('unavailable');
-    const from = lo - this.#compactedIndex - 1;
-    const count = countWithin(this.#entries, from, hi - this.#compactedIndex - 1, maxBytes);
-    return ok(this.#entries.slice(from, from + count));
+    const entries: Entry[] = [];
+    for (let index: number = lo, bytes = 0; index < hi; index++) {
+      const entry = this.#entries.at(index);
+      bytes += entryBytes(entry);
+      if (bytes > maxBytes && index > lo) break;
+      entries.push(entry);
+    }
+    return ok(entries);
   }
 
   term(index: Index): Result<Term, StorageError> {
     if (index === this.#compactedIndex) return ok(this.#compactedTerm);
     if (index < this.#compactedIndex) return err('compacted');
-    const entry = this.#entries[index - this.#compactedIndex - 1];
-    return entry === undefined ? err('unavailable') : ok(entry.term);
+    return index > this.lastIndex() ? err('unavailable') : ok(this.#entries.at(index).term);
   }
 
   firstIndex(): Index {
@@ -123,7 +129,7 @@ export class MemoryStorage implements Storage {
   }
 
   lastIndex(): Index {
-    return (this.#compactedIndex + this.#entries.length) as Index;
+    return this.#entries.lastIndex;
   }
 
   snapshot(): Result<Snapshot, 'unavailable'> {
@@ -149,8 +155,9 @@ export class MemoryStorage implements Storage {
       this.append(entries.slice(-keep));
       return;
     }
-    assert(keep <= this.#entries.length, () => `gap: log ends at ${this.lastIndex()}, got ${first.index}`);
-    if (keep < this.#entries.length) this.#entries.length = keep;
+    const last = this.lastIndex();
+    assert(first.index <= last + 1, () => `gap: log ends at ${last}, got ${first.index}`);
+    if (first.index <= last) this.#entries.dropFrom(first.index);
     for (const entry of entries) this.#entries.push(entry);
   }
 
@@ -165,7 +172,7 @@ export class MemoryStorage implements Storage {
     this.#confState = confState;
     this.#compactedIndex = index;
     this.#compactedTerm = term;
-    this.#entries = [];
+    this.#entries = new EntryList(index + 1);
   }
 
   /** Records a snapshot of the state machine at an applied `index`. The entries remain until `compact`. */
@@ -183,7 +190,7 @@ export class MemoryStorage implements Storage {
     assert(index <= this.#snapshot.metadata.index, () => `compact ${index} is not covered by a snapshot`);
     const term = this.term(index);
     assert(term.ok, () => `compact ${index} is beyond the log`);
-    this.#entries = this.#entries.slice(index - this.#compactedIndex);
+    this.#entries.dropBefore(index + 1);
     this.#compactedIndex = index;
     this.#compactedTerm = term.value;
   }
