@@ -82,8 +82,6 @@ const pendingBytesMax = 32 * 1024 * 1024;
  * not packed, so submitting each one costs as much as a block.
  */
 const waitingValuesMax = 2000;
-/** Size of the cache of recently written blocks. Most reads are for recent writes. */
-const cachedBytesMax = 4 * 1024 * 1024;
 
 /** The layout of the LMDB environment. Each transaction stores the version in `counts`. */
 const versions = { format: backendFormat.version, directoryFormat: storeDirectoryFormat.version };
@@ -149,9 +147,12 @@ export class LmdbBackend implements Backend {
     () => ({ table: this.#environment.values }),
     () => [this.#writingValues, this.#valueWrites, this.#stepValues],
   );
-  /** The changes of the current, uncommitted step. */
-  readonly #stepDeletes = new Map<number, Set<number>>();
-  readonly #stepValues = new Map<string, Uint8Array | undefined>();
+  /**
+   * The changes of the current, uncommitted step. Each step gets new maps, because everything that is put into a
+   * long-lived one reaches V8's old generation (base/renewed-map.ts).
+   */
+  #stepDeletes = new Map<number, Set<number>>();
+  #stepValues = new Map<string, Uint8Array | undefined>();
   /** The blocks that hold only records of this step. They are the last of `#blocks`. */
   readonly #stepBlocks: BlockWrite[] = [];
   #stepOperations = 0;
@@ -160,7 +161,7 @@ export class LmdbBackend implements Backend {
   /** Changes that are committed but not yet packed into blocks. */
   #openOperations = 0;
   #openBytes = 0;
-  readonly #edited = new Set<Block>();
+  #edited = new Set<Block>();
   #editedBytes = 0;
   /** Writes that are ready but not yet submitted to LMDB. */
   #blockWrites: BlockWrite[] = [];
@@ -180,9 +181,6 @@ export class LmdbBackend implements Backend {
   #drained: PromiseWithResolvers<void> | undefined;
   #timer: ReturnType<typeof setTimeout> | undefined;
 
-  /** Durable blocks whose bytes are still in the heap, oldest first. */
-  readonly #cached: { readonly block: Block; readonly length: number }[] = [];
-  #cachedBytes = 0;
   /** The most recently read block, cached because scans and deletions are sequential. */
   #last: { readonly block: Block; readonly reader: BlockReader } | undefined;
 
@@ -321,9 +319,9 @@ export class LmdbBackend implements Backend {
     if (this.#stepBlocks.length > 0) this.#blockWrites = this.#blockWrites.concat(this.#stepBlocks.splice(0));
     this.#tailCommitted = this.#tail.length;
     for (const [main, subs] of this.#stepDeletes) for (const sub of subs) this.#markDeleted(main, sub);
-    this.#stepDeletes.clear();
+    if (this.#stepDeletes.size > 0) this.#stepDeletes = new Map();
     for (const [name, value] of this.#stepValues) this.#valueWrites.set(name, value);
-    this.#stepValues.clear();
+    this.#stepValues = new Map();
     this.#counts = { ...versions, records: this.#recordCount, liveBytes: this.#liveBytes };
     const mustRepack = this.#edited.size >= editedBlocksMax || this.#editedBytes >= editedBytesMax;
     if (mustRepack || this.#tailCommitted >= tailRecordsMax) this.#seal();
@@ -598,7 +596,7 @@ export class LmdbBackend implements Backend {
     }
     packSurvivors();
     this.#blocks = blocks.concat(old.slice(next));
-    this.#edited.clear();
+    this.#edited = new Set();
     this.#editedBytes = 0;
     this.#last = undefined;
   }
@@ -705,9 +703,8 @@ export class LmdbBackend implements Backend {
     this.#environment.root.resetReadTxn();
     for (const { block, bytes } of this.#writing) {
       // If the block was replaced in the meantime, only views use it, and they hold its bytes.
-      if (bytes !== undefined) this.#cache(block, bytes);
+      if (bytes !== undefined) block.bytes = undefined;
     }
-    this.#trimCache();
     this.#isWriting = false;
     this.#writing = [];
     this.#writingValues = new Map();
@@ -738,21 +735,6 @@ export class LmdbBackend implements Backend {
     this.#flushes = [];
     this.#drained?.resolve();
     this.#failure.resolve(error);
-  }
-
-  #cache(block: Block, bytes: Uint8Array): void {
-    this.#cached.push({ block, length: bytes.length });
-    this.#cachedBytes += bytes.length;
-  }
-
-  #trimCache(): void {
-    let drop = 0;
-    while (this.#cachedBytes > cachedBytesMax) {
-      const { block, length } = this.#cached[drop++]!;
-      this.#cachedBytes -= length;
-      block.bytes = undefined;
-    }
-    if (drop > 0) this.#cached.splice(0, drop);
   }
 
   #reader(block: Block): BlockReader {
