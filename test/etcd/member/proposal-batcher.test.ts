@@ -32,6 +32,42 @@ describe('a held batch', () => {
   });
 });
 
+describe('after a burst', () => {
+  /** Runs 1,000 ms in which `arrivals` returns each millisecond's proposals. A batch is applied after 1 ms. */
+  async function run(arrivals: (pendingCount: number) => number) {
+    const clock = new FakeClock();
+    const batches: number[] = [];
+    let [waiting, inFlight] = [20, 0];
+    const decide = () => {
+      if (waiting === 0 || batcher.decide(waiting, inFlight) === 'later') return;
+      batches.push(waiting);
+      [waiting, inFlight] = [0, inFlight + waiting];
+    };
+    const batcher = new ProposalBatcher(clock, decide);
+    for (let millis = 0; millis < 1000; millis++) {
+      const applied = inFlight;
+      decide();
+      await clock.advance(1);
+      inFlight -= applied;
+      waiting += arrivals(waiting + inFlight);
+    }
+    return batches;
+  }
+
+  it('a steady stream of proposals shares a round every 4 ms', async () => {
+    expect(new Set((await run(() => 3)).slice(1))).toEqual(new Set([12]));
+  });
+
+  it('a slow stream is held only once more', async () => {
+    expect(new Set((await run(() => 1)).slice(2))).toEqual(new Set([1]));
+  });
+
+  it.each([1, 12, 20])('%d clients that await their responses lose hardly any rounds', async (count) => {
+    const batches = await run((pendingCount) => Math.max(0, count - pendingCount));
+    expect(batches.length).toBeGreaterThan(0.98 * 500);
+  });
+});
+
 it.each([
   { count: 3, valueBytes: 10, expected: [1, 1, 1] },
   { count: 50, valueBytes: 10, expected: [50] },
