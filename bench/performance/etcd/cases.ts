@@ -51,8 +51,8 @@ export interface BenchCase {
   readonly name: string;
   readonly rows: readonly Row[];
   readonly fixture: Fixture;
-  /** Whether to measure only one round, for slow cases. */
-  readonly once?: boolean;
+  /** The number of rounds, for a slow or a noisy case. It replaces `--rounds`. */
+  readonly rounds?: number;
   /** Whether the case runs only if `--only` names it. */
   readonly onRequest?: boolean;
   readonly measure: (context: CaseContext, store: Store | undefined) => Promise<Figures>;
@@ -209,10 +209,24 @@ const reads: readonly BenchCase[] = [
 const start: BenchCase = {
   name: 'start',
   fixture: 'none',
+  // A new etcd waits for a random election timeout of 100 to 1,000 ms.
+  rounds: 21,
   rows: [
     { id: 'start', title: 'process start to ready, empty', unit: 'ms' },
-    { id: 'restart', title: 'process start to ready, after 100,000 puts', unit: 'ms' },
+    { id: 'start-cpu', title: '  CPU time', unit: 'ms' },
   ],
+  async measure({ contestant, workspace }) {
+    const store = await Store.start(contestant, workspace);
+    const cpu = store.cpuMillis();
+    await store.remove();
+    return { start: store.startMillis, 'start-cpu': cpu };
+  },
+};
+
+const restart: BenchCase = {
+  name: 'restart',
+  fixture: 'none',
+  rows: [{ id: 'restart', title: 'process start to ready, after 100,000 puts', unit: 'ms' }],
   async measure({ contestant, workspace, quick }) {
     const store = await preloadedStore(contestant, workspace, 'one');
     const port = await store.leaderPort();
@@ -223,8 +237,8 @@ const start: BenchCase = {
       await callOnce(await restarted.leaderPort(), range, rangeRequest(listPrefix, { prefix: true })),
     );
     await restarted.remove();
-    if (kvs !== keyCount) throw new Error(`start: found ${kvs} keys after a restart, expected ${keyCount}`);
-    return { start: store.startMillis, restart: restarted.startMillis };
+    if (kvs !== keyCount) throw new Error(`restart: found ${kvs} keys after a restart, expected ${keyCount}`);
+    return { restart: restarted.startMillis };
   },
 };
 
@@ -417,10 +431,11 @@ export const mebibyte = 1024 ** 2;
 const memory: BenchCase = {
   name: 'memory',
   fixture: 'none',
-  once: true,
+  rounds: 1,
   rows: [
-    { id: 'memory', title: 'resident memory after 500,000 puts of 256 B to 10,000 keys', unit: 'MiB' },
+    { id: 'memory', title: 'resident memory 3 s after 500,000 puts of 256 B to 10,000 keys', unit: 'MiB' },
     { id: 'memory-anonymous', title: '  without mapped files', unit: 'MiB' },
+    { id: 'memory-busy-anonymous', title: '  at the last put, without mapped files', unit: 'MiB' },
     { id: 'memory-compacted', title: '  after compaction', unit: 'MiB' },
     { id: 'memory-compacted-anonymous', title: '  after compaction, without mapped files', unit: 'MiB' },
   ],
@@ -435,6 +450,7 @@ const memory: BenchCase = {
       inFlight: inFlight / connections,
       count,
     });
+    const busy = store.residentBytes();
     await sleep(settleMillis);
     const before = store.residentBytes();
     await callOnce(port, compact, compactRequest(count));
@@ -445,6 +461,7 @@ const memory: BenchCase = {
     return {
       memory: before.total / mebibyte,
       'memory-anonymous': before.anonymous / mebibyte,
+      'memory-busy-anonymous': busy.anonymous / mebibyte,
       'memory-compacted': after.total / mebibyte,
       'memory-compacted-anonymous': after.anonymous / mebibyte,
     };
@@ -454,6 +471,7 @@ const memory: BenchCase = {
 /** The cases in execution order. Reads come first, while the history is still short. */
 export const cases: readonly BenchCase[] = [
   start,
+  restart,
   ...reads,
   putMany,
   putOneKey,

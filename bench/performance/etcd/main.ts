@@ -145,7 +145,7 @@ async function main(): Promise<void> {
   for (const benchCase of chosen) {
     const stores = await fixtures.use(benchCase.fixture, [reference, drydock]);
     const rounds: { reference: Figures[]; drydock: Figures[] } = { reference: [], drydock: [] };
-    const count = quick || benchCase.once === true ? 1 : options.rounds;
+    const count = quick ? 1 : (benchCase.rounds ?? options.rounds);
     // Round 0 is the warm-up. Cases that start a new store in every round skip it, because they are always
     // cold.
     for (let round = stores.size > 0 ? 0 : 1; round <= count; round++) {
