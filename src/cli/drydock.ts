@@ -22,15 +22,6 @@ const commandByProgramName = new Map([
 ]);
 const linkedCommand = commandByProgramName.get(basename(process.argv[1] ?? ''));
 
-// V8 reads this flag only at startup. Without it, a busy store keeps about 30 MB more garbage.
-const isLimited = /--max.semi.space.size/.test(
-  `${process.execArgv.join(' ')} ${process.env['NODE_OPTIONS']}`,
-);
-if ((linkedCommand ?? process.argv[2]) === 'etcd' && !isLimited && process.platform === 'linux') {
-  const flags = ['--max-semi-space-size=16', ...process.execArgv];
-  process.execve!(process.execPath, [process.argv0, ...flags, ...process.argv.slice(1)], process.env);
-}
-
 if (linkedCommand !== undefined) process.argv.splice(2, 0, linkedCommand);
 
 // A closed pipe (`| head`) must not terminate the command, because `up` still has processes to stop.

@@ -60,36 +60,43 @@ describe('the features of Node.js', { timeout: 480_000 }, () => {
     expect(await promisify(execFile)(process.execPath, args)).toEqual({ stdout: '0\n', stderr: '' });
   });
 
-  it("mark a store's small heap less often than that of another service", async () => {
+  /** Runs a script that has the exports of engine-limits.ts as `limits`, and returns the number that it prints. */
+  async function runTuned(script: string, ...flags: string[]): Promise<number> {
+    const imports = `
+      import { readFileSync } from 'node:fs';
+      import { setTimeout as sleep } from 'node:timers/promises';
+      import v8 from 'node:v8';
+      import * as limits from './src/platform/os/engine-limits.ts';`;
+    const args = [...flags, '--input-type=module', '--eval', imports + script];
+    const { stdout, stderr } = await promisify(execFile)(process.execPath, args);
+    // V8 would report an unknown flag here, and Node an experimental API.
+    expect(stderr).toBe('');
+    return Number(stdout);
+  }
+
+  it("limit a young generation after the start, unless the user's flag does", async () => {
     const script = `
-      const limits = await import('./src/platform/os/engine-limits.ts');
-      globalThis.setInterval = (check) => ((globalThis.check = check), { unref() {} });
-      limits[process.argv[1]]();
+      limits.limitYoungGeneration();
       const log = [];
-      for (let i = 0; i < 600; i++, globalThis.check?.()) log[i % 25] = Array.from({ length: 10_000 }, () => ({ i }));`;
-    const collectionsWith = async (tuning) => {
-      const args = ['--trace-gc', '--max-semi-space-size=2', '--input-type=module', '--eval', script, tuning];
-      const { stdout } = await promisify(execFile)(process.execPath, args);
-      return stdout.split('Mark-Compact').length - 1;
-    };
-    expect(await collectionsWith('tuneForStore')).toBeLessThan(await collectionsWith('tuneForService'));
+      for (let i = 0; i < 600; i++, await sleep(0)) log[i % 25] = Array.from({ length: 5000 }, () => ({ i }));
+      const space = v8.getHeapSpaceStatistics().find(({ space_name }) => space_name === 'new_space');
+      console.log(Math.round((space.space_used_size + space.space_available_size) / 2 ** 20));`;
+    expect(await runTuned(script)).toBeLessThanOrEqual(8);
+    expect(await runTuned(script, '--max-semi-space-size=16')).toBe(16);
   });
 
-  it('know the flag with which a large server collects its buffers', async () => {
-    // The tag is a hash of V8's flags.
+  it('return the memory of dead buffers once a service is idle', async () => {
+    // Every 16th buffer stays, so that the allocator cannot shrink its heap from the end.
     const script = `
-      const { collectBuffersWithLargeHeap } = await import('./src/platform/os/engine-limits.ts');
-      const { cachedDataVersionTag } = await import('node:v8');
-      globalThis.setInterval = (check) => ((globalThis.check = check), { unref() {} });
-      collectBuffersWithLargeHeap();
-      const before = cachedDataVersionTag();
-      const isChanged = () => (check(), cachedDataVersionTag() !== before);
-      const whenSmall = isChanged();
-      globalThis.kept = Array.from({ length: 30 }, () => new Array(1e6).fill(0));
-      console.log(JSON.stringify([whenSmall, isChanged()]));`;
-    const args = ['--no-warnings', '--input-type=module', '--eval', script];
-    const output = await promisify(execFile)(process.execPath, args);
-    expect(output).toEqual({ stdout: '[false,true]\n', stderr: '' });
+      limits.tuneForService();
+      const mebibytes = () => /RssAnon:\\s+(\\d+)/.exec(readFileSync('/proc/self/status', 'latin1'))[1] / 1024;
+      globalThis.buffers = Array.from({ length: 16_384 }, () => new Uint8Array(8192).fill(1));
+      const before = mebibytes();
+      await sleep(0);
+      buffers = buffers.filter((_, i) => i % 16 === 0);
+      for (let i = 0; i < 200 && before - mebibytes() < 80; i++) await sleep(100);
+      console.log(before - mebibytes());`;
+    expect(await runTuned(script)).toBeGreaterThanOrEqual(80);
   });
 
   it('give a guest Temporal on the simulated clock, and print no deprecation warning', async () => {

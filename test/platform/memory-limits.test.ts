@@ -24,3 +24,7 @@ it.each([
 ])('finds the old generation with the flags "%s"', (flags, heapLimit, expected) => {
   expect(oldGenerationBytes(heapLimit * 2 ** 20, flags) / 2 ** 20).toBe(expected);
 });
+
+it("finds the old generation of a thread that has its own young generation's limit", () => {
+  expect(oldGenerationBytes(4120 * 2 ** 20, '', 24) / 2 ** 20).toBe(4096);
+});

@@ -1,6 +1,7 @@
 import { Worker } from 'node:worker_threads';
 
 import { writeToStandardError } from '../../platform/os/console-logger.ts';
+import { smallYoungGeneration } from '../../platform/os/engine-limits.ts';
 import { scriptPath } from '../program.ts';
 
 let spare: Worker | undefined;
@@ -24,7 +25,7 @@ export function takeStoreThread(): Worker {
 }
 
 function startThread(): Worker {
-  const worker = new Worker(scriptPath('store-thread'));
+  const worker = new Worker(scriptPath('store-thread'), { resourceLimits: smallYoungGeneration });
   // Node's own forwarding of the thread's log would end permanently at the first failed write.
   worker.stderr
     .unpipe(process.stderr)

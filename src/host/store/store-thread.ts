@@ -17,6 +17,7 @@ import type { LinkEvents } from '../../platform/links.ts';
 import { configureProcessLogging } from '../../platform/os/console-logger.ts';
 import { LmdbBackends } from './lmdb/lmdb-backend.ts';
 import { useReservedSpace } from '../../platform/os/disk/reserved-space.ts';
+import { releaseMemoryWhenIdle } from '../../platform/os/idle-memory.ts';
 import { storeMemoryQuotaBytes } from '../../platform/os/memory-limits.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';
 import { addConnectionMetric } from '../../platform/os/net/connection-limits.ts';
@@ -75,6 +76,7 @@ async function main(): Promise<void> {
     void (command.type === 'request' ? handleRequest(administration, command) : stop());
   });
   report({ type: 'started' });
+  releaseMemoryWhenIdle();
   if (data.clientSocket === undefined) return;
   // Import lazily, because this module is large and rarely used.
   const { serveOnSocket } = await import('./store-socket.ts');

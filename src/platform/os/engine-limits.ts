@@ -1,12 +1,16 @@
-import { getHeapStatistics, setFlagsFromString } from 'node:v8';
+/** Trades V8's memory against CPU time, with flags that take effect while the process runs. */
 
-import { physicalMemoryBytes } from './memory-limits.ts';
+import { PerformanceObserver } from 'node:perf_hooks';
+import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
+
+import { releaseMemoryWhenIdle } from './idle-memory.ts';
+import { physicalMemoryBytes, spaceFlagBytes } from './memory-limits.ts';
+
+const mebibyte = 1024 ** 2;
 
 /**
  * Makes V8 collect the heap of every thread once it has grown by `percent` over the live size after the
- * previous collection. By default V8 lets it grow up to fourfold. That suits a short-lived web page, but a
- * store's log entries die quickly, and it would retain about 100 MB of garbage. docs/design/storage.md
- * describes the cost.
+ * previous collection. By default V8 lets it grow up to fourfold.
  */
 export function limitHeapGrowth(percent: number): void {
   setFlagsFromString(`--heap-growing-percent=${percent}`);
@@ -18,54 +22,40 @@ export function limitHeapGrowth(percent: number): void {
  */
 const serviceHeapGrowthPercent = 100;
 /** A host with little memory spends that time instead. Each collection also frees the buffers of large objects. */
-const smallHost = { memoryBytesMax: 1.5 * 1024 ** 3, heapGrowthPercent: 30 };
+const smallHost = { memoryBytesMax: 1.5 * 1024 * mebibyte, heapGrowthPercent: 30 };
 
-function isSmallHost(): boolean {
-  return physicalMemoryBytes() <= smallHost.memoryBytesMax;
-}
-
-/** Tunes V8 for a long-running process that handles requests. */
+/** Tunes V8 for a long-running process. Call it on the main thread. */
 export function tuneForService(): void {
-  limitHeapGrowth(isSmallHost() ? smallHost.heapGrowthPercent : serviceHeapGrowthPercent);
-}
-
-/**
- * V8 starts to mark while a whole semi-space still fits below the limit. A store's heap of 20 MB that may only double
- * is therefore marked after every 4 MB of growth, or every 13,000 puts, which takes a tenth of their CPU time.
- */
-const smallStoreHeap = { bytesMax: 96 * 1024 ** 2, growthPercent: 200 };
-/**
- * The size of the heap is polled. A late check only leaves the previous rate of growth in place for longer.
- */
-const storeHeapCheckMillis = 1000;
-
-/** Like `tuneForService`, but lets a small heap triple. The store must be the only large thread. */
-export function tuneForStore(): void {
-  tuneForService();
-  if (isSmallHost()) return;
-  let percent = serviceHeapGrowthPercent;
-  setInterval(() => {
-    const isSmall = getHeapStatistics().used_heap_size < smallStoreHeap.bytesMax;
-    const wanted = isSmall ? smallStoreHeap.growthPercent : serviceHeapGrowthPercent;
-    if (wanted !== percent) limitHeapGrowth(wanted);
-    percent = wanted;
-  }, storeHeapCheckMillis).unref();
-}
-
-/** Marking a heap of this size takes a few hundred milliseconds. */
-const largeHeapBytes = 200 * 1024 ** 2;
-const largeHeapCheckMillis = 5000;
-
-/**
- * Once the heap is large, lets the garbage of buffers grow in proportion to it. V8 otherwise marks the whole heap
- * after every 64 MiB of new buffers, which a server that encodes large lists allocates every few seconds.
- */
-export function collectBuffersWithLargeHeap(): void {
-  // The flag belongs to the V8 of Node.js 26, which the release ships. V8 prints an error for an unknown flag.
-  if (!process.versions.v8.startsWith('14.6.') || isSmallHost()) return;
-  const timer = setInterval(() => {
-    if (getHeapStatistics().used_heap_size < largeHeapBytes) return;
+  const isSmallHost = physicalMemoryBytes() <= smallHost.memoryBytesMax;
+  limitHeapGrowth(isSmallHost ? smallHost.heapGrowthPercent : serviceHeapGrowthPercent);
+  // Buffers then count as growth too. V8 otherwise collects after every 64 MiB of them, which is too late for a
+  // small heap and too often for a large one. It prints an error for an unknown flag, as in another version.
+  if (process.versions.v8.startsWith('14.6.'))
     setFlagsFromString('--external-memory-accounted-in-global-limit');
-    clearInterval(timer);
-  }, largeHeapCheckMillis).unref();
+  releaseMemoryWhenIdle();
+}
+
+/** V8's default of 32 MiB makes a busy thread keep 48 MiB more, and also the buffers that its garbage refers to. */
+const smallSemiSpaceBytes = 8 * mebibyte;
+
+/** Gives a new thread the young generation of `limitYoungGeneration`. V8 counts three semi-spaces. */
+export const smallYoungGeneration = { maxYoungGenerationSizeMb: (3 * smallSemiSpaceBytes) / mebibyte };
+
+/**
+ * Limits the young generation of a process with one busy thread, whose objects die quickly. V8 reads its limit only
+ * at startup, so this stops the growth instead, and allows it again once V8 has shrunk the space. A limit
+ * that the user has set takes precedence.
+ */
+export function limitYoungGeneration(): void {
+  if (spaceFlagBytes('semi') > 0) return;
+  let isGrowing = true;
+  const check = (): void => {
+    const space = getHeapSpaceStatistics().find(({ space_name }) => space_name === 'new_space')!;
+    // The space doubles, and page headers take a little of it.
+    const hasRoom = space.space_used_size + space.space_available_size < 0.75 * smallSemiSpaceBytes;
+    if (hasRoom !== isGrowing) setFlagsFromString(`--semi-space-growth-factor=${hasRoom ? 2 : 1}`);
+    isGrowing = hasRoom;
+  };
+  check();
+  new PerformanceObserver(check).observe({ type: 'gc' });
 }

@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { totalmem } from 'node:os';
 import { getHeapStatistics } from 'node:v8';
+import { resourceLimits } from 'node:worker_threads';
 
 import { systemCode } from './system-errors.ts';
 
@@ -42,23 +43,28 @@ export function readIfPossible(path: string): string {
  * compaction, and so does installing a leader's snapshot.
  */
 export function storeMemoryQuotaBytes(): number {
-  const flags = [process.env['NODE_OPTIONS'] ?? '', ...process.execArgv].join(' ');
-  const heapBytes = oldGenerationBytes(getHeapStatistics().heap_size_limit, flags);
+  const { heap_size_limit } = getHeapStatistics();
+  const heapBytes = oldGenerationBytes(heap_size_limit, nodeFlags(), resourceLimits.maxYoungGenerationSizeMb);
   return Math.floor(Math.min(heapBytes / 2, physicalMemoryBytes() / 4));
+}
+
+function nodeFlags(): string {
+  return [process.env['NODE_OPTIONS'] ?? '', ...process.execArgv].join(' ');
+}
+
+/** Returns the size in bytes that the last `--max-old-space-size` or `--max-semi-space-size` sets, or else 0. */
+export function spaceFlagBytes(space: 'old' | 'semi', flags = nodeFlags()): number {
+  const matches = flags.replaceAll('_', '-').matchAll(new RegExp(`--max-${space}-space-size="?(\\d+)`, 'g'));
+  return Number([...matches].at(-1)?.[1] ?? 0) * mebibyte;
 }
 
 /**
  * Returns the limit of V8's old generation. V8 reports only its sum with the young generation, which has three
- * semi-spaces. If no flag sets either size, this assumes the largest default semi-space, 32 MiB.
+ * semi-spaces. If no flag sets either size, this uses the thread's own limit, or else the largest default.
  */
-export function oldGenerationBytes(heapLimitBytes: number, flags: string): number {
-  const bytesOf = (space: 'old' | 'semi'): number => {
-    const matches = flags
-      .replaceAll('_', '-')
-      .matchAll(new RegExp(`--max-${space}-space-size="?(\\d+)`, 'g'));
-    return Number([...matches].at(-1)?.[1] ?? 0) * mebibyte;
-  };
-  if (bytesOf('old') > 0) return Math.min(bytesOf('old'), heapLimitBytes);
-  const semiSpaceBytes = bytesOf('semi') || 32 * mebibyte;
-  return Math.max(heapLimitBytes - 3 * semiSpaceBytes, heapLimitBytes / 2);
+export function oldGenerationBytes(heapLimitBytes: number, flags: string, youngMebibytes = 96): number {
+  const oldBytes = spaceFlagBytes('old', flags);
+  if (oldBytes > 0) return Math.min(oldBytes, heapLimitBytes);
+  const youngBytes = 3 * spaceFlagBytes('semi', flags) || youngMebibytes * mebibyte;
+  return Math.max(heapLimitBytes - youngBytes, heapLimitBytes / 2);
 }
