@@ -16,17 +16,19 @@ const patch = (at: string, resource: string, object: string, fields: object) => 
   patch: { resource, object, patch: fields },
 });
 
-/** Orphans a Widget at 40 s. The collector cannot list `unlisted` from its start at 1 s. */
-function orphanWidget(unlisted: string, length: string) {
+/** Orphans a Widget at 40 s. Discovery omits the resource `hidden` until `untilMillis`. */
+function orphanWidget(hidden: string, untilMillis: number) {
   const timeline = [
     create('configmaps', 'a'),
     create('widgets', 'b'),
     { at: '1s', own: { owner: 0, dependent: 1, blocks: true } },
-    { at: '1s', fault: { effect: 'fail', target: unlisted, for: length } },
-    { at: '1s', restart: { how: 'kill', after: '1s' } },
     remove('40s', 'configmaps', 'default/a', { propagationPolicy: 'Orphan' }),
   ];
-  return runComponent('garbage-collector', { timeline, duration: '50s' });
+  return runComponent('garbage-collector', { timeline, duration: '50s' }, ({ api, world }) => {
+    const resources = api.discovered.map((ref) => api.historyOf(ref).resource);
+    const isListed = ({ resource }) => resource !== hidden || world.now >= untilMillis;
+    api.handlers.set('/apis', () => aggregatedDiscovery(resources.filter(isListed), 'apis'));
+  });
 }
 
 function forgetDependents(): void {
@@ -150,14 +152,14 @@ function rejectConfigMaps({ api }): void {
 export const objectsCases: CasesOfExemptions = {
   'exempt-undiscovered-dependent': {
     violation: /removed the finalizer orphan of ConfigMap default\/a, but Widget default\/b still depends/,
-    needs: () => orphanWidget('widgets', '45s'),
+    needs: () => orphanWidget('widgets', 45_000),
     otherObject() {
       forgetDependents();
-      return orphanWidget('clusterroles', '45s');
+      return orphanWidget('clusterroles', 45_000);
     },
     otherTime() {
       forgetDependents();
-      return orphanWidget('widgets', '5s');
+      return orphanWidget('widgets', 5000);
     },
   },
   'exempt-unavailable-api': {
