@@ -4,6 +4,7 @@ import { resolve } from 'node:path';
 import type { HostProcess } from '../../../../sim/live/test-hosts/host-process.ts';
 import { adminKubeconfig, apiPort } from '../../../../sim/live/test-hosts/hosted-cluster.ts';
 import type { TestHost } from '../../../../sim/live/test-hosts/test-host.ts';
+import { generateRsaKey } from '../../../../src/host/pki/token-key.ts';
 import { createAuthority, issueCertificate } from '../../../../src/platform/os/crypto/pki.ts';
 
 export const kubernetesPrograms = ['etcd', 'kube-apiserver', 'kube-controller-manager', 'kube-scheduler'];
@@ -53,15 +54,17 @@ export async function startKubernetes(
   const { cert, key } = await writeKubeconfig(adminKubeconfig, 'admin', 'system:masters');
   const [ca, pair] = [`${pkiDirectory}/ca.crt`, `${pkiDirectory}/server.pem`];
   writeFileSync(host.pathOf(pair), `${key}\n${cert}`);
+  // drydock and kubeadm sign tokens with RSA, which costs much more than the certificate's ECDSA key would.
+  const tokenKey = `${pkiDirectory}/sa.key`;
+  writeFileSync(host.pathOf(tokenKey), await generateRsaKey());
   const etcd = start('etcd', '--data-dir=/var/lib/etcd');
   const apiServer = start(
     'kube-apiserver',
     '--etcd-servers=http://127.0.0.1:2379',
     `--advertise-address=${host.address}`,
     `--client-ca-file=${ca}`,
-    ...['tls-cert', 'tls-private-key', 'service-account-key', 'service-account-signing-key'].map(
-      (name) => `--${name}-file=${pair}`,
-    ),
+    ...['tls-cert', 'tls-private-key'].map((name) => `--${name}-file=${pair}`),
+    ...['service-account-key', 'service-account-signing-key'].map((name) => `--${name}-file=${tokenKey}`),
     '--service-account-issuer=https://kubernetes.default.svc',
     '--service-cluster-ip-range=10.96.0.0/16',
     '--authorization-mode=Node,RBAC',
