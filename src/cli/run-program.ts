@@ -52,6 +52,7 @@ program.hook('preAction', async (_, action) => {
   if (isContaining || action.name() === 'etcd') {
     (await import('../platform/os/standard-streams.ts')).tolerateOutputFailures();
     (await import('../platform/os/os-clock.ts')).logStalls();
+    (await import('../platform/os/engine-limits.ts')).tuneForService();
   }
   if (isContaining) (await import('../platform/os/os-containment.ts')).containUnhandledRejections();
 });

@@ -7,7 +7,6 @@ import { ApiServer, defaultVersion, type ApiServerOptions } from '../../apiserve
 import { NetworkError } from '../../platform/errors.ts';
 import type { ServerTls } from '../../platform/http.ts';
 import { checkCertificateRequest } from '../../platform/os/crypto/certificate-request.ts';
-import { tuneForService } from '../../platform/os/engine-limits.ts';
 import { gzipIfLarge } from '../../platform/os/http/gzip.ts';
 import { physicalMemoryBytes } from '../../platform/os/memory-limits.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';
@@ -102,7 +101,6 @@ async function runApiServer(
   signal: AbortSignal,
   extendShutdown: (millis: number) => void,
 ): Promise<void> {
-  tuneForService();
   const warnings: string[] = [];
   const flags = flagSet.values(flagSet.explicitFlags(command), (warning) => warnings.push(warning));
   const logger = componentLogger(flags);

@@ -28,7 +28,7 @@ import { useMachineLoopback } from '../../platform/os/net/machine-loopback.ts';
 import { osNamespaceSockets } from '../../platform/os/net/os-namespace-sockets.ts';
 import { OsDatagrams } from '../../platform/os/net/os-datagrams.ts';
 import type { Address } from '../../platform/network.ts';
-import { limitYoungGeneration, tuneForService } from '../../platform/os/engine-limits.ts';
+import { limitYoungGeneration } from '../../platform/os/engine-limits.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { createComponentPlatform } from '../component.ts';
 import { heldVariable, holds, localHostVariable } from '../data-directory.ts';
@@ -101,7 +101,6 @@ export async function runAgent(
   options: AgentStartOptions,
   signal: AbortSignal,
 ): Promise<void> {
-  tuneForService();
   limitYoungGeneration();
   if (localHostVariable in process.env) useMachineLoopback();
   const { nodeName, pkiDirectory } = first;

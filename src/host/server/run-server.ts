@@ -16,7 +16,6 @@ import { copyTaint, serverComponents } from '../../cluster/settings.ts';
 import { runContained } from '../../platform/containment.ts';
 import { ConsoleLogger } from '../../platform/os/console-logger.ts';
 import { excludeFromProxy } from '../../platform/os/http/proxy-selection.ts';
-import { tuneForService } from '../../platform/os/engine-limits.ts';
 import type { Platform } from '../../platform/platform.ts';
 import type { PolicySource } from '../../scheduler/framework.ts';
 import { BackupService } from '../backup/backup-service.ts';
@@ -83,7 +82,6 @@ export async function runServer(
   options: ServerStartOptions,
   signal: AbortSignal,
 ): Promise<void> {
-  tuneForService();
   const { printInstructions } = options;
   rejectReplacedStore(join(directory, 'etcd'));
   finishRenewals(config.pkiDirectory);

@@ -11,7 +11,6 @@ import type { CommandText } from '../../../linux/command-text.ts';
 import { NetworkCommands } from '../../../linux/network-commands.ts';
 import { NftMonitor } from '../../../linux/nft-monitor.ts';
 import { configureProcessLogging } from '../../../platform/os/console-logger.ts';
-import { tuneForService } from '../../../platform/os/engine-limits.ts';
 import type { Platform } from '../../../platform/platform.ts';
 import { Wakeup } from '../../../platform/wakeup.ts';
 import { createComponentPlatform } from '../../component.ts';
@@ -49,7 +48,6 @@ export async function runKeeper(
   server: ServerLink,
   signal: AbortSignal,
 ): Promise<void> {
-  tuneForService();
   const { config, logging } = server.settings();
   configureProcessLogging(logging);
   const platform = await createComponentPlatform(config.name, config.pkiDirectory);
