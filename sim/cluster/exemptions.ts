@@ -2,54 +2,54 @@
 export const exemptionTable = {
   // Workloads
   'exempt-blocked-ordinal':
-    'A Parallel StatefulSet may postpone the steps after one of its pods, while that pod cannot be created.',
+    'While a Parallel StatefulSet cannot create one of its pods, it may postpone its work on the later ones.',
   'exempt-failed-daemon-pod':
-    'A failed daemon pod may stay while its node is under pressure, until it is 20 s old, or 15 minutes with a guest.',
+    'While a node is under pressure, a failed daemon pod may stay until it is 20 s old (15 minutes if a guest is the controller).',
   'exempt-guest-backoff':
-    "An object that a guest's controller reconciles may wait for 1,000 s after its last change or a lag of the caches.",
+    "Because of its retry backoff, a guest may take 1,000 s to reconcile an object, counted from the object's last change or the last lag of a cache.",
   'exempt-missed-pod-event':
-    "A pod's owner may wait for 5 minutes after a relist has skipped the pod's whole time with it, or after it has lost a pod that is then deleted.",
+    'A controller may wait 5 minutes for a pod event that it missed, for example because the pod was created and deleted between two lists.',
   'exempt-namesake-history':
-    "A guest may prune a deleted CronJob's finished Job while it exceeds the history limit of a CronJob with the same name.",
+    "If a CronJob is deleted and created again, a guest may apply the new one's history limit to the finished Jobs of the old one.",
   'exempt-released-job-pod':
-    "A pod need not be counted if a guest's Job was already removing it, and the guest had not seen it finish.",
+    "A guest need not count a Job's pod if it was already removing that pod, and had not seen it finish.",
   'exempt-adopted-revision':
-    "As in Kubernetes, a StatefulSet that adopts another set's revision of its own template may replace a pod, while that pod lacks the newest such revision.",
+    'As in Kubernetes, a StatefulSet may replace an up-to-date pod after it has adopted a newer revision with the same template.',
   'exempt-stale-surge':
     'A Deployment may exceed `maxSurge` while its cache lacks the latest size of one of its ReplicaSets.',
   'exempt-surplus-daemon-pod':
-    'An old daemon pod may be deleted while its node accepts no surge pod and enough others are available.',
+    'If a node accepts no surge pod, its old daemon pod may be deleted once enough pods on other nodes are available.',
 
   // Other objects
   'exempt-immutable-info': 'The ConfigMap cluster-info keeps its old signatures while it is immutable.',
   'exempt-repeated-port-name':
     'As in Kubernetes, Endpoints are not mirrored while one of their subsets repeats a port name, which a slice may not.',
   'exempt-several-autoscalers':
-    'An autoscaler is not compared with its metrics for 120 s after another in its namespace was evaluated, because requests name neither.',
+    'A request for metrics does not name its autoscaler, so an autoscaler is not compared with its metrics for 120 s after another in its namespace was evaluated.',
   'exempt-unavailable-api':
     'A namespace that has been emptied may stay terminating while an aggregated API is not available.',
   'exempt-undiscovered-dependent':
-    "The garbage collector may overlook a dependent until it has listed that resource, and a guest's a custom one for 60 s more.",
+    'The garbage collector may overlook a dependent until it has listed that resource, and a guest gets 60 s more for a custom resource.',
   'exempt-unknown-scale':
     'A budget keeps its old counts while the controller of one of its pods is missing or not built in.',
   'exempt-rejected-write':
-    'For 1,000 s after a failed write in a namespace with admission rules, objects of that resource may be missing there.',
+    'If admission may have rejected a write, objects of that resource may be missing from the namespace for 1,000 s, until the retry.',
 
   // Scheduling, nodes and volumes
   'exempt-missed-untaint':
-    "A pod's toleration may count from an earlier taint of its node, until the controller has seen that node without one for 1 s.",
+    "If a taint is removed and added again before the controller has seen the removal for 1 s, a pod's toleration may count from the first taint.",
   'exempt-changed-gang':
-    'A queue policy may keep the nodes of a gang while a member is bound, and for 120 s after a member or, for its spread, a node changed.',
+    'A queue policy may bind a gang as it had planned, although a member or a node changed in the last 120 s or another member is already bound.',
   'exempt-shared-spread':
-    'A gang alone need not satisfy a spread constraint while it matches an unfinished pod outside the gang, and for 120 s after that.',
+    'If a spread constraint also matches an unfinished pod outside a gang, or did so in the last 120 s, the members alone need not satisfy it.',
   'exempt-abandoned-resize':
-    'In its first 120 s, a fresh scheduler may resize and start a job that its predecessor resized and never started at that size.',
+    'If a scheduler resized a job and stopped before starting it, the next scheduler may resize and start that job within its first 120 s.',
   'exempt-permit-timeout':
     'A pod whose wait at Permit has timed out, and its gang, may wait for 330 s, until the periodic retry, although they fit.',
   'exempt-held-by-policy':
-    "A pod that its policy, a blocked job or its gang's order can hold at the end of the settle time may wait or start in the remaining 240 s, as may the pods that its start affects.",
+    'A policy may hold a pod for its own reasons, so in the last 240 s of a run, a held pod and the pods that it affects may either wait or start.',
   'exempt-unbound-by-user':
-    'A claim may lose a volume whose claimRef or protection finalizer a user has changed, until the controller has seen it bound to that claim again.',
+    'If a user changes the claimRef or the protection finalizer of a volume, its claim may lose it until the controller has seen them bound again.',
   'exempt-reserved-volume':
     "For 150 s after a failed request to attach a disk, or its retry, the disk's pods on other nodes may wait.",
   'exempt-slow-attachment':
@@ -59,25 +59,25 @@ export const exemptionTable = {
 
   // Kubelet
   'exempt-delayed-pod-status':
-    "A patch may replace a pod's status that was stored after it was sent or that the kubelet has not received, and the kubelet has two acknowledged writes to correct that.",
+    "A delayed or outdated patch of the kubelet may overwrite a pod's newer status, if the kubelet corrects that within two acknowledged writes.",
   'exempt-lost-container-run':
-    "A container's run may be lost or count as failed after a power cut, a local fault of its pod or an unreported stop of its pod that follows its start.",
+    "The kubelet may forget a container's run or count it as failed, if a power cut, a local fault or an unreported stop of the pod followed its start.",
   'exempt-probed-after-exit':
-    'A container that exited with 0 may run again if its own probe reaches the failure threshold within 20 s of the exit, or later after a fault.',
+    'A container that exited with 0 may be restarted if its probe reaches the failure threshold just after the exit (within 20 s, or later during a fault).',
   'exempt-subpath-directory':
     'As in Kubernetes, the directory that is created for a missing subPath hides a key of that name which arrives after the pod.',
   'exempt-forgotten-stop':
-    "A restarted kubelet may leave a container running if its pod's files had a disk fault between its start and its stop signal.",
+    "If a disk fault hit a pod's files before a container got its stop signal, a restarted kubelet may leave that container running.",
   'exempt-untainted-pressure':
-    'Pods that a node evicts before they start may be replaced in a loop until it has a pressure taint, for at most 60 s without a fault.',
+    'Until a node under pressure has its taint, pods may be scheduled to it and evicted in a loop (for at most 60 s, unless a fault delays the taint).',
 
   // API servers and credentials
   'exempt-unconfirmed-credential':
-    "A valid credential may be rejected up to 1 s after a pause, or after a failed or outdated response about it or its issuer's keys.",
+    'A valid credential may be rejected if the host was just paused, or if the webhook or issuer that verifies it has just failed or sent an outdated response.',
   'exempt-unrecorded-removal':
-    'A server need not be revoked if it is removed right after a full store rejected the record of that, or 59 s after the last record.',
+    'A removed server need not be revoked if a full store rejected the record of its removal, or if that record is at least 59 s old.',
   'exempt-concurrent-commands':
-    'In a window of 10 s, a server may repeat a call up to the limit for each command that it serves at the same time.',
+    'A server that serves several commands at once may reach the limit of `no-repeated-calls` once for each of them.',
   'exempt-mutating-admission':
     'An object may differ from its request while a mutating webhook or policy selects it, and for 300 s afterwards.',
 } satisfies Record<`exempt-${string}`, `${string}.`>;

@@ -94,7 +94,7 @@ export const schedulingRules = [
   }),
   defineGoal({
     name: 'volumes-converge',
-    requires: 'A claim gets a matching volume or a provisioner, and the phases show who has which.',
+    requires: 'A claim gets a matching volume or a provisioner, and both report their phase.',
     of: ['persistentvolume-binder-controller'],
     appliesTo: ({ kind }) => kind === 'PersistentVolumeClaim' || kind === 'PersistentVolume',
     find: volumes.bindingDiscrepancies,

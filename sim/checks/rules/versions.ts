@@ -16,7 +16,8 @@ const versionedDeleters = [
 
 export const writesWhatItRead = defineWriteRule({
   name: 'writes-what-it-read',
-  requires: 'A controller changes only an object that it has received, and that very version if it matters.',
+  requires:
+    'A controller changes only an object that it has received, and only the received version if its decision depends on that.',
   of: controllers.map(({ name }) => name),
   check(write) {
     const { previous, request, view } = write;

@@ -115,7 +115,8 @@ export const workloadRules = [
   }),
   defineWriteRule({
     name: 'hands-over-claims',
-    requires: 'No new pod gets a claim that is going away, and `whenScaled` is applied before a pod goes.',
+    requires:
+      'No new pod gets a claim that is being deleted, and `whenScaled` is applied before a pod is deleted.',
     of: ['statefulset-controller'],
     ref: pods,
     verbs: ['create', 'delete'],

@@ -62,7 +62,7 @@ export const hostCauses = {
     ...simulatedWarning,
     field: 'spec.strategy',
     details: ['replicas', 'available'],
-    text: 'A workload kept serving, but lacked replicas for over a minute. Either the cause in the detail `trigger` blocked their replacement, or more than half were down on healthy nodes. An evicted pod without a controller is also such a loss.',
+    text: 'A workload kept serving, but lacked replicas for over a minute. Either their replacement was blocked, or more than half were down on healthy nodes. The detail `trigger` names what blocked it. The eviction of a pod without a controller also has this cause.',
   },
   quorum: {
     ...simulatedError,

@@ -47,12 +47,12 @@ export const startCauses = {
   'resource-unit': {
     ...staticWarning,
     field: 'container.resources',
-    text: 'A quantity seems to have the wrong unit: 100 cores or more with less than 256Mi each, at least 128Gi both in all and per core, or less than 1Mi of memory.',
+    text: 'A quantity seems to have the wrong unit. Examples are `cpu: 500` for `500m`, `memory: 512Gi` beside one core, and `memory: 512m` for `512Mi`.',
   },
   'missing-reference': {
     ...simulatedError,
     traits: ['decisive'],
-    text: 'An object or a key that is needed does not exist. For a whole object, the input has a near-identical name, or `--complete` is set, or the new version deletes it.',
+    text: 'An object or a key that is needed does not exist. A whole object counts as missing only if the input has a nearly identical name, if `--complete` is set, or if the new version deletes it.',
   },
   'security-context': {
     ...simulatedError,
@@ -64,7 +64,7 @@ export const startCauses = {
   'mismatched-reference': {
     ...staticWarning,
     field: 'pod',
-    text: 'An object refers to one that is not in the input, while nothing uses a similar one that is. The runs assume that the cluster has the missing object.',
+    text: 'An object refers to one that is not in the input. The input has a similar object that nothing uses, which may be the intended one. The runs assume that the cluster has the missing object.',
   },
   'assumed-object': {
     ...staticWarning,
