@@ -143,7 +143,7 @@ export const routeCauses = {
   },
   overload: {
     ...simulatedError,
-    text: 'A server with a `serve` behaviour rejected requests or did not respond in time, because it lacked CPU, workers or another resource.',
+    text: 'A container with a `serve` behaviour rejected requests or did not respond in time, because it lacked CPU, workers or another resource.',
   },
   'server-error': {
     ...simulatedError,
