@@ -21,34 +21,34 @@ function runsOf(...usages) {
 
 describe('the comparison with a baseline', () => {
   test.each([
-    ['a fifth more is no loss', [[12, 120]], []],
+    ['a fifth more is no loss', [[12, 1200]], []],
     [
       'more CPU time, twice',
       [
-        [13, 100],
-        [12.5, 100],
+        [13, 1000],
+        [12.5, 1000],
       ],
       ['cpuSeconds'],
     ],
     [
       'more memory, twice',
       [
-        [10, 130],
-        [10, 125],
+        [10, 1300],
+        [10, 1250],
       ],
       ['megabytes'],
     ],
     [
       'a loss that the repetition does not confirm',
       [
-        [13, 130],
-        [11, 110],
+        [13, 1300],
+        [11, 1100],
       ],
       [],
     ],
   ])('%s', async (_, usages, losses) => {
     const own = runsOf(...usages);
-    expect(await compareCase(own, runsOf([10, 100], [10, 100]))).toMatchObject([{ name: 'sim', losses }]);
+    expect(await compareCase(own, runsOf([10, 1000], [10, 1000]))).toMatchObject([{ name: 'sim', losses }]);
     expect(own.calls).toBe(usages.length);
   });
 
