@@ -3,7 +3,7 @@
  * preemption happens in any case, as in Kubernetes, and counts as a broken budget if it does not pass.
  */
 
-import { desiredHealthyOf, selectsPod } from '../../../src/api/pods/disruption-budget.ts';
+import { desiredHealthyOf, indexBudgets } from '../../../src/api/pods/disruption-budget.ts';
 import type { Pod } from '../../../src/api/types/pod.ts';
 import type { PodDisruptionBudget } from '../../../src/api/types/policy.ts';
 import type { ObjectInput } from '../../../src/scheduler/core.ts';
@@ -34,7 +34,8 @@ export interface ReplicaFacts {
 export class Budgets {
   replicas: ReplicaFacts | undefined;
   readonly #trace: Trace;
-  readonly #all: readonly Budget[];
+  readonly #all: ReadonlyMap<PodDisruptionBudget, Budget>;
+  readonly #find: ReturnType<typeof indexBudgets>;
   readonly #byPod = new Map<Pod, readonly Budget[]>();
   /** Only the jobs that a budget selects, by index. */
   readonly #jobs = new Map<number, { readonly member: Member; readonly budgets: ReadonlySet<Budget> }>();
@@ -42,11 +43,13 @@ export class Budgets {
 
   constructor(trace: Trace) {
     this.#trace = trace;
-    this.#all = (trace.budgets ?? []).map((object) => ({ object, members: new Map() }));
+    const { budgets = [] } = trace;
+    this.#all = new Map(budgets.map((object) => [object, { object, members: new Map() }]));
+    this.#find = indexBudgets(budgets);
   }
 
   get isEmpty(): boolean {
-    return this.#all.length === 0;
+    return this.#all.size === 0;
   }
 
   add(member: Member): void {
@@ -125,12 +128,8 @@ export class Budgets {
   }
 
   #selecting(pod: Pod): readonly Budget[] {
-    const budgets =
-      this.#byPod.get(pod) ??
-      this.#all.filter(
-        ({ object }) => object.metadata.namespace === pod.metadata.namespace && selectsPod(object, pod),
-      );
-    this.#byPod.set(pod, budgets);
-    return budgets;
+    return this.#byPod.getOrInsertComputed(pod, () =>
+      this.#find(pod).map((object) => this.#all.get(object)!),
+    );
   }
 }

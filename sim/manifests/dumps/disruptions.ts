@@ -1,6 +1,6 @@
 /** Runs the disruption controller's status computation and the API server's eviction rules on a dump. */
 
-import { needsScale, selectsPod } from '../../../src/api/pods/disruption-budget.ts';
+import { indexBudgets, needsScale } from '../../../src/api/pods/disruption-budget.ts';
 import type { Pod } from '../../../src/api/types/pod.ts';
 import type { DisruptionStatus, PodDisruptionBudget } from '../../../src/api/types/policy.ts';
 import { decideEviction } from '../../../src/apiserver/subresources/eviction.ts';
@@ -12,31 +12,18 @@ import type { ClusterDump } from './cluster-dump.ts';
 const kindsWithoutScale = new Set(['Job', 'DaemonSet', 'Node']);
 
 export class Disruptions {
+  readonly budgetsOf: (pod: Pod) => readonly PodDisruptionBudget[];
   readonly #dump: ClusterDump;
-  /** The budgets by one label that they require, so that a pod is tested against few of them. */
-  readonly #byLabel: ReadonlyMap<string, readonly PodDisruptionBudget[]>;
   /** Includes finished pods, because the controller looks for their owners too. */
   readonly #selected = new Map<PodDisruptionBudget, Pod[]>();
   readonly #scales = new Map<PodDisruptionBudget, number | string>();
 
   constructor(dump: ClusterDump) {
     this.#dump = dump;
-    this.#byLabel = Map.groupBy(
-      dump.list<PodDisruptionBudget>('PodDisruptionBudget'),
-      ({ metadata, spec }) => {
-        const [label = []] = Object.entries(spec.selector?.matchLabels ?? {});
-        return `${metadata.namespace} ${label.join('=')}`;
-      },
-    );
+    this.budgetsOf = indexBudgets(dump.list<PodDisruptionBudget>('PodDisruptionBudget'));
     for (const pod of dump.pods)
       for (const budget of this.budgetsOf(pod))
         this.#selected.set(budget, appended(this.#selected.get(budget), pod));
-  }
-
-  budgetsOf(pod: Pod): readonly PodDisruptionBudget[] {
-    return [[], ...Object.entries(pod.metadata.labels ?? {})]
-      .flatMap((label) => this.#byLabel.get(`${pod.metadata.namespace} ${label.join('=')}`) ?? [])
-      .filter((budget) => selectsPod(budget, pod));
   }
 
   /** Returns the status that the controller writes when the budget selects these pods. */

@@ -21,3 +21,20 @@ export function desiredHealthyOf({ spec }: PodDisruptionBudget, expectedCount: n
     ? scaleIntOrPercent(minAvailable, expectedCount, Math.ceil)
     : Math.max(0, expectedCount - scaleIntOrPercent(maxUnavailable, expectedCount, Math.ceil));
 }
+
+/** Returns a function that lists the budgets of a pod, in their given order. It tests few of them against each pod. */
+export function indexBudgets(
+  budgets: readonly PodDisruptionBudget[],
+): (pod: Pod) => readonly PodDisruptionBudget[] {
+  const byRequiredLabel = Map.groupBy(budgets.keys(), (i) => {
+    const { metadata, spec } = budgets[i]!;
+    const [label = []] = Object.entries(spec.selector?.matchLabels ?? {});
+    return `${metadata.namespace} ${label.join('=')}`;
+  });
+  return (pod) =>
+    [[], ...Object.entries(pod.metadata.labels ?? {})]
+      .flatMap((label) => byRequiredLabel.get(`${pod.metadata.namespace} ${label.join('=')}`) ?? [])
+      .sort((a, b) => a - b)
+      .map((i) => budgets[i]!)
+      .filter((budget) => selectsPod(budget, pod));
+}

@@ -117,16 +117,22 @@ export function isRemote(volume: object): boolean {
   );
 }
 
-function* unlistedIn(value: unknown, type: string, path: string): Generator<string> {
-  for (const [name, given] of Object.entries(mapOf(value))) {
-    const field = structNamed(type).byName.get(name);
+/** Appends the paths to `found`, and returns it. */
+function unlistedIn(value: unknown, type: string, path: string, found: string[] = []): string[] {
+  const [fields, names, struct] = [mapOf(value), listed.get(type)!, structNamed(type)];
+  for (const name in fields) {
+    const field = struct.byName.get(name);
     const inner = field && structNameOf(field.type);
-    const isUsual = placementFields[type]!.usual?.[name];
-    for (const item of [given].flat().filter(isSet)) {
-      if (!listed.get(type)!.has(name) && !isUsual?.(item)) yield `${path}.${name}`;
-      else if (inner !== undefined && listed.has(inner)) yield* unlistedIn(item, inner, `${path}.${name}`);
+    const hasFields = inner !== undefined && listed.has(inner);
+    if (names.has(name) && !hasFields) continue;
+    const [given, isUsual] = [fields[name], placementFields[type]!.usual?.[name]];
+    for (const item of Array.isArray(given) ? given : [given]) {
+      if (!isSet(item)) continue;
+      if (!names.has(name) && !isUsual?.(item)) found.push(`${path}.${name}`);
+      else if (hasFields) unlistedIn(item, inner, `${path}.${name}`, found);
     }
   }
+  return found;
 }
 
 function structNameOf(type: FieldType): string | undefined {
