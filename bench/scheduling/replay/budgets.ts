@@ -128,8 +128,8 @@ export class Budgets {
   }
 
   #selecting(pod: Pod): readonly Budget[] {
-    return this.#byPod.getOrInsertComputed(pod, () =>
-      this.#find(pod).map((object) => this.#all.get(object)!),
-    );
+    const budgets = this.#byPod.get(pod) ?? this.#find(pod).map((object) => this.#all.get(object)!);
+    this.#byPod.set(pod, budgets);
+    return budgets;
   }
 }
