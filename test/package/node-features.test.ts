@@ -85,6 +85,21 @@ describe('the features of Node.js', { timeout: 480_000 }, () => {
     expect(await runTuned(script, '--max-semi-space-size=16')).toBe(16);
   });
 
+  it("mark a store's small heap less often than that of another service", async () => {
+    const collectionsWith = (tuning: string) =>
+      runTuned(
+        `limits.tuneForService();
+        ${tuning}
+        const profiler = new v8.GCProfiler();
+        profiler.start();
+        const log = [];
+        for (let i = 0; i < 600; i++, await sleep(0)) log[i % 25] = Array.from({ length: 10_000 }, () => ({ i }));
+        console.log(profiler.stop().statistics.filter(({ gcType }) => gcType === 'MarkSweepCompact').length);`,
+        '--max-semi-space-size=2',
+      );
+    expect(await collectionsWith('limits.tuneForStore();')).toBeLessThan(await collectionsWith(''));
+  });
+
   it('return the memory of dead buffers once a service is idle', async () => {
     // Every 16th buffer stays, so that the allocator cannot shrink its heap from the end.
     const script = `

@@ -9,7 +9,7 @@ import { etcdVersion } from '../../etcd/membership/cluster-version.ts';
 import { defaultWalDirectory } from '../../etcd/storage/durable-log.ts';
 import { rejectEtcdDirectory } from '../../etcd/storage/foreign-data.ts';
 import { isUnixSocket } from '../../platform/network.ts';
-import { limitYoungGeneration } from '../../platform/os/engine-limits.ts';
+import { tuneForStore } from '../../platform/os/engine-limits.ts';
 import { OsDisk, withoutSync } from '../../platform/os/disk/os-disk.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';
 import { Wal } from '../../wal/wal.ts';
@@ -71,7 +71,7 @@ Examples:
 }
 
 async function runEtcd(command: Command, signal: AbortSignal): Promise<void> {
-  limitYoungGeneration();
+  tuneForStore();
   const warnings: string[] = [];
   const warn = (warning: string): void => void warnings.push(warning);
   const flags = readEtcdFlags(command, warn);

@@ -1,7 +1,7 @@
 /** Trades V8's memory against CPU time, with flags that take effect while the process runs. */
 
 import { PerformanceObserver } from 'node:perf_hooks';
-import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
+import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from 'node:v8';
 
 import { releaseMemoryWhenIdle } from './idle-memory.ts';
 import { physicalMemoryBytes, spaceFlagBytes } from './memory-limits.ts';
@@ -24,14 +24,20 @@ const serviceHeapGrowthPercent = 100;
 /** A host with little memory spends that time instead. Each collection also frees the buffers of large objects. */
 const smallHost = { memoryBytesMax: 1.5 * 1024 * mebibyte, heapGrowthPercent: 30 };
 
+function isSmallHost(): boolean {
+  return physicalMemoryBytes() <= smallHost.memoryBytesMax;
+}
+
 /** Tunes V8 for a long-running process. Call it on the main thread. */
 export function tuneForService(): void {
-  const isSmallHost = physicalMemoryBytes() <= smallHost.memoryBytesMax;
-  limitHeapGrowth(isSmallHost ? smallHost.heapGrowthPercent : serviceHeapGrowthPercent);
+  limitHeapGrowth(isSmallHost() ? smallHost.heapGrowthPercent : serviceHeapGrowthPercent);
   // Buffers then count as growth too. V8 otherwise collects after every 64 MiB of them, which is too late for a
   // small heap and too often for a large one. It prints an error for an unknown flag, as in another version.
   if (process.versions.v8.startsWith('14.6.'))
     setFlagsFromString('--external-memory-accounted-in-global-limit');
+  // If V8 samples the objects of many requests in flight, it allocates all later ones in the old generation. That
+  // happened to every other store, and cost it a quarter more CPU time.
+  setFlagsFromString('--no-allocation-site-pretenuring');
   releaseMemoryWhenIdle();
 }
 
@@ -48,6 +54,8 @@ export const smallYoungGeneration = { maxYoungGenerationSizeMb: (3 * smallSemiSp
  */
 export function limitYoungGeneration(): void {
   if (spaceFlagBytes('semi') > 0) return;
+  // So few objects survive that waking helper threads costs more than they save.
+  setFlagsFromString('--no-parallel-scavenge');
   let isGrowing = true;
   const check = (): void => {
     const space = getHeapSpaceStatistics().find(({ space_name }) => space_name === 'new_space')!;
@@ -58,4 +66,21 @@ export function limitYoungGeneration(): void {
   };
   check();
   new PerformanceObserver(check).observe({ type: 'gc' });
+}
+
+/** A store's small heap that may only double is marked every 20,000 puts, which takes a twentieth of their CPU time. */
+const smallStoreHeap = { bytesMax: 128 * mebibyte, growthPercent: 150 };
+
+/** Adds to `tuneForService` in a process that runs only a store. */
+export function tuneForStore(): void {
+  limitYoungGeneration();
+  if (isSmallHost()) return;
+  let percent = serviceHeapGrowthPercent;
+  new PerformanceObserver(() => {
+    const { used_heap_size, external_memory } = getHeapStatistics();
+    const isSmall = used_heap_size + external_memory < smallStoreHeap.bytesMax;
+    const wanted = isSmall ? smallStoreHeap.growthPercent : serviceHeapGrowthPercent;
+    if (wanted !== percent) limitHeapGrowth(wanted);
+    percent = wanted;
+  }).observe({ type: 'gc' });
 }
