@@ -144,10 +144,10 @@ async function runOne(source: AnySource, options: SimOptions): Promise<void> {
 }
 
 /**
- * By default V8 retains the garbage of several seeds. Collecting it sooner takes 3% of a sweep's CPU time, and
- * saves a quarter of its memory.
+ * By default V8 retains the garbage of several seeds. Collecting it sooner takes 3% of the swarm's CPU time, and
+ * saves a quarter of its memory. A scenario file can have very short runs, for which it would take 10%.
  */
-const sweepHeapGrowthPercent = 50;
+const swarmHeapGrowthPercent = 50;
 
 async function runSweep(source: AnySource, options: SimOptions): Promise<void> {
   const firstSeed = chooseFirstSeed(options);
@@ -188,7 +188,7 @@ async function runSweep(source: AnySource, options: SimOptions): Promise<void> {
   }).then(() => {
     isInterrupted = true;
   });
-  limitHeapGrowth(sweepHeapGrowthPercent);
+  if (source.type === 'swarm') limitHeapGrowth(swarmHeapGrowthPercent);
   const swept = await sweepAny({
     interruption,
     source,
