@@ -88,10 +88,20 @@ export function recordSetup(
 /** Returns the data directories of this host's servers and agents, and the paths that their settings name. @throws UserError */
 export function recordedPrivatePaths(): readonly string[] {
   const parent = recordDirectory();
-  return (existsSync(parent) ? readdirSync(parent) : [])
+  return listOwnRecords(parent)
     .filter((name) => recordPattern.test(name))
     .flatMap((name) => readRecord(join(parent, name)) ?? [])
     .flatMap(({ directory, privatePaths }) => [directory, ...privatePaths]);
+}
+
+/** The agent of an ordinary user's local cluster is root only in its namespace, and cannot read the records of root. */
+function listOwnRecords(directory: string): readonly string[] {
+  try {
+    return readdirSync(directory);
+  } catch (error) {
+    if (['ENOENT', 'ENOTDIR', 'EACCES'].includes((error as NodeJS.ErrnoException).code ?? '')) return [];
+    throw error;
+  }
 }
 
 function readRecord(path: string): SetupRecord | undefined {

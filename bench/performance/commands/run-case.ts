@@ -65,6 +65,7 @@ export async function runCase(
       PATH: `${bin}:${process.env['PATH']}:${join(packageDirectory, '.cache/tools')}`,
       XDG_CACHE_HOME: cache,
       XDG_DATA_HOME: join(home, 'data'),
+      DRYDOCK_RECORD_DIR: join(home, 'records'),
       KUBECONFIG: undefined,
       CHECKOUT: packageDirectory,
       FIGURES: figures,
