@@ -14,6 +14,7 @@ import { UserError } from '../base/user-error.ts';
 import { migrateSetupRecord } from '../migrations/setup-record.ts';
 import { DiskError } from '../platform/errors.ts';
 import { createOsPlatform } from '../platform/os/os-platform.ts';
+import { systemCode } from '../platform/os/system-errors.ts';
 import { agentDirectoryOf, holds, isOfLocalCluster, type HostRole } from './data-directory.ts';
 import { isEnvironmentError } from './environment-error.ts';
 import { removeDurably } from './files/atomic-file.ts';
@@ -99,7 +100,7 @@ function listOwnRecords(directory: string): readonly string[] {
   try {
     return readdirSync(directory);
   } catch (error) {
-    if (['ENOENT', 'ENOTDIR', 'EACCES'].includes((error as NodeJS.ErrnoException).code ?? '')) return [];
+    if (['ENOENT', 'ENOTDIR', 'EACCES'].includes(systemCode(error))) return [];
     throw error;
   }
 }

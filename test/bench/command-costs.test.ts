@@ -21,7 +21,7 @@ function runsOf(...usages) {
 
 describe('the comparison with a baseline', () => {
   test.each([
-    ['a fifth more is no loss', [[12, 1200]], []],
+    ['a fifth more is accepted', [[12, 1200]], []],
     [
       'more CPU time, twice',
       [
@@ -52,7 +52,7 @@ describe('the comparison with a baseline', () => {
     expect(own.calls).toBe(usages.length);
   });
 
-  test('a difference near the resolution of the clock is no loss', async () => {
+  test('a difference near the resolution of the clock is ignored', async () => {
     expect(await compareCase(runsOf([0.04, 50]), runsOf([0.03, 50]))).toMatchObject([{ losses: [] }]);
   });
 

@@ -14,7 +14,7 @@ type Resource = 'cpuSeconds' | 'megabytes';
 type Run = () => Promise<CaseRun>;
 
 const ratioMax = 1.2;
-/** Smaller differences are no loss. GNU time counts in steps of 10 ms, and V8 doubles its young generation in one step. */
+/** Smaller differences are ignored. GNU time counts in steps of 10 ms, and V8 doubles its young generation in one step. */
 const resolutions: Readonly<Record<Resource, number>> = { cpuSeconds: 0.05, megabytes: 40 };
 
 /** A loss counts only if it remains after a repetition, in which each figure is the lower of its two runs. */

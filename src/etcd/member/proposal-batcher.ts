@@ -70,7 +70,7 @@ export class ProposalBatcher {
   #release({ millis, count, grownMillis }: Hold): void {
     if (millis > 0) {
       const paidOff = 2 * count > unbatchedMax.value && 2 * grownMillis >= gatherMillis;
-      // One gap in a steady stream is no reason for a pause.
+      // One gap in a steady stream does not start a pause.
       if (!paidOff && !this.#isSteady)
         this.#gatherFromMillis = this.#clock.monotonicMillis() + gatherPauseMillis;
       this.#isSteady = paidOff && millis === gatherMillis;

@@ -81,9 +81,9 @@ export async function runSweep<Point extends SweepPoint, Result extends object>(
   const store = new ResultStore<Result>(directory);
   const shared = sharedDirectory === undefined ? undefined : new SharedStore<Result>(sharedDirectory);
   await inOutDirectory(directory, async () => {
-    for (const program of shards === undefined
-      ? await deleteStaleResults(sweep, selected, store, threads)
-      : [])
+    // A merge runs nothing.
+    const stale = shards === undefined ? await deleteStaleResults(sweep, selected, store, threads) : [];
+    for (const program of stale)
       logWarning(`${program} no longer repeats its stored decisions, so its runs are computed again`);
     const missing = selected.filter(
       ({ key, point }) => !store.has(key, [...(shards ?? []), ...(shared && point.isShared ? [shared] : [])]),
