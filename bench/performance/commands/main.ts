@@ -46,7 +46,7 @@ function prepareBuild(label: string, path: string): (name: string, scale: number
     execFileSync(program, words, { env: { ...process.env, XDG_CACHE_HOME: cache } });
   return (name, scale) => {
     progress(`${name}, scale ${scale}, ${label}`);
-    return runCase(scriptOf(name), scale, program, cache);
+    return runCase(scriptOf(name), scale, program, cache, realpathSync(options.baseline ?? path));
   };
 }
 

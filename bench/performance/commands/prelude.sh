@@ -1,6 +1,7 @@
 # The functions of the scripts in cases/. A script runs in an empty directory, with these variables:
 #   SCALE     1 or 10, the factor of its input
 #   CHECKOUT  the directory of the benchmark's own source tree, so that both builds get the same input
+#   BASELINE  the program of the baseline, or without one that of the measured build
 #   FIGURES   the file to which `timed` appends
 # `drydock` on the PATH, and the package `drydock`, are the build to measure.
 set -euo pipefail

@@ -15,6 +15,7 @@ import { basename, join } from 'node:path';
 import { text } from 'node:stream/consumers';
 
 import { packageDirectory } from '../../../src/host/program.ts';
+import { median } from '../../scheduling/statistics/summary.ts';
 
 export interface Usage {
   /** User and system time of all threads and children. */
@@ -25,7 +26,7 @@ export interface Usage {
 }
 
 export interface CaseRun {
-  /** By the name of each timed command. The usage of one that failed is undefined. */
+  /** By the name of each timed command. A repeated name has its medians. The usage of one that failed is undefined. */
   readonly usages: ReadonlyMap<string, Usage | undefined>;
   /** Set if a command or the script failed. */
   readonly failure: string | undefined;
@@ -42,12 +43,14 @@ export function scriptOf(name: string): string {
 /**
  * @param program the path of a build's dist/program/cli/drydock.js
  * @param cache the build's cache directory, which outlasts the run as a user's does
+ * @param baseline the path of the program that both builds are compared with
  */
 export async function runCase(
   script: string,
   scale: number,
   program: string,
   cache: string,
+  baseline: string,
 ): Promise<CaseRun> {
   using scratch = mkdtempDisposableSync(join(tmpdir(), 'drydock-bench-'));
   const home = scratch.path;
@@ -68,6 +71,7 @@ export async function runCase(
       DRYDOCK_RECORD_DIR: join(home, 'records'),
       KUBECONFIG: undefined,
       CHECKOUT: packageDirectory,
+      BASELINE: baseline,
       FIGURES: figures,
       SCALE: String(scale),
     },
@@ -81,9 +85,16 @@ export async function runCase(
   stopGroup();
   const stderr = await errors;
   const lines = readFileSync(figures, 'utf8').match(/.+/g) ?? [];
-  const usages = new Map(lines.map(parseFigures));
+  const runs = Map.groupBy(lines.map(parseFigures), ([name]) => name);
+  const usages = new Map(runs.entries().map(([name, all]) => [name, medianOf(all.map(([, one]) => one))]));
   const hasFailed = code !== 0 || usages.values().some((usage) => usage === undefined);
   return { usages, failure: hasFailed ? stderr || `the script exited with ${code}` : undefined };
+}
+
+function medianOf(usages: readonly (Usage | undefined)[]): Usage | undefined {
+  if (!usages.every((usage) => usage !== undefined)) return undefined;
+  const of = (key: keyof Usage): number => median(usages.map((usage) => usage[key]));
+  return { cpuSeconds: of('cpuSeconds'), wallSeconds: of('wallSeconds'), megabytes: of('megabytes') };
 }
 
 function parseFigures(line: string): [string, Usage | undefined] {
