@@ -22,8 +22,8 @@ import { violationLines } from './report-text.ts';
 import { runTimedSimulation, type TimedReport } from './scenario-run.ts';
 import { shrinkFailure } from './shrink-failure.ts';
 import { SimulationThread, type SimulationJob } from './simulation-thread.ts';
+import { assignmentsOf } from './parameter-flags.ts';
 import {
-  assignmentsOf,
   baseDirectoryOf,
   checkMode,
   loadRawScenario,

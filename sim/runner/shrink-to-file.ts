@@ -6,10 +6,10 @@ import { shrinkFailure } from './shrink-failure.ts';
 import { checkOutputs, writeOutput } from '../../src/host/files/output-path.ts';
 import { exportedText, type SecretsFlag } from './exported-scenario.ts';
 import { scenarioText } from '../scenario/scenario-text.ts';
+import { locateScenario } from './scenario-file.ts';
 import {
   baseDirectoryOf,
   loadRawScenario,
-  locateScenario,
   readScenario,
   rebaseManifests,
   type ScenarioSource,

@@ -1,10 +1,7 @@
-import { existsSync, statSync } from 'node:fs';
 import { dirname, isAbsolute, relative, resolve } from 'node:path';
 
 import { mapOf } from '../../src/api/formats/json.ts';
 import { readDocument } from '../../src/api/yaml/document.ts';
-import { appended } from '../../src/base/lists.ts';
-import { usageError } from '../../src/host/options.ts';
 import type { ParameterValues } from '../scenario/parameters.ts';
 import { quoteArgument } from '../../src/host/command-line.ts';
 import type { FileReference } from '../manifests/object-catalog.ts';
@@ -16,8 +13,8 @@ import type { PairRun } from '../scenario/remedy/pair.ts';
 import type { RawScenario } from '../scenario/raw-scenario.ts';
 import type { Scenario } from '../scenario/scenario.ts';
 import { UserError } from '../../src/base/user-error.ts';
-import { readInput } from '../../src/host/files/input-file.ts';
 import { prepareGuest, prepareGuestLazily } from './guest-programs.ts';
+import { parametersOf } from './parameter-flags.ts';
 import { fileReader } from './rendering/manifest-files.ts';
 import { readExtension } from './read-extension.ts';
 import { readScenarioPolicy, rebasePolicy } from './read-policy.ts';
@@ -29,7 +26,7 @@ import {
   replacesScheduler,
   type ReplaceFlags,
 } from './replace-flags.ts';
-import { findShippedScenario } from './shipped-scenarios.ts';
+import { locateScenario, readScenarioText } from './scenario-file.ts';
 import { scenarioText } from '../scenario/scenario-text.ts';
 
 /** The flags that change a scenario. Their paths are relative to the working directory. */
@@ -72,39 +69,6 @@ export function parseOverrides(flags: Overrides): Overrides {
     });
   }
   return { ...(policy !== undefined && { policy }), ...parseReplaceFlags(flags) };
-}
-
-/** Returns the values of each name in `--parameter` flags. @throws UserError (exit code 2) */
-export function parseAssignments(
-  assignments: readonly string[] = [],
-): ReadonlyMap<string, readonly string[]> {
-  const values = new Map<string, string[]>();
-  for (const assignment of assignments) {
-    const [, name, value] = /^([^=]+)=\s*(\S.*)$/s.exec(assignment) ?? [];
-    if (name === undefined)
-      throw usageError(
-        `invalid --parameter ${JSON.stringify(assignment)}: expected NAME=VALUE, such as members=5`,
-      );
-    if (values.get(name)?.includes(value!) === true)
-      throw usageError(`--parameter ${assignment} is given twice; remove one`);
-    values.set(name, appended(values.get(name), value!));
-  }
-  return values;
-}
-
-/** The inverse of `parseAssignments`, for one value of each name. */
-export function assignmentsOf(values: ParameterValues): readonly string[] {
-  return Object.entries(values).map(([name, value]) => `${name}=${value}`);
-}
-
-function parametersOf({ parameter }: Overrides): ParameterValues {
-  const entries = Array.from(parseAssignments(parameter), ([name, [value, second]]) => {
-    if (second === undefined) return [name, value!] as const;
-    throw usageError(
-      `--parameter ${name} has several values; give one, or compare them with \`drydock bench sweep\``,
-    );
-  });
-  return Object.fromEntries(entries);
 }
 
 /** Returns the command-line arguments that select the source. */
@@ -193,7 +157,7 @@ function loadWithOwnPolicy(
   const file = isShipped ? source.file : relative(process.cwd(), path);
   const scenario = readScenario(readScenarioText(path), file, dirname(path), {
     prepare,
-    parameters: parametersOf(source),
+    parameters: parametersOf(source.parameter),
   });
   if (source.replace === undefined) return scenario;
   // Guests run only in simulation.
@@ -245,24 +209,6 @@ export function loadUnmeasured(name: string): {
 /** Returns the directory that the scenario's manifest paths are relative to. @throws UserError */
 export function baseDirectoryOf(source: ScenarioSource): string {
   return source.type === 'file' ? dirname(locateScenario(source.file).path) : process.cwd();
-}
-
-/** Resolves a path or the name of a shipped scenario. A file takes precedence. @throws UserError */
-export function locateScenario(file: string): {
-  readonly path: string;
-  readonly isShipped: boolean;
-} {
-  const path = resolve(file);
-  const shipped = findShippedScenario(file);
-  const exists = existsSync(path);
-  if (shipped !== undefined && (!exists || statSync(path).isDirectory()))
-    return { path: shipped, isShipped: true };
-  // readInput throws a more specific error if the path cannot be accessed.
-  if (exists || readInput(path) !== undefined) return { path, isShipped: false };
-  throw new UserError(
-    `scenario ${JSON.stringify(file)} not found: it is neither a file nor a shipped scenario; run \`drydock sim list\` for their names`,
-    { exitCode: 2 },
-  );
 }
 
 interface ReadOptions {
@@ -362,19 +308,4 @@ export function rebaseManifests(scenario: RawScenario, from: string, to: string)
       }),
     }),
   };
-}
-
-/** A pipe can be read only once, but the kind of a scenario is decided before it is loaded. */
-const pipeTexts = new Map<string, string>();
-
-export function readScenarioText(path: string): string {
-  if (statSync(path).isDirectory())
-    throw new UserError(
-      `cannot read ${path}: it is a directory, not a scenario; test manifests with \`drydock sim test\``,
-      { exitCode: 2 },
-    );
-  const text = pipeTexts.get(path) ?? readInput(path);
-  if (text === undefined) throw new UserError(`cannot read ${path}: it does not exist`, { exitCode: 2 });
-  if (!statSync(path).isFile()) pipeTexts.set(path, text);
-  return text;
 }

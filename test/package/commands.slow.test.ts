@@ -45,6 +45,13 @@ describe('loading commands on demand', () => {
     expect(scripts).not.toContain('maelstrom');
   });
 
+  it('loads the simulator for a sweep of a scenario, but not for a sweep of policies', async () => {
+    writeFileSync(join(directory, 'policies.yaml'), "traces: ['synthetic,first=20']\npolicies: [fcfs]\n");
+    const sweep = (name) => loadedScripts('bench', 'sweep', name, '--jobs', '1', '--out', `${name}.out`);
+    expect(await sweep('leader-crash')).toContain('api-server');
+    expect(await sweep('policies.yaml')).not.toContain('api-server');
+  });
+
   it('lists every command in completion scripts, and all but maelstrom in the help', async () => {
     const [help, bash, fish] = await Promise.all([
       drydock('--help'),

@@ -6,12 +6,11 @@
 import { UserError } from '../../../src/base/user-error.ts';
 import { readScenarioPolicy, rebasePolicy } from '../../runner/read-policy.ts';
 import { scenarioThresholds, type ScenarioThresholds } from '../../runner/run-outcome.ts';
+import { locateScenario, readScenarioText } from '../../runner/scenario-file.ts';
 import {
   baseDirectoryOf,
   loadScenario,
-  locateScenario,
   parseOverrides,
-  readScenarioText,
   singleRunOf,
   type FileSource,
   type Overrides,

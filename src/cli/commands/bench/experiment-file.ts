@@ -1,7 +1,7 @@
 /** Reads what all experiment files of `drydock bench sweep` have: lists of values, parameters, seeds and metrics. */
 
 import { parseSeeds, type Seeds } from '../../../../sim/runner/seeds.ts';
-import { parseAssignments } from '../../../../sim/runner/source.ts';
+import { parseAssignments } from '../../../../sim/runner/parameter-flags.ts';
 import { textOfNode } from '../../../api/yaml/node.ts';
 import { suggestion } from '../../../base/nearest.ts';
 import type { YamlField } from '../../../host/files/yaml-field.ts';

@@ -4,7 +4,7 @@ import { existsSync, statSync } from 'node:fs';
 import { basename, dirname } from 'node:path';
 
 import { findShippedScenario } from '../../../../sim/runner/shipped-scenarios.ts';
-import { locateScenario, readScenarioText } from '../../../../sim/runner/source.ts';
+import { locateScenario, readScenarioText } from '../../../../sim/runner/scenario-file.ts';
 import { readDocument } from '../../../api/yaml/document.ts';
 import { mapOf } from '../../../api/formats/json.ts';
 import { YamlField } from '../../../host/files/yaml-field.ts';

@@ -10,13 +10,9 @@ import { scenarioThresholds, type ScenarioThresholds } from '../../../../sim/run
 import { seedCount, seedsIn } from '../../../../sim/runner/seeds.ts';
 import { findShippedScenario } from '../../../../sim/runner/shipped-scenarios.ts';
 import type { WrittenSource } from '../../../../sim/runner/simulation-thread.ts';
-import {
-  assignmentsOf,
-  checkMode,
-  locateScenario,
-  readScenario,
-  readScenarioText,
-} from '../../../../sim/runner/source.ts';
+import { locateScenario, readScenarioText } from '../../../../sim/runner/scenario-file.ts';
+import { assignmentsOf } from '../../../../sim/runner/parameter-flags.ts';
+import { checkMode, readScenario } from '../../../../sim/runner/source.ts';
 import { baseNameOf, metricNames } from '../../../../sim/scenario/metrics/metric.ts';
 import {
   declaredParameters,

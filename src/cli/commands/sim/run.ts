@@ -30,12 +30,12 @@ import {
   type AnySource,
   type SwarmFlags,
 } from '../../../../sim/swarm/runner/source.ts';
+import { locateScenario } from '../../../../sim/runner/scenario-file.ts';
 import {
   baseDirectoryOf,
   checkMode,
   loadRawScenario,
   loadScenario,
-  locateScenario,
   rebaseManifests,
   sourceText,
 } from '../../../../sim/runner/source.ts';
