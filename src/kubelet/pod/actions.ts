@@ -2,6 +2,7 @@ import { allContainerStatuses, isSidecar } from '../../api/pods/all-containers.t
 import { restartsAfter } from '../../api/pods/restarts.ts';
 import type { Container, Pod } from '../../api/types/pod.ts';
 import type { PodSandbox, RuntimeContainer } from '../runtime/runtime.ts';
+import { isStatic } from './static-pods.ts';
 
 /** One attempt of a container. */
 export interface Attempt extends RuntimeContainer {
@@ -208,7 +209,8 @@ export function planPod(view: PodView): PodPlan {
     return atMillis > view.nowMillis ? plan([], { wakeAtMillis: atMillis }) : plan([{ type: 'runSandbox' }]);
   }
 
-  if (sandbox.state === 'NotReady') return plan([{ type: 'removeSandbox' }]);
+  if (sandbox.state === 'NotReady')
+    return plan(areFinalExitsRecorded(pod, latest) ? [{ type: 'removeSandbox' }] : []);
   const blocking = blockingRestart(containers);
   if (blocking.length > 0) return plan(blocking.map((each) => stop(each, 0, 'restartingAll')));
   const actions: PodAction[] = [];
@@ -255,6 +257,22 @@ export function planPod(view: PodView): PodPlan {
 function isEvictionRecorded({ status }: Pod): boolean {
   if (status?.phase !== 'Failed' || status.reason !== 'Evicted') return false;
   return allContainerStatuses(status).every(({ state }) => state?.running === undefined);
+}
+
+/**
+ * Reports whether the API has the exit of each container that must not run again. Until then the sandbox has the only
+ * record of that exit, and a kubelet that restarted without it would start the container. A static pod cannot wait,
+ * because it must run without the API.
+ */
+function areFinalExitsRecorded(pod: Pod, latest: ReadonlyMap<string, Attempt>): boolean {
+  if (isStatic(pod)) return true;
+  const recorded = allContainerStatuses(pod.status).map(({ state }) => state?.terminated?.containerID);
+  return latest.values().every((attempt) => {
+    const { id, name, exitCode } = attempt;
+    // An init container that has succeeded runs again in the new sandbox.
+    const isRepeated = exitCode === 0 && pod.spec.initContainers?.some((each) => each.name === name) === true;
+    return isRepeated || !isFinished(pod, attempt) || recorded.some((each) => each?.endsWith(`//${id}`));
+  });
 }
 
 /** Reports whether the plan starts a container in place of one that ran another image. */

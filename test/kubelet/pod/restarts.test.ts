@@ -1,7 +1,9 @@
 import { afterEach, expect, it, vi } from 'vitest';
 
+import { allContainerStatuses } from '../../../src/api/pods/all-containers.ts';
+import { stopPods } from '../../../src/host/runtime/node-cleanup.ts';
 import { EmbeddedRuntime } from '../../../src/kubelet/runtime/embedded-runtime.ts';
-import { ProcessError } from '../../../src/platform/errors.ts';
+import { NetworkError, ProcessError } from '../../../src/platform/errors.ts';
 import { withSimulatedKubelet } from '../kubelet-fixture.ts';
 import { openEmbedded } from '../runtime/embedded.ts';
 
@@ -238,3 +240,33 @@ it('keeps memory volumes if the kubelet restarts while its only container waits 
     await restart(() => {});
     expect(await platform.disk.exists(volume)).toBe(true);
   }));
+
+it.each([
+  ['containers', 'Never'],
+  ['containers', 'OnFailure'],
+  ['initContainers', 'Never'],
+])('runs one of the %s once under %s, if a reboot and a crash precede its report', (list, restartPolicy) =>
+  withSimulatedKubelet(async ({ world, api, apply, status, until, restart }) => {
+    const created = vi.spyOn(runtime, 'createContainer');
+    const exitCode = list === 'containers' ? 0 : 3;
+    const once = { name: 'once', image: 'host', command: world.command({ does: 'exit', code: exitCode }) };
+    const other = { name: 'other', image: 'missing' };
+    api.beforePatch = (name) => {
+      if (name === 'job') throw new NetworkError('ECONNRESET', 'the connection was reset');
+    };
+    const spec = list === 'containers' ? { containers: [once, other] } : { initContainers: [once] };
+    apply('job', { does: 'run' }, { spec: { ...spec, restartPolicy } });
+    await world.platform.clock.sleep(2000);
+    await restart(async () => await stopPods(await openEmbedded(world)));
+    await world.platform.clock.sleep(2000);
+    await restart(() => (api.beforePatch = () => {}));
+    const ended = () => allContainerStatuses(status('job')).find(({ name }) => name === 'once')?.state;
+    await until('reported', () => ended()?.terminated);
+    await world.platform.clock.sleep(2000);
+    expect(ended().terminated).toMatchObject({ exitCode });
+    expect(created.mock.calls.map(([, { name }]) => name)).toEqual(['once']);
+    // The pod that has work left gets a new sandbox.
+    const hasNewSandbox = api.list('events').some(({ reason }) => reason === 'SandboxChanged');
+    expect(hasNewSandbox).toBe(list === 'containers');
+  }),
+);
