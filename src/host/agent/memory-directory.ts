@@ -1,13 +1,17 @@
 /**
- * Chooses where an agent keeps Secrets, tokens and memory-backed emptyDirs. /dev/shm is unsafe on most hosts, because
- * logind deletes a user's files there at their last logout (`RemoveIPC=` in logind.conf(5)), even in nested mounts.
+ * Chooses where an agent keeps Secrets, tokens and memory-backed emptyDirs, which is never on disk. Root avoids /dev/shm,
+ * because logind deletes a user's files there at their last logout (`RemoveIPC=` in logind.conf(5)), even in nested
+ * mounts, and the files of pods can belong to any user.
  */
 
-import { accessSync, constants, existsSync, lstatSync } from 'node:fs';
+import { spawnSync } from 'node:child_process';
+import { existsSync, lstatSync, readFileSync } from 'node:fs';
 
 import { fnv1a64 } from '../../base/hash.ts';
+import { UserError } from '../../base/user-error.ts';
 import { runTool } from '../../kubelet/volumes/host-tools.ts';
 import { removePodDirectory } from '../../kubelet/volumes/removal.ts';
+import { DiskError } from '../../platform/errors.ts';
 import type { Platform } from '../../platform/platform.ts';
 
 const runDirectory = '/run/drydock';
@@ -16,6 +20,9 @@ const privateRoot = `${runDirectory}/memory`;
 const sharedRoot = '/dev/shm';
 /** Exists on hosts with logind or elogind. */
 const logindDirectory = '/run/systemd/seats';
+const lingerDirectory = '/var/lib/systemd/linger';
+/** logind leaves the files of system users alone. */
+const systemUidMax = 999;
 
 /** Serializes the agents of a host. The lock is on the parent, because a mount replaces the directory itself. */
 const lockScript = `set -e; umask 077; mkdir -p ${runDirectory}; exec 9<${runDirectory}; flock 9; mkdir -p ${privateRoot}`;
@@ -31,23 +38,48 @@ const unmountScript = `${lockScript}
 ! ${mountTest} || umount -n -l ${privateRoot}
 rmdir ${privateRoot}`;
 
-/** Prepares and returns the directory of the agent in `directory`. Without one, the agent uses its data directory. */
-export async function openMemoryDirectory(
-  platform: Platform,
-  directory: string,
-): Promise<string | undefined> {
+/**
+ * Prepares and returns the directory of the agent in `directory`.
+ *
+ * @throws UserError if the agent has no private directory in memory
+ */
+export async function openMemoryDirectory(platform: Platform, directory: string): Promise<string> {
   const [own, shared] = memoryDirectoriesOf(directory);
   if (process.getuid?.() === 0 && (await mountPrivateRoot(platform, own))) return own;
-  return isSharedRootSafe() ? shared : undefined;
+  const failure = `failed to prepare ${shared} for the Secrets of pods`;
+  try {
+    await platform.disk.makeDirectory(shared);
+  } catch (error) {
+    if (!(error instanceof DiskError)) throw error;
+    throw new UserError(`${failure}: ${error.message}; mount a writable tmpfs at ${sharedRoot}`);
+  }
+  if (!isOwnDirectory(shared))
+    throw new UserError(`${failure}: it is a link or belongs to another user; remove it`);
+  return shared;
 }
 
-/** Returns the agent's directory in /dev/shm if it has one, but now uses `memoryDirectory` instead. */
-export function findAbandonedMemory(
-  directory: string,
-  memoryDirectory: string | undefined,
-): string | undefined {
+/**
+ * Requires that logind does not empty /dev/shm under the agent's pods. It waits for the processes of the user's sessions
+ * and of their service manager, so only an agent that runs elsewhere is at risk, such as in a system service.
+ *
+ * @throws UserError
+ */
+export function requireSurvivesLogout(uid = process.getuid?.() ?? 0, root = ''): void {
+  if (uid <= systemUidMax || !existsSync(root + logindDirectory)) return;
+  if (readFileSync(`${root}/proc/self/cgroup`, 'utf8').includes(`/user-${uid}.slice/`)) return;
+  const user = spawnSync('id', ['-nu', String(uid)], { encoding: 'utf8' });
+  const name = user.status === 0 ? user.stdout.trim() : undefined;
+  // A user without a name cannot log in.
+  if (name === undefined || existsSync(`${root}${lingerDirectory}/${name}`)) return;
+  throw new UserError(
+    `logind would delete the Secrets and memory volumes of pods in ${sharedRoot} when ${name} logs out: run \`sudo loginctl enable-linger ${name}\``,
+  );
+}
+
+/** Returns a directory that the agent has, although it now uses `memoryDirectory` instead. */
+export function findAbandonedMemory(directory: string, memoryDirectory: string): string | undefined {
   const [, shared] = memoryDirectoriesOf(directory);
-  return memoryDirectory !== shared && isOwnDirectory(shared) ? shared : undefined;
+  return [shared, `${directory}/memory`].find((path) => path !== memoryDirectory && isOwnDirectory(path));
 }
 
 /** Returns the memory directories that the agent in `directory` may have outside it. */
@@ -75,13 +107,4 @@ async function mountPrivateRoot(platform: Platform, own: string): Promise<boolea
 function isOwnDirectory(path: string): boolean {
   const found = existsSync(path) ? lstatSync(path) : undefined;
   return found?.isDirectory() === true && found.uid === process.getuid?.();
-}
-
-function isSharedRootSafe(): boolean {
-  try {
-    accessSync(sharedRoot, constants.W_OK);
-  } catch {
-    return false;
-  }
-  return !existsSync(logindDirectory);
 }

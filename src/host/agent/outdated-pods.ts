@@ -52,7 +52,7 @@ async function findReason(
 ): Promise<string | undefined> {
   // Releases before 0.3.0 left out the settings that they did not support, and then started no container.
   if (containers.length === 0) return 'it has no container yet, and its sandbox may lack settings';
-  // Releases before 0.5.0 used /dev/shm on every host.
+  // Releases before 0.5.0 used /dev/shm on every host, and 0.5.0 and 0.6.0 the data directory on some.
   if (abandonedMemory !== undefined && (await disk.exists(`${abandonedMemory}/${config.uid}`)))
     return `its tokens and other memory-backed volumes are in ${abandonedMemory}`;
   const state = await readFileIfExists(disk, `${directory}/pods/${id}/state.json`);

@@ -64,7 +64,7 @@ import { ensureValidClient, rejoinWithToken } from './reopen-agent.ts';
 import { upstreamServers } from './upstream-dns.ts';
 import { withDirectoryLocked } from '../../platform/locked-directory.ts';
 import { openKubeletRoot } from './kubelet-root.ts';
-import { findAbandonedMemory, openMemoryDirectory } from './memory-directory.ts';
+import { findAbandonedMemory, openMemoryDirectory, requireSurvivesLogout } from './memory-directory.ts';
 import { stopOutdatedPods } from './outdated-pods.ts';
 import { nodeTrustFiles } from '../pki/node-trust-files.ts';
 import { migrateDirectory } from '../files/directory-format.ts';
@@ -148,6 +148,8 @@ export async function runAgent(
     const hasDefaultLimits = config.registration !== 'planned';
     const reservesMemory =
       hasDefaultLimits && (options.reserved.memory ?? config.reserved?.memory) === undefined;
+    // A local cluster must also start in a CI job, which has no session, and it discards these volumes at each stop.
+    if (config.registration !== 'planned') requireSurvivesLogout();
     const memoryDirectory = await openMemoryDirectory(platform, directory);
     const adapters: AgentAdapters = {
       ...runtime,
@@ -168,7 +170,7 @@ export async function runAgent(
       },
       machine: {
         ...describeMachine(directory, options.maxPods, config.capacity),
-        ...(memoryDirectory !== undefined && { memoryDirectory }),
+        memoryDirectory,
         filesMayVanish: true,
         guardsDisk: true,
         logRoot,
