@@ -1,5 +1,8 @@
 import type { Container, Pod } from '../../api/types/pod.ts';
+import type { Disk } from '../../platform/disk.ts';
 import { handlerSupports, type RuntimeFeatures } from '../runtime/features.ts';
+import type { ContainerSecurity } from '../runtime/runtime.ts';
+import { readSeLinuxMode } from '../runtime/selinux.ts';
 import { appArmorProfileOf } from './security.ts';
 
 /** Returns a message naming the confinement that the container requests and the node lacks, or undefined. */
@@ -24,4 +27,19 @@ export function checkRuntimeFeatures(
   if (type !== 'Unconfined' && features?.appArmor !== true)
     missing.push(`the AppArmor profile ${localhostProfile} (needs AppArmor, and runc, crun or containerd)`);
   return missing.length === 0 ? undefined : `this node does not support ${missing.join(', ')}`;
+}
+
+/**
+ * Returns why a container must not start without its SELinux label, or undefined. The label confines nothing unless the
+ * host enforces SELinux, so elsewhere the container runs as in Kubernetes. The type `spc_t` requests no confinement.
+ */
+export async function checkSeLinux(
+  disk: Disk,
+  { seLinuxOptions: label = {}, privileged }: ContainerSecurity,
+  features: RuntimeFeatures | undefined,
+): Promise<string | undefined> {
+  const isConfining = privileged !== true && label.type !== 'spc_t' && Object.values(label).some(Boolean);
+  if (!isConfining || features?.seLinux === true || (await readSeLinuxMode(disk)) !== 'enforcing')
+    return undefined;
+  return 'this node enforces SELinux, but does not support seLinuxOptions (needs containerd with enable_selinux)';
 }

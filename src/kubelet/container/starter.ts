@@ -1,7 +1,7 @@
 import type { Secret } from '../../api/types/core.ts';
 import type { Container, Pod } from '../../api/types/pod.ts';
 import { probedContainerOf } from './probed-container.ts';
-import { checkRuntimeFeatures } from './features.ts';
+import { checkRuntimeFeatures, checkSeLinux } from './features.ts';
 import { runHook } from './hooks.ts';
 import type { ContainerResizer } from './resizer.ts';
 import { containerResourcesOf } from './resources.ts';
@@ -279,6 +279,10 @@ export class ContainerStarter {
     if (!environment.ok) return environment.error;
     const security = containerSecurityOf(pod, container);
     if (!security.ok) return security.error;
+    if (security.value.seLinuxOptions !== undefined) {
+      const unlabelled = await checkSeLinux(this.#context.platform.disk, security.value, features);
+      if (unlabelled !== undefined) return unlabelled;
+    }
     const variables = { ...podDevices?.environmentOf(container), ...environment.value };
     const expand = (args: readonly string[] = []): readonly string[] =>
       args.map((arg) => expandVariables(arg, variables));

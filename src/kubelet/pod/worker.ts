@@ -492,9 +492,12 @@ export class PodWorker {
     if (sandbox !== undefined) return admission.readmit(this, sandbox);
     const rejection = await admission.admit(this);
     if (rejection !== undefined) return this.fail(rejection, 0);
-    if (this.#status?.startTime !== undefined) return;
+    if (this.#status?.startTime === undefined) this.#reportUnappliedFields(this.#pod.spec);
+  }
+
+  #reportUnappliedFields(spec: PodSpec): void {
     const unapplied = describeUnappliedFields(
-      this.#pod,
+      { ...this.#pod, spec },
       this.#isEmbedded,
       this.#context.unenforced,
       this.#context.features,
@@ -596,6 +599,10 @@ export class PodWorker {
       case 'startContainer': {
         if (this.#isHookRunning) return;
         const { attempt } = action;
+        const { ephemeralContainers } = this.#pod.spec;
+        // These containers are added after the pod's admission.
+        if (ephemeralContainers?.some(({ name }) => name === action.container.name) === true)
+          this.#reportUnappliedFields({ containers: [], ephemeralContainers });
         // While a resize is pending, the container starts with the resources that it was granted.
         const resources = resourcesIn(this.#context.admission.allocationOf(this), action.container.name);
         const container = resources === undefined ? action.container : { ...action.container, resources };

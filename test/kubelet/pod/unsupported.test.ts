@@ -1,7 +1,9 @@
 import { expect, it } from 'vitest';
 
+import { encodeUtf8 } from '../../../src/base/bytes.ts';
 import { checkUnsupportedFeatures, describeUnappliedFields } from '../../../src/kubelet/pod/unsupported.ts';
 import { refusalsOf } from '../../api/support/refused.ts';
+import { writeFileAtomically } from '../../../src/kubelet/runtime/files.ts';
 import { withSimulatedKubelet } from '../kubelet-fixture.ts';
 import { podOf } from '../objects.ts';
 
@@ -81,3 +83,35 @@ it.each([
     expect(status('web')?.phase).toBe(phase);
   }),
 );
+
+it.each([
+  ['1', { seLinuxOptions: { level: 's0:c1,c2' } }, 'CreateContainerConfigError'],
+  ['1', { seLinuxOptions: { type: 'spc_t', level: 's0' } }, undefined],
+  ['1', { seLinuxOptions: { level: 's0:c1,c2' }, privileged: true }, undefined],
+  ['1', { seLinuxOptions: {} }, undefined],
+  ['0', { seLinuxOptions: { level: 's0:c1,c2' } }, undefined],
+])('with the SELinux mode %s, a container with %j waits with %s', (mode, securityContext, reason) =>
+  withSimulatedKubelet(async ({ apply, container, world: { platform } }) => {
+    await platform.disk.makeDirectory('/sys/fs/selinux');
+    await writeFileAtomically(platform.disk, '/sys/fs/selinux', 'enforce', encodeUtf8(mode));
+    apply('web', { does: 'run' }, { container: { securityContext } });
+    await platform.clock.sleep(2_000);
+    expect(container('web').state).toMatchObject(
+      reason ? { waiting: { reason, message: expect.stringContaining('seLinuxOptions') } } : { running: {} },
+    );
+  }),
+);
+
+it('reports the unapplied fields of an ephemeral container that is added later', () =>
+  withSimulatedKubelet(async ({ api, apply, container, until, world }) => {
+    apply('web', { does: 'run' });
+    await until('running', () => container('web')?.ready);
+    const pod = structuredClone(api.get('pods', 'web', 'default'));
+    const securityContext = { seLinuxOptions: { level: 's0' } };
+    pod.spec.ephemeralContainers = [{ ...pod.spec.containers[0], name: 'debug', securityContext }];
+    api.put('pods', pod);
+    await world.platform.clock.sleep(2_000);
+    expect(api.list('events').filter(({ reason }) => reason === 'UnsupportedField')).toMatchObject([
+      { message: expect.stringMatching(/ephemeralContainers.*seLinuxOptions/) },
+    ]);
+  }));

@@ -55,6 +55,7 @@ import {
 } from './configs.ts';
 import { ContainerTable, millisOf, ignoreNotFound } from './container-table.ts';
 import { ContainerWatch } from './container-watch.ts';
+import { readSeLinuxMode } from '../selinux.ts';
 import { CriClient } from './cri-client.ts';
 import { openExecSession } from './exec-session.ts';
 import { ImageVolumes } from './image-volumes.ts';
@@ -156,7 +157,9 @@ export class CriRuntime implements Runtime {
         .toSorted((a, b) => compareStrings(a.name, b.name)),
       supplementalGroupsPolicy: status.features?.supplementalGroupsPolicy === true,
       appArmor: await isAppArmorEnabled(this.#platform.disk),
-      seLinux: !/"enableSelinux":\s*false/.test(valueOf(status.info, 'config') ?? ''),
+      seLinux:
+        /"enableSelinux":\s*true/.test(valueOf(status.info, 'config') ?? '') &&
+        (await readSeLinuxMode(this.#platform.disk)) !== 'disabled',
     };
     return { runtimeName, runtimeVersion, features };
   }
