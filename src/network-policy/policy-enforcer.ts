@@ -14,7 +14,8 @@
  * - E4: No container starts before the rules for its sandbox's address are in force (`enforce`). That needs no write
  *   to the API, so it also holds on a node that is cut off.
  * - E5: An invalid peer or port allows nothing, and its policy still isolates the selected pods.
- * - E6: A connection that was opened while another program had removed the rules ends when they are restored.
+ * - E6: While another program has removed the table, pods open and accept no new connections (FlushBarrier). One that
+ *   was opened while it had changed the rules ends when they are restored.
  */
 
 import { ApiError } from '../api/meta/status.ts';

@@ -1,17 +1,20 @@
 import { cmd, joinLines, joinScripts } from '../linux/command-text.ts';
 import type { CommandText } from '../linux/command-text.ts';
-import type { IpAddress } from '../linux/command-values.ts';
+import type { IpAddress, IpPrefix } from '../linux/command-values.ts';
 import { NetworkCommandError, type NetworkCommands } from '../linux/network-commands.ts';
 import { familyOf, nftFamilies, type NftFamily } from '../linux/nft-family.ts';
 import { noObjects, ScriptLines } from '../linux/nft-objects.ts';
 import type { NftObjects } from '../linux/nft-objects.ts';
 import { NftWriter, type NftRepairOptions } from '../linux/nft-writer.ts';
 import type { Platform } from '../platform/platform.ts';
+import { barrierPriority, checkedMark, FlushBarrier } from './flush-barrier.ts';
 import { tableName } from './policy-rules.ts';
 
 export interface PolicyTableOptions extends NftRepairOptions {
   /** The address of the built-in DNS server. Pods can always query it, because no policy could select it. */
   readonly nameserver?: IpAddress | undefined;
+  /** The addresses whose new connections are blocked while the table is missing. It needs `stateDirectory`. */
+  readonly podCidrs?: readonly IpPrefix[];
 }
 
 /**
@@ -24,6 +27,7 @@ export interface PolicyTableOptions extends NftRepairOptions {
 export class PolicyTable {
   readonly #commands: NetworkCommands;
   readonly #writer: NftWriter;
+  readonly #barrier: FlushBarrier | undefined;
   #objects: NftObjects = noObjects;
   #renderReplies = (): NftObjects => noObjects;
   /** Set if every packet is checked. */
@@ -32,9 +36,11 @@ export class PolicyTable {
   constructor(
     platform: Platform,
     commands: NetworkCommands,
-    { nameserver, ...repair }: PolicyTableOptions = {},
+    { nameserver, podCidrs, ...repair }: PolicyTableOptions = {},
   ) {
     this.#commands = commands;
+    if (podCidrs !== undefined && repair.stateDirectory !== undefined)
+      this.#barrier = new FlushBarrier(platform, commands, repair.stateDirectory, podCidrs);
     this.#writer = new NftWriter(platform, {
       ...repair,
       commands,
@@ -80,10 +86,13 @@ export class PolicyTable {
     await this.#writer.write(script);
     // Use a separate transaction, because older kernels cannot delete a chain until its references are gone.
     await this.#writer.write(joinLines(abandoned.map((chain) => cmd`delete chain ${chain}`)));
+    // The elements are the restricted pods.
+    await this.#barrier?.set(objects.elements.size > 0);
   }
 
   async close(): Promise<void> {
     await this.#writer.close();
+    await this.#barrier?.close();
   }
 }
 
@@ -113,12 +122,14 @@ function allowDnsScript(nameserver: IpAddress, checksReplies: boolean): CommandT
 
 /**
  * Returns the table without policies. Pod-to-pod traffic must pass both egress and ingress, so each has its
- * own base chain: an accept ends only the current one.
+ * own base chain: an accept ends only the current one. New connections are marked for the FlushBarrier.
  */
 function baseTableScript({ table, address }: NftFamily, checksEveryPacket: boolean): CommandText {
   const exempt = checksEveryPacket
     ? cmd`ct state related accept; ct direction reply accept`
     : cmd`ct state established,related accept`;
+  const mark = cmd`meta mark set meta mark or ${checkedMark}`;
+  const unmark = cmd`meta mark and ${checkedMark} != 0 meta mark set meta mark xor ${checkedMark}`;
   return cmd`add table ${table} ${tableName}
 delete table ${table} ${tableName}
 table ${table} ${tableName} {
@@ -133,15 +144,25 @@ table ${table} ${tableName} {
   chain forward-ingress {
     type filter hook forward priority 20;
     ${exempt}
+    ${mark}
     ${table} daddr vmap @ingress-pods
   }
   chain input-egress {
     type filter hook input priority 10;
     ${exempt}
+    ${mark}
     meta l4proto { icmp, ipv6-icmp } accept
     # Always allow a DNS server on the node. Otherwise a policy that allows DNS would have to list every node.
     th dport 53 accept
     ${table} saddr vmap @egress-pods
+  }
+  chain forward-unmark {
+    type filter hook forward priority ${barrierPriority + 1};
+    ${unmark}
+  }
+  chain input-unmark {
+    type filter hook input priority ${barrierPriority + 1};
+    ${unmark}
   }
 }
 `;

@@ -2,15 +2,16 @@
 
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdtempSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 
 import { BridgeNetwork } from '../../src/kubelet/network/bridge-network.ts';
 import { harmfulEventFilter, repairPodNetwork } from '../../src/kubelet/network/network-repair.ts';
 import { NftMonitor, nftMonitorPrograms } from '../../src/linux/nft-monitor.ts';
+import { barrierTable, FlushBarrier } from '../../src/network-policy/flush-barrier.ts';
 import { policyObjects, replyObjects } from '../../src/network-policy/policy-rules.ts';
 import { PolicyTable } from '../../src/network-policy/policy-table.ts';
 import { NftablesBackend } from '../../src/proxy/nftables-backend.ts';
@@ -206,4 +207,46 @@ describe('a node', requires('test-hosts'), () => {
       expect(stranger.received).toBe('stranger;');
     },
   );
+
+  it('blocks new connections of pods while the ruleset is flushed, even without an agent', async () => {
+    const { platform } = machines;
+    const open = () => new PolicyTable(platform, commands, { stateDirectory, podCidrs: ['10.244.1.0/24'] });
+    const apply = () => policies.apply(policyObjects(inputs, 'n'), () => replyObjects(inputs, 'n'));
+    const ownerPid = () => Number(readFileSync(join(stateDirectory, 'barrier/report'), 'utf8').split(' ')[0]);
+    const hasBarrier = () => shell('nft list tables').includes(barrierTable);
+    onTestFinished(() => new FlushBarrier(platform, commands, stateDirectory, []).set(false));
+    await machines.serve(commands.namespacePath, 8090, 'node');
+    const reaches = async (from, address, port) =>
+      /^(web|node) /.test(await fetchFrom(from.namespacePath, address, port).catch(() => ''));
+    const reached = () =>
+      Promise.all([
+        reaches(pods.stranger, pods.web.ips[0], 8080),
+        reaches(pods.friend, pods.web.ips[0], 8080),
+        reaches(pods.friend, '10.244.1.1', 8090),
+        reaches(commands, pods.web.ips[0], 8080),
+        reaches(machines.hosts[1], machines.addressOf(0), 8090),
+      ]);
+    await policies.close();
+    policies = open();
+    await apply();
+    expect(await reached()).toEqual([false, true, true, true, true]);
+
+    const killed = ownerPid();
+    process.kill(killed, 'SIGKILL');
+    await expect.poll(() => ownerPid() !== killed && hasBarrier(), patiently).toBe(true);
+
+    await policies.close();
+    const pid = ownerPid();
+    shell('nft flush ruleset');
+    expect(await reached()).toEqual([false, false, false, true, true]);
+
+    policies = open();
+    await apply();
+    expect(await reached()).toEqual([false, true, true, true, true]);
+    expect(ownerPid()).toBe(pid);
+
+    await policies.apply(policyObjects({ ...inputs, policies: [] }, 'n'));
+    expect(hasBarrier()).toBe(false);
+    expect(await reached()).toEqual([true, true, true, true, true]);
+  });
 });

@@ -19,6 +19,7 @@ import { NetworkCommands } from '../../linux/network-commands.ts';
 import { deleteTableScript } from '../../linux/nft-family.ts';
 import { NftMonitor } from '../../linux/nft-monitor.ts';
 import { SavedState } from '../../linux/saved-state.ts';
+import { FlushBarrier } from '../../network-policy/flush-barrier.ts';
 import { tableName as policyTable } from '../../network-policy/policy-rules.ts';
 import { PolicyEnforcer } from '../../network-policy/policy-enforcer.ts';
 import type { Address } from '../../platform/network.ts';
@@ -123,7 +124,7 @@ export async function openAgentNetwork(
       'probes, DNS failover and Services on 127.0.0.1 are unavailable in this user namespace',
     );
   const monitor = new NftMonitor(platform, commands);
-  const host = { commands, monitor, stateDirectory: `${adapters.dataDirectory}/network` };
+  const host = { commands, monitor, stateDirectory: stateDirectoryOf(adapters.dataDirectory) };
   const cluster = { ...host, nodes: options.informers.get(nodes), hasFailover: canRewrite };
   const { flannelBackend = 'auto' } = network;
   const { podNetworkBackend: chosen = 'auto' } = adapters;
@@ -169,7 +170,14 @@ export async function openAgentNetwork(
           }),
     tasks: [...dns.tasks, (signal) => monitor.run(signal), ...(bridge?.tasks ?? [])],
     ...(network.disableNetworkPolicy !== true && {
-      policies: new PolicyEnforcer(platform, { ...host, client, nodeName, hasRunningPods, nameserver }),
+      policies: new PolicyEnforcer(platform, {
+        ...host,
+        client,
+        nodeName,
+        hasRunningPods,
+        nameserver,
+        podCidrs: cidrs.podCidrs,
+      }),
     }),
   };
 }
@@ -203,7 +211,7 @@ async function openPlainBridge(
   adapters: NetworkAdapters,
 ): Promise<AgentNetwork> {
   const { informers, nodeAddress, serviceCidr } = options;
-  const stateDirectory = `${adapters.dataDirectory}/network`;
+  const stateDirectory = stateDirectoryOf(adapters.dataDirectory);
   const host = { commands, monitor: undefined, stateDirectory, nodes: informers.get(nodes) };
   // VXLAN needs the bridge's table, which guards its port.
   const bridge = await openBridge(platform, host, options, 'host-gw');
@@ -277,6 +285,7 @@ async function openBridge(
 export async function openLeftoverNetwork(
   platform: Platform,
   node: NetworkSettings,
+  dataDirectory: string,
 ): Promise<{ readonly pods: PodNetwork | undefined; readonly remove: () => Promise<void> } | undefined> {
   const commands = new NetworkCommands(platform);
   const { network = {} } = node;
@@ -295,8 +304,15 @@ export async function openLeftoverNetwork(
       return await commands.ip([
         cmd`route flush table local type local ${new AddressBlock(node.serviceCidr).cidr}`,
       ]);
+    const barrier = new FlushBarrier(platform, commands, stateDirectoryOf(dataDirectory), []);
+    await barrier.set(false);
+    await barrier.close();
     await commands.nft(joinScripts(tables.map(deleteTableScript)));
     await removePodNetworkDns(commands, node);
   };
   return { pods, remove };
+}
+
+function stateDirectoryOf(dataDirectory: string): string {
+  return `${dataDirectory}/network`;
 }

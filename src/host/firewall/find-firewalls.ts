@@ -7,6 +7,7 @@ import { promisify } from 'node:util';
 import { AddressBlock } from '../../kubelet/network/address-block.ts';
 import { parseIpPrefix, prefixContains } from '../../linux/command-values.ts';
 import { searchPath } from '../../linux/network-commands.ts';
+import { barrierTable } from '../../network-policy/flush-barrier.ts';
 import { cidrsOf } from '../server/fixed-settings.ts';
 import { tracePacket, type BaseChain, type Rule } from './filter-rules.ts';
 import { readIptablesRules } from './iptables-rules.ts';
@@ -14,7 +15,14 @@ import { readNftablesRules } from './nftables-rules.ts';
 import { describeBlocking, unknownCidr, type BlockingFirewall } from './remedies.ts';
 import { bridge, requiredFlows, type HostPorts } from './traffic.ts';
 
-const ownTables = new Set([bridge, 'drydock-dns', 'drydock-loopback', 'kube-proxy', 'network-policy']);
+const ownTables = new Set([
+  bridge,
+  'drydock-dns',
+  'drydock-loopback',
+  'kube-proxy',
+  'network-policy',
+  barrierTable,
+]);
 const outputBytesMax = 64 * 1024 * 1024;
 
 /** What this host knows about its cluster. An agent knows only its own part of the pods' range. */

@@ -33,7 +33,7 @@ export async function cleanUpNode(
   // If containerd is already gone, only the agent's records identify the logs that it wrote.
   else if (cleanUp === removePods && logRoot !== undefined)
     await new HostLogs(platform, logRoot).removeRecorded(join(directory, containerdLogDirectory));
-  const network = await openLeftoverNetwork(platform, config);
+  const network = await openLeftoverNetwork(platform, config, directory);
   const { runtime } = await openNodeRuntime(platform, {
     directory,
     podCidr,
