@@ -85,6 +85,7 @@ export function testAgentRepair(started) {
     for (const host of agents) {
       await cluster.processOf(host).stop();
       await shell(host, flush);
+      expect((await host.run('nft', ['list', 'tables'])).stdout).toBe('table ip drydock-do-not-save\n');
       await cluster.launchAgent(host, false, flagsOf(host)).ready;
     }
     await until(traffic).toEqual(working);
@@ -158,5 +159,14 @@ export function testAgentRepair(started) {
     await until(async () => (await kubectl(server, 'logs', `web-${agents[0].name}`)).stdout).toBe(
       'started\n',
     );
+  });
+
+  it('leave no table or process of their policies behind when they are uninstalled', async () => {
+    const [host] = agents;
+    const state = async () => (await host.run('sh', ['-c', 'nft list tables; pgrep -lx nft'])).stdout;
+    await cluster.processOf(host).stop();
+    expect(await state()).toMatch(/drydock-do-not-save.* nft\n/s);
+    expect(await cluster.run(host, 'uninstall', '--yes')).toMatchObject({ code: 0, stderr: '' });
+    expect(await state()).toBe('');
   });
 }
