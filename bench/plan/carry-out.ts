@@ -1,11 +1,10 @@
 /** Carries out a change in the steps that an operator would take with kubectl. */
 
-import { mapOf } from '../../src/api/formats/json.ts';
 import type { Node } from '../../src/api/types/node.ts';
 import type { DisruptionStatus, PodDisruptionBudget } from '../../src/api/types/policy.ts';
 import { keyOf } from '../../src/client/informer.ts';
 import { moveToFront, placeRunning, shuffle, type Arrangement, type Run } from './arrange.ts';
-import { createStatusReader, isHealthyIn, withHealth } from './health.ts';
+import { createStatusReader, isHealthyIn, whyNotCreated, withHealth } from './health.ts';
 import { identityOf, type PlanPod } from './inventory.ts';
 import { nameOf } from './nodes.ts';
 import type { Placement } from './placement.ts';
@@ -190,7 +189,7 @@ class Executor {
     const [from, to] = [this.#placement.nodeOf(pod), this.#targets.get(pod)!];
     if (from === to) return true;
     if (from !== undefined && this.#createEvictor()(pod) !== undefined) return false;
-    if (this.#findUnreadyPredecessor(pod) !== undefined || !this.#placement.move(pod, to)) return false;
+    if (this.#whyNotCreated(pod) !== undefined || !this.#placement.move(pod, to)) return false;
     this.#origins.set(pod, from);
     this.#pending.delete(pod);
     if (from !== undefined) this.#stopped.add(pod);
@@ -264,7 +263,7 @@ class Executor {
   #schedule(isSelected: (pod: PlanPod) => boolean = () => true): void {
     const waiting = new Set([...this.#pending.keys()].filter(isSelected));
     for (;;) {
-      const created = [...waiting].filter((pod) => this.#findUnreadyPredecessor(pod) === undefined);
+      const created = [...waiting].filter((pod) => this.#whyNotCreated(pod) === undefined);
       if (created.length === 0) break;
       const { unfit, preempted } = this.#placement.blindly(() =>
         this.#placement.schedule(created, this.#targets),
@@ -284,19 +283,11 @@ class Executor {
       for (const pod of new Set([...created, ...preempted]))
         if (!unfit.has(pod)) this.#order.push({ pod: pod.view.key, to: this.#placement.nodeOf(pod)! });
     }
-    for (const pod of waiting) {
-      const { key } = this.#findUnreadyPredecessor(pod)!.view;
-      this.#pending.set(pod, `its StatefulSet creates it only when ${key} is ready`);
-    }
+    for (const pod of waiting) this.#pending.set(pod, this.#whyNotCreated(pod)!);
   }
 
-  /** By default, a StatefulSet replaces a pod only when all with a lower ordinal are ready. */
-  #findUnreadyPredecessor(pod: PlanPod): PlanPod | undefined {
-    if (isPending(pod) || mapOf(pod.application.spec)['podManagementPolicy'] !== 'OrderedReady')
-      return undefined;
-    return this.#run.inventory.replicas
-      .get(pod.application)
-      ?.find((other) => ordinalOf(other) < ordinalOf(pod) && !isHealthyIn(this.#placement, other));
+  #whyNotCreated(pod: PlanPod): string | undefined {
+    return isPending(pod) ? undefined : whyNotCreated(this.#run.inventory, this.#placement, pod);
   }
 
   #movablePodsOn(node: Node): readonly PlanPod[] {
@@ -306,8 +297,4 @@ class Executor {
 
 function isPending({ view }: PlanPod): boolean {
   return view.nodeName === undefined;
-}
-
-function ordinalOf({ view }: PlanPod): number {
-  return Number(view.name.split('-').at(-1));
 }

@@ -1,5 +1,6 @@
 /** Derives the health of pods from their placement, for the disruption controller and the API server. */
 
+import { mapOf } from '../../src/api/formats/json.ts';
 import type { Pod } from '../../src/api/types/pod.ts';
 import type { DisruptionStatus, PodDisruptionBudget } from '../../src/api/types/policy.ts';
 import { appended } from '../../src/base/lists.ts';
@@ -10,6 +11,23 @@ import type { Placement } from './placement.ts';
 export function isHealthyIn(placement: Placement, pod: PlanPod): boolean {
   const node = placement.nodes.get(placement.nodeOf(pod) ?? '');
   return node !== undefined && !isNotReady(node) && !pod.isFailing;
+}
+
+/** By default, a StatefulSet replaces a pod only when all with a lower ordinal are ready. */
+export function whyNotCreated(
+  { replicas }: Inventory,
+  placement: Placement,
+  pod: PlanPod,
+): string | undefined {
+  if (mapOf(pod.application.spec)['podManagementPolicy'] !== 'OrderedReady') return undefined;
+  const unready = replicas
+    .get(pod.application)
+    ?.find((other) => ordinalOf(other) < ordinalOf(pod) && !isHealthyIn(placement, other));
+  return unready && `its StatefulSet creates it only when ${unready.view.key} is ready`;
+}
+
+function ordinalOf({ view }: PlanPod): number {
+  return Number(view.name.split('-').at(-1));
 }
 
 export function groupByBudget(

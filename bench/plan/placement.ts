@@ -234,21 +234,30 @@ export class Placement {
 
   /**
    * Schedules `replacements` as if the nodes had failed, in a `trial`. As in a real outage, the Node objects
-   * remain, so their topology domains still count for spread constraints.
+   * remain, so their topology domains still count for spread constraints. The `terminating` pods of these nodes
+   * remain too, and count for the affinities of their replacements.
    */
   tryWithout(
     nodes: readonly Node[],
     replacements: readonly PlanPod[],
     isKept?: typeof isHarmless,
+    terminating: readonly PlanPod[] = [],
   ): Scheduled {
     // A search and its row try the losses in different orders, and must get the same results.
     this.#core.restartChoices();
+    const remnants = terminating.map((pod) => {
+      const view = must(this.#bound.get(pod));
+      // Without claims, the replacement gets the volumes as it will when the node is deleted.
+      return { ...view, uid: `${view.uid}-lost`, key: `${view.key}-lost`, claims: [], terminating: true };
+    });
     return this.trial(() => {
       for (const node of nodes) {
         this.#setNode(withTaint(node, lostTaint));
         for (const pod of this.podsOn(node)) this.#unbind(pod);
       }
+      for (const view of remnants) this.#core.updatePod(view, this.#nowMillis);
       const result = this.schedule(replacements);
+      for (const view of remnants) this.#core.deletePod(view, this.#nowMillis);
       for (const node of nodes) this.#setNode(node);
       return result;
     }, isKept);

@@ -91,6 +91,10 @@ export interface PlanRow {
   readonly preempted: readonly string[];
   /** The pods that move away from the data in an emptyDir, hostPath or ephemeral volume. */
   readonly leavingData: readonly string[];
+  /** The removed nodes that have or may have the data of volumes. `vouch` settles a mere doubt. */
+  readonly dataAtRisk: readonly { readonly node: string; readonly reason: string; readonly vouch?: string }[];
+  /** The applications whose pods on a lost node get no running replacement, even if there is room. */
+  readonly unreplaced: readonly { readonly application: string; readonly reason: string }[];
   /** For each added application, how many replicas fit. */
   readonly added: readonly AddedApplication[];
   readonly nodeLoss: LossRisk;

@@ -4,8 +4,9 @@ import type { Node } from '../../src/api/types/node.ts';
 import { keyOf } from '../../src/client/informer.ts';
 import { shuffle, type Arrangement, type Run } from './arrange.ts';
 import { servesClients } from './daemon-services.ts';
-import { createStatusReader, groupByBudget, isHealthyIn } from './health.ts';
+import { createStatusReader, groupByBudget, isHealthyIn, whyNotCreated } from './health.ts';
 import { groupByApplication, type Inventory, type PlanPod } from './inventory.ts';
+import { hindersReplacement } from './lost-pods.ts';
 import { nameOf, zoneOf } from './nodes.ts';
 import type { Loss, LossRisk } from './plan-types.ts';
 
@@ -92,15 +93,21 @@ export function highestCount(risk: LossRisk | null, harm: keyof typeof harmCount
 }
 
 function reschedule<T>(
-  { seed }: Run,
+  { seed, inventory }: Run,
   { placement }: Arrangement,
   { nodes, pods, ...loss }: Candidate,
   inspect: () => T,
 ): readonly [Loss, T] {
-  const [scheduled, inspected] = placement.trial(
-    () => [placement.tryWithout(nodes, shuffle(pods, seed), () => true), inspect()] as const,
-  );
-  const unfit = [...scheduled.unfit]
+  const [unplaced, inspected] = placement.trial(() => {
+    const terminating = pods.filter(hindersReplacement);
+    const reasons = new Map(placement.tryWithout(nodes, shuffle(pods, seed), () => true, terminating).unfit);
+    for (const pod of pods.filter((each) => !reasons.has(each))) {
+      const reason = whyNotCreated(inventory, placement, pod);
+      if (reason !== undefined) reasons.set(pod, reason);
+    }
+    return [reasons, inspect()] as const;
+  });
+  const unfit = [...unplaced]
     .filter(([pod]) => !pod.isPlaceholder)
     .map(([pod, reason]) => ({
       pod: pod.view.key,

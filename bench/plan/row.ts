@@ -7,13 +7,17 @@ import type { NodeView } from '../../src/scheduler/state/node-view.ts';
 import { describeAdded } from './addition.ts';
 import type { Run } from './arrange.ts';
 import type { Execution } from './carry-out.ts';
+import { createNodeCheck } from './cheapest/doubts.ts';
 import { findInterruptions } from './interruptions.ts';
-import type { PlanPod } from './inventory.ts';
+import type { Inventory, PlanPod } from './inventory.ts';
+import { findUnreplaced } from './lost-pods.ts';
 import { costOf, isVirtual, nameOf, priceOf, zoneOf } from './nodes.ts';
 import type { Placement } from './placement.ts';
 import type { PlanMetric, PlanNode, PlanOptions, PlanRow, PodProblem, Shortfall } from './plan-types.ts';
+import { findStorageDoubts } from './replicated-storage.ts';
 import { assessLosses, highestCount } from './risk.ts';
 import { findShortfalls } from './shortfalls.ts';
+import { isSettled } from './vouches.ts';
 
 /** The result of one alternative for one seed. */
 export interface Outcome {
@@ -61,6 +65,8 @@ export function measure(
     preempted: Array.from(preempted, ({ view }) => view.key),
     leavingData: interruptions.find(({ kind }) => kind === 'local-data')?.names ?? [],
     interruptions,
+    dataAtRisk: findDataAtRisk(inventory, placement),
+    unreplaced: findUnreplaced(inventory),
     added,
     nodeLoss: assessLosses(run, execution, 'node', nodeLosses),
     zoneLoss: nodes.some((node) => zoneOf(node) !== undefined) ? assessLosses(run, execution, 'zone') : null,
@@ -111,6 +117,20 @@ export function rangesOf(outcomes: readonly Outcome[]): PlanRow['metrics'] {
       : [[metric, { min: Math.min(...all), max: Math.max(...all) }] as const];
   });
   return Object.fromEntries(ranges);
+}
+
+function findDataAtRisk(inventory: Inventory, placement: Placement): PlanRow['dataAtRisk'] {
+  const removed = new Set(inventory.nodes.filter((node) => !placement.nodes.has(nameOf(node))));
+  if (removed.size === 0) return [];
+  const checkNode = createNodeCheck(inventory);
+  const certain = [...removed].flatMap((node) => {
+    const reason = checkNode(node);
+    return reason === undefined ? [] : { node, reason };
+  });
+  const doubts = findStorageDoubts(inventory).filter(
+    (doubt) => removed.has(doubt.node) && !isSettled(inventory.vouches, doubt),
+  );
+  return [...certain, ...doubts].map((each) => ({ ...each, node: nameOf(each.node) }));
 }
 
 function problemOf([{ view }, reason]: readonly [PlanPod, string]): PodProblem {

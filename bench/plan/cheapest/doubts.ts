@@ -16,6 +16,7 @@ import { listOf } from '../../../src/base/text.ts';
 import { isRemote } from '../../../src/scheduler/state/placement-fields.ts';
 import { controllerOf } from '../../../src/controllers/ownership.ts';
 import type { Inventory, PlanPod } from '../inventory.ts';
+import { findStorageDoubts } from '../replicated-storage.ts';
 import { claimedVolumes, isServedBy, isStoredOn, volumesOf } from '../volumes.ts';
 import {
   isSettled,
@@ -25,7 +26,6 @@ import {
   type Unknown,
   type UnknownField,
 } from '../vouches.ts';
-import { findStorageNodes } from './replicated-storage.ts';
 
 export interface Doubt extends Unknown {
   /** Undefined for a doubt about a node. */
@@ -63,18 +63,10 @@ export function findDoubts(inventory: Inventory): readonly Doubt[] {
       node,
     }));
   });
-  const drivers = findStorageNodes(dump);
-  const ofNodes = nodes.flatMap((node) => {
-    const driver = drivers.get(node.metadata.name);
-    const storage = {
-      vouch: `spec.csi.driver=${driver}`,
-      reason: `it may store replicas of the volumes of ${driver}`,
-    };
-    return [
-      ...unknownFieldsOf('Node', node).map((each) => notModelled(each)),
-      ...(driver ? [storage] : []),
-    ].map((each) => ({ ...each, pod: undefined, node, isUnproven: false }));
-  });
+  const ofNodes = [
+    ...nodes.flatMap((node) => unknownFieldsOf('Node', node).map((each) => ({ ...notModelled(each), node }))),
+    ...findStorageDoubts(inventory),
+  ].map((each) => ({ ...each, pod: undefined, isUnproven: false }));
   return [...ofPods, ...ofNodes];
 }
 

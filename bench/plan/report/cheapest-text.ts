@@ -30,7 +30,12 @@ export function withCheapestVerdict(row: PlanRow, answer: string): string {
   const bound = `${cost > lowerBound ? above : 'at'} the lower bound of ${lowerBound.toFixed(2)}`;
   const loss = survive.includes('=') ? survive : `any one ${survive}`;
   const down = findStillDown(row, survive, obstacles);
-  const doubt = doubtSentences(cheapest);
+  const unreplaced = survive === 'none' ? [] : row.unreplaced.map(({ application }) => application);
+  const doubt =
+    (unreplaced.length === 0
+      ? ''
+      : ` Lost pods of ${listOf(unreplaced, 3)} are not replaced while the lost Node object exists.`) +
+    doubtSentences(cheapest);
   const caveat =
     down.length === 0
       ? ''

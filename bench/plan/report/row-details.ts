@@ -57,6 +57,16 @@ export function detailsOf(row: PlanRow): readonly Detail[] {
     ),
     ...describeProblems('Cannot evict', row.blocked),
     ...describeProblems('No room for', row.unfit),
+    ...Array.from(
+      Map.groupBy(row.dataAtRisk, ({ reason }) => reason),
+      ([reason, group]) => ({
+        text: 'Data at risk on',
+        items: group.map(({ node }) => node),
+        reason: group[0]!.vouch
+          ? `${reason}; move them first, and then pass --vouch ${group[0]!.vouch}`
+          : reason,
+      }),
+    ),
     ...nested(
       'New shortfalls',
       row.newShortfalls.map(({ kind, name, reason }) => ({ text: `${name} (${kind}): ${reason}` })),
@@ -70,6 +80,14 @@ export function detailsOf(row: PlanRow): readonly Detail[] {
     ...listed(
       'Only one healthy replica',
       single.map(({ application }) => application),
+    ),
+    ...Array.from(
+      Map.groupBy(row.kind === 'present' ? row.unreplaced : [], ({ reason }) => reason),
+      ([reason, group]) => ({
+        text: 'A loss leaves no replacement for',
+        items: group.map(({ application }) => application),
+        reason,
+      }),
     ),
     ...risksByLevel(row).flatMap(([level, risk]) => [
       ...nested(

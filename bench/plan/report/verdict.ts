@@ -58,9 +58,11 @@ function answerOf(row: PlanRow, present: PlanRow): string {
     return `${counted(pods, 'pod')} on ${used} of ${counted(nodes.length, 'node')}, not counting DaemonSet and static pods.`;
   }
   const stranded = row.unfit.filter(({ node }) => node !== null).length;
+  const storing = [...new Set(row.dataAtRisk.map(({ node }) => node))];
   const obstacles = [
     ...(stranded > 0 ? [`${counted(stranded, 'running pod')} would have no room`] : []),
     ...(blocked.length > 0 ? [`${counted(blocked.length, 'pod')} cannot be evicted`] : []),
+    ...(storing.length > 0 ? [`the data of volumes on ${listOf(storing, namesMax)} may be lost`] : []),
   ].join(' and ');
   const reservation = obstacles && `, but ${obstacles}`;
   if (kind === 'add' && added.length === 0) return 'It adds no pods.';
@@ -79,7 +81,8 @@ function answerOf(row: PlanRow, present: PlanRow): string {
   const left = row.unfit.filter(({ pod }) => !pending.has(pod)).length;
   if (left > 0 && kind !== 'policy')
     return `It does not fit, because ${counted(left, 'pod')} would stay pending.`;
-  if (obstacles) return `It fits, but its steps do not finish, because ${obstacles}.`;
+  if (blocked.length > 0) return `It fits, but its steps do not finish, because ${obstacles}.`;
+  if (obstacles) return `It fits${reservation}.`;
   const rest =
     row.unfit.length > 0 && kind !== 'drain' ? ` It leaves ${counted(row.unfit.length, 'pod')} pending.` : '';
   return `${describeChange(row, present)}${costChange(row, present)}.${rest}`;

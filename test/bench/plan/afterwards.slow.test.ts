@@ -32,11 +32,12 @@ const web = pods('web', 0.5, four);
 
 describe('the cheapest cluster', () => {
   it('gives new nodes the volume limits of the present ones', async () => {
+    const driver = 'ebs.csi.aws.com';
     const disks = four.flatMap((name) => [
       object('CSINode', name, {
-        spec: { drivers: [{ name: 'disk', nodeID: name, allocatable: { count: 2 } }] },
+        spec: { drivers: [{ name: driver, nodeID: name, allocatable: { count: 2 } }] },
       }),
-      object('PersistentVolume', name, { spec: { csi: { driver: 'disk', volumeHandle: name } } }),
+      object('PersistentVolume', name, { spec: { csi: { driver, volumeHandle: name } } }),
       object('PersistentVolumeClaim', name, { spec: { volumeName: name } }),
       ...pods(name, 0.1, [name], {
         spec: { volumes: [{ name, persistentVolumeClaim: { claimName: name } }] },

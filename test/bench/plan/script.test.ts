@@ -25,6 +25,20 @@ describe('the steps of a plan', () => {
     expect(existsSync(script)).toBe(false);
   });
 
+  it('get no script that removes a node which may store replicas, until a vouch', async () => {
+    const script = workspace().path('steps.sh');
+    const spec = {
+      claimRef: { name: 'data' },
+      csi: { driver: 'replicas.example.com', volumeHandle: 'disk' },
+    };
+    const dump = fileOf(...cluster, { kind: 'PersistentVolume', metadata: { name: 'disk' }, spec });
+    const write = (...flags) => bench('plan', dump, '--drain=a1', `--script=${script}`, ...flags);
+    await expect(write()).rejects.toThrow('--vouch spec.csi.driver=replicas.example.com');
+    expect(existsSync(script)).toBe(false);
+    await write('--vouch=spec.csi.driver=replicas.example.com');
+    expect(existsSync(script)).toBe(true);
+  });
+
   it.each(['--drain=a*', '--shape=1x8c32g'])('keep names as text in the script of %s', async (flag) => {
     const { path } = workspace({ kubectl: '#!/bin/sh\n' });
     chmodSync(path('kubectl'), 0o755);

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 
 import { renderPlanText } from '../../../bench/plan/report/plan-text.ts';
-import { budget, fileOf, node, nodes, plan, pods, workload, zone } from './clusters.ts';
+import { budget, database, fileOf, hostname, node, nodes, plan, pods, workload, zone } from './clusters.ts';
 import { rulesOf } from './exhaustive-search.ts';
 
 const topologySpreadConstraints = [
@@ -110,6 +110,91 @@ describe('the steps of a drain', () => {
   ])('need room for pods of priority %i only if they are not expendable', async (priority, unfit) => {
     const { most } = await drain(web, pods('spare', 3, ['a1', 'a2'], { spec: { priority } }));
     expect(most.unfit).toBe(unfit);
+  });
+});
+
+describe('a row that removes a node with data', () => {
+  const volume = (spec) => ({
+    kind: 'PersistentVolume',
+    metadata: { name: 'disk' },
+    spec: { claimRef: { name: 'data' }, ...spec },
+  });
+  const longhorn = [
+    volume({ csi: { driver: 'driver.longhorn.io', volumeHandle: 'disk' } }),
+    ...pods('longhorn-manager', 0, ['a1', 'a2'], { kind: 'DaemonSet' }),
+  ];
+  const vouch = 'spec.csi.driver=driver.longhorn.io';
+
+  it.each([
+    [{ drains: ['a1'] }, 'The node cannot go, because the data of volumes on a1 may be lost.'],
+    [{ shapes: ['1x8c32g'] }, 'It fits, but the data of volumes on a1 and a2 may be lost.'],
+  ])('is not recommended for %j until a vouch', async (options, verdict) => {
+    const objects = [nodes('a1', 'a2'), web, longhorn];
+    const result = await plan(objects, options);
+    expect(result.row.dataAtRisk[0]).toMatchObject({ node: 'a1', vouch });
+    expect(renderPlanText(result)).toContain(verdict);
+    expect((await plan(objects, { ...options, vouch: [vouch] })).row.dataAtRisk).toEqual([]);
+  });
+
+  it('names a local volume that no pod uses now', async () => {
+    const { row } = await drain(web, database(1, 'a1', hostname, 'a1').slice(0, 2));
+    expect(row.dataAtRisk).toEqual([{ node: 'a1', reason: 'it has the data of PersistentVolume disk' }]);
+  });
+});
+
+describe('the pods of a lost node', () => {
+  const unfitAfter = async (...objects) => {
+    const { row } = await plan([nodes('a1', 'a2', 'b1', 'b2'), ...objects]);
+    return row.nodeLoss.losses.flatMap(({ unfit }) => unfit);
+  };
+  const apart = (topologyKey) => ({
+    affinity: {
+      podAntiAffinity: {
+        requiredDuringSchedulingIgnoredDuringExecution: [
+          { topologyKey, labelSelector: { matchLabels: { app: 'web' } } },
+        ],
+      },
+    },
+  });
+
+  it.each([
+    ['ReplicaSet', zone, 2],
+    ['ReplicaSet', hostname, 0],
+    ['StatefulSet', zone, 0],
+  ])('of a %s with an anti-affinity on %s keep %i replacements pending', async (kind, key, count) => {
+    expect(await unfitAfter(pods('web', 1, ['a1', 'b1'], { kind, spec: apart(key) }))).toHaveLength(count);
+  });
+
+  it.each([
+    ['OrderedReady', ['its StatefulSet creates it only when default/db-0 is ready']],
+    ['Parallel', []],
+  ])('follow a StatefulSet with %s and an unready first pod', async (policy, reasons) => {
+    const set = workload('StatefulSet', 'db', 1, 2);
+    set.spec.podManagementPolicy = policy;
+    const [first, second] = pods('db', 1, ['a1', 'b1'], { kind: 'StatefulSet' });
+    const unfit = await unfitAfter(set, { ...first, status: ready('False') }, second);
+    expect(unfit.map(({ reason }) => reason)).toEqual(reasons);
+  });
+
+  it.each([
+    ['a StatefulSet waits', pods('x', 1, ['a1'], { kind: 'StatefulSet' })],
+    ['no controller', pods('x', 1, ['a1'], { kind: 'Pod' })],
+    ['tolerates the lost node', pods('x', 1, ['a1'], { spec: { tolerations: [{ operator: 'Exists' }] } })],
+    [
+      'ReadWriteOnce',
+      [
+        ...database(1, 'a1', zone, 'a').slice(0, 2),
+        ...pods('x', 1, ['a1'], {
+          spec: { volumes: [{ name: 'data', persistentVolumeClaim: { claimName: 'data' } }] },
+        }),
+      ],
+    ],
+  ])('get no replacement, although there is room: %s', async (reason, objects) => {
+    const result = await plan([nodes('a1', 'a2'), web, objects], { cheapest: true, prices: { '*': 1 } });
+    expect(result.row.unreplaced).toEqual([
+      { application: expect.stringContaining('default/x'), reason: expect.stringContaining(reason) },
+    ]);
+    expect(renderPlanText(result)).toMatch(/Lost pods of \w+ default\/x\S* are not replaced/);
   });
 });
 

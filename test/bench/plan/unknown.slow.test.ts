@@ -49,6 +49,8 @@ describe('what a plan does not know', () => {
     ['driver.longhorn.io', [], ['a0', 'a1', 'a2']],
     ['driver.longhorn.io', ['spec.csi.driver=driver.longhorn.io'], ['a1']],
     ['ebs.csi.aws.com', [], ['a1']],
+    ['replicas.example.com', [], ['a0', 'a1', 'a2']],
+    ['replicas.example.com', ['spec.csi.driver'], ['a1']],
   ])(
     'keeps the nodes that may store replicas of a volume of %s, with the vouches %j',
     async (driver, vouch, left) => {
