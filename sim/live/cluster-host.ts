@@ -44,6 +44,8 @@ export class ClusterHost implements TargetHost {
   #isFull = false;
   #isClosed = false;
   isDiskFull = false;
+  /** Whether a step has cut its power at any time. */
+  hasCrashed = false;
   #work: Promise<void> = Promise.resolve();
 
   constructor(options: ClusterHostOptions) {
@@ -93,6 +95,7 @@ export class ClusterHost implements TargetHost {
   crash({ silently = false } = {}): void {
     this.#isUp = false;
     this.#isCrashing = true;
+    this.hasCrashed = true;
     this.#options.hits.hit(silently ? 'crash-silent' : 'crash');
     this.#enqueue('power off', async () => {
       this.#expectExit();

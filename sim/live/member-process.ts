@@ -40,6 +40,7 @@ export class MemberProcess implements RealMember {
   #terminated: ManagedProcess | undefined;
   #isIdKnown: boolean;
   #wanted = false;
+  hasCrashed = false;
   #closed = false;
   #pausedUntilMillis = 0;
 
@@ -89,6 +90,7 @@ export class MemberProcess implements RealMember {
 
   /** A power loss cannot be simulated here, so this only kills the process. */
   crash(): void {
+    this.hasCrashed = true;
     this.kill();
   }
 

@@ -6,6 +6,8 @@ import type { MemberClient } from './member-client.ts';
 export interface RealMember extends TargetHost {
   readonly id: MemberId;
   readonly client: MemberClient;
+  /** Whether a step has cut its power at any time. */
+  readonly hasCrashed: boolean;
   /** Receives the ID in each status response, before it is compared with `id`. */
   learnId?(id: MemberId): void;
 }

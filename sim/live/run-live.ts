@@ -35,6 +35,7 @@ import type { Platform } from '../../src/platform/platform.ts';
 import { scriptPath } from '../../src/host/program.ts';
 import type { ServiceReport } from '../cluster/service-report.ts';
 import { choosePrivileges } from './host-privileges.ts';
+import { findCrashGaps } from './crash-gaps.ts';
 import { LiveServices } from './services/live-services.ts';
 import { TestHostCluster } from './test-host-cluster.ts';
 import { openLiveCluster } from './open-live-cluster.ts';
@@ -223,17 +224,20 @@ class LiveRun {
     try {
       await this.#stopObserving();
       this.#progress('checking');
+      const hosts = cluster instanceof TestHostCluster ? cluster : undefined;
+      this.#gaps.push(
+        ...findCrashGaps(this.#scenario, {
+          members: cluster.members,
+          agents: hosts?.agents ?? [],
+          hasDisks: privileges.ids === undefined,
+          images: hosts?.installed.images ?? [],
+        }),
+      );
       const report = this.#report(cluster, playedMillis || cluster.now);
       const hasFailed = report.verdict === 'failed';
-      if (
-        hasFailed &&
-        this.#options.keeps === true &&
-        signal?.aborted !== true &&
-        this.#timeline &&
-        cluster instanceof TestHostCluster
-      ) {
-        await cluster.keep();
-        kept = { dataDir: cluster.directory, kubeconfig: cluster.kubeconfig };
+      if (hasFailed && this.#options.keeps === true && signal?.aborted !== true && this.#timeline && hosts) {
+        await hosts.keep();
+        kept = { dataDir: hosts.directory, kubeconfig: hosts.kubeconfig };
       } else await close();
       const isSaved = this.#options.directory !== undefined || (hasFailed && signal?.aborted !== true);
       const complete = {

@@ -81,7 +81,9 @@ async function run(timeline: readonly object[]) {
     cluster: { servers: 1, agents: 2 },
     objects,
     timeline: timeline.map((step) => ('when' in step || 'at' in step ? step : { at: '+0s', ...step })),
-    expect: {},
+    expect: timeline.some((step) => 'crash' in step)
+      ? { accept: ['a crash kept the unsynced writes of pods'] }
+      : {},
     duration: '1s',
   };
   // One step on each line, so that a failure names its step.

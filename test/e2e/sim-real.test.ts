@@ -54,6 +54,15 @@ describe('a scenario on real processes', { timeout: 120_000 }, () => {
     expect(progress.some((line) => /kill server-\d$/.test(line))).toBe(true);
   });
 
+  it('has a gap for a crash, which keeps the unsynced writes of a member', async () => {
+    const steps = '[{at: 500ms, crash: server-1}, {at: +100ms, restart: server-1}]';
+    const { violations, gaps } = await runScenario(
+      parse(short.replace('timeline: []', `timeline: ${steps}`)),
+    );
+    expect(violations).toEqual([]);
+    expect(gaps).toMatchObject([{ name: 'a crash kept the unsynced writes of the store' }]);
+  });
+
   it('detects a write that was acknowledged but never sent', async () => {
     const { verdict, violations } = await runScenario(parse(short), { storeClient: losePuts });
     expect(verdict).toBe('failed');

@@ -5,6 +5,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 
 import { ObservationBus } from '../../../sim/cluster/observations.ts';
 import { awaitSettled } from '../../../sim/live/await-settled.ts';
+import { findCrashGaps } from '../../../sim/live/crash-gaps.ts';
 import { imageParts } from '../../../sim/live/images/report-images.ts';
 import { LiveObjects } from '../../../sim/live/live-objects.ts';
 import { PodLogs } from '../../../sim/live/record/pod-logs.ts';
@@ -231,5 +232,30 @@ describe('the record of a real run', () => {
     for (const name of ['0-mine', ...names]) fs.mkdirSync(join(parent, name));
     createRunDirectory('s', parent);
     expect(fs.readdirSync(parent).toSorted().slice(0, -1)).toEqual(['0-mine', ...names.slice(1)]);
+  });
+});
+
+describe('a crash of an agent', () => {
+  const claim = (mode) => ({ volumeClaimTemplates: [{ spec: { accessModes: [mode] } }] });
+  const filling = [{ action: { real: { needs: () => ['volumes'] } } }];
+
+  it.each([
+    ['the disks are directories', { object: claim('ReadWriteOnce') }],
+    ['the disks are directories', { object: { hostPath: { path: '/data' } } }],
+    ['the disks are directories', { workload: { set: [{ in: {}, add: 'a', read: 'b' }] } }],
+    ['claims are in memory', { object: claim('ReadWriteOnce'), hasDisks: true, timeline: filling }],
+    ['all claims are in one directory', { object: claim('ReadWriteMany'), hasDisks: true }],
+    [undefined, { object: claim('ReadWriteOnce'), hasDisks: true }],
+    [undefined, { object: claim('ReadWriteOnce'), source: 'stand-in' }],
+    [undefined, { object: claim('ReadWriteOnce'), hasCrashed: false }],
+    [undefined, {}],
+  ])('has the gap %s in case %#', (cause, given) => {
+    const { object = {}, workload = {}, timeline = [] } = given;
+    const { hasDisks = false, hasCrashed = true, source = 'archive' } = given;
+    const gaps = findCrashGaps(
+      { cluster: { agents: 1 }, workload, timeline, versions: [{ object }] },
+      { members: [], agents: [{ hasCrashed }], hasDisks, images: [{ source }] },
+    );
+    expect(gaps).toEqual(cause === undefined ? [] : [expect.stringContaining(`because ${cause}`)]);
   });
 });

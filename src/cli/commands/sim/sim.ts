@@ -101,7 +101,6 @@ Examples:
   drydock sim ./my-scenario.yaml --seeds 1..100
   drydock sim pair-dns --only remedy
   drydock sim byzantine-switch --real
-  drydock sim host-reboot --real
   drydock sim --swarm --minutes 10
   drydock sim --swarm --scope cluster --seeds 1..100
   drydock sim --swarm --component replicaset --seeds 1..1000
