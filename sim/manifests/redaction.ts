@@ -14,7 +14,7 @@ import { decodeUtf8, encodeUtf8 } from '../../src/base/bytes.ts';
 import type { ReadFile } from './read-files.ts';
 
 /** The name of a variable, a flag or a chart's value that holds a credential, and not the name of a Secret. */
-const credentialName =
+export const credentialName =
   /(?:passw(?:or)?d|(?<![a-z])pass|pwd|token|(?<!existing[-_]?)secret|credentials?|(?:api|access|private|secret|license)[-_]?key)$/i;
 const addressName = /(?:host(?:name)?|addr(?:ess)?|server|endpoint|service|port)s?$/i;
 const addressList = /^[\w.-]+(?::\d+)?(?:,[\w.-]+(?::\d+)?)*\n?$/;

@@ -258,6 +258,31 @@ describe('a repository', requires('helm', 'kubectl'), () => {
       spec: { interval: '1m', chart: { spec: { chart: name, sourceRef } }, ...spec },
     });
 
+  it.each([
+    [{}, [], ['v']],
+    [{ optional: true }, [], ['v']],
+    [{}, [object('v1', 'Secret', 'v', { stringData: { 'values.yaml': 'ENC[AES256_GCM,data:a]' } })], ['v']],
+    [{ valuesKey: 'a', targetPath: 'replicas' }, [], ['v']],
+    [{ valuesKey: 'a', targetPath: 'auth.password' }, [], []],
+    [{ optional: true }, [object('v1', 'Secret', 'v', { stringData: { other: 'a' } })], []],
+    [{}, [object('v1', 'Secret', 'v', { stringData: { 'values.yaml': 'a: 1' } })], []],
+  ])('has a gap for unknown values of a Secret, in case %#', (fields, secrets, names) => {
+    const valuesFrom = [{ kind: 'Secret', name: 'v', ...fields }];
+    const files = { 'cluster/all.yaml': [release('shop', { valuesFrom }), ...secrets], ...shop('shop') };
+    expect(Object.keys(loadFrom(repository(files)).gaps)).toEqual(names);
+  });
+
+  it('has a gap for the default of a variable whose value is unknown', () => {
+    const postBuild = { substituteFrom: [{ kind: 'Secret', name: 'outside' }] };
+    const { catalog } = loadFrom(
+      repository({
+        'cluster/all.yaml': flux('apps', { postBuild }),
+        'apps/a.yaml': settings('a', { a: 'x${SIZE:=1}', b: 'x${SIZE:=1}', c: 'x${API_TOKEN:=1}' }),
+      }),
+    );
+    expect(catalog.unsimulated).toMatchObject([{ name: 'apps/SIZE', isMinor: true }]);
+  });
+
   it('has a finding where its version of Flux fails', () => {
     const files = {
       'cluster/all.yaml': [

@@ -7,6 +7,7 @@ import { listOf, mapOf, textOf, type JsonMap } from '../../../../src/api/formats
 import { fieldAt } from '../../../manifests/fields.ts';
 import { hookEventsOf } from '../../../manifests/helm.ts';
 import type { Release } from '../../../manifests/manifest.ts';
+import { credentialName } from '../../../manifests/redaction.ts';
 import { withMetadata, type Document } from '../../../manifests/rendering.ts';
 import { fileOfChart, remoteChart, renderChart, type Chart } from './chart.ts';
 import { isWithin, urlKey } from './checkout.ts';
@@ -142,15 +143,17 @@ function substitutionOf(deployer: Deployer): ((text: string) => string) | undefi
   const { minor, settings } = fluxOf(deployer);
   const gate = /StrictPostBuildSubstitutions=(\w+)/.exec(settings)?.[1];
   const isStrict = gate === undefined ? minor >= 9 : gate === 'true';
+  const defaulted = new Set<string>();
   const valueOf = (name: string, hasDefault: boolean): string => {
     const value = variables.get(name);
     if (value !== undefined) return value.replaceAll('\n', '');
     const isUnknown = variables.has(name) || sources.some(({ size }) => size === 0);
-    if (isUnknown)
-      workspace.lacks(
-        subject,
-        `gets ${hasDefault ? 'the default' : 'a placeholder'} for \${${name}}, whose value is encrypted or not in the input`,
-      );
+    const text = `gets ${hasDefault ? 'the default' : 'a placeholder'} for \${${name}}, whose value is encrypted or not in the input`;
+    // A default is a plausible value, such as a number of replicas, so no later check shows that it may be wrong.
+    if (isUnknown && hasDefault && !credentialName.test(name)) {
+      if (!defaulted.has(name)) workspace.minorGap(subject, name, `the release ${text}`);
+      defaulted.add(name);
+    } else if (isUnknown) workspace.lacks(subject, text);
     else if (!hasDefault && isStrict)
       workspace.reject(
         subject,
@@ -189,14 +192,15 @@ export function renderHelmRelease(deployer: Deployer): Deployed {
     const missing = `${textOf(valuesKey)} of ${textOf(kind)} ${textOf(name)}, which is encrypted or not in the input`;
     if (entries.size > 0 && !entries.has(key) && optional !== true)
       workspace.reject(subject, `${textOf(kind)} ${textOf(name)} has no key ${key}`, 'correct valuesKey');
+    else if (text === undefined && credentialName.test(textOf(targetPath)))
+      workspace.lacks(subject, `is rendered without ${missing}`);
     // Unlike a password, unknown settings may change the workloads.
-    else if (text === undefined && kind === 'ConfigMap' && optional !== true)
+    else if (text === undefined && (entries.size === 0 || entries.has(key)))
       workspace.gap(
-        { ...subject, kind, name: textOf(name) },
-        `HelmRelease ${subject.name} needs ${missing}`,
+        { ...subject, kind: textOf(kind), name: textOf(name) },
+        `HelmRelease ${subject.name} ${optional === true ? 'reads' : 'needs'} ${missing}`,
         false,
       );
-    else if (text === undefined) workspace.lacks(subject, `is rendered without ${missing}`);
     if (targetPath === undefined) values.push(text ?? '');
     else if (text !== undefined && literal === true)
       flags.push(`--set-string=${textOf(targetPath)}=${text.replaceAll(/[\\,{]/g, '\\$&')}`);
