@@ -264,3 +264,20 @@ it.each([
 ])('rejects %j%s', async (table, more, message) => {
   await expect(replayWith({ 's.csv': table }, `series=@s.csv${more}`)).rejects.toThrow(message);
 });
+
+describe('a trace with series on a cluster', () => {
+  const run = (policy: string) => {
+    const { path } = workspace({ 'jobs.csv': fullJob, 's.csv': 'carbon\n100', 'p.js': policy });
+    const trace = `--trace=${path('jobs.csv')},series=${path('s.csv')}`;
+    return bench('replay', trace, '--cluster=1x4c8g', '--on=sim', `--policies=${path('p.js')}`);
+  };
+
+  it('is rejected if the policy reads them', async () => {
+    const policy = "export const policy = { admit: (job, { series }) => series.at('carbon') !== 0 };";
+    await expect(run(policy)).rejects.toThrow("may read the trace's series");
+  });
+
+  it('runs with any other policy', async () => {
+    expect(await run('export const policy = { admit: () => true };')).toMatch(/^carbon/m);
+  });
+});

@@ -2,6 +2,7 @@ import type { Engine } from '../../../sim/engine/core/event-loop.ts';
 import { loadPolicy } from '../../../src/host/policies/load-policy.ts';
 import { readPolicyBundle } from '../../../src/host/policies/read-bundle.ts';
 import type { PolicySource, Profile } from '../../../src/scheduler/framework.ts';
+import type { BundlePart } from '../../../src/scheduler/loading/bundle.ts';
 import { deschedulersOf } from '../../../src/scheduler/descheduling.ts';
 import { firstFit } from '../../../src/scheduler/policies/first-fit.ts';
 import { expecting } from '../../../src/scheduler/policies/policy.ts';
@@ -70,8 +71,6 @@ export async function runOnCluster(
   const warn = (line: string): void => hooks.warn(`${venue.environment}: ${line}`);
   if (hasUsage(trace)) warn("only a replay applies the trace's usage, so no node was overloaded");
   if (hasPulls(trace)) warn('only a replay pulls images, so no pod waited for one');
-  if (trace.series !== undefined)
-    warn('only a replay shows series to a policy, so they affected only nodes and metrics');
   const failures = { faults: faultsOf(plan), checkpoints: plan.checkpoints };
   const recorder = new RunRecorder(trace, { ...hooks, ...failures, warn, lateAfterMillis });
   let policy: PolicySource | undefined;
@@ -127,9 +126,14 @@ export async function runOnCluster(
   return { ...report, cluster };
 }
 
-/** Returns the trace as a replay would show it to the policy. @throws UserError if the policy reads usage */
+/** Returns the trace as a replay would show it to the policy. @throws UserError if the policy reads usage or series */
 async function traceFor(policy: string, trace: Trace): Promise<Trace> {
-  if (readPolicyBundle(policy, process.cwd()).parts.every(({ type }) => type !== 'module')) return trace;
+  const { parts } = readPolicyBundle(policy, process.cwd());
+  if (parts.some(mayReadSeries) && trace.series !== undefined)
+    throw usageError(
+      `policy ${policy} may read the trace's series, which only a replay provides: remove --on, or the trace option series`,
+    );
+  if (parts.every(({ type }) => type !== 'module')) return trace;
   const profile = (await loadPolicy(policy, { warn: () => {} })).create();
   profile.dispose?.();
   if (profile.readsUsage)
@@ -137,6 +141,11 @@ async function traceFor(policy: string, trace: Trace): Promise<Trace> {
   if (deschedulersOf(profile).length > 0)
     throw usageError(`policy ${policy} evicts pods, which no controller of a trace replaces: remove --on`);
   return mayReadPodLabels(profile) ? withPodLabels(trace) : trace;
+}
+
+function mayReadSeries(part: BundlePart): boolean {
+  if (part.type === 'command') return part.scheduler === undefined;
+  return part.type === 'module' && Object.values(part.modules).some(({ code }) => /\bseries\b/.test(code));
 }
 
 function* caveatsOf(
