@@ -1,3 +1,4 @@
+import { sum } from '../../src/base/lists.ts';
 import { UserError } from '../../src/base/user-error.ts';
 import { neverHeld } from '../checks/assertions/always.ts';
 import { checkers } from '../checks/checkers/registry.ts';
@@ -6,6 +7,14 @@ import type { TimedReport } from './scenario-run.ts';
 
 /** The names under which a run reports that drydock's own code threw. */
 const internalFailures: ReadonlySet<string> = new Set(['assertion', 'crash']);
+/** The bounds on a share of the requests. In a shorter run, an outage that was harmless would violate them. */
+const shareBounds: ReadonlySet<string> = new Set(['availability', 'api-availability']);
+/** The number of a run's requests varies by about this share with the timing of its start and end. */
+const requestsTolerance = 0.01;
+
+function countRequests({ services = [] }: TimedReport): number {
+  return sum(services.map((one) => (one.status === 'measured' ? one.requests : 0)));
+}
 
 /**
  * Shrinks a scenario while `run` still violates the same checker. `onSmaller` receives the original, and then
@@ -19,7 +28,8 @@ export async function shrinkFailure<S extends Shrinkable>(
   runsMax: number,
   onSmaller?: (scenario: S, checker: string, runs: number) => void,
 ): Promise<Shrunk<S> & { readonly report: TimedReport }> {
-  const { seed, violations } = await run(original);
+  const originalReport = await run(original);
+  const { seed, violations } = originalReport;
   const [first] = violations;
   if (first === undefined) {
     throw new UserError(
@@ -28,9 +38,15 @@ export async function shrinkFailure<S extends Shrinkable>(
   }
   const { checker } = first;
   onSmaller?.(original, checker, 0);
+  const isShare = shareBounds.has(checker);
+  const requestsMin = isShare ? (1 - requestsTolerance) * countRequests(originalReport) : 0;
   const stillFails = async (candidate: S): Promise<boolean> => {
+    if (isShare && candidate.duration !== original.duration) return false;
     try {
-      const [found] = (await run(candidate)).violations;
+      const report = await run(candidate);
+      // The steps can last longer than the duration, so removing one can also shorten the run.
+      if (countRequests(report) < requestsMin) return false;
+      const [found] = report.violations;
       return (
         found?.checker === checker &&
         found.message.startsWith(neverHeld) === first.message.startsWith(neverHeld)
