@@ -1,6 +1,8 @@
-import { readdirSync } from 'node:fs';
+import { readdirSync, rmSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 
+import { ResultStore } from '../../bench/scheduling/experiments/sweep/result-store.ts';
+import { UnverifiedResults } from '../../bench/scheduling/experiments/sweep/unverified-results.ts';
 import { bench, workspace } from './bench-command.ts';
 
 const policy = (factor: string) => `
@@ -31,17 +33,44 @@ function setUp(text = experiment) {
 }
 
 describe('bench sweep', () => {
-  it('computes the runs of a policy again when a file that it reads has changed', async () => {
-    const { sweep, write, path, csv } = setUp(experiment.replace('./mine.ts(k=$k)', './learned.ts(k=$k)'));
-    const weight = `Number(process.getBuiltinModule('node:fs').readFileSync(${JSON.stringify(path('weight'))}))`;
-    write('in/learned.ts', policy(`k * ${weight}`));
-    write('weight', '1');
+  function setUpLearned() {
+    const directory = setUp(experiment.replace('./mine.ts(k=$k)', './learned.ts(k=$k)'));
+    const file = JSON.stringify(directory.path('weight'));
+    // The weight affects only the later runs.
+    const weight = `Number(process.getBuiltinModule('node:fs').readFileSync(${file}))`;
+    directory.write('in/learned.ts', policy(`(k < 0 ? k : ${weight})`));
+    directory.write('weight', '1');
+    return directory;
+  }
+
+  it('computes the runs of a policy again if it may read other files', async () => {
+    const { sweep, write, csv } = setUpLearned();
     await sweep('out');
-    expect(await sweep('out')).toContain('0 computed, 12 reused');
+    expect(await sweep('out', '--reuse')).toContain('0 computed, 12 reused');
     write('weight', '-1');
     expect(await sweep('out')).toContain('8 computed, 4 reused');
     await sweep('fresh');
     expect(csv('out/statistics.csv')).toEqual(csv('fresh/statistics.csv'));
+  });
+
+  it('keeps the stored results of such a policy if its runs fail', async () => {
+    const { sweep, path } = setUpLearned();
+    await sweep('out');
+    rmSync(path('weight'));
+    await expect(sweep('out')).rejects.toThrow('4 of 12 runs failed');
+    expect(await sweep('out', '--reuse')).toContain('0 computed, 12 reused');
+  });
+
+  it('deletes the results that it has not computed again, once one has changed', () => {
+    const store = new ResultStore(workspace().path('out'));
+    const runs = ['a1', 'a2', 'a3', 'b1'].map((key) => ({ key, point: key[0] }));
+    for (const { key } of runs) store.write(key, { hash: 1 });
+    const programs = { nameOf: (point) => point, agree: (_, a, b) => a.hash === b.hash };
+    const unverified = new UnverifiedResults({ programs }, runs, store);
+    unverified.compare(runs[0], { hash: 1 });
+    expect(runs.every(({ key }) => store.has(key))).toBe(true);
+    unverified.compare(runs[1], { hash: 2 });
+    expect(runs.map(({ key }) => store.has(key))).toEqual([true, true, false, true]);
   });
 
   it('runs each combination as bench replay would, and draws it against each variable', async () => {

@@ -26,11 +26,11 @@ export interface Sweep<Point extends SweepPoint, Result> {
   readonly seeds: readonly number[];
   /** Returns plain data with everything that determines a result, apart from the program and the point's files. */
   identityOf(point: Point, seed: number): unknown;
-  /** Set if points can run a user's program that may read more than their files. */
+  /** Set if points can run a user's program that may read more than their files, so that a stored result may be stale. */
   readonly programs?: {
     /** Returns undefined for a point without such a program. */
     nameOf(point: Point): string | undefined;
-    agree(stored: Result, repeated: Result): boolean;
+    agree(point: Point, stored: Result, repeated: Result): boolean;
   };
   /** Names a point in a message. */
   describe(point: Point): string;

@@ -20,6 +20,7 @@ import { UserError } from '../../../base/user-error.ts';
 import { policyNameOf } from '../../../host/policies/policy-text.ts';
 import { readPolicyBundle } from '../../../host/policies/read-bundle.ts';
 import { scriptPath } from '../../../host/program.ts';
+import type { BundlePart } from '../../../scheduler/loading/bundle.ts';
 import { renderSections } from './result-tables.ts';
 
 const interruptedExitCode = 130;
@@ -51,23 +52,19 @@ export function policyRuns<Point extends PolicyPoint>(
     plan: { ...plan, seed },
     detail: detailOf(seed),
   });
-  const ownPolicies = new Set(
+  const programs = new Set(
     new Set(points.map(({ plan }) => plan.policy))
       .values()
-      .filter((policy) =>
-        readPolicyBundle(policy, process.cwd()).parts.some(
-          ({ type }) => type === 'module' || type === 'command',
-        ),
-      ),
+      .filter((policy) => readPolicyBundle(policy, process.cwd()).parts.some(mayReadOtherInputs)),
   );
   return {
     points,
     seeds,
     programs: {
+      nameOf: ({ plan: { policy } }) => (programs.has(policy) ? policyNameOf(policy) : undefined),
       // A run on a real cluster never repeats its decisions.
-      nameOf: ({ plan: { policy }, venue }) =>
-        ownPolicies.has(policy) && venue === undefined ? policyNameOf(policy) : undefined,
-      agree: (stored, repeated) => stored.report.decisionHash === repeated.report.decisionHash,
+      agree: ({ venue }, stored, repeated) =>
+        venue !== undefined || stored.report.decisionHash === repeated.report.decisionHash,
     },
     identityOf: (point, seed) => [taskOf(point, seed), point.venue],
     describe: ({ plan, conditions }) => `${policyNameOf(plan.policy)} on ${describeConditions(conditions)}`,
@@ -94,6 +91,14 @@ export function policyRuns<Point extends PolicyPoint>(
       return { warnings: mergeWarnings(warnings) };
     },
   };
+}
+
+/** A module reaches files, variables, libraries and the network only through an import or one of these globals. */
+function mayReadOtherInputs(part: BundlePart): boolean {
+  if (part.type !== 'module') return part.type === 'command';
+  return Object.values(part.modules).some(({ code }) =>
+    /\brequire\((?!['"][./])|\b(?:process|global|globalThis)\s*(?:\??\.\w|[[;])|\bfetch\(/.test(code),
+  );
 }
 
 async function runOnCluster(

@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 
 import { ResultStore } from '../../../../bench/scheduling/experiments/sweep/result-store.ts';
-import { deleteStaleResults } from '../../../../bench/scheduling/experiments/sweep/stale-results.ts';
+import { UnverifiedResults } from '../../../../bench/scheduling/experiments/sweep/unverified-results.ts';
 import { sweepRunsOf } from '../../../../bench/scheduling/experiments/sweep/sweep-runs.ts';
 import type { Sweep, SweepPoint, SweepRun } from '../../../../bench/scheduling/experiments/sweep/sweep.ts';
 import { counted } from '../../../../bench/scheduling/report/tables.ts';
@@ -23,6 +23,7 @@ export interface SweepOptions {
   readonly jobs?: string;
   readonly shard?: string;
   readonly merge?: readonly string[];
+  readonly reuse?: boolean;
   readonly json?: boolean;
 }
 
@@ -81,12 +82,16 @@ export async function runSweep<Point extends SweepPoint, Result extends object>(
   const store = new ResultStore<Result>(directory);
   const shared = sharedDirectory === undefined ? undefined : new SharedStore<Result>(sharedDirectory);
   await inOutDirectory(directory, async () => {
-    // A merge runs nothing.
-    const stale = shards === undefined ? await deleteStaleResults(sweep, selected, store, threads) : [];
-    for (const program of stale)
-      logWarning(`${program} no longer repeats its stored decisions, so its runs are computed again`);
+    const isTrusted = shards !== undefined || options.reuse === true;
+    const unverified = new UnverifiedResults(sweep, isTrusted ? [] : selected, store);
+    for (const program of unverified.programs)
+      logWarning(
+        `${program} may read inputs that drydock cannot see, so its runs are computed again; if none has changed, pass --reuse`,
+      );
     const missing = selected.filter(
-      ({ key, point }) => !store.has(key, [...(shards ?? []), ...(shared && point.isShared ? [shared] : [])]),
+      (run) =>
+        unverified.has(run) ||
+        !store.has(run.key, [...(shards ?? []), ...(shared && run.point.isShared ? [shared] : [])]),
     );
     if (shards !== undefined && missing.length > 0) throw mergeError(sweep, missing);
     const failures = new Map<SweepRun<Point>, string>();
@@ -97,7 +102,10 @@ export async function runSweep<Point extends SweepPoint, Result extends object>(
         await sweep.compute(part, threads, (run, outcome) => {
           assertUnchanged(run);
           if ('error' in outcome) failures.set(run, `${sweep.describe(run.point)}: ${outcome.error}`);
-          else for (const each of isShared ? [store, shared] : [store]) each?.write(run.key, outcome);
+          else {
+            unverified.compare(run, outcome);
+            for (const each of isShared ? [store, shared] : [store]) each?.write(run.key, outcome);
+          }
           count('error' in outcome);
         });
       }

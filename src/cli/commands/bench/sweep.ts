@@ -62,5 +62,9 @@ export function addSweepOptions(command: Command): Command {
         'copy the results of shards from these directories and write the report, without running anything',
       ).conflicts(['shard', 'jobs']),
     )
+    .option(
+      '--reuse',
+      'also reuse the results of policies that may read other files or variables, because none has changed',
+    )
     .addOption(new Option('--json', 'print the statistics as JSON').conflicts('shard'));
 }
