@@ -4,7 +4,8 @@
  *
  * A bigint occurs only where the schema allows any JSON: in custom resources, in the defaults and enums of
  * their definitions, and in raw fields such as the data of a ControllerRevision. The typed fields of built-in
- * kinds are always numbers. Code that serializes such values must use `stringifyJson`.
+ * kinds are numbers, except in the result of `restoreIntegers`. Code that serializes such values must use
+ * `stringifyJson`.
  */
 
 const int64Limit = 2n ** 63n;
@@ -26,6 +27,29 @@ export function isJsonNumber(value: unknown): value is number | bigint {
 export function hasBigint(value: unknown): boolean {
   if (typeof value !== 'object' || value === null) return typeof value === 'bigint';
   return Object.values(value).some(hasBigint);
+}
+
+/**
+ * Returns a copy of `value` in which each rounded integer is replaced by the bigint at the same place in `exact`.
+ * `onUnknown` is called for a number beyond 2^53 that `exact` does not have there.
+ */
+export function restoreIntegers<T>(value: T, exact: unknown, onUnknown?: (rounded: number) => void): T {
+  if (typeof value === 'number' && Math.abs(value) > Number.MAX_SAFE_INTEGER) {
+    if (isJsonNumber(exact) && Number(exact) === value) return exact as T;
+    onUnknown?.(value);
+  }
+  if (typeof value !== 'object' || value === null) return value;
+  const restore = (item: unknown, key: string | number): unknown =>
+    restoreIntegers(
+      item,
+      typeof exact === 'object' && exact !== null ? Reflect.get(exact, key) : undefined,
+      onUnknown,
+    );
+  return (
+    Array.isArray(value)
+      ? value.map(restore)
+      : Object.fromEntries(Object.entries(value).map(([key, item]) => [key, restore(item, key)]))
+  ) as T;
 }
 
 /** `JSON.stringify` that also writes bigints. Values without one take the native path. */

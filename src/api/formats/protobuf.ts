@@ -4,7 +4,7 @@ import { ProtoError, ProtoWriter } from '../../base/protobuf.ts';
 import type { JsonMap } from './json.ts';
 import { structNamed } from '../schema/library.ts';
 import { readUnknown, startsWithMagic, unknownAround, writeUnknown } from '../schema/protobuf-envelope.ts';
-import { readMessage } from '../schema/protobuf-reader.ts';
+import { readMessage, type ReadLargeInteger } from '../schema/protobuf-reader.ts';
 import { writeStruct } from '../schema/protobuf-writer.ts';
 import { isReadAs, kindOfType, unrecognized, wrongKind } from '../schema/decode-errors.ts';
 import type { Decoded } from '../schema/decode.ts';
@@ -32,7 +32,7 @@ export function decodeProtobuf(bytes: Uint8Array, type: string): Result<Decoded,
     }
     return ok({
       object: withKind(
-        readMessage(structNamed(type), raw, true),
+        readMessage(structNamed(type), raw),
         kind,
         isVersioned ? expected.apiVersion : apiVersion,
       ),
@@ -65,17 +65,18 @@ export function encodeProtobuf(object: JsonMap, type: string): Uint8Array {
 
 /**
  * Decodes a stored object as the kind in its envelope. `versionOf` maps the envelope's apiVersion to the
- * version to decode as.
+ * version to decode as. By default, an int64 field beyond 2^53 is rounded.
  *
  * @throws ProtoError, AssertionError
  */
 export function decodeProtobufObject(
   bytes: Uint8Array,
   versionOf = (envelopeVersion: string): string => envelopeVersion,
+  readLarge: ReadLargeInteger = Number,
 ): ApiObject {
   const { apiVersion: envelopeVersion, kind, raw } = readUnknown(bytes);
   const apiVersion = versionOf(envelopeVersion);
-  const object = readMessage(structNamed(`${apiVersion}.${kind}`), raw);
+  const object = readMessage(structNamed(`${apiVersion}.${kind}`), raw, readLarge);
   return withKind(object, kind, apiVersion) as unknown as ApiObject;
 }
 

@@ -1,4 +1,4 @@
-import { canonicalize } from '../schema/canonical.ts';
+import { canonicalizeAgain } from '../schema/canonical.ts';
 import { must } from '../../base/assert.ts';
 import type { JsonMap } from '../formats/json.ts';
 import { apiVersionOf } from '../meta/resource.ts';
@@ -48,7 +48,7 @@ function converted(
 ): ApiObject {
   const apiVersion = apiVersionOf(to);
   if (object.apiVersion === apiVersion) return object;
-  const result = canonicalize(
+  const result = canonicalizeAgain(
     { ...convert(object as unknown as JsonMap), kind: to.kind, apiVersion },
     to.schema,
   );

@@ -9,7 +9,7 @@ import { isEmptyValue } from '../managed/shape.ts';
 import { validateGenerateName, validateObjectMeta, validateObjectMetaUpdate } from '../meta/object-meta.ts';
 import { selectorText } from '../meta/label-selector.ts';
 import type { Resource, Scaling, Strategy, WriteContext } from '../meta/resource.ts';
-import { canonicalize, withoutEmptyLists } from '../schema/canonical.ts';
+import { canonicalizeAgain, withoutEmptyLists } from '../schema/canonical.ts';
 import { withDefaults } from '../schema/defaults.ts';
 import { structNamed } from '../schema/library.ts';
 import { resourceInfo } from '../schema/resource-info.ts';
@@ -186,7 +186,7 @@ function strategyOf(definition: KindDefinition, view: View, struct: Struct): Str
   const inner = (object: ApiObject): JsonMap => object as unknown as JsonMap;
   const outer = (object: JsonMap): ApiObject => object as unknown as ApiObject;
   const canonical = (object: JsonMap, known?: JsonMap): JsonMap => {
-    const result = canonicalize(object, struct, known);
+    const result = canonicalizeAgain(object, struct, known);
     return must(result.ok ? result.value.value : undefined, () => (result.ok ? '' : result.error));
   };
   const withoutIgnored = (object: ApiObject, old?: ApiObject): JsonMap => {

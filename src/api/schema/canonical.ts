@@ -36,7 +36,24 @@ export function canonicalize(
   type: string | Struct,
   known?: JsonMap,
 ): Result<Canonical, string> {
-  const walk = new Walk();
+  return walkedBy(new Walk(), value, type, known);
+}
+
+/** Like `canonicalize`, for an object that was decoded before. If it was stored, it may have integers beyond 2^53. */
+export function canonicalizeAgain(
+  value: unknown,
+  type: string | Struct,
+  known?: JsonMap,
+): Result<Canonical, string> {
+  return walkedBy(new Walk({ keepsLargeIntegers: true }), value, type, known);
+}
+
+function walkedBy(
+  walk: Walk,
+  value: unknown,
+  type: string | Struct,
+  known?: JsonMap,
+): Result<Canonical, string> {
   const result = walk.root(typeof type === 'string' ? structNamed(type) : type, value, known);
   return walk.problem === undefined
     ? ok({ value: result as JsonMap, unknownFields: walk.unknownFields.list })
@@ -48,7 +65,10 @@ export function canonicalize(
  * from an absent one.
  */
 export function withoutEmptyLists(value: JsonMap, type: string): JsonMap {
-  return new Walk(false).root(structNamed(type), value) as JsonMap;
+  return new Walk({ keepsEmptyLists: false, keepsLargeIntegers: true }).root(
+    structNamed(type),
+    value,
+  ) as JsonMap;
 }
 
 /** The location of a value that does not match its schema. */
@@ -86,6 +106,7 @@ class Walk {
   unknownPath: readonly (string | number)[] | undefined;
 
   readonly #keepsEmptyLists: boolean;
+  readonly #keepsLargeIntegers: boolean;
   #root: unknown;
 
   /**
@@ -94,7 +115,8 @@ class Walk {
    */
   readonly #path: (string | number)[] = [];
 
-  constructor(keepsEmptyLists = true) {
+  constructor({ keepsEmptyLists = true, keepsLargeIntegers = false } = {}) {
+    this.#keepsLargeIntegers = keepsLargeIntegers;
     this.#keepsEmptyLists = keepsEmptyLists;
   }
 
@@ -230,6 +252,7 @@ class Walk {
         return isInt32(value) ? value : this.#fail(value, owner, goType(type));
       case 'int64':
         if (typeof value === 'number' && Number.isSafeInteger(value)) return value;
+        if (this.#keepsLargeIntegers && (typeof value === 'bigint' || Number.isInteger(value))) return value;
         return this.#fail(value, owner, typeof value === 'bigint' ? limitedInt64 : goType(type));
       case 'float64':
         return isJsonNumber(value) ? Number(value) : this.#fail(value, owner, goType(type));

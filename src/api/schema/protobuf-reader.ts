@@ -20,16 +20,23 @@ import { fromSlots, isOmitted, isSortedMap, zeroOf } from './zero.ts';
 /** Limits recursion on untrusted input. No real object is this deep. */
 const depthMax = 100;
 
-/** The `exactly` option of the message that is being decoded. */
-let isExact = false;
+/** Returns the value of an int64 field beyond 2^53. */
+export type ReadLargeInteger = (value: bigint) => number | bigint;
+
+/** The `readLarge` option of the message that is being decoded. */
+let readStoredInteger: ReadLargeInteger | undefined;
 
 /**
- * Decodes a message. With `exactly`, integers that would be rounded are rejected.
+ * Decodes a message. `readLarge` is given for a stored object. In a request, integers that would be rounded are rejected.
  *
  * @throws ProtoError if the bytes are not a valid message of this type
  */
-export function readMessage(struct: Struct, bytes: Uint8Array, exactly = false): Record<string, unknown> {
-  isExact = exactly;
+export function readMessage(
+  struct: Struct,
+  bytes: Uint8Array,
+  readLarge?: ReadLargeInteger,
+): Record<string, unknown> {
+  readStoredInteger = readLarge;
   return readStruct(struct, new ProtoReader(bytes), 0);
 }
 
@@ -198,10 +205,11 @@ function readScalar(type: ScalarType, reader: ProtoReader, depth: number): unkno
   }
 }
 
-function readInt64(reader: ProtoReader): number {
+function readInt64(reader: ProtoReader): number | bigint {
   const value = reader.int64Exact();
-  if (typeof value === 'bigint' && isExact) throw new ProtoError(roundingMessage(String(value)));
-  return Number(value);
+  if (typeof value === 'number') return value;
+  if (readStoredInteger === undefined) throw new ProtoError(roundingMessage(String(value)));
+  return readStoredInteger(value);
 }
 
 function readDouble(reader: ProtoReader): number {
@@ -217,7 +225,7 @@ function readQuantity(reader: ProtoReader): string {
   }
   const quantity = canonicalQuantityText(text === '' ? '0' : text);
   // A stored quantity may be longer than a request's.
-  if (quantity === undefined && !isExact && parseQuantity(text).ok) return text;
+  if (quantity === undefined && readStoredInteger !== undefined && parseQuantity(text).ok) return text;
   if (quantity === undefined) throw new ProtoError(quantityShapeMessage);
   return quantity;
 }

@@ -122,9 +122,11 @@ function writeScalar(writer: ProtoWriter, number: number, type: ScalarType, valu
       return writer.elementInt(number, value === true ? 1 : 0);
     case 'int32':
     case 'int64':
-      return writer.elementInt(number, value as number);
+      return typeof value === 'bigint'
+        ? writer.elementBig(number, value)
+        : writer.elementInt(number, value as number);
     case 'float64':
-      return writer.elementFixed64(number, new Uint8Array(new Float64Array([value as number]).buffer));
+      return writer.elementFixed64(number, new Uint8Array(new Float64Array([Number(value)]).buffer));
     case 'bytes':
       return writer.elementBytes(number, bytesOf(value));
     default:

@@ -1,3 +1,4 @@
+import { stringifyJson } from '../../api/formats/large-integers.ts';
 import { encodeProtobufMessage } from '../../api/formats/protobuf.ts';
 import { partialMetadata } from '../../api/meta/table.ts';
 import type { ApiObject } from '../../api/types/meta.ts';
@@ -80,6 +81,11 @@ export class EncodedObject {
     return object;
   }
 
+  /** The object to serialize. It differs from `object` only if kube-apiserver stored a typed field beyond 2^53. */
+  get exactObject(): ApiObject {
+    return this.#codec.exactOf(this.object);
+  }
+
   /** The object with at least its metadata and the fields that selectors can read. */
   get outline(): ApiObject {
     if (!this.isBulky) return this.object;
@@ -107,19 +113,22 @@ export class EncodedObject {
   /** The JSON without its newline, for a caller that copies it anyway. The first piece has `kind` and `apiVersion`. */
   get jsonPieces(): readonly Uint8Array[] {
     if (this.#json !== undefined) return [this.#json.subarray(0, -1)];
-    return this.#codec.jsonPiecesOf(this.#value, this.revision) ?? [encodeUtf8(storedJsonOf(this.object))];
+    return (
+      this.#codec.jsonPiecesOf(this.#value, this.revision) ?? [encodeUtf8(storedJsonOf(this.exactObject))]
+    );
   }
 
   /** The protobuf message of the object, without the envelope that names its kind. */
   get message(): Uint8Array {
-    const message = this.#message ?? encodeProtobufMessage(this.object);
+    const message = this.#message ?? encodeProtobufMessage(this.exactObject);
     if (this.#isCaching && message.length <= cachedMessageBytesMax.value) this.#message = message;
     return message;
   }
 
   /** The object as PartialObjectMetadata, which is most of its row in a Table. */
   get metadataJson(): Uint8Array {
-    const json = this.#metadataJson ?? encodeUtf8(JSON.stringify(partialMetadata(this.outline)));
+    const json =
+      this.#metadataJson ?? encodeUtf8(stringifyJson(partialMetadata(this.#codec.exactOf(this.outline))));
     if (this.#isCaching) this.#metadataJson = json;
     return json;
   }

@@ -35,7 +35,7 @@ export const prettyJson: Serializer = {
   streamType: contentType,
   encode: (value) =>
     canLayOut(value, prettyLineWeight) ? encodeUtf8(stringifyJson(value, 2)) : json.encode(value),
-  encodeObject: (object) => prettyJson.encode(object.object as unknown as JsonMap),
+  encodeObject: (object) => prettyJson.encode(object.exactObject as unknown as JsonMap),
   encodeList: indentedList,
   frame,
 };

@@ -9,7 +9,7 @@ import type { Sliced } from '../../base/sliced.ts';
 import type { SeenEvent } from '../watch/cache-event.ts';
 import type { EncodedObject } from './encoded-object.ts';
 import { json, tablePieces } from './json.ts';
-import { mapInSlices, decodeAll } from './list-run.ts';
+import { mapInSlices } from './list-run.ts';
 import type { Representation } from './negotiation.ts';
 import type { ListHead, Serializer } from './serializer.ts';
 import { sharedPresentation } from './shared-presentation.ts';
@@ -128,17 +128,19 @@ function tables(
   };
   return {
     serializer,
-    object: ({ object }) => serializer.encode(one(object)),
+    object: ({ exactObject }) => serializer.encode(one(exactObject)),
     value: (object) => serializer.encode(one(object)),
     *list(objects, metadata) {
       if (serializer !== json || shape.includeObject === 'None' || shape.apiVersion !== 'meta.k8s.io/v1')
-        return [serializer.encode(tableOf(yield* decodeAll(objects), metadata))];
+        return [
+          serializer.encode(tableOf(yield* mapInSlices(objects, ({ exactObject }) => exactObject), metadata)),
+        ];
       const now = nowMillis();
       return yield* tablePieces(tableOf([], metadata), objects, shape.includeObject, (object) =>
         rowOf(kind, object, now),
       );
     },
-    event: ({ type, object }) => next(type, object.object),
+    event: ({ type, object }) => next(type, object.exactObject),
     bookmark(object) {
       // The client needs the annotation that marks the end of the initial events.
       const needsMetadata = shape.includeObject === 'None' && object.metadata.annotations !== undefined;

@@ -18,7 +18,8 @@ export const protobuf: Serializer = {
   contentType,
   streamType: `${contentType};stream=watch`,
   encode: (value) => encodeProtobuf(value, schemaTypeOfObject(value)),
-  encodeObject: ({ object }) => encodeProtobuf(object as unknown as JsonMap, schemaTypeOfObject(object)),
+  encodeObject: ({ exactObject: object }) =>
+    encodeProtobuf(object as unknown as JsonMap, schemaTypeOfObject(object)),
   *encodeList(head, objects) {
     const items = yield* itemsInRuns(objects, 'protobufRun', ({ message }) => protobufListItem(message));
     return encodeProtobufList(head, items);

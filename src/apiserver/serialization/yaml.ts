@@ -16,7 +16,7 @@ export const yaml: Serializer = {
     canLayOut(value, lineWeight)
       ? encodeUtf8(formatYaml(value, { isKubernetesStyle: true }))
       : json.encode(value),
-  encodeObject: (object) => yaml.encode(object.object as unknown as JsonMap),
+  encodeObject: (object) => yaml.encode(object.exactObject as unknown as JsonMap),
   *encodeList(head, objects) {
     const compact = yield* json.encodeList(head, objects);
     const runs = yield* convertRuns(compact.slice(1, -1), lineWeight, (items) => items);

@@ -296,9 +296,10 @@ export class Storage {
     current: EncodedObject | undefined,
     runStep: StepRunner,
   ): Promise<EncodedDecision | ApiError> {
+    const previous = await runStep(() => current?.object);
     let decision: Decision;
     try {
-      decision = await decide(await runStep(() => current?.object));
+      decision = await decide(previous);
     } catch (error) {
       if (error instanceof ApiError) return error;
       throw error;
@@ -309,18 +310,18 @@ export class Storage {
     }
     assert(current !== undefined || decision.type === 'write', 'cannot delete an object that does not exist');
     const { object } = decision;
-    const written = await runStep(() => this.#codec.write(object));
-    if (decision.type === 'write' && current?.isStoredAs(written.value) === true && !current.isStale) {
-      return { type: 'unchanged', object: current };
-    }
     try {
+      const written = await runStep(() => this.#codec.rewrite(object, previous));
+      if (decision.type === 'write' && current?.isStoredAs(written.value) === true && !current.isStale) {
+        return { type: 'unchanged', object: current };
+      }
       if (decision.type === 'write')
         this.#admit?.({ object, bytes: written.value.length, previousBytes: current?.byteLength });
+      return { type: decision.type, written, claims: decision.claims ?? {} };
     } catch (error) {
       if (error instanceof ApiError) return error;
       throw error;
     }
-    return { type: decision.type, written, claims: decision.claims ?? {} };
   }
 
   #encoded(key: Key, { value, object }: ReturnType<ValueCodec['write']>, revision: number): EncodedObject {

@@ -1,9 +1,10 @@
 import { DefinitionDeduplicator } from '../../api/custom/deduplicator.ts';
 import type { JsonMap } from '../../api/formats/json.ts';
 import { escapeJsonLikeGo } from '../../api/formats/json.ts';
-import { hasBigint, stringifyJson } from '../../api/formats/large-integers.ts';
+import { hasBigint, restoreIntegers, stringifyJson } from '../../api/formats/large-integers.ts';
 import { decodeProtobufObject, encodeProtobuf, schemaTypeOfObject } from '../../api/formats/protobuf.ts';
 import type { Resource } from '../../api/meta/resource.ts';
+import { badRequest } from '../../api/meta/errors.ts';
 import { PodDeduplicator } from '../../api/pods/deduplicator.ts';
 import { canonicalize, withoutEmptyLists } from '../../api/schema/canonical.ts';
 import { parseExactJson } from '../../api/schema/json-reader.ts';
@@ -19,6 +20,9 @@ export type StorageMediaType = 'application/json' | 'application/vnd.kubernetes.
 /**
  * Encodes one resource's objects as store values: JSON, or protobuf in Kubernetes' envelope. A value never
  * contains the resourceVersion, which is the key's revision.
+ *
+ * kube-apiserver may have stored a typed field beyond 2^53. Components compute with the decoded object, which has the
+ * nearest number there. Responses and later writes have the stored integer.
  */
 export class ValueCodec {
   readonly resource: Described;
@@ -29,6 +33,8 @@ export class ValueCodec {
   readonly #isCustom: boolean;
   readonly #isProtobuf: boolean;
   readonly #deduplicator: PodDeduplicator | DefinitionDeduplicator;
+  /** The stored integers of each decoded object that has a rounded one. */
+  readonly #exactForms = new WeakMap<ApiObject, ApiObject>();
 
   constructor(resource: Partial<Resource>, mediaType: StorageMediaType) {
     const { storedAs, isCustom, strategy, kind, group = '' } = resource;
@@ -41,6 +47,27 @@ export class ValueCodec {
     this.#isCustom = isCustom === true;
     // Custom resources have no protobuf schema.
     this.#isProtobuf = mediaType !== 'application/json' && !this.#isCustom;
+  }
+
+  /** Returns a decoded object for serialization, with bigints in place of its rounded integers. */
+  exactOf(object: ApiObject): ApiObject {
+    return this.#exactForms.get(object) ?? object;
+  }
+
+  /**
+   * Like `write`, for an object that replaces the decoded object `previous`.
+   *
+   * @throws ApiError if a rounded integer of `previous` was moved or copied to another field
+   */
+  rewrite(object: ApiObject, previous: ApiObject | undefined): ReturnType<ValueCodec['write']> {
+    const exact = previous && this.#exactForms.get(previous);
+    if (exact === undefined) return this.write(object);
+    const restored = restoreIntegers(object, exact, (rounded) => {
+      throw badRequest(
+        `this change would round a stored integer beyond 2^53 to ${rounded}: first set that field to a smaller value`,
+      );
+    });
+    return { value: this.encode(restored) };
   }
 
   encode(object: ApiObject): Uint8Array {
@@ -74,30 +101,34 @@ export class ValueCodec {
    */
   decode(value: Uint8Array, revision: number): ApiObject {
     const isProtobuf = startsWithMagic(value);
-    const stored = isProtobuf ? decodeProtobufObject(value, stableVersionOf) : this.#parse(value);
+    const { stored, exact } = isProtobuf ? readProtobuf(value) : this.#parse(value);
     const object = this.#storedAs?.fromStored(stored) ?? stored;
     // kube-apiserver applies defaults when it reads, and relies on that when it writes.
-    return withResourceVersion(
+    const decoded = withResourceVersion(
       isProtobuf ? (this.#strategy?.applyDefaults(object) ?? object) : object,
       revision,
     );
+    if (exact !== undefined) this.#exactForms.set(decoded, restoreIntegers(decoded, exact));
+    return decoded;
   }
 
   hasLargeInteger(object: ApiObject): boolean {
     return (this.#isCustom || kindsWithRawJson.has(object.kind)) && hasBigint(object);
   }
 
-  #parse(value: Uint8Array): ApiObject {
+  #parse(value: Uint8Array): Parsed {
     const text = decodeUtf8(value);
-    if (this.#isCustom) return parseExactJson(text) as ApiObject;
+    if (this.#isCustom) return { stored: parseExactJson(text) as ApiObject };
     const object = inStableVersion(JSON.parse(text) as ApiObject);
     this.#deduplicator.deduplicate(object);
-    if (!kindsWithRawJson.has(object.kind) || !mayBeLargeInteger.test(text)) return object;
-    // Typed fields, such as a schema's `maximum`, must be numbers again. That fails if kube-apiserver stored
-    // an int64 field beyond 2^53, and then the object is rounded.
+    if (!mayBeLargeInteger.test(text)) return { stored: object };
     const exact = inStableVersion(parseExactJson(text) as ApiObject);
+    if (!hasBigint(exact)) return { stored: object };
+    // Typed fields, such as a schema's `maximum`, must be numbers again. That fails for an int64 field beyond 2^53.
     const canonical = canonicalize(exact, schemaTypeOfObject(exact));
-    return canonical.ok ? (canonical.value.value as unknown as ApiObject) : object;
+    return canonical.ok
+      ? { stored: canonical.value.value as unknown as ApiObject }
+      : { stored: object, exact };
   }
 
   /**
@@ -114,6 +145,23 @@ export class ValueCodec {
   }
 }
 
+interface Parsed {
+  readonly stored: ApiObject;
+  /** The same object with bigints. It is set only if `stored` has a rounded integer. */
+  readonly exact?: ApiObject;
+}
+
+function readProtobuf(value: Uint8Array): Parsed {
+  let isRounded = false;
+  const stored = decodeProtobufObject(value, stableVersionOf, (integer) => {
+    isRounded = true;
+    return Number(integer);
+  });
+  return isRounded
+    ? { stored, exact: decodeProtobufObject(value, stableVersionOf, (integer) => integer) }
+    : { stored };
+}
+
 /** The built-in kinds that have fields of arbitrary JSON, in which 64-bit integers are kept exactly. */
 const kindsWithRawJson: ReadonlySet<string> = new Set([
   'ControllerRevision',
@@ -122,7 +170,7 @@ const kindsWithRawJson: ReadonlySet<string> = new Set([
   'ResourceClaim',
   'ResourceClaimTemplate',
 ]);
-const mayBeLargeInteger = /\d{16}/;
+const mayBeLargeInteger = /[:[,]-?\d{16}/;
 
 /**
  * The JSON text in which an object is stored and served. Go controllers compare the data of a

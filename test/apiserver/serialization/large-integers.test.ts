@@ -6,6 +6,7 @@ import { stringifyJson } from '../../../src/api/formats/large-integers.ts';
 import { parseManifests } from '../../../src/api/manifests/manifest.ts';
 import { decodeProtobuf, decodeProtobufObject, encodeProtobuf } from '../../../src/api/formats/protobuf.ts';
 import { parseExactJson } from '../../../src/api/schema/json-reader.ts';
+import { ValueCodec } from '../../../src/apiserver/storage/stored-value.ts';
 import { decodeUtf8, encodeUtf8 } from '../../../src/base/bytes.ts';
 import { Harness, pod, pods } from '../harness.ts';
 import { settle, testPlatform } from '../test-platform.ts';
@@ -254,6 +255,59 @@ describe('built-in kinds', () => {
       error: { message: expect.stringContaining('2^53') },
     });
     expect(decodeProtobufObject(bytes).kind).toBe('ControllerRevision');
+  });
+
+  const protobuf = 'application/vnd.kubernetes.protobuf';
+  it.each([
+    ['application/json', 'application/json'],
+    ['application/json', protobuf],
+    [protobuf, 'application/json'],
+    [protobuf, protobuf],
+  ])(
+    'keep such a field that was stored as %s, on a server that writes %s',
+    async (found, storageMediaType) => {
+      const server = await Harness.start({ storageMediaType });
+      const tolerations = [{ key: 'a', operator: 'Exists', effect: 'NoExecute', tolerationSeconds: 1 }];
+      const created = await server.must('POST', pods, pod('p', { spec: { tolerations } }));
+      const { resourceVersion: _, ...metadata } = created.metadata;
+      const stored = structuredClone({ ...created, metadata });
+      stored.spec.tolerations[0].tolerationSeconds = int64Max;
+      const value = found === protobuf ? encodeProtobuf(stored, 'v1.Pod') : encodeUtf8(stringifyJson(stored));
+      await server.etcd.put({ key: '/registry/pods/default/p', value });
+      await settle();
+      const expectExact = async () => {
+        for (const path of [pods, `${pods}/p`, `${pods}/p?pretty=true`])
+          expect((await server.get(path)).text).toContain(`${int64Max}`);
+        expect((await server.get(`${pods}/p`, { accept: 'application/yaml' })).text).toContain(`${int64Max}`);
+        const { body: bytes } = await server.respond('GET', `${pods}/p`, undefined, {
+          headers: { accept: protobuf },
+        });
+        const { spec } = decodeProtobufObject(bytes, undefined, (integer) => integer);
+        expect(spec.tolerations[0].tolerationSeconds).toBe(int64Max);
+      };
+      await expectExact();
+
+      const labelled = await send(
+        server,
+        'PATCH',
+        `${pods}/p`,
+        { metadata: { labels: { a: 'b' } } },
+        'merge-patch+json',
+      );
+      expect([labelled.status, labelled.text]).toEqual([200, expect.stringContaining(`${int64Max}`)]);
+      await expectExact();
+      expect((await send(server, 'PUT', `${pods}/p`, labelled.value)).value.message).toContain('beyond 2^53');
+      expect((await send(server, 'DELETE', `${pods}/p`)).text).toContain(`${int64Max}`);
+    },
+  );
+
+  it('do not write a rounded integer of a stored object to another field', () => {
+    const codec = new ValueCodec({}, protobuf);
+    const stored = { ...revision, metadata: { name: 'r' }, revision: odd };
+    const previous = codec.decode(codec.encode(stored), 1);
+    const copied = { ...previous, metadata: { name: 'r', generation: previous.revision } };
+    expect(() => codec.rewrite(copied, previous)).toThrow('would round a stored integer');
+    expect(codec.decode(codec.rewrite({ ...previous, revision: 2 }, previous).value, 2).revision).toBe(2);
   });
 
   it.each(['application/json', 'application/vnd.kubernetes.protobuf'])(
