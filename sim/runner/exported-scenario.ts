@@ -13,6 +13,14 @@ export const includeSecretsOption = [
   'keep the values of Secrets and other credentials in the output, instead of replacing them with placeholders',
 ] as const;
 
+/** A swarm seed has no credentials of the user, and its copy must repeat the run exactly. */
+export function secretsFlagFor(
+  source: { readonly type: string },
+  { includeSecrets }: SecretsFlag,
+): SecretsFlag {
+  return { includeSecrets: includeSecrets === true || source.type === 'swarm' };
+}
+
 /** Returns undefined if the user has asked for the real values. */
 export function redactionFor(scenario: Shrinkable, { includeSecrets }: SecretsFlag): Redaction | undefined {
   if (includeSecrets === true) return undefined;

@@ -52,9 +52,75 @@ it('keeps what the models read: hosts, ports, selected settings, and whether a v
   });
 });
 
-it('changes nothing in a file without credentials', () => {
-  const text = `# A comment.
-kind: Pod
+const pod = (container) => ({ apiVersion: 'v1', kind: 'Pod', spec: { containers: [container] } });
+/** The simulator only models these places, so even a password that looks like a name is removed. */
+const settingsWith = (value) => [
+  pod({ env: [{ name: 'STRIPE_SK', value }] }),
+  pod({ env: [{ name: 'DSN', value: `host=db user=shop pw=${value}` }] }),
+  pod({ env: [{ name: 'HOOK', value: `https://hooks.test/a?k=${value}` }] }),
+  pod({ env: [{ name: 'DSN', value: `https://${value}@sentry.test/1` }] }),
+  pod({ args: [value] }),
+  pod({ args: ['--auth', value, `--login=admin:${value}`, `-p${value}`] }),
+  pod({ command: ['sh', '-c', `redis-cli -a ${value} ping; curl -H 'X-Sig: ${value}' web`] }),
+  pod({ readinessProbe: { httpGet: { httpHeaders: [{ name: 'Authorization', value: `Basic ${value}` }] } } }),
+  { kind: 'ConfigMap', data: { name: value, 'a.conf': `requirepass ${value}\n`, json: `{"k":"${value}"}` } },
+  { patch: { configmap: 'a', merge: { data: { salt: value } } } },
+  { patch: { deployment: 'a', json: [{ op: 'replace', path: '/spec/containers/0/env/0/value', value }] } },
+  { exec: { pods: {}, command: `mysql -p${value}` } },
+  { workload: { set: { add: `redis-cli -a ${value} sadd s $VALUE` } } },
+  { controllers: [{ env: { SIGNING: value } }] },
+];
+const namesWith = (value) => [
+  { file: 'chart', set: [`stripe.sk=${value}`] },
+  { kind: 'HelmRelease', spec: { values: { stripe: { sk: value } } } },
+  { apiVersion: 'example.com/v1', kind: 'Database', spec: { login: [value] } },
+  { apiVersion: 'v1', kind: 'Service', metadata: { annotations: { 'example.com/sig': value } } },
+  { kind: 'StorageClass', parameters: { restauth: value }, mountOptions: [`pw=${value}`] },
+  { kind: 'ConfigMap', binaryData: { a: btoa(value) } },
+  pod({ livenessProbe: { httpGet: { path: `/health?k=${value}` } } }),
+];
+
+it.each(['changeme', 'sk_live_4eC39HqLyjWD', '9f86d081884c7d659a2f', 'c2VjcmV0dA==', 'Tr0ub4dor&3'])(
+  'removes %s from a setting with any name',
+  (credential) => {
+    const values = [...settingsWith(credential), ...(credential === 'changeme' ? [] : namesWith(credential))];
+    for (const value of values) {
+      const text = new Redaction().file(`${JSON.stringify(value)}\n# It was ${credential}.\n`);
+      expect(text).not.toContain(credential.slice(0, 8));
+      expect(text).not.toContain(btoa(credential));
+    }
+  },
+);
+
+it('keeps the words that a run depends on', () => {
+  const values = [
+    pod({
+      command: ['sh', '-ec', 'until nc -z db 5432; do sleep 2; done; sleep 100000 && exit 3'],
+      args: ['--join=db-0.db,db-1.db', '--listen', ':8080', '--peers=a=http://a:2380,b=http://b:2380'],
+      env: [
+        { name: 'DB_HOST', value: 'db' },
+        { name: 'CACHE', value: 'cache:6379' },
+        { name: 'MODE', value: 'fast' },
+        { name: 'IP', valueFrom: { fieldRef: { fieldPath: 'status.podIP' } } },
+      ],
+    }),
+    { file: 'chart', values: ['Prod_2a9f31c.yaml'], set: ['architecture=replication', 'image.tag=v1.2.3'] },
+    { apiVersion: 'example.com/v1', kind: 'Database', spec: { access: 'ReadWriteOnce', at: '*/5 * * * *' } },
+    {
+      patch: {
+        pod: 'a',
+        json: [{ op: 'add', path: '/metadata/labels/a.io~1hostname', value: '7d9f8c6b5x' }],
+      },
+    },
+    { patch: { node: 'a', merge: { spec: { taints: [{ effect: 'NoExecute' }], type: 'ClusterIP' } } } },
+    { behaviours: [{ exec: [{ command: 'pg_ctl promote *' }] }] },
+    { kind: 'CustomResourceDefinition', spec: { properties: { env: { type: 'array' } } } },
+  ];
+  expect(new Redaction(['MODE=fast']).data(values)).toEqual(values);
+});
+
+it('changes nothing in a file without credentials or comments', () => {
+  const text = `kind: Pod
 env: [{name: TOKEN, value: $(OTHER)}, {name: URL, value: "http://web:80/a"}]
 args: [--token, /run/token, --bypass=true]
 volumes: [{secret: {secretName: db}}]
@@ -69,10 +135,22 @@ it('has no value in a page or a saved scenario unless a flag asks for it, and th
   const scenario = {
     name: 'secrets',
     cluster: { servers: 1, agents: 1, 'control-plane': 'lean' },
-    objects: [{ file: 'secret.yaml' }, secret({ metadata: { name: 'inline' }, data: { a: encoded } })],
+    objects: [
+      { file: 'secret.yaml' },
+      secret({ metadata: { name: 'inline' }, data: { a: encoded } }),
+      {
+        ...pod({
+          name: 'a',
+          image: 'a',
+          env: [{ name: 'SK', value: 'CANARY' }],
+          readinessProbe: { exec: { command: ['check', 'CANARY'] } },
+        }),
+        metadata: { name: 'a' },
+      },
+    ],
     timeline: [{ at: '1s', patch: { secret: 'db', merge: { stringData: { a: 'CANARY-2' } } } }],
     // The run fails, so that its report has the step.
-    expect: { finally: [{ 'pods-running': { count: 1 } }], within: '1s' },
+    expect: { finally: [{ 'pods-running': { count: 2 } }], within: '1s' },
     duration: '2s',
   };
   writeFileSync(join(directory, 'secret.yaml'), JSON.stringify(secret({ stringData: { a: 'CANARY' } })));

@@ -19,7 +19,7 @@ import type { TimedReport } from '../../../../sim/runner/scenario-run.ts';
 import { parseSeed } from './scenario-arguments.ts';
 import { announceSearch, chooseFirstSeed, parseMinutes, parseSeeds } from '../../../../sim/runner/seeds.ts';
 import type { FailLevel, GapLevel } from '../../../../sim/search/fail-on.ts';
-import { exportedText, type SecretsFlag } from '../../../../sim/runner/exported-scenario.ts';
+import { exportedText, secretsFlagFor, type SecretsFlag } from '../../../../sim/runner/exported-scenario.ts';
 import { published, withOutcome } from '../../../../sim/runner/run-outcome.ts';
 import {
   loadAnyScenario,
@@ -76,12 +76,13 @@ async function runOne(source: AnySource, options: SimOptions): Promise<void> {
   const seed = parseSeed(options.seed ?? '1');
   const component = loadComponentScenario(source, seed);
   if (options.print === true) {
-    if (component !== undefined) return void process.stdout.write(exportedText(component, options));
+    const flag = secretsFlagFor(source, options);
+    if (component !== undefined) return void process.stdout.write(exportedText(component, flag));
     const raw = loadRawScenario(scenarioSourceOf(source), seed);
     // The printed copy of a shipped scenario must find its manifests when it is saved in this directory.
     const isShipped = source.type === 'file' && locateScenario(source.file).isShipped;
     process.stdout.write(
-      exportedText(isShipped ? rebaseManifests(raw, baseDirectoryOf(source), '.') : raw, options),
+      exportedText(isShipped ? rebaseManifests(raw, baseDirectoryOf(source), '.') : raw, flag),
     );
     return;
   }

@@ -11,7 +11,11 @@ import { stdoutColors } from '../../../host/terminal/colors.ts';
 import { addScenarioArguments, parseSeed } from './scenario-arguments.ts';
 import { checkOutputs, writeOutput } from '../../../host/files/output-path.ts';
 import { recordInput } from '../../../host/files/recorded-inputs.ts';
-import { includeSecretsOption, type SecretsFlag } from '../../../../sim/runner/exported-scenario.ts';
+import {
+  includeSecretsOption,
+  secretsFlagFor,
+  type SecretsFlag,
+} from '../../../../sim/runner/exported-scenario.ts';
 import { scenarioSourceOf, selectSource, type SwarmFlags } from '../../../../sim/swarm/runner/source.ts';
 
 interface ViewOptions extends SwarmFlags, SecretsFlag {
@@ -48,7 +52,8 @@ Examples:
 
 async function view(file: string | undefined, options: ViewOptions, command: Command): Promise<void> {
   const saved = file === undefined ? undefined : readSavedPage(file);
-  const source = scenarioSourceOf(selectSource(file, options));
+  const selected = selectSource(file, options);
+  const source = scenarioSourceOf(selected);
   if (file !== undefined) recordInput(saved === undefined ? file : join(file, recordingFile));
   const [flag] =
     saved === undefined
@@ -61,7 +66,8 @@ async function view(file: string | undefined, options: ViewOptions, command: Com
       exitCode: 2,
     });
   checkOutputs({ flag: '--out', path: options.out });
-  const page = saved ?? (await recordPage(source, parseSeed(options.seed), options));
+  const page =
+    saved ?? (await recordPage(source, parseSeed(options.seed), secretsFlagFor(selected, options)));
   const { recording, pair } = page;
   if (options.json === true) {
     process.stdout.write(
