@@ -63,7 +63,7 @@ it('migrates a directory without a version when its server starts, and not when 
 
 it.each([
   ['server', 'a start', (directory) => openServer(directory, {})],
-  ['server', 'a recovery', (directory) => recoverServer(directory, true)],
+  ['server', 'a recovery', (directory) => recoverServer(directory, { force: true })],
   ['server', 'a reader', readServerConfig],
   ['server', 'init', init],
   ['agent', 'a start', (directory) => openAgent(directory, {})],

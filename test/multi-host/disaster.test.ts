@@ -59,7 +59,10 @@ describe('servers that are nodes too', { ...requires('test-hosts'), timeout: 600
     await Promise.all([first, third].map((host) => host.crash({ silently: true })));
     expect((await cluster.run(second, 'status')).stdout).toContain('drydock server recover');
     await cluster.processOf(second).stop();
-    await drydock(second, 'server', 'recover');
+    const unconfirmed = await cluster.run(second, 'server', 'recover');
+    expect(unconfirmed.code).toBe(1);
+    expect(unconfirmed.stderr).toMatch(/do not respond, so the cluster may still be running.* --replace/);
+    await drydock(second, 'server', 'recover', '--replace');
     await serve(second);
     await runPod(client, 'after-recovery', second.name);
 

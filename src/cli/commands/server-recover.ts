@@ -2,6 +2,7 @@ import { resolve } from 'node:path';
 
 import type { Command } from 'commander';
 
+import type { RecoveryOptions } from '../../cluster/backup/recover.ts';
 import { forceHelp } from '../../cluster/guard/guard.ts';
 import { defaultDataDirectory } from '../../host/data-directory.ts';
 
@@ -11,6 +12,7 @@ export function addServerRecoverCommand(server: Command): void {
     .command('recover')
     .description('recover from lost quorum: continue the cluster with this server alone, and all its data')
     .option('--data-dir <dir>', 'data directory of the server, which must be stopped')
+    .option('--replace', 'confirm that the servers which do not respond at all are permanently gone')
     .option('--force', forceHelp)
     .addHelpText(
       'after',
@@ -20,10 +22,10 @@ Stop all remaining servers. Then, on the one with the highest revision in \`dryd
   drydock server recover
 Start that server, and join new ones. The former servers are rejected if they return.`,
     )
-    .action(async (options: { readonly dataDir?: string; readonly force?: boolean }) => {
+    .action(async (options: RecoveryOptions & { readonly dataDir?: string }) => {
       const { recoverServer } = await import('../../host/backup/recover.ts');
       const directory = resolve(options.dataDir ?? defaultDataDirectory('server'));
-      const { name, removed, replaced } = await recoverServer(directory, options.force === true);
+      const { name, removed, replaced } = await recoverServer(directory, options);
       process.stdout
         .write(`${name} is now the only server; removed ${removed.join(', ')}; the previous data is in ${replaced}
 Start this server as usual. To add servers, run \`drydock token create --server\`.

@@ -3,7 +3,7 @@
 import { defineLimit } from '../../base/limits.ts';
 import { UserError } from '../../base/user-error.ts';
 import { guardStep, type Risk } from '../guard/guard.ts';
-import { findRunningRisk, surveyServers } from '../guard/replacement-risk.ts';
+import { findRunningRisk, findSilentQuorumRisk, surveyServers } from '../guard/replacement-risk.ts';
 import { serverNameOf } from '../server/store.ts';
 import { segmentBytesDefault } from '../../etcd/member/options.ts';
 import { peerOf } from '../../etcd/membership/cluster.ts';
@@ -21,6 +21,13 @@ import { replaceServerData, storeDirectory, type StoppedServer } from './replace
 const batchBytes = defineLimit('cluster.recovery-batch-bytes', 256 * 1024, [512, 8192]);
 const otherRemedy = 'recover on another server, or use `drydock snapshot restore`';
 
+export interface RecoveryOptions {
+  /** Confirms that the servers which do not respond are permanently gone. */
+  readonly replace?: boolean | undefined;
+  /** Overrides the guard. */
+  readonly force?: boolean | undefined;
+}
+
 export interface Recovered {
   readonly name: string;
   /** The names of the servers that are no longer members. */
@@ -33,27 +40,27 @@ export interface Recovered {
  * Replaces the store of a stopped server with a copy that has no other member. The copy includes
  * the log entries that were not applied yet, because the lost servers may have acknowledged them.
  *
- * @throws UserError if any server of the cluster is running, unless `force` is set
+ * @throws UserError if another server is running, or if a quorum may be, unless `options` accept that
  */
 export async function recoverStore(
   server: StoppedServer,
   backends: Backends,
   config: StoredMembership,
-  force: boolean,
+  options: RecoveryOptions,
 ): Promise<Recovered> {
   const { platform, directory } = server;
   const store = `${directory}/${storeDirectory}`;
   return await replaceServerData(server, async (staging) => {
     const identity = await DurableLog.readIdentity(platform, store);
     if (identity === undefined) throw new UserError(`${store} has no data: ${otherRemedy}`);
-    const options = { directory: store, segmentBytes: segmentBytesDefault, identity, initialMembers: [] };
-    const { log, backend, applied } = await DurableLog.open(platform, backends, options);
+    const stored = { directory: store, segmentBytes: segmentBytesDefault, identity, initialMembers: [] };
+    const { log, backend, applied } = await DurableLog.open(platform, backends, stored);
     try {
       const members = new Membership(backend).members();
       const action = `recover on ${identity.name}`;
       requirePeers(action, identity, members);
-      const risk = await findRecoveryRisk(platform, identity, members);
-      guardStep({ action, isForced: force, logger: platform.logger }, risk);
+      const risk = await findRecoveryRisk(platform, identity, members, options.replace === true);
+      guardStep({ action, isForced: options.force === true, logger: platform.logger }, risk);
       await writeNewStore(platform, backends, staging, config, {
         batches: entriesOf(backend),
         requests: requestsOf(log.entries(applied.index + 1)),
@@ -83,11 +90,12 @@ function requirePeers(action: string, { memberId }: DataIdentity, members: reado
     throw new UserError(`cannot ${action}: it is the only voter, so it has a quorum by itself. Start it`);
 }
 
-/** Servers that do not respond are no risk here, because the command declares that they are lost. */
+/** `isConfirmed` is set if the operator has passed `--replace`. */
 async function findRecoveryRisk(
   platform: Platform,
   { clusterId, memberId, name }: DataIdentity,
   members: readonly ClusterMember[],
+  isConfirmed: boolean,
 ): Promise<Risk | undefined> {
   const others = await surveyServers(
     platform,
@@ -106,10 +114,16 @@ async function findRecoveryRisk(
   const voters = members.filter(({ learner }) => !learner);
   const isAvailable = ({ id }: ClusterMember): boolean =>
     id === memberId || others.some((other) => other.id === id && other.probe.state === 'up');
-  return findRunningRisk(
+  const running = findRunningRisk(
     others,
     voters.filter(isAvailable).length > voters.length / 2
       ? `The cluster has a quorum once ${name} runs too. Start it, and remove lost servers with \`drydock server remove\``
       : 'Stop all remaining servers, and recover on the one with the highest revision in `drydock status`',
+  );
+  if (running !== undefined || isConfirmed) return running;
+  return findSilentQuorumRisk(
+    others.filter(({ learner }) => !learner),
+    'Check those hosts. If they are permanently gone, confirm that with --replace',
+    voters.length,
   );
 }

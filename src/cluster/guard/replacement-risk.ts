@@ -32,10 +32,17 @@ export function findRunningRisk(servers: readonly Surveyed[], remedy: string): R
   return undefined;
 }
 
-/** A quorum that does not respond at all may be serving clients behind a network fault. */
-export function findSilentQuorumRisk(voters: readonly Surveyed[], remedy: string): Risk | undefined {
+/**
+ * A quorum that does not respond at all may be serving clients behind a network fault. `voterCount` includes the
+ * voters that were not surveyed.
+ */
+export function findSilentQuorumRisk(
+  voters: readonly Surveyed[],
+  remedy: string,
+  voterCount = voters.length,
+): Risk | undefined {
   const silent = voters.filter(({ probe }) => probe.state === 'silent');
-  if (silent.length <= voters.length / 2) return undefined;
+  if (silent.length <= voterCount / 2) return undefined;
   return {
     cause: `${subjectOf(silent, 'does', 'do')} not respond, so the cluster may still be running behind a network fault`,
     remedy,

@@ -7,13 +7,13 @@ import { loadCertificate } from '../pki/certificates.ts';
 import { serverConfigFile } from '../server/server-files.ts';
 import { rejectReplacedStore } from '../store/replaced-store.ts';
 import { finishReplacement, storeDirectory } from '../../cluster/backup/replace-data.ts';
-import { recoverStore, type Recovered } from '../../cluster/backup/recover.ts';
+import { recoverStore, type Recovered, type RecoveryOptions } from '../../cluster/backup/recover.ts';
 import { stoppedServerIn } from './stopped-server.ts';
 import { withVersion } from '../files/directory-format.ts';
 import { readServerConfig } from '../server/server-config.ts';
 
 /** Makes the stopped server in `directory` the only member. See `recoverStore`. @throws UserError */
-export async function recoverServer(directory: string, force: boolean): Promise<Recovered> {
+export async function recoverServer(directory: string, options: RecoveryOptions = {}): Promise<Recovered> {
   const stopped = stoppedServerIn(directory);
   await finishReplacement(stopped);
   const config = readServerConfig(directory);
@@ -30,6 +30,6 @@ export async function recoverServer(directory: string, force: boolean): Promise<
     { ...stopped, platform },
     new LmdbBackends(),
     withVersion('server', config),
-    force,
+    options,
   );
 }

@@ -62,24 +62,24 @@ it('a recovery keeps the writes in the log that the survivor does not know to be
     return log.append(entries, undefined, true);
   });
   await withStore(directory, () =>
-    expect(recoverServer(directory, false)).rejects.toThrow('is running: stop it first'),
+    expect(recoverServer(directory)).rejects.toThrow('is running: stop it first'),
   );
-  expect((await recoverServer(directory, false)).removed.toSorted()).toEqual(['lost-0', 'lost-1']);
+  expect((await recoverServer(directory)).removed.toSorted()).toEqual(['lost-0', 'lost-1']);
   await withStore(directory, ({ store, backend }) => {
     expect(contentsOf(store)).toEqual({ applied: '1', logged: '2' });
     expect(store.compactRevision).toBeGreaterThan(1e9);
     expect(new Membership(backend).members().map(({ name }) => name)).toEqual(['a']);
     expect([...backend.values('alarm/')]).toEqual([]);
   });
-  await expect(recoverServer(directory, false)).rejects.toThrow('it is the only voter');
+  await expect(recoverServer(directory)).rejects.toThrow('it is the only voter');
 });
 
 it('a recovery needs --force if a program that cannot be authenticated has the address of another server', async () => {
   const other = await peerAddress(true);
   try {
     const directory = await createServer(other);
-    await expect(recoverServer(directory, false)).rejects.toThrow(/lost-0 may be running .* add --force/);
-    expect((await recoverServer(directory, true)).removed).toEqual(['lost-0']);
+    await expect(recoverServer(directory)).rejects.toThrow(/lost-0 may be running .* add --force/);
+    expect((await recoverServer(directory, { force: true })).removed).toEqual(['lost-0']);
   } finally {
     await other.close();
   }
