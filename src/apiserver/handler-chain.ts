@@ -1,4 +1,11 @@
-import { badRequest, internal, requestEntityTooLarge, timeout, unauthorized } from '../api/meta/errors.ts';
+import {
+  badRequest,
+  internal,
+  requestEntityTooLarge,
+  serviceUnavailable,
+  timeout,
+  unauthorized,
+} from '../api/meta/errors.ts';
 import { ApiError } from '../api/meta/status.ts';
 import { emptyBytes } from '../base/bytes.ts';
 import { parseDurationMillis } from '../base/duration.ts';
@@ -203,6 +210,8 @@ export class HandlerChain {
         const credential = credentialOf(caller);
         if (revocations.catchingUp !== undefined) await revocations.catchingUp;
         if (revocations.isRevoked(credential)) throw unauthorized(revokedMessage);
+        const held = revocations.whyHeld?.(credential);
+        if (held !== undefined) throw serviceUnavailable(held);
         guard = (response) => revocations.guardResponse(credential, given, guardToken(response));
       }
       isAuthenticated = true;

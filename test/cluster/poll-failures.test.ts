@@ -81,7 +81,12 @@ const client = { watch: () => ({ cancel() {} }), range: unavailable };
 it.each(
   Object.entries({
     'an agent': agent,
-    'a server': (platform, signal) => new StoredRevocations(platform, { client }, host).run(() => {}, signal),
+    'a server': (platform, signal) =>
+      new StoredRevocations(platform, { client }, host).run(
+        () => {},
+        async () => true,
+        signal,
+      ),
     'a rotation': (platform, signal) =>
       runStoreSteps(
         platform,

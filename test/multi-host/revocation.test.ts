@@ -153,4 +153,40 @@ describe('revocations', { ...requires('test-hosts', 'kubectl'), timeout: 600_000
       await eventually(() => expect(readFileSync(file, 'utf8')).toBe(before));
     }
   });
+
+  it('are awaited after a restore on an empty host, until an agent returns them or no agent is left', async () => {
+    const succeed = async (...args) => expect(await cluster.run(h1, ...args)).toMatchObject({ code: 0 });
+    const deleteAgent = async () =>
+      expect(await kubectl(adminKubeconfig, `delete node ${h3.name}`).exited).toBe(0);
+    // The restored Node belongs to the host's first installation.
+    await cluster.processOf(h3).stop();
+    await deleteAgent();
+    await cluster.startAgent(h3, false);
+    copyFileSync(h1.pathOf(adminKubeconfig), h1.pathOf(leaked));
+    const stolen = await tlsOf(h1, 'server/pki/admin');
+    await succeed('certs', 'rotate');
+    const valid = await tlsOf(h1, 'server/pki/admin');
+    const [token, recent] = [cluster.token('server'), '/var/lib/recent.db'];
+    await succeed('snapshot', 'save', recent);
+    // The Nodes of the former servers cannot confirm it, so the command's exit code is 1.
+    expect(await drydock('certs', 'revoke', '--certificate', leaked)).toContain('revoked certificate');
+
+    async function restoreOnEmptyHost() {
+      for (const host of [h1, h3]) await cluster.processOf(host).stop();
+      for (const path of ['server', 'agent/pki'])
+        rmSync(h1.pathOf(`${data}/${path}`), { recursive: true, force: true });
+      await succeed('snapshot', 'restore', recent, '--token', token, '--replace');
+      await cluster.startServer(h1);
+      await expectStatus(api, await tlsOf(h1, 'server/pki/admin'), 200);
+      for (const tls of [stolen, valid]) expect((await request(api, tls)).status).toBe(503);
+    }
+    await restoreOnEmptyHost();
+    await cluster.startAgent(h3, false);
+    await expectStatus(api, valid, 200);
+    expect((await request(api, stolen)).status).toBe(401);
+
+    await restoreOnEmptyHost();
+    await deleteAgent();
+    await expectStatus(api, valid, 200);
+  });
 });

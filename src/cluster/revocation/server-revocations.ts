@@ -20,6 +20,7 @@ import { guardSigner } from './guarded-signer.ts';
 import { surveyHosts, type Survey, type SurveyOptions } from './host-survey.ts';
 import { ListExchange } from './list-exchange.ts';
 import { replaceRevokedCertificates, untilNextSecond, type OwnCertificate } from './own-certificates.ts';
+import { heldMessage, isEarlierAgent, isEarlierCertificate, isOfNode } from './restore-hold.ts';
 import {
   revocationsPath,
   serverStatePath,
@@ -67,6 +68,8 @@ export class ServerRevocations implements MemberRevocations {
     this.#options = options;
     this.#stored = new StoredRevocations(platform, store, host);
     this.#exchange = new ListExchange(host, tokenKeys);
+    this.gate.whyHeld = (credential) =>
+      this.#isEarlier(credential) && !isOfNode(credential) ? heldMessage : undefined;
     host.listeners.add(() => void (this.#enforcedInStore = enforceInStore(host.list)));
   }
 
@@ -76,7 +79,9 @@ export class ServerRevocations implements MemberRevocations {
     const { host, certificates } = this.#options;
     const caughtUp = host.beginCatchUp();
     const replace = (each: AbortSignal) => replaceRevokedCertificates(platform, host, certificates, each);
-    void runContained(platform, 'revocations', (each) => this.#stored.run(caughtUp, each), signal);
+    const follow = (each: AbortSignal) =>
+      this.#stored.run(caughtUp, (millis) => this.#hasEarlierAgent(millis), each);
+    void runContained(platform, 'revocations', follow, signal);
     void runContained(platform, 'revoked-certificates', replace, signal);
   }
 
@@ -101,9 +106,10 @@ export class ServerRevocations implements MemberRevocations {
     try {
       switch (`${method} ${path}`) {
         case `GET ${agentRevocationsPath}`:
-          return jsonResponse(200, { tag: this.#exchange.tag });
+          // An agent sends its list only for a tag that it has not received.
+          return jsonResponse(200, { tag: this.#isEarlier(caller) ? 'restored' : this.#exchange.tag });
         case `POST ${agentRevocationsPath}`:
-          return jsonResponse(200, await this.#exchange.exchange(body));
+          return jsonResponse(200, await this.#exchangeWith(caller, body));
         case `GET ${serverStatePath}`:
           return jsonResponse(200, await this.#state());
         case `GET ${revocationsPath}`:
@@ -151,6 +157,29 @@ export class ServerRevocations implements MemberRevocations {
     const { list } = await this.#stored.reconcile();
     if (findRevocation(list, { kind: 'server', name }) !== undefined)
       await untilNextSecond(this.#platform.clock);
+  }
+
+  /** Reports whether there is a hold, and the credential is a certificate from before its restore. */
+  #isEarlier(credential: Credential): boolean {
+    const { restoredAtMillis } = this.#stored;
+    return restoredAtMillis !== undefined && isEarlierCertificate(credential, restoredAtMillis);
+  }
+
+  async #exchangeWith(caller: Credential, body: Uint8Array): Promise<object> {
+    const response = await this.#exchange.exchange(body);
+    if (this.#isEarlier(caller) && isOfNode(caller)) await this.#stored.endHold();
+    return response;
+  }
+
+  async #hasEarlierAgent(restoredAtMillis: number): Promise<boolean> {
+    try {
+      const { items } = await this.#options.client.resource(nodes).list();
+      return items.some(({ metadata }) => isEarlierAgent(metadata, restoredAtMillis));
+    } catch (error) {
+      if (!isRequestError(error)) throw error;
+      // The API server may still be starting. The caller polls again.
+      return true;
+    }
   }
 
   async #change(change: RevocationChange, caller: Credential): Promise<RevocationReport> {

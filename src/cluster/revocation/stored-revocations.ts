@@ -7,13 +7,22 @@ import { Wakeup } from '../../platform/wakeup.ts';
 import { PollFailures } from '../poll-failures.ts';
 import { serverNameOf, type ServerStore } from '../server/store.ts';
 import type { HostRevocations } from './host-revocations.ts';
-import { emptyList, parseObject, readList, withRevocation, type RevocationList } from './revocation-list.ts';
+import {
+  emptyList,
+  isTime,
+  parseObject,
+  readList,
+  withRevocation,
+  type RevocationList,
+} from './revocation-list.ts';
 
-const key = '/drydock/revocations';
+export const revocationsKey = '/drydock/revocations';
 const writeAttemptsMax = defineLimit('cluster.revocation-attempts', 20, [3, 6]);
 const retryMillis = 250;
 /** The interval for checking the membership, whose changes cause no event. */
 const pollMillis = 5000;
+/** The interval for checking whether an agent can still end a hold. */
+const holdPollMillis = 1000;
 /** A removal that has not happened after this long has failed. */
 const removalMillisMax = 60_000;
 
@@ -25,9 +34,14 @@ export interface Removal {
   readonly atMillis: number;
 }
 
+/** Reports whether an agent from before the restore may still return its list. */
+type IsAwaited = (restoredAtMillis: number) => Promise<boolean>;
+
 interface Stored {
   readonly list: RevocationList;
   readonly removals: readonly Removal[];
+  /** Set during the hold of restore-hold.ts. */
+  readonly restoredAtMillis?: number | undefined;
 }
 
 export function withRemovedServer(
@@ -40,6 +54,8 @@ export function withRemovedServer(
 
 /** Keeps a server's list and that in the store merged. All methods except `run` reject with EtcdError. */
 export class StoredRevocations {
+  /** The time of the restore, while this server knows of a hold. */
+  restoredAtMillis: number | undefined;
   readonly #platform: Platform;
   readonly #store: ServerStore;
   readonly #host: HostRevocations;
@@ -58,12 +74,17 @@ export class StoredRevocations {
 
   /** Brings the host's list up to date with a linearizable read. */
   async refresh(): Promise<void> {
-    this.#adopt((await this.#store.client.range({ key })).kvs[0]);
+    this.#adopt((await this.#store.client.range({ key: revocationsKey })).kvs[0]);
   }
 
   /** Applies `change` atomically. It may be called several times. */
   async change(change: (list: RevocationList) => RevocationList): Promise<void> {
     await this.#update(async ({ list, removals }) => ({ list: change(list), removals }));
+  }
+
+  /** Stores the host's list and ends the hold, in one write. */
+  async endHold(): Promise<void> {
+    await this.#update(async (stored) => ({ ...stored, restoredAtMillis: undefined }));
   }
 
   async beginRemoval(removal: Removal): Promise<void> {
@@ -93,8 +114,11 @@ export class StoredRevocations {
     });
   }
 
-  /** Follows the store until `signal` aborts. Calls `caughtUp` after each linearizable read. */
-  async run(caughtUp: () => void, signal: AbortSignal): Promise<void> {
+  /**
+   * Follows the store until `signal` aborts. Calls `caughtUp` after each linearizable read, and polls `isAwaited` during
+   * a hold.
+   */
+  async run(caughtUp: () => void, isAwaited: IsAwaited, signal: AbortSignal): Promise<void> {
     const wakeup = new Wakeup(this.#platform.clock);
     const notify = (): void => wakeup.notify();
     let watch: { cancel(): void } | undefined;
@@ -102,7 +126,7 @@ export class StoredRevocations {
     try {
       while (!signal.aborted) {
         watch ??= this.#store.client.watch(
-          { key },
+          { key: revocationsKey },
           {
             created: notify,
             progress() {},
@@ -118,7 +142,7 @@ export class StoredRevocations {
             },
           },
         );
-        const delayMillis = await this.#synchronize(caughtUp);
+        const delayMillis = await this.#synchronize(caughtUp, isAwaited);
         if (watch === undefined) await this.#platform.clock.sleep(retryMillis, signal);
         else await wakeup.wait(delayMillis, signal);
       }
@@ -129,14 +153,18 @@ export class StoredRevocations {
   }
 
   /** Returns the delay until the next call. */
-  async #synchronize(caughtUp: () => void): Promise<number> {
+  async #synchronize(caughtUp: () => void, isAwaited: IsAwaited): Promise<number> {
     try {
-      this.#adopt((await this.#store.client.range({ key, serializable: true })).kvs[0]);
+      this.#adopt((await this.#store.client.range({ key: revocationsKey, serializable: true })).kvs[0]);
       await this.#host.save();
-      const { list, removals } = await this.reconcile();
+      const { list, removals, restoredAtMillis } = await this.reconcile();
       caughtUp();
       this.#failures.succeeded();
       if (removals.length > 0) return retryMillis;
+      if (restoredAtMillis !== undefined) {
+        if (!(await isAwaited(restoredAtMillis))) await this.endHold();
+        return holdPollMillis;
+      }
       return list.entries.length > 0 ? pollMillis : Infinity;
     } catch (error) {
       if (!(error instanceof EtcdError)) throw error;
@@ -149,34 +177,41 @@ export class StoredRevocations {
   async #update(change: (stored: Stored) => Promise<Stored>): Promise<Stored> {
     const { client } = this.#store;
     for (let attempt = 0; attempt < writeAttemptsMax.value; attempt++) {
-      const [found] = (await client.range({ key })).kvs;
+      const [found] = (await client.range({ key: revocationsKey })).kvs;
       const stored = this.#adopt(found);
-      const next = await change({ ...stored, list: this.#host.list });
+      const next = { ...stored, ...(await change({ ...stored, list: this.#host.list })) };
       const text = JSON.stringify(next);
       if (text === JSON.stringify(stored)) return next;
       const { succeeded } = await client.txn({
-        compare: [{ key, target: 'mod', result: 'equal', modRevision: found?.modRevision ?? 0 }],
-        success: [{ type: 'put', request: { key, value: encodeUtf8(text) } }],
+        compare: [
+          { key: revocationsKey, target: 'mod', result: 'equal', modRevision: found?.modRevision ?? 0 },
+        ],
+        success: [{ type: 'put', request: { key: revocationsKey, value: encodeUtf8(text) } }],
         failure: [],
       });
       if (!succeeded) continue;
       this.#host.adopt(next.list);
+      this.restoredAtMillis = next.restoredAtMillis;
       return next;
     }
     throw new EtcdError('unavailable', 'too many concurrent changes of the revocations');
   }
 
   #adopt(found: KeyValue | undefined): Stored {
-    if (found === undefined) return { list: emptyList, removals: [] };
-    const { list: value, removals } = parseObject(found.value);
+    if (found === undefined) {
+      this.restoredAtMillis = undefined;
+      return { list: emptyList, removals: [] };
+    }
+    const { list: value, removals, restoredAtMillis } = parseObject(found.value);
     const list = readList(value);
     if (list === undefined || !Array.isArray(removals)) {
       throw new EtcdError(
         'data-loss',
-        `cannot read ${key} in the store: upgrade this server, or delete that key with etcdctl through --etcd-socket`,
+        `cannot read ${revocationsKey} in the store: upgrade this server, or delete that key with etcdctl through --etcd-socket`,
       );
     }
     this.#host.adopt(list);
-    return { list, removals: removals as Removal[] };
+    this.restoredAtMillis = isTime(restoredAtMillis) ? restoredAtMillis : undefined;
+    return { list, removals: removals as Removal[], restoredAtMillis: this.restoredAtMillis };
   }
 }

@@ -7,13 +7,16 @@ import { isDeepStrictEqual } from 'node:util';
 import { UserError } from '../../base/user-error.ts';
 import type { JoinToken } from '../../cluster/join/join-token.ts';
 import { revocationsFile } from '../../cluster/revocation/host-revocations.ts';
+import { beginRestoreHold } from '../../cluster/revocation/restore-hold.ts';
 import { emptyList } from '../../cluster/revocation/revocation-list.ts';
+import { serverComponents } from '../../cluster/settings.ts';
 import type { Store } from '../../mvcc/store.ts';
 import { tlsFiles } from '../../platform/os/net/tls.ts';
 import { isEnvironmentError } from '../environment-error.ts';
 import { readTextIfExists, writeConfig } from '../files/config-file.ts';
 import { pinOf, pinsOf } from '../pki/ca-pin.ts';
 import { requireKeyOfKeyring } from '../pki/key-encryption-key.ts';
+import { readCredential } from '../revocation/certificate-files.ts';
 import { manifestsDirectory } from '../server/manifests.ts';
 import { saveJoinedServer } from '../server/server-files.ts';
 import type { ServerConfig } from '../supervisor/cluster-plan.ts';
@@ -106,6 +109,8 @@ export async function restoreServer(
   options: RestoreOptions,
 ): Promise<Restored> {
   const { label = path } = options;
+  // The certificates that this restore issues are later.
+  const startMillis = Date.now();
   const facts = new SnapshotFacts();
   const snapshot = await verifySnapshot(path, { label, visit: (entry) => facts.visit(entry) });
   const stopped = stoppedServerIn(directory);
@@ -163,6 +168,9 @@ export async function restoreServer(
   const edit = (store: Store): void => {
     // Otherwise the agent of a copy could fail over to the original.
     if (config.copyOf !== undefined) for (const key of serverEndpointKeys) store.deleteRange({ key });
+    // A host that was not a server of the cluster has not seen its revocations since the snapshot.
+    else if (kept === undefined || kept.config.copyOf !== undefined)
+      beginRestoreHold(store, Math.min(startMillis, ...issueTimesOf(kept?.config)));
     if (keys === undefined) return;
     alignRotation(stopped.platform, store, keys, config.name);
     const stored = store.range({ key: serverTokenKey });
@@ -200,6 +208,13 @@ export async function restoreServer(
     hasUsedToken: token !== undefined,
     hasReplacedCluster: isForeign && isNewHost,
   };
+}
+
+/** A copy that replaces its original keeps its certificates, which must not count as earlier than the restore. */
+function issueTimesOf(config: ServerConfig | undefined): readonly number[] {
+  if (config === undefined) return [];
+  const directories = ['.', 'admin', ...serverComponents].map((name) => join(config.pkiDirectory, name));
+  return directories.flatMap((each) => readCredential(each)?.issuedAtMillis ?? []);
 }
 
 function readExisting(directory: string): Existing | undefined {
