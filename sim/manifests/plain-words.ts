@@ -57,6 +57,8 @@ const beforeHost = /(?:\b(?:nc|curl|wget|nslookup)(?: -\S+(?: \d+)?)*| -h) $/;
 /** The text before a word that is a program. */
 const beforeStatement = /(?:^|[\n;&|(]|\b(?:do|then|else|until|while|exec|-[a-z]*c))\s*$/;
 const contextLengthMax = 80;
+/** A longer word is data. The limit also bounds the recursion into assignments. */
+const wordLengthMax = 1000;
 
 export interface WordOptions {
   readonly rule: WordRule;
@@ -84,6 +86,7 @@ export function keepPlainWords(text: string, { rule, before, replace }: WordOpti
     return shellWords.has(word) || (beforeStatement.test(context) && program.test(word));
   };
   const keep = (word: string, context: string): string => {
+    if (word.length > wordLengthMax) return replace(word);
     const [, origin, rest = ''] = url.exec(word) ?? [];
     if (origin !== undefined) return plainPath.test(rest) ? word : `${origin}/${replace(rest)}`;
     if (isPlain(word, context)) return word;

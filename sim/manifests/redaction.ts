@@ -182,9 +182,9 @@ export class Redaction {
     const text = this.#text(value);
     if (rule === undefined) return text;
     const selected = this.#keptTexts.filter((each) => (before + text).includes(each));
-    const kept = selected.flatMap((each) => each.split(/[\s"'`;=:]+/)).filter((each) => each !== '');
+    const kept = new Set(selected.flatMap((each) => each.split(/[\s"'`;=:]+/)));
     const replace = (word: string): string =>
-      kept.includes(word)
+      kept.has(word)
         ? word
         : [...selected.filter((each) => word.includes(each)), this.#placeholder(word)].join('-');
     return keepPlainWords(text, { rule, before, replace });
