@@ -58,8 +58,10 @@ function machineStep(name: string, arch: string, about: string, setup: Command[]
 function cloneStep(): Step {
   return {
     name: 'clone',
-    about: 'run npm ci, npm start and npm test in a fresh clone, without root or data',
+    about:
+      'run npm ci, npm start and npm test in a fresh clone without root, with and without user namespaces',
     inputs: [''],
+    findMissing: () => findMissing('root'),
     commands: [['.ci/check-clone']],
   };
 }
