@@ -3,10 +3,12 @@ import { isPodTerminal } from '../../../src/api/pods/state.ts';
 import { isSuspectEndpoint } from '../../../src/api/services/suspect-addresses.ts';
 import { acceptsHolder, grantedIpOf } from '../../../src/api/services/virtual-ips.ts';
 import type { Node } from '../../../src/api/types/node.ts';
+import type { Pod } from '../../../src/api/types/pod.ts';
 import type { LoadBalancerIngress, Service } from '../../../src/api/types/service.ts';
 import { parseIp } from '../../../src/base/ip.ts';
 import { keyOf } from '../../../src/client/informer.ts';
 import { endpointSlices, nodes, services } from '../../../src/client/resources.ts';
+import { hasRelays, relayIpOf } from '../../../src/controllers/network/relay-ips.ts';
 import { isKind, objectLabel, type ClusterState } from '../../cluster/cluster-state.ts';
 import { mismatch, type Snapshot } from '../checkers/cluster/convergence/snapshot.ts';
 import { familyOf, slicesOf } from '../checkers/cluster/endpoint-rules.ts';
@@ -20,7 +22,15 @@ export const loadBalancerRules = [
     of: ['service-lb-controller'],
     appliesTo: (one) => isKind(one, services) && one.spec.type === 'LoadBalancer',
     *find(snapshot) {
-      const all = snapshot.state.list(services);
+      const { state } = snapshot;
+      const all = state.list(services);
+      const canRelay = (one: Service) =>
+        hasRelays(state.list(nodes)) &&
+        grantedIpOf(one) === undefined &&
+        (one.spec.ports ?? []).every(({ nodePort }) => nodePort !== undefined);
+      // A relayed Service has no port on the nodes. While it has no address, its status does not tell whether it is one.
+      const mayHold = (one: Service) => isGranted(one) && relayIpOf(one) === undefined;
+      const holds = (one: Service) => mayHold(one) && (isServed(one) || !canRelay(one));
       for (const service of all) {
         const { ingress = [] } = service.status?.loadBalancer ?? {};
         // Another controller has written these addresses.
@@ -30,11 +40,22 @@ export const loadBalancerRules = [
         const own = service.spec.ports?.filter(({ port }) => nodePortsOf(service).includes(port));
         if (own?.some(({ port }) => all.some((one) => one !== service && nodePortsOf(one).includes(port))))
           continue;
-        const isDue = isManaged(service) && !isTaken(service, all, isGranted, snapshot.state);
+        const isFree = !isTaken(service, all, isGranted(service) ? holds : mayHold, state);
+        const isDue = isManaged(service) && (isFree || canRelay(service));
         yield* mismatch(service, 'having its ports', isGranted(service), isDue);
+        const blockers = snapshot.pods.filter((pod) => hasHostPortOf(service, pod));
+        const isRelayed =
+          canRelay(service) && (!isFree || blockers.length > 0 || relayIpOf(service) !== undefined);
         const serving = [...snapshot.nodes.values()].filter(
-          (node) => isDue && addressesOf(node, service, snapshot).length > 0,
+          (node) =>
+            isDue &&
+            (isRelayed || !blockers.some(({ spec }) => spec.nodeName === node.metadata.name)) &&
+            addressesOf(node, service, snapshot).length > 0,
         );
+        if (isRelayed) {
+          yield* relayDiscrepancies(service, serving, all);
+          continue;
+        }
         const virtualIp = grantedIpOf(service);
         if (virtualIp !== undefined) {
           yield* holderDiscrepancies(service, virtualIp, serving, all);
@@ -88,6 +109,15 @@ function* holderDiscrepancies(
   if (actual.length > 0) yield* mismatch(service, 'the candidates that cannot serve it', unfit, []);
 }
 
+function* relayDiscrepancies(service: Service, serving: readonly Node[], all: readonly Service[]) {
+  const ip = relayIpOf(service);
+  const actual = (service.status?.loadBalancer?.ingress ?? []).map((one) => `${one.ip} ${portsOf(one)}`);
+  const expected = serving.length > 0 ? [`${ip ?? 'a relay'} ${portsOf(service.spec)}`] : [];
+  yield* mismatch(service, 'its ingress', actual, expected);
+  const sharers = all.filter((one) => one !== service && ip !== undefined && relayIpOf(one) === ip);
+  yield* mismatch(service, 'the Services that share its relay', sharers.map(keyOf), []);
+}
+
 function portsOf({ ports = [] }: Service['spec'] | LoadBalancerIngress): string[] {
   return ports.map(({ port, protocol }) => `${port}/${protocol}`);
 }
@@ -118,16 +148,19 @@ function isTaken(service: Service, all: readonly Service[], holds: typeof isServ
   return portsOf(service.spec).some((port) => used.has(port));
 }
 
-/** Returns the addresses under which a node can serve a Service. */
+function hasHostPortOf(service: Service, pod: Pod): boolean {
+  if (isPodTerminal(pod)) return false;
+  return pod.spec.containers
+    .flatMap(({ ports = [] }) => ports)
+    .filter(({ hostIP = '' }) => !/^(127\.|::1$)/.test(hostIP))
+    .some((one) => portsOf(service.spec).includes(`${one.hostPort}/${one.protocol}`));
+}
+
+/** Returns the addresses under which a node can serve a Service, if its ports are free there. */
 function addressesOf(node: Node, service: Service, snapshot: Snapshot): string[] {
   const { name, labels = {} } = node.metadata;
   const { externalTrafficPolicy, ipFamilies = ['IPv4'] } = service.spec;
   if (!isNodeReady(node) || 'node.kubernetes.io/exclude-from-external-load-balancers' in labels) return [];
-  const hostPorts = snapshot.pods
-    .filter((pod) => pod.spec.nodeName === name && !isPodTerminal(pod))
-    .flatMap(({ spec }) => spec.containers.flatMap(({ ports = [] }) => ports))
-    .filter(({ hostIP = '' }) => !/^(127\.|::1$)/.test(hostIP));
-  if (hostPorts.some((one) => portsOf(service.spec).includes(`${one.hostPort}/${one.protocol}`))) return [];
   const hasEndpoint = slicesOf(service, snapshot.state.list(endpointSlices)).some((slice) =>
     slice.endpoints
       ?.filter(({ nodeName }) => nodeName === name)

@@ -35,10 +35,14 @@ export const serviceLbComponent = defineReconciler({
     const port = () => random.pick([80, 81, 82]);
     const hasVirtualIps = random.chance(0.6);
     if (hasVirtualIps) plan.add(0, 'virtual-ips', true);
+    // The nodes of a local cluster, whose supervisor relays a load balancer to its node ports.
+    const hasRelays = !hasVirtualIps && random.chance(0.3);
     const base = () => ({
       spec: {
         type: 'LoadBalancer',
-        ports: [{ name: 'http', port: port() }],
+        ports: [
+          { name: 'http', port: port(), ...(hasRelays && { nodePort: 30_000 + random.integer(1000) }) },
+        ],
         externalTrafficPolicy: random.pick(['Cluster', 'Local']),
         loadBalancerIP: random.chance(hasVirtualIps ? 0.4 : 0.05) ? random.pick(virtualIps) : null,
       },
@@ -58,7 +62,7 @@ export const serviceLbComponent = defineReconciler({
         edits: ['spec', 'spec.loadBalancerIP'],
       }),
       ...(hasVirtualIps ? populatePool(plan) : []),
-      ...populateReportedNodes(plan, values),
+      ...populateReportedNodes(plan, values, hasRelays ? ['127.0.0.1'] : []),
       ...populateReportedPods(plan, { names: ['p'], focus: ['spec.containers.ports'], values }, spec),
       ...populateSlices(plan, ['10.42.0.1']),
     ];

@@ -35,7 +35,11 @@ export function populateReportedPods(plan: Plan, population: Partial<Population>
 }
 
 /** Populates the nodes of those pods. */
-export function populateReportedNodes(plan: Plan, values: Vocabulary = {}): Operation[] {
+export function populateReportedNodes(
+  plan: Plan,
+  values: Vocabulary = {},
+  externalIps: readonly string[] = [],
+): Operation[] {
   const condition = (type: string, share: number) => ({
     type,
     status: plan.random.chance(share) ? 'True' : 'False',
@@ -44,7 +48,10 @@ export function populateReportedNodes(plan: Plan, values: Vocabulary = {}): Oper
     metadata: { labels: { 'topology.kubernetes.io/zone': plan.random.pick(['a', 'b']) } },
     status: {
       allocatable: { cpu: '1' },
-      addresses: [{ type: 'InternalIP', address: `192.0.2.${name.at(-1)}` }],
+      addresses: [
+        { type: 'InternalIP', address: `192.0.2.${name.at(-1)}` },
+        ...externalIps.map((address) => ({ type: 'ExternalIP', address })),
+      ],
       conditions: [condition('Ready', 0.8), condition(suspectConditionType, 0.2)],
     },
   });
