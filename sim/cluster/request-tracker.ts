@@ -330,7 +330,9 @@ function tieBreakOf(exchange: Exchange, txn: TxnRequest, { type, prevKv }: Event
     ['', object.metadata.uid].includes(textOf(uid)) &&
     (type === 'delete' || [0, prevKv?.modRevision].includes(Number(textOf(resourceVersion))));
   const differences = countDifferences(sent, mapOf(object));
-  const unapplied = request.verb === 'patch' && type === 'put' ? countUnapplied(body, object) : 0;
+  const replacesLists = http.headers['content-type'] === 'application/merge-patch+json';
+  const unapplied =
+    request.verb === 'patch' && type === 'put' ? countUnapplied(body, object, replacesLists) : 0;
   return (
     (hasSameFence(http, txn) ? 8 : 0) +
     (isMeant ? 4 : 0) +
@@ -350,17 +352,23 @@ function countDifferences(sent: JsonMap, stored: JsonMap): number {
   return count;
 }
 
-/** Counts the values of a merge patch that `stored` lacks. An item of a list is compared with its closest match. */
-function countUnapplied(patch: unknown, stored: unknown): number {
+/**
+ * Counts the values of a patch that `stored` lacks, and the items that it would have removed. An item of a list is
+ * compared with its closest match.
+ */
+function countUnapplied(patch: unknown, stored: unknown, replacesLists: boolean): number {
   let count = 0;
   if (Array.isArray(patch)) {
+    if (replacesLists) count = Math.max(0, listOf(stored).length - patch.length);
     for (const item of patch)
-      count += Math.min(...[undefined, ...listOf(stored)].map((other) => countUnapplied(item, other)));
+      count += Math.min(
+        ...[undefined, ...listOf(stored)].map((other) => countUnapplied(item, other, replacesLists)),
+      );
   } else if (isMap(patch)) {
     if (patch['$patch'] === 'delete') return 0;
     for (const [field, value] of Object.entries(patch))
       if (!field.startsWith('$') && field !== 'resourceVersion')
-        count += countUnapplied(value, mapOf(stored)[field]);
+        count += countUnapplied(value, mapOf(stored)[field], replacesLists);
   } else if (patch !== (stored ?? null)) count = 1;
   return count;
 }

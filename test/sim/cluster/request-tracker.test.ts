@@ -82,6 +82,34 @@ it.each([{ uid: 'old' }, { resourceVersion: '4' }])(
   },
 );
 
+it.each([
+  ['finalizers', []],
+  ['finalizers', ['a']],
+  ['ownerReferences', []],
+])('tells merge patches apart that shorten %s to %j', (field, list) => {
+  const { tracker, etcd } = createTracker();
+  const previous = { metadata: { ...metadata, finalizers: ['a', 'b'], ownerReferences: [{ uid: 'owner' }] } };
+  const patches = {
+    other: { [field === 'finalizers' ? 'ownerReferences' : 'finalizers']: [] },
+    cause: { [field]: list },
+  };
+  for (const [user, patch] of Object.entries(patches)) {
+    const headers = { 'content-type': 'application/merge-patch+json' };
+    const http = {
+      method: 'PATCH',
+      path: '/apis/example.com/v1/things/a',
+      headers,
+      body: encoded({ metadata: patch }),
+    };
+    tracker.sent('client', { user, groups: [] }, http);
+    tracker.received('server', http);
+  }
+  const object = { metadata: { ...previous.metadata, [field]: list } };
+  const kv = { key: '/registry/example.com/things/a', value: encoded(object) };
+  void etcd.txn({ compare: [], success: [{ type: 'put', request: kv }] });
+  expect(tracker.causeOf({ type: 'put', kv }, object, previous, () => undefined)?.user).toBe('cause');
+});
+
 it('attributes a change of only the field managers of a quota to its patch', () => {
   const previous = { kind: 'ResourceQuota', metadata };
   const object = { ...previous, metadata: { ...metadata, managedFields: [{ manager: 'two' }] } };
