@@ -36,12 +36,12 @@ export type DueGoal = Required<Due> & {
 /** Returns a goal's discrepancies with their deadlines. No fault explains a wait after `calmAtMillis`. */
 export function duesOf(goal: Goal, snapshot: Snapshot, calmAtMillis: number): DueGoal[] {
   return Array.from(goal.find(snapshot), (discrepancy) => {
-    const { uid, withinMillis = 0, extraMillis = 0, excusedUntilMillis = 0, isProgress } = discrepancy;
+    const { withinMillis = 0, extraMillis = 0, excusedUntilMillis = 0, isProgress } = discrepancy;
     return {
       goal,
       discrepancy,
       calmAtMillis,
-      key: `${uid} ${identityOf(discrepancy)}`,
+      key: identityOf(discrepancy),
       withinMillis: reactionMillis + withinMillis,
       workingSinceMillis: isProgress === true ? Infinity : Math.max(calmAtMillis, excusedUntilMillis),
       waitMillis: extraMillis + (goal.waitMillis?.(snapshot.model.timing) ?? 0),
@@ -69,7 +69,7 @@ export function overdueText({ discrepancy: { label, problem }, withinMillis, wai
   return `${label} ${problem}; no fault or failed request explains ${secondsText(withinMillis + waitMillis, 0)} of this wait`;
 }
 
-/** Identifies a discrepancy across samples. Its counts may change while it stays. */
-export function identityOf({ label, problem }: Discrepancy): string {
-  return `${label} ${problem.replaceAll(/\b\d+\b/g, '')}`;
+/** Identifies a discrepancy across samples. Its counts may change while it stays, but its object is never replaced. */
+export function identityOf({ uid, label, problem }: Discrepancy): string {
+  return `${uid} ${label} ${problem.replaceAll(/\b\d+\b/g, '')}`;
 }

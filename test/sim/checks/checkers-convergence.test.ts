@@ -440,6 +440,30 @@ describe('cluster-converges', () => {
     expect([restless(5), restless(undefined)]).toEqual([true, false]);
   });
 
+  it('times the eviction of each pod that has the same name on its own', () => {
+    const taint = { key: 'spot', effect: 'NoExecute' };
+    const spec = { nodeName: 'a', tolerations: [{ ...taint, operator: 'Exists', tolerationSeconds: 4 }] };
+    const violationWith = (uidAt) =>
+      firstViolation(new ClusterConverges(), [
+        ...[...base.slice(1), nodeOf('a', { taints: [taint] })].map((each) => stored(each)),
+        started(),
+        ...Array.from({ length: 100 }, (_, i) => {
+          const pod = podOf('db-0', spec, { uid: uidAt(i) }, readyStatus);
+          return [
+            4000 * i,
+            stored(pod),
+            container('started', pod),
+            sampled(),
+            4000 * i + 2000,
+            sampled(),
+            container('stopped', pod),
+          ];
+        }).flat(),
+      ]);
+    expect(violationWith(() => 'same')).toContain('was not evicted after its toleration');
+    expect(violationWith((i) => `pod-${i}`)).toBeUndefined();
+  });
+
   it('accepts an orphaned EndpointSlice, but not an Endpoints object, without its Service', () => {
     const managed = (apiVersion, kind, label, controller) =>
       objectOf(
