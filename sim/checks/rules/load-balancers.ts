@@ -28,7 +28,7 @@ export const loadBalancerRules = [
         hasRelays(state.list(nodes)) &&
         grantedIpOf(one) === undefined &&
         (one.spec.ports ?? []).every(({ nodePort }) => nodePort !== undefined);
-      // A relayed Service has no port on the nodes. While it has no address, its status does not tell whether it is one.
+      // A relayed Service has no port on the nodes. While it has no address, its status does not show whether it is one.
       const mayHold = (one: Service) => isGranted(one) && relayIpOf(one) === undefined;
       const holds = (one: Service) => mayHold(one) && (isServed(one) || !canRelay(one));
       for (const service of all) {

@@ -86,7 +86,7 @@ it.each([
   ['finalizers', []],
   ['finalizers', ['a']],
   ['ownerReferences', []],
-])('tells merge patches apart that shorten %s to %j', (field, list) => {
+])('distinguishes merge patches that shorten %s to %j', (field, list) => {
   const { tracker, etcd } = createTracker();
   const previous = { metadata: { ...metadata, finalizers: ['a', 'b'], ownerReferences: [{ uid: 'owner' }] } };
   const patches = {
