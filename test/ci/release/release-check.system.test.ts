@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
@@ -165,6 +165,26 @@ describe('the release check', () => {
   it('rejects a damaged file of results', () => {
     write(defaultResultsFile, '\n1.0.0\tswarm\tpassed\n');
     expect(open).toThrow('release-results.tsv:2: restore the file');
+  });
+
+  it('keeps a result of the previous version until its check has run again, but does not count it', () => {
+    const file = join(root, defaultResultsFile);
+    const check = (name) => ({ name, product: 'p', inputs: 'i' });
+    const add = (version, name) =>
+      new Results(file, version).add({
+        ...check(name),
+        outcome: 'passed',
+        commit: 'c',
+        leftOut: [],
+        reason: '',
+      });
+    const stored = () => readFileSync(file, 'utf8').match(/^\d\S+\t\S+/gm);
+    for (const name of ['vm', 'unit']) add('1.0.0', name);
+    add('1.1.0', 'unit');
+    expect(stored()).toEqual(['1.0.0\tvm', '1.1.0\tunit']);
+    expect(new Results(file, '1.1.0').stateOf(check('vm'))).toBe('not run');
+    add('1.2.0', 'swarm');
+    expect(stored()).toEqual(['1.1.0\tunit', '1.2.0\tswarm']);
   });
 });
 

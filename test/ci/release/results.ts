@@ -27,18 +27,23 @@ const rowPattern = /^(\S+)\t(\S+)\t(passed|failed|retry)\t(\w+)\t(\w+)\t(\w+)\t(
 export class Results {
   readonly #file: string;
   readonly #version: string;
-  #rows: Result[];
+  #rows: Result[] = [];
+  /** The lines of other versions. */
+  #others: { readonly version: string; readonly name: string; readonly line: string }[] = [];
 
-  /** Reads the results of a version. Those of other versions are dropped with the next write. */
+  /**
+   * Reads the results of a version. Those of the previous version count for nothing here, but each stays in the file
+   * until its check has run again, because the page of supported systems rests on them.
+   */
   constructor(file: string, version: string) {
     this.#file = file;
     this.#version = version;
-    this.#rows = this.#read();
+    this.#read();
   }
 
-  #read(): Result[] {
+  #read(): void {
     const [file, version] = [this.#file, this.#version];
-    const rows: Result[] = [];
+    [this.#rows, this.#others] = [[], []];
     const lines = existsSync(file) ? readFileSync(file, 'utf8').split(/\r?\n/) : [];
     for (const [index, line] of lines.entries()) {
       if (line === '' || line === header) continue;
@@ -48,23 +53,29 @@ export class Results {
         throw new Error(
           `invalid result in ${file}:${index + 1}: restore the file, or pass another --results`,
         );
-      if (rowVersion !== version) continue;
+      if (rowVersion !== version) {
+        this.#others.push({ version: rowVersion, name: name!, line });
+        continue;
+      }
       const row = { name, outcome, commit, product, inputs, reason: reason === '-' ? '' : reason };
-      rows.push({ ...row, leftOut: leftOut === '-' ? [] : leftOut!.split(',') } as Result);
+      this.#rows.push({ ...row, leftOut: leftOut === '-' ? [] : leftOut!.split(',') } as Result);
     }
-    return rows;
   }
 
   /** Reads the file again first, because another step may be running beside this one. */
   add(result: Result): void {
-    this.#rows = this.#read();
+    this.#read();
     this.#rows.push({ ...result, reason: result.reason.replaceAll(/\s+/g, ' ').trim() });
     const lines = this.#rows.map(({ name, outcome, commit, product, inputs, leftOut, reason }) =>
       [this.#version, name, outcome, commit, product, inputs, leftOut.join(',') || '-', reason || '-'].join(
         '\t',
       ),
     );
-    writeFileSync(`${this.#file}.partial`, `${[header, ...lines].join('\n')}\n`, { flush: true });
+    const names = new Set(this.#rows.map(({ name }) => name));
+    const kept = this.#others
+      .filter(({ version, name }) => version === this.#others.at(-1)!.version && !names.has(name))
+      .map(({ line }) => line);
+    writeFileSync(`${this.#file}.partial`, `${[header, ...kept, ...lines].join('\n')}\n`, { flush: true });
     renameSync(`${this.#file}.partial`, this.#file);
   }
 
