@@ -8,7 +8,6 @@ import type { LoadBalancerIngress, Service } from '../../../src/api/types/servic
 import { parseIp } from '../../../src/base/ip.ts';
 import { keyOf } from '../../../src/client/informer.ts';
 import { endpointSlices, nodes, services } from '../../../src/client/resources.ts';
-import { hasRelays, relayIpOf } from '../../../src/controllers/network/relay-ips.ts';
 import { isKind, objectLabel, type ClusterState } from '../../cluster/cluster-state.ts';
 import { mismatch, type Snapshot } from '../checkers/cluster/convergence/snapshot.ts';
 import { familyOf, slicesOf } from '../checkers/cluster/endpoint-rules.ts';
@@ -24,15 +23,19 @@ export const loadBalancerRules = [
     *find(snapshot) {
       const { state } = snapshot;
       const all = state.list(services);
+      const hasRelays = state
+        .list(nodes)
+        .flatMap(({ status }) => status?.addresses ?? [])
+        .some(({ type, address }) => type === 'ExternalIP' && address === '127.0.0.1');
       const canRelay = (one: Service) =>
-        hasRelays(state.list(nodes)) &&
+        hasRelays &&
         grantedIpOf(one) === undefined &&
         (one.spec.ports ?? []).every(({ nodePort }) => nodePort !== undefined);
       // A relayed Service has no port on the nodes. While it has no address, its status does not show whether it is one.
       const mayHold = (one: Service) => isGranted(one) && relayIpOf(one) === undefined;
       const holds = (one: Service) => mayHold(one) && (isServed(one) || !canRelay(one));
       for (const service of all) {
-        const { ingress = [] } = service.status?.loadBalancer ?? {};
+        const ingress = ingressOf(service);
         // Another controller has written these addresses.
         if (ingress.length > 0 && reasonOf(service) === undefined) continue;
         if (reasonOf(service) === 'AddressUnavailable' && ingress.length === 0) continue;
@@ -63,13 +66,7 @@ export const loadBalancerRules = [
         }
         const trusted = serving.filter((node) => !isNodeSuspect(node) || serving.every(isNodeSuspect));
         const ips = new Set(trusted.flatMap((node) => addressesOf(node, service, snapshot)));
-        const actual = ingress.map((one) => `${one.ip} ${portsOf(one)}`);
-        yield* mismatch(
-          service,
-          'its ingress',
-          actual,
-          [...ips].map((ip) => `${ip} ${portsOf(service.spec)}`),
-        );
+        yield* ingressDiscrepancies(service, [...ips]);
       }
     },
   }),
@@ -95,27 +92,31 @@ function* holderDiscrepancies(
   serving: readonly Node[],
   all: readonly Service[],
 ) {
-  const actual = (service.status?.loadBalancer?.ingress ?? []).map((one) => `${one.ip} ${portsOf(one)}`);
+  const hasIngress = ingressOf(service).length > 0;
   const isShared = all.some((one) => one !== service && grantedIpOf(one) === ip);
-  if (actual.length > 0 || !isShared)
-    yield* mismatch(
-      service,
-      'its ingress',
-      actual,
-      serving.length > 0 ? [`${ip} ${portsOf(service.spec)}`] : [],
-    );
+  if (hasIngress || !isShared) yield* ingressDiscrepancies(service, serving.length > 0 ? [ip] : []);
   const candidates = ['node-1', 'node-2'].filter((name) => acceptsHolder(service, name));
   const unfit = candidates.filter((name) => !serving.some(({ metadata }) => metadata.name === name));
-  if (actual.length > 0) yield* mismatch(service, 'the candidates that cannot serve it', unfit, []);
+  if (hasIngress) yield* mismatch(service, 'the candidates that cannot serve it', unfit, []);
 }
 
 function* relayDiscrepancies(service: Service, serving: readonly Node[], all: readonly Service[]) {
   const ip = relayIpOf(service);
-  const actual = (service.status?.loadBalancer?.ingress ?? []).map((one) => `${one.ip} ${portsOf(one)}`);
-  const expected = serving.length > 0 ? [`${ip ?? 'a relay'} ${portsOf(service.spec)}`] : [];
-  yield* mismatch(service, 'its ingress', actual, expected);
+  yield* ingressDiscrepancies(service, serving.length > 0 ? [ip ?? 'a relay'] : []);
   const sharers = all.filter((one) => one !== service && ip !== undefined && relayIpOf(one) === ip);
   yield* mismatch(service, 'the Services that share its relay', sharers.map(keyOf), []);
+}
+
+function ingressDiscrepancies(service: Service, ips: readonly string[]) {
+  const actual = ingressOf(service).map((one) => `${one.ip} ${portsOf(one)}`);
+  const expected = ips.map((ip) => `${ip} ${portsOf(service.spec)}`);
+  return mismatch(service, 'its ingress', actual, expected);
+}
+
+/** Relays have the loopback addresses after that of the nodes. */
+function relayIpOf(service: Service): string | undefined {
+  const { ip = '', ipMode } = ingressOf(service)[0] ?? {};
+  return ipMode === 'Proxy' && ip.startsWith('127.0.0.') && ip !== '127.0.0.1' ? ip : undefined;
 }
 
 function portsOf({ ports = [] }: Service['spec'] | LoadBalancerIngress): string[] {
@@ -124,6 +125,7 @@ function portsOf({ ports = [] }: Service['spec'] | LoadBalancerIngress): string[
 
 export const reasonOf = ({ status }: Service) =>
   status?.conditions?.find(({ type }) => type === 'drydock.dev/LoadBalancerReady')?.reason;
+const ingressOf = ({ status }: Service) => status?.loadBalancer?.ingress ?? [];
 const nodePortsOf = ({ spec }: Service) => [
   spec.healthCheckNodePort,
   ...(spec.ports ?? []).map((one) => one.nodePort),
