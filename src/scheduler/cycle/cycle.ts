@@ -264,7 +264,11 @@ export class SchedulingCycle implements QueueRules {
       node.isSuspect === true &&
       this.#filters.every((plugin) => (plugin.filter(pod.shape, node) ?? suspected) === suspected) &&
       firstRejection(filters, node) === undefined;
-    if (snapshot.nodes.some(isOnlySuspect)) return undefined;
+    if (snapshot.nodes.some(isOnlySuspect)) {
+      // Any event may end its fit there. No plugin has this name, so `helps` accepts all events.
+      refusers?.add('suspicion');
+      return undefined;
+    }
     const trial: Trial = {
       snapshot,
       resolvable,
