@@ -45,6 +45,7 @@ const rankOfTrouble = [
   ['no-gateway', ranks.impaired],
 ] as const;
 const address = '192.0.2.200';
+const shared = 'both hosts had the address';
 const sampleMillis = 250;
 /** The times after `configure` at which the kernel records the response of another holder. */
 const searchesMillis = [1010, 2020];
@@ -118,6 +119,8 @@ class Subnet {
       incarnationEnded: (reason) => {
         if (reason === 'power' || reason === 'silence') this.#kernelOf(host).assignedUntilMillis = 0;
         this.#disturb();
+        // The keeper may run again before the next sample.
+        this.#falseAtMillis.set(shared, world.now);
       },
     });
     signal.addEventListener('abort', () => this.#disturb());
@@ -162,7 +165,7 @@ class Subnet {
       run.check(rules['site-stays'], holders.includes(steady), () => `${steady.name} lost the address`);
 
     const isShared = running.length > 1 && holders.some((host) => this.#findRival(host) !== undefined);
-    this.#limit('site-has-one-holder', 'both hosts had the address', isShared, 5000);
+    this.#limit('site-has-one-holder', shared, isShared, 5000);
     const hasStore = (host: Host): boolean => isCalm && !this.#has(host, ...lostStoreTroubles, 'store-full');
     for (const host of run.hosts) {
       const { mac, announcedMac } = this.#kernelOf(host);
