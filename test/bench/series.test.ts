@@ -272,12 +272,15 @@ describe('a trace with series on a cluster', () => {
     return bench('replay', trace, '--cluster=1x4c8g', '--on=sim', `--policies=${path('p.js')}`);
   };
 
-  it('is rejected if the policy reads them', async () => {
-    const policy = "export const policy = { admit: (job, { series }) => series.at('carbon') !== 0 };";
-    await expect(run(policy)).rejects.toThrow("may read the trace's series");
+  it.each([
+    "admit: (job, { series }) => series.at('carbon') !== 0",
+    "admit: (job, pass) => pass['ser' + 'ies'].names.length >= 0",
+    "preFilter(pod, snapshot) { try { snapshot.series.mean('carbon', {}, 0, 1); } catch {} }",
+  ])('is rejected if the policy reads them: %s', async (hook) => {
+    await expect(run(`export const policy = { ${hook} };`)).rejects.toThrow("reads the trace's series");
   });
 
   it('runs with any other policy', async () => {
-    expect(await run('export const policy = { admit: () => true };')).toMatch(/^carbon/m);
+    expect(await run('export const policy = { admit: () => true }; // No series.')).toMatch(/^carbon/m);
   });
 });

@@ -2,7 +2,6 @@ import type { Engine } from '../../../sim/engine/core/event-loop.ts';
 import { loadPolicy } from '../../../src/host/policies/load-policy.ts';
 import { readPolicyBundle } from '../../../src/host/policies/read-bundle.ts';
 import type { PolicySource, Profile } from '../../../src/scheduler/framework.ts';
-import type { BundlePart } from '../../../src/scheduler/loading/bundle.ts';
 import { deschedulersOf } from '../../../src/scheduler/descheduling.ts';
 import { firstFit } from '../../../src/scheduler/policies/first-fit.ts';
 import { expecting } from '../../../src/scheduler/policies/policy.ts';
@@ -22,6 +21,7 @@ import { median, quantile } from '../statistics/summary.ts';
 import type { DriverResult, Workload } from './driver/trace-driver.ts';
 import { runLive, type ForeignScheduler } from './live/run-live.ts';
 import { runSimulated } from './sim/run-simulated.ts';
+import { MissingSeries } from './missing-series.ts';
 import type { Pace } from './time-scale.ts';
 
 /** Where a run takes place. */
@@ -75,6 +75,7 @@ export async function runOnCluster(
   const recorder = new RunRecorder(trace, { ...hooks, ...failures, warn, lateAfterMillis });
   let policy: PolicySource | undefined;
   let poolProfile: Profile | undefined;
+  const missingSeries = trace.series && new MissingSeries(plan.policy);
   const workload: Workload = {
     ...pace,
     trace,
@@ -86,6 +87,7 @@ export async function runOnCluster(
     pools: {},
     poolProfile: () => (poolProfile ??= policy?.create() ?? firstFit),
     clockLink: {},
+    series: missingSeries,
     warn: hooks.warn,
   };
   let name = plan.policy;
@@ -114,6 +116,7 @@ export async function runOnCluster(
     }
   } finally {
     for (const dispose of disposals) dispose();
+    missingSeries?.throwIfRead();
   }
   const { partialGangs, submitDelaysMillis, faults = [] } = result;
   const delays = submitDelaysMillis.length === 0 ? [0] : submitDelaysMillis.map((millis) => millis / 1000);
@@ -126,13 +129,9 @@ export async function runOnCluster(
   return { ...report, cluster };
 }
 
-/** Returns the trace as a replay would show it to the policy. @throws UserError if the policy reads usage or series */
+/** Returns the trace as a replay would show it to the policy. @throws UserError if the policy reads usage */
 async function traceFor(policy: string, trace: Trace): Promise<Trace> {
   const { parts } = readPolicyBundle(policy, process.cwd());
-  if (parts.some(mayReadSeries) && trace.series !== undefined)
-    throw usageError(
-      `policy ${policy} may read the trace's series, which only a replay provides: remove --on, or the trace option series`,
-    );
   if (parts.every(({ type }) => type !== 'module')) return trace;
   const profile = (await loadPolicy(policy, { warn: () => {} })).create();
   profile.dispose?.();
@@ -141,11 +140,6 @@ async function traceFor(policy: string, trace: Trace): Promise<Trace> {
   if (deschedulersOf(profile).length > 0)
     throw usageError(`policy ${policy} evicts pods, which no controller of a trace replaces: remove --on`);
   return mayReadPodLabels(profile) ? withPodLabels(trace) : trace;
-}
-
-function mayReadSeries(part: BundlePart): boolean {
-  if (part.type === 'command') return part.scheduler === undefined;
-  return part.type === 'module' && Object.values(part.modules).some(({ code }) => /\bseries\b/.test(code));
 }
 
 function* caveatsOf(

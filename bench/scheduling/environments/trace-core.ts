@@ -79,7 +79,9 @@ export class TraceCore implements ClusterCore {
       snapshotTime,
       trace: { originMillis, compare, restate: (spec) => this.#restoreJob(spec) },
     });
-    const { trace } = this.#workload;
+    const { trace, series } = this.#workload;
+    if (series !== undefined)
+      core.step({ type: 'object', kind: 'series', name: '', value: () => series, atMillis });
     for (const input of this.#earlyInputs.splice(0)) core.step(input);
     for (const input of trace.objects ?? []) core.step({ ...input, atMillis });
     for (const pod of trace.nodes.flatMap((node) => residentPods(trace, node)))

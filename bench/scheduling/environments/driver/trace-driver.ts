@@ -8,7 +8,7 @@ import { jobAnnotations } from '../../../../src/scheduler/jobs/annotations.ts';
 import { podSetsOf } from '../../../../src/scheduler/jobs/pod-sets.ts';
 import type { PoolLink } from '../../../../src/scheduler/jobs/pool-control.ts';
 import { JobProgress, restartFromZero, type Checkpoints } from '../../../../src/scheduler/jobs/progress.ts';
-import type { PreemptionCost } from '../../../../src/scheduler/jobs/queue-policy.ts';
+import type { PreemptionCost, Series } from '../../../../src/scheduler/jobs/queue-policy.ts';
 import { assignedDevices } from '../../../../src/scheduler/state/gpus.ts';
 import type { PodView } from '../../../../src/scheduler/state/pod-view.ts';
 import { startRun, type SpeedModel } from '../../../../src/scheduler/jobs/speed-model.ts';
@@ -42,6 +42,8 @@ export interface Workload {
   readonly poolProfile: () => Profile;
   /** The driver sets the wall-clock time of the first submission, from which the policy's clock follows. */
   readonly clockLink: { startWallMillis?: number };
+  /** What the policy gets instead of the trace's series, if it has any. */
+  readonly series?: Series | undefined;
   readonly checkpoints?: Checkpoints | undefined;
   /** Receives the starts and stops. Nodes have their names from the trace. */
   readonly recorder: RunRecorder;

@@ -20,7 +20,7 @@ import { UserError } from '../../../base/user-error.ts';
 import { policyNameOf } from '../../../host/policies/policy-text.ts';
 import { readPolicyBundle } from '../../../host/policies/read-bundle.ts';
 import { scriptPath } from '../../../host/program.ts';
-import type { BundlePart } from '../../../scheduler/loading/bundle.ts';
+import { mayReadOtherInputs } from '../../../scheduler/loading/other-inputs.ts';
 import { renderSections } from './result-tables.ts';
 
 const interruptedExitCode = 130;
@@ -91,14 +91,6 @@ export function policyRuns<Point extends PolicyPoint>(
       return { warnings: mergeWarnings(warnings) };
     },
   };
-}
-
-/** A module reaches files, variables, libraries and the network only through an import or one of these globals. */
-function mayReadOtherInputs(part: BundlePart): boolean {
-  if (part.type !== 'module') return part.type === 'command';
-  return Object.values(part.modules).some(({ code }) =>
-    /\brequire\((?!['"][./])|\b(?:process|global|globalThis)\s*(?:\??\.\w|[[;])|\bfetch\(/.test(code),
-  );
 }
 
 async function runOnCluster(
