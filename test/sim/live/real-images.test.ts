@@ -236,12 +236,21 @@ describe('the record of a real run', () => {
 });
 
 describe('a crash of an agent', () => {
-  const claim = (mode) => ({ volumeClaimTemplates: [{ spec: { accessModes: [mode] } }] });
+  const claim = (mode) => ({
+    kind: 'StatefulSet',
+    spec: { volumeClaimTemplates: [{ spec: { accessModes: [mode] } }] },
+  });
+  const pod = (volume) => ({ kind: 'Pod', spec: { volumes: [{ name: 'data', ...volume }] } });
   const filling = [{ action: { real: { needs: () => ['volumes'] } } }];
 
   it.each([
     ['the disks are directories', { object: claim('ReadWriteOnce') }],
-    ['the disks are directories', { object: { hostPath: { path: '/data' } } }],
+    ['the disks are directories', { object: pod({ hostPath: { path: '/data' } }) }],
+    ['the disks are directories', { object: pod({ persistentVolumeClaim: { claimName: 'a' } }) }],
+    ['the disks are directories', { object: pod({ ephemeral: { volumeClaimTemplate: {} } }) }],
+    ['the disks are directories', { object: { kind: 'Db', spec: { storage: { volumeClaimTemplate: {} } } } }],
+    [undefined, { object: pod({ emptyDir: {} }) }],
+    [undefined, { object: pod({ hostPath: { path: '/data' } }), hasDisks: true, timeline: filling }],
     ['the disks are directories', { workload: { set: [{ in: {}, add: 'a', read: 'b' }] } }],
     ['claims are in memory', { object: claim('ReadWriteOnce'), hasDisks: true, timeline: filling }],
     ['all claims are in one directory', { object: claim('ReadWriteMany'), hasDisks: true }],
@@ -253,9 +262,29 @@ describe('a crash of an agent', () => {
     const { object = {}, workload = {}, timeline = [] } = given;
     const { hasDisks = false, hasCrashed = true, source = 'archive' } = given;
     const gaps = findCrashGaps(
-      { cluster: { agents: 1 }, workload, timeline, versions: [{ object }] },
+      {
+        cluster: { agents: 1 },
+        workload,
+        timeline,
+        versions: [{ object, resource: { kind: object.kind, isCustom: object.kind === 'Db' } }],
+      },
       { members: [], agents: [{ hasCrashed }], hasDisks, images: [{ source }] },
     );
     expect(gaps).toEqual(cause === undefined ? [] : [expect.stringContaining(`because ${cause}`)]);
   });
+});
+
+it.each([
+  ['its members are plain processes', { hasDisks: true }],
+  ['the disks are directories', { agents: 1 }],
+  [undefined, { agents: 1, hasDisks: true }],
+  [undefined, { hasCrashed: false }],
+  [undefined, { workload: {} }],
+])('has the gap %s after a crash of a member in case %#', (cause, given) => {
+  const { agents, workload = { kv: {} }, hasDisks = false, hasCrashed = true } = given;
+  const gaps = findCrashGaps(
+    { cluster: { agents }, workload },
+    { members: [{ hasCrashed }], agents: [], hasDisks, images: [] },
+  );
+  expect(gaps).toEqual(cause === undefined ? [] : [expect.stringContaining(`the store, because ${cause}`)]);
 });
