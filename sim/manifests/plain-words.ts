@@ -6,9 +6,10 @@
 /**
  * - `setting`: the value of a variable, a header or a ConfigMap's key, which the simulator only searches for addresses.
  * - `command`: the same, but the names of programs stay too.
- * - `name`: a value that a chart, a controller or a schema reads, so that words such as `replication` stay too.
+ * - `value`: a value that a chart, a controller or a schema reads, so that the input's public words stay too.
+ * - `name`: the same in a field that holds a name or one of a few choices, so that any word of that form stays too.
  */
-export type WordRule = 'setting' | 'command' | 'name';
+export type WordRule = 'setting' | 'command' | 'value' | 'name';
 
 const segment = String.raw`(?:[a-z]{1,12}|v\d)`;
 const path = String.raw`(?:/+\.?${segment}(?:[._-]${segment}){0,3})*/?`;
@@ -49,7 +50,16 @@ const namePart = new RegExp(
     String.raw`[A-Z]{1,10}|[a-z\d]{0,4}|\d{1,10}[A-Za-z]{0,2}|IPv[46]|v\d(?:alpha|beta)\d`,
   ].join('|')})$`,
 );
-const namePartsMax = 12;
+export const namePartsMax = 12;
+/** A version, a field of a cron schedule, or a path. */
+const plainValue = /^(?:v?\d{1,4}(?:\.\d{1,4}){1,3}|(?:\*|\d\d?)(?:[/,-]\d\d?)*|\/[^=]*)$/;
+/** The name of a field that holds one of a few choices, or names something else. */
+export const choiceName = new RegExp(
+  `(?:${String.raw`type mode polic(?:y|ie) strategy action protocol operator effect direction group scheme method
+  class(?:e)? phase status state reason version tag repository registry zone schedule resource verb
+  existing[a-z]+`.replaceAll(/\s+/g, '|')})s?$`,
+  'i',
+);
 
 export const addressName = /(?:host(?:name)?|addr(?:ess)?|server|endpoint|service|port)s?$/i;
 /** The text before a word that is a host. */
@@ -64,22 +74,27 @@ export interface WordOptions {
   readonly rule: WordRule;
   /** The name of the variable or key that has the text, or the arguments before it. */
   readonly before: string;
+  readonly isPublic: (word: string) => boolean;
   /** Returns what stays of a word that no list allows. */
   readonly replace: (word: string) => string;
 }
 
+/** Reports whether a word has the form of a name. A weak password has it too. */
+function isName(word: string): boolean {
+  const parts = word.split(/[^\p{L}\p{N}]/u);
+  return !/\w[@?]/.test(word) && parts.length <= namePartsMax && parts.every((part) => namePart.test(part));
+}
+
 /** Replaces each word of `text` that the rule does not allow. */
-export function keepPlainWords(text: string, { rule, before, replace }: WordOptions): string {
+export function keepPlainWords(text: string, { rule, before, isPublic, replace }: WordOptions): string {
   const isPlain = (word: string, context: string): boolean => {
     if (word === '' || plainWord.test(word)) return true;
-    if (
-      hostList.test(word) &&
-      (addressName.test(context.replace(/[\s"'=:]+$/, '')) || beforeHost.test(context))
-    )
-      return true;
-    if (rule === 'name') {
-      const parts = word.split(/[^\p{L}\p{N}]/u);
-      return parts.length <= namePartsMax && parts.every((part) => namePart.test(part));
+    const field = context.replace(/[\s"'=:]+$/, '');
+    if (hostList.test(word) && (addressName.test(field) || beforeHost.test(context))) return true;
+    if (rule === 'name') return isName(word);
+    if (rule === 'value') {
+      const isChoice = choiceName.test(field) && /[=:]["' ]*$/.test(context) && !/[=,]/.test(word);
+      return isName(word) && (isChoice || plainValue.test(word) || isPublic(word));
     }
     if (rule !== 'command') return false;
     if (/^[\d.]+[smhd]?$/.test(word)) return context.endsWith('sleep ');
@@ -90,7 +105,13 @@ export function keepPlainWords(text: string, { rule, before, replace }: WordOpti
     const [, origin, rest = ''] = url.exec(word) ?? [];
     if (origin !== undefined) return plainPath.test(rest) ? word : `${origin}/${replace(rest)}`;
     if (isPlain(word, context)) return word;
-    const [, name, separator, value] = assignment.exec(word) ?? [];
+    // Helm's `--set` has lists in braces, several assignments in one word, and keys of any form.
+    if (rule === 'value' && isName(word) && /[{},]/.test(word))
+      return word.replaceAll(/[^{},]+/g, (item) => keep(item, context));
+    const [, name, separator, value] =
+      assignment.exec(word) ??
+      (rule === 'value' && isName(word) ? /^([^=]+)(=)([^=].*)$/.exec(word) : null) ??
+      [];
     if (name !== undefined) return `${name}${separator}${keep(value!, `${name}=`)}`;
     const items = word.split(',');
     return items.length > 1 &&

@@ -5,17 +5,19 @@
  * - R1: Of a secret value, only the hosts and ports that it names remain, because the models derive dependencies from them.
  * - R2: Two values get the same placeholder only if they are equal, so that a step still changes what it changed.
  * - R3: Of a setting, a command, a chart's value, an annotation or a custom resource, only the words remain that
- *   plain-words.ts allows. The name of a setting can only remove more.
+ *   plain-words.ts allows. redaction-places.ts selects the allow list.
  */
 
 import { equalJson, isMap, mapOf, textOf, type JsonMap } from '../../src/api/formats/json.ts';
-import { isKnownGroupVersion } from '../../src/api/schema/library.ts';
 import { readDocuments } from '../../src/api/yaml/document.ts';
 import { formatYaml } from '../../src/api/yaml/format.ts';
 import { decodeBase64, encodeBase64, unwrapBase64 } from '../../src/base/base64.ts';
 import { decodeUtf8, encodeUtf8 } from '../../src/base/bytes.ts';
+import { fieldAt, stringsAt } from './fields.ts';
 import { addressName, keepPlainWords, type WordRule } from './plain-words.ts';
+import { choiceFields, PublicWords } from './public-words.ts';
 import type { ReadFile } from './read-files.ts';
+import { placeOfField, placeOfObject, type Place } from './redaction-places.ts';
 
 /** The name of a variable, a flag or a chart's value that holds a credential, and not the name of a Secret. */
 export const credentialName =
@@ -31,26 +33,38 @@ const appliedAnnotation = 'kubectl.kubernetes.io/last-applied-configuration';
 const knownValueLengthMin = 4;
 /** The API server validates these keys as JSON. */
 const jsonKeys = new Set(['.dockerconfigjson', '.dockercfg']);
-/** The fields that select or refer to other objects. They must stay equal to the names and labels of those. */
-const identityKey =
-  /^(?:apiVersion|kind|uid|names?|namespaces?|image|labels|selector|matchLabels|matchExpressions)$|[a-z](?:Name|Ref|Selector)s?$/;
-/** The keys of a scenario's workloads that are commands. */
-const workloadCommands = new Set(['add', 'write', 'read', 'setup']);
-/** The maps and lists of built-in kinds and scenarios whose contents only a driver, a chart or a program defines. */
-const freeFields = new Set(
-  'annotations volumeAttributes options parameters mountOptions httpGet values set merge strategic json'.split(
-    ' ',
-  ),
-);
+/** A longer number can be a credential. */
+const plainNumberMax = 99_999;
+/** The maps in which a key may look like an index. */
+const entriesKey = /^(?:data|stringData|binaryData|annotations)$/;
 
 /** Use one instance for all parts of an output (R2). */
 export class Redaction {
   readonly #numbers = new Map<string, number>();
   readonly #keptTexts: readonly string[];
+  readonly #publicWords: PublicWords;
+  /** Set while the instance only collects the texts that remain anyway. */
+  #collected: PublicWords | undefined;
 
   /** `keptTexts` remain in a value that has them. They are the `setting` selectors, which the scenario shows anyway. */
-  constructor(keptTexts: readonly string[] = []) {
+  constructor(keptTexts: readonly string[] = [], publicWords = new PublicWords()) {
     this.#keptTexts = keptTexts;
+    this.#publicWords = publicWords;
+  }
+
+  /** Returns the words in the names, labels, typed fields, schemas and charts of a scenario and its files. */
+  static publicWordsOf(scenario: unknown, files: readonly ReturnType<ReadFile>[] = []): PublicWords {
+    const reader = new Redaction();
+    const words = (reader.#collected = new PublicWords());
+    reader.data(scenario);
+    for (const content of files) {
+      if (typeof content === 'string') reader.data(valuesIn(content)?.filter(isMap));
+      else if ('documents' in content) {
+        reader.data(content.documents.map(({ object }) => object));
+        words.addChart(content.sources);
+      }
+    }
+    return words;
   }
 
   /** The number of different values that were removed so far. */
@@ -80,12 +94,11 @@ export class Redaction {
       // The sources include a chart's values, and serve only to find lines.
       return 'documents' in content ? { ...this.data(content), sources: {} } : content;
     }
-    const documents = readDocuments(content, 'kubernetes', { onDuplicate: () => undefined });
-    if (!documents.ok)
+    const values = valuesIn(content);
+    if (values === undefined)
       return /\b(?:Secret|stringData)\b/.test(content)
         ? this.#placeholder(content)
-        : this.#words('', content, 'name');
-    const values = documents.value.map(({ value }) => value);
+        : this.#words('', content, 'value');
     if (!values.some(isMap)) return this.#text(content);
     const redacted = this.data(values);
     // Formatting it again also drops the comments, which may have an earlier password.
@@ -95,6 +108,8 @@ export class Redaction {
 
   #walk(value: unknown, place: Place): unknown {
     if (typeof value === 'string') return this.#words('', value, place.rule);
+    if (typeof value === 'number' && place.rule !== undefined && place.rule !== 'name')
+      return Math.abs(value) > plainNumberMax ? this.#numberOf(String(value)) : value;
     if (Array.isArray(value))
       return value.map((item, i) => this.#item(item, value.slice(Math.max(0, i - 4), i), place));
     if (!isMap(value)) return value;
@@ -105,6 +120,10 @@ export class Redaction {
       (typeof (value['secret'] ?? value['secrets']) === 'string' &&
         ('merge' in value || 'strategic' in value || 'json' in value));
     const inner = { ...place, ...placeOfObject(value), isOfSecret };
+    if (this.#collected !== undefined && inner.isDescription === true) {
+      for (const choice of stringsAt(value, choiceFields)) this.#collected.add(choice);
+      return value;
+    }
     return Object.fromEntries(
       Object.entries(value).map(([key, field]) => [key, this.#field(value, key, field, inner)]),
     );
@@ -125,22 +144,30 @@ export class Redaction {
     if (key === 'stringData' || (key === 'data' && place.isOfSecret === true))
       return this.#entries(field, key === 'data');
     if (key === appliedAnnotation) return this.#placeholder(textOf(field));
-    if (key === 'value' && place.isOfSecret === true) return this.#patchValue(textOf(parent['path']), field);
     if (key === 'binaryData') return this.#entries(field, true);
-    const inner = placeOfField(parent, key, field, place);
+    if (typeof parent['op'] === 'string' && typeof parent['path'] === 'string')
+      return key === 'value' ? this.#patchValue(parent['path'], field, place) : field;
+    const inner = placeOfField(key, field, parent, place);
+    const name = key === 'value' ? textOf(parent['name']) : inner.rule === undefined ? '' : key;
+    if (typeof field === 'number' && credentialName.test(name)) return this.#numberOf(String(field));
     if (typeof field !== 'string') return this.#walk(field, inner);
-    const name =
-      key === 'value' ? textOf(parent['name'] ?? parent['path']) : inner.rule === undefined ? '' : key;
     return this.#named(name, field, inner.rule, inner.rule === 'command' ? '' : `${name}=`);
   }
 
-  /** Redacts the `value` of a JSON patch's operation on a Secret. */
-  #patchValue(path: string, value: unknown): unknown {
-    const [, field, key] = /^\/(data|stringData)(?:\/(.*))?$/.exec(path) ?? [];
-    if (field === undefined) return this.#walk(value, { rule: 'name' });
-    return key === undefined
-      ? this.#entries(value, field === 'data')
-      : this.#secret(key, value, field === 'data');
+  /** Redacts the `value` of a JSON patch's operation as the field that it becomes. */
+  #patchValue(path: string, value: unknown, place: Place): unknown {
+    const keys = path.split('/').slice(1);
+    const steps = keys.map((key, i) =>
+      /^(?:\d+|-)$/.test(key) && !entriesKey.test(keys[i - 1] ?? '')
+        ? Number(key !== '0')
+        : key.replaceAll('~1', '/').replaceAll('~0', '~'),
+    );
+    // Only the first item of a command is the name of a program.
+    const object = steps.reduceRight(
+      (inner, step) => (typeof step === 'string' ? { [step]: inner } : step === 0 ? [inner] : ['--', inner]),
+      value,
+    );
+    return fieldAt(this.#walk(object, place), ...steps) ?? null;
   }
 
   #entries(entries: unknown, isEncoded: boolean): unknown {
@@ -180,14 +207,17 @@ export class Redaction {
   /** Applies R3. `before` is the text that precedes the value in a container's settings. */
   #words(before: string, value: string, rule: WordRule | undefined): string {
     const text = this.#text(value);
-    if (rule === undefined) return text;
+    if (rule === undefined) {
+      this.#collected?.add(text);
+      return text;
+    }
     const selected = this.#keptTexts.filter((each) => (before + text).includes(each));
     const kept = new Set(selected.flatMap((each) => each.split(/[\s"'`;=:]+/)));
     const replace = (word: string): string =>
       kept.has(word)
         ? word
         : [...selected.filter((each) => word.includes(each)), this.#placeholder(word)].join('-');
-    return keepPlainWords(text, { rule, before, replace });
+    return keepPlainWords(text, { rule, before, isPublic: (word) => this.#publicWords.has(word), replace });
   }
 
   /** Redacts the credentials in URLs, and in assignments such as `--password=VALUE`. */
@@ -205,54 +235,17 @@ export class Redaction {
   }
 
   #placeholder(value: string): string {
-    if (/^redacted-\d+$/.test(value)) return value;
+    return /^redacted-\d+$/.test(value) ? value : `redacted-${this.#numberOf(value)}`;
+  }
+
+  /** It also replaces a number, so that the field keeps its type. */
+  #numberOf(value: string): number {
     if (!this.#numbers.has(value)) this.#numbers.set(value, this.#numbers.size + 1);
-    return `redacted-${this.#numbers.get(value)}`;
+    return this.#numbers.get(value)!;
   }
 }
 
-interface Place {
-  readonly isOfSecret?: boolean;
-  /** The allow list for the texts here. Without one, they are names and typed fields. */
-  readonly rule?: WordRule | undefined;
-  /** Whether the texts here are a schema or a container's behaviour, which describe settings instead of having them. */
-  readonly isDescription?: boolean;
-  /** Whether the keys here are the user's own, so that none of them has a meaning. */
-  readonly hasFreeKeys?: boolean;
-  readonly isArguments?: boolean;
-  readonly isWorkload?: boolean;
-}
-
-function placeOfObject({ apiVersion, kind }: JsonMap): Place {
-  if (kind === 'CustomResourceDefinition') return { isDescription: true };
-  const isCustom =
-    typeof apiVersion === 'string' && typeof kind === 'string' && !isKnownGroupVersion(apiVersion);
-  return isCustom ? { rule: 'name' } : {};
-}
-
-function placeOfField(parent: JsonMap, key: string, field: unknown, place: Place): Place {
-  const { rule, hasFreeKeys = false } = place;
-  if (place.isDescription === true || (hasFreeKeys && rule === 'setting')) return place;
-  // The list `exec` of a behaviour has patterns of commands.
-  if (key === 'exec' && Array.isArray(field) && field.every(isMap)) return { isDescription: true };
-  if ((key === 'command' || key === 'args') && !isMap(field))
-    return { rule: 'command', isArguments: key === 'args' };
-  if (place.isWorkload === true && workloadCommands.has(key) && typeof field === 'string')
-    return { rule: 'command' };
-  if (key === 'env' || key === 'httpHeaders') return { rule: 'setting', hasFreeKeys: isMap(field) };
-  if (key === 'data' && isMap(field)) return { rule: 'setting', hasFreeKeys: true };
-  if (typeof parent['op'] === 'string') {
-    if (key !== 'value') return {};
-    const path = textOf(parent['path']);
-    if (/\/(?:command|args)(?:\/|$)/.test(path)) return { rule: 'command', isArguments: true };
-    if (/\/(?:env|httpHeaders)(?:\/|$)/.test(path)) return { rule: 'setting' };
-    if (/^\/data(?:\/|$)/.test(path)) return { rule: 'setting', hasFreeKeys: true };
-    if (path.split('/').some((part) => identityKey.test(part))) return {};
-  }
-  if (key === 'valueFrom' || (identityKey.test(key) && !hasFreeKeys)) return {};
-  // The list `values` has file names, or the label values of a selector.
-  if (key === 'values' && Array.isArray(field)) return {};
-  if (freeFields.has(key) && place.isWorkload !== true && typeof field === 'object')
-    return { ...place, rule: 'name', hasFreeKeys: hasFreeKeys || key === 'annotations' };
-  return key === 'workload' ? { ...place, isWorkload: true } : place;
+function valuesIn(text: string): readonly unknown[] | undefined {
+  const documents = readDocuments(text, 'kubernetes', { onDuplicate: () => undefined });
+  return documents.ok ? documents.value.map(({ value }) => value) : undefined;
 }

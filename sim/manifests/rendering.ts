@@ -25,7 +25,7 @@ export interface Document extends Origin {
 /** It is plain data, for worker threads and the viewer. Its paths are relative to the scenario. */
 export interface Rendering extends ReaderReport {
   readonly documents: readonly Document[];
-  /** The text of each file that could be read, and of a chart's helpers. */
+  /** The text of each file that could be read, and of a chart's helpers and schema. */
   readonly sources: Sources;
   /** Each starts with a path. */
   readonly notices: readonly string[];

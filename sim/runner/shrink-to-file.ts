@@ -4,7 +4,7 @@ import type { Shrinkable } from '../search/shrink/shrink.ts';
 import { runTimedSimulation, type TimedReport } from './scenario-run.ts';
 import { shrinkFailure } from './shrink-failure.ts';
 import { checkOutputs, writeOutput } from '../../src/host/files/output-path.ts';
-import { exportedText, type SecretsFlag } from './exported-scenario.ts';
+import { exporterFor, type SecretsFlag } from './exported-scenario.ts';
 import { scenarioText } from '../scenario/scenario-text.ts';
 import { locateScenario } from './scenario-file.ts';
 import {
@@ -64,16 +64,17 @@ export async function shrinkToFile(
   target: ShrinkTarget<Shrinkable>,
   options: ShrinkToFileOptions,
 ): Promise<ShrinkResult> {
-  const { seed, runsMax, includeSecrets, onProgress } = options;
+  const { seed, runsMax, onProgress } = options;
   const path = options.out ?? defaultPath(source, seed);
   const { original } = target;
   const run = (scenario: Shrinkable): Promise<TimedReport> => target.run(scenario, path);
   const output = { flag: '--out', path };
   checkOutputs(output);
+  const format = exporterFor(source, original, options);
   const { scenario, ...result } = await shrinkFailure(original, run, runsMax, (smallest, checker, runs) => {
     const comment = `# Seed ${seed} violates ${checker}: drydock sim ${basename(path)} --seed ${seed}`;
     const moved = target.rebase(smallest, dirname(path));
-    writeOutput(output, `${comment}\n${exportedText(moved, { includeSecrets })}`);
+    writeOutput(output, `${comment}\n${format(moved)}`);
     onProgress(
       runs === 0
         ? `seed ${seed} violates ${checker}; shrinking the scenario; ${path} always has the best result so far`

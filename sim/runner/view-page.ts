@@ -8,7 +8,7 @@ import { UserError } from '../../src/base/user-error.ts';
 import { packageDirectory } from '../../src/host/program.ts';
 import { recordingFile, type PageData, type Recording } from '../scenario/recording/recording.ts';
 import { stepNeedsOf } from '../scenario/recording/step-needs.ts';
-import { readKeyOf, type ReadFile } from '../manifests/read-files.ts';
+import { readKeyOf, type ReadFile, type RenderOptions } from '../manifests/read-files.ts';
 import { parseScenario } from '../scenario/parse-scenario.ts';
 import { pairVerdictOf } from '../scenario/remedy/pair.ts';
 import { recordSimulation } from '../scenario/simulation.ts';
@@ -26,6 +26,7 @@ import {
   type ScenarioSource,
 } from './source.ts';
 import { redactedNotice, redactionFor, type SecretsFlag } from './exported-scenario.ts';
+import { withoutOutput } from './without-output.ts';
 import { scenarioText } from '../scenario/scenario-text.ts';
 
 /** Simulates one seed and returns the recording that the viewer displays. @throws UserError */
@@ -58,14 +59,15 @@ export async function recordPage(
 }
 
 /** Returns the page that a real run has saved, or undefined if `path` is not the directory of one. @throws UserError */
-export function readSavedPage(path: string): Omit<PageData, 'worker'> | undefined {
+export function readSavedPage(path: string, flag: SecretsFlag): Omit<PageData, 'worker'> | undefined {
   const file = join(path, recordingFile);
   if (!existsSync(file)) return undefined;
   try {
     const page = JSON.parse(readFileSync(file, 'utf8')) as Omit<PageData, 'worker'>;
     const { version, report } = page.recording;
     // The name and the seed become part of a file name and of the page's title.
-    if (version === 1 && /^[\w.-]+$/.test(report.scenario) && Number.isInteger(report.seed)) return page;
+    if (version === 1 && /^[\w.-]+$/.test(report.scenario) && Number.isInteger(report.seed))
+      return flag.includeSecrets === true ? page : { ...page, recording: withoutOutput(page.recording) };
   } catch (error) {
     if (!(error instanceof SyntaxError || error instanceof TypeError)) throw error;
   }
@@ -83,10 +85,11 @@ function pageDataOf(
   flag: SecretsFlag,
 ): Omit<PageData, 'worker'> {
   const raw = loadRawScenario(source, recording.report.seed);
-  const redaction = redactionFor(raw, flag);
-  const shown = redaction?.data(raw) ?? raw;
   // The page reruns the scenario, so it needs every file that parsing reads.
-  const files: Record<string, ReturnType<ReadFile>> = {};
+  const reads = new Map<
+    string,
+    { name: string; options: RenderOptions | undefined; content: ReturnType<ReadFile> }
+  >();
   const readFile = fileReader(baseDirectoryOf(source));
   const policy =
     raw.cluster.policy === undefined
@@ -97,12 +100,21 @@ function pageDataOf(
     'scenario.yaml',
     (name, options) => {
       const content = readFile(name, options);
-      files[readKeyOf(name, redaction?.data(options) ?? options)] = redaction?.file(content) ?? content;
+      reads.set(readKeyOf(name, options), { name, options, content });
       return content;
     },
     policy && (() => policy),
     (program) => prepareGuest(program, baseDirectoryOf(source)),
     (path) => readExtension(path, baseDirectoryOf(source)),
+  );
+  const contents = Array.from(reads.values(), ({ content }) => content);
+  const redaction = redactionFor(source, raw, flag, contents)?.();
+  const shown = redaction?.data(raw) ?? raw;
+  const files = Object.fromEntries(
+    Array.from(reads.values(), ({ name, options, content }) => [
+      readKeyOf(name, redaction?.data(options) ?? options),
+      redaction?.file(content) ?? content,
+    ]),
   );
   const extensions = Object.fromEntries(
     (raw.extensions ?? []).map((path) => [path, readExtensionGraph(path, baseDirectoryOf(source))]),

@@ -104,13 +104,14 @@ eventually isClean || { leftovers >&2; false; }`);
 
       const logs = await run(`cut -c11- $(grep -l bye run/pods/*_app_*); ! grep -r hunter22 run`);
       expect(logs.replaceAll(/ <b>redacted-\d+\nbye/g, '')).toBe('saved\nstored\npushed\npushed\n');
+      expect(await run('drydock sim view run --json')).not.toContain('stored <b>');
       const browser = await chromium.launch({ executablePath: findChromium(), args: ['--no-sandbox'] });
       onTestFinished(() => browser.close());
       const page = await browser.newPage();
       await page.route('http://localhost/', async (route) =>
         route.fulfill({
           contentType: 'text/html',
-          body: await run('drydock sim view run --out p.html >&2; cat p.html'),
+          body: await run('drydock sim view run --include-secrets --out p.html >&2; cat p.html'),
         }),
       );
       await page.goto('http://localhost/');

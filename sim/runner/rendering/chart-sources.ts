@@ -11,7 +11,8 @@ import { templateLocation, type Sources } from '../../manifests/template-locatio
 import { readManifestText } from './manifest-text.ts';
 
 const directoriesMax = 2000;
-const isTemplate = (file: string): boolean => /\b(?:templates|files|crds)[/\\].*\.(?:ya?ml|tpl)$/.test(file);
+const isTemplate = (file: string): boolean =>
+  /\b(?:templates|files|crds)[/\\].*\.(?:ya?ml|tpl)$|\bvalues\.schema\.json$/.test(file);
 
 /** `root` is the name of `path` in messages. The files of a packaged dependency get the paths that Helm prints. */
 export function chartSources(root: string, path: string): Sources {

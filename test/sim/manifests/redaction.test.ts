@@ -5,8 +5,8 @@ import { expect, it, onTestFinished } from 'vitest';
 
 import { readKeyOf } from '../../../sim/manifests/read-files.ts';
 import { Redaction } from '../../../sim/manifests/redaction.ts';
-import { exportedText } from '../../../sim/runner/exported-scenario.ts';
-import { recordPage } from '../../../sim/runner/view-page.ts';
+import { exporterFor } from '../../../sim/runner/exported-scenario.ts';
+import { readSavedPage, recordPage } from '../../../sim/runner/view-page.ts';
 import { parseScenario } from '../../../sim/scenario/parse-scenario.ts';
 
 const secret = (fields) => ({ apiVersion: 'v1', kind: 'Secret', metadata: { name: 'db' }, ...fields });
@@ -66,12 +66,21 @@ const settingsWith = (value) => [
   { kind: 'ConfigMap', data: { name: value, 'a.conf': `requirepass ${value}\n`, json: `{"k":"${value}"}` } },
   { patch: { configmap: 'a', merge: { data: { salt: value } } } },
   { patch: { deployment: 'a', json: [{ op: 'replace', path: '/spec/containers/0/env/0/value', value }] } },
+  { patch: { pod: 'a', json: [{ op: 'add', path: '/spec/containers/0/command/2', value }] } },
+  { patch: { configmap: 'a', json: [{ op: 'add', path: '/data/0', value }] } },
   { exec: { pods: {}, command: `mysql -p${value}` } },
   { workload: { set: { add: `redis-cli -a ${value} sadd s $VALUE` } } },
   { controllers: [{ env: { SIGNING: value } }] },
 ];
 const namesWith = (value) => [
   { file: 'chart', set: [`stripe.sk=${value}`] },
+  { file: 'chart', set: [`service.type=NodePort,k8s.sk=${value}`, `logins={${value},b}`] },
+  { kind: 'HelmRelease', spec: { values: { image: { login: value }, server: `me:${value}@db` } } },
+  { kind: 'Database', metadata: { name: 'a' }, spec: { login: value, values: [value] } },
+  { patch: { database: 'a', namespace: 'b', merge: { spec: { login: value } } } },
+  { patch: { database: 'a', json: [{ op: 'add', path: '/spec/login', value }] } },
+  { patch: { pod: 'a', merge: { metadata: { annotations: { name: value } } } } },
+  { patch: { pod: 'a', json: [{ op: 'add', path: '/metadata/annotations/a.io~1sig', value }] } },
   { kind: 'HelmRelease', spec: { values: { stripe: { sk: value } } } },
   { apiVersion: 'example.com/v1', kind: 'Database', spec: { login: [value] } },
   { apiVersion: 'v1', kind: 'Service', metadata: { annotations: { 'example.com/sig': value } } },
@@ -80,17 +89,22 @@ const namesWith = (value) => [
   pod({ livenessProbe: { httpGet: { path: `/health?k=${value}` } } }),
 ];
 
-it.each(['changeme', 'sk_live_4eC39HqLyjWD', '9f86d081884c7d659a2f', 'c2VjcmV0dA==', 'Tr0ub4dor&3'])(
-  'removes %s from a setting with any name',
-  (credential) => {
-    const values = [...settingsWith(credential), ...(credential === 'changeme' ? [] : namesWith(credential))];
-    for (const value of values) {
-      const text = new Redaction().file(`${JSON.stringify(value)}\n# It was ${credential}.\n`);
-      expect(text).not.toContain(credential.slice(0, 8));
-      expect(text).not.toContain(btoa(credential));
-    }
-  },
-);
+it.each([
+  'changeme',
+  'ChangeMe',
+  'open-sesame',
+  'sk_live_4eC39HqLyjWD',
+  '9f86d081884c7d659a2f',
+  'c2VjcmV0dA==',
+  'Tr0ub4dor&3',
+])('removes %s from a setting with any name', (credential) => {
+  const values = [...settingsWith(credential), ...namesWith(credential)];
+  for (const value of values) {
+    const text = new Redaction().file(`${JSON.stringify(value)}\n# It was ${credential}.\n`);
+    expect(text).not.toContain(credential.slice(0, 8));
+    expect(text).not.toContain(btoa(credential));
+  }
+});
 
 it('keeps the words that a run depends on', () => {
   const values = [
@@ -104,8 +118,16 @@ it('keeps the words that a run depends on', () => {
         { name: 'IP', valueFrom: { fieldRef: { fieldPath: 'status.podIP' } } },
       ],
     }),
-    { file: 'chart', values: ['Prod_2a9f31c.yaml'], set: ['architecture=replication', 'image.tag=v1.2.3'] },
-    { apiVersion: 'example.com/v1', kind: 'Database', spec: { access: 'ReadWriteOnce', at: '*/5 * * * *' } },
+    {
+      file: 'chart',
+      values: ['Prod_2a9f31c.yaml'],
+      set: ['k8s.type=NodePort,version=1.2', 'image.tag=v1.2.3'],
+    },
+    {
+      apiVersion: 'example.com/v1',
+      kind: 'Database',
+      spec: { accessModes: ['ReadWriteOnce'], replicas: 3, at: '*/5 * * * *' },
+    },
     {
       patch: {
         pod: 'a',
@@ -113,10 +135,58 @@ it('keeps the words that a run depends on', () => {
       },
     },
     { patch: { node: 'a', merge: { spec: { taints: [{ effect: 'NoExecute' }], type: 'ClusterIP' } } } },
+    { kind: 'Job', metadata: { annotations: { 'helm.sh/hook': 'pre-install,pre-upgrade' } } },
     { behaviours: [{ exec: [{ command: 'pg_ctl promote *' }] }] },
     { kind: 'CustomResourceDefinition', spec: { properties: { env: { type: 'array' } } } },
   ];
   expect(new Redaction(['MODE=fast']).data(values)).toEqual(values);
+});
+
+it('keeps a word of a value only if the input has it as a name or a choice', () => {
+  const set = ['a=replication', 'b=gold', 'c=fast', 'd=read-only', 'e=blue', 'f=changeme', 'g=opensesame'];
+  const definition = { kind: 'CustomResourceDefinition', spec: { enum: ['fast'], description: 'changeme' } };
+  const metadata = { name: 'shop-read-only', annotations: { login: 'changeme' } };
+  const sources = {
+    'templates/a.yaml': '{{ if eq .Values.a "replication" }}{{ .Values.g | default "opensesame" }}{{ end }}',
+    'values.schema.json': '{"properties": {"b": {"enum": ["gold"]}, "f": {"default": "changeme"}}}',
+  };
+  const words = Redaction.publicWordsOf({ labels: { team: 'blue' }, set }, [
+    JSON.stringify(definition),
+    { documents: [{ object: { kind: 'Service', metadata } }], sources },
+  ]);
+  expect(new Redaction([], words).data({ set }).set).toEqual([
+    ...set.slice(0, -2),
+    'f=redacted-1',
+    'g=redacted-2',
+  ]);
+});
+
+it('replaces a number that can be a credential with another number', () => {
+  const values = { pin: 48_151_623, password: 1234, port: 8080 };
+  expect(new Redaction().data({ values })).toEqual({ values: { pin: 1, password: 2, port: 8080 } });
+});
+
+it('omits the output of programs from the page of a real run unless a flag asks for it', () => {
+  const directory = mkdtempSync(join(tmpdir(), 'drydock-redaction-'));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const violations = [
+    '`login` in default/db exited with 1: CANARY',
+    "`login` in default/db did not exit within the step's `timeout` of 1.0 s: CANARY",
+    '`login` in default/db failed (the connection was closed): CANARY',
+    'Running: container db: exited with code 1 (Error: no\nCANARY); restarts: 1',
+    'Running: container db: not ready (last warning: Unhealthy: Readiness probe failed: CANARY)',
+  ].map((message) => ({ message }));
+  const recording = {
+    version: 1,
+    report: { scenario: 'a', seed: 1, notices: [], violations },
+    outputs: [{ file: 'a.log', omitted: 2, lines: [{ at: 0, text: 'CANARY' }] }],
+  };
+  writeFileSync(join(directory, 'recording.json'), JSON.stringify({ recording }));
+  const shown = readSavedPage(directory, {}).recording;
+  expectClean(JSON.stringify(shown));
+  expect(shown.report.violations[0].message).toBe('`login` in default/db exited with 1 [output omitted]');
+  expect(shown.outputs).toEqual([{ file: 'a.log', omitted: 3, lines: [] }]);
+  expect(readSavedPage(directory, { includeSecrets: true })).toEqual({ recording });
 });
 
 it('changes nothing in a file without credentials or comments', () => {
@@ -137,7 +207,7 @@ it('has no value in a page or a saved scenario unless a flag asks for it, and th
     cluster: { servers: 1, agents: 1, 'control-plane': 'lean' },
     objects: [
       { file: 'secret.yaml' },
-      secret({ metadata: { name: 'inline' }, data: { a: encoded } }),
+      secret({ metadata: { name: 'inline', annotations: { team: 'blue' } }, data: { a: encoded } }),
       {
         ...pod({
           name: 'a',
@@ -153,7 +223,8 @@ it('has no value in a page or a saved scenario unless a flag asks for it, and th
     expect: { finally: [{ 'pods-running': { count: 2 } }], within: '1s' },
     duration: '2s',
   };
-  writeFileSync(join(directory, 'secret.yaml'), JSON.stringify(secret({ stringData: { a: 'CANARY' } })));
+  const file = secret({ metadata: { name: 'db', labels: { team: 'blue' } }, stringData: { a: 'CANARY' } });
+  writeFileSync(join(directory, 'secret.yaml'), JSON.stringify(file));
   writeFileSync(join(directory, 'scenario.yaml'), JSON.stringify(scenario));
   const source = { type: 'file', file: join(directory, 'scenario.yaml') };
 
@@ -163,8 +234,12 @@ it('has no value in a page or a saved scenario unless a flag asks for it, and th
   expect(parseScenario(page.recording.scenario, 'page', (...read) => page.files[readKeyOf(...read)]).ok).toBe(
     true,
   );
-  expectClean(exportedText(scenario, {}));
+  const text = exporterFor(source, scenario, {})(scenario);
+  expectClean(text);
+  // Only the file has this word as a label.
+  for (const copy of [text, page.recording.scenario]) expect(copy).toContain('team: blue');
 
   expect(JSON.stringify(await recordPage(source, 1, { includeSecrets: true }))).toContain('CANARY');
-  expect(exportedText(scenario, { includeSecrets: true })).toContain('CANARY');
+  expect(exporterFor(source, scenario, { includeSecrets: true })(scenario)).toContain('CANARY');
+  expect(exporterFor({ type: 'generated', name: 'swarm' }, scenario, {})(scenario)).toContain('CANARY');
 });

@@ -19,7 +19,7 @@ import type { TimedReport } from '../../../../sim/runner/scenario-run.ts';
 import { parseSeed } from './scenario-arguments.ts';
 import { announceSearch, chooseFirstSeed, parseMinutes, parseSeeds } from '../../../../sim/runner/seeds.ts';
 import type { FailLevel, GapLevel } from '../../../../sim/search/fail-on.ts';
-import { exportedText, secretsFlagFor, type SecretsFlag } from '../../../../sim/runner/exported-scenario.ts';
+import { exporterFor, type SecretsFlag } from '../../../../sim/runner/exported-scenario.ts';
 import { published, withOutcome } from '../../../../sim/runner/run-outcome.ts';
 import {
   loadAnyScenario,
@@ -76,14 +76,14 @@ async function runOne(source: AnySource, options: SimOptions): Promise<void> {
   const seed = parseSeed(options.seed ?? '1');
   const component = loadComponentScenario(source, seed);
   if (options.print === true) {
-    const flag = secretsFlagFor(source, options);
-    if (component !== undefined) return void process.stdout.write(exportedText(component, flag));
-    const raw = loadRawScenario(scenarioSourceOf(source), seed);
+    const origin = scenarioSourceOf(source);
+    if (component !== undefined)
+      return void process.stdout.write(exporterFor(origin, component, options)(component));
+    const raw = loadRawScenario(origin, seed);
+    const format = exporterFor(origin, raw, options);
     // The printed copy of a shipped scenario must find its manifests when it is saved in this directory.
     const isShipped = source.type === 'file' && locateScenario(source.file).isShipped;
-    process.stdout.write(
-      exportedText(isShipped ? rebaseManifests(raw, baseDirectoryOf(source), '.') : raw, flag),
-    );
+    process.stdout.write(format(isShipped ? rebaseManifests(raw, baseDirectoryOf(source), '.') : raw));
     return;
   }
   if (options.real === true && source.replace !== undefined)

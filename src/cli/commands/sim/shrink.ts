@@ -5,11 +5,7 @@ import { shrinkToFile } from '../../../../sim/runner/shrink-to-file.ts';
 import { integerOption } from '../../../host/options.ts';
 import { stdoutColors } from '../../../host/terminal/colors.ts';
 import { addScenarioArguments, parseSeed } from './scenario-arguments.ts';
-import {
-  includeSecretsOption,
-  secretsFlagFor,
-  type SecretsFlag,
-} from '../../../../sim/runner/exported-scenario.ts';
+import { includeSecretsOption, type SecretsFlag } from '../../../../sim/runner/exported-scenario.ts';
 import { scenarioSourceOf, selectSingleRun, type SwarmFlags } from '../../../../sim/swarm/runner/source.ts';
 import { anyShrinkTargetOf } from '../../../../sim/swarm/runner/shrink-target.ts';
 
@@ -52,7 +48,7 @@ Examples:
           seed,
           runsMax: integerOption('--runs', options.runs, 1, 1_000_000),
           out: options.out,
-          ...secretsFlagFor(source, options),
+          includeSecrets: options.includeSecrets,
           onProgress: (line) => process.stderr.write(`${line}\n`),
         },
       );

@@ -11,11 +11,7 @@ import { stdoutColors } from '../../../host/terminal/colors.ts';
 import { addScenarioArguments, parseSeed } from './scenario-arguments.ts';
 import { checkOutputs, writeOutput } from '../../../host/files/output-path.ts';
 import { recordInput } from '../../../host/files/recorded-inputs.ts';
-import {
-  includeSecretsOption,
-  secretsFlagFor,
-  type SecretsFlag,
-} from '../../../../sim/runner/exported-scenario.ts';
+import { includeSecretsOption, type SecretsFlag } from '../../../../sim/runner/exported-scenario.ts';
 import { scenarioSourceOf, selectSource, type SwarmFlags } from '../../../../sim/swarm/runner/source.ts';
 
 interface ViewOptions extends SwarmFlags, SecretsFlag {
@@ -26,7 +22,7 @@ interface ViewOptions extends SwarmFlags, SecretsFlag {
   readonly json?: boolean;
 }
 
-const savedRunFlags = new Set(['out', 'serve', 'port', 'json']);
+const savedRunFlags = new Set(['out', 'serve', 'port', 'json', 'includeSecrets']);
 
 /** Adds `drydock sim view`. */
 export function addViewCommand(sim: Command): void {
@@ -51,9 +47,8 @@ Examples:
 }
 
 async function view(file: string | undefined, options: ViewOptions, command: Command): Promise<void> {
-  const saved = file === undefined ? undefined : readSavedPage(file);
-  const selected = selectSource(file, options);
-  const source = scenarioSourceOf(selected);
+  const saved = file === undefined ? undefined : readSavedPage(file, options);
+  const source = scenarioSourceOf(selectSource(file, options));
   if (file !== undefined) recordInput(saved === undefined ? file : join(file, recordingFile));
   const [flag] =
     saved === undefined
@@ -62,12 +57,14 @@ async function view(file: string | undefined, options: ViewOptions, command: Com
           (name) => !savedRunFlags.has(name) && command.getOptionValueSource(name) === 'cli',
         );
   if (flag !== undefined)
-    throw new UserError(`${file} has a finished run, so only --out, --serve, --port and --json apply to it`, {
-      exitCode: 2,
-    });
+    throw new UserError(
+      `${file} has a finished run, so only --out, --serve, --port, --json and --include-secrets apply to it`,
+      {
+        exitCode: 2,
+      },
+    );
   checkOutputs({ flag: '--out', path: options.out });
-  const page =
-    saved ?? (await recordPage(source, parseSeed(options.seed), secretsFlagFor(selected, options)));
+  const page = saved ?? (await recordPage(source, parseSeed(options.seed), options));
   const { recording, pair } = page;
   if (options.json === true) {
     process.stdout.write(

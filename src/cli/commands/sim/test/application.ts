@@ -51,7 +51,7 @@ import { checkTestOutputs, writeBehaviours, writeOutputs } from './outputs.ts';
 import { groupProgress } from './progress.ts';
 import { loadVersions } from './versions.ts';
 import { writeTestOutput } from './output.ts';
-import { exportedText } from '../../../../../sim/runner/exported-scenario.ts';
+import { exporterFor } from '../../../../../sim/runner/exported-scenario.ts';
 import {
   generatedSourceOf,
   testText,
@@ -309,12 +309,10 @@ function exportScenario(
       ? loadTest(input, oldInput, options, true).source
       : groupSource(loadGroups(input, oldInput, options));
   validateScenarios(source, seed);
-  const scenario = rebaseManifests(
-    loadRawScenario(generatedSourceOf(source), seed),
-    '.',
-    dirname(file ?? '.'),
-  );
-  const text = `# Run this scenario with --seed ${seed}.\n${exportedText(scenario, options)}`;
+  const origin = generatedSourceOf(source);
+  const raw = loadRawScenario(origin, seed);
+  const scenario = rebaseManifests(raw, '.', dirname(file ?? '.'));
+  const text = `# Run this scenario with --seed ${seed}.\n${exporterFor(origin, raw, options)(scenario)}`;
   if (file === undefined) process.stdout.write(text);
   else writeTestOutput('--save', file, text);
 }

@@ -73,7 +73,7 @@ import { progressPrinter } from './progress.ts';
 import { testOutput, writeTestOutput } from './output.ts';
 import { checkOutputs } from '../../../../host/files/output-path.ts';
 import { recordProgram } from '../../../../../sim/runner/guest-programs.ts';
-import { exportedText } from '../../../../../sim/runner/exported-scenario.ts';
+import { exporterFor } from '../../../../../sim/runner/exported-scenario.ts';
 
 const randomSeedsDefault = '1..20';
 /** A real container does not exit at once, and a controller may count on seeing its pod terminate. */
@@ -183,12 +183,9 @@ export async function testController(
   let report: SearchReport;
   try {
     if (plan !== undefined && isExport) {
-      const scenario = rebaseManifests(
-        testScenario(test, await search.requestFor(plan)),
-        '.',
-        dirname(options.save ?? '.'),
-      );
-      const text = `# Run this scenario with --seed ${plan.seed}.\n${exportedText(scenario, options)}`;
+      const raw = testScenario(test, await search.requestFor(plan));
+      const scenario = rebaseManifests(raw, '.', dirname(options.save ?? '.'));
+      const text = `# Run this scenario with --seed ${plan.seed}.\n${exporterFor(undefined, raw, options)(scenario)}`;
       if (options.save === undefined) process.stdout.write(text);
       else writeTestOutput('--save', options.save, text);
       return false;
