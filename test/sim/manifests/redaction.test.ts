@@ -161,6 +161,27 @@ it('keeps a word of a value only if the input has it as a name or a choice', () 
   ]);
 });
 
+const applied = (value) => ({ annotations: { 'kubectl.kubernetes.io/last-applied-configuration': value } });
+
+it.each([
+  [applied('{"data":{"pin":"1234"}}'), applied('redacted-1')],
+  [{ env: [{ name: 'PASSWORD', value: '1234' }] }, { env: [{ name: 'PASSWORD', value: 'redacted-1' }] }],
+  [{ server: 'nfs://me:changeme@files/a' }, { server: 'nfs://redacted-1@files/a' }],
+  [
+    { stringData: { '.dockerconfigjson': '{"auths":{"a":{}}}' } },
+    { stringData: { '.dockerconfigjson': '{"auths":{},"value":"redacted-1"}' } },
+  ],
+])('redacts %j, which no allow list would', (value, expected) => {
+  expect(new Redaction().data(value)).toEqual(expected);
+});
+
+it("drops comments and a chart's sources, and the lines of Secrets from output", () => {
+  const redaction = new Redaction();
+  expectClean(redaction.file('kind: Pod # It was CANARY.'));
+  expect(redaction.file({ documents: [], sources: { 'a.yaml': 'CANARY' } }).sources).toEqual({});
+  expect(redaction.output('no CANARY!', [{ data: { a: btoa('first\nCANARY') } }])).toBe('no redacted-1!');
+});
+
 it('replaces a number that can be a credential with another number', () => {
   const values = { pin: 48_151_623, password: 1234, port: 8080 };
   expect(new Redaction().data({ values })).toEqual({ values: { pin: 1, password: 2, port: 8080 } });
