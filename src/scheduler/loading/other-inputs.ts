@@ -25,7 +25,7 @@ export function mayReadOtherInputs(part: BundlePart): boolean {
       ? isProperty || !isCalled
       : name.includes('\\') || (!isProperty && openNames.has(name));
   return Object.values(part.modules).some(({ code }) => {
-    // The mark is a syntax error everywhere but in a comment or a literal, so the engine's parser tells them apart.
+    // The mark is a syntax error everywhere but in a comment or a literal, so the parser distinguishes them.
     const marked = code
       .replaceAll(relativeImport, 'Object()')
       .replaceAll(identifier, (whole, dot: string, name: string | undefined, call: string) =>
