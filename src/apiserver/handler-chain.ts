@@ -210,7 +210,7 @@ export class HandlerChain {
         const credential = credentialOf(caller);
         if (revocations.catchingUp !== undefined) await revocations.catchingUp;
         if (revocations.isRevoked(credential)) throw unauthorized(revokedMessage);
-        const held = revocations.whyHeld?.(credential);
+        const held = revocations.whyHeld?.(credential, info.path);
         if (held !== undefined) throw serviceUnavailable(held);
         guard = (response) => revocations.guardResponse(credential, given, guardToken(response));
       }

@@ -8,8 +8,8 @@ export const revokedMessage = 'the credential has been revoked';
 export class CredentialGate extends StreamGate<Credential> {
   /** Set while a process that has just started fetches the revocations that it missed. Requests wait for it. */
   catchingUp: Promise<void> | undefined;
-  /** Returns why a credential that is not known to be revoked cannot be accepted yet. */
-  whyHeld: ((credential: Credential) => string | undefined) | undefined;
+  /** Returns why a credential that is not known to be revoked cannot be accepted yet, in a request for `path`. */
+  whyHeld: ((credential: Credential, path?: string) => string | undefined) | undefined;
   #isRevoked: (credential: Credential) => boolean = () => false;
   /** The listeners' limits on connections and streams bound this set. */
   readonly #open = new Set<{ readonly credential: Credential; readonly close: () => void }>();

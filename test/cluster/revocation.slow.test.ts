@@ -16,6 +16,7 @@ import { bearerOf } from '../../src/cluster/join/join-token.ts';
 import { joinTokenSecret } from '../../src/cluster/join/token-secret.ts';
 import { revocationsPath } from '../../src/cluster/revocation/revocation-api.ts';
 import { emptyList, parseObject, withRevocation } from '../../src/cluster/revocation/revocation-list.ts';
+import { revocationsKey } from '../../src/cluster/revocation/stored-revocations.ts';
 import { rejoinAnnotations } from '../../src/controllers/certificates/rejoin-proof.ts';
 import { agentIdAnnotation } from '../../src/controllers/nodes/node-ownership.ts';
 import { readFileIfExists } from '../../src/kubelet/runtime/files.ts';
@@ -27,12 +28,14 @@ const kim = { user: 'kim', groups: masters, serial: 'c0ffee', issuedAtMillis: 0 
 const node = { user: 'system:node:agent-1', groups: ['system:nodes'], issuedAtMillis: 0 };
 const requests = '/apis/certificates.k8s.io/v1/certificatesigningrequests';
 
-/** Runs `test` on a client's host, beside three servers and two agents. */
-async function inCluster(test, { rotatesCa = false } = {}) {
+/** Runs `test` on a client's host, beside three servers and, by default, two agents. */
+async function inCluster(test, { rotatesCa = false, agents = 2 } = {}) {
+  let etcd;
   const world = new World({ seed: 1, engine });
   const cluster = new Cluster(world, {
     servers: 3,
-    agents: 2,
+    agents,
+    observeStore: (client) => (etcd = client),
     release: 'newer',
     settings: {},
     revokes: true,
@@ -84,7 +87,7 @@ async function inCluster(test, { rotatesCa = false } = {}) {
   cluster.boot();
   operator.boot(async (platform) => {
     await sleep(8000);
-    await test({ world, hosts, platform, sleep, open, send, statuses, revoke });
+    await test({ world, etcd, hosts, platform, sleep, open, send, statuses, revoke });
     isDone = true;
   });
   const { failure } = await world.run({ until: () => isDone, forMillis: 120_000 });
@@ -338,4 +341,65 @@ describe('a revocation', () => {
       },
       { rotatesCa: true },
     ));
+});
+
+describe('the hold after a restore', () => {
+  const nodeOf = (name) => ({ ...node, user: `system:node:${name}` });
+  const sync = `${revocationsPath}/sync`;
+  /** The simulated hosts' own certificates have no time of issue, so the tests return lists in the agents' place. */
+  async function beginHold({ etcd, platform, sleep }) {
+    await sleep(2000);
+    const restoredAtMillis = Math.floor(platform.clock.wallMillis() / 1000) * 1000;
+    const value = encodeUtf8(JSON.stringify({ list: emptyList, removals: [], restoredAtMillis }));
+    await etcd.put({ key: revocationsKey, value });
+    await sleep(5000);
+  }
+
+  it('covers earlier certificates and tokens on all hosts, until two agents have returned their lists', () =>
+    inCluster(
+      async (cluster) => {
+        const { hosts, sleep, send, statuses } = cluster;
+        const servers = hosts.slice(0, 3);
+        const createToken = async () =>
+          (await send(admin, 'POST /api/v1/namespaces/default/serviceaccounts/default/token', { spec: {} }))
+            .status.token;
+        const token = await createToken();
+        const review = () =>
+          send(admin, 'POST /apis/authentication.k8s.io/v1/tokenreviews', { spec: { token } });
+        const proxy = { user: 'system:kube-proxy', groups: [], holder: node.user, issuedAtMillis: 0 };
+        await beginHold(cluster);
+        expect(await statuses(await createToken(), servers)).toEqual(all(200, 3));
+        for (const as of [node, node, kim]) {
+          expect((await send(as, `POST ${sync}`, {})).code).toBe(as === kim ? 503 : 200);
+          await sleep(2000);
+          expect(await statuses(kim)).toEqual(all(503, 6));
+        }
+        for (const as of [token, node, proxy]) expect(await statuses(as, servers)).toEqual(all(503, 3));
+        expect((await review()).code).toBe(503);
+        expect((await send(node, `GET ${sync}`)).tag).toBe('restored');
+
+        await send(nodeOf('agent-2'), `POST ${sync}`, {});
+        await sleep(5000);
+        expect(await statuses(kim)).toEqual(all(200, 6));
+        for (const as of [token, node, proxy]) expect(await statuses(as, servers)).toEqual(all(200, 3));
+        expect((await review()).status.authenticated).toBe(true);
+      },
+      { agents: 3 },
+    ));
+
+  it.each([
+    ['deleted', ({ send }) => send(admin, 'DELETE /api/v1/nodes/agent-2')],
+    ['revoked', ({ revoke }) => revoke('node', 'agent-2')],
+  ])('does not wait for an agent whose node is %s', (_name, remove) =>
+    inCluster(async (cluster) => {
+      const { hosts, sleep, send, statuses } = cluster;
+      hosts[4].crash();
+      await beginHold(cluster);
+      await send(node, `POST ${sync}`, {});
+      expect(await statuses(kim, [hosts[0]])).toEqual([503]);
+      await remove(cluster);
+      await sleep(2000);
+      expect(await statuses(kim, [hosts[0]])).toEqual([200]);
+    }),
+  );
 });

@@ -166,6 +166,7 @@ describe('revocations', { ...requires('test-hosts', 'kubectl'), timeout: 600_000
     const stolen = await tlsOf(h1, 'server/pki/admin');
     await succeed('certs', 'rotate');
     const valid = await tlsOf(h1, 'server/pki/admin');
+    const nodeTls = await tlsOf(h3, 'agent/pki');
     const [token, recent] = [cluster.token('server'), '/var/lib/recent.db'];
     await succeed('snapshot', 'save', recent);
     // The Nodes of the former servers cannot confirm it, so the command's exit code is 1.
@@ -178,7 +179,7 @@ describe('revocations', { ...requires('test-hosts', 'kubectl'), timeout: 600_000
       await succeed('snapshot', 'restore', recent, '--token', token, '--replace');
       await cluster.startServer(h1);
       await expectStatus(api, await tlsOf(h1, 'server/pki/admin'), 200);
-      for (const tls of [stolen, valid]) expect((await request(api, tls)).status).toBe(503);
+      for (const tls of [stolen, valid, nodeTls]) expect((await request(api, tls)).status).toBe(503);
     }
     await restoreOnEmptyHost();
     await cluster.startAgent(h3, false);

@@ -18,7 +18,8 @@ import { PollFailures } from '../poll-failures.ts';
 import type { AgentSettings } from '../settings.ts';
 import type { HostRevocations } from './host-revocations.ts';
 import { replaceRevokedCertificates } from './own-certificates.ts';
-import { parseObject, readList } from './revocation-list.ts';
+import { heldMessage, isHeld } from './restore-hold.ts';
+import { isTime, parseObject, readList } from './revocation-list.ts';
 
 /** The server that makes a change notifies every kubelet. Polling covers a notification that is lost. */
 const pollMillis = 4000;
@@ -54,11 +55,15 @@ export class AgentRevocations {
   /** Identifies the last response that was saved. */
   #received = { tag: '', digest: '' };
   #isRejected = false;
+  /** The time of the restore, while the servers report a hold. */
+  #restoredAtMillis: number | undefined;
 
   constructor(platform: Platform, options: AgentRevocationOptions) {
     this.#platform = platform;
     this.#options = options;
     this.gate = options.host.gate;
+    this.gate.whyHeld = (credential) =>
+      isHeld(credential, this.#restoredAtMillis) ? heldMessage : undefined;
     this.#caughtUp = options.host.beginCatchUp();
   }
 
@@ -159,6 +164,8 @@ export class AgentRevocations {
       });
     }
     if (current.status !== 200 || textOf(current.body['tag']) === '') throw exchangeError(current);
+    const { restoredAtMillis } = current.body;
+    this.#restoredAtMillis = isTime(restoredAtMillis) ? restoredAtMillis : undefined;
     if (current.body['tag'] === this.#received.tag) return;
     const exchanged = await send('POST', JSON.stringify({ signed: host.signed }));
     const { tag, digest, signed, list: value } = exchanged.body;

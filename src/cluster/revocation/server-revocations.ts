@@ -1,3 +1,4 @@
+import { nodeOf, nodeUser } from '../../apiserver/authentication/well-known-users.ts';
 import { agentRevocationsPath } from '../../apiserver/authorization/node/node-paths.ts';
 import { UserError } from '../../base/user-error.ts';
 import type { ApiClient } from '../../client/api-client.ts';
@@ -20,7 +21,7 @@ import { guardSigner } from './guarded-signer.ts';
 import { surveyHosts, type Survey, type SurveyOptions } from './host-survey.ts';
 import { ListExchange } from './list-exchange.ts';
 import { replaceRevokedCertificates, untilNextSecond, type OwnCertificate } from './own-certificates.ts';
-import { heldMessage, isEarlierAgent, isEarlierCertificate, isOfNode } from './restore-hold.ts';
+import { heldMessage, isEarlierAgent, isHeld, listsAwaitedMax } from './restore-hold.ts';
 import {
   revocationsPath,
   serverStatePath,
@@ -59,6 +60,8 @@ export class ServerRevocations implements MemberRevocations {
   readonly #options: ServerRevocationOptions;
   readonly #stored: StoredRevocations;
   readonly #exchange: ListExchange;
+  /** The nodes that have returned their list during a hold. `listsAwaitedMax` of them end it. */
+  readonly #returned = new Set<string>();
   #enforcedInStore = Promise.resolve();
 
   constructor(platform: Platform, options: ServerRevocationOptions) {
@@ -68,8 +71,10 @@ export class ServerRevocations implements MemberRevocations {
     this.#options = options;
     this.#stored = new StoredRevocations(platform, store, host);
     this.#exchange = new ListExchange(host, tokenKeys);
-    this.gate.whyHeld = (credential) =>
-      this.#isEarlier(credential) && !isOfNode(credential) ? heldMessage : undefined;
+    this.gate.whyHeld = (credential, path) => {
+      const isExchange = path === agentRevocationsPath && nodeOf(credential.user) !== undefined;
+      return this.#isHeld(credential) && !isExchange ? heldMessage : undefined;
+    };
     host.listeners.add(() => void (this.#enforcedInStore = enforceInStore(host.list)));
   }
 
@@ -80,7 +85,7 @@ export class ServerRevocations implements MemberRevocations {
     const caughtUp = host.beginCatchUp();
     const replace = (each: AbortSignal) => replaceRevokedCertificates(platform, host, certificates, each);
     const follow = (each: AbortSignal) =>
-      this.#stored.run(caughtUp, (millis) => this.#hasEarlierAgent(millis), each);
+      this.#stored.run(caughtUp, (millis) => this.#awaitsAgent(millis), each);
     void runContained(platform, 'revocations', follow, signal);
     void runContained(platform, 'revoked-certificates', replace, signal);
   }
@@ -106,8 +111,13 @@ export class ServerRevocations implements MemberRevocations {
     try {
       switch (`${method} ${path}`) {
         case `GET ${agentRevocationsPath}`:
-          // An agent sends its list only for a tag that it has not received.
-          return jsonResponse(200, { tag: this.#isEarlier(caller) ? 'restored' : this.#exchange.tag });
+          // An agent sends its list only for a tag that it has not received. A new agent enforces the hold itself.
+          return jsonResponse(
+            200,
+            this.#isHeld(caller)
+              ? { tag: 'restored' }
+              : { tag: this.#exchange.tag, restoredAtMillis: this.#stored.restoredAtMillis },
+          );
         case `POST ${agentRevocationsPath}`:
           return jsonResponse(200, await this.#exchangeWith(caller, body));
         case `GET ${serverStatePath}`:
@@ -159,22 +169,32 @@ export class ServerRevocations implements MemberRevocations {
       await untilNextSecond(this.#platform.clock);
   }
 
-  /** Reports whether there is a hold, and the credential is a certificate from before its restore. */
-  #isEarlier(credential: Credential): boolean {
-    const { restoredAtMillis } = this.#stored;
-    return restoredAtMillis !== undefined && isEarlierCertificate(credential, restoredAtMillis);
+  #isHeld(credential: Credential): boolean {
+    return isHeld(credential, this.#stored.restoredAtMillis);
   }
 
   async #exchangeWith(caller: Credential, body: Uint8Array): Promise<object> {
     const response = await this.#exchange.exchange(body);
-    if (this.#isEarlier(caller) && isOfNode(caller)) await this.#stored.endHold();
+    const { restoredAtMillis } = this.#stored;
+    const name = nodeOf(caller.user);
+    if (restoredAtMillis !== undefined && name !== undefined && this.#isHeld(caller)) {
+      this.#returned.add(name);
+      if (!(await this.#awaitsAgent(restoredAtMillis))) await this.#stored.endHold();
+    }
     return response;
   }
 
-  async #hasEarlierAgent(restoredAtMillis: number): Promise<boolean> {
+  async #awaitsAgent(restoredAtMillis: number): Promise<boolean> {
+    const isValid = (name: string): boolean => !this.gate.isRevoked({ user: nodeUser(name) });
+    if ([...this.#returned].filter(isValid).length >= listsAwaitedMax) return false;
     try {
       const { items } = await this.#options.client.resource(nodes).list();
-      return items.some(({ metadata }) => isEarlierAgent(metadata, restoredAtMillis));
+      return items.some(
+        ({ metadata }) =>
+          isEarlierAgent(metadata, restoredAtMillis) &&
+          isValid(metadata.name) &&
+          !this.#returned.has(metadata.name),
+      );
     } catch (error) {
       if (!isRequestError(error)) throw error;
       // The API server may still be starting. The caller polls again.

@@ -2,6 +2,7 @@ import { encodeUtf8 } from '../../base/bytes.ts';
 import { defineLimit } from '../../base/limits.ts';
 import type { KeyValue } from '../../etcd/client/client.ts';
 import { EtcdError } from '../../etcd/errors.ts';
+import type { Store } from '../../mvcc/store.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { Wakeup } from '../../platform/wakeup.ts';
 import { PollFailures } from '../poll-failures.ts';
@@ -34,7 +35,7 @@ export interface Removal {
   readonly atMillis: number;
 }
 
-/** Reports whether an agent from before the restore may still return its list. */
+/** Reports whether the hold still awaits the list of an agent from before the restore. */
 type IsAwaited = (restoredAtMillis: number) => Promise<boolean>;
 
 interface Stored {
@@ -42,6 +43,16 @@ interface Stored {
   readonly removals: readonly Removal[];
   /** Set during the hold of restore-hold.ts. */
   readonly restoredAtMillis?: number | undefined;
+}
+
+const emptyRecord: Stored = { list: emptyList, removals: [] };
+
+/** Records a hold in a store that is being restored. It keeps the rest of the record. */
+export function storeHold(store: Store, restoredAtMillis: number): void {
+  const result = store.range({ key: revocationsKey });
+  const found = result.ok ? result.value.kvs[0] : undefined;
+  const held: Stored = { ...emptyRecord, ...(found && parseObject(found.value)), restoredAtMillis };
+  store.put({ key: revocationsKey, value: encodeUtf8(JSON.stringify(held)) });
 }
 
 export function withRemovedServer(
@@ -200,7 +211,7 @@ export class StoredRevocations {
   #adopt(found: KeyValue | undefined): Stored {
     if (found === undefined) {
       this.restoredAtMillis = undefined;
-      return { list: emptyList, removals: [] };
+      return emptyRecord;
     }
     const { list: value, removals, restoredAtMillis } = parseObject(found.value);
     const list = readList(value);

@@ -89,6 +89,8 @@ export class KubeletAccess {
       if (this.#gate?.catchingUp !== undefined) await this.#gate.catchingUp;
       if (this.#gate?.isRevoked(caller) === true)
         return textResponse(401, `Unauthorized: ${revokedMessage}\n`);
+      const held = this.#gate?.whyHeld?.(caller);
+      if (held !== undefined) return textResponse(503, `${held}\n`);
       if (caller.groups.includes(adminGroup)) return caller;
       if (
         subresource === 'metrics' &&

@@ -1,6 +1,6 @@
 import { sha256 } from '@noble/hashes/sha2.js';
 
-import { unauthorized } from '../../../api/meta/errors.ts';
+import { serviceUnavailable, unauthorized } from '../../../api/meta/errors.ts';
 import { ApiError } from '../../../api/meta/status.ts';
 import { encodeUtf8, toHex } from '../../../base/bytes.ts';
 import { defineLimit } from '../../../base/limits.ts';
@@ -60,7 +60,7 @@ export class BearerTokens implements Authenticator {
     }
   }
 
-  /** Authenticates a token for `audiences`, which default to this server's. Rejects with InvalidToken. */
+  /** Authenticates a token for `audiences`, which default to this server's. Rejects with InvalidToken or ApiError. */
   async holderOf(token: string, audiences?: readonly string[]): Promise<TokenHolder> {
     const key = tokenKey(token, audiences) + this.#keys.publicKeys.map(({ kid }) => kid).join();
     let known = this.#cache.get(key);
@@ -70,8 +70,11 @@ export class BearerTokens implements Authenticator {
       this.#cache.set(key, known, cacheTtlMillis.value);
     }
     const { holder } = known;
-    if (this.#revocations?.isRevoked(credentialOf(holder.user)) === true)
-      throw new InvalidToken(revokedMessage);
+    const credential = credentialOf(holder.user);
+    if (this.#revocations?.isRevoked(credential) === true) throw new InvalidToken(revokedMessage);
+    // A token without a time of issue, such as one from a file, can be of any age.
+    const held = this.#revocations?.whyHeld?.({ issuedAtMillis: 0, ...credential });
+    if (held !== undefined) throw serviceUnavailable(held);
     return holder;
   }
 
