@@ -41,6 +41,30 @@ export interface Processes {
    * if programs cannot take each other's ports, as in a simulation.
    */
   readonly findListenerOwner?: (address: Address, family: ProcessFamily) => Promise<ListenerOwner>;
+  /** Absent in the same cases as `findListenerOwner`. */
+  readonly exposedSockets?: ExposedSockets;
+}
+
+/** The sockets that other machines can reach. A UDP socket with an ephemeral port counts as a client's, and is omitted. */
+export interface ExposedSockets {
+  list(): Promise<readonly ExposedSocket[]>;
+  /** Returns the processes of `families` that hold one of `sockets`. It inspects every process of the host. */
+  findHolders<Family extends ProcessFamily>(
+    sockets: readonly ExposedSocket[],
+    families: readonly Family[],
+  ): readonly SocketHolder<Family>[];
+}
+
+export interface ExposedSocket {
+  readonly id: string;
+  readonly protocol: 'TCP' | 'UDP';
+  readonly port: number;
+}
+
+export interface SocketHolder<Family> {
+  readonly family: Family;
+  readonly pid: number;
+  readonly socket: ExposedSocket;
 }
 
 export interface ProcessFamily {

@@ -165,12 +165,14 @@ ${callOutside}`);
     const output = await run(`if unshare --user true; then exit 1; fi
 ${use('none')}; export KUBECONFIG=~/.drydock/kubeconfig
 drydock local run --servers 1 --agents 1 >log 2>&1 & cluster=$!; eventually grep -q 'everything verified' log
-${host('good', {}, { command: ['busybox', 'httpd', '-f', '-p', '31150'], readinessProbe: { tcpSocket: { port: 31_150 }, periodSeconds: 1 } })}
+${host('good', {}, { command: ['busybox', 'httpd', '-f', '-p', '31150'], ports: [{ containerPort: 31_150, hostPort: 31_150 }], readinessProbe: { tcpSocket: { port: 31_150 }, periodSeconds: 1 } })}
 ${host('walled')}; ${ready('good', 'walled')}; echo '${policy}' | kubectl apply -f - >&2
 ${host('broken', {}, { readinessProbe: { tcpSocket: { port: 31_150 }, periodSeconds: 1 } })}
 ${host('other', { securityContext: { runAsUser: 7 } })}
+${host('exposed', {}, { command: ['busybox', 'httpd', '-f', '-p', '31151'] })}
 reports() { kubectl events --for pod/$1 | grep -q "$2"; }
 eventually reports broken 'outside the pod'; eventually reports other 'support runAsUser: 7'
+eventually sh -c 'kubectl get pod exposed -o jsonpath={..terminated.message} | grep -q "could reach its TCP port 31151"'
 eventually sh -c 'kubectl get pod walled -o jsonpath={..waiting.message} | grep -q "cannot enforce the NetworkPolicy deny"'
 kubectl get pods broken good other walled --no-headers | awk '{ print $1, $2 }'; kill $cluster; wait $cluster`);
     expect(output).toBe('broken 0/1\ngood 1/1\nother 0/1\nwalled 0/1\n');

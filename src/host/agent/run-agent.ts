@@ -362,6 +362,8 @@ function runtimeAdapters(
         registries: options.registries,
         logBounds: options.logBounds,
         network,
+        // On other hosts, the operator has accepted the shared network with `--proxy userspace`.
+        stopsExposedPods: network === undefined && config.registration === 'planned',
         logRoot,
       });
       reportIsolation(platform, directory, embedded);

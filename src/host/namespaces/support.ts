@@ -50,7 +50,7 @@ export interface NamespaceSupport {
 
 const requiredPrograms = ['unshare', 'nsenter', 'pivot_root', 'mount', 'ip'];
 export const loopbackCost =
-  "the cluster uses the loopback mode, in which pods share this machine's ports and addresses, also on the LAN, Service names need root, and pods that a NetworkPolicy restricts do not run";
+  "the cluster uses the loopback mode, in which pods share this machine's ports and must listen on $POD_IP, Service names need root, and pods that a NetworkPolicy restricts do not run";
 const subordinateIdCount = 65_536;
 const subordinateIdMin = 100_000;
 

@@ -3,16 +3,23 @@ import { decodeUtf8, encodeUtf8, toHex } from '../../base/bytes.ts';
 import { defineLimit } from '../../base/limits.ts';
 import { compareStrings } from '../../base/order.ts';
 import { Semaphore } from '../../base/semaphore.ts';
+import { runContained } from '../../platform/containment.ts';
 import { makeDurableDirectory } from '../../platform/durable-directory.ts';
 import { DiskError, ProcessError } from '../../platform/errors.ts';
 import type { Address } from '../../platform/network.ts';
 import type { Platform } from '../../platform/platform.ts';
-import type { DetachedExit, DetachedProcess, ListenerOwner } from '../../platform/processes.ts';
+import type {
+  DetachedExit,
+  DetachedProcess,
+  ListenerOwner,
+  ProcessFamily,
+} from '../../platform/processes.ts';
 import { attachTo } from './attachment.ts';
 import { launchContainer } from './container-launch.ts';
 import { ContainerLog, defaultLogBounds } from './container-log.ts';
 import type { LogBounds } from './container-log.ts';
 import { commandOf, planContainer } from './container-plan.ts';
+import { guardExposure } from './exposure-guard.ts';
 import type { HiddenDirectory } from './hidden-directory.ts';
 import { HostLogs, podLogName } from './host-logs.ts';
 import type { ImageStore, UnpackedImage } from './images/image-store.ts';
@@ -92,6 +99,7 @@ export class EmbeddedRuntime implements Runtime {
   readonly #rollbacks: SandboxRollbacks;
   /** Undefined if containers have no root file system of their own. */
   readonly #writableLayers: WritableLayers | undefined;
+  readonly #background = new AbortController();
   #isShutDown = false;
 
   /** Opens the runtime and adopts the containers that a previous agent process left running. */
@@ -100,6 +108,7 @@ export class EmbeddedRuntime implements Runtime {
     await runtime.#recover();
     await runtime.#removeRetiredLayers();
     if (options.images?.hold !== undefined) await runtime.#releaseImages();
+    if (options.stopsExposedPods === true) runtime.#startExposureGuard();
     return runtime;
   }
 
@@ -205,11 +214,30 @@ export class EmbeddedRuntime implements Runtime {
 
   async findListenerOwner(containerId: string, address: Address): Promise<ListenerOwner | undefined> {
     const sandbox = this.#sandboxes.get(this.#containers.get(containerId)?.sandboxId ?? '');
-    if (sandbox?.ip !== address.host || sandbox.namespacePath !== undefined) return undefined;
-    if (sandbox.config.host?.network === true) return undefined;
-    const leaders = sandbox.containers.flatMap(({ id }) => this.#running.get(id)?.program.pid ?? []);
-    const family = { leaders, variable: `POD_IP=${sandbox.ip}` };
-    return await this.#platform.processes.findListenerOwner?.(address, family);
+    const family = sandbox?.ip === address.host ? this.#familyOf(sandbox) : undefined;
+    return family && (await this.#platform.processes.findListenerOwner?.(address, family));
+  }
+
+  /** Returns undefined unless the pod shares the host's ports without `hostNetwork`. */
+  #familyOf({ config, containers, ip, namespacePath }: SandboxRecord): ProcessFamily | undefined {
+    if (namespacePath !== undefined || config.host?.network === true) return undefined;
+    const leaders = containers.flatMap(({ id }) => this.#running.get(id)?.program.pid ?? []);
+    return { leaders, variable: `POD_IP=${ip}` };
+  }
+
+  #startExposureGuard(): void {
+    const list = () =>
+      [...this.#sandboxes.values()].flatMap((sandbox) => {
+        const family = sandbox.state === 'Ready' ? this.#familyOf(sandbox) : undefined;
+        return family ? [{ ...family, id: sandbox.id, hostPorts: sandbox.config.hostPorts ?? [] }] : [];
+      });
+    const stop = async (id: string, message: string): Promise<void> => {
+      const running = this.#sandbox(id).containers.filter((container) => this.#running.has(container.id));
+      for (const container of running) container.message = message;
+      await Promise.all(running.map((container) => this.stopContainer(container.id, 0)));
+    };
+    const guard = (signal: AbortSignal) => guardExposure(this.#platform, { list, stop }, signal);
+    void runContained(this.#platform, 'exposure-guard', guard, this.#background.signal);
   }
 
   listPodSandbox(): Promise<readonly PodSandbox[]> {
@@ -441,6 +469,7 @@ export class EmbeddedRuntime implements Runtime {
 
   async shutdown(): Promise<void> {
     this.#isShutDown = true;
+    this.#background.abort();
     await Promise.all([...this.#running.values()].map((container) => container.release()));
     await Promise.all(this.#exitHandlers);
     await this.#rollbacks.shutdown();
@@ -799,6 +828,8 @@ export interface EmbeddedRuntimeOptions {
   readonly images?: RuntimeImages;
   /** A directory that no volume may show. */
   readonly hidden?: HiddenDirectory | undefined;
+  /** Whether to stop pods that share the host's ports and that other machines can reach. Defaults to false. */
+  readonly stopsExposedPods?: boolean | undefined;
   /** The PATH of containers that do not set one. */
   readonly programPath: string;
   readonly logBounds?: LogBounds | undefined;

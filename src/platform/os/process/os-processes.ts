@@ -18,6 +18,7 @@ import type {
   ProcessUsage,
   Signal,
 } from '../../processes.ts';
+import { exposedSockets } from './exposed-sockets.ts';
 import { currentBootId, findLaunched, launch } from './launcher.ts';
 import { findListenerOwner } from './listener-owner.ts';
 import { isProcessAlive, readGroupUsage, readProcessStat } from './process-stat.ts';
@@ -31,6 +32,7 @@ const outputGraceMillis = 500;
 export class OsProcesses implements Processes {
   readonly bootId = currentBootId();
   readonly findListenerOwner = findListenerOwner;
+  readonly exposedSockets = exposedSockets;
 
   signalProcess(pid: number, signal: string): void {
     try {
