@@ -6,7 +6,7 @@ import { concatBytes, encodeUtf8, equalBytes } from '../../base/bytes.ts';
 import { defineLimit } from '../../base/limits.ts';
 import type { Key } from '../../etcd/client/client.ts';
 import { isBulky, usageOf, type Usage } from '../storage/object-usage.ts';
-import { storedJsonOf, withResourceVersion } from '../storage/stored-value.ts';
+import { exactOf, storedJsonOf, withResourceVersion } from '../storage/stored-value.ts';
 import type { ValueCodec } from '../storage/stored-value.ts';
 
 /** A larger object does not cache its forms again after `shrink`, because the history counts only its value. */
@@ -83,7 +83,7 @@ export class EncodedObject {
 
   /** The object to serialize. It differs from `object` only if kube-apiserver stored a typed field beyond 2^53. */
   get exactObject(): ApiObject {
-    return this.#codec.exactOf(this.object);
+    return exactOf(this.object);
   }
 
   /** The object with at least its metadata and the fields that selectors can read. */
@@ -127,8 +127,7 @@ export class EncodedObject {
 
   /** The object as PartialObjectMetadata, which is most of its row in a Table. */
   get metadataJson(): Uint8Array {
-    const json =
-      this.#metadataJson ?? encodeUtf8(stringifyJson(partialMetadata(this.#codec.exactOf(this.outline))));
+    const json = this.#metadataJson ?? encodeUtf8(stringifyJson(partialMetadata(exactOf(this.outline))));
     if (this.#isCaching) this.#metadataJson = json;
     return json;
   }

@@ -17,12 +17,21 @@ import type { Described } from './object-usage.ts';
 /** The encoding for writes (`--storage-media-type`). Both encodings can always be read. */
 export type StorageMediaType = 'application/json' | 'application/vnd.kubernetes.protobuf';
 
+/** The stored integers of each decoded object that has a rounded one. */
+const exactForms = new WeakMap<object, ApiObject>();
+
+/** Returns `value` with bigints in place of the rounded integers that it shares with the object `decoded`. */
+export function exactOf<T extends object>(value: T, decoded: object = value): T {
+  const exact = exactForms.get(decoded);
+  return exact === undefined ? value : restoreIntegers(value, exact);
+}
+
 /**
  * Encodes one resource's objects as store values: JSON, or protobuf in Kubernetes' envelope. A value never
  * contains the resourceVersion, which is the key's revision.
  *
  * kube-apiserver may have stored a typed field beyond 2^53. Components compute with the decoded object, which has the
- * nearest number there. Responses and later writes have the stored integer.
+ * nearest number there. Responses, admission reviews and later writes have the stored integer.
  */
 export class ValueCodec {
   readonly resource: Described;
@@ -33,8 +42,6 @@ export class ValueCodec {
   readonly #isCustom: boolean;
   readonly #isProtobuf: boolean;
   readonly #deduplicator: PodDeduplicator | DefinitionDeduplicator;
-  /** The stored integers of each decoded object that has a rounded one. */
-  readonly #exactForms = new WeakMap<ApiObject, ApiObject>();
 
   constructor(resource: Partial<Resource>, mediaType: StorageMediaType) {
     const { storedAs, isCustom, strategy, kind, group = '' } = resource;
@@ -49,18 +56,13 @@ export class ValueCodec {
     this.#isProtobuf = mediaType !== 'application/json' && !this.#isCustom;
   }
 
-  /** Returns a decoded object for serialization, with bigints in place of its rounded integers. */
-  exactOf(object: ApiObject): ApiObject {
-    return this.#exactForms.get(object) ?? object;
-  }
-
   /**
    * Like `write`, for an object that replaces the decoded object `previous`.
    *
    * @throws ApiError if a rounded integer of `previous` was moved or copied to another field
    */
   rewrite(object: ApiObject, previous: ApiObject | undefined): ReturnType<ValueCodec['write']> {
-    const exact = previous && this.#exactForms.get(previous);
+    const exact = previous && exactForms.get(previous);
     if (exact === undefined) return this.write(object);
     const restored = restoreIntegers(object, exact, (rounded) => {
       throw badRequest(
@@ -108,7 +110,7 @@ export class ValueCodec {
       isProtobuf ? (this.#strategy?.applyDefaults(object) ?? object) : object,
       revision,
     );
-    if (exact !== undefined) this.#exactForms.set(decoded, restoreIntegers(decoded, exact));
+    if (exact !== undefined) exactForms.set(decoded, restoreIntegers(decoded, exact));
     return decoded;
   }
 

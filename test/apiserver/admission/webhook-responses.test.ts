@@ -10,10 +10,14 @@ const group = '/apis/admissionregistration.k8s.io/v1';
  * Starts a server with the ConfigMap `old`, and with a mutating and a validating webhook for ConfigMaps and
  * namespaces.
  */
-async function start(response: Json): Promise<{ h: Harness; mutating: Json[]; validating: Json[] }> {
+async function start(
+  response: Json,
+): Promise<{ h: Harness; mutating: Json[]; validating: Json[]; texts: string[] }> {
   const reviews = { mutating: [] as Json[], validating: [] as Json[] };
+  const texts: string[] = [];
   const platform = testPlatform(1, async (_, { path, body }) => {
     const { request, ...review } = JSON.parse(new TextDecoder().decode(body)) as Json;
+    texts.push(new TextDecoder().decode(body));
     const mutates = path.startsWith('/mutating');
     reviews[mutates ? 'mutating' : 'validating'].push(request);
     const result = { ...review, response: { uid: request.uid, allowed: true, ...(mutates && response) } };
@@ -37,7 +41,7 @@ async function start(response: Json): Promise<{ h: Harness; mutating: Json[]; va
     });
   }
   await settle();
-  return { h, ...reviews };
+  return { h, texts, ...reviews };
 }
 
 function setting(path: string, value: unknown): Json {
@@ -90,6 +94,19 @@ describe('the response of a webhook', () => {
 });
 
 describe('a webhook receives', () => {
+  it('the exact value of a stored integer beyond 2^53, in the new object and in the old one', async () => {
+    const { h, texts } = await start({});
+    const key = '/registry/configmaps/default/old';
+    const field = '"generation":9007199254740993';
+    const stored = new TextDecoder().decode((await h.etcd.range({ key })).kvs[0].value);
+    const value = new TextEncoder().encode(stored.replace('"creationTimestamp"', `${field},$&`));
+    await h.etcd.put({ key, value });
+    await settle();
+    expect((await h.patch(`${configMaps}/old`, { data: { a: 'b' } })).status).toBe(200);
+    await h.must('DELETE', `${configMaps}/old`);
+    expect(texts.map((text) => text.split(field).length - 1)).toEqual([2, 2, 1, 1]);
+  });
+
   it('a Namespace with its own name as the namespace', async () => {
     const { h, validating } = await start({});
     await h.must('POST', '/api/v1/namespaces', { metadata: { name: 'n' } });

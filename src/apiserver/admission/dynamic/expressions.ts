@@ -12,7 +12,7 @@ import { err, ok } from '../../../base/result.ts';
 import type { Result } from '../../../base/result.ts';
 import type { ApiObject } from '../../../api/types/meta.ts';
 import type { AdmissionRequest } from '../attributes.ts';
-import { reviewedObject, reviewOf } from './request-review.ts';
+import { reviewedObject, reviewedOldObject, reviewOf } from './request-review.ts';
 import type { AccessChecks } from './access-checks.ts';
 import type { Sliced } from '../../../base/sliced.ts';
 import { runSliced } from '../../../platform/step-pacer.ts';
@@ -77,7 +77,7 @@ export class Expressions {
     );
     this.#values = {
       object: valueOfJson(reviewedObject(request)),
-      oldObject: valueOfJson(request.old ?? null),
+      oldObject: valueOfJson(reviewedOldObject(request)),
       request: valueOfJson(reviewOf(request)),
       params: valueOfJson(inputs.params ?? null),
       namespaceObject: valueOfJson(inputs.namespace ?? null),

@@ -1,6 +1,7 @@
 import type { JsonMap } from '../../../api/formats/json.ts';
 import type { Resource } from '../../../api/meta/resource.ts';
 import type { DeleteOptions } from '../../requests/delete-options.ts';
+import { exactOf } from '../../storage/stored-value.ts';
 import type { AdmissionRequest, ObjectRequest } from '../attributes.ts';
 
 /** Returns the admission/v1 AdmissionRequest for webhooks and expressions, without uid and objects. */
@@ -86,9 +87,13 @@ function kindOf({ operation, object, subresource }: AdmissionRequest, resource: 
 export function reviewedObject(request: AdmissionRequest): JsonMap | null {
   const { object } = request;
   if (object === undefined) return null;
-  if (!isMutatingCreate(request)) return object as unknown as JsonMap;
+  if (!isMutatingCreate(request)) return exactOf(object, request.old) as unknown as JsonMap;
   const { name, uid: _uid, creationTimestamp: _time, ...metadata } = object.metadata;
   return { ...object, metadata: isNamed(request) ? { name, ...metadata } : metadata };
+}
+
+export function reviewedOldObject({ old }: AdmissionRequest): JsonMap | null {
+  return old === undefined ? null : (exactOf(old) as unknown as JsonMap);
 }
 
 /** Returns false during the mutation of a new object whose name the server generated. */

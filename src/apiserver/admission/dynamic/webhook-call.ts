@@ -17,7 +17,7 @@ import { readResponseText, httpsTarget, webhookPath } from '../../outbound-http.
 import { uuid } from '../../registry/uuid.ts';
 import type { AdmissionContext } from '../plugin.ts';
 import type { AdmissionRequest } from '../attributes.ts';
-import { reviewedObject, reviewOf } from './request-review.ts';
+import { reviewedObject, reviewedOldObject, reviewOf } from './request-review.ts';
 
 const services = { group: '', version: 'v1', resource: 'services' } as const;
 const timeoutSecondsDefault = 10;
@@ -53,7 +53,7 @@ export async function callWebhook(
       uid,
       ...reviewOf(request),
       object: reviewedObject(request),
-      oldObject: request.old ?? null,
+      oldObject: reviewedOldObject(request),
     },
   };
   const port = address.port === 443 && config['service'] === undefined ? '' : `:${address.port}`;
