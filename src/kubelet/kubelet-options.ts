@@ -63,6 +63,8 @@ export interface KubeletOptions {
   readonly memoryDirectory?: string;
   /** Whether other programs can delete the files of volumes, which the kubelet then checks and restores. */
   readonly filesMayVanish?: boolean;
+  /** Why the host may erase `memoryDirectory`. If set, memory-backed emptyDirs fail, because their files have no source. */
+  readonly memoryRisk?: string | undefined;
   /** The host's /var/log, if the kubelet serves it at `/logs`. */
   readonly logRoot?: string | undefined;
   /**

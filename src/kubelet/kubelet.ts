@@ -243,6 +243,7 @@ export class Kubelet {
       serviceAddress: this.#options.serviceAddress,
       directories: this.#directories,
       filesMayVanish: this.#options.filesMayVanish,
+      memoryRisk: this.#options.memoryRisk,
       usedDirectories: new UsedDirectories(this.#platform, `${dataDirectory}/used-volumes`),
       diskGuard,
       timing,

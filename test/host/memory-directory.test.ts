@@ -8,7 +8,7 @@ import {
   findAbandonedMemory,
   memoryDirectoriesOf,
   openMemoryDirectory,
-  requireSurvivesLogout,
+  findLogoutRisk,
 } from '../../src/host/agent/memory-directory.ts';
 import { osWorld } from '../kubelet/worlds.ts';
 
@@ -62,7 +62,7 @@ it.each([
     mkdirSync(dirname(join(directory, file)), { recursive: true });
     writeFileSync(join(directory, file), `0::${cgroup}\n`);
   }
-  const check = () => requireSurvivesLogout(uid, directory);
-  if (isSafe) expect(check).not.toThrow();
-  else expect(check).toThrow(`loginctl enable-linger ${name}`);
+  const risk = findLogoutRisk(uid, directory);
+  if (isSafe) expect(risk).toBeUndefined();
+  else expect(risk).toContain(`loginctl enable-linger ${name}`);
 });

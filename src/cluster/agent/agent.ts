@@ -85,6 +85,7 @@ export interface AgentAdapters extends NetworkAdapters, MaintenanceAdapters {
     | 'allowedUnsafeSysctls'
     | 'memoryDirectory'
     | 'filesMayVanish'
+    | 'memoryRisk'
     | 'guardsDisk'
     | 'logRoot'
     | 'rootDirectory'

@@ -59,21 +59,17 @@ export async function openMemoryDirectory(platform: Platform, directory: string)
 }
 
 /**
- * Requires that logind does not empty /dev/shm under the agent's pods. It waits for the processes of the user's sessions
- * and of their service manager, so only an agent that runs elsewhere is at risk, such as in a system service.
- *
- * @throws UserError
+ * Returns an error message if logind can empty /dev/shm under the agent's pods. It waits for the processes of the user's
+ * sessions and of their service manager, so only an agent that runs elsewhere is at risk, such as in a system service.
  */
-export function requireSurvivesLogout(uid = process.getuid?.() ?? 0, root = ''): void {
-  if (uid <= systemUidMax || !existsSync(root + logindDirectory)) return;
-  if (readFileSync(`${root}/proc/self/cgroup`, 'utf8').includes(`/user-${uid}.slice/`)) return;
+export function findLogoutRisk(uid = process.getuid?.() ?? 0, root = ''): string | undefined {
+  if (uid <= systemUidMax || !existsSync(root + logindDirectory)) return undefined;
+  if (readFileSync(`${root}/proc/self/cgroup`, 'utf8').includes(`/user-${uid}.slice/`)) return undefined;
   const user = spawnSync('id', ['-nu', String(uid)], { encoding: 'utf8' });
   const name = user.status === 0 ? user.stdout.trim() : undefined;
   // A user without a name cannot log in.
-  if (name === undefined || existsSync(`${root}${lingerDirectory}/${name}`)) return;
-  throw new UserError(
-    `logind would delete the Secrets and memory volumes of pods in ${sharedRoot} when ${name} logs out: run \`sudo loginctl enable-linger ${name}\``,
-  );
+  if (name === undefined || existsSync(`${root}${lingerDirectory}/${name}`)) return undefined;
+  return `logind would delete the Secrets and memory volumes of pods in ${sharedRoot} when ${name} logs out: run \`sudo loginctl enable-linger ${name}\``;
 }
 
 /** Returns a directory that the agent has, although it now uses `memoryDirectory` instead. */

@@ -62,9 +62,10 @@ import { ensureAgentId, readAgentConfig, updateAgentConfig } from './open-agent.
 import { followClusterRanges } from './cluster-ranges.ts';
 import { ensureValidClient, rejoinWithToken } from './reopen-agent.ts';
 import { upstreamServers } from './upstream-dns.ts';
+import { UserError } from '../../base/user-error.ts';
 import { withDirectoryLocked } from '../../platform/locked-directory.ts';
 import { openKubeletRoot } from './kubelet-root.ts';
-import { findAbandonedMemory, openMemoryDirectory, requireSurvivesLogout } from './memory-directory.ts';
+import { findAbandonedMemory, findLogoutRisk, openMemoryDirectory } from './memory-directory.ts';
 import { stopOutdatedPods } from './outdated-pods.ts';
 import { nodeTrustFiles } from '../pki/node-trust-files.ts';
 import { migrateDirectory } from '../files/directory-format.ts';
@@ -148,8 +149,9 @@ export async function runAgent(
     const hasDefaultLimits = config.registration !== 'planned';
     const reservesMemory =
       hasDefaultLimits && (options.reserved.memory ?? config.reserved?.memory) === undefined;
-    // A local cluster must also start in a CI job, which has no session, and it discards these volumes at each stop.
-    if (config.registration !== 'planned') requireSurvivesLogout();
+    const memoryRisk = findLogoutRisk();
+    // A local cluster must also start in a CI job, which has no session. Its kubelets reject memory volumes instead.
+    if (memoryRisk !== undefined && config.registration !== 'planned') throw new UserError(memoryRisk);
     const memoryDirectory = await openMemoryDirectory(platform, directory);
     const adapters: AgentAdapters = {
       ...runtime,
@@ -172,6 +174,7 @@ export async function runAgent(
         ...describeMachine(directory, options.maxPods, config.capacity),
         memoryDirectory,
         filesMayVanish: true,
+        memoryRisk,
         guardsDisk: true,
         logRoot,
         rootDirectory: await openKubeletRoot(platform, directory, config),

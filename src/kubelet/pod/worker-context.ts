@@ -58,6 +58,7 @@ export interface PodWorkerContext {
    */
   readonly directories: { readonly disk: string; readonly memory: string };
   readonly filesMayVanish: boolean | undefined;
+  readonly memoryRisk: string | undefined;
   readonly usedDirectories: UsedDirectories;
   readonly diskGuard?: Pick<DiskGuard, 'holdFor' | 'isShort'> | undefined;
   readonly timing: KubeletTiming;

@@ -126,6 +126,7 @@ export class PodWorker {
       directory,
       memoryDirectory: `${directories.memory}/${uid}`,
       filesMayVanish: context.filesMayVanish,
+      memoryRisk: context.memoryRisk,
       events,
       objects,
       usedDirectories: context.usedDirectories,

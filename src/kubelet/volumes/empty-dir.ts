@@ -1,7 +1,7 @@
 import { bytesOf, podResourcesOf } from '../container/resources.ts';
 import { listMountPoints } from '../runtime/isolation/mount-table.ts';
 import { canMount, runTool } from './host-tools.ts';
-import type { VolumeContext, VolumeKind } from './volume.ts';
+import { VolumeError, type VolumeContext, type VolumeKind } from './volume.ts';
 
 /** World-writable, because the pod's containers may run as any user. */
 const mode = 0o777;
@@ -14,7 +14,8 @@ const tmpfsMode = 0o1777;
 export const emptyDir: VolumeKind = {
   source: 'emptyDir',
   async prepare({ emptyDir: { medium = '', sizeLimit } = {} }, context) {
-    const { platform, directory, memoryDirectory, newDirectories } = context;
+    const { platform, directory, memoryDirectory, memoryRisk, newDirectories } = context;
+    if (medium === 'Memory' && memoryRisk !== undefined) throw new VolumeError(memoryRisk);
     const path = medium === 'Memory' ? memoryDirectory : directory;
     const create = async (): Promise<void> => {
       await platform.disk.makeDirectory(path);

@@ -32,6 +32,7 @@ export interface PodVolumesOptions {
   /** The pod's own directory on tmpfs, which is created on demand. */
   readonly memoryDirectory: string;
   readonly filesMayVanish?: boolean | undefined;
+  readonly memoryRisk?: string | undefined;
   readonly events: PodEvents;
   readonly objects: VolumeObjects;
   readonly usedDirectories: UsedDirectories;
@@ -355,6 +356,7 @@ export class PodVolumes {
       nfsMounts: this.#nfsMounts,
       directory,
       memoryDirectory,
+      memoryRisk: this.#options.memoryRisk,
       objects,
       usedDirectories,
       capacity,

@@ -49,6 +49,8 @@ export interface VolumeContext {
   readonly directory: string;
   /** Like `directory`, but on tmpfs. */
   readonly memoryDirectory: string;
+  /** Why the host may erase `memoryDirectory` while the pod runs. */
+  readonly memoryRisk: string | undefined;
   readonly objects: VolumeObjects;
   readonly usedDirectories: {
     check(volume: VolumeDirectory, isUsed: boolean): Promise<void>;

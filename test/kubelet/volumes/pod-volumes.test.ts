@@ -58,7 +58,7 @@ function objectsOf(objects: Objects): VolumeObjects {
 
 function volumesSuite(name: string, createWorld: () => Promise<RuntimeWorld>): void {
   describe(`volumes: ${name}`, () => {
-    const inWorld = async (work: (fixture: Fixture) => Promise<void>): Promise<void> => {
+    const inWorld = async (work: (fixture: Fixture) => Promise<void>, memoryRisk?: string): Promise<void> => {
       const world = await createWorld();
       const { platform, directory } = world;
       const objects: Objects = {};
@@ -66,6 +66,7 @@ function volumesSuite(name: string, createWorld: () => Promise<RuntimeWorld>): v
         directory: `${directory}/volumes/u1`,
         memoryDirectory: `${directory}/memory/u1`,
         filesMayVanish: true,
+        memoryRisk,
         objects: objectsOf(objects),
         usedDirectories: new UsedDirectories(platform, `${directory}/used`),
         capacity: { cpu: '4', memory: '8Gi' },
@@ -117,6 +118,16 @@ function volumesSuite(name: string, createWorld: () => Promise<RuntimeWorld>): v
         await world.platform.clock.sleep(2100);
         expect(await read(`${await hostPathOf(web)}/key`)).toBe('value');
       }));
+
+    it('rejects only a memory-backed emptyDir if the host may erase the memory directory', () =>
+      inWorld(async ({ objects, volumes, pod }) => {
+        objects.secret = { key: btoa('value') };
+        expect(await volumes.setUp(pod({ emptyDir: { medium: 'Memory' } }))).toContain('enable lingering');
+        expect(await volumes.setUp(pod({ secret: { secretName: 's' } }))).toBeUndefined();
+        expect(
+          await volumes.setUp(pod({ name: 'disk', emptyDir: {} }, { mount: { name: 'disk' } })),
+        ).toBeUndefined();
+      }, 'enable lingering'));
 
     it('creates a subPath with the mode of its volume', () =>
       inWorld(async ({ world, pod, hostPathOf }) => {
