@@ -1,5 +1,7 @@
+import { once } from 'node:events';
+import { createServer as createTcpServer } from 'node:net';
 import { join } from 'node:path';
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished } from 'vitest';
 
 import { encodeUtf8 } from '../../../src/base/bytes.ts';
 import { encodeProposal } from '../../../src/etcd/member/proposal-codec.ts';
@@ -78,9 +80,23 @@ it('a recovery needs --force if a program that cannot be authenticated has the a
   const other = await peerAddress(true);
   try {
     const directory = await createServer(other);
-    await expect(recoverServer(directory)).rejects.toThrow(/lost-0 may be running .* add --force/);
+    for (const replace of [false, true])
+      await expect(recoverServer(directory, { replace })).rejects.toThrow(
+        /lost-0 may be running .* add --force/,
+      );
     expect((await recoverServer(directory, { force: true })).removed).toEqual(['lost-0']);
   } finally {
     await other.close();
   }
+});
+
+it('a recovery needs --replace if a quorum does not respond', async () => {
+  const silent = [0, 1].map(() => createTcpServer((client) => client.on('error', () => {}).resume()));
+  onTestFinished(() => silent.forEach((server) => server.close()));
+  await Promise.all(silent.map((server) => once(server.listen(0, '127.0.0.1'), 'listening')));
+  const directory = await createServer(
+    ...silent.map((server) => ({ address: { host: '127.0.0.1', port: server.address().port } })),
+  );
+  await expect(recoverServer(directory)).rejects.toThrow(/do not respond, .* --replace/);
+  expect((await recoverServer(directory, { replace: true })).removed).toHaveLength(2);
 });

@@ -25,6 +25,8 @@ import { readReplaced } from '../../../src/etcd/membership/replaced-clusters.ts'
 import { SnapshotParser } from '../../../src/etcd/storage/snapshot-parser.ts';
 import { readClusterKeys } from '../../../src/host/backup/cluster-keys.ts';
 import { bumpRevision } from '../../../src/cluster/backup/new-store.ts';
+import { revocationsKey } from '../../../src/cluster/revocation/stored-revocations.ts';
+import { agentIdAnnotation } from '../../../src/controllers/nodes/node-ownership.ts';
 import { restoreServer } from '../../../src/host/backup/restore.ts';
 import { createSeal } from '../../../src/host/backup/sealed-keys.ts';
 import { encodeServerToken, serverTokenKey } from '../../../src/host/backup/server-token.ts';
@@ -207,6 +209,34 @@ describe('a restore beside the original', () => {
     expect(existsSync(directory)).toBe(false);
     const { config } = await restoreServer(directory, ours.sealed, { ...options, force: true });
     expect([config.copyOf, await replacedIn(directory)]).toEqual([undefined, true]);
+  });
+
+  it('starts a hold only on an empty host, and only if it has an agent', async () => {
+    const holdIn = (directory) =>
+      withStore(
+        directory,
+        ({ store }) => JSON.parse(contentsOf(store)[revocationsKey] ?? '{}').restoredAtMillis,
+      );
+    expect(await holdIn(restored)).toBeUndefined();
+    const [existing, empty, path] = [
+      existingServer(),
+      join(scratch(), 'server'),
+      join(scratch(), 'agent.db'),
+    ];
+    const seal = await createSeal(ours.keys, pinOf(ours.keys.ca), [ours.token]);
+    const annotations = { [agentIdAnnotation]: 'id' };
+    const metadata = { name: 'agent', annotations, creationTimestamp: '2020-01-01T00:00:00Z' };
+    const backend = new MemoryBackend();
+    new Store(backend).put({
+      key: '/registry/minions/agent',
+      value: encodeUtf8(JSON.stringify({ metadata })),
+    });
+    await writeSnapshot(path, backend, 'c1', seal);
+    const startMillis = Date.now();
+    await restoreServer(existing, path, { server: {} });
+    await restoreServer(empty, path, { token: ours.token, server, replace: true });
+    expect(await holdIn(existing)).toBeUndefined();
+    expect(await holdIn(empty)).toBeGreaterThan(startMillis - 1000);
   });
 
   it('replaces the original with a snapshot of its copy', async () => {
