@@ -7,11 +7,18 @@ import { emptyList } from '../../src/cluster/revocation/revocation-list.ts';
 import { StoredRevocations } from '../../src/cluster/revocation/stored-revocations.ts';
 import { runStoreSteps } from '../../src/cluster/store-steps.ts';
 import { EtcdError } from '../../src/etcd/errors.ts';
+import { CredentialGate } from '../../src/platform/credential-gate.ts';
 import { NetworkError } from '../../src/platform/errors.ts';
 import { SinkLogger } from '../../src/platform/logger.ts';
 import { settle, testPlatform } from '../apiserver/test-platform.ts';
 
-const host = { listeners: new Set(), beginCatchUp: () => () => {}, adopt() {}, save: async () => true };
+const host = {
+  gate: new CredentialGate(),
+  listeners: new Set(),
+  beginCatchUp: () => () => {},
+  adopt() {},
+  save: async () => true,
+};
 const json = (status: number, body: object = {}) => ({
   status,
   headers: {},
