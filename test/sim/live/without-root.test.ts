@@ -84,7 +84,7 @@ describe('sim --real without root', requires('user-namespaces', 'network-tools')
     const { violations, services, notes } = JSON.parse(stdout);
     const cause = expect.stringMatching(/both replicas of together were on agent-\d, which lost power/);
     expect(violations).toMatchObject([{ checker: 'longest-outage', message: cause }]);
-    expect(services).toMatchObject([
+    expect(services, JSON.stringify(services.map(({ outages }) => outages))).toMatchObject([
       { service: 'default/together', status: 'measured' },
       { service: 'default/apart', status: 'measured', longestOutageMillis: 0 },
     ]);
