@@ -19,25 +19,13 @@ function runsOf(...usages) {
   return run;
 }
 
+const repeat = (count, usage) => Array.from({ length: count }, () => usage);
+
 describe('the comparison with a baseline', () => {
   test.each([
     ['a fifth more is accepted', [[12, 1200]], []],
-    [
-      'more CPU time, twice',
-      [
-        [13, 1000],
-        [12.5, 1000],
-      ],
-      ['cpuSeconds'],
-    ],
-    [
-      'more memory, twice',
-      [
-        [10, 1300],
-        [10, 1250],
-      ],
-      ['megabytes'],
-    ],
+    ['more CPU time, six times', [[13, 1000], ...repeat(5, [12.5, 1000])], ['cpuSeconds']],
+    ['more memory, six times', [[10, 1300], ...repeat(5, [10, 1250])], ['megabytes']],
     [
       'a loss that the repetition does not confirm',
       [
@@ -48,7 +36,7 @@ describe('the comparison with a baseline', () => {
     ],
   ])('%s', async (_, usages, losses) => {
     const own = runsOf(...usages);
-    expect(await compareCase(own, runsOf([10, 1000], [10, 1000]))).toMatchObject([{ name: 'sim', losses }]);
+    expect(await compareCase(own, runsOf(...repeat(6, [10, 1000])))).toMatchObject([{ name: 'sim', losses }]);
     expect(own.calls).toBe(usages.length);
   });
 

@@ -16,19 +16,22 @@ type Run = () => Promise<CaseRun>;
 const ratioMax = 1.2;
 /** Smaller differences are ignored. GNU time counts in steps of 10 ms, and V8 doubles its young generation in one step. */
 const resolutions: Readonly<Record<Resource, number>> = { cpuSeconds: 0.05, megabytes: 40 };
+/** On a shared host, the CPU time of the same run varies by up to half, and stays high for minutes. */
+const runsMax = 6;
 
-/** A loss counts only if it remains after a repetition, in which each figure is the lower of its two runs. */
+/** A loss counts only if it remains after the repetitions. Each figure of both builds is the lowest of its runs. */
 export async function compareCase(runOwn: Run, runBaseline: Run | undefined): Promise<readonly Comparison[]> {
   const [own, baseline]: [CaseRun[], CaseRun[]] = [[], []];
-  const measure = async (): Promise<Comparison[]> => {
+  for (;;) {
     if (runBaseline !== undefined) baseline.push(await runBaseline());
     const run = await runOwn();
     if (run.failure !== undefined) throw new Error(run.failure);
     own.push(run);
-    return Array.from(run.usages.keys(), (name) => compare(name, lowest(own, name)!, lowest(baseline, name)));
-  };
-  const first = await measure();
-  return first.some(({ losses }) => losses.length > 0) ? measure() : first;
+    const rows = Array.from(run.usages.keys(), (name) =>
+      compare(name, lowest(own, name)!, lowest(baseline, name)),
+    );
+    if (own.length === runsMax || rows.every(({ losses }) => losses.length === 0)) return rows;
+  }
 }
 
 function lowest(runs: readonly CaseRun[], name: string): Usage | undefined {
