@@ -29,6 +29,8 @@ const intended: Readonly<Record<string, RegExp>> = {
   'empty-slice-ports': /^EndpointSlice\.ports.* -> absent$/,
   gangs: /^\S+ of \w+ \w+\/gang/,
   'namespace-delay': /^Namespace of /,
+  // Without `rollingUpdate`, Kubernetes' controller takes `status.currentReplicas` for the partition.
+  'implicit-partition': /^replacement on \S+ created Pod \S+, but StatefulSet \S+ has another template$/,
   // Kubernetes' controller watches only the deletion of Endpoints, so it misses a client's copy of deleted ones.
   'leftover-endpoints': /^Endpoints \S+ has outlived its Service/,
 };
