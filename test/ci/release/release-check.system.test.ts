@@ -40,7 +40,7 @@ describe('the release check', () => {
   const status = () => statusLines(open(), steps).join('\n');
 
   /** Runs the check with commands and test files that pass unless they are `failing`. Returns those that ran. */
-  async function run({ failing = [], leftOut = [], met = [], before = () => {} } = {}) {
+  async function run({ failing = [], leftOut = [], met = [], before = () => {}, selected = steps } = {}) {
     const ran = [];
     const start = (name) => {
       before(name);
@@ -51,7 +51,7 @@ describe('the release check', () => {
       for (const file of project === 'system' ? files : [])
         onResult({ file, state: start(file) ? 'passed' : 'failed', leftOut: file === a ? leftOut : [] });
     };
-    await open(met).run(steps, { run: async (name) => start(name), test });
+    await open(met).run(selected, { run: async (name) => start(name), test });
     return ran;
   }
 
@@ -118,6 +118,20 @@ describe('the release check', () => {
     commit({ 'src/raft.ts': 'fixed' });
     expect(await run()).toEqual(everything);
     expect(status()).toMatch(/swarm +passed at \w+\n +failed at \w+\n/);
+  });
+
+  it('repeats only the part of a step that has failed or changed', async () => {
+    const parts = ['x', 'y', 'z'].map((name) => ({ name, inputs: [`bench/${name}`], commands: [[name]] }));
+    const selected = [{ name: 'speed', parts }];
+    expect(await run({ selected, failing: ['x', 'y'] })).toEqual(['x', 'y', 'z']);
+    commit({ 'bench/x': 'fixed' });
+    expect(await run({ selected })).toEqual(['x']);
+    expect(statusLines(open(), selected).join('\n')).toMatch(
+      /speed +1 failed, 2 passed\n +failed at \w+: x, y\n.*has not passed/,
+    );
+    open().allowRetry(selected, 'the machine was busy');
+    expect(await run({ selected })).toEqual(['y']);
+    expect(open().hasPassed(selected[0])).toBe(true);
   });
 
   it('shows a failure and the reason for its retry after the pass', async () => {

@@ -20,10 +20,13 @@ export class ReleaseCheck {
   /** Returns the parts of a step that have their own results. */
   checksOf(step: Step): readonly Check[] {
     const source = this.#source;
-    const checks = this.#checks.get(step) ??
-      step.files?.map((name) => ({ name, ...source.digestsOfTest(name) })) ?? [
-        { name: step.name, ...source.digestsOf(step.inputs ?? [], step.features ?? featureNames) },
-      ];
+    const checks =
+      this.#checks.get(step) ??
+      step.files?.map((name) => ({ name, ...source.digestsOfTest(name) })) ??
+      (step.parts ?? [step]).map(({ name, inputs = [] }) => ({
+        name,
+        ...source.digestsOf(inputs, step.features ?? featureNames),
+      }));
     this.#checks.set(step, checks);
     return checks;
   }
@@ -63,13 +66,14 @@ export class ReleaseCheck {
         done.add(name);
       }
       if (step.files !== undefined) await this.#runFiles(pending, runner);
-      else if (pending.length > 0) await this.#runCommands(step, pending[0]!, runner);
+      else for (const check of pending) await this.#runCommands(step, check, runner);
       if (!this.hasPassed(step)) return;
     }
   }
 
   /** Runs all commands, so that one attempt shows all failures. */
-  async #runCommands({ commands = [] }: Step, check: Check, runner: Steps): Promise<void> {
+  async #runCommands(step: Step, check: Check, runner: Steps): Promise<void> {
+    const { commands = [] } = step.parts?.find(({ name }) => name === check.name) ?? step;
     const successes: boolean[] = [];
     for (const command of commands) successes.push(await runner.run(command.join(' '), command));
     this.#record(check, successes.includes(false) ? 'failed' : 'passed');

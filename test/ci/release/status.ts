@@ -7,6 +7,8 @@ import type { Step } from './step-table.ts';
 const states: readonly State[] = ['failed', 'out of date', 'not run', 'passed'];
 const listedNamesMax = 10;
 
+const hasSeveralResults = ({ files, parts }: Step): boolean => (files ?? parts) !== undefined;
+
 function listNames(checks: readonly { readonly name: string }[]): string {
   const names = [...new Set(checks.map(({ name }) => name))];
   const more = names.length - listedNamesMax;
@@ -15,7 +17,7 @@ function listNames(checks: readonly { readonly name: string }[]): string {
 
 function stateLine(check: ReleaseCheck, step: Step): string {
   const [only] = check.checksOf(step);
-  if (step.files !== undefined) {
+  if (hasSeveralResults(step)) {
     const counts = states.map((state) => [check.select(step, state).length, state] as const);
     return counts.flatMap(([count, state]) => (count > 0 ? `${count} ${state}` : [])).join(', ');
   }
@@ -40,7 +42,9 @@ function notesOf(check: ReleaseCheck, step: Step): string[] {
     for (const name of current?.leftOut ?? [])
       add(`left out the tests that need ${requirements[name as Requirement]?.description ?? name}`, current!);
   }
-  return [...notes].map(([note, results]) => (step.files ? `${note}: ${listNames(results)}` : note));
+  return [...notes].map(([note, results]) =>
+    hasSeveralResults(step) ? `${note}: ${listNames(results)}` : note,
+  );
 }
 
 export function statusLines(check: ReleaseCheck, steps: readonly Step[]): string[] {

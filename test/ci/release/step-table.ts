@@ -1,11 +1,12 @@
 /** The steps of the release check. Those that fail most often come first. */
+import { globSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 
 import { areMet, requirements, type Requirement } from '../../requirements.ts';
 import { lastReleaseCommit, releaseDirectory, toolCache } from '../../tools.ts';
 import { guestTestInputs } from '../../vm/guest-tests.ts';
-import { listTestFiles } from '../projects.ts';
+import { listTestFiles, root } from '../projects.ts';
 import { swarmSeedsOf } from './swarm-seeds.ts';
 import type { FeatureName } from '../../features.ts';
 
@@ -25,6 +26,8 @@ export interface Step {
   readonly commands?: readonly Command[];
   /** Test files to run in place of commands. Each has its own result. */
   readonly files?: readonly string[];
+  /** Steps to run in place of commands. Each has its own result. */
+  readonly parts?: readonly Pick<Step, 'name' | 'inputs' | 'commands'>[];
   /** Set if a release does not need it. It then runs only if it is named. */
   readonly isOptional?: true;
 }
@@ -63,6 +66,23 @@ function cloneStep(): Step {
     inputs: [''],
     findMissing: () => findMissing('root'),
     commands: [['.ci/check-clone']],
+  };
+}
+
+function speedStep(): Step {
+  const list = (pattern: string): string[] =>
+    globSync(`bench/performance/commands/${pattern}`, { cwd: root }).sort();
+  const baseline = join(toolCache, releaseDirectory, 'dist/program/cli/drydock.js');
+  return {
+    name: 'speed',
+    about: 'compare the CPU time and peak memory of each command with those of the last release',
+    findMissing: () => findMissing('release-history', ...publicData),
+    setup: [installTools],
+    parts: list('cases/*.sh').map((script) => ({
+      name: `speed/${basename(script, '.sh')}`,
+      inputs: [script, ...list('*.*'), '.ci/released-commits'],
+      commands: [[...words('npm run bench -- commands'), basename(script, '.sh'), '--baseline', baseline]],
+    })),
   };
 }
 
@@ -140,19 +160,7 @@ export function listSteps(version: string, archiveFlags: readonly string[]): Ste
       setup: [build],
       commands: [words(`npm run mutants -- --witnesses-only --jobs ${availableParallelism()}`)],
     },
-    {
-      name: 'speed',
-      about: 'compare the CPU time and peak memory of each command with those of the last release',
-      inputs: ['bench/performance/commands/', '.ci/released-commits'],
-      findMissing: () => findMissing('release-history', ...publicData),
-      setup: [installTools],
-      commands: [
-        [
-          ...words('npm run bench -- commands --baseline'),
-          join(toolCache, releaseDirectory, 'dist/program/cli/drydock.js'),
-        ],
-      ],
-    },
+    speedStep(),
     conformanceStep(),
     {
       ...machineStep(
