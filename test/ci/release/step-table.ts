@@ -75,7 +75,7 @@ function speedStep(): Step {
   const baseline = join(toolCache, releaseDirectory, 'dist/program/cli/drydock.js');
   return {
     name: 'speed',
-    about: 'compare the CPU time and peak memory of each command with those of the last release',
+    about: 'compare the CPU time and peak memory with those of the last release, with a result for each case',
     findMissing: () => findMissing('release-history', ...publicData),
     setup: [installTools],
     parts: list('cases/*.sh').map((script) => ({
