@@ -2,7 +2,7 @@ import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
 import { generator } from './network.ts';
-import { FaultyCluster } from './faulty-cluster.ts';
+import { FaultyCluster } from '../../sim/swarm/component/raft/faulty-cluster.ts';
 
 /** Set `SEEDS=5000` to run that many seeds instead of 80. */
 const seeds = Number(process.env['SEEDS'] ?? 80);

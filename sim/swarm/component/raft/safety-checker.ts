@@ -1,10 +1,10 @@
-import { assert } from '../../src/base/assert.ts';
-import { decodeUtf8 } from '../../src/base/bytes.ts';
-import type { Ready } from '../../src/raft/ready.ts';
-import { index } from '../../src/raft/types.ts';
-import type { ConfState, Entry, Index, MemberId, Term } from '../../src/raft/types.ts';
-import { describeEntry } from './network.ts';
-import type { TestMember } from './network.ts';
+import { assert } from '../../../../src/base/assert.ts';
+import { decodeUtf8 } from '../../../../src/base/bytes.ts';
+import type { Ready } from '../../../../src/raft/ready.ts';
+import { index } from '../../../../src/raft/types.ts';
+import type { ConfState, Entry, Index, MemberId, Term } from '../../../../src/raft/types.ts';
+import { describeEntry } from './member.ts';
+import type { TestMember } from './member.ts';
 
 /**
  * Checks the safety properties of Raft's figure 3, and the guarantees that a driver relies on, over a whole

@@ -1,9 +1,9 @@
-import { leaveJointChange } from '../../src/raft/conf-change.ts';
-import type { Message, MsgStorageAppend, MsgStorageApply } from '../../src/raft/messages.ts';
-import type { Ready } from '../../src/raft/ready.ts';
-import type { ConfChange, ConfChangeV2, ConfState, MemberId } from '../../src/raft/types.ts';
-import { encodeUtf8 } from '../../src/base/bytes.ts';
-import { TestMember, generator, ids } from './network.ts';
+import { leaveJointChange } from '../../../../src/raft/conf-change.ts';
+import type { Message, MsgStorageAppend, MsgStorageApply } from '../../../../src/raft/messages.ts';
+import type { Ready } from '../../../../src/raft/ready.ts';
+import type { ConfChange, ConfChangeV2, ConfState, MemberId } from '../../../../src/raft/types.ts';
+import { encodeUtf8 } from '../../../../src/base/bytes.ts';
+import { TestMember, generator, ids } from './member.ts';
 import { SafetyChecker } from './safety-checker.ts';
 
 /**
