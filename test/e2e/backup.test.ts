@@ -183,7 +183,8 @@ describe('a cluster', { timeout: 240_000 }, () => {
     expect(status.output).toMatch(/quorum is lost: 1 of 2 servers.*drydock server recover/s);
     expect((await b.run('server', 'remove', 'a')).output).toContain('drydock server recover');
     await b.kill();
-    expect(await b.succeed('server', 'recover')).toContain('b is now the only server');
+    expect((await b.run('server', 'recover', '--replace')).output).toContain('is stopped');
+    expect(await b.succeed('server', 'recover', '--discard-writes')).toContain('b is now the only server');
     await b.start();
     expect(Number((await create(client, 'later')).metadata.resourceVersion)).toBeGreaterThan(
       Number(seen.metadata.resourceVersion) + 1e6,

@@ -162,7 +162,15 @@ describe('the settings of a whole cluster', { ...requires('test-hosts', 'contain
     for (const host of [h2, h1]) await cluster.processOf(host).stop();
     await succeed(h2, 'uninstall', '--yes', '--force', '--container-runtime-endpoint', containerd.socket);
     expect(await networkOf(h2)).not.toMatch(/10\.96\.0\.10|kube-proxy|drydock-dns/);
-    await succeed(h2, 'snapshot', 'restore', '/var/lib/snapshot', '--token', cluster.token('server'));
+    await succeed(
+      h2,
+      'snapshot',
+      'restore',
+      '/var/lib/snapshot',
+      '--replace',
+      '--token',
+      cluster.token('server'),
+    );
     expect(storedOn(h2)).toMatchObject({ network, admission });
     await expect(cluster.startServer(h2, ['--flannel-backend', 'vxlan'])).rejects.toThrow(
       'was created with --flannel-backend none',

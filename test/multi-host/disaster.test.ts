@@ -95,7 +95,7 @@ describe('servers that are nodes too', { ...requires('test-hosts'), timeout: 600
     await Promise.all([first, second, third].map(reinstall));
     for (const host of [first, third]) writeFileSync(host.pathOf(snapshot), bytes);
 
-    await drydock(first, 'snapshot', 'restore', snapshot, '--token', token);
+    await drydock(first, 'snapshot', 'restore', snapshot, '--token', token, '--replace');
     await serve(first);
     await serve(second, '--join', `https://${first.address}:6443`, '--token', token);
     await expect.poll(listSleepers, patiently).toBe(savedSleepers);

@@ -142,7 +142,7 @@ describe('revocations', { ...requires('test-hosts', 'kubectl'), timeout: 600_000
     const before = readFileSync(file, 'utf8');
     await cluster.processOf(h2).stop();
     for (const command of [
-      ['server', 'recover'],
+      ['server', 'recover', '--discard-writes'],
       ['snapshot', 'restore', snapshot],
     ]) {
       await cluster.processOf(h1).stop();

@@ -123,7 +123,7 @@ it(
       }, polling);
     };
     await Promise.all(servers.map((host) => cluster.processOf(host).stop()));
-    await restore();
+    await restore('--replace');
 
     // The token that the release wrote unlocks new snapshots, even though it no longer lets servers join.
     const token = cluster.token('server');

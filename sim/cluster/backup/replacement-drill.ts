@@ -77,7 +77,8 @@ async function replace({ copy: { config }, backup }: Drill, server: StoppedServe
   const { platform } = server;
   const backends = new JournalBackends(platform);
   await finishReplacement(server);
-  if (backup === undefined) await recoverStore(server, backends, config, { replace: true });
+  if (backup === undefined)
+    await recoverStore(server, backends, config, { replace: true, discardWrites: true });
   else
     await replaceServerData(server, (staging) => writeNewStore(platform, backends, staging, config, backup));
   return true;

@@ -13,13 +13,18 @@ export function addServerRecoverCommand(server: Command): void {
     .description('recover from lost quorum: continue the cluster with this server alone, and all its data')
     .option('--data-dir <dir>', 'data directory of the server, which must be stopped')
     .option('--replace', 'confirm that the servers which do not respond at all are permanently gone')
+    .option(
+      '--discard-writes',
+      'continue although other servers are stopped on live hosts, and discard the writes that only they hold',
+    )
     .option('--force', forceHelp)
     .addHelpText(
       'after',
       `
 Use it only if a majority of the servers is permanently lost. If they can be started again, start them instead.
 Stop all remaining servers. Then, on the one with the highest revision in \`drydock status\`:
-  drydock server recover
+  drydock server recover --replace
+If other servers remain, add --discard-writes.
 Start that server, and join new ones. The former servers are rejected if they return.`,
     )
     .action(async (options: RecoveryOptions & { readonly dataDir?: string }) => {
@@ -28,6 +33,7 @@ Start that server, and join new ones. The former servers are rejected if they re
       const { name, removed, replaced } = await recoverServer(directory, options);
       process.stdout
         .write(`${name} is now the only server; removed ${removed.join(', ')}; the previous data is in ${replaced}
+This discards all writes that never reached ${name}. Do not recover on another server too.
 Start this server as usual. To add servers, run \`drydock token create --server\`.
 `);
     });

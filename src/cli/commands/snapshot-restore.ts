@@ -69,7 +69,7 @@ export function addSnapshotRestoreCommand(snapshot: Command): void {
     )
     .option(
       '--replace',
-      "take the place of the snapshot's cluster, with its virtual IPs and names; without this flag, a host that was not one of its servers gets a copy",
+      "take the place of the snapshot's cluster, with its virtual IPs and names, and discard the writes since the snapshot that its stopped or unreachable servers hold; without this flag, a host that was not one of its servers gets a copy",
     )
     .option('--force', `${forceHelp}, or if this host has a server of another cluster`)
     .addHelpText(
@@ -77,8 +77,9 @@ export function addSnapshotRestoreCommand(snapshot: Command): void {
       `
 To try a backup on a spare host, with the token from a server's file server-token:
   drydock snapshot restore monday.db --token-file server-token && drydock server
-To return the cluster to the snapshot, stop all servers first. Then, on one of them:
-  drydock snapshot restore monday.db && drydock server
+To return the cluster to the snapshot, which discards all later writes, stop all servers. Then, on only one of
+them (a cluster's only server needs no flag):
+  drydock snapshot restore monday.db --replace && drydock server
 Or on an empty host:
   drydock snapshot restore monday.db --token-file server-token --replace && drydock server
 Join the other servers with empty data directories. Agents that know the address of a server reconnect
@@ -104,12 +105,17 @@ automatically. The previous store is retained in the data directory as etcd-repl
 
 function restoredText(
   directory: string,
-  { config, records, replaced, hasUsedToken, hasReplacedCluster }: Restored,
+  { config, records, otherServers, replaced, hasUsedToken, hasReplacedCluster }: Restored,
 ): string {
   const url = httpsUrl(config.apiListen);
   const agent = agentDirectoryOf(directory);
   const lines = [
     `${records} records restored${replaced === undefined ? '' : `; the previous data is in ${replaced}`}`,
+    ...(config.copyOf === undefined || replaced !== undefined
+      ? [
+          `This discards all writes since the snapshot${otherServers.length === 0 ? '' : `, including those on ${otherServers.join(', ')}. Do not restore there too`}.`,
+        ]
+      : []),
     ...(hasReplacedCluster && holds('agent', agent)
       ? [
           `This host's agent belongs to the replaced cluster: stop it, move ${agent} away, and remove ${setupRecordPath('agent', agent)}.`,

@@ -8,7 +8,7 @@ export function lostQuorumText({ voters, reachable }: LostQuorum, isRepairable =
     return `${summary}\nCorrect the problems below, and run \`drydock status\` on the other servers, which may have the same.`;
   return `${summary}
 Start the other servers. If they are permanently lost, stop the remaining ones, and run this on the one with the
-highest revision:
+highest revision. It names the flags that confirm which writes are discarded:
   drydock server recover`;
 }
 

@@ -17,9 +17,24 @@ import type { ServerConfig } from '../supervisor/cluster-plan.ts';
 export interface RecordedCluster {
   /** The ID of its store. Undefined if it is not recorded. */
   readonly id: string | undefined;
-  readonly voters: readonly KnownServer[];
+  readonly servers: readonly KnownServer[];
   readonly entries: ApiAccess['entries'];
   readonly copyOf: OriginalCluster | undefined;
+}
+
+export interface SavedCluster extends RecordedCluster {
+  /** The IDs of the stores that the snapshot's store has replaced. */
+  readonly replacedIds: ReadonlySet<string>;
+}
+
+/** The cluster of the stopped server on this host. Its `servers` do not include that server. */
+export interface OwnCluster extends RecordedCluster {
+  /** The peer address of that server before the restore. */
+  readonly peerAddress: Address | undefined;
+  /** Whether its log has other members. Undefined if the log is missing or damaged. */
+  readonly hasPeers: boolean | undefined;
+  /** Whether it has stopped because a restore or a recovery on another host replaced its cluster. */
+  readonly isReplaced: boolean;
 }
 
 export interface RestoreTarget {
@@ -27,10 +42,14 @@ export interface RestoreTarget {
   readonly copyOf: OriginalCluster | undefined;
   /** The IDs of the stores whose members must stop when they reach the restored server. */
   readonly replacedIds: readonly string[];
-  /** The servers of the replaced cluster, by the latest record. */
-  readonly voters: readonly KnownServer[];
-  /** The servers that only earlier records name. */
+  /** The other servers of the replaced cluster, which may hold writes that the snapshot lacks. */
+  readonly servers: readonly KnownServer[];
+  /** Whether such servers exist even if `servers` names none. */
+  readonly hasOtherServers: boolean;
+  /** The other recorded addresses, including this host's. They matter only if a server is running there. */
   readonly formerServers: readonly KnownServer[];
+  /** Whether this host has no server of the cluster. */
+  readonly isEmptyHost: boolean;
   /** The virtual IP and the names that the result takes over. */
   readonly addresses: readonly Address[];
 }
@@ -41,32 +60,65 @@ export interface RestoreTarget {
  */
 export function chooseRestoreTarget(
   config: ServerConfig,
-  saved: RecordedCluster,
-  own: RecordedCluster | undefined,
+  saved: SavedCluster,
+  own: OwnCluster | undefined,
   isReplacement: boolean,
 ): RestoreTarget {
-  const original = saved.copyOf ?? { ...(saved.id !== undefined && { id: saved.id }), servers: saved.voters };
+  const original = saved.copyOf ?? {
+    ...(saved.id !== undefined && { id: saved.id }),
+    servers: saved.servers,
+  };
   const self = config.members.find(({ name }) => name === config.name)?.peerAddress;
   const hasOwnAddress = ({ name, peerAddress }: KnownServer): boolean =>
     isDeepStrictEqual(peerAddress, self) ||
     isDeepStrictEqual({ host: peerAddress.host, port: saved.entries[name]?.port }, config.apiListen);
   const isOriginal = own === undefined ? original.servers.some(hasOwnAddress) : own.copyOf === undefined;
   const defined = (...ids: readonly (string | undefined)[]) => ids.filter((id) => id !== undefined);
+  const facts = {
+    hasOtherServers: own?.hasPeers === true || own?.isReplaced === true,
+    isEmptyHost: own === undefined,
+  };
+  // The only member of a store knows of all changes of its membership, unless another store has replaced it.
+  const isAlone = own?.hasPeers === false && !defined(own.id).some((id) => saved.replacedIds.has(id));
   if (!isReplacement && !isOriginal) {
-    const voters = own?.voters ?? [];
-    return { copyOf: original, replacedIds: defined(own?.id), voters, formerServers: [], addresses: [] };
+    const servers = own === undefined || isAlone ? [] : distinct(own.servers, []);
+    const replacedIds = defined(own?.id);
+    return { copyOf: original, replacedIds, servers, ...facts, formerServers: [], addresses: [] };
   }
-  const voters = own?.voters ?? original.servers;
-  const recorded = [...saved.voters, ...original.servers, ...(own?.copyOf?.servers ?? [])];
-  const isListed = (servers: readonly KnownServer[], { peerAddress }: KnownServer): boolean =>
-    servers.some((server) => isDeepStrictEqual(server.peerAddress, peerAddress));
+  const recorded = [
+    ...(own?.servers ?? []),
+    ...saved.servers,
+    ...original.servers,
+    ...(own?.copyOf?.servers ?? []),
+  ];
+  // On an empty host, the server that had this host's address has lost its data.
+  const ownAddresses =
+    own === undefined ? recorded.filter(hasOwnAddress).map((each) => each.peerAddress) : [own.peerAddress];
+  const servers = isAlone && isOriginal ? [] : distinct(recorded, ownAddresses);
   return {
     copyOf: undefined,
     replacedIds: defined(own?.id, own?.copyOf?.id, saved.id, original.id),
-    voters,
-    formerServers: recorded.filter((server, i) => !isListed([...voters, ...recorded.slice(0, i)], server)),
+    servers,
+    ...facts,
+    formerServers: distinct(
+      recorded,
+      servers.map((each) => each.peerAddress),
+    ),
     addresses: addressesOf({ ...saved.entries, ...own?.entries }),
   };
+}
+
+/** Returns the first server at each peer address, apart from the addresses in `excluded`. */
+function distinct(
+  servers: readonly KnownServer[],
+  excluded: readonly (Address | undefined)[],
+): readonly KnownServer[] {
+  return servers.filter(
+    ({ peerAddress }, i) =>
+      ![...excluded, ...servers.slice(0, i).map((each) => each.peerAddress)].some((address) =>
+        isDeepStrictEqual(address, peerAddress),
+      ),
+  );
 }
 
 function addressesOf(entries: ApiAccess['entries']): readonly Address[] {

@@ -70,7 +70,10 @@ export interface RestoreOptions {
   readonly token?: GivenToken | undefined;
   /** The token in the configuration file. It may be an old join token, so it is required only if nothing else works. */
   readonly configuredToken?: GivenToken | undefined;
-  /** Makes the result take the place of the snapshot's cluster, even on a host that was not one of its servers. */
+  /**
+   * Makes the result take the place of the snapshot's cluster, even on a host that was not one of its servers. Accepts
+   * the loss of the later writes that its stopped or silent servers hold.
+   */
   readonly replace?: boolean | undefined;
   /** Overrides the guard, and allows a snapshot of another cluster than the one in the data directory. */
   readonly force?: boolean | undefined;
@@ -81,6 +84,8 @@ export interface RestoreOptions {
 export interface Restored {
   readonly config: ServerConfig;
   readonly records: number;
+  /** The names of the other servers, whose data is now obsolete. */
+  readonly otherServers: readonly string[];
   /** Where the previous store is now. Undefined if there was none. */
   readonly replaced: string | undefined;
   /** Whether a token was used. It lets servers join again. */
@@ -138,7 +143,8 @@ export async function restoreServer(
   const local = await configOf(directory, kept, keys, { ...options, label });
   const saved = {
     id: sealed?.clusterId,
-    voters: facts.voters(),
+    servers: facts.servers(),
+    replacedIds: facts.replacedIds,
     entries: facts.accessEntries(),
     copyOf: sealed?.keys.settings.copyOf,
   };
@@ -204,6 +210,7 @@ export async function restoreServer(
   return {
     config,
     records,
+    otherServers: [...new Set(target.servers.map(({ name }) => name))].toSorted(),
     replaced,
     hasUsedToken: token !== undefined,
     hasReplacedCluster: isForeign && isNewHost,

@@ -1,16 +1,16 @@
 import { mapOf, textOf, type JsonMap } from '../../api/formats/json.ts';
 import { decodeUtf8, emptyBytes } from '../../base/bytes.ts';
 import { keyringKey } from '../../cluster/encryption/keyring.ts';
-import type { KnownServer } from '../../cluster/guard/replacement-risk.ts';
+import { knownServerOf, type KnownServer } from '../../cluster/guard/replacement-risk.ts';
 import { parseObject } from '../../cluster/revocation/revocation-list.ts';
-import { serverNameOf } from '../../cluster/server/store.ts';
-import { peerOf } from '../../etcd/membership/cluster.ts';
 import { memberPrefix, type ClusterMember } from '../../etcd/membership/membership.ts';
 import type { SnapshotEntry } from '../../etcd/storage/snapshot-parser.ts';
 import { decodeKey, decodeKeyValue } from '../../mvcc/key-value-codec.ts';
 import { pinOf } from '../pki/ca-pin.ts';
 import { accessConfigMap, parseAccessEntries, type ApiAccess } from '../server/api-access/api-access.ts';
 
+/** The prefix under which `markReplaced` stores IDs. */
+const replacedPrefix = 'replaced/';
 const clusterInfoKey = '/registry/configmaps/kube-public/cluster-info';
 const rootCaKey = '/registry/configmaps/kube-system/kube-root-ca.crt';
 const accessKey = `/registry/configmaps/${accessConfigMap.namespace}/${accessConfigMap.name}`;
@@ -21,10 +21,14 @@ export class SnapshotFacts {
   /** The newest value of each key of interest. */
   readonly #values = new Map<string, Uint8Array>();
   readonly #members: Uint8Array[] = [];
+  /** The IDs of the stores that the snapshot's store has replaced. */
+  readonly replacedIds = new Set<string>();
 
   visit(entry: SnapshotEntry): void {
     if ('name' in entry && entry.name.startsWith(memberPrefix))
       this.#members.push(new Uint8Array(entry.content));
+    if ('name' in entry && entry.name.startsWith(replacedPrefix))
+      this.replacedIds.add(entry.name.slice(replacedPrefix.length));
     if ('name' in entry || !keysOfInterest.has(decodeKey(entry.content))) return;
     const { key, value, version } = decodeKeyValue(entry.content, entry.main);
     if (version === 0) this.#values.delete(key);
@@ -36,13 +40,9 @@ export class SnapshotFacts {
     return this.#values.get(keyringKey);
   }
 
-  /** Returns the servers that voted when the snapshot was saved. Call it only after the snapshot was verified. */
-  voters(): readonly KnownServer[] {
-    return this.#members.flatMap((bytes) => {
-      const member = JSON.parse(decodeUtf8(bytes)) as ClusterMember;
-      const peerAddress = member.learner ? undefined : peerOf(member)?.address;
-      return peerAddress === undefined ? [] : { name: serverNameOf(member), peerAddress };
-    });
+  /** Returns the voters and learners at the time of the snapshot. Call it only after the snapshot was verified. */
+  servers(): readonly KnownServer[] {
+    return this.#members.flatMap((bytes) => knownServerOf(JSON.parse(decodeUtf8(bytes)) as ClusterMember));
   }
 
   /** Returns the ports, names and virtual IPs that the servers published. */

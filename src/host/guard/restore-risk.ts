@@ -1,11 +1,7 @@
 /** Decides whether a restore would harm a live cluster. */
 
 import type { Risk } from '../../cluster/guard/guard.ts';
-import {
-  findRunningRisk,
-  findSilentQuorumRisk,
-  surveyServers,
-} from '../../cluster/guard/replacement-risk.ts';
+import { findRestoreLossRisk, findRunningRisk, surveyServers } from '../../cluster/guard/replacement-risk.ts';
 import { serverUser } from '../../cluster/settings.ts';
 import type { TlsMaterial } from '../../platform/os/net/tls.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';
@@ -18,29 +14,28 @@ import { findMembershipRisk, findServedAddressRisk } from './second-cluster.ts';
 const trialRemedy =
   'To try the snapshot instead, restore it without --replace on a host that was never a server';
 const runningRemedy = `${trialRemedy}. To return the cluster to the snapshot, stop all servers first`;
-const silentRemedy = `${trialRemedy}. If those servers are permanently gone, confirm that with --replace`;
 
 /** `config` is that of the restored server. `isConfirmed` is set if the operator has passed `--replace`. */
 export async function findRestoreRisk(
   config: ServerConfig,
   keys: ClusterKeys | undefined,
-  { voters, formerServers, addresses }: RestoreTarget,
+  { servers, hasOtherServers, formerServers, addresses, isEmptyHost }: RestoreTarget,
   isConfirmed: boolean,
 ): Promise<Risk | undefined> {
-  // A new copy replaces nothing, but a server may have joined at its address after the snapshot.
-  if (voters.length + formerServers.length === 0 && config.copyOf !== undefined)
-    return await findMembershipRisk(config, 'Restore on a host that was never a server');
+  const isCopy = config.copyOf !== undefined;
   const platform = createOsPlatform({ hostname: config.name, tls: await credentialsOf(config, keys) });
   const [current, former, ofAddress] = await Promise.all([
-    surveyServers(platform, voters),
+    surveyServers(platform, servers),
     surveyServers(platform, formerServers),
     findServedAddressRisk(addresses, runningRemedy),
   ]);
-  return (
-    findRunningRisk([...current, ...former], runningRemedy) ??
-    ofAddress ??
-    (isConfirmed ? undefined : findSilentQuorumRisk(current, silentRemedy))
-  );
+  const known = findRunningRisk([...current, ...former], runningRemedy) ?? ofAddress;
+  if (known !== undefined) return known;
+  // No record names a server that joined after the snapshot, but a running one dials its peers.
+  const unrecorded = isEmptyHost
+    ? await findMembershipRisk(config, isCopy ? 'Restore on a host that was never a server' : runningRemedy)
+    : undefined;
+  return unrecorded ?? (isConfirmed ? undefined : findRestoreLossRisk(current, { hasOtherServers, isCopy }));
 }
 
 /** An empty host has no certificate yet. */

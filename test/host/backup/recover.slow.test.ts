@@ -4,13 +4,15 @@ import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 
 import { encodeUtf8 } from '../../../src/base/bytes.ts';
+import { serverUser } from '../../../src/cluster/settings.ts';
 import { encodeProposal } from '../../../src/etcd/member/proposal-codec.ts';
-import { Membership } from '../../../src/etcd/membership/membership.ts';
+import { addMember, Membership } from '../../../src/etcd/membership/membership.ts';
 import { restoreDataDirectory } from '../../../src/etcd/storage/restore.ts';
 import { recoverServer } from '../../../src/host/backup/recover.ts';
 import { openServer } from '../../../src/host/server/open-server.ts';
 import { LmdbBackends } from '../../../src/host/store/lmdb/lmdb-backend.ts';
 import { createOsPlatform } from '../../../src/platform/os/os-platform.ts';
+import { encodeConfChange } from '../../../src/raft/conf-change.ts';
 import { contentsOf, scratch, withStore } from './fixtures.ts';
 
 /** Listens on a free port. With `isOpen` false, nothing listens there afterwards. */
@@ -47,6 +49,8 @@ async function createServer(...others) {
 
 it('a recovery keeps the writes in the log that the survivor does not know to be committed', async () => {
   const directory = await createServer(await peerAddress(false), await peerAddress(false));
+  const { port } = (await peerAddress(false)).address;
+  const joining = { peerUrls: [`https://127.0.0.1:${port}`], learner: true, user: serverUser('joining') };
   await withStore(directory, ({ log, applied, identity }) => {
     const proposal = (request) => ({
       type: 'normal',
@@ -57,7 +61,7 @@ it('a recovery keeps the writes in the log that the survivor does not know to be
       { type: 'normal', data: new Uint8Array() },
       put('logged'),
       put('/registry/masterleases/10.0.0.2'),
-      { type: 'conf-change', data: encodeUtf8('ignored') },
+      { type: 'conf-change', data: encodeConfChange(addMember('99', joining)) },
       proposal({ type: 'alarm', action: 'activate', alarm: 'nospace', memberId: identity.memberId }),
       put('rejected'),
     ].map((entry, i) => ({ ...entry, term: 2, index: applied.index + 1 + i }));
@@ -66,7 +70,14 @@ it('a recovery keeps the writes in the log that the survivor does not know to be
   await withStore(directory, () =>
     expect(recoverServer(directory)).rejects.toThrow('is running: stop it first'),
   );
-  expect((await recoverServer(directory)).removed.toSorted()).toEqual(['lost-0', 'lost-1']);
+  for (const replace of [false, true])
+    await expect(recoverServer(directory, { replace })).rejects.toThrow(
+      /joining, lost-0, lost-1 are stopped, and may hold newer writes.* start them.* --discard-writes/,
+    );
+  expect((await recoverServer(directory, { discardWrites: true })).removed.toSorted()).toEqual([
+    'lost-0',
+    'lost-1',
+  ]);
   await withStore(directory, ({ store, backend }) => {
     expect(contentsOf(store)).toEqual({ applied: '1', logged: '2' });
     expect(store.compactRevision).toBeGreaterThan(1e9);
@@ -90,13 +101,14 @@ it('a recovery needs --force if a program that cannot be authenticated has the a
   }
 });
 
-it('a recovery needs --replace if a quorum does not respond', async () => {
-  const silent = [0, 1].map(() => createTcpServer((client) => client.on('error', () => {}).resume()));
-  onTestFinished(() => silent.forEach((server) => server.close()));
-  await Promise.all(silent.map((server) => once(server.listen(0, '127.0.0.1'), 'listening')));
-  const directory = await createServer(
-    ...silent.map((server) => ({ address: { host: '127.0.0.1', port: server.address().port } })),
+it('a recovery needs --replace for a silent minority, and --discard-writes for a stopped server', async () => {
+  const silent = createTcpServer((client) => client.on('error', () => {}).resume());
+  onTestFinished(() => silent.close());
+  await once(silent.listen(0, '127.0.0.1'), 'listening');
+  const address = { host: '127.0.0.1', port: silent.address().port };
+  const directory = await createServer({ address }, await peerAddress(false));
+  await expect(recoverServer(directory, { discardWrites: true })).rejects.toThrow(
+    /lost-0 does not respond, .* --replace/,
   );
-  await expect(recoverServer(directory)).rejects.toThrow(/do not respond, .* --replace/);
-  expect((await recoverServer(directory, { replace: true })).removed).toHaveLength(2);
+  expect((await recoverServer(directory, { replace: true, discardWrites: true })).removed).toHaveLength(2);
 });

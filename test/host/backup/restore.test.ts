@@ -21,7 +21,9 @@ import { encodeUtf8 } from '../../../src/base/bytes.ts';
 import { encodeKeyring, keyringKey } from '../../../src/cluster/encryption/keyring.ts';
 import { formatJoinToken } from '../../../src/cluster/join/join-token.ts';
 import { joinTokenSecret } from '../../../src/cluster/join/token-secret.ts';
-import { readReplaced } from '../../../src/etcd/membership/replaced-clusters.ts';
+import { serverUser } from '../../../src/cluster/settings.ts';
+import { addMember, removeMember } from '../../../src/etcd/membership/membership.ts';
+import { clusterReplacedReason, readReplaced } from '../../../src/etcd/membership/replaced-clusters.ts';
 import { SnapshotParser } from '../../../src/etcd/storage/snapshot-parser.ts';
 import { readClusterKeys } from '../../../src/host/backup/cluster-keys.ts';
 import { bumpRevision } from '../../../src/cluster/backup/new-store.ts';
@@ -34,8 +36,10 @@ import { writeSnapshot } from '../../../src/host/backup/snapshot-writer.ts';
 import { newJoinToken, pinOf } from '../../../src/host/pki/ca-pin.ts';
 import { deriveKeyEncryptionKey } from '../../../src/host/pki/key-encryption-key.ts';
 import { openServer } from '../../../src/host/server/open-server.ts';
+import { recordIfReplaced } from '../../../src/host/store/replaced-store.ts';
 import { MemoryBackend } from '../../../src/mvcc/memory-backend.ts';
 import { Store } from '../../../src/mvcc/store.ts';
+import { encodeConfChange } from '../../../src/raft/conf-change.ts';
 import { freePort } from '../../free-port.ts';
 import { contentsOf, fingerprint, scratch, withStore } from './fixtures.ts';
 
@@ -371,6 +375,75 @@ describe('a restore on an existing server', () => {
     rmSync(join(directory, 'pki'), { recursive: true });
     const { config } = await restoreServer(directory, ours.sealed, { token: ours.token, server: {} });
     expect([config.name, readClusterKeys(config)]).toEqual(['new', ours.keys]);
+  });
+});
+
+describe('a restore beside a stopped server', () => {
+  const restore = (directory, path, flags) => restoreServer(directory, path, { server: {}, ...flags });
+  const memberAt = (name, port) => ({
+    name,
+    peerUrls: [`https://127.0.0.1:${port}`],
+    user: serverUser(name),
+  });
+
+  /** Returns a snapshot of `ours` whose store has the further `values`. */
+  async function snapshotWith(values) {
+    const [backend, path] = [new MemoryBackend(), join(scratch(), 'snapshot.db')];
+    for (const [name, value] of Object.entries(values))
+      backend.setValue(name, encodeUtf8(JSON.stringify(value)));
+    backend.commit();
+    await writeSnapshot(path, backend, 'c9', await createSeal(ours.keys, pinOf(ours.keys.ca), [ours.token]));
+    return path;
+  }
+
+  function append(directory, change, isCommitted) {
+    return withStore(directory, ({ log }) => {
+      const index = log.storage.lastIndex() + 1;
+      const entry = { type: 'conf-change', term: 2, index, data: encodeConfChange(change) };
+      return log.append([entry], isCommitted ? { term: 2, commit: index } : undefined, true);
+    });
+  }
+
+  it('needs --replace for a learner that only the log names, until its removal is committed', async () => {
+    const directory = existingServer();
+    await append(
+      directory,
+      addMember('99', { ...memberAt('later', await freePort()), learner: true }),
+      false,
+    );
+    await append(directory, removeMember('99'), false);
+    const before = fingerprint(join(directory, 'etcd'));
+    await expect(restore(directory, ours.sealed)).rejects.toThrow(
+      /later, old are stopped, and may hold newer writes.* To lose nothing, start them.* --replace/,
+    );
+    expect(fingerprint(join(directory, 'etcd'))).toEqual(before);
+    await append(directory, removeMember('99'), true);
+    expect((await restore(directory, ours.sealed)).otherServers).toEqual([]);
+  });
+
+  it('needs --replace on an empty host at the address of one of several servers', async () => {
+    const path = await snapshotWith({
+      'member/1': memberAt('new', newPeerPort),
+      'member/2': { ...memberAt('old', oldPeerPort), learner: true },
+    });
+    const [directory, flags] = [join(scratch(), 'server'), { token: ours.token, server }];
+    await expect(restore(directory, path, flags)).rejects.toThrow('new: old is stopped');
+    expect((await restore(directory, path, { ...flags, replace: true })).otherServers).toEqual(['old']);
+  });
+
+  it("needs --replace if the snapshot's cluster has replaced this only server", async () => {
+    const id = await withStore(restored, ({ identity }) => identity.clusterId);
+    const path = await snapshotWith({ 'member/1': memberAt('old', oldPeerPort), [`replaced/${id}`]: 1 });
+    await expect(restore(existingServer(), path)).rejects.toThrow('old is stopped');
+    const marked = existingServer();
+    recordIfReplaced(join(marked, 'etcd'), clusterReplacedReason);
+    await expect(restore(marked, ours.sealed)).rejects.toThrow('the cluster has another server');
+  });
+
+  it('needs --replace if the store is lost, so that other records name the servers', async () => {
+    const directory = existingServer();
+    rmSync(join(directory, 'etcd'), { recursive: true });
+    await expect(restore(directory, ours.sealed)).rejects.toThrow('old is stopped');
   });
 });
 
