@@ -41,6 +41,28 @@ export const raftMutants: readonly Mutant[] = [
     witnessSeeds: 20,
   },
   {
+    name: 'half-of-the-votes-elect',
+    about:
+      'A candidate wins with exactly half of the votes, so an even number of members can have two leaders.',
+    edits: [
+      {
+        file: 'src/raft/quorum.ts',
+        find: 'const needed = majorityCount(voters.length);',
+        replace: 'const needed = Math.ceil(voters.length / 2);',
+      },
+    ],
+    witnesses: ['bench/mutants/witnesses/raft/half-of-the-votes-elect.yaml'],
+  },
+  {
+    name: 'campaign-with-unapplied-change',
+    about:
+      'A member campaigns before it has applied a committed membership change, and so with an outdated quorum.',
+    edits: [
+      { file: 'src/raft/raft.ts', find: ' || hasUnappliedConfChange(state)) return;', replace: ') return;' },
+    ],
+    witnesses: ['bench/mutants/witnesses/raft/campaign-with-unapplied-change.yaml'],
+  },
+  {
     name: 'no-pre-vote',
     about:
       'Members campaign without PreVote and CheckQuorum, so a partial partition deposes leader after leader.',

@@ -25,6 +25,8 @@ export interface Component<Settings = unknown> {
   readonly twoInstancesShare?: number;
   /** Each seed's timeline lasts one of these. Defaults to lengths between 10 seconds and 3 hours. */
   readonly durationsMillis?: readonly number[];
+  /** Set if the component's own steps inject all its faults, so that the harness adds none. */
+  readonly hasOwnFaults?: true;
   /** If set, seeds crash at these points and take rare branches. */
   readonly crashPoints?: readonly CrashPoint[];
   /** The schema of each key of `Settings`. A scenario file must have all of them. */

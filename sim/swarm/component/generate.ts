@@ -18,9 +18,11 @@ export function generateComponentScenario(component: Component, seed: number): C
   const instances = random.chance(twoInstancesShare) ? 2 : 1;
   const plan = new Plan(random, random.pick(durationsMillis));
   const settings = component.generate(plan);
-  const keepsRestarting = random.chance(0.1);
-  if (keepsRestarting) addRestarts(plan, instances);
-  if (random.chance(keepsRestarting ? 0.3 : 0.92)) addFaults(plan, component, instances);
+  if (!component.hasOwnFaults) {
+    const keepsRestarting = random.chance(0.1);
+    if (keepsRestarting) addRestarts(plan, instances);
+    if (random.chance(keepsRestarting ? 0.3 : 0.92)) addFaults(plan, component, instances);
+  }
   const share = random.pick([0, 0.1, 0.3, 0.6]);
   const changed = limits
     .filter(

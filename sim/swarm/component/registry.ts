@@ -27,6 +27,7 @@ import { nodeLifecycleComponent } from './components/node-lifecycle.ts';
 import { podEvictionComponent } from './components/pod-eviction.ts';
 import { proberComponent } from './components/prober.ts';
 import { proxyComponent } from './components/proxy.ts';
+import { raftComponent } from './components/raft.ts';
 import { replicaSetComponent } from './components/replicaset.ts';
 import { resourceClaimComponent } from './components/resource-claim.ts';
 import { resourceQuotaComponent } from './components/resource-quota.ts';
@@ -85,4 +86,6 @@ export const components: readonly Component[] = [
   addressKeeperComponent,
   proberComponent,
   dnsSettingsComponent,
+  // The store.
+  raftComponent,
 ];

@@ -1,18 +1,19 @@
 import { leaveJointChange } from '../../../../src/raft/conf-change.ts';
 import type { Message, MsgStorageAppend, MsgStorageApply } from '../../../../src/raft/messages.ts';
 import type { Ready } from '../../../../src/raft/ready.ts';
-import type { ConfChange, ConfChangeV2, ConfState, MemberId } from '../../../../src/raft/types.ts';
+import type { ConfChange, ConfChangeV2, MemberId } from '../../../../src/raft/types.ts';
 import { encodeUtf8 } from '../../../../src/base/bytes.ts';
 import { TestMember, generator, ids } from './member.ts';
-import { SafetyChecker } from './safety-checker.ts';
+import { MessageChecker } from './message-checker.ts';
+import { SafetyChecker, type Check } from './safety-checker.ts';
+import type { Move, RaftSettings } from './settings.ts';
 
-/**
- * Reports whether a member votes in either majority. A leader that an explicit joint change removes stays
- * leader until the joint configuration is left.
- */
-function isVoter({ voters, votersOutgoing = [] }: ConfState, member: MemberId): boolean {
-  return voters.includes(member) || votersOutgoing.includes(member);
-}
+/** Without ticks, members that need more writes and rounds of messages than this are in a loop. */
+const roundsMax = 100_000;
+/** A move delivers one of this many of the oldest messages. */
+const reorderedMessagesMax = 8;
+/** Older messages are lost, so that a backlog cannot delay every message past the election timeout. */
+const inFlightMessagesMax = 200;
 
 function queueOf<T>(queues: Map<MemberId, T[]>, member: MemberId): T[] {
   const queue = queues.get(member) ?? [];
@@ -20,47 +21,20 @@ function queueOf<T>(queues: Map<MemberId, T[]>, member: MemberId): T[] {
   return queue;
 }
 
-/** The weight of each move, out of 1000. */
-const moves = [
-  ['deliver', 400],
-  ['beginWrite', 150],
-  ['endWrite', 160],
-  ['tick', 110],
-  ['propose', 58],
-  ['read', 30],
-  ['setAside', 12],
-  ['bringBack', 12],
-  ['proposeConfChange', 7],
-  ['crash', 5],
-  ['isolate', 2],
-  ['transfer', 8],
-  ['reportUnreachable', 10],
-  ['reportSnapshot', 10],
-  ['forgetLeader', 3],
-  ['campaign', 3],
-  ['compact', 20],
-] as const;
-
-type Move = (typeof moves)[number][0];
-
-function moveOf(roll: number): Move {
-  let left = roll;
-  for (const [move, weight] of moves) {
-    if (left < weight) return move;
-    left -= weight;
-  }
-  throw new Error('move weights must sum to 1000');
-}
-
 /**
  * A cluster under random faults: slow disks, links that drop, duplicate and reorder, very late messages,
- * crashes during writes, partitions and conf changes. Each step has its own seed, so that a run stays similar
- * when shrinking removes steps.
+ * crashes during writes, partitions and conf changes. Each series of moves has its own seed, so that a run
+ * stays similar when shrinking removes one.
  */
 export class FaultyCluster {
-  #random: (bound: number) => number;
+  readonly settings: RaftSettings;
+  readonly members: readonly TestMember[];
   readonly checker: SafetyChecker;
-  readonly #members: TestMember[];
+  readonly #messages: MessageChecker;
+  readonly #log: (member: MemberId, message: () => string) => void;
+  #random = generator(0);
+  /** Each move, repeated as often as its weight. */
+  readonly #moves: readonly Move[];
   /** The Readys whose disk write is in progress. */
   readonly #writing = new Map<MemberId, Ready>();
   /** The queues of each member's append and apply threads, with asynchronous storage writes. */
@@ -70,44 +44,43 @@ export class FaultyCluster {
   #inFlight: Message[] = [];
   /** Messages that are held back and delivered much later. */
   readonly #delayed: Message[] = [];
-  #isolated: MemberId | undefined;
+  #isCut: (from: MemberId, to: MemberId) => boolean = () => false;
   #count = 0;
-  /** The run's parameters: disk speed, clock speed, and whether conf changes are frequent. */
-  readonly #stepsPerWrite: number;
-  readonly #ticksPerTick: number;
-  readonly #hasFrequentConfChanges: boolean;
   /** New leaders whose writes are still in progress. */
   readonly #leading = new Set<MemberId>();
 
-  constructor(seed: number) {
-    this.#random = generator(seed);
-    this.#async = this.#chance(2);
-    this.#stepsPerWrite = this.#pick([1, 1, 4, 10]);
-    this.#ticksPerTick = this.#pick([1, 1, 2, 5]);
-    this.#hasFrequentConfChanges = this.#chance(3);
-    const initialVoters = ids(...this.#pick([[1], [1, 2], [1, 2, 3], [1, 2, 3], [1, 2, 3, 4, 5]]));
-    const maxSize = this.#chance(2) ? 60 : 1 << 20;
-    const options = {
-      electionTicks: 5,
-      preVote: this.#chance(2),
-      checkQuorum: this.#chance(2),
-      ...(initialVoters.length === 5 && { roundTicksMax: 5 }),
-      maxSizePerMessageBytes: maxSize,
-      inflightMessagesMax: this.#chance(2) ? 2 : 64,
-      ...(this.#chance(3) && { inflightBytesMax: maxSize + 40 }),
-      ...(this.#chance(3) && { committedBytesMax: 40 }),
-      ...(this.#chance(3) && { uncommittedBytesMax: 20 }),
-      stepDownOnRemoval: !this.#chance(4),
-      disableProposalForwarding: this.#chance(5),
-      asyncStorageWrites: this.#async,
-      randomInteger: generator(seed + 1),
+  constructor(
+    settings: RaftSettings,
+    check: Check,
+    log: (member: MemberId, message: () => string) => void = () => {},
+  ) {
+    const { voters, learners, spares, weights, config } = settings;
+    this.settings = settings;
+    this.#log = log;
+    this.#async = config.asyncStorageWrites;
+    this.#moves = Object.entries(weights).flatMap(([move, weight]) => Array<Move>(weight).fill(move as Move));
+    this.#messages = new MessageChecker(check, config.preVote);
+    const all = ids(...Array.from({ length: voters + learners + spares }, (_, i) => i + 1));
+    const initial = {
+      voters: all.slice(0, voters),
+      learners: all.slice(voters, voters + learners),
+      bootstrap: true,
     };
-    this.#members = ids(1, 2, 3, 4, 5, 6).map((member) =>
-      initialVoters.includes(member)
-        ? new TestMember(member, { ...options, voters: initialVoters, bootstrap: true })
-        : new TestMember(member, options),
+    this.members = all.map(
+      (member, i) =>
+        new TestMember(member, {
+          ...config,
+          ...(i < voters + learners && initial),
+          randomInteger: generator(i),
+          trace: (event) => log(member, () => JSON.stringify(event)),
+          traceSpec: (state, event) => {
+            this.#messages.observe(state, event);
+            if (event.name === 'BecomeCandidate')
+              this.checker.checkCampaign(this.members[i]!, state.hardState.commit);
+          },
+        }),
     );
-    this.checker = new SafetyChecker(this.#members);
+    this.checker = new SafetyChecker(this.members, check);
   }
 
   #chance(oneIn: number): boolean {
@@ -118,12 +91,16 @@ export class FaultyCluster {
     return values[this.#random(values.length)]!;
   }
 
-  step(roll: number): void {
-    this.#random = generator(roll);
-    this.#count++;
-    const member = this.#pick(this.#members);
-    this.#move(moveOf(this.#random(1000)), member);
-    this.checker.checkMember(member);
+  /** Performs `count` random moves. */
+  move(seed: number, count: number): void {
+    this.#random = generator(seed);
+    for (let i = 0; i < count; i++) {
+      this.#count++;
+      const member = this.#pick(this.members);
+      const move = this.#pick(this.#moves);
+      this.#move(move, member);
+      if (move !== 'deliver') this.checker.checkMember(member);
+    }
   }
 
   #move(move: Move, member: TestMember): void {
@@ -134,20 +111,17 @@ export class FaultyCluster {
       case 'beginWrite':
         return this.#beginWrite(member);
       case 'endWrite':
-        if (this.#chance(this.#stepsPerWrite)) this.#endWrite(member);
+        if (this.#chance(this.settings.attemptsPerWrite)) this.#endWrite(member);
         return;
       case 'tick':
-        for (let i = 0; i < this.#ticksPerTick; i++) node.tick();
+        for (let i = 0; i < this.settings.ticksPerMove; i++) node.tick();
         return;
       case 'propose':
-        if (this.#hasFrequentConfChanges && this.#chance(4)) this.#proposeConfChange(member);
         if (this.#chance(8)) node.proposeAll([encodeUtf8(`p${this.#count}`), encodeUtf8('and another')]);
         else member.propose(`p${this.#count}`);
         return;
       case 'read':
-        this.checker.recordRead(`r${this.#count}`);
-        node.readIndex(`r${this.#count}`);
-        return;
+        return this.read(member, `r${this.#count}`);
       case 'setAside':
         if (this.#inFlight.length > 0) this.#delayed.push(...this.#takeOne());
         return;
@@ -157,16 +131,15 @@ export class FaultyCluster {
       case 'proposeConfChange':
         return this.#proposeConfChange(member);
       case 'crash':
-        return this.#crash(member);
-      case 'isolate':
-        this.#isolated = this.#chance(2) ? undefined : member.id;
-        return;
+        return this.crash(member);
+      case 'partition':
+        return this.#partition(member);
       case 'transfer':
-        return node.transferLeader(this.#pick(this.#members).id);
+        return node.transferLeader(this.#pick(this.members).id);
       case 'reportUnreachable':
-        return node.reportUnreachable(this.#pick(this.#members).id);
+        return node.reportUnreachable(this.#pick(this.members).id);
       case 'reportSnapshot':
-        return node.reportSnapshot(this.#pick(this.#members).id, this.#chance(2));
+        return node.reportSnapshot(this.#pick(this.members).id, this.#chance(2));
       case 'forgetLeader':
         return node.forgetLeader();
       case 'campaign':
@@ -181,35 +154,88 @@ export class FaultyCluster {
     return this.#writing.has(id) || queueOf(this.#appends, id).length > 0;
   }
 
+  read(member: TestMember, context: string): void {
+    this.checker.recordRead(context);
+    this.#messages.recordRead(context);
+    member.node.readIndex(context);
+  }
+
+  /** Heals the network, or cuts off a member, a leader or a random group, in one direction or in both. */
+  #partition(member: TestMember): void {
+    const side = this.#pick([
+      [],
+      [],
+      [member],
+      this.members.filter(({ node }) => node.role === 'leader'),
+      this.members.filter(() => this.#chance(2)),
+    ]).map((one) => one.id);
+    const isOneWay = this.#chance(4);
+    this.#log(
+      member.id,
+      () => `the network cuts off [${side.join(', ')}]${isOneWay ? ' from receiving' : ''}`,
+    );
+    this.#isCut = (from, to) => side.includes(from) !== side.includes(to) && (!isOneWay || side.includes(to));
+  }
+
+  /** Connects only the members within each group. */
+  split(groups: readonly (readonly TestMember[])[]): void {
+    const groupOf = new Map(groups.flatMap((group, i) => group.map((member) => [member.id, i])));
+    this.#isCut = (from, to) => !groupOf.has(from) || groupOf.get(from) !== groupOf.get(to);
+  }
+
+  /** Also cuts the link between two members, until the next `split`. */
+  cut(a: MemberId, b: MemberId): void {
+    const isCut = this.#isCut;
+    this.#isCut = (from, to) => isCut(from, to) || (from === a && to === b) || (from === b && to === a);
+  }
+
+  heal(): void {
+    this.#delayed.length = 0;
+    this.split([this.members]);
+  }
+
+  #send(member: TestMember, messages: readonly Message[]): void {
+    for (const message of messages) {
+      this.#messages.checkSent(member, message);
+      this.#inFlight.push(message);
+    }
+  }
+
   #takeOne(): Message[] {
-    return this.#inFlight.splice(this.#random(Math.min(this.#inFlight.length, 8)), 1);
+    while (this.#inFlight.length > inFlightMessagesMax) this.#inFlight.shift();
+    return this.#inFlight.splice(this.#random(Math.min(this.#inFlight.length, reorderedMessagesMax)), 1);
   }
 
   #deliverOne(): void {
     const [message] = this.#inFlight.length > 0 ? this.#takeOne() : [];
     if (message === undefined) return;
-    // Duplicate one message in ten by leaving it in flight.
-    if (this.#chance(10)) this.#inFlight.push(message);
-    if (this.#chance(10) || message.from === this.#isolated || message.to === this.#isolated) return;
-    this.#deliver(message);
+    const { lossPercent } = this.settings;
+    // Duplicate a message by leaving it in flight.
+    if (this.#random(100) < lossPercent) this.#inFlight.push(message);
+    if (this.#random(100) >= lossPercent) this.#deliver(message);
   }
 
   #deliver(message: Message): void {
-    const member = this.#members.find(({ id }) => id === message.to);
-    if (member === undefined) return;
+    const member = this.members.find((one) => one.id === message.to);
+    if (member === undefined || this.#isCut(message.from, message.to)) return;
+    const isStoredVote = message.type === 'MsgVote' && !this.#isWriting(member) && !member.node.hasReady();
+    this.#log(member.id, () => `receives ${JSON.stringify(message, omitData)}`);
     member.node.step(message);
+    if (isStoredVote) this.#messages.checkVote(member, message);
+    if (message.type === 'MsgApp') this.checker.checkFollowerCommit(member, message);
     this.checker.checkMember(member);
   }
 
   #beginWrite(member: TestMember): void {
     if (!member.node.hasReady()) return;
     const ready = member.node.ready();
-    this.#inFlight.push(...ready.messagesBeforeSync);
+    this.#send(member, ready.messagesBeforeSync);
     if (this.#async) {
       if (ready.append !== undefined) queueOf(this.#appends, member.id).push(ready.append);
       if (ready.apply !== undefined) queueOf(this.#applies, member.id).push(ready.apply);
       if (ready.softState?.role === 'leader') this.#leading.add(member.id);
       this.checker.checkReads(ready);
+      member.reads.push(...ready.readStates);
       return;
     }
     this.#writing.set(member.id, ready);
@@ -230,7 +256,7 @@ export class FaultyCluster {
     const append = appends.shift();
     if (append === undefined) return;
     this.checker.checkAppend(member, append);
-    this.#inFlight.push(...member.write(append));
+    this.#send(member, member.write(append));
     this.checker.checkSingleConfChange(member);
     if (appends.length === 0 && this.#leading.delete(member.id)) this.checker.checkLeaderCompleteness(member);
   }
@@ -245,7 +271,7 @@ export class FaultyCluster {
     member.persist(ready);
     this.checker.checkSingleConfChange(member);
     if (ready.softState?.role === 'leader') this.checker.checkLeaderCompleteness(member);
-    this.#inFlight.push(...ready.messages);
+    this.#send(member, ready.messages);
     this.checker.checkApply(member, ready.committedEntries);
     member.apply(ready);
     member.node.advance();
@@ -254,23 +280,24 @@ export class FaultyCluster {
 
   #proposeConfChange(member: TestMember): void {
     const type = this.#pick<ConfChange['type']>(['add-voter', 'add-voter', 'add-learner', 'remove']);
-    const step = { type, member: this.#pick(this.#members).id };
+    const step = { type, member: this.#pick(this.members).id };
     if (this.#chance(2)) {
       member.node.proposeConfChange(step);
       return;
     }
     const transition = this.#pick<ConfChangeV2['transition']>(['auto', 'joint-implicit', 'joint-explicit']);
     const other = { type: this.#pick<ConfChange['type']>(['add-voter', 'add-learner', 'remove']) };
-    const changes = [step, { ...other, member: this.#pick(this.#members).id }];
+    const changes = [step, { ...other, member: this.#pick(this.members).id }];
     member.node.proposeConfChange(this.#chance(3) ? leaveJointChange : { transition, changes });
   }
 
   /**
    * Crashes a member. Pending writes are lost, except that the first may be durable without being
-   * acknowledged.
+   * acknowledged. A hard state that needed no sync may be lost too.
    */
-  #crash(member: TestMember): void {
+  crash(member: TestMember): void {
     const { id } = member;
+    this.#log(id, () => 'crashes');
     const write = this.#async ? queueOf(this.#appends, id)[0] : this.#writing.get(id);
     const written = write !== undefined && this.#chance(2);
     if (written) {
@@ -281,45 +308,35 @@ export class FaultyCluster {
     this.#appends.delete(id);
     this.#applies.delete(id);
     this.#leading.delete(id);
+    if (this.#chance(2)) member.storage.setHardState(member.syncedState);
     const replaced = written && write.snapshot !== undefined;
     if (!replaced && this.#chance(2)) member.restart();
     else member.restartFromSnapshot();
     this.checker.checkRestart(member);
   }
 
-  /** Clears all faults, and requires a leader to emerge and all its members to catch up. */
-  healAndConverge(): void {
-    this.#isolated = undefined;
-    this.#delayed.length = 0;
-    for (let round = 0; round < 2000; round++) {
-      this.#random = generator(round);
-      for (const member of this.#members) {
-        // Act as the operator, who stops a removed leader that has not stepped down (`stepDownOnRemoval`).
-        if (member.node.role === 'leader' && !isVoter(member.confState, member.id)) this.#crash(member);
-        member.node.tick();
-        this.#endWrite(member);
-        for (let i = 0; i < 5 && member.node.hasReady(); i++) {
+  /** Finishes all writes and delivers all messages, until no work remains. Returns false if that never happens. */
+  settle(): boolean {
+    for (let round = 0; round < roundsMax; round++) {
+      for (const member of this.members) {
+        while (
+          member.node.hasReady() ||
+          this.#isWriting(member) ||
+          queueOf(this.#applies, member.id).length > 0
+        ) {
           this.#beginWrite(member);
-          for (let j = 0; j < (this.#async ? 4 : 1); j++) this.#endWrite(member);
+          this.#endWrite(member);
+          this.checker.checkMember(member);
+          if (++round >= roundsMax) return false;
         }
-        this.checker.checkMember(member);
       }
+      if (this.#inFlight.length === 0) return true;
       for (const message of this.#inFlight.splice(0)) this.#deliver(message);
-      if (this.#converged()) return;
     }
-    throw new Error(`no convergence: ${JSON.stringify(this.#members.map((member) => member.node.status()))}`);
-  }
-
-  #converged(): boolean {
-    // Ignore removed members, which may campaign forever if they missed their removal.
-    const leader = this.#members
-      .filter((member) => member.node.role === 'leader' && isVoter(member.confState, member.id))
-      .toSorted((a, b) => b.node.term - a.node.term)[0];
-    if (leader === undefined) return false;
-    const { confState } = leader;
-    const all = this.#members.filter(({ id }) => isVoter(confState, id) || confState.learners.includes(id));
-    if (all.every((member) => member.applied.at(-1)?.endsWith(' last') === true)) return true;
-    if (leader.applied.at(-1)?.endsWith(' last') !== true) leader.propose('last');
     return false;
   }
+}
+
+function omitData(key: string, value: unknown): unknown {
+  return key === 'data' ? undefined : value;
 }

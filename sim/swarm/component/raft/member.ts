@@ -14,6 +14,14 @@ export const id = (value: number): MemberId => memberId(value.toString(16));
 
 export const ids = (...values: number[]): MemberId[] => values.map(id);
 
+/**
+ * Reports whether a member votes in either majority. A leader that an explicit joint change removes stays
+ * leader until the joint configuration is left.
+ */
+export function isVoter({ voters, votersOutgoing = [] }: ConfState, member: MemberId): boolean {
+  return voters.includes(member) || votersOutgoing.includes(member);
+}
+
 /** Returns a small seeded random number generator (mulberry32). */
 export function generator(seed: number): (bound: number) => number {
   let state = seed >>> 0;
@@ -43,6 +51,8 @@ export class TestMember {
   applied: string[] = [];
   appliedIndex = index(0);
   confState: ConfState;
+  /** The hard state as of the last write that had to be synced. */
+  syncedState: HardState;
   readonly reads: ReadState[] = [];
   readonly trace: TraceEvent[] = [];
   node: RawNode;
@@ -59,6 +69,7 @@ export class TestMember {
         : { metadata, data: encodeState([]) },
     );
     this.appliedIndex = index(this.storage.firstIndex() - 1);
+    this.syncedState = this.storage.initialState().hardState;
     this.node = this.#start();
   }
 
@@ -101,10 +112,11 @@ export class TestMember {
   }
 
   /** Persists a Ready (step 1 in RawNode's protocol). */
-  persist(ready: Pick<Ready, 'snapshot' | 'entries' | 'hardState'>): void {
+  persist(ready: Pick<Ready, 'snapshot' | 'entries' | 'hardState'> & { readonly mustSync?: boolean }): void {
     if (ready.snapshot !== undefined) this.storage.applySnapshot(ready.snapshot);
     this.storage.append(ready.entries);
     if (ready.hardState !== undefined) this.storage.setHardState(ready.hardState);
+    if (ready.mustSync !== false) this.syncedState = this.storage.initialState().hardState;
   }
 
   /** Applies a Ready (step 3 in RawNode's protocol). */

@@ -1,10 +1,16 @@
 import { assert } from '../../../../src/base/assert.ts';
 import { decodeUtf8 } from '../../../../src/base/bytes.ts';
+import type { MsgApp } from '../../../../src/raft/messages.ts';
 import type { Ready } from '../../../../src/raft/ready.ts';
 import { index } from '../../../../src/raft/types.ts';
 import type { ConfState, Entry, Index, MemberId, Term } from '../../../../src/raft/types.ts';
+import { checkerTable as rules } from '../../../checks/rules/checker-table.ts';
+import type { Rule } from '../../../checks/rules/rule.ts';
 import { describeEntry } from './member.ts';
 import type { TestMember } from './member.ts';
+
+/** Fails the run unless the rule holds. It may return in either case. */
+export type Check = (rule: Rule, holds: boolean, message: () => string) => void;
 
 /**
  * Checks the safety properties of Raft's figure 3, and the guarantees that a driver relies on, over a whole
@@ -12,10 +18,13 @@ import type { TestMember } from './member.ts';
  */
 export class SafetyChecker {
   readonly #members: readonly TestMember[];
+  readonly #check: Check;
   readonly #leaders = new Map<Term, MemberId>();
   readonly #entries = new Map<string, string>();
   /** Every entry that any member has applied, by index. */
   readonly #committed = new Map<Index, string>();
+  /** The indexes of the membership changes among them. */
+  readonly #changes = new Set<Index>();
   readonly #commits = new Map<MemberId, { readonly commit: Index; readonly leads: Term | undefined }>();
   readonly #reads = new Map<string, Index>();
   appliedMax = index(0);
@@ -23,7 +32,8 @@ export class SafetyChecker {
   commitMax = index(0);
   readsServed = 0;
 
-  constructor(members: readonly TestMember[]) {
+  constructor(members: readonly TestMember[], check: Check) {
+    this.#check = check;
     this.#members = members;
   }
 
@@ -34,7 +44,8 @@ export class SafetyChecker {
     if (role === 'leader') this.#checkElectionSafety(member, term);
     const before = this.#commits.get(member.id);
     if (before !== undefined) {
-      assert(
+      this.#check(
+        rules.monotonic,
         commit >= before.commit,
         () => `${member.id} lowered its commit index from ${before.commit} to ${commit}`,
       );
@@ -49,7 +60,11 @@ export class SafetyChecker {
   /** Election safety: at most one leader per term. */
   #checkElectionSafety(member: TestMember, term: Term): void {
     const other = this.#leaders.get(term) ?? member.id;
-    assert(other === member.id, () => `term ${term} has leaders ${other} and ${member.id}`);
+    this.#check(
+      rules['election-safety'],
+      other === member.id,
+      () => `term ${term} has leaders ${other} and ${member.id}`,
+    );
     this.#leaders.set(term, member.id);
   }
 
@@ -66,18 +81,44 @@ export class SafetyChecker {
     };
     for (const majority of votersOutgoing === undefined ? [voters] : [voters, votersOutgoing]) {
       const count = majority.filter(holds).length;
-      assert(
+      this.#check(
+        rules['commit-rules'],
         count * 2 > majority.length,
         () => `${term}/${commit} is committed with ${count} of ${majority.length} copies`,
       );
     }
   }
 
+  /** Checks that an append commits only entries that it shows to match. Call it before `checkMember`. */
+  checkFollowerCommit({ id, node }: TestMember, { index, entries }: MsgApp): void {
+    const { commit } = node.status();
+    const matched = index + entries.length;
+    this.#check(
+      rules['commit-rules'],
+      commit <= Math.max(matched, this.#commits.get(id)?.commit ?? commit),
+      () => `${id} committed entry ${commit} after an append that ends at ${matched}`,
+    );
+  }
+
+  /** Checks that a candidate counts votes in the latest configuration that it knows to be committed. */
+  checkCampaign({ id, appliedIndex }: TestMember, commit: Index): void {
+    const pending = this.#changes.values().find((at) => at > appliedIndex && at <= commit);
+    this.#check(
+      rules['vote-rules'],
+      pending === undefined,
+      () => `${id} campaigns before it has applied the committed membership change ${pending}`,
+    );
+  }
+
   /** Checks that the durable commit index survived a crash. */
   checkRestart(member: TestMember): void {
     const { commit } = member.storage.initialState().hardState;
     const now = member.node.status().commit;
-    assert(now >= commit, () => `${member.id} restarted with commit ${now}, ${commit} was durable`);
+    this.#check(
+      rules.monotonic,
+      now >= commit,
+      () => `${member.id} restarted with commit ${now}, ${commit} was durable`,
+    );
     this.#commits.delete(member.id);
   }
 
@@ -93,12 +134,20 @@ export class SafetyChecker {
         const stored = member.storage.term(before);
         previous = ready.snapshot?.metadata.index === before ? ready.snapshot.metadata.term : undefined;
         previous ??= stored.ok ? stored.value : undefined;
-        assert(previous !== undefined, () => `${member.id} appends ${entry.index} after a gap`);
+        this.#check(
+          rules['log-matching'],
+          previous !== undefined,
+          () => `${member.id} appends ${entry.index} after a gap`,
+        );
       }
       const key = `${entry.index}/${entry.term}`;
       const value = `after ${previous}: ${decodeUtf8(entry.data)}`;
       const known = this.#entries.get(key) ?? value;
-      assert(known === value, () => `${key} is '${known}' here and '${value}' on ${member.id}`);
+      this.#check(
+        rules['log-matching'],
+        known === value,
+        () => `${key} is '${known}' here and '${value}' on ${member.id}`,
+      );
       this.#entries.set(key, value);
       previous = entry.term;
     }
@@ -109,13 +158,25 @@ export class SafetyChecker {
     for (const entry of entries) {
       const value = describeEntry(entry);
       const known = this.#committed.get(entry.index) ?? value;
-      assert(
+      this.#check(
+        rules['state-machine-safety'],
         known === value,
         () => `${member.id} applied '${value}' where another member applied '${known}'`,
       );
       this.#committed.set(entry.index, value);
+      if (entry.type === 'conf-change') this.#changes.add(entry.index);
       this.appliedMax = index(Math.max(this.appliedMax, entry.index));
     }
+  }
+
+  /** Checks that Raft uses the configuration that the applied entries give. The member must have no work pending. */
+  checkConfiguration({ id, node, confState }: TestMember): void {
+    const [used, applied] = [node.status().confState, confState].map((one) => JSON.stringify(one));
+    this.#check(
+      rules['state-machine-safety'],
+      used === applied,
+      () => `${id} uses ${used}, but has applied ${applied}`,
+    );
   }
 
   /** Checks leader completeness: a leader's log contains the entries committed in earlier terms. */
@@ -128,9 +189,14 @@ export class SafetyChecker {
       const committedTerm = Number(value.split(/[/ ]/)[1]);
       if (committedTerm >= term) continue;
       const stored = leader.storage.term(at);
-      assert(stored.ok, () => `leader ${leader.id} of term ${term} lacks committed entry ${at}`);
-      assert(
-        stored.value === committedTerm,
+      this.#check(
+        rules['leader-completeness'],
+        stored.ok,
+        () => `leader ${leader.id} of term ${term} lacks committed entry ${at}`,
+      );
+      this.#check(
+        rules['leader-completeness'],
+        !stored.ok || stored.value === committedTerm,
         () => `leader ${leader.id} of term ${term} has a different entry at ${at}`,
       );
     }
@@ -144,7 +210,11 @@ export class SafetyChecker {
     const stored = storage.entries(from, index(storage.lastIndex() + 1), Infinity);
     assert(stored.ok, 'the tail of the log must be available');
     const changes = stored.value.filter(({ type }) => type === 'conf-change').length;
-    assert(changes <= 1, () => `${member.id} has ${changes} membership changes in flight`);
+    this.#check(
+      rules['commit-rules'],
+      changes <= 1,
+      () => `${member.id} has ${changes} membership changes in flight`,
+    );
   }
 
   recordRead(context: string): void {
@@ -158,7 +228,11 @@ export class SafetyChecker {
   checkReads({ readStates }: Pick<Ready, 'readStates'>): void {
     for (const { context, index } of readStates) {
       const needed = this.#reads.get(context)!;
-      assert(index >= needed, () => `read ${context} got ${index}, but ${needed} was committed before it`);
+      this.#check(
+        rules['read-index-rules'],
+        index >= needed,
+        () => `read ${context} got ${index}, but ${needed} was committed before it`,
+      );
       this.readsServed++;
     }
   }
