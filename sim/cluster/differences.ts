@@ -17,6 +17,12 @@ export const differences = {
       'LMDB is native code that bypasses the simulated disk. The journal backend has the same interface and commit ' +
       "interval. The member runs on the server's event loop, not on a thread, and is reached through a simulated link.",
   },
+  firstStart: {
+    value: true,
+    reason:
+      "A scenario's cluster exists before its first fault, so the initial members start with `--start-with-majority`. A member " +
+      'whose disk was wiped starts without it.',
+  },
   clusterCidr: {
     value: '10.244.0.0/14',
     reason: 'The real default, a /16, has pod CIDRs for 256 nodes. A scenario may have 1,000 agents.',

@@ -144,19 +144,7 @@ export class StoreHosts implements MembershipControl {
       this.#origins.set(host, 'founder');
       this.#ids.set(memberIdOf(clusterToken, host.name, this.peerUrls(host.name)), host.name);
     }
-    world.atlas.protect(this.hosts, (host) => this.#isKnownAsStarted(host));
-  }
-
-  /**
-   * Whether every other intact member, running or not, has applied the publication of the member on `host`.
-   */
-  #isKnownAsStarted(host: Host): boolean {
-    if (this.hasMembershipChanges) return false;
-    return this.hosts.every((other) => {
-      if (other === host || this.#atlas.damaged.has(other)) return true;
-      const members = this.#members.get(other.name)?.member.members() ?? [];
-      return members.some(({ name, started }) => name === host.name && started === true);
-    });
+    world.atlas.protect(this.hosts, !this.hasMembershipChanges);
   }
 
   /** The hosts that currently have a member, in order. */
@@ -349,6 +337,8 @@ export class StoreHosts implements MembershipControl {
       ...settings,
       release: releases[host.release].etcd,
       dataDirectory: storeDirectory,
+      startsWithMajority:
+        differences.firstStart.value && base.cluster.state !== 'existing' && !this.#atlas.damaged.has(host),
       isLost: (message) => this.#filtered.has(host) && this.#isLost(host, message),
       backends: new differences.storeBackend.value(platform, {
         records: this.#records,

@@ -3,8 +3,8 @@ import type { Host } from './host.ts';
 
 interface ReplicaGroup {
   readonly replicas: readonly Host[];
-  /** Reports whether every other replica knows that the one on `host` has started. */
-  readonly isKnown: (host: Host) => boolean;
+  /** Unset if the membership can change, because a lost disk together with a removal can cost the quorum. */
+  readonly isFixed: boolean;
 }
 
 /**
@@ -12,9 +12,8 @@ interface ReplicaGroup {
  *
  * A replicated store guarantees that no acknowledged write is lost while a majority of its members keep their
  * data. So in each group of replicas, only the disks of a minority may rot, misdirect writes or be wiped,
- * whatever a scenario or the swarm requests. A disk is wiped only once the other members know that its member
- * has started, because until then they cannot tell the restart from a first start. A disk that is swapped or
- * rolled back to an old copy is outside the guarantee even on a single member (Raft §5.2, §5.4).
+ * whatever a scenario or the swarm requests. A disk that is swapped or rolled back to an old copy is outside the
+ * guarantee even on a single member (Raft §5.2, §5.4).
  *
  * `allowAll` lifts the limits. Members may then reject everything, but must still return no wrong result.
  */
@@ -29,8 +28,8 @@ export class FaultAtlas {
   }
 
   /** Registers a group of hosts that replicate the same data. */
-  protect(replicas: readonly Host[], isKnown: ReplicaGroup['isKnown'] = () => false): void {
-    this.#groups.push({ replicas, isKnown });
+  protect(replicas: readonly Host[], isFixed = false): void {
+    this.#groups.push({ replicas, isFixed });
   }
 
   /** Whether the limits were lifted, in which case acknowledged data may be lost. */
@@ -54,7 +53,7 @@ export class FaultAtlas {
 
   /** Reports whether a host's disk may be wiped. If so, records the host as damaged. */
   mayWipe(host: Host): boolean {
-    return this.#allow(host, (group) => (group.isKnown(host) ? minorityOf(group) : 0));
+    return this.#allow(host, (group) => (group.isFixed ? minorityOf(group) : 0));
   }
 
   /** Reports whether a host's disk may be replaced by another disk or by an old copy. */

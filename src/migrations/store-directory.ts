@@ -4,9 +4,9 @@ import { Format } from './format.ts';
 export const backendFormat = new Format('backend format', 1);
 /**
  * The kinds of record that the store keeps in its backend. Version 2 adds bootstrap records, version 3 the IDs of
- * replaced clusters, and version 4 the bumped revision.
+ * replaced clusters, version 4 the bumped revision, and version 5 the ID, origin and predecessors of the history.
  */
-export const storeDirectoryFormat = new Format('store directory format', 4);
+export const storeDirectoryFormat = new Format('store directory format', 5);
 /** The records of the write-ahead log. Version 2 adds a version to each segment. */
 export const logFormat = new Format('log format', 2);
 

@@ -117,6 +117,7 @@ export class LogApplier {
       else {
         const proposal = decodeProposal(entry.data);
         const { incarnation, sequence, auth, request } = proposal;
+        if (request.type === 'member-attributes') this.#beginHistory(incarnation);
         if (needsSlices(state.machine, request)) {
           // If this entry pauses, views of the backend must have everything before it.
           this.#commit();
@@ -138,6 +139,18 @@ export class LogApplier {
       options.observer?.applied(id, entry, state.machine, state.confState);
     }
     this.#commit();
+  }
+
+  /** Gives the history its ID, if the publication that is about to be applied is the cluster's first. */
+  #beginHistory(nonce: number): void {
+    const { state, transport } = this.#parts;
+    const { membership, history } = state.machine;
+    const isFirst = membership
+      .members()
+      .every(({ started, clientUrls }) => !started && clientUrls.length === 0);
+    if (!isFirst || history.id !== undefined) return;
+    history.begin(nonce);
+    transport.peers.closeOtherHistories();
   }
 
   /** Commits the entries that were applied since the last commit, and releases what waited for them. */
@@ -185,6 +198,7 @@ export class LogApplier {
     platform.faults.reach('snapshot.installed');
     state.replace(machine, metadata);
     transport.updatePeers();
+    transport.peers.closeOtherHistories();
     version.checkRelease();
     options.observer?.installed(id, snapshot, state.machine);
     raft.reads.applied(metadata.index);

@@ -87,6 +87,11 @@ export interface MemberOptions {
    * --force-new-cluster). Defaults to false.
    */
   readonly forceNewCluster?: boolean;
+  /**
+   * Lets a member without data take part before all other voters have responded. Writes are lost if it had data before,
+   * so this defaults to false.
+   */
+  readonly startsWithMajority?: boolean;
   /** The threshold above which applying an entry counts as slow. Defaults to 100 ms. */
   readonly slowApplyMillis?: number;
   /**
@@ -137,6 +142,7 @@ export function withDefaults(options: MemberOptions): ResolvedOptions {
     initialCorruptCheck: true,
     corruptCheckMillis: 5 * 60_000,
     forceNewCluster: false,
+    startsWithMajority: false,
     slowApplyMillis: 100,
     release: etcdVersion,
     ...options,

@@ -95,10 +95,11 @@ export class Transport {
     this.#moved.reconcile();
   }
 
-  /** Announces this member at the configured hints, until it has reached a quorum. */
+  /** Announces this member at the configured hints, and logs whom it waits for, until it has reached a quorum. */
   announce(): void {
     const isNeeded = (): boolean => this.#raft.node.leader === noMember;
     for (const hint of this.#context.options.peerHints) void this.peers.announceTo(hint, isNeeded);
+    if (!this.#context.options.startsWithMajority) void this.#emptyLogGuard.reportWait();
   }
 
   send(message: Message): void {
@@ -148,7 +149,7 @@ export class Transport {
     }
     const { message } = envelope;
     if (message.to !== this.#context.id || message.from !== from) return;
-    if (!this.#emptyLogGuard.admits(from)) return;
+    if (!this.#emptyLogGuard.admits(message)) return;
     const { node } = this.#raft;
     const { lastIndex, term } = node;
     // A heartbeat's commit index never exceeds what this member has acknowledged to that leader.
@@ -188,6 +189,20 @@ export class Transport {
     return member && peerOf(this.#moved.withCurrentUrl(member));
   }
 
+  #describe(): MembersResponse {
+    const { machine, log, appliedIndex } = this.#state;
+    const { origin } = machine.history;
+    const unapplied = log.entries(appliedIndex + 1);
+    const last = unapplied.at(-1) ?? machine.applied;
+    return {
+      type: 'cluster',
+      clusterId: this.#context.clusterId,
+      members: withPendingPublications(machine.membership.members(), unapplied),
+      ...(origin !== undefined && { origin }),
+      log: { term: this.#raft.node.term, lastTerm: last.term, lastIndex: last.index },
+    };
+  }
+
   #createDiscovery(initial: readonly ClusterMember[]): PeerDiscovery {
     const { platform, clusterId, lifecycle } = this.#context;
     return new PeerDiscovery({
@@ -225,8 +240,14 @@ export class Transport {
       cluster: options.cluster,
       clusterId,
       self: id,
+      startsWithMajority: options.startsWithMajority,
+      members: () => this.#discovery.members(),
       peer: (member) => this.#peer(member),
       isLogEmpty: () => this.#raft.node.lastIndex <= bootstrapIndex,
+      // A joining member has no data, because it starts from the leader's snapshot.
+      hasOtherOrigin: (origin) =>
+        this.#state.appliedIndex > 0 && origin !== this.#state.machine.history.origin,
+      isStopped: () => lifecycle.stopped,
       lost: (peer) => {
         const peerName = this.#state.machine.membership.get(peer)?.name || peer;
         lifecycle.fail(startedBeforeError(options.dataDirectory, options.name, id, peerName));
@@ -251,18 +272,12 @@ export class Transport {
           ? () => this.#discovery.members().find((member) => member.id === id)?.peerUrls[0]
           : undefined,
       peer: (member) => this.#peer(member),
+      history: () => state.machine.history.id,
       isRemoved: (member) => state.machine.membership.isRemoved(member),
       hasReplaced: (other) => state.machine.replacedClusters.has(other),
       receive: (from, message) => this.#receive(from, message),
       receiveSnapshot: (_from, link) => this.snapshots.receive(link),
-      listMembers: (): MembersResponse => ({
-        type: 'cluster',
-        clusterId,
-        members: withPendingPublications(
-          state.machine.membership.members(),
-          state.log.entries(state.appliedIndex + 1),
-        ),
-      }),
+      listMembers: () => this.#describe(),
       unreachable: (member) => raft.node.reportUnreachable(member),
       reachable: () => {
         raft.node.reportReachable();
@@ -271,7 +286,7 @@ export class Transport {
       unknownPeer: (member) => this.#onUnknownPeer(member),
       identified: (member) => {
         // Queries the peer now, so that its first Raft message is not dropped.
-        this.#emptyLogGuard.admits(member);
+        this.#emptyLogGuard.query(member);
         this.#moved.reconcile();
         handler.peerConnected();
       },
@@ -304,7 +319,7 @@ export class Transport {
       open: (index) => state.openSnapshotBackend(index),
       received: (message) => {
         this.peers.metrics.of(message.from).snapshotsReceived.add();
-        if (lifecycle.stopped || !this.#emptyLogGuard.admits(message.from)) return;
+        if (lifecycle.stopped || !this.#emptyLogGuard.admits(message)) return;
         raft.step(message);
         raft.drive();
       },

@@ -116,7 +116,13 @@ const transfer: {
 };
 
 const member = shapeOf({ id: text, name: text, peerUrls: list(text), clientUrls: list(text), learner: flag });
-const membersResponse = shapeOf({ clusterId: text, members: list((value) => matches(value, member)) });
+const logPosition = shapeOf({ term: count, lastTerm: count, lastIndex: count });
+const membersResponse = shapeOf({
+  clusterId: text,
+  members: list((value) => matches(value, member)),
+  origin: optional(text),
+  log: optional((value) => matches(value, logPosition)),
+});
 
 const transferShapes = shapesOf(transfer);
 const requestShapes = shapesOf(requestFields);

@@ -35,6 +35,10 @@ const announceMillis = 2000;
 /** How long a rejected link stays open, so that the peer can read the reason. */
 const rejectionGraceMillis = 1000;
 
+const otherHistoryReason =
+  'history mismatch: the cluster was created twice with the same flags, and these two members have different data. ' +
+  'Decide which data to keep, and replace the members that have the other';
+
 export interface PeersOptions {
   readonly clusterId: string;
   readonly self: MemberId;
@@ -44,6 +48,8 @@ export interface PeersOptions {
   readonly peerUrl?: string | undefined;
   /** Without `peerUrl`, returns this member's URL in its membership. Call `setMembers` when it changes. */
   readonly recordedUrl?: (() => string | undefined) | undefined;
+  /** Returns this member's `History.id`. Call `closeOtherHistories` when it changes. */
+  readonly history?: () => string | undefined;
   /** Returns the peer if it is currently allowed to connect. */
   readonly peer: (member: MemberId) => Peer | undefined;
   readonly isRemoved: (member: MemberId) => boolean;
@@ -71,6 +77,7 @@ interface InboundLink {
   readonly release: string | undefined;
   readonly peerUrl: string | undefined;
   readonly recordedUrl: string | undefined;
+  readonly history: unknown;
 }
 
 /**
@@ -134,6 +141,19 @@ export class Peers {
     for (const [link, { memberId }] of this.#accepted) {
       if (!members.has(memberId)) link.close();
     }
+  }
+
+  /** Closes the links of the members that have another history, so that their next handshake is rejected. */
+  closeOtherHistories(): void {
+    for (const [link, { memberId, history }] of this.#accepted) {
+      if (!this.#isOtherHistory(history)) continue;
+      link.close();
+      this.#dialled.get(memberId)?.reconnect();
+    }
+  }
+
+  #isOtherHistory(history: unknown): boolean {
+    return history !== undefined && history !== (this.#options.history?.() ?? history);
   }
 
   /**
@@ -224,13 +244,14 @@ export class Peers {
             reject(rejection);
             return;
           }
-          const { memberId, release, peerUrl, recordedUrl } = hello as Hello;
+          const { memberId, release, peerUrl, recordedUrl, history } = hello as Hello;
           from = memberId;
           this.#accepted.set(link, {
             memberId,
             release: isRelease(release) ? release : undefined,
             peerUrl: typeof peerUrl === 'string' ? peerUrl : undefined,
             recordedUrl: typeof recordedUrl === 'string' ? recordedUrl : undefined,
+            history,
           });
           if (hello.purpose === 'snapshot') snapshot = this.#options.receiveSnapshot(from, link);
           this.#dialled.get(memberId)?.dialBack();
@@ -257,7 +278,8 @@ export class Peers {
     }
     const id = hello.memberId;
     if (id === undefined) return rejectionOf('handshake has no member ID');
-    if (this.#options.isRemoved(id)) {
+    const isOtherHistory = this.#isOtherHistory(hello.history);
+    if (this.#options.isRemoved(id) && !isOtherHistory) {
       return rejectionOf(`member ${id} has been permanently removed from the cluster`, true);
     }
     const peer = this.#options.peer(id);
@@ -265,6 +287,7 @@ export class Peers {
       this.#options.unknownPeer(id);
       return rejectionOf(`unknown member ${id}`);
     }
+    if (isOtherHistory) return rejectionOf(otherHistoryReason);
     if (peer.user !== undefined && peer.user !== user) {
       return rejectionOf(`certificate of ${user ?? 'an anonymous peer'} does not match member ${id}`);
     }
@@ -320,6 +343,10 @@ class DialledPeer {
   /** Retries the connection immediately, because the peer has just dialled this member and so is up. */
   dialBack(): void {
     if (!this.connected) this.#wakeup.notify();
+  }
+
+  reconnect(): void {
+    this.#link?.close();
   }
 
   stop(): void {
@@ -399,6 +426,7 @@ class DialledPeer {
 function helloOf(options: PeersOptions): Hello {
   const { clusterId, self: memberId, release, peerUrl } = options;
   const recordedUrl = options.recordedUrl?.();
+  const history = options.history?.();
   return {
     type: 'hello',
     protocol: peerProtocol,
@@ -408,6 +436,7 @@ function helloOf(options: PeersOptions): Hello {
     purpose: 'messages',
     ...(peerUrl !== undefined && { peerUrl }),
     ...(recordedUrl !== undefined && { recordedUrl }),
+    ...(history !== undefined && { history }),
   };
 }
 

@@ -60,6 +60,8 @@ export interface Hello {
   readonly peerUrl?: string;
   /** Sent in place of `peerUrl`: the sender's URL in its own copy of the membership. */
   readonly recordedUrl?: string;
+  /** See `History.id`. */
+  readonly history?: string;
 }
 
 /**
@@ -103,6 +105,16 @@ export interface MembersResponse {
   readonly type: 'cluster';
   readonly clusterId: string;
   readonly members: readonly ClusterMember[];
+  /** See `History.origin`. */
+  readonly origin?: string;
+  readonly log?: LogPosition;
+}
+
+/** A member's current term, and the last durable entry of its log. */
+export interface LogPosition {
+  readonly term: number;
+  readonly lastTerm: number;
+  readonly lastIndex: number;
 }
 
 /**

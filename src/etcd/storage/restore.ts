@@ -1,3 +1,4 @@
+import { must } from '../../base/assert.ts';
 import type { Backends } from '../../mvcc/backend.ts';
 import { skipTo } from '../../mvcc/compaction.ts';
 import { encodeMark, revisionMarks } from '../../mvcc/revision-marks.ts';
@@ -13,6 +14,7 @@ import {
   initialMembersOf,
   type ClusterConfig,
 } from '../membership/cluster.ts';
+import { writeOrigin } from '../membership/history.ts';
 import { markReplaced } from '../membership/replaced-clusters.ts';
 import type { LoggedRequest } from '../migration/raft-requests.ts';
 import { removeApplied, writeApplied } from './applied-state.ts';
@@ -98,11 +100,13 @@ export async function restoreDataDirectory(
     for (const [alarm] of alarms) backend.setValue(alarm, undefined);
     source.edit?.(state.store);
     for (const clusterId of source.replacedClusters ?? []) markReplaced(backend, clusterId);
+    const digest = cluster.members.length > 1 ? digestOf(state) : undefined;
+    const revision = options.bump?.(state.store.revision) ?? state.store.revision;
     if (options.bump !== undefined) {
-      const revision = options.bump(state.store.revision);
       if (options.marksBump === true) backend.setValue(revisionMarks.bumped, encodeMark(revision));
       skipTo(backend, revision);
     }
+    if (digest !== undefined) writeOrigin(backend, `${digest} ${revision}`);
     backend.commit();
     await backend.flush();
     return { records: backend.recordCount };
@@ -110,6 +114,11 @@ export async function restoreDataDirectory(
     await backend.close();
     await log.close();
   }
+}
+
+function digestOf({ store, auth }: StateMachine): string {
+  const hash = store.hash();
+  return `${must(hash.ok ? hash.value : undefined)} ${store.leases().length} ${auth.revision}`;
 }
 
 /** Returns the requests in entries of drydock's own log. */

@@ -6,6 +6,7 @@ import { Store, type StoreOptions } from '../../mvcc/store.ts';
 import type { ConfState, Entry, SnapshotMetadata } from '../../raft/types.ts';
 import { Alarms } from './alarms.ts';
 import { readApplied, writeApplied } from './applied-state.ts';
+import { History } from '../membership/history.ts';
 import { Membership } from '../membership/membership.ts';
 import { readReplaced } from '../membership/replaced-clusters.ts';
 
@@ -19,6 +20,7 @@ export class StateMachine {
   readonly auth: AuthStore;
   readonly membership: Membership;
   readonly alarms: Alarms;
+  readonly history: History;
   /** The IDs of the clusters that this one has replaced. They change only while the member is stopped. */
   readonly replacedClusters: ReadonlySet<string>;
   #applied: SnapshotMetadata;
@@ -30,6 +32,7 @@ export class StateMachine {
     this.auth = new AuthStore(backend, authTables);
     this.membership = new Membership(backend);
     this.alarms = new Alarms(backend);
+    this.history = new History(backend);
     this.replacedClusters = readReplaced(backend);
     this.#applied = must(readApplied(backend), 'backend must have an applied index');
   }

@@ -1,7 +1,6 @@
 import { describe, expect, it } from 'vitest';
 
 import { JournalBackends } from '../../../sim/engine/backend/journal-backend.ts';
-import { World } from '../../../sim/engine/world.ts';
 import { encodeUtf8 } from '../../../src/base/bytes.ts';
 import {
   clusterIdOf,
@@ -11,97 +10,107 @@ import {
   nameBasedClusterId,
   type ClusterConfig,
 } from '../../../src/etcd/membership/cluster.ts';
-import { DataDirectoryError, LostDataError } from '../../../src/etcd/storage/data-directory.ts';
+import { LostDataError } from '../../../src/etcd/storage/data-directory.ts';
 import { DurableLog } from '../../../src/etcd/storage/durable-log.ts';
-import { Member } from '../../../src/etcd/member/member.ts';
-import { engine } from '../../sim/engine/engine.ts';
-
-function configOf(names: string, more: Partial<ClusterConfig> = {}): ClusterConfig {
-  const members = names.split('').map((name) => ({ name, peerAddress: { host: name, port: 2380 } }));
-  return { token: 'test', members, bootstrapOnly: true, ...more };
-}
-
-/** Simulated hosts a, b and c, whose members are started one by one, with any configuration. */
-class Hosts {
-  readonly world = new World({ seed: 1, engine });
-  readonly members: Record<string, Member> = {};
-  readonly errors: Record<string, Error> = {};
-  backendCommitMillis = 100;
-  strictReconfigCheck = true;
-
-  constructor() {
-    for (const name of 'abc') this.world.addHost(name);
-  }
-
-  async start(names: string, cluster = configOf('abc'), before = async (_platform, _name) => {}) {
-    for (const name of names) {
-      const host = this.world.host(name);
-      const ended = (error: Error) => {
-        if (!(error instanceof DataDirectoryError)) throw error;
-        this.errors[name] = error;
-        delete this.members[name];
-        host.kill();
-      };
-      host.kill();
-      delete this.errors[name];
-      host.boot(async (platform) => {
-        await before(platform, name);
-        const backends = new JournalBackends(platform, { commitMillis: this.backendCommitMillis });
-        await Member.start(platform, {
-          name,
-          cluster,
-          dataDirectory: '/data',
-          backends,
-          strictReconfigCheck: this.strictReconfigCheck,
-        }).then((member) => {
-          this.members[name] = member;
-          void member.failed.then(ended);
-        }, ended);
-      });
-    }
-    await this.run(20_000);
-  }
-
-  async run(forMillis: number) {
-    const { failure } = await this.world.run({ forMillis });
-    if (failure !== undefined) throw failure.error;
-  }
-
-  async call<T>(work: () => Promise<T>): Promise<T> {
-    let result: Promise<T> | undefined;
-    this.world.schedule(0, 'test', () => void (result = work()).catch(() => {}));
-    await this.run(8000);
-    return await result!;
-  }
-
-  put(name: string, key: string) {
-    return this.call(() =>
-      this.members[name].propose({ type: 'put', request: { key, value: encodeUtf8('v') } }),
-    );
-  }
-
-  has(name: string, key: string): boolean {
-    return this.members[name].store.range({ key }).value.count === 1;
-  }
-
-  crash(names: string) {
-    for (const name of names) {
-      this.world.host(name).crash();
-      delete this.members[name];
-    }
-  }
-
-  wipe(name: string) {
-    this.crash(name);
-    this.world.host(name).disk.wipe();
-  }
-}
+import { restoreDataDirectory } from '../../../src/etcd/storage/restore.ts';
+import { configOf, Hosts } from './hosts.ts';
 
 function expectRejected(hosts: Hosts, name: string, evidence = /reports that it has run before/) {
   expect(hosts.errors[name]).toBeInstanceOf(LostDataError);
   expect(hosts.errors[name].message).toMatch(evidence);
   expect(hosts.errors[name].message).toMatch(/already been bootstrapped.*member remove.*add it again/);
 }
+
+async function startWithMajority(hosts, names, config?) {
+  hosts.options = { startsWithMajority: true };
+  await hosts.start(names, config);
+  hosts.options = {};
+}
+
+/** Returns the distinct lists of members for which a host has logged that it waits. */
+function waitsOf(hosts, name) {
+  const lines = hosts.world.logs.lines.filter(
+    ({ host, message }) => host === name && message.startsWith('waiting for members'),
+  );
+  return [...new Set(lines.map(({ fields }) => fields.names))];
+}
+
+describe('a new cluster', () => {
+  it('is created only when all initial members have responded, and they log whom they wait for', async () => {
+    const hosts = new Hosts();
+    await hosts.start('ab');
+    await expect(hosts.put('a', 'k')).rejects.toThrow('timed out');
+    expect([waitsOf(hosts, 'a'), waitsOf(hosts, 'b')]).toEqual([['c'], ['c']]);
+    await hosts.start('c');
+    await hosts.put('a', 'k');
+    expect([hosts.errors, hosts.has('c', 'k')]).toEqual([{}, true]);
+  });
+
+  it('is not created again by a majority that has lost its data', async () => {
+    const hosts = new Hosts();
+    await hosts.start('abc');
+    await hosts.put('a', 'old');
+    hosts.crash('a');
+    for (const name of 'bc') hosts.wipe(name);
+    await hosts.start('bc');
+    await expect(hosts.put('b', 'new')).rejects.toThrow('timed out');
+    await hosts.start('a');
+    for (const name of 'bc') expectRejected(hosts, name);
+    expect(hosts.has('a', 'old')).toBe(true);
+  });
+
+  it('is not created again by an emptied member and one that has never run', async () => {
+    const hosts = new Hosts();
+    await startWithMajority(hosts, 'ab');
+    await hosts.put('a', 'old');
+    hosts.crash('a');
+    hosts.wipe('b');
+    await hosts.start('bc');
+    await expect(hosts.put('b', 'new')).rejects.toThrow('timed out');
+    await hosts.start('a');
+    expectRejected(hosts, 'b');
+  });
+
+  it('that the flag has created again exchanges no entries with a member of the first one', async () => {
+    const hosts = new Hosts();
+    await hosts.start('abc');
+    await hosts.put('a', 'old');
+    hosts.crash('a');
+    for (const name of 'bc') hosts.wipe(name);
+    await startWithMajority(hosts, 'bc');
+    for (const key of ['new', 'newer', 'newest']) await hosts.put('b', key);
+    hosts.options = { initialCorruptCheck: false };
+    await hosts.start('a');
+    await expect(hosts.put('a', 'mixed')).rejects.toThrow('timed out');
+    expect(['old', 'newest'].map((key) => [hosts.has('a', key), hosts.has('b', key)])).toEqual([
+      [true, false],
+      [false, true],
+    ]);
+    expect(hosts.world.logs.lines.some(({ fields }) => /^history mismatch/.test(fields.reason))).toBe(true);
+  });
+
+  it.each([
+    ['another snapshot', 'other'],
+    ['no snapshot', undefined],
+  ])('waits while one member was restored from %s', async (_, last) => {
+    const hosts = new Hosts();
+    const restore = (keys) => async (platform, name) => {
+      if (keys[name] === undefined) return;
+      const source = { batches: [], edit: (store) => store.put({ key: keys[name], value: encodeUtf8('v') }) };
+      const options = { directory: '/data', name, cluster: configOf('abc') };
+      await restoreDataDirectory(platform, new JournalBackends(platform), source, options);
+    };
+    await hosts.start('abc', configOf('abc'), restore({ a: 'k', b: 'k', c: last }));
+    await expect(hosts.put('a', 'next')).rejects.toThrow('timed out');
+    expect(
+      hosts.world.logs.lines.findLast(({ host, level }) => host === 'a' && level === 'warn').fields.problem,
+    ).toMatch(/^c: .* same snapshot/);
+    hosts.wipe('c');
+    await hosts.start('c', configOf('abc'), restore({ c: 'k' }));
+    await hosts.put('c', 'next');
+    expect([hosts.has('c', 'k'), hosts.has('a', 'next')]).toEqual([true, true]);
+  });
+});
 
 describe.each(['new', 'existing'] as const)('a member on an emptied disk, with state %s', (state) => {
   it('is rejected before it writes anything, and can then be replaced', async () => {
@@ -148,7 +157,7 @@ describe.each(['new', 'existing'] as const)('a member on an emptied disk, with s
 describe('a member that replaces one which never started', () => {
   it('does not take the removed ID from a lagging peer', async () => {
     const hosts = new Hosts();
-    hosts.strictReconfigCheck = false;
+    hosts.options = { strictReconfigCheck: false };
     for (const name of 'de') hosts.world.addHost(name);
     await hosts.start('abcd', configOf('abcd'));
     const removed = await hosts.call(() => hosts.members.b.memberAdd(['http://e:2380'], true));
@@ -166,18 +175,20 @@ describe('a member that replaces one which never started', () => {
 describe.each(['new', 'existing'] as const)('an initial member that starts late, with state %s', (state) => {
   it('joins the running cluster', async () => {
     const hosts = new Hosts();
-    await hosts.start('ab');
+    await startWithMajority(hosts, 'ab');
     await hosts.put('a', 'k');
     await hosts.start('c', configOf('abc', { state }));
     expect([hosts.errors, hosts.has('c', 'k')]).toEqual([{}, true]);
   });
 
-  it('restores the quorum of a cluster that has lost another member', async () => {
+  it('restores the quorum of a cluster that has lost another member, but only with the flag', async () => {
     const hosts = new Hosts();
-    await hosts.start('ab');
+    await startWithMajority(hosts, 'ab');
     await hosts.put('a', 'k');
     hosts.crash('a');
     await hosts.start('c', configOf('abc', { state }));
+    expect([hosts.has('c', 'k'), waitsOf(hosts, 'c')]).toEqual([false, ['a']]);
+    await startWithMajority(hosts, 'c', configOf('abc', { state }));
     await hosts.put('c', 'next');
     expect(hosts.has('c', 'k')).toBe(true);
   });
@@ -291,6 +302,7 @@ describe('cluster and member IDs', () => {
     const clusterId = nameBasedClusterId(config);
     expect([clusterId, memberIdOf('test', 'a')]).toEqual(['637d0f712a5557cb', '9e6d0c6857b8266']);
     const hosts = new Hosts();
+    hosts.options = { startsWithMajority: true };
     await hosts.start('ab', config, async (platform, name) => {
       const { log, backend } = await DurableLog.open(platform, new JournalBackends(platform), {
         directory: '/data',

@@ -336,11 +336,12 @@ describe('FaultAtlas', () => {
     }
   });
 
-  it('allows wiping only a minority, and only replicas that the others know have started', () => {
+  it('allows wiping only a minority, and only of a fixed group', () => {
     const world = new World({ seed: 1, engine });
-    const hosts = Array.from({ length: 5 }, (_, i) => world.addHost(`server-${i + 1}`));
-    world.atlas.protect(hosts, (host) => host !== hosts[0]);
-    expect(hosts.map((host) => world.atlas.mayWipe(host))).toEqual([false, true, true, false, false]);
+    const hosts = Array.from({ length: 8 }, (_, i) => world.addHost(`server-${i + 1}`));
+    world.atlas.protect(hosts.slice(0, 5), true);
+    world.atlas.protect(hosts.slice(5), false);
+    expect(hosts.filter((host) => world.atlas.mayWipe(host))).toEqual(hosts.slice(0, 2));
   });
 
   it('allows replacing a replica disk only after allowAll', () => {

@@ -465,7 +465,12 @@ const unsafe = [
   toggle(
     'force-new-cluster',
     false,
-    "force a new one-member cluster from this member's data, after quorum is permanently lost",
+    "force a new one-member cluster from this member's data, after quorum is permanently lost; discards the writes that only other members have",
+  ),
+  toggle(
+    'start-with-majority',
+    false,
+    'let a member without data start before all other members have responded; loses writes if any member has lost its data directory',
   ),
   toggle('unsafe-no-fsync', false, 'disable fsync; a power failure then loses acknowledged writes'),
 ] as const;

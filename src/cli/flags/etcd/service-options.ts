@@ -82,6 +82,7 @@ export function readServiceOptions(flags: EtcdFlags, setup: MemberSetup): EtcdSe
       strictReconfigCheck: flags['strict-reconfig-check'] === true,
       initialCorruptCheck: flags['initial-corrupt-check'] === true,
       forceNewCluster: flags['force-new-cluster'] === true,
+      startsWithMajority: flags['start-with-majority'] === true,
       corruptCheckMillis: millis('corrupt-check-time'),
       slowApplyMillis: millis('warning-apply-duration'),
       ...(compaction !== undefined && { autoCompaction: compaction }),
