@@ -12,6 +12,7 @@ import {
 } from '../guard/replacement-risk.ts';
 import { serverNameOf } from '../server/store.ts';
 import { segmentBytesDefault } from '../../etcd/member/options.ts';
+import { addressesOf } from '../../etcd/membership/cluster.ts';
 import { Membership, type ClusterMember } from '../../etcd/membership/membership.ts';
 import type { DataIdentity } from '../../etcd/storage/data-directory.ts';
 import { DurableLog } from '../../etcd/storage/durable-log.ts';
@@ -76,6 +77,7 @@ export async function recoverStore(
         batches: entriesOf(backend),
         requests: requestsOf(unapplied),
         replacedClusters: [identity.clusterId],
+        formerPeers: addressesOf([...members, ...joining]),
       });
       return {
         name: config.name,

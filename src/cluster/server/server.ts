@@ -85,6 +85,7 @@ function memberOptionsOf(settings: ServerSettings): ServerMemberOptions {
     ...timingOf[settings.failover].store,
     listenPeer: [listenAddressesOf(settings).peer],
     announcedPeerUrl: httpsUrl(peerAddressOf(settings)),
+    peerGroup: 'system:masters',
     peerHints: settings.peerHints ?? [],
     // Servers that join in quick succession need not wait until the links between the others have been up for a while.
     healthyLinkMillis: 0,

@@ -1,7 +1,4 @@
 import type { Platform } from '../../platform/platform.ts';
-import { emptyConfState } from '../../raft/storage.ts';
-import type { ConfState, MemberId } from '../../raft/types.ts';
-import { writeApplied } from '../storage/applied-state.ts';
 import { releaseIncompatibility } from '../membership/cluster-version.ts';
 import {
   checkCluster,
@@ -21,8 +18,11 @@ import {
 import { defaultWalDirectory, DurableLog, type OpenedLog } from '../storage/durable-log.ts';
 import { findEtcdData, rejectEtcdDirectory } from '../storage/foreign-data.ts';
 import { findCluster, queryInitialMembers, type FoundCluster } from '../membership/joining.ts';
+import { replacedReasonOf } from '../membership/replaced-clusters.ts';
+import { markIfReplaced, rejectIfMarked } from '../storage/replaced-marker.ts';
+import { forceNewCluster } from './force-new-cluster.ts';
 import { withDefaults, type MemberOptions } from './options.ts';
-import { Membership, promoteMember, removeMember, type ClusterMember } from '../membership/membership.ts';
+import { Membership, type ClusterMember } from '../membership/membership.ts';
 
 /** The member's identity and the state recovered from disk at startup. */
 export interface StartupState extends OpenedLog {
@@ -48,9 +48,10 @@ export async function openMember(platform: Platform, options: MemberOptions): Pr
     platform.logger.warn("ignoring etcd's files in the data directory", { directory });
   }
   const stored = await DurableLog.readIdentity(platform, directory, walDirectory);
-  if (stored === undefined && forced) {
-    throw new DataDirectoryError(`cannot force a new cluster: ${directory} contains no data`);
-  }
+  const noDataError = (): Error =>
+    new DataDirectoryError(`cannot force a new cluster: ${directory} contains no data`);
+  if (stored === undefined && forced) throw noDataError();
+  if (stored !== undefined) await rejectIfMarked(platform, directory, replacedReasonOf(options));
   if (stored === undefined || cluster.bootstrapOnly !== true) checkCluster(cluster, name);
   if (stored !== undefined && !forced) checkOwner(directory, stored, cluster, name);
   let found: FoundCluster | undefined;
@@ -61,24 +62,29 @@ export async function openMember(platform: Platform, options: MemberOptions): Pr
   const identity = stored ?? newIdentity(cluster, name, found);
   // Also needed for a stored identity, if the first start crashed before it wrote the first log record.
   const initialMembers = initialMembersOfCluster(cluster, identity.clusterId);
-  const opened = await DurableLog.open(platform, backends, {
+  const logOptions = {
     directory,
     walDirectory,
     segmentBytes,
     identity,
     initialMembers: initialMembers.some(({ id }) => id === identity.memberId) ? initialMembers : [],
-  });
+  };
+  const opened = await DurableLog.open(platform, backends, logOptions);
   const membership = new Membership(opened.backend);
-  const closeAndThrow = async (error: unknown): Promise<never> => {
+  const close = async (): Promise<void> => {
     await opened.log.close();
     await opened.backend.close();
+  };
+  const closeAndThrow = async (error: unknown): Promise<never> => {
+    await close();
     throw error;
   };
   // A joining member learns its peers from the leader's snapshot. Until then it needs the configuration.
-  if (opened.applied.index === 0 && !forced) {
+  if (opened.applied.index === 0) {
+    if (forced) await closeAndThrow(noDataError());
     found ??= await findCluster(platform, cluster, name, directory).catch(closeAndThrow);
   }
-  if (membership.isRemoved(identity.memberId)) {
+  if (membership.isRemoved(identity.memberId) && !forced) {
     await closeAndThrow(
       new MemberRemovedError(
         `${directory} belongs to a member that was permanently removed from the cluster: to rejoin, add it again (\`etcdctl member add\`, or \`drydock server --join\`) with a new data directory`,
@@ -87,7 +93,12 @@ export async function openMember(platform: Platform, options: MemberOptions): Pr
   }
   // Only the log stores the identity, so this is how a log and a backend of different clusters are noticed.
   const isSeparate = walDirectory !== defaultWalDirectory(directory);
-  if (isSeparate && opened.applied.index > 0 && membership.get(identity.memberId) === undefined) {
+  if (
+    isSeparate &&
+    opened.applied.index > 0 &&
+    membership.get(identity.memberId) === undefined &&
+    !membership.isRemoved(identity.memberId)
+  ) {
     await closeAndThrow(
       new DataDirectoryError(
         `the log in ${walDirectory} belongs to member ${identity.memberId}, which is not a member of the cluster in ${directory}: check --wal-dir and --data-dir`,
@@ -96,8 +107,14 @@ export async function openMember(platform: Platform, options: MemberOptions): Pr
   }
   const tooOld = releaseIncompatibility(release, membership.version);
   if (tooOld !== undefined) await closeAndThrow(new DataDirectoryError(`${directory}: ${tooOld}`));
-  if (forced) await forceNewCluster(platform, opened, identity.memberId);
-  return { ...opened, identity, initialPeers: found?.members ?? [] };
+  if (!forced) return { ...opened, identity, initialPeers: found?.members ?? [] };
+  const configured = cluster.members.find((member) => member.name === name);
+  await forceNewCluster(platform, opened, identity, configured).catch(async (error: unknown) => {
+    await markIfReplaced(platform, directory, error);
+    await closeAndThrow(error);
+  });
+  await close();
+  return { ...(await DurableLog.open(platform, backends, logOptions)), identity, initialPeers: [] };
 }
 
 function newIdentity(cluster: ClusterConfig, name: string, found: FoundCluster | undefined): DataIdentity {
@@ -122,27 +139,4 @@ function checkOwner(directory: string, stored: DataIdentity, cluster: ClusterCon
     throw otherClusterError(directory, stored, clusterIdOf(cluster));
   }
   if (stored.name !== name) throw otherMemberError(directory, stored, name);
-}
-
-/**
- * Makes this member the cluster's only voter. The others are removed permanently, and rejected if they
- * return.
- */
-async function forceNewCluster(
-  { logger }: Platform,
-  { backend, log, applied }: OpenedLog,
-  self: MemberId,
-): Promise<void> {
-  const membership = new Membership(backend);
-  if (membership.get(self)?.learner === true) membership.apply(promoteMember(self));
-  for (const { id, name } of membership.members()) {
-    if (id === self) continue;
-    membership.apply(removeMember(id));
-    logger.warn('removed member to force a new cluster', { member: id, name });
-  }
-  const confState: ConfState = { ...emptyConfState, voters: [self] };
-  writeApplied(backend, { ...applied, confState });
-  backend.commit();
-  await backend.flush();
-  log.storage.setConfState(confState);
 }

@@ -34,6 +34,7 @@ import { EtcdError, stoppedError } from '../errors.ts';
 import type { ClusterMember, Downgrade } from '../membership/membership.ts';
 import { publish } from '../membership/publication.ts';
 import type { Alarm } from '../storage/alarms.ts';
+import { markIfReplaced } from '../storage/replaced-marker.ts';
 import type { StateMachine } from '../storage/state-machine.ts';
 import { AutoCompactor, type AutoCompaction } from './auto-compaction.ts';
 import { openMember, type StartupState } from './bootstrap.ts';
@@ -99,6 +100,9 @@ export class Member implements EtcdServer {
     const member = new Member(platform, resolved, startup, state instanceof Promise ? await state : state);
     try {
       await member.#transport.peers.start();
+      const { succession } = member.#transport;
+      if (succession.isSuccessor) await succession.start();
+      if (member.#lifecycle.stopped) throw await member.failed;
     } catch (error) {
       await startup.log.close();
       await startup.backend.close();
@@ -146,7 +150,10 @@ export class Member implements EtcdServer {
     this.electionTimeoutMillis = options.tickMillis * options.electionTicks;
     this.quotaBytes = options.quotaBytes;
     this.metrics = metrics;
-    this.failed = lifecycle.failed;
+    this.failed = lifecycle.failed.then(async (error) => {
+      await markIfReplaced(platform, options.dataDirectory, error);
+      return error;
+    });
     this.#lifecycle = lifecycle;
 
     this.#state = new LocalState(context, startup.log, machine);
@@ -533,6 +540,7 @@ export class Member implements EtcdServer {
   #cancelWork(reason: string): void {
     this.#raft.stopTicking();
     this.#autoCompactor?.stop();
+    this.#transport.succession.stop();
     this.#corruption.stop();
     this.#raft.proposals.failAll(stoppedError);
     this.#raft.reads.failAll(stoppedError);

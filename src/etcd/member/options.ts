@@ -26,6 +26,8 @@ export interface MemberOptions {
   readonly announcedPeerUrl?: string;
   /** Addresses to which this member also announces its peer URL, because the members on record may have moved. */
   readonly peerHints?: readonly Address[];
+  /** The group in the certificates of all servers. If set, no other sender can declare this cluster replaced. */
+  readonly peerGroup?: string;
   /** The client URLs that MemberList reports for this member. */
   readonly advertiseClientUrls?: readonly string[];
   /**
@@ -112,7 +114,13 @@ export type ResolvedOptions = MemberOptions &
   Required<
     Omit<
       MemberOptions,
-      'listenPeer' | 'announcedPeerUrl' | 'autoCompaction' | 'observer' | 'electionTicksMax' | 'isLost'
+      | 'listenPeer'
+      | 'peerGroup'
+      | 'announcedPeerUrl'
+      | 'autoCompaction'
+      | 'observer'
+      | 'electionTicksMax'
+      | 'isLost'
     >
   >;
 

@@ -9,16 +9,18 @@ import { EmptyLogGuard, withPendingPublications } from '../membership/lost-data.
 import type { ClusterMember } from '../membership/membership.ts';
 import { MovedPeers } from '../membership/moved-peers.ts';
 import { PeerDiscovery } from '../membership/peer-discovery.ts';
+import { removalErrorOf } from '../membership/replaced-clusters.ts';
 import { Peers } from '../peer/peers.ts';
 import type { MembersResponse, Peer, PeerMessage } from '../peer/protocol.ts';
 import { PeerRequests, type PeerRequestsOptions } from '../peer/requests.ts';
 import { Snapshots } from '../peer/snapshots.ts';
-import { LostDataError, MemberRemovedError } from '../storage/data-directory.ts';
+import { LostDataError } from '../storage/data-directory.ts';
 import type { StartupState } from './bootstrap.ts';
 import type { MemberContext } from './context.ts';
 import type { LocalState } from './local-state.ts';
 import { LogRetention } from './log-retention.ts';
 import type { RaftDriver } from './raft-driver.ts';
+import { SuccessionWatch } from './succession-watch.ts';
 
 export interface TransportHandler {
   /** Serves the requests of other members. */
@@ -38,6 +40,7 @@ export class Transport {
   readonly requests: PeerRequests;
   readonly snapshots: Snapshots;
   readonly retention: LogRetention;
+  readonly succession: SuccessionWatch;
   readonly #context: MemberContext;
   readonly #state: LocalState;
   readonly #raft: RaftDriver;
@@ -65,6 +68,7 @@ export class Transport {
     this.#followedAtMillis = this.#context.platform.clock.monotonicMillis();
     this.#moved = this.#createMovedPeers(handler);
     this.#emptyLogGuard = this.#createEmptyLogGuard();
+    this.succession = new SuccessionWatch(context, state, () => raft.node.lastIndex);
     this.peers = this.#createPeers(handler);
     this.requests = new PeerRequests({
       clock: platform.clock,
@@ -174,7 +178,9 @@ export class Transport {
     // Where peers must present a member's certificate, an unknown one proves nothing.
     const knowsAllMembers =
       this.#raft.leading && others.length === 0 && this.#state.appliedIndex === this.#raft.node.lastIndex;
-    if (this.#bootstrappedAlone && knowsAllMembers && only?.user === undefined) {
+    // A forced member has lost no data, but may lack the addition of that peer.
+    const isOriginal = this.#bootstrappedAlone && !this.succession.isSuccessor;
+    if (isOriginal && knowsAllMembers && only?.user === undefined) {
       this.#stopOnLostData(`member ${peer} belongs to this cluster, but the log has no record of it`);
     } else this.#discovery.lookUp(peer);
   }
@@ -192,6 +198,7 @@ export class Transport {
   #describe(): MembersResponse {
     const { machine, log, appliedIndex } = this.#state;
     const { origin } = machine.history;
+    const { claim } = this.succession;
     const unapplied = log.entries(appliedIndex + 1);
     const last = unapplied.at(-1) ?? machine.applied;
     return {
@@ -199,6 +206,7 @@ export class Transport {
       clusterId: this.#context.clusterId,
       members: withPendingPublications(machine.membership.members(), unapplied),
       ...(origin !== undefined && { origin }),
+      ...(claim && { claim }),
       log: { term: this.#raft.node.term, lastTerm: last.term, lastIndex: last.index },
     };
   }
@@ -274,10 +282,14 @@ export class Transport {
       peer: (member) => this.#peer(member),
       history: () => state.machine.history.id,
       isRemoved: (member) => state.machine.membership.isRemoved(member),
+      isForcedOut: (member) => state.machine.succession?.removed.includes(member) === true,
       hasReplaced: (other) => state.machine.replacedClusters.has(other),
       receive: (from, message) => this.#receive(from, message),
       receiveSnapshot: (_from, link) => this.snapshots.receive(link),
-      listMembers: () => this.#describe(),
+      listMembers: (claim, sender) => {
+        if (claim !== undefined) this.succession.receive(claim, sender);
+        return this.#describe();
+      },
       unreachable: (member) => raft.node.reportUnreachable(member),
       reachable: () => {
         raft.node.reportReachable();
@@ -290,7 +302,7 @@ export class Transport {
         this.#moved.reconcile();
         handler.peerConnected();
       },
-      removed: (reason) => lifecycle.fail(new MemberRemovedError(reason)),
+      removed: (reason) => lifecycle.fail(removalErrorOf(reason)),
     });
   }
 

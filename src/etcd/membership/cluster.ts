@@ -164,6 +164,10 @@ export function peerOf({ peerUrls, user }: ClusterMember): Peer | undefined {
   return address && { address, user };
 }
 
+export function addressesOf(members: readonly ClusterMember[]): readonly Address[] {
+  return members.flatMap((member) => peerOf(member)?.address ?? []);
+}
+
 /**
  * Parses a URL such as `http://host:port`, `https://[::1]:port` or `unix:///run/etcd.sock`. Returns undefined
  * for any other form. As in etcd, `unix://host:port` is the file `host:port` in the working directory.

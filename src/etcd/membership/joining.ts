@@ -1,4 +1,5 @@
 import { must } from '../../base/assert.ts';
+import type { Clock } from '../../platform/clock.ts';
 import type { Address } from '../../platform/network.ts';
 import type { Platform } from '../../platform/platform.ts';
 import type { MemberId } from '../../raft/types.ts';
@@ -12,6 +13,7 @@ import {
 } from './cluster.ts';
 import { DataDirectoryError, LostDataError } from '../storage/data-directory.ts';
 import type { ClusterMember } from './membership.ts';
+import type { Claim } from './succession.ts';
 import { isMembersResponse } from '../peer/message-validation.ts';
 import { peerProtocol, type MembersResponse, type MembersRequest } from '../peer/protocol.ts';
 
@@ -176,13 +178,21 @@ async function queryOthers(
         failure = `${peer}: ${error instanceof Error ? error.message : String(error)}`;
       }
     });
-  const all = Promise.all(queries);
-  if (waitsFrom === 'first-response') await Promise.race([all, responded.promise]);
-  const timeout = Promise.withResolvers<void>();
-  const timer = platform.clock.setTimer(slowPeerMillisMax, () => timeout.resolve());
-  await Promise.race([all, timeout.promise]);
-  timer.cancel();
+  if (waitsFrom === 'first-response') await Promise.race([Promise.all(queries), responded.promise]);
+  await untilSettled(platform.clock, queries, slowPeerMillisMax);
   return { listings: [...listings], failure };
+}
+
+/** Waits until all queries have succeeded or failed, but for at most `millisMax`. */
+export async function untilSettled(
+  clock: Clock,
+  queries: readonly Promise<unknown>[],
+  millisMax: number,
+): Promise<void> {
+  const timeout = Promise.withResolvers<void>();
+  const timer = clock.setTimer(millisMax, () => timeout.resolve());
+  await Promise.race([Promise.allSettled(queries), timeout.promise]);
+  timer.cancel();
 }
 
 /** Returns the error for a member without log entries that `peer` knows as started. */
@@ -196,11 +206,15 @@ export function startedBeforeError(
 }
 
 /**
- * Queries the member at `address` for its cluster's membership.
+ * Queries the member at `address` for its cluster's membership. That member stops if it loses to `claim`.
  *
  * @throws NetworkError, or an Error if the response is missing or invalid
  */
-export async function queryMembers(platform: Platform, address: Address): Promise<MembersResponse> {
+export async function queryMembers(
+  platform: Platform,
+  address: Address,
+  claim?: Claim,
+): Promise<MembersResponse> {
   const response = Promise.withResolvers<MembersResponse>();
   const link = await platform.network.links.connect(address, {
     message: (message) => {
@@ -213,7 +227,7 @@ export async function queryMembers(platform: Platform, address: Address): Promis
     response.reject(new Error(`no response within ${responseMillisMax} ms`)),
   );
   try {
-    link.send({ type: 'members', protocol: peerProtocol } satisfies MembersRequest);
+    link.send({ type: 'members', protocol: peerProtocol, ...(claim && { claim }) } satisfies MembersRequest);
     return await response.promise;
   } finally {
     timer.cancel();

@@ -154,6 +154,13 @@ export class Membership {
     }
   }
 
+  /** Removes every other member permanently. `member` stays, even if it was removed. */
+  keepOnly(member: ClusterMember): void {
+    for (const { id } of this.members()) if (id !== member.id) this.apply(removeMember(id));
+    if (this.#removed.delete(member.id)) this.#backend.setValue(removedPrefix + member.id, undefined);
+    this.#set(member);
+  }
+
   /** Validates a change of the peer URLs of member `id`. */
   checkUpdate(id: MemberId, peerUrls: readonly string[]): Result<void, MembershipError> {
     if (this.#removed.has(id)) return err('member-removed');

@@ -6,6 +6,7 @@
 
 import { encodeUtf8 } from '../../base/bytes.ts';
 import type { Backend, BackendReader } from '../../mvcc/backend.ts';
+import { MemberRemovedError } from '../storage/data-directory.ts';
 
 const prefix = 'replaced/';
 
@@ -13,6 +14,25 @@ const prefix = 'replaced/';
 export const clusterReplacedReason =
   "the cluster was restored or recovered on another server, so this server's data is obsolete: move its data " +
   'directory away, and join again with the command that `drydock token create --server` prints there';
+
+/** The same for a member of `drydock etcd`. */
+export const forcedReason =
+  'a new cluster was forced on another member, so this one was removed from the cluster and its data is obsolete: ' +
+  'add it again with `etcdctl member add`, and start it with a new data directory';
+
+/** Reports that another cluster has taken the place of this member's. */
+export class ClusterReplacedError extends MemberRemovedError {}
+
+/** Only the member of a `drydock server` has a peer group. */
+export function replacedReasonOf({ peerGroup }: { readonly peerGroup?: string | undefined }): string {
+  return peerGroup === undefined ? forcedReason : clusterReplacedReason;
+}
+
+/** Returns the error for the reason with which a peer has rejected this member permanently. */
+export function removalErrorOf(reason: string): MemberRemovedError {
+  const isReplaced = reason === clusterReplacedReason || reason === forcedReason;
+  return isReplaced ? new ClusterReplacedError(reason) : new MemberRemovedError(reason);
+}
 
 export function markReplaced(backend: Backend, clusterId: string): void {
   backend.setValue(prefix + clusterId, encodeUtf8('1'));

@@ -1,4 +1,5 @@
 import type { Message } from '../../raft/messages.ts';
+import type { Claim } from '../membership/succession.ts';
 import type { MembersResponse, PeerMessage, TransferMessage, WireMessage } from './protocol.ts';
 
 /**
@@ -117,10 +118,18 @@ const transfer: {
 
 const member = shapeOf({ id: text, name: text, peerUrls: list(text), clientUrls: list(text), learner: flag });
 const logPosition = shapeOf({ term: count, lastTerm: count, lastIndex: count });
+const claim = shapeOf({
+  id: text,
+  predecessors: list(text),
+  createdAtMillis: count,
+  hasLed: flag,
+  hasPeers: flag,
+});
 const membersResponse = shapeOf({
   clusterId: text,
   members: list((value) => matches(value, member)),
   origin: optional(text),
+  claim: optional(isClaim),
   log: optional((value) => matches(value, logPosition)),
 });
 
@@ -149,6 +158,10 @@ export function isPeerMessage(value: unknown): value is WireMessage {
 
 export function isTransferMessage(value: unknown): value is TransferMessage {
   return isObject(value) && matchesAny(value, transferShapes);
+}
+
+export function isClaim(value: unknown): value is Claim {
+  return matches(value, claim);
 }
 
 export function isMembersResponse(value: unknown): value is MembersResponse {

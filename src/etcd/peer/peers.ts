@@ -2,14 +2,15 @@
 
 import { defineLimit } from '../../base/limits.ts';
 import type { Link, LinkEvents } from '../../platform/links.ts';
-import type { Address, Listener } from '../../platform/network.ts';
+import type { Address, Identity, Listener } from '../../platform/network.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { Wakeup } from '../../platform/wakeup.ts';
 import type { MemberId } from '../../raft/types.ts';
 import { type PeerMetrics, AllPeerMetrics } from './metrics.ts';
 import { isRelease } from '../membership/cluster-version.ts';
-import { clusterReplacedReason } from '../membership/replaced-clusters.ts';
-import { isObject, isPeerMessage } from './message-validation.ts';
+import { clusterReplacedReason, forcedReason } from '../membership/replaced-clusters.ts';
+import type { Claim } from '../membership/succession.ts';
+import { isClaim, isObject, isPeerMessage } from './message-validation.ts';
 import { packMessage, unpackMessage } from './codec.ts';
 import {
   peerFormat,
@@ -53,12 +54,14 @@ export interface PeersOptions {
   /** Returns the peer if it is currently allowed to connect. */
   readonly peer: (member: MemberId) => Peer | undefined;
   readonly isRemoved: (member: MemberId) => boolean;
+  /** Reports whether it was `--force-new-cluster` that removed a member. Defaults to false. */
+  readonly isForcedOut?: (member: MemberId) => boolean;
   /** Reports whether this cluster has replaced another one. Defaults to false. */
   readonly hasReplaced?: (clusterId: string) => boolean;
   readonly receive: (from: MemberId, message: PeerMessage) => void;
   /** Takes over a link that carries a snapshot. Returns the receiver of the messages after the hello. */
   readonly receiveSnapshot: (from: MemberId, link: Link) => LinkEvents;
-  readonly listMembers: () => unknown;
+  readonly listMembers: (claim: Claim | undefined, sender: Identity | undefined) => unknown;
   /** Called when a message to the member was dropped. */
   readonly unreachable: (member: MemberId) => void;
   /** Called when an outbound link has been established. */
@@ -236,8 +239,14 @@ export class Peers {
         else if (from !== undefined) {
           if (isPeerMessage(message)) this.#options.receive(from, unpack(message));
           else reject(rejectionOf('malformed peer message'));
-        } else if (isObject(message) && message['type'] === 'members') link.send(this.#options.listMembers());
-        else {
+        } else if (isObject(message) && message['type'] === 'members') {
+          link.send(
+            this.#options.listMembers(
+              isClaim(message['claim']) ? message['claim'] : undefined,
+              link.identity,
+            ),
+          );
+        } else {
           const hello: Partial<Hello> = isObject(message) ? message : {};
           const rejection = this.#validateHello(hello, link.identity?.user);
           if (rejection !== undefined) {
@@ -280,6 +289,7 @@ export class Peers {
     if (id === undefined) return rejectionOf('handshake has no member ID');
     const isOtherHistory = this.#isOtherHistory(hello.history);
     if (this.#options.isRemoved(id) && !isOtherHistory) {
+      if (this.#options.isForcedOut?.(id) === true) return rejectionOf(forcedReason, true);
       return rejectionOf(`member ${id} has been permanently removed from the cluster`, true);
     }
     const peer = this.#options.peer(id);

@@ -5,6 +5,7 @@ import type { Address } from '../../platform/network.ts';
 import type { Message, MsgSnap } from '../../raft/messages.ts';
 import type { MemberId } from '../../raft/types.ts';
 import type { ClusterMember } from '../membership/membership.ts';
+import type { Claim } from '../membership/succession.ts';
 import type { PackedMessage } from './codec.ts';
 
 /** The messages that members exchange after the handshake. */
@@ -78,6 +79,8 @@ export interface Rejection {
 export interface MembersRequest {
   readonly type: 'members';
   readonly protocol: string;
+  /** Sent by a successor to its former members. */
+  readonly claim?: Claim;
 }
 
 /**
@@ -108,6 +111,7 @@ export interface MembersResponse {
   /** See `History.origin`. */
   readonly origin?: string;
   readonly log?: LogPosition;
+  readonly claim?: Claim;
 }
 
 /** A member's current term, and the last durable entry of its log. */

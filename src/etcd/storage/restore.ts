@@ -3,6 +3,7 @@ import type { Backends } from '../../mvcc/backend.ts';
 import { skipTo } from '../../mvcc/compaction.ts';
 import { encodeMark, revisionMarks } from '../../mvcc/revision-marks.ts';
 import type { Store } from '../../mvcc/store.ts';
+import type { Address } from '../../platform/network.ts';
 import type { Platform } from '../../platform/platform.ts';
 import type { Entry } from '../../raft/types.ts';
 import { apply } from '../member/applier.ts';
@@ -16,6 +17,12 @@ import {
 } from '../membership/cluster.ts';
 import { writeOrigin } from '../membership/history.ts';
 import { markReplaced } from '../membership/replaced-clusters.ts';
+import {
+  decodeSuccession,
+  successionName,
+  writeSuccession,
+  type Succession,
+} from '../membership/succession.ts';
 import type { LoggedRequest } from '../migration/raft-requests.ts';
 import { removeApplied, writeApplied } from './applied-state.ts';
 import { DurableLog } from './durable-log.ts';
@@ -38,6 +45,8 @@ export interface RestoreSource {
   readonly checkRequest?: (logged: LoggedRequest, state: StateMachine) => void;
   /** The IDs of the clusters that the new one replaces. Their members are stopped if they connect. */
   readonly replacedClusters?: readonly string[];
+  /** The peer addresses of their members, at which another successor may be running. */
+  readonly formerPeers?: readonly Address[];
   /** Changes the restored keys. */
   readonly edit?: (store: Store) => void;
 }
@@ -69,11 +78,12 @@ export async function restoreDataDirectory(
 ): Promise<{ readonly records: number }> {
   const { cluster, directory, walDirectory, name } = options;
   checkCluster(cluster, name);
+  const identity = initialMemberIdentity(cluster, name);
   const { log, backend, applied } = await DurableLog.open(platform, backends, {
     directory,
     ...(walDirectory !== undefined && { walDirectory }),
     segmentBytes: segmentBytesDefault,
-    identity: initialMemberIdentity(cluster, name),
+    identity,
     initialMembers: initialMembersOf(cluster),
   });
   try {
@@ -81,7 +91,10 @@ export async function restoreDataDirectory(
     removeApplied(backend);
     backend.commit();
     await backend.flush();
+    let previous: Succession | undefined;
     for await (const batch of source.batches) {
+      for (const entry of batch)
+        if ('name' in entry && entry.name === successionName) previous = decodeSuccession(entry.content);
       loadEntries(
         batch.filter((entry) => !('name' in entry && oldClusterValues.test(entry.name))),
         backend,
@@ -99,7 +112,21 @@ export async function restoreDataDirectory(
     const alarms = [...backend.values(alarmPrefix)];
     for (const [alarm] of alarms) backend.setValue(alarm, undefined);
     source.edit?.(state.store);
-    for (const clusterId of source.replacedClusters ?? []) markReplaced(backend, clusterId);
+    const { replacedClusters: predecessors = [], formerPeers = [] } = source;
+    for (const clusterId of predecessors) markReplaced(backend, clusterId);
+    if (predecessors.length > 0) {
+      const createdAtMillis = Math.floor(platform.clock.wallMillis());
+      const next = {
+        id: identity.clusterId,
+        predecessors,
+        formerPeers,
+        removed: [],
+        index: applied.index,
+        createdAtMillis,
+      };
+      // A copy does not replace the snapshot's cluster, so it does not compete with that one's rivals.
+      writeSuccession(backend, next, previous && predecessors.includes(previous.id) ? previous : undefined);
+    }
     const digest = cluster.members.length > 1 ? digestOf(state) : undefined;
     const revision = options.bump?.(state.store.revision) ?? state.store.revision;
     if (options.bump !== undefined) {

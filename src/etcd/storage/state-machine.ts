@@ -9,6 +9,7 @@ import { readApplied, writeApplied } from './applied-state.ts';
 import { History } from '../membership/history.ts';
 import { Membership } from '../membership/membership.ts';
 import { readReplaced } from '../membership/replaced-clusters.ts';
+import { readSuccession, type Succession } from '../membership/succession.ts';
 
 /**
  * The replicated state: keys, users, members and alarms, all in one backend. It is a function of the applied
@@ -23,6 +24,7 @@ export class StateMachine {
   readonly history: History;
   /** The IDs of the clusters that this one has replaced. They change only while the member is stopped. */
   readonly replacedClusters: ReadonlySet<string>;
+  readonly succession: Succession | undefined;
   #applied: SnapshotMetadata;
 
   /** Loads the state from `backend`. */
@@ -34,6 +36,7 @@ export class StateMachine {
     this.alarms = new Alarms(backend);
     this.history = new History(backend);
     this.replacedClusters = readReplaced(backend);
+    this.succession = readSuccession(backend);
     this.#applied = must(readApplied(backend), 'backend must have an applied index');
   }
 

@@ -196,6 +196,7 @@ export async function restoreServer(
     const result = await writeNewStore(stopped.platform, new LmdbBackends(), staging, versioned, {
       batches: readEntries(snapshot, sealed?.records),
       replacedClusters: target.replacedIds,
+      formerPeers: [...target.servers, ...target.formerServers].map(({ peerAddress }) => peerAddress),
       edit,
     });
     if (serverToken !== undefined) {

@@ -34,7 +34,7 @@ import { checkPortsFree } from '../ports.ts';
 import { reportOverlaps } from '../range-overlap.ts';
 import { keepReservedSpace } from '../reserved-space.ts';
 import { revocationFileAdapters } from '../revocation/server-adapters.ts';
-import { recordIfReplaced, rejectReplacedStore } from '../store/replaced-store.ts';
+import { rejectReplacedStore } from '../store/replaced-store.ts';
 import { relayStoreErrors } from '../store/store-errors.ts';
 import { startStoreWorker, type StoreWorker } from '../store/store-worker.ts';
 import { tokenKeyFile, type ServerConfig } from '../supervisor/cluster-plan.ts';
@@ -265,7 +265,6 @@ async function prepareServer(
           dataDirectory: join(directory, 'etcd'),
         },
       });
-      void store.failed.then((failure) => recordIfReplaced(join(directory, 'etcd'), failure));
       backups.attach(store);
       options.handover.store = store.administration;
       relayStoreErrors(platform, store.administration);

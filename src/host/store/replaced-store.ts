@@ -1,24 +1,14 @@
-/**
- * Records that a member's cluster was replaced by a restore or a recovery. The member then never starts again,
- * so that it cannot form a quorum with other old members while the new cluster is unreachable.
- */
+/** Lets commands check for the mark of etcd/storage/replaced-marker.ts before they open a store. */
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { UserError } from '../../base/user-error.ts';
 import { clusterReplacedReason } from '../../etcd/membership/replaced-clusters.ts';
-import { writeFileAtomically } from '../files/atomic-file.ts';
-
-const markerFile = 'cluster-replaced';
-
-/** Marks the store in `directory` if its member has stopped with `failure` because the cluster was replaced. */
-export function recordIfReplaced(directory: string, failure: string): void {
-  if (failure === clusterReplacedReason) writeFileAtomically(join(directory, markerFile), `${failure}\n`);
-}
+import { replacedMarkerFile } from '../../etcd/storage/replaced-marker.ts';
 
 export function isReplacedStore(directory: string): boolean {
-  return existsSync(join(directory, markerFile));
+  return existsSync(join(directory, replacedMarkerFile));
 }
 
 /** @throws UserError if the store in `directory` is marked */

@@ -94,6 +94,7 @@ describe('a new cluster', () => {
     ['no snapshot', undefined],
   ])('waits while one member was restored from %s', async (_, last) => {
     const hosts = new Hosts();
+    hosts.options = { initialCorruptCheck: false };
     const restore = (keys) => async (platform, name) => {
       if (keys[name] === undefined) return;
       const source = { batches: [], edit: (store) => store.put({ key: keys[name], value: encodeUtf8('v') }) };

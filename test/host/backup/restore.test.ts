@@ -36,7 +36,6 @@ import { writeSnapshot } from '../../../src/host/backup/snapshot-writer.ts';
 import { newJoinToken, pinOf } from '../../../src/host/pki/ca-pin.ts';
 import { deriveKeyEncryptionKey } from '../../../src/host/pki/key-encryption-key.ts';
 import { openServer } from '../../../src/host/server/open-server.ts';
-import { recordIfReplaced } from '../../../src/host/store/replaced-store.ts';
 import { MemoryBackend } from '../../../src/mvcc/memory-backend.ts';
 import { Store } from '../../../src/mvcc/store.ts';
 import { encodeConfChange } from '../../../src/raft/conf-change.ts';
@@ -436,7 +435,7 @@ describe('a restore beside a stopped server', () => {
     const path = await snapshotWith({ 'member/1': memberAt('old', oldPeerPort), [`replaced/${id}`]: 1 });
     await expect(restore(existingServer(), path)).rejects.toThrow('old is stopped');
     const marked = existingServer();
-    recordIfReplaced(join(marked, 'etcd'), clusterReplacedReason);
+    writeFileSync(join(marked, 'etcd', 'cluster-replaced'), `${clusterReplacedReason}\n`);
     await expect(restore(marked, ours.sealed)).rejects.toThrow('the cluster has another server');
   });
 
