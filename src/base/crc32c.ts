@@ -2,14 +2,14 @@
  * CRC-32C (Castagnoli, RFC 3720 appendix B.4), the checksum of logs and snapshots. It uses slicing-by-8, in
  * which eight tables process eight bytes per step.
  */
-const polynomial = 0x82f63b78;
+export const crc32cPolynomial = 0x82f63b78;
 const tables = makeTables();
 
 function makeTables(): Int32Array {
   const all = new Int32Array(8 * 256);
   for (let byte = 0; byte < 256; byte++) {
     let crc = byte;
-    for (let bit = 0; bit < 8; bit++) crc = crc & 1 ? (crc >>> 1) ^ polynomial : crc >>> 1;
+    for (let bit = 0; bit < 8; bit++) crc = crc & 1 ? (crc >>> 1) ^ crc32cPolynomial : crc >>> 1;
     all[byte] = crc;
   }
   for (let i = 256; i < all.length; i++) {

@@ -7,8 +7,11 @@ export const backendFormat = new Format('backend format', 1);
  * replaced clusters, version 4 the bumped revision, and version 5 the ID, origin and predecessors of the history.
  */
 export const storeDirectoryFormat = new Format('store directory format', 5);
-/** The records of the write-ahead log. Version 2 adds a version to each segment. */
-export const logFormat = new Format('log format', 2);
+/**
+ * The records of the write-ahead log. Version 2 adds a version to each segment. Version 3 adds the persist record, and
+ * the position of lost entries to the hard state.
+ */
+export const logFormat = new Format('log format', 3);
 
 /** Releases before 0.5.0 stored no `directoryFormat`. @throws UserError if a newer release has used `directory` */
 export function checkBackendVersions(

@@ -11,9 +11,10 @@ import type { Index, MemberId, Term } from './types.ts';
 
 export type Campaign = 'pre-election' | 'election' | 'transfer';
 
-/** Reports whether this member may campaign: it must be a voter and have no pending snapshot. */
+/** Reports whether this member may campaign: it must be a voter, with no pending snapshot and no lost entries. */
 export function isPromotable(state: RaftState): boolean {
-  return state.log.pendingSnapshot === undefined && state.isVoter;
+  const { pendingSnapshot, lastIndex: index, lastTerm: term } = state.log;
+  return pendingSnapshot === undefined && state.isVoter && !state.mayLackLostEntries({ index, term });
 }
 
 /**
@@ -58,7 +59,8 @@ export function handleVoteRequest(state: RaftState, message: MsgVote | MsgPreVot
   const pre = message.type === 'MsgPreVote';
   const canVote =
     vote === from || (vote === noMember && state.leader === noMember) || (pre && term > state.term);
-  const granted = canVote && state.log.isUpToDate(index, logTerm);
+  const granted =
+    canVote && state.log.isUpToDate(index, logTerm) && !state.mayLackLostEntries({ index, term: logTerm });
   state.trace?.({ type: 'vote', id, term, candidate: from, pre, granted });
   if (pre) {
     // A grant echoes the requested term. A rejection carries our own term.

@@ -7,8 +7,8 @@ import { Outbox } from './outbox.ts';
 import type { Progress } from './progress.ts';
 import type { TracedEvent } from './trace-lines.ts';
 import type { TraceEvent } from './trace.ts';
-import { noMember } from './types.ts';
-import type { ConfState, MemberId, Role, Term } from './types.ts';
+import { isBehind, noMember } from './types.ts';
+import type { ConfState, LogPosition, MemberId, Role, Term } from './types.ts';
 
 /**
  * The state common to all roles (figure 2, "State"), and the outbox for messages. Only the Raft class changes
@@ -34,6 +34,7 @@ export class RaftState {
   /** Ticks since the last message from the leader. On the leader, ticks since the last CheckQuorum. */
   electionElapsed = 0;
   randomizedElectionTicks = 0;
+  readonly #lost: LogPosition | undefined;
 
   constructor(config: Config) {
     const { hardState, confState } = config.storage.initialState();
@@ -44,6 +45,12 @@ export class RaftState {
     this.vote = hardState.vote;
     this.durableTerm = hardState.term;
     this.membership = new Membership(confState);
+    this.#lost = hardState.lost;
+  }
+
+  /** Reports whether a log that ends at `last` may lack entries that this member has acknowledged and then lost. */
+  mayLackLostEntries(last: LogPosition): boolean {
+    return this.#lost !== undefined && isBehind(last, this.#lost);
   }
 
   get confState(): ConfState {

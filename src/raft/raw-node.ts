@@ -63,6 +63,8 @@ type Draft<T> = { -readonly [key in keyof T]: T[key] };
  * - R7: at most one conf change is pending, and none is proposed before the leader's first entry is applied
  *   (thesis §4.1).
  * - R8: values returned to the driver are never mutated.
+ * - R9: a member whose disk has lost entries votes for no log that is behind the one that it had, including its
+ *   own. Its driver restarts it in a new term, so that it follows no leader that still counts those entries.
  *
  * At-most-once delivery is not guaranteed. A forwarded proposal may be lost, or appended twice if the network
  * duplicates it. Proposals therefore need an id that the state machine recognizes, and each read needs a

@@ -47,6 +47,22 @@ export interface HardState {
   /** The candidate that this member voted for in `term`, or noMember. */
   readonly vote: MemberId;
   readonly commit: Index;
+  /**
+   * Set by a driver whose disk has lost the end of the log: the last entry that the log had. Raft reads it at startup,
+   * and never writes it. The driver must retain it until the durable log has reached it (R9 in raw-node.ts).
+   */
+  readonly lost?: LogPosition;
+}
+
+/** Identifies an entry, and so the log that ends with it. */
+export interface LogPosition {
+  readonly index: Index;
+  readonly term: Term;
+}
+
+/** Reports whether a log that ends at `a` is less up-to-date than one that ends at `b` (§5.4.1). */
+export function isBehind(a: LogPosition, b: LogPosition): boolean {
+  return a.term < b.term || (a.term === b.term && a.index < b.index);
 }
 
 /**

@@ -41,7 +41,7 @@ export interface WalAppend extends WalRecord {
   readonly head?: Uint8Array;
 }
 
-const frameHeaderBytes = 16;
+export const frameHeaderBytes = 16;
 const recordHeaderBytes = 16;
 const two32 = 2 ** 32;
 /** Larger frames get a temporary buffer of their own. */
@@ -138,7 +138,7 @@ export function findFrame(bytes: Uint8Array, offset: number): number | undefined
 }
 
 /** Computes the checksum of a whole frame, skipping its `crc` field. */
-function checksum(frame: Uint8Array): number {
+export function checksum(frame: Uint8Array): number {
   return crc32c(frame, crc32c(frame, 0, 0, 4), 8);
 }
 

@@ -1,5 +1,5 @@
 import { assert } from '../base/assert.ts';
-import { isZero } from '../base/bytes.ts';
+import { emptyBytes, isZero } from '../base/bytes.ts';
 
 import type { Disk } from '../platform/disk.ts';
 import { replaceMemberRemedy } from '../platform/errors.ts';
@@ -29,12 +29,10 @@ export interface Segment {
   readonly previousCrc: number;
   /** The checksum of the last frame. */
   readonly crc: number;
-  /** The start and end offsets of the last frame. */
-  readonly lastFrame: number;
+  /** The last frame as it was verified, and the offset at which it ends. */
+  readonly lastFrame: Uint8Array;
   readonly end: number;
-  /**
-   * Whether the last frame is followed by a partial, unacknowledged write instead of only preallocated zeros.
-   */
+  /** Whether the last frame is followed by unreadable data instead of only preallocated zeros. */
   readonly torn: boolean;
 }
 
@@ -51,17 +49,45 @@ export function segmentNumbers(names: readonly string[]): number[] {
 }
 
 /**
- * Reads and verifies a segment. After the last readable frame, there are three cases:
- * - Only zeros follow. The segment is complete.
- * - Other data follows, but no intact frame. This is a torn write. It was never acknowledged, because each
- *   frame is synced before the next is written.
- * - An intact frame follows. The unreadable data before it had been acknowledged, and is lost.
- *
- * Rejects with a WalError `damaged`, or a DiskError.
+ * Reads and verifies one segment, without regard to damage to its last frame, which `readLog` finds. Rejects with a
+ * WalError `damaged`, or a DiskError.
  */
 export async function readSegment(disk: Disk, directory: string, number: number): Promise<Segment> {
+  const bytes = await readSegmentBytes(disk, directory, number);
+  const segment = parseSegment(bytes, directory, number);
+  if (segment.torn) rejectLaterFrames(bytes, segment.path, segment.end);
+  return segment;
+}
+
+/** @throws WalError `damaged` if an intact frame follows the unreadable one at `offset`, which was then durable */
+export function rejectLaterFrames(bytes: Uint8Array, path: string, offset: number): void {
+  const next = findFrame(bytes, offset);
+  if (next !== undefined)
+    throw damaged(path, offset, `unreadable up to byte ${next}, where intact records follow`);
+}
+
+/** Rejects with a DiskError. */
+export function readSegmentBytes(disk: Disk, directory: string, number: number): Promise<Uint8Array> {
+  return readStart(disk, segmentPath(directory, number), Infinity);
+}
+
+/**
+ * Verifies a segment up to its first unreadable frame. If that is the first frame of all, and there is a `substitute`
+ * for its contents, the segment counts as empty.
+ *
+ * @throws WalError `damaged`
+ */
+export function parseSegment(
+  bytes: Uint8Array,
+  directory: string,
+  number: number,
+  substitute?: Pick<Segment, 'metadata' | 'previousCrc'>,
+): Segment {
   const path = segmentPath(directory, number);
-  const bytes = await readStart(disk, path, Infinity);
+  if (substitute !== undefined && decodeFrame(bytes, 0) === undefined) {
+    const empty = { records: [], lastIndex: 0, lastFrame: emptyBytes, end: 0, torn: true };
+    return { number, path, ...substitute, ...empty, crc: substitute.previousCrc };
+  }
   const first = decodeFirstFrame(bytes, path, number);
   const records = first.records.slice(1);
   let { crc, end } = first;
@@ -76,12 +102,6 @@ export async function readSegment(disk: Disk, directory: string, number: number)
     lastFrame = end;
     ({ crc, end } = frame);
   }
-  const torn = !isZero(bytes, end);
-  if (torn) {
-    const next = findFrame(bytes, end);
-    if (next !== undefined)
-      throw damaged(path, end, `unreadable up to byte ${next}, where intact records follow`);
-  }
   return {
     number,
     path,
@@ -90,20 +110,26 @@ export async function readSegment(disk: Disk, directory: string, number: number)
     lastIndex: records.reduce((last, record) => Math.max(last, record.index), 0),
     previousCrc: first.previousCrc,
     crc,
-    lastFrame,
+    lastFrame: bytes.subarray(lastFrame, end),
     end,
-    torn,
+    torn: !isZero(bytes, end),
   };
 }
 
-/** Reads only the metadata of a segment. Rejects with a WalError `damaged`, or a DiskError. */
+/**
+ * Reads only the metadata of a segment, or calls `readCopy` if it is unreadable. Rejects with a WalError `damaged`, or
+ * a DiskError.
+ */
 export async function readSegmentMetadata(
   disk: Disk,
   directory: string,
   number: number,
+  readCopy: () => Promise<Uint8Array | undefined>,
 ): Promise<Uint8Array> {
   const path = segmentPath(directory, number);
-  return decodeFirstFrame(await readStart(disk, path, firstFrameBytesMax), path, number).records[0]!.payload;
+  const bytes = await readStart(disk, path, firstFrameBytesMax);
+  const copy = decodeFrame(bytes, 0) === undefined ? await readCopy() : undefined;
+  return copy ?? decodeFirstFrame(bytes, path, number).records[0]!.payload;
 }
 
 function decodeFirstFrame(bytes: Uint8Array, path: string, number: number): Frame {
@@ -142,7 +168,7 @@ export function checkChain(segments: readonly Segment[]): void {
   }
 }
 
-function damaged(path: string, offset: number, what: string): WalError {
+export function damaged(path: string, offset: number, what: string): WalError {
   return new WalError(
     'damaged',
     path,

@@ -9,8 +9,8 @@
  * - W2: The records of one sync are recovered all or none, and in append order.
  * - W3: A frame is written only after the previous one is durable. An unreadable frame followed by an intact
  *   one is therefore damage, never a torn write.
- * - W4: Only unacknowledged data is truncated. Damage to acknowledged data that can be distinguished from a
- *   torn write is reported with the file, the offset and the remedy.
+ * - W4: Only a torn write is truncated without notice. Damage is reported with the file and the offset, and is
+ *   truncated only together with the owner's records of the repair. stored-log.ts distinguishes them.
  * - W5: After a failed write or sync, the log is permanently broken. The kernel may have dropped pages that a
  *   second fsync would report as written.
  * - W6: A segment gets its final name only once its first frame is durable. That frame holds the metadata and
@@ -19,10 +19,12 @@
  *   gap.
  * - W8: Everything that `open` returns is durable, however the writing process ended, because the reader will
  *   rely on it.
+ * - W9: The persist record covers only durable frames, and covers a frame before its `sync` resolves.
  */
 
 import { assert, must } from '../base/assert.ts';
 import { defineLimit } from '../base/limits.ts';
+import type { Clock } from '../platform/clock.ts';
 import type { Disk, DiskFile } from '../platform/disk.ts';
 import { DiskError } from '../platform/errors.ts';
 import { noFaultPoints, type FaultPoints } from '../platform/fault-points.ts';
@@ -30,20 +32,29 @@ import { makeDurableDirectory } from '../platform/durable-directory.ts';
 import { WalError } from './errors.ts';
 import { FrameEncoder, recordBytes, recordTypeMax } from './frame.ts';
 import type { WalAppend, WalRecord } from './frame.ts';
-import {
-  checkChain,
-  metadataType,
-  readSegment,
-  readSegmentMetadata,
-  segmentNumbers,
-  segmentPath,
-} from './segment.ts';
+import { PersistRecordFile, readPersistRecord } from './persist-record.ts';
+import { damaged, metadataType, readSegmentMetadata, segmentNumbers, segmentPath } from './segment.ts';
 import { beginSegment, discardSpare, prepareSpare, writeZeros, type SpareSegment } from './spare-segment.ts';
+import { metadataCopyOf, readLog, type StoredLog } from './stored-log.ts';
 
 export { WalError } from './errors.ts';
 export type { WalAppend, WalRecord } from './frame.ts';
 
+/** What the owner must know about records that become unreadable. The persist record has a copy of it. */
+export interface WalSummary {
+  /** Called with the records of each sync once they are durable. */
+  add(records: readonly WalAppend[]): void;
+  /**
+   * Called with the records of each sync before they are written. If it returns true, the summary is made durable in
+   * parallel with them, so that it never depends on the background sync.
+   */
+  anticipate(records: readonly WalAppend[]): boolean;
+  encode(): Uint8Array;
+}
+
 export interface WalOptions {
+  /** Makes the log write a persist record. Without one, most damage to the last frame looks like a torn write. */
+  readonly persist?: { readonly clock: Clock; readonly summary: WalSummary };
   /**
    * The type of the records that hold state, of which only the newest matters (Raft's hard state). Each new
    * segment starts with the newest durable one, so that releasing segments never loses it.
@@ -131,6 +142,8 @@ export class Wal {
   #waiting: Promise<void> | undefined;
   #releasing: Promise<void> = Promise.resolve();
   readonly #encoder = new FrameEncoder();
+  readonly #summary: WalSummary | undefined;
+  readonly #persistFile: PersistRecordFile | undefined;
   /**
    * The preallocated next segment. Resolves with undefined on failure, and the segment is then created on
    * demand.
@@ -145,8 +158,11 @@ export class Wal {
     metadata: Uint8Array,
     older: { readonly number: number; readonly lastIndex: number }[],
     tail: Tail,
+    persistFile: PersistRecordFile | undefined,
     options: WalOptions,
   ) {
+    this.#summary = options.persist?.summary;
+    this.#persistFile = persistFile;
     this.#disk = disk;
     this.#directory = directory;
     this.#metadata = metadata;
@@ -175,8 +191,10 @@ export class Wal {
    */
   static async readMetadata(disk: Disk, directory: string): Promise<Uint8Array | undefined> {
     if (!(await Wal.exists(disk, directory))) return undefined;
-    const newest = segmentNumbers(await disk.list(directory)).at(-1);
-    return await readSegmentMetadata(disk, directory, must(newest));
+    const newest = must(segmentNumbers(await disk.list(directory)).at(-1));
+    return await readSegmentMetadata(disk, directory, newest, async () =>
+      metadataCopyOf(await readPersistRecord(disk, directory), newest),
+    );
   }
 
   /**
@@ -194,8 +212,12 @@ export class Wal {
     await makeDurableDirectory(disk, directory);
     await removeTemporaries(disk, directory);
     const faults = options.faults ?? noFaultPoints;
+    const persistFile =
+      options.persist && (await PersistRecordFile.open(disk, directory, options.persist.clock, undefined));
+    // The record of a log that was deleted must be gone before the new log exists.
+    if (persistFile !== undefined) await disk.syncDirectory(directory);
     const tail = await beginTail(disk, directory, faults, 1, 0, options.metadata, undefined, undefined);
-    return new Wal(disk, directory, options.metadata, [], tail, options);
+    return new Wal(disk, directory, options.metadata, [], tail, persistFile, options);
   }
 
   /**
@@ -206,45 +228,65 @@ export class Wal {
     if (!(await Wal.exists(disk, directory))) {
       throw new WalError('missing', directory, `no log found in ${directory}: check the data directory`);
     }
+    const stored = await readLog(disk, directory, options.migrate);
+    const { metadata, records, damage } = stored;
+    if (damage !== undefined) throw damaged(damage.path, damage.offset, 'a durable write is unreadable');
+    return { ...(await Wal.resume(disk, stored, options)), metadata, records };
+  }
+
+  /**
+   * Truncates a log that was just read after its last readable frame, and opens it for appending. `repair` is appended
+   * durably. If the log is damaged, it must hold what the owner needs to remember of that, and the summary must still
+   * describe the log as it was. Rejects with a WalError `broken`, or a DiskError.
+   */
+  static async resume(
+    disk: Disk,
+    { directory, segments, metadata, isMigrated, records, persisted, damage }: StoredLog,
+    options: WalOptions,
+    repair: readonly WalAppend[] = [],
+  ): Promise<Pick<OpenedWal, 'wal' | 'cutBytes'>> {
+    const { persist } = options;
     await removeTemporaries(disk, directory);
-    const segments = [];
-    let isMigrated = false;
-    for (const number of segmentNumbers(await disk.list(directory))) {
-      const segment = await readSegment(disk, directory, number);
-      const metadata = options.migrate?.(segment.metadata) ?? segment.metadata;
-      isMigrated = metadata !== segment.metadata;
-      segments.push({ ...segment, metadata });
+    const persistFile = persist && (await PersistRecordFile.open(disk, directory, persist.clock, persisted));
+    if (damage !== undefined) {
+      assert(persistFile !== undefined && repair.length > 0, 'damage must not be truncated without a repair');
+      // Until the repair is durable, this record is the only evidence of the damage.
+      const { segment, end } = damage;
+      await persistFile.write({ segment, end, metadata, summary: must(persist).summary.encode() });
+      await persistFile.sync();
+      await disk.syncDirectory(directory);
     }
-    checkChain(segments);
-    const newest = must(segments.pop());
+    const newest = must(segments.at(-1));
     const file = await disk.open(newest.path, 'update');
     const size = await file.size();
     // The truncation is synced before anything is appended, so that no later reader mistakes the remains for
     // records.
     if (newest.torn) await file.truncate(newest.end);
+    const { bytes, crc, end } =
+      newest.end === 0
+        ? encodeFirstFrame(newest.number, newest.previousCrc, metadata, undefined)
+        : { ...newest, bytes: newest.lastFrame };
     // The previous process may have been killed before it synced the last frame, or that sync may have
     // failed. The page cache then shows data that is not on disk, possibly in pages marked clean (fsyncgate,
     // 2018). Rewriting the frame makes them dirty again.
-    await file.write(newest.lastFrame, await file.read(newest.lastFrame, newest.end - newest.lastFrame));
+    await file.write(end - bytes.length, bytes);
     options.faults?.reach('wal.open.before-sync');
     await file.sync();
     await disk.syncDirectory(directory);
-    const { metadata, number, crc, lastIndex, end } = newest;
+    const { number, lastIndex } = newest;
     const tail = { file, number, offset: end, allocated: newest.torn ? end : size, crc, lastIndex };
     // Retains only the segments' numbers and indexes. Their records go to the caller.
-    const older = segments.map((segment) => ({ number: segment.number, lastIndex: segment.lastIndex }));
-    const records = [...segments, newest].flatMap((segment) => segment.records);
-    const wal = new Wal(disk, directory, metadata, older, tail, options);
-    wal.#isCutRequested = isMigrated;
+    const older = segments.slice(0, -1).map((each) => ({ number: each.number, lastIndex: each.lastIndex }));
+    const wal = new Wal(disk, directory, metadata, older, tail, persistFile, options);
     const header = records.findLast(({ type }) => type === options.headerType);
     // Copies the payload, because it is a view that would retain the whole segment.
     wal.#header = header && { ...header, payload: header.payload.slice() };
-    return {
-      wal,
-      metadata,
-      records,
-      cutBytes: newest.torn ? size - newest.end : 0,
-    };
+    // The repair stays in the damaged segment, because only the newest segment is compared with the record.
+    if (repair.length > 0) await wal.#writeFrame(repair);
+    await wal.#writePersistRecord();
+    if (damage !== undefined) await persistFile?.sync();
+    wal.#isCutRequested = isMigrated;
+    return { wal, cutBytes: newest.torn && damage === undefined ? size - newest.end : 0 };
   }
 
   /** Queues records for the next sync. @throws AssertionError above `walPendingBytesMax` */
@@ -296,6 +338,7 @@ export class Wal {
     this.#closed = true;
     await Promise.allSettled([this.#waiting ?? this.#running, this.#releasing]);
     await this.#tail.file.close();
+    await this.#persistFile?.close();
     const spare = await this.#spare;
     if (spare !== undefined) await discardSpare(this.#disk, spare);
   }
@@ -312,18 +355,34 @@ export class Wal {
     try {
       const isDue = this.#isCutRequested || this.#tail.offset >= this.#segmentBytes;
       if (isDue || this.#faults.rare('wal.segment-early')) await this.#cut();
-      const tail = this.#tail;
-      const frame = this.#encoder.encode(records, tail.offset, tail.crc);
-      this.#faults.reach('wal.append.before-write');
-      await tail.file.write(tail.offset, frame.bytes);
-      if (frame.end >= tail.allocated) await this.#allocateAfter(frame.end);
-      this.#faults.reach('wal.append.before-sync');
-      await tail.file.sync();
-      this.#faults.reach('wal.append.after-sync');
-      this.#synced(records, frame);
+      if (this.#summary?.anticipate(records) === true) {
+        const copied = this.#writePersistRecord()?.then(() => this.#persistFile?.sync());
+        // A failure must not end this sync while the other write still uses its file.
+        for (const result of await Promise.allSettled([this.#writeFrame(records), copied]))
+          if (result.status === 'rejected') throw result.reason;
+      } else await this.#writeFrame(records);
+      await this.#writePersistRecord();
     } catch (error) {
       throw brokenError(segmentPath(this.#directory, this.#tail.number), error);
     }
+  }
+
+  async #writeFrame(records: readonly WalAppend[]): Promise<void> {
+    const tail = this.#tail;
+    const frame = this.#encoder.encode(records, tail.offset, tail.crc);
+    this.#faults.reach('wal.append.before-write');
+    await tail.file.write(tail.offset, frame.bytes);
+    if (frame.end >= tail.allocated) await this.#allocateAfter(frame.end);
+    this.#faults.reach('wal.append.before-sync');
+    await tail.file.sync();
+    this.#faults.reach('wal.append.after-sync');
+    this.#synced(records, frame);
+  }
+
+  #writePersistRecord(): Promise<void> | undefined {
+    const { number: segment, offset: end } = this.#tail;
+    const metadata = this.#metadata;
+    return this.#persistFile?.write({ segment, end, metadata, summary: must(this.#summary).encode() });
   }
 
   async #allocateAfter(end: number): Promise<void> {
@@ -336,6 +395,7 @@ export class Wal {
     const tail = this.#tail;
     tail.offset = frame.end;
     tail.crc = frame.crc;
+    this.#summary?.add(records);
     for (const record of records) {
       tail.lastIndex = Math.max(tail.lastIndex, record.index);
       // Updated only after the sync. Otherwise a new segment could start with state that refers to unwritten
@@ -366,6 +426,7 @@ export class Wal {
     this.#faults.reach('wal.cut.after-name');
     this.#older.push({ number: old.number, lastIndex: old.lastIndex });
     await old.file.close();
+    await this.#writePersistRecord();
   }
 
   async #removeSegments(index: number): Promise<void> {
@@ -392,11 +453,20 @@ async function beginTail(
   header: WalAppend | undefined,
   spare: SpareSegment | undefined,
 ): Promise<Tail> {
-  const records: WalAppend[] = [{ type: metadataType, index: number, payload: metadata }];
-  if (header !== undefined) records.push(header);
-  const { bytes, crc, end } = new FrameEncoder().encode(records, 0, previousCrc);
+  const { bytes, crc, end } = encodeFirstFrame(number, previousCrc, metadata, header);
   const { file, allocated } = await beginSegment(disk, directory, faults, number, bytes, spare);
   return { file, number, offset: end, allocated, crc, lastIndex: header?.index ?? 0 };
+}
+
+function encodeFirstFrame(
+  number: number,
+  previousCrc: number,
+  metadata: Uint8Array,
+  header: WalAppend | undefined,
+): ReturnType<FrameEncoder['encode']> {
+  const records: WalAppend[] = [{ type: metadataType, index: number, payload: metadata }];
+  if (header !== undefined) records.push(header);
+  return new FrameEncoder().encode(records, 0, previousCrc);
 }
 
 function checkRecord(record: WalRecord): void {

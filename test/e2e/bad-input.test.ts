@@ -441,13 +441,13 @@ describe('a data directory', () => {
         writeFileSync(segmentOf(copy), bytes);
       },
       serverOf,
-      /the log is damaged: .*0000000000000001\.wal at byte \d+: .*replace this member/,
+      /the log is damaged: .*0000000000000001\.wal at byte \d+: .*`drydock etcd check --discard-damaged /,
     ],
     [
       'with a log whose first record is gone',
       (copy) => truncateSync(segmentOf(copy), 10),
       serverOf,
-      /the log is damaged: .* at byte 0: its first record is unreadable; replace this member/,
+      /the log is damaged: .* at byte 0: .*`drydock etcd check --discard-damaged /,
     ],
     [
       'that is a file',
@@ -479,7 +479,7 @@ describe('a data directory', () => {
     const copy = await copyOfCluster();
     truncateSync(segmentOf(copy), 10);
     const message = await expectFailure(1, upOn(copy), join(copy, 'server-1'));
-    expect(message).toMatch(/server-1 failed: the log is damaged: .*replace this member/);
+    expect(message).toMatch(/server-1 failed: the log is damaged: .*--discard-damaged /);
   });
 
   it('that is not writable', requires('non-root'), async () => {

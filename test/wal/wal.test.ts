@@ -355,14 +355,14 @@ describe('a failing disk', () => {
 });
 
 describe('damage', () => {
-  it('at the tail is truncated, and the log appends after it', async () => {
+  it('from a torn write is truncated, and the log appends after it', async () => {
     const { disk, wal } = await filled(2);
     await wal.close();
     const [name] = await disk.list(directory);
     const path = `${directory}/${name}`;
     const bytes = disk.peek(path).slice();
     const end = bytes.findLastIndex((byte) => byte !== 0);
-    bytes[end] = bytes[end]! ^ 1;
+    bytes.fill(0, end - 10);
     disk.poke(path, bytes);
     const opened = await Wal.open(disk, directory, small);
     expect(texts(opened.records)).toEqual(['entry 1']);
@@ -421,7 +421,7 @@ describe('damage', () => {
     await expect(Wal.open(disk, directory)).rejects.toThrow('does not follow the one before it');
   });
 
-  it('to any single bit is rejected, or loses at most the newest sync', async () => {
+  it('to any single bit is rejected, or loses nothing', async () => {
     const { disk, wal } = await filled(14);
     await wal.close();
     const names = await disk.list(directory);
@@ -435,8 +435,7 @@ describe('damage', () => {
         disk.poke(path, flipped);
         try {
           const { records } = await Wal.open(disk, directory);
-          expect(records.length).toBeGreaterThanOrEqual(13);
-          expect(texts(records)).toEqual(Array.from(records, (_, i) => `entry ${i + 1}`));
+          expect(texts(records)).toEqual(Array.from({ length: 14 }, (_, i) => `entry ${i + 1}`));
         } catch (error) {
           expect(error).toMatchObject({ code: 'damaged' });
         }

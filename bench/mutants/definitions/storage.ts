@@ -48,7 +48,7 @@ export const storageMutants: readonly Mutant[] = [
     edits: [
       {
         file: 'src/wal/wal.ts',
-        find: '    await file.write(newest.lastFrame, await file.read(newest.lastFrame, newest.end - newest.lastFrame));\n',
+        find: '    await file.write(end - bytes.length, bytes);\n',
         replace: '',
       },
     ],

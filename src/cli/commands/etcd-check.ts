@@ -2,7 +2,7 @@ import { resolve } from 'node:path';
 
 import type { Command } from 'commander';
 
-import { formatReport, verifyDataDirectory } from '../../etcd/storage/check.ts';
+import { discardDamagedWrites, formatReport, verifyDataDirectory } from '../../etcd/storage/check.ts';
 import { LmdbBackends } from '../../host/store/lmdb/lmdb-backend.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';
 import { UserError } from '../../base/user-error.ts';
@@ -18,6 +18,10 @@ export function addEtcdCheckCommand(etcd: Command): void {
     )
     .argument('<dir>', 'data directory of a stopped member')
     .option('--wal-dir <dir>', 'directory of the write-ahead log, if the member runs with --wal-dir')
+    .option(
+      '--discard-damaged',
+      'first accept the loss of damaged writes at the end of the log, which may have been acknowledged',
+    )
     .option('--json', 'print JSON')
     .addHelpText(
       'after',
@@ -26,17 +30,18 @@ Examples:
   drydock etcd check default.etcd
   drydock etcd check .drydock/server-1/etcd --json`,
     )
-    .action(async (directory: string, options: { json?: boolean; walDir?: string }) => {
-      const platform = createOsPlatform({ hostname: 'check' });
-      const report = await verifyDataDirectory(
-        platform,
-        new LmdbBackends(),
-        resolve(directory),
-        options.walDir ? resolve(options.walDir) : undefined,
-      );
-      process.stdout.write(
-        options.json === true ? `${JSON.stringify(report, null, 2)}\n` : formatReport(report),
-      );
-      if (!report.sound) throw new UserError(`data directory ${directory} is corrupt`);
-    });
+    .action(
+      async (directory: string, options: { json?: boolean; walDir?: string; discardDamaged?: boolean }) => {
+        const platform = createOsPlatform({ hostname: 'check' });
+        const backends = new LmdbBackends();
+        const walDirectory = options.walDir ? resolve(options.walDir) : undefined;
+        if (options.discardDamaged === true)
+          await discardDamagedWrites(platform, backends, resolve(directory), walDirectory);
+        const report = await verifyDataDirectory(platform, backends, resolve(directory), walDirectory);
+        process.stdout.write(
+          options.json === true ? `${JSON.stringify(report, null, 2)}\n` : formatReport(report),
+        );
+        if (!report.sound) throw new UserError(`data directory ${directory} is corrupt`);
+      },
+    );
 }

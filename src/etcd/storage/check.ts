@@ -5,13 +5,18 @@ import { DiskError } from '../../platform/errors.ts';
 import type { Platform } from '../../platform/platform.ts';
 import type { HardState, SnapshotMetadata } from '../../raft/types.ts';
 import { WalError } from '../../wal/errors.ts';
-import { checkChain, readSegment, segmentNumbers, segmentPath, type Segment } from '../../wal/segment.ts';
+import { segmentNumbers, segmentPath } from '../../wal/segment.ts';
+import { readLog, type StoredLog } from '../../wal/stored-log.ts';
+import { segmentBytesDefault } from '../member/options.ts';
 import { readApplied } from './applied-state.ts';
 import { decode } from './codec.ts';
 import { type DataIdentity, DataDirectoryError } from './data-directory.ts';
-import { backendDirectory, recordTypes, defaultWalDirectory } from './durable-log.ts';
+import { backendDirectory, defaultWalDirectory, DurableLog } from './durable-log.ts';
 import { rejectEtcdDirectory } from './foreign-data.ts';
+import { describeDamage } from './log-damage.ts';
 import { currentLogMetadata, decodeLogMetadata } from './log-format.ts';
+import { recordTypes } from './log-records.ts';
+import { LogSummary } from './log-summary.ts';
 import { StateMachine } from './state-machine.ts';
 
 /** The contents and problems of a data directory. It is plain data that can be printed as text or JSON. */
@@ -89,24 +94,63 @@ export async function verifyDataDirectory(
   });
   try {
     const problems: string[] = [];
-    const segments = await readSegments(platform, walDirectory, problems);
-    const { log, installedIndex } = examineLog(directory, walDirectory, segments, problems);
-    const path = backendDirectory(directory, installedIndex);
-    const backend = await withBackend(platform, backends, path, problems, (backend) =>
-      examineBackend(path, backend, log, problems),
-    );
-    const metadata = segments[0]?.metadata;
+    const stored = await readStoredLog(platform, directory, walDirectory, problems);
+    const log = examineLog(directory, walDirectory, stored, problems);
+    const identity = stored && decodeLogMetadata(stored.metadata, directory).identity;
+    const summary = stored && LogSummary.of(stored);
+    const path = backendDirectory(directory, summary?.backendIndex ?? 0);
+    const isLogWhole = stored !== undefined && stored.damage === undefined;
+    const examined = await withBackend(platform, backends, path, problems, (backend) => ({
+      applied: readApplied(backend),
+      report: examineBackend(path, backend, isLogWhole ? log : undefined, problems),
+    }));
+    const backend = examined?.report;
+    if (stored !== undefined && summary !== undefined && identity !== undefined) {
+      const isWalSeparate = walDirectory !== defaultWalDirectory(directory);
+      const owner = { directory, isWalSeparate, self: identity.memberId };
+      const damage = describeDamage(stored, summary, examined?.applied, owner);
+      if (damage !== undefined) problems.unshift(damage);
+    }
     return {
       directory,
       sound: problems.length === 0,
       problems,
-      ...(metadata === undefined ? {} : { identity: decodeLogMetadata(metadata, directory).identity }),
+      ...(identity === undefined ? {} : { identity }),
       log,
       ...(backend === undefined ? {} : { backend }),
     };
   } finally {
     await lock.release();
   }
+}
+
+/**
+ * Accepts the loss of damaged writes at the end of the log, so that a sole voter starts, and a recovery proceeds. A
+ * member with peers still takes the writes from them.
+ *
+ * @throws DataDirectoryError, WalError, DiskError; UserError if a newer release wrote the directory
+ */
+export async function discardDamagedWrites(
+  platform: Platform,
+  backends: Backends,
+  directory: string,
+  walDirectory = defaultWalDirectory(directory),
+): Promise<void> {
+  const identity = await DurableLog.readIdentity(platform, directory, walDirectory);
+  if (identity === undefined) return;
+  // An interrupted first start is left to the member, which knows the initial members.
+  const { records, damage } = await readLog(platform.disk, walDirectory);
+  if (records.length === 0 && damage === undefined) return;
+  const { log, backend } = await DurableLog.open(platform, backends, {
+    directory,
+    walDirectory,
+    segmentBytes: segmentBytesDefault,
+    identity,
+    initialMembers: [],
+    onDamage: 'accept',
+  });
+  await backend.close();
+  await log.close();
 }
 
 /** Formats the report as text. */
@@ -135,41 +179,38 @@ export function formatReport(report: DataDirectoryReport): string {
   return `${lines.join('\n')}\n`;
 }
 
-/** Reads the WAL segments up to the first damaged one. */
-async function readSegments(
+/** Returns undefined if the log is missing, or damaged beyond repair. */
+async function readStoredLog(
   { disk }: Platform,
   directory: string,
+  walDirectory: string,
   problems: string[],
-): Promise<readonly Segment[]> {
-  const names = (await disk.exists(directory)) ? await disk.list(directory) : [];
-  const segments: Segment[] = [];
-  try {
-    for (const number of segmentNumbers(names)) {
-      const segment = await readSegment(disk, directory, number);
-      segments.push({ ...segment, metadata: currentLogMetadata(segment.metadata, directory) });
-    }
-    checkChain(segments);
-  } catch (error) {
-    problems.push(problemOf(error));
-  }
+): Promise<StoredLog | undefined> {
+  const names = (await disk.exists(walDirectory)) ? await disk.list(walDirectory) : [];
   if (segmentNumbers(names).length === 0) {
     problems.push(
-      `no log found in ${directory}: restore the original, or replace this member; if it runs with --wal-dir, pass that flag`,
+      `no log found in ${walDirectory}: restore the original, or replace this member; if it runs with --wal-dir, pass that flag`,
     );
+    return undefined;
   }
-  return segments;
+  try {
+    return await readLog(disk, walDirectory, (metadata) => currentLogMetadata(metadata, directory));
+  } catch (error) {
+    problems.push(problemOf(error));
+    return undefined;
+  }
 }
 
 function examineLog(
   directory: string,
   walDirectory: string,
-  segments: readonly Segment[],
+  stored: StoredLog | undefined,
   problems: string[],
-): { readonly log: LogReport; readonly installedIndex: number } {
+): LogReport {
+  const segments = stored?.segments ?? [];
   let first: number | undefined;
   let last: number | undefined;
   let hardState: HardState | undefined;
-  let installedIndex = 0;
   for (const segment of segments) {
     for (const { type, index, payload } of segment.records) {
       switch (type) {
@@ -190,7 +231,7 @@ function examineLog(
           last ??= decode<SnapshotMetadata>(payload).index;
           break;
         case recordTypes.installedSnapshot:
-          installedIndex = last = decode<SnapshotMetadata>(payload).index;
+          last = decode<SnapshotMetadata>(payload).index;
           first = undefined;
           break;
         default:
@@ -208,19 +249,16 @@ function examineLog(
     );
   }
   return {
-    installedIndex,
-    log: {
-      segments: segments.map(({ number, records, end }) => ({
-        path: segmentPath(walDirectory, number),
-        records: records.length,
-        bytes: end,
-      })),
-      records: segments.reduce((sum, { records }) => sum + records.length, 0),
-      firstIndex: first ?? 0,
-      lastIndex,
-      commitIndex,
-      torn: segments.at(-1)?.torn === true,
-    },
+    segments: segments.map(({ number, records, end }) => ({
+      path: segmentPath(walDirectory, number),
+      records: records.length,
+      bytes: end,
+    })),
+    records: segments.reduce((sum, { records }) => sum + records.length, 0),
+    firstIndex: first ?? 0,
+    lastIndex,
+    commitIndex,
+    torn: segments.at(-1)?.torn === true && stored?.damage === undefined,
   };
 }
 
@@ -251,7 +289,7 @@ async function withBackend<T>(
 function examineBackend(
   path: string,
   backend: Backend,
-  log: LogReport,
+  log: LogReport | undefined,
   problems: string[],
 ): BackendReport | undefined {
   const applied = readApplied(backend);
@@ -259,12 +297,12 @@ function examineBackend(
     problems.push(`${path} contains no state: replace this member`);
     return undefined;
   }
-  if (applied.index > log.lastIndex) {
+  if (log !== undefined && applied.index > log.lastIndex) {
     problems.push(
       `${path} has entry ${applied.index} applied, but the log ends at ${log.lastIndex}: replace this member`,
     );
   }
-  if (log.firstIndex > applied.index + 1) {
+  if (log !== undefined && log.firstIndex > applied.index + 1) {
     problems.push(
       `${path} has entry ${applied.index} applied, but the log begins at ${log.firstIndex}: replace this member`,
     );

@@ -8,23 +8,37 @@ import type { DiskLock } from '../../platform/disk.ts';
 import { DiskError, replaceMemberRemedy } from '../../platform/errors.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { bootstrapSnapshot, emptySnapshot, MemoryStorage } from '../../raft/storage.ts';
-import type { Entry, HardState, Index, SnapshotMetadata, Term } from '../../raft/types.ts';
+import {
+  isBehind,
+  type Entry,
+  type HardState,
+  type Index,
+  type SnapshotMetadata,
+  type Term,
+} from '../../raft/types.ts';
 import { makeDurableDirectory } from '../../platform/durable-directory.ts';
-import { Wal, type WalAppend, type WalRecord } from '../../wal/wal.ts';
+import { readLog } from '../../wal/stored-log.ts';
+import { Wal, type WalRecord } from '../../wal/wal.ts';
 import { readApplied, writeApplied } from './applied-state.ts';
-import { decode, encode } from './codec.ts';
+import { decode } from './codec.ts';
 import { checkIdentity, DataDirectoryError, type DataIdentity } from './data-directory.ts';
+import { announceRepair, announceRepaired, planRepair, type DamagePolicy } from './log-damage.ts';
 import { currentLogMetadata, decodeLogMetadata, encodeLogMetadata } from './log-format.ts';
+import {
+  decodeEntry,
+  encodeTerm,
+  entryRecord,
+  hardStateRecord,
+  markRecord,
+  marksOf,
+  recordTypes,
+  type LostEntries,
+  type StoredHardState,
+} from './log-records.ts';
+import { LogSummary } from './log-summary.ts';
 import { Membership, type ClusterMember } from '../membership/membership.ts';
 
-/** The types of WAL records. */
-export const recordTypes = {
-  entry: 1,
-  hardState: 2,
-  snapshot: 3,
-  installedSnapshot: 4,
-  confChange: 5,
-} as const;
+export { decodeEntry, recordTypes };
 
 export function defaultWalDirectory(directory: string): string {
   return `${directory}/wal`;
@@ -38,6 +52,8 @@ export interface DurableLogOptions {
   readonly identity: DataIdentity;
   /** The initial members, for a new directory of a new cluster. Empty for a member that joins a cluster. */
   readonly initialMembers: readonly ClusterMember[];
+  /** Defaults to `reject`. */
+  readonly onDamage?: DamagePolicy;
 }
 
 /** The state recovered from a data directory at startup. */
@@ -67,6 +83,8 @@ export class DurableLog {
   readonly #lock: DiskLock;
   /** Identifies the `db-*` directory in use: the index of the snapshot that created it. */
   #backendIndex: number;
+  /** Set until the durable log has the entries again that a damaged write has lost. */
+  #lost: LostEntries | undefined;
   /** Caches the encoded term, which prefixes every entry record of that term. */
   #head: { readonly term: Term; readonly bytes: Uint8Array } = {
     term: 0 as Term,
@@ -106,7 +124,7 @@ export class DurableLog {
    * @throws DataDirectoryError, WalError, DiskError
    */
   static async open(platform: Platform, backends: Backends, options: DurableLogOptions): Promise<OpenedLog> {
-    const { disk } = platform;
+    const { disk, clock } = platform;
     const { directory, walDirectory = defaultWalDirectory(directory), identity, segmentBytes } = options;
     const walOptions = { segmentBytes, headerType: recordTypes.hardState, faults: platform.faults };
     await makeDurableDirectory(disk, directory);
@@ -116,15 +134,26 @@ export class DurableLog {
         await rejectBackendWithoutLog(platform, directory, walDirectory);
         const wal = await Wal.create(disk, walDirectory, {
           ...walOptions,
+          persist: { clock, summary: new LogSummary() },
           metadata: encodeLogMetadata(identity),
         });
         return { ...(await DurableLog.#initialize(platform, backends, options, wal, lock)), cutBytes: 0 };
       }
-      const { wal, metadata, records, cutBytes } = await Wal.open(disk, walDirectory, {
-        ...walOptions,
-        migrate: (stored) => currentLogMetadata(stored, directory),
+      const stored = await readLog(disk, walDirectory, (metadata) => currentLogMetadata(metadata, directory));
+      checkIdentity(directory, decodeLogMetadata(stored.metadata, directory).identity, identity);
+      const summary = LogSummary.of(stored);
+      const { onDamage = 'reject' } = options;
+      const repair = await planRepair(stored, summary, {
+        directory,
+        isWalSeparate: walDirectory !== defaultWalDirectory(directory),
+        self: identity.memberId,
+        policy: onDamage,
+        readApplied: (index) => readAppliedOf(platform, backends, backendDirectory(directory, index)),
       });
-      checkIdentity(directory, decodeLogMetadata(metadata, directory).identity, identity);
+      const persist = { clock, summary };
+      const { wal, cutBytes } = await Wal.resume(disk, stored, { ...walOptions, persist }, repair.records);
+      const records = repair.records.length === 0 ? stored.records : stored.records.concat(repair.records);
+      announceRepair(platform, repair);
       // Without records, the first start crashed before the member contacted anyone, so it is initialized
       // again.
       const opened =
@@ -194,6 +223,7 @@ export class DurableLog {
     if (commit > storage.lastIndex()) throw gapError(directory, storage.lastIndex(), commit);
     if (hardState !== undefined) storage.setHardState({ ...hardState, commit });
     const log = new DurableLog(platform, directory, wal, lock, storage, backendIndex);
+    if (hardState?.lost !== undefined && log.#endsBefore(hardState.lost)) log.#lost = hardState.lost;
     return { log, backend, applied };
   }
 
@@ -211,6 +241,28 @@ export class DurableLog {
     this.#wal = wal;
     this.#lock = lock;
     this.storage = storage;
+  }
+
+  /** The end that the log had before it was damaged, until it has reached it again. */
+  get lost(): LostEntries | undefined {
+    return this.#lost;
+  }
+
+  #endsBefore(lost: LostEntries): boolean {
+    const index = this.storage.lastIndex();
+    const term = this.storage.term(index);
+    return isBehind({ index, term: must(term.ok ? term.value : undefined) }, lost);
+  }
+
+  #hardStateRecord({ term, vote, commit }: HardState): WalRecord {
+    return hardStateRecord({ term, vote, commit, ...(this.#lost && { lost: this.#lost }) });
+  }
+
+  /** Must be called only when the whole storage is durable. */
+  #finishRepair(): void {
+    if (this.#lost === undefined || this.#endsBefore(this.#lost)) return;
+    this.#lost = undefined;
+    announceRepaired(this.#platform, this.storage.lastIndex());
   }
 
   /** Returns the retained entries from index `from` on. */
@@ -243,7 +295,7 @@ export class DurableLog {
       if (entry.term !== this.#head.term) this.#head = { term: entry.term, bytes: encodeTerm(entry.term) };
       this.#wal.append([entryRecord(entry, this.#head.bytes)]);
     }
-    if (hardState !== undefined) this.#wal.append([hardStateRecord(hardState)]);
+    if (hardState !== undefined) this.#wal.append([this.#hardStateRecord(hardState)]);
     if (mustSync) return this.#wal.sync().then(() => this.#updateStorage(entries, hardState));
     this.#updateStorage(entries, hardState);
     return settled;
@@ -253,6 +305,7 @@ export class DurableLog {
     if (entries.length > 0) {
       if (entries[0]!.index <= this.storage.lastIndex()) this.#platform.faults.reach('raft.suffix-replaced');
       this.storage.append(entries);
+      this.#finishRepair();
     }
     if (hardState !== undefined) this.storage.setHardState(hardState);
   }
@@ -264,7 +317,7 @@ export class DurableLog {
    */
   async install(metadata: SnapshotMetadata, hardState: HardState | undefined): Promise<void> {
     const records = [markRecord(recordTypes.installedSnapshot, metadata, metadata.index)];
-    if (hardState !== undefined) records.push(hardStateRecord(hardState));
+    if (hardState !== undefined) records.push(this.#hardStateRecord(hardState));
     const { faults } = this.#platform;
     faults.reach('log.install.before-mark');
     this.#wal.append(records);
@@ -272,6 +325,7 @@ export class DurableLog {
     faults.reach('log.install.before-release');
     this.#backendIndex = metadata.index;
     this.storage.applySnapshot({ metadata, data: emptyBytes });
+    this.#finishRepair();
     if (hardState !== undefined) this.storage.setHardState(hardState);
     await this.#wal.release(metadata.index);
     faults.reach('log.install.before-cleanup');
@@ -348,6 +402,21 @@ async function openBackend(
   return await backends.open(path);
 }
 
+/** Reads the applied state of a backend, and changes nothing. */
+async function readAppliedOf(
+  { disk }: Platform,
+  backends: Backends,
+  path: string,
+): Promise<SnapshotMetadata | undefined> {
+  if (!(await disk.exists(path))) return undefined;
+  const backend = await backends.open(path);
+  try {
+    return readApplied(backend);
+  } finally {
+    await backend.close();
+  }
+}
+
 /** Removes the backends of snapshots that were never installed or have been replaced. */
 async function removeOtherBackends(platform: Platform, directory: string, index: number): Promise<void> {
   const keep = `db-${index.toString(16)}`;
@@ -410,7 +479,7 @@ function replay(
 ): {
   readonly start: SnapshotMetadata;
   readonly entries: readonly Entry[];
-  readonly hardState: HardState | undefined;
+  readonly hardState: StoredHardState | undefined;
 } {
   const start = marksOf(records).findLast(({ index }) => index <= applied.index);
   if (start === undefined) {
@@ -419,7 +488,7 @@ function replay(
     );
   }
   let entries: Entry[] = [];
-  let hardState: HardState | undefined;
+  let hardState: StoredHardState | undefined;
   for (const record of records) {
     switch (record.type) {
       case recordTypes.entry:
@@ -433,7 +502,7 @@ function replay(
         break;
       }
       case recordTypes.hardState:
-        hardState = decode<HardState>(record.payload);
+        hardState = decode<StoredHardState>(record.payload);
         break;
       case recordTypes.snapshot:
         break;
@@ -454,57 +523,4 @@ function gapError(directory: string, last: number, next: number): DataDirectoryE
   return new DataDirectoryError(
     `${directory} has no log between index ${last} and ${next}: it is damaged; ${replaceMemberRemedy}`,
   );
-}
-
-const termBytes = 8;
-
-/** Builds an entry's record: the term, followed by the entry's data. */
-function entryRecord(entry: Entry, term: Uint8Array): WalAppend {
-  return {
-    type: entry.type === 'normal' ? recordTypes.entry : recordTypes.confChange,
-    index: entry.index,
-    head: term,
-    payload: entry.data,
-  };
-}
-
-function encodeTerm(term: Term): Uint8Array {
-  const bytes = new Uint8Array(termBytes);
-  new DataView(bytes.buffer).setBigUint64(0, BigInt(term));
-  return bytes;
-}
-
-export function decodeEntry({ type, index, payload }: WalRecord): Entry {
-  let term = 0;
-  for (let i = 0; i < termBytes; i++) term = term * 256 + payload[i]!;
-  return {
-    index: index as Index,
-    term: term as Term,
-    type: type === recordTypes.entry ? 'normal' : 'conf-change',
-    data: payload.subarray(termBytes),
-  };
-}
-
-function hardStateRecord(hardState: HardState): WalRecord {
-  return { type: recordTypes.hardState, index: 0, payload: encode(hardState) };
-}
-
-function markRecord(
-  type: typeof recordTypes.snapshot | typeof recordTypes.installedSnapshot,
-  metadata: SnapshotMetadata,
-  backendIndex: number,
-): WalRecord {
-  // The record's index is one above the snapshot's, so that releasing the log up to the snapshot retains it.
-  return { type, index: metadata.index + 1, payload: encode({ ...metadata, backendIndex }) };
-}
-
-/** A point from which the log can be replayed, and the backend that holds the state. */
-interface Mark extends SnapshotMetadata {
-  readonly backendIndex: number;
-}
-
-function marksOf(records: readonly WalRecord[]): readonly Mark[] {
-  return records
-    .filter(({ type }) => type === recordTypes.snapshot || type === recordTypes.installedSnapshot)
-    .map(({ payload }) => decode<Mark>(payload));
 }

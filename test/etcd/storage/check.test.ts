@@ -87,7 +87,7 @@ describe('the check of a data directory', () => {
 
   it('does not treat a torn tail as damage', async () => {
     const disk = await filled(3);
-    const newest = (await disk.list(`${directory}/wal`)).at(-1)!;
+    const newest = (await disk.list(`${directory}/wal`)).findLast((name) => name.endsWith('.wal'))!;
     const path = `${directory}/wal/${newest}`;
     const bytes = disk.peek(path).slice();
     const end = bytes.findLastIndex((byte) => byte !== 0) + 1;
@@ -128,8 +128,10 @@ describe('the check of a data directory', () => {
     ]);
 
     const ahead = await filled(30);
-    const newest = (await ahead.list(`${directory}/wal`)).at(-1)!;
+    const newest = (await ahead.list(`${directory}/wal`)).findLast((name) => name.endsWith('.wal'))!;
     await ahead.remove(`${directory}/wal/${newest}`);
+    expect((await verified(ahead)).problems[0]).toContain(`${newest} at byte 0: the file is missing`);
+    await ahead.remove(`${directory}/wal/persist-record`);
     expect((await verified(ahead)).problems[0]).toMatch(/applied, but the log ends at|has commit index/);
   });
 
