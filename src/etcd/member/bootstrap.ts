@@ -68,7 +68,9 @@ export async function openMember(platform: Platform, options: MemberOptions): Pr
     segmentBytes,
     identity,
     initialMembers: initialMembers.some(({ id }) => id === identity.memberId) ? initialMembers : [],
-  };
+    // Lost entries are discarded only after the other members are removed, which can still be rejected.
+    onDamage: forced ? 'accept' : 'repair',
+  } as const;
   const opened = await DurableLog.open(platform, backends, logOptions);
   const membership = new Membership(opened.backend);
   const close = async (): Promise<void> => {
@@ -114,7 +116,8 @@ export async function openMember(platform: Platform, options: MemberOptions): Pr
     await closeAndThrow(error);
   });
   await close();
-  return { ...(await DurableLog.open(platform, backends, logOptions)), identity, initialPeers: [] };
+  const reopened = await DurableLog.open(platform, backends, { ...logOptions, onDamage: 'discard' });
+  return { ...reopened, identity, initialPeers: [] };
 }
 
 function newIdentity(cluster: ClusterConfig, name: string, found: FoundCluster | undefined): DataIdentity {

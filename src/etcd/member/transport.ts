@@ -200,7 +200,7 @@ export class Transport {
     const { origin } = machine.history;
     const { claim } = this.succession;
     const unapplied = log.entries(appliedIndex + 1);
-    const last = unapplied.at(-1) ?? machine.applied;
+    const last = log.lost ?? unapplied.at(-1) ?? machine.applied;
     return {
       type: 'cluster',
       clusterId: this.#context.clusterId,
@@ -251,7 +251,7 @@ export class Transport {
       startsWithMajority: options.startsWithMajority,
       members: () => this.#discovery.members(),
       peer: (member) => this.#peer(member),
-      isLogEmpty: () => this.#raft.node.lastIndex <= bootstrapIndex,
+      isLogEmpty: () => this.#raft.node.lastIndex <= bootstrapIndex && this.#state.log.lost === undefined,
       // A joining member has no data, because it starts from the leader's snapshot.
       hasOtherOrigin: (origin) =>
         this.#state.appliedIndex > 0 && origin !== this.#state.machine.history.origin,
