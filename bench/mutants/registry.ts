@@ -1,5 +1,6 @@
 import { controllerMutants } from './definitions/controllers.ts';
 import { componentMutants } from './definitions/components.ts';
+import { damagedLogMutants } from './definitions/damaged-log.ts';
 import { keyspaceMutants } from './definitions/keyspace.ts';
 import { raftMutants } from './definitions/raft.ts';
 import { regressionMutants } from './definitions/regressions.ts';
@@ -7,7 +8,12 @@ import { storageMutants } from './definitions/storage.ts';
 import type { Mutant } from './mutant.ts';
 
 /** Bugs in the store. */
-export const storeMutants: readonly Mutant[] = [...raftMutants, ...storageMutants, ...keyspaceMutants];
+export const storeMutants: readonly Mutant[] = [
+  ...raftMutants,
+  ...storageMutants,
+  ...damagedLogMutants,
+  ...keyspaceMutants,
+];
 
 /** Bugs above the store. */
 export const clusterMutants: readonly Mutant[] = [

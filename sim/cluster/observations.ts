@@ -81,6 +81,8 @@ export type MemberFact =
     }
   /** The process of a member ended, or its host lost power. */
   | { readonly type: 'member-stopped'; readonly member: MemberId }
+  /** A fault damaged the newest write in the log of a stopped member. */
+  | { readonly type: 'log-damaged'; readonly member: MemberId }
   /** A member started with this log from its disk. It replaces everything known about the member's log. */
   | ({ readonly type: 'log-opened'; readonly member: MemberId } & ObservedStartup)
   /** A leader appended entries to its log. They are not durable yet. */

@@ -25,6 +25,7 @@ import { WalError } from '../../src/wal/wal.ts';
 import type { Release } from '../engine/fault-target.ts';
 import { SharedBytes, SharingEtcdClient } from '../engine/backend/shared-bytes.ts';
 import type { FaultAtlas } from '../engine/fault-atlas.ts';
+import { hasOtherDamage } from '../engine/disk/log-damage.ts';
 import type { Host } from '../engine/host.ts';
 import type { MessageFilter, Path } from '../engine/network/path.ts';
 import { LeanMember, type ControlPlane } from './lean-member.ts';
@@ -366,7 +367,7 @@ export class StoreHosts implements MembershipControl {
       const broken = error instanceof DiskError || (error instanceof WalError && error.code === 'broken');
       const removed = error instanceof MemberRemovedError;
       const replaced = error instanceof LostDataError && this.#replaced.has(error.memberId);
-      if (!broken && !removed && !replaced && !(refused && this.#atlas.damaged.has(host))) throw error;
+      if (!broken && !removed && !replaced && !(refused && this.mayBeUnusable(host))) throw error;
       platform.logger.error('failed to start member', { error: error.message });
       this.#ended(host, error);
       return undefined;
@@ -375,7 +376,7 @@ export class StoreHosts implements MembershipControl {
     this.#ids.set(member.id, host.name);
     void member.failed.then((error) => {
       // On an intact disk, this is a lost write or a false alarm.
-      if (error instanceof LostDataError && !this.#atlas.damaged.has(host)) throw error;
+      if (error instanceof LostDataError && !this.mayBeUnusable(host)) throw error;
       platform.logger.error('member failed', { error: error.message });
       this.#ended(host, error);
     });
@@ -402,6 +403,18 @@ export class StoreHosts implements MembershipControl {
     const local = new LocalEtcdClient(member);
     await platform.network.links.listen(this.etcdAddress(host), (link) => serveEtcdLink(local, link));
     return member;
+  }
+
+  /** Whether a fault may keep the host's member from running. It must repair damage to the end of its log. */
+  mayBeUnusable(host: Host): boolean {
+    if (!this.#atlas.damaged.has(host)) return false;
+    return this.#atlas.isUnlimited || hasOtherDamage(host.disk);
+  }
+
+  /** Returns the ID of the member that last ran on the host. */
+  latestIdOf(host: Host): MemberId | undefined {
+    const member = this.#members.get(host.name)?.member;
+    return member instanceof Member ? member.id : undefined;
   }
 
   /** Adds what only the host knows: when the member stops, and what its disk holds. */

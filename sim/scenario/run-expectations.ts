@@ -79,11 +79,7 @@ export class RunExpectations {
         new Finally(
           track(
             one,
-            finalMonitorOf(
-              one,
-              () => must(world),
-              () => must(cluster)(),
-            ),
+            finalMonitorOf(one, () => must(cluster)()),
           ),
           one.staysMillis,
           { isEarly: true },
@@ -192,7 +188,7 @@ function startOf({ whenever, fromMillis }: EventuallyAssertion): Start {
   return fromMillis === undefined ? { type: 'last-step' } : { type: 'time', millis: fromMillis };
 }
 
-function finalMonitorOf(expected: FinalExpectation, world: () => World, cluster: () => Cluster): Monitor {
+function finalMonitorOf(expected: FinalExpectation, cluster: () => Cluster): Monitor {
   switch (expected.type) {
     case 'pods-running':
     case 'job-succeeded':
@@ -204,7 +200,7 @@ function finalMonitorOf(expected: FinalExpectation, world: () => World, cluster:
         cluster().agents.reduce((sum, { processes }) => sum + processes.running.size, 0),
       );
     case 'converged':
-      return new Converged(() => cluster().store, world().atlas.damaged);
+      return new Converged(() => cluster().store);
     case 'leases-expired':
       return new LeasesExpired(() => cluster().store);
     case 'release':

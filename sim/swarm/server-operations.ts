@@ -15,7 +15,9 @@ const endMillis = 14_000;
 const anyFaults = swarmFaults.filter(
   (fault) => fault.destroysData !== true && !releaseFaults.includes(fault),
 );
-const briefFaults = [...recoveryFaults, gracefulRestart, laggingMember];
+const briefFaults = [...recoveryFaults, gracefulRestart, laggingMember].filter(
+  (fault) => fault.destroysData !== true,
+);
 
 /** Generates a cluster without nodes, whose servers rotate keys, join, leave and move. Faults are aimed at these. */
 export function generateServerOperations(seed: number): RawScenario {

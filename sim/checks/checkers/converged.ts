@@ -1,27 +1,24 @@
-import type { Host } from '../../engine/host.ts';
 import type { StoreHosts } from '../../cluster/store-hosts.ts';
 import { FinalState } from './final-state.ts';
 
 /**
- * Checks that, at the end, all members with undamaged disks are up and have the same applied index and store
+ * Checks that, at the end, all members with usable disks are up and have the same applied index and store
  * hash.
  */
 export class Converged extends FinalState {
   override readonly name = 'converged';
   readonly #store: () => StoreHosts;
-  readonly #damaged: ReadonlySet<Host>;
 
-  constructor(store: () => StoreHosts, damaged: ReadonlySet<Host>) {
+  constructor(store: () => StoreHosts) {
     super();
     this.#store = store;
-    this.#damaged = damaged;
   }
 
   protected override difference(): string | undefined {
     const store = this.#store();
     let first: { readonly name: string; readonly state: string; readonly applied: number } | undefined;
     for (const host of store.hosts) {
-      if (this.#damaged.has(host)) continue;
+      if (store.mayBeUnusable(host)) continue;
       const member = store.member(host);
       if (member === undefined) return `${host.name} is not running`;
       const { name } = host;

@@ -8,7 +8,7 @@ import {
   type Term,
 } from '../../../src/raft/types.ts';
 import type { FactType, Observation } from '../../cluster/observations.ts';
-import { MemberLogs } from './member-log.ts';
+import { MemberLogs, type MemberLog } from './member-log.ts';
 import { missingMajority } from './raft/majority.ts';
 import { FactChecker } from './store/fact-checker.ts';
 
@@ -39,6 +39,8 @@ export class DurableBeforeAck extends FactChecker {
   readonly #logs = new MemberLogs();
   /** The term of the last entry of each append, by the leader's term and the entry's index. */
   readonly #sentTerms = new Map<number, Map<number, Term>>();
+  /** The logs from before a damage. Their acknowledgements still count, because the member's votes respect them. */
+  readonly #damagedLogs = new Map<MemberId, MemberLog>();
   /** The disk of the member that is starting. */
   #diskRead: DiskRead | undefined;
   /** The configurations before and after the latest membership change. */
@@ -48,6 +50,11 @@ export class DurableBeforeAck extends FactChecker {
 
   protected check(observation: Observation): string | undefined {
     const loss = this.#checkWrite(observation);
+    if (observation.type === 'log-opened' && observation.hardState?.lost !== undefined) {
+      const before = this.#logs.of(observation.member);
+      const { index, term } = observation.hardState.lost;
+      if (before.holds(index, term)) this.#damagedLogs.set(observation.member, before);
+    }
     this.#logs.observe(observation);
     return loss ?? this.#check(observation);
   }
@@ -184,7 +191,9 @@ export class DurableBeforeAck extends FactChecker {
       this.#currentConf = confState;
     } else this.#currentConf ??= confState;
     const shortfalls = configurations.map((one) =>
-      missingMajority(one, (each) => this.#logs.of(each).holds(index, term)),
+      missingMajority(one, (each) =>
+        [this.#logs.of(each), this.#damagedLogs.get(each)].some((log) => log?.holds(index, term) === true),
+      ),
     );
     if (shortfalls.length === 0 || shortfalls.some((one) => one === undefined)) return undefined;
     const { have, of } = shortfalls[0]!;

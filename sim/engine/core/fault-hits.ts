@@ -36,6 +36,7 @@ export const faultKinds = [
   'read-error',
   'read-rot',
   'rot',
+  'log-damaged',
   'sync-error',
   'sync-slow',
   'disk-slow',

@@ -18,6 +18,8 @@ export class DurableRecords {
   #firstName: string | undefined;
   #number = 0;
   #offset = 0;
+  /** The location of the last frame that was read. */
+  newestFrame: { readonly inode: FileInode; readonly start: number; readonly end: number } | undefined;
 
   constructor(fileSystem: FileSystem, path: string) {
     const inode = fileSystem.lookUp(path);
@@ -62,6 +64,7 @@ export class DurableRecords {
       records.push({ type: uint32At(frame, at + 4), index, payload });
       at += headerBytes + Math.ceil(payload.length / 8) * 8;
     }
+    this.newestFrame = { inode, start: this.#offset, end: this.#offset + frame.length };
     this.#offset += frame.length;
     return true;
   }

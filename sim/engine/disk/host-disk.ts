@@ -56,7 +56,8 @@ export interface DiskFaults {
   /** Probability that a sync writes one of its sectors over another sector, anywhere on the disk. */
   misdirectProbability: number;
   /**
-   * Whether corruption may hit a file's most recent write, where it is indistinguishable from a torn write.
+   * Whether corruption may hit a file's most recent write where it looks like a torn write: a flipped bit outside a
+   * log, or a misdirected sector that a power loss reveals.
    */
   corruptsTails: boolean;
   /** Overrides `DiskOptions.capacityBytes` while set. */
@@ -81,6 +82,11 @@ const noDiskFaults: Readonly<DiskFaults> = {
 };
 
 type ErrorKind = 'read' | 'write' | 'sync';
+
+/** Reports whether a file is a segment of a write-ahead log, which distinguishes a flipped bit from a torn write. */
+function isLog(path: string): boolean {
+  return path.endsWith('.wal');
+}
 
 /** A host's disk. It persists across restarts. */
 export class HostDisk {
@@ -184,12 +190,13 @@ export class HostDisk {
   }
 
   /** Reads from a file, flipping a bit if read rot is injected. */
-  read(inode: FileInode, offset: number, length: number): Uint8Array {
+  read(path: string, inode: FileInode, offset: number, length: number): Uint8Array {
     const bytes = inode.read(offset, length);
     if (bytes.length === 0 || !this.random.chance(this.faults.readRotProbability)) return bytes;
-    const rotting = this.faults.corruptsTails
-      ? bytes.length
-      : Math.min(bytes.length, inode.tailOffset - offset);
+    const rotting =
+      this.faults.corruptsTails || isLog(path)
+        ? bytes.length
+        : Math.min(bytes.length, inode.tailOffset - offset);
     if (rotting <= 0) return bytes;
     this.#hits.hit('read-rot');
     const at = this.random.integer(rotting);
@@ -209,8 +216,8 @@ export class HostDisk {
   }
 
   /**
-   * Flips one stored bit in a file whose path contains `part`. With `sparesTails`, it avoids each file's most
-   * recent write, where corruption is indistinguishable from a torn write.
+   * Flips one stored bit in a file whose path contains `part`. With `sparesTails`, it avoids the most
+   * recent write of each file that is not a log.
    *
    * @returns the location of the bit, or undefined if no file qualifies
    */
@@ -219,7 +226,7 @@ export class HostDisk {
       .map(({ path, inode }) => ({
         path,
         inode,
-        bytes: sparesTails ? inode.tailOffset : inode.contentsBytes,
+        bytes: sparesTails && !isLog(path) ? inode.tailOffset : inode.contentsBytes,
       }))
       .filter(({ path, bytes }) => bytes > 0 && path.includes(part));
     if (candidates.length === 0) return undefined;

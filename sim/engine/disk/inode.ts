@@ -248,6 +248,11 @@ export class FileInode {
     if (byte.length === 1) this.#put(offset, Uint8Array.of(byte[0]! ^ (1 << bit)));
   }
 
+  /** Silently replaces stored bytes. The file does not grow. */
+  overwrite(offset: number, bytes: Uint8Array): void {
+    this.#put(offset, bytes.subarray(0, Math.max(0, this.#sizeBytes - offset)));
+  }
+
   #markDirty(from: number, to: number): void {
     for (let sector = Math.floor(from / sectorBytes); sector * sectorBytes < to; sector++) {
       // Rewriting a sector repairs it.

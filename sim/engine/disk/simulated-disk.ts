@@ -117,7 +117,7 @@ class SimulatedFile implements DiskFile {
   read(offset: number, length: number): Promise<Uint8Array> {
     return this.#do('read', 'disk read', () => {
       this.#host.maybeFail('read', this.path);
-      return this.#host.read(this.#inode, offset, length);
+      return this.#host.read(this.path, this.#inode, offset, length);
     });
   }
 

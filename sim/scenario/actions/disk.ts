@@ -1,6 +1,14 @@
 import { Member } from '../../../src/etcd/member/member.ts';
+import { defaultWalDirectory } from '../../../src/etcd/storage/durable-log.ts';
+import { storeDirectory } from '../../cluster/store-hosts.ts';
 import { either, type Schema } from '../../cluster/input/schema.ts';
 import type { DiskFaults } from '../../engine/disk/host-disk.ts';
+import {
+  damageNewestFrame,
+  hasOtherDamage,
+  logDamageKinds,
+  type LogDamageKind,
+} from '../../engine/disk/log-damage.ts';
 import type { Host } from '../../engine/host.ts';
 import type { RandomStream } from '../../engine/core/random-streams.ts';
 import {
@@ -40,6 +48,7 @@ interface DiskFault {
   readonly 'read-rot'?: string;
   readonly misdirect?: string;
   readonly rot?: string;
+  readonly 'damage-log'?: LogDamageKind;
 }
 
 const errorSchema: Schema = either(
@@ -59,6 +68,7 @@ const errorSchema: Schema = either(
  * - `read-rot: 1%` sets the probability that a read returns a flipped bit.
  * - `misdirect: 1%` sets the probability that a sync writes a sector to the wrong place.
  * - `rot: any` flips one bit now, in any file or in one whose path contains the given text.
+ * - `damage-log: bit`, `bytes` or `sector` kills the process, and damages the newest write in its member's log.
  */
 export const disk: PartlyPortableAction<DiskFault> = {
   name: 'disk',
@@ -80,6 +90,7 @@ export const disk: PartlyPortableAction<DiskFault> = {
       'read-rot': percentRangeSchema,
       misdirect: percentRangeSchema,
       rot: { type: 'string', minLength: 1, description: 'any, or a path substring such as wal' },
+      'damage-log': { enum: [...logDamageKinds] },
     },
     required: ['host'],
     minProperties: 2,
@@ -117,6 +128,7 @@ export const disk: PartlyPortableAction<DiskFault> = {
       fill(fault, host, random);
       injectErrors(fault, host.disk.faults, random);
       corrupt(fault, host, context, random);
+      if (fault['damage-log'] !== undefined) damageLog(fault['damage-log'], host, context);
     }
     return { hosts, effect: wasSkipped() ? skippedByLimits : allEffects([exhaustion, effect]), isHarmless };
   },
@@ -136,6 +148,7 @@ const hitKinds: Readonly<Record<Exclude<keyof DiskFault, 'host'>, FaultKind>> = 
   'read-rot': 'read-rot',
   misdirect: 'write-misdirected',
   rot: 'rot',
+  'damage-log': 'log-damaged',
 };
 
 /** Each key must affect an operation on one of the disks, or end a fault that has done so. */
@@ -215,4 +228,19 @@ function corrupt(
   if (readRot !== undefined) faults.readRotProbability = sampleFraction(readRot, random);
   if (misdirect !== undefined) faults.misdirectProbability = sampleFraction(misdirect, random);
   if (rot !== undefined) host.disk.rot(rot === 'any' ? '' : rot, !atlas.isUnlimited);
+}
+
+function damageLog(
+  kind: LogDamageKind,
+  host: Host,
+  { world: { atlas }, store, facts }: SimulationContext,
+): void {
+  // Other damage may have hit the persist record, without which the member cannot notice this one.
+  if (hasOtherDamage(host.disk) || !atlas.mayDamage(host)) return;
+  // A member that is still starting has not yet replaced a record that a power loss has outdated.
+  const isRecordCurrent = store.member(host) !== undefined;
+  host.kill();
+  if (!damageNewestFrame(host.disk, defaultWalDirectory(storeDirectory), kind, isRecordCurrent)) return;
+  const member = store.latestIdOf(host);
+  if (member !== undefined) facts.emit({ type: 'log-damaged', member });
 }

@@ -1,4 +1,5 @@
 import { step, type SwarmContext, type SwarmFault } from '../fault.ts';
+import { damagedLog } from './damaged-log.ts';
 import { formatMillis } from '../../scenario/scenario-text.ts';
 
 /** Returns steps that inject a disk fault and clear it after a random time. */
@@ -82,6 +83,7 @@ export const diskFaults: readonly SwarmFault[] = [
       ];
     },
   },
+  damagedLog,
   {
     name: 'rot',
     destroysData: true,

@@ -1,4 +1,5 @@
 import { step, type SwarmFault } from '../fault.ts';
+import { damagedLog } from './damaged-log.ts';
 
 /** Faults after which members restart at once, so that one run checks many recoveries. */
 export const recoveryFaults: readonly SwarmFault[] = [
@@ -22,4 +23,5 @@ export const recoveryFaults: readonly SwarmFault[] = [
       ];
     },
   },
+  damagedLog,
 ];

@@ -14,6 +14,7 @@ export abstract class RaftChecker extends FactChecker {
   readonly factTypes: readonly FactType[] = [
     ...MemberLogs.factTypes,
     'entry-applied',
+    'log-damaged',
     'message-sent',
     'role-changed',
   ];

@@ -1,5 +1,7 @@
 import type { Message, MsgVote, MsgVoteResp } from '../../../../src/raft/messages.ts';
 import type { MemberId } from '../../../../src/raft/types.ts';
+import type { Observation } from '../../../cluster/observations.ts';
+import { ForgottenState } from './forgotten-state.ts';
 import { missingMajority, shortfallText } from './majority.ts';
 import { RaftChecker } from './raft-checker.ts';
 
@@ -18,29 +20,61 @@ interface Election {
  * Checks the rules of elections (Raft §5.2 and §5.4.1, thesis §4.1 and §9.6):
  * - a member votes for one candidate per term, and only if that candidate's log is at least as recent as its own;
  * - with PreVote, a candidate first wins a pre-vote, unless the leader transfers leadership to it;
+ * - a member whose log was damaged keeps its vote, and supports no log that lacks what it had acknowledged;
  * - a leader has the votes of a majority of its voters.
  */
 export class VoteRules extends RaftChecker {
   override readonly name = 'vote-rules';
   readonly #elections = new Map<number, Election>();
   readonly #hasPreVote: boolean;
+  readonly #forgotten = new ForgottenState(this.logs);
 
   constructor(hasPreVote = true) {
     super();
     this.#hasPreVote = hasPreVote;
   }
 
+  protected override check(observation: Observation): string | undefined {
+    const violation = super.check(observation);
+    switch (observation.type) {
+      case 'log-damaged':
+        this.#forgotten.damaged(observation.member);
+        break;
+      case 'entry-applied':
+        this.#forgotten.acknowledged(observation.member, observation.entry.index);
+        break;
+      case 'log-opened':
+        this.#forgotten.logChanged(observation.member);
+        return this.#forgotten.checkStart(observation.member, observation.hardState);
+      case 'entries-saved':
+      case 'snapshot-saved':
+        this.#forgotten.logChanged(observation.member);
+        break;
+      default:
+    }
+    return violation;
+  }
+
   protected override checkMessage(message: Message): string | undefined {
+    this.#forgotten.sent(message);
     switch (message.type) {
       case 'MsgPreVoteResp':
         if (!message.reject) this.#recordPreVote(message.from, message.to, message.term);
         return undefined;
       case 'MsgVote':
         this.#electionOf(message.term).requests.set(message.from, message);
-        return this.#checkVoteOnce(message.from, message.from, message.term) ?? this.#checkPreVote(message);
+        return (
+          this.#checkVoteOnce(message.from, message.from, message.term) ??
+          this.#checkPreVote(message) ??
+          this.#checkForgotten(message.from, message)
+        );
       case 'MsgVoteResp':
         if (message.reject) return undefined;
-        return this.#checkVoteOnce(message.from, message.to, message.term) ?? this.#checkUpToDate(message);
+        return (
+          this.#checkVoteOnce(message.from, message.to, message.term) ??
+          this.#checkUpToDate(message) ??
+          this.#checkForgotten(message.from, this.#electionOf(message.term).requests.get(message.to))
+        );
       default:
         return undefined;
     }
@@ -53,6 +87,13 @@ export class VoteRules extends RaftChecker {
       configuration && missingMajority(configuration, (one) => one === leader || votes.get(one) === leader);
     return (
       shortfall && `${leader} leads term ${term} without a majority: ${shortfallText(shortfall)} voted for it`
+    );
+  }
+
+  #checkForgotten(voter: MemberId, request: MsgVote | undefined): string | undefined {
+    return (
+      request &&
+      this.#forgotten.checkSupport(voter, request.from, { index: request.index, term: request.logTerm })
     );
   }
 
