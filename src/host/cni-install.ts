@@ -2,6 +2,7 @@ import { join, resolve } from 'node:path';
 
 import { podCidrProblem } from '../kubelet/network/address-block.ts';
 import { quoteAll } from '../base/shell.ts';
+import { nodeCommand } from '../platform/os/process/signals.ts';
 import { writeFileAtomically } from './files/atomic-file.ts';
 import { UserError } from '../base/user-error.ts';
 import { packageDirectory } from './program.ts';
@@ -26,7 +27,7 @@ export function installCni({ podCidr, binDir, confDir }: CniOptions): readonly s
   const loopback = join(resolve(binDir), 'loopback');
   const configuration = join(resolve(confDir), '10-drydock.conflist');
   const script = join(packageDirectory, 'dist/cni/plugin.js');
-  writeFileAtomically(plugin, `#!/bin/sh\nexec ${quoteAll([process.execPath, script])}\n`, 0o755);
+  writeFileAtomically(plugin, `#!/bin/sh\nexec ${quoteAll([...nodeCommand, script])}\n`, 0o755);
   writeFileAtomically(loopback, loopbackPlugin, 0o755);
   const network = {
     cniVersion: '1.0.0',

@@ -3,6 +3,7 @@
 import { existsSync } from 'node:fs';
 
 import { UserError } from '../base/user-error.ts';
+import { nodeCommand } from '../platform/os/process/signals.ts';
 import { syncPath, writeFileAtomically } from './files/atomic-file.ts';
 import { scriptPath } from './program.ts';
 import { renderEnvironment, type Variables } from './unit-environment.ts';
@@ -77,7 +78,7 @@ export function syncEnabledUnits(): void {
  * A shutdown reverses `After=`, so the host's resolver, network mounts and iSCSI sessions outlast the pods.
  */
 export function renderUnit(role: ServiceRole, directory: string, flags: readonly string[]): string {
-  const quoted = [process.execPath, scriptPath('drydock'), role, '--data-dir', directory, ...flags].map(
+  const quoted = [...nodeCommand, scriptPath('drydock'), role, '--data-dir', directory, ...flags].map(
     (word, i) => quoteUnitWord(word, i === 0),
   );
   // systemd also requires the mounts of all parents of this path.

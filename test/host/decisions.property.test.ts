@@ -55,7 +55,7 @@ describe('quoting', () => {
           .map((word) =>
             JSON.parse(word).replaceAll(/([%$])(\1?)/g, (_all, _sign, second) => second || 'EXPANDED'),
           );
-        expect(parsed.slice(5)).toEqual(flags);
+        expect(parsed.slice(6)).toEqual(flags);
       }),
     );
   });

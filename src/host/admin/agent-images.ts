@@ -17,6 +17,7 @@ import { dirname, join, resolve } from 'node:path';
 
 import { findDecompressor, type Decompressor } from '../../kubelet/runtime/images/layer-unpacker.ts';
 import { UserError } from '../../base/user-error.ts';
+import { nodeCommand } from '../../platform/os/process/signals.ts';
 import { defaultDataDirectory, holds, isOfLocalCluster } from '../data-directory.ts';
 import { withImageTargets, type ImageTarget } from '../images/image-targets.ts';
 import { spawnInUserNamespace, type IdMapping } from '../namespaces/user-namespace.ts';
@@ -56,7 +57,7 @@ export async function withAgentImageStores(
 /** Runs this program again as root of a user namespace, and takes over its exit code. */
 export async function runAgainWith(ids: IdMapping): Promise<void> {
   // Without $HOME, the home directory would be root's.
-  const child = await spawnInUserNamespace(ids, process.argv, {
+  const child = await spawnInUserNamespace(ids, [...nodeCommand, ...process.argv.slice(1)], {
     stdio: 'inherit',
     environment: { HOME: homedir() },
   });

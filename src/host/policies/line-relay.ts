@@ -8,6 +8,7 @@ import type { startProcessGroup } from './process-group.ts';
 
 export interface RelayData {
   readonly words: readonly string[];
+  readonly env: NodeJS.ProcessEnv;
   readonly lineLengthMax: number;
 }
 
@@ -19,11 +20,11 @@ export type RelayResponse = string | { readonly problem: string };
 
 /** Runs in a BlockingWorker, and so must refer to nothing outside itself. */
 export function relayLines(
-  { words, lineLengthMax }: RelayData,
+  { words, env, lineLengthMax }: RelayData,
   load: Load,
   startGroup: typeof startProcessGroup,
 ): Respond<RelayRequest, RelayResponse> {
-  const group = startGroup(load, words, { stdio: ['pipe', 'pipe', 'inherit'] });
+  const group = startGroup(load, words, { stdio: ['pipe', 'pipe', 'inherit'], env });
   const child = group.child as childProcess.ChildProcessByStdio<Writable, Readable, null>;
   // The exit status explains a failed write.
   child.stdin.on('error', () => {});

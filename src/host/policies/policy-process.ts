@@ -1,3 +1,4 @@
+import { environmentWithoutDebugger } from '../../platform/os/process/signals.ts';
 import { BlockingWorker, scriptOf } from './blocking-worker.ts';
 import { relayLines, type RelayData, type RelayRequest, type RelayResponse } from './line-relay.ts';
 import { startProcessGroup } from './process-group.ts';
@@ -14,7 +15,7 @@ export class PolicyProcess {
   #isStopped = false;
 
   constructor(words: readonly string[]) {
-    const data: RelayData = { words, lineLengthMax };
+    const data: RelayData = { words, env: environmentWithoutDebugger(), lineLengthMax };
     this.#worker = new BlockingWorker(scriptOf(relayLines, startProcessGroup), data);
   }
 

@@ -3,6 +3,9 @@ import { readFileSync } from 'node:fs';
 import { runCniPlugin } from '../../kubelet/network/cni-plugin.ts';
 import { ConsoleLogger } from '../../platform/os/console-logger.ts';
 import { OsProcesses } from '../../platform/os/process/os-processes.ts';
+import { ignoreSignals } from '../../platform/os/process/signals.ts';
+
+ignoreSignals();
 
 /**
  * Entry point of the CNI plugin. A container runtime passes the parameters in the environment and the

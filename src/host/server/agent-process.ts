@@ -11,6 +11,7 @@ import { exponentialDelayMillis } from '../../base/exponential-delay.ts';
 import { causeOf, transientMillisMax } from '../../platform/lasting-errors.ts';
 import { ConsoleLogger } from '../../platform/os/console-logger.ts';
 import { lastingErrors } from '../../platform/os/os-platform.ts';
+import { nodeCommand } from '../../platform/os/process/signals.ts';
 import { removeDurably, writeFileAtomically } from '../files/atomic-file.ts';
 import { ManagedProcess } from '../managed-process.ts';
 import { scriptPath } from '../program.ts';
@@ -103,7 +104,7 @@ async function runChild(
   { directory, settings, graceMillis }: ServerAgent,
   signal: AbortSignal,
 ): Promise<string> {
-  const agent = new ManagedProcess([process.execPath, scriptPath('drydock'), 'server-agent', directory], {
+  const agent = new ManagedProcess([...nodeCommand, scriptPath('drydock'), 'server-agent', directory], {
     stdio: ['pipe', 'inherit', 'inherit'],
     // With its own process group, Ctrl-C reaches only the server.
     detached: true,

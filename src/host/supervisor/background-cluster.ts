@@ -19,6 +19,7 @@ import { DirectoryInUseError, withDirectoryLocked } from '../../platform/locked-
 import { findLockHolder } from '../../platform/os/disk/directory-lock.ts';
 import { removeTreeSync } from '../../platform/os/disk/remove-tree.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';
+import { nodeCommand } from '../../platform/os/process/signals.ts';
 import { namedClustersDirectory } from '../data-directory.ts';
 import { makeDirectory } from '../files/atomic-file.ts';
 import { ManagedProcess, signalIfRunning } from '../managed-process.ts';
@@ -212,7 +213,7 @@ function spawnSupervisor(
   const log = openSync(logFile, 'a', 0o600);
   const logStart = fstatSync(log).size;
   const args = ['local', 'run', '--background', '--data-dir', dataDirectory, ...flags];
-  const supervisor = new ManagedProcess([process.execPath, scriptPath('drydock'), ...args], {
+  const supervisor = new ManagedProcess([...nodeCommand, scriptPath('drydock'), ...args], {
     stdio: ['ignore', log, log],
     detached: true,
     env: { ...process.env, NO_COLOR: '1' },

@@ -1,6 +1,7 @@
 import { closeSync, existsSync, fstatSync, openSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
+import { nodeCommand } from '../../platform/os/process/signals.ts';
 import { makeDirectory } from '../files/atomic-file.ts';
 import { ManagedProcess } from '../managed-process.ts';
 import { scriptPath } from '../program.ts';
@@ -60,7 +61,7 @@ export class Children {
     const logFile = join(this.#logDirectory, `${name}.log`);
     const log = openSync(logFile, 'a', 0o600);
     const logStart = fstatSync(log).size;
-    const words = command === undefined ? [process.execPath, scriptPath('drydock')] : [command];
+    const words = command === undefined ? [...nodeCommand, scriptPath('drydock')] : [command];
     // Use a separate process group, so that Ctrl-C reaches only `up`, which then stops the children in order.
     const childProcess = new ManagedProcess([...(prefix ?? []), ...words, ...args], {
       stdio: [isHeld ? 'pipe' : 'ignore', log, log, ...(hasChannel ? ['ipc' as const] : [])],

@@ -27,7 +27,7 @@ export const checksumFile = 'SHA256SUMS';
  * that the program was called by, and a JavaScript statement without effect.
  */
 const launcher = `#!/bin/sh
-':' //; self=$(readlink -f -- "$0"); exec "\${self%/${program}}/bin/node" -- "$0" "$@"`;
+':' //; self=$(readlink -f -- "$0"); exec "\${self%/${program}}/bin/node" --disable-sigusr1 -- "$0" "$@"`;
 
 /**
  * Writes the release of the current build into `output`. `node` and `runc` are the programs to include.

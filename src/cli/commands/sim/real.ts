@@ -12,6 +12,7 @@ import type { Scenario } from '../../../../sim/scenario/scenario.ts';
 import { UserError } from '../../../base/user-error.ts';
 import { makeDirectory } from '../../../host/files/atomic-file.ts';
 import { scriptPath } from '../../../host/program.ts';
+import { nodeCommand } from '../../../platform/os/process/signals.ts';
 
 export interface RealFlags {
   readonly log?: boolean;
@@ -102,6 +103,7 @@ function directoryOf(run: Scenario, { remedy }: Scenario, { out }: RealFlags): s
 /** Runs this command again in a process that can outlive it. That one stops its run if this one dies. */
 async function runInHolder(): Promise<void> {
   const holder = fork(scriptPath('drydock'), process.argv.slice(2), {
+    execArgv: [...process.execArgv, ...nodeCommand.slice(1)],
     detached: true,
     stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
     env: { ...process.env, [holderVariable]: '1' },

@@ -10,6 +10,7 @@ import { createInterface } from 'node:readline';
 import { exponentialDelayMillis } from '../../../base/exponential-delay.ts';
 import { transientMillisMax, type LastingError } from '../../../platform/lasting-errors.ts';
 import { processLogging, type Logging } from '../../../platform/os/console-logger.ts';
+import { nodeCommand } from '../../../platform/os/process/signals.ts';
 import { writeLines } from '../../../platform/os/standard-streams.ts';
 import type { Platform } from '../../../platform/platform.ts';
 import { Wakeup } from '../../../platform/wakeup.ts';
@@ -106,7 +107,7 @@ export class KeeperSupervisor {
     // Only the journal can be kept open. A reader of any other output would wait for the keeper to exit.
     const log = 'JOURNAL_STREAM' in process.env ? 'inherit' : 'pipe';
     const keeper = new ManagedProcess(
-      [process.execPath, scriptPath('drydock'), 'address-keeper', resolve(directory)],
+      [...nodeCommand, scriptPath('drydock'), 'address-keeper', resolve(directory)],
       {
         stdio: ['pipe', 'pipe', log],
         detached: true,

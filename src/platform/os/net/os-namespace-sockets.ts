@@ -9,6 +9,7 @@ import type { Server } from 'node:net';
 
 import type { NamespaceSockets } from '../../namespace-sockets.ts';
 import type { Address } from '../../network.ts';
+import { inlineNodeCommand } from '../process/signals.ts';
 import { listenError } from '../system-errors.ts';
 import { wrapDatagramSocket } from './os-datagrams.ts';
 import { listenForStreams } from './os-streams.ts';
@@ -30,7 +31,7 @@ socket.on('error', (error) => {
 export function osNamespaceSockets(namespacePath: string, searchPath: string): NamespaceSockets {
   const bind = (protocol: 'tcp' | 'udp', address: Address): Promise<unknown> =>
     new Promise((resolve, reject) => {
-      const node = [process.execPath, '-e', childProgram, protocol, address.host, String(address.port)];
+      const node = [...inlineNodeCommand(childProgram), protocol, address.host, String(address.port)];
       const child = spawn('nsenter', [`--net=${namespacePath}`, ...node], {
         env: { PATH: searchPath },
         stdio: ['ignore', 'ignore', 'pipe', 'ipc'],

@@ -13,6 +13,7 @@ import type { Server, Socket } from 'node:net';
 import type { Datagrams } from '../../datagrams.ts';
 import type { Address } from '../../network.ts';
 import type { Streams } from '../../streams.ts';
+import { inlineNodeCommand } from '../process/signals.ts';
 import { connectError, listenError } from '../system-errors.ts';
 import { wrapDatagramSocket } from './os-datagrams.ts';
 import { listenForStreams } from './os-streams.ts';
@@ -104,7 +105,7 @@ export class SocketBroker {
   }
 
   #start(): ChildProcess {
-    const [program, ...args] = [...this.#prefix(), process.execPath, '-e', childProgram];
+    const [program, ...args] = [...this.#prefix(), ...inlineNodeCommand(childProgram)];
     const child = spawn(program!, args, {
       env: { PATH: process.env['PATH'] },
       stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
