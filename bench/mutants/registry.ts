@@ -1,6 +1,7 @@
 import { controllerMutants } from './definitions/controllers.ts';
 import { componentMutants } from './definitions/components.ts';
 import { damagedLogMutants } from './definitions/damaged-log.ts';
+import { hostStepMutants } from './definitions/host-steps.ts';
 import { keyspaceMutants } from './definitions/keyspace.ts';
 import { raftMutants } from './definitions/raft.ts';
 import { regressionMutants } from './definitions/regressions.ts';
@@ -19,6 +20,7 @@ export const storeMutants: readonly Mutant[] = [
 export const clusterMutants: readonly Mutant[] = [
   ...controllerMutants,
   ...componentMutants,
+  ...hostStepMutants,
   ...regressionMutants,
 ];
 

@@ -10,6 +10,8 @@ import { checkAddition, checkPromotion, checkRemoval, type ClusterHealth } from 
 /** The fraction of the leader's log that a learner needs for promotion (etcd's readyPercent). */
 const readyFraction = 0.9;
 
+type QuorumCheck = (health: ClusterHealth) => EtcdError | undefined;
+
 export interface ReconfigurerOptions {
   readonly member: EtcdServer;
   readonly membership: () => Membership;
@@ -25,6 +27,9 @@ export interface ReconfigurerOptions {
 
 /**
  * Validates and proposes the membership changes that clients request. All methods reject with an EtcdError.
+ *
+ * Each quorum check is repeated in the same step as the proposal, because another change may have been applied during
+ * the linearizable read. Otherwise two removals that are each safe could together break the quorum.
  */
 export class Reconfigurer {
   readonly #options: ReconfigurerOptions;
@@ -37,7 +42,8 @@ export class Reconfigurer {
     const { member, membership, learnersMax } = this.#options;
     // Health is checked first, because the linearizable read needs a quorum that may not exist. etcd makes
     // the remaining checks at apply time.
-    this.#check((health) => checkAddition(health, !learner));
+    const check: QuorumCheck = (health) => checkAddition(health, !learner);
+    this.#check(check);
     await member.linearizableRead();
     const id = joiningMemberId(peerUrls, toHex(member.platform.random.bytes(8)));
     const change = addMember(id, { peerUrls, learner, user });
@@ -45,15 +51,17 @@ export class Reconfigurer {
     if (!checked.ok) throw fromMembershipError(checked.error);
     const learners = member.members().filter((one) => one.learner).length;
     if (learner && learners >= learnersMax) throw fromMembershipError('too-many-learners');
-    await this.#propose(change);
+    await this.#propose(change, check);
     return must(membership().get(id), 'added member must be in the membership');
   }
 
   async remove(id: MemberId): Promise<void> {
     const { member, membership } = this.#options;
-    if (membership().get(id)?.learner !== true) this.#check((health) => checkRemoval(health, id));
+    const check: QuorumCheck = (health) =>
+      membership().get(id)?.learner === true ? undefined : checkRemoval(health, id);
+    this.#check(check);
     await member.linearizableRead();
-    await this.#propose(removeMember(id));
+    await this.#propose(removeMember(id), check);
   }
 
   /** Promotes a learner. Must run on the leader, which knows the learner's progress. */
@@ -64,17 +72,17 @@ export class Reconfigurer {
     if (!checked.ok) throw fromMembershipError(checked.error);
     if (matchOf(id) < matchOf(member.id) * readyFraction || workingSinceMillis(id) === undefined)
       throw learnerNotReadyError();
-    this.#check(checkPromotion);
-    await this.#propose(change);
+    await this.#propose(change, checkPromotion);
   }
 
-  async #propose(change: ConfChange): Promise<void> {
+  async #propose(change: ConfChange, check: QuorumCheck): Promise<void> {
     const checked = this.#options.membership().check(change);
     if (!checked.ok) throw fromMembershipError(checked.error);
+    this.#check(check);
     await this.#options.propose(change);
   }
 
-  #check(check: (health: ClusterHealth) => EtcdError | undefined): void {
+  #check(check: QuorumCheck): void {
     const { member, strict, workingSinceMillis, healthyLinkMillis } = this.#options;
     if (!strict) return;
     const rejection = check({
