@@ -20,7 +20,8 @@ it.each([
   ['up', undefined, 'permanent'],
   ['up learner', undefined, 'permanent'],
   ['up up up', undefined, 'permanent'],
-  ['up up', 'leaves 1 of 2 servers working', 'permanent'],
+  ['up up', undefined, 'permanent'],
+  ['up up down', 'removing s0 leaves 1 of 2 servers working', 'permanent'],
   ['down up down', 's2 does not respond', 'permanent'],
 ])('checks a stop of the first of the servers: %s', (text, expected, kind = 'restart') => {
   const states = text.split(' ');

@@ -12,6 +12,7 @@ import { guardUpgrade } from '../../host/guard/upgrade.ts';
 import { readUnitFlags, unitDirectoryOf } from '../../host/installed-unit.ts';
 import { scriptPath } from '../../host/program.ts';
 import { kubeconfigFile } from '../../host/server/server-files.ts';
+import { nodeCommand } from '../../platform/os/process/signals.ts';
 
 /** The install script runs the hidden `drydock install-check` with the new program, before it changes anything. */
 export function addInstallCheckCommand(program: Command): void {
@@ -28,13 +29,20 @@ export function addInstallCheckCommand(program: Command): void {
   });
   command.command('settings <role>').action((role: HostRole) => {
     // With --systemd, the check uses the variables of the unit.
-    const words = [scriptPath('drydock'), role, ...readUnitFlags(role), '--systemd', '--check-config'];
-    const { status, stderr } = spawnSync(process.execPath, words, { encoding: 'utf8' });
+    const [node, ...words] = [
+      ...nodeCommand,
+      scriptPath('drydock'),
+      role,
+      ...readUnitFlags(role),
+      '--systemd',
+      '--check-config',
+    ];
+    const { status, stderr } = spawnSync(node, words, { encoding: 'utf8' });
     if (status !== 0)
       throw new UserError(`the ${role} would not start: ${stderr.trim().replace(/^drydock: /m, '')}`);
   });
   command.command('quorum').action(async () => {
-    const risk = await findStopRisk(unitDirectoryOf('server'), 'restart');
+    const risk = await findStopRisk(unitDirectoryOf('server'));
     report(risk && `${risk.cause}. ${risk.remedy}.`);
   });
   command.command('workloads').action(async () => {

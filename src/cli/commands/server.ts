@@ -68,7 +68,7 @@ Examples:
       if (!holds('server', directory)) await checkNewServerPorts(directory, settings);
       else if (unit?.starts === true && (await isUnitActive('server'))) {
         const { guardStop } = await import('../../host/guard/stop-risk.ts');
-        await guardStop('restart the server', directory, 'restart', force);
+        await guardStop('restart the server', directory, force);
       }
       const { config, isNew } = await explainingMissingData('server', directory, () =>
         openServer(directory, { ...settings, force, node: hasAgent ? settings : undefined }),

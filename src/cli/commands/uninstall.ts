@@ -25,9 +25,10 @@ export function addUninstallCommand(program: Command): void {
     .addHelpText(
       'after',
       `
-First remove the host from its cluster, by running these on another server:
+A server first removes itself from its cluster, and erases nothing until
+another server has confirmed that. Uninstalling the only server deletes the
+cluster. Afterwards, delete the host's Node on another server:
   kubectl delete node NAME
-  drydock server remove NAME
 The program is removed too if install.sh installed it. Snapshots, the server
 tokens that unlock them, volumes and /etc/drydock are kept, and so is a
 directory that was given with --data-dir. From the data-dir of the
@@ -46,7 +47,11 @@ configuration file, only drydock's own files are removed.`,
           `this would permanently remove ${paths.join(', ')}${keeping}: pass --yes to confirm`,
         );
       }
-      await uninstall(options);
+      await uninstall(options, (name) =>
+        process.stdout.write(
+          `removed server ${name} from the cluster; if it ran pods, run \`kubectl delete node ${name}\` on another server\n`,
+        ),
+      );
       process.stdout.write(`removed ${paths.join(', ')}\n`);
       if (kept.length > 0) process.stdout.write(`kept ${kept.join(', ')}\n`);
     });

@@ -14,7 +14,8 @@ import { queryMembership } from './backup-status.ts';
 const attemptsMax = 4;
 const retryMillis = 1000;
 
-export type StopKind = 'restart' | 'permanent';
+/** A server that stops permanently is removed first, so it no longer counts for the quorum. */
+type StopKind = 'restart' | 'permanent';
 
 /** Returns why the quorum needs the server `name`, or undefined if it can stop. @throws UserError, NetworkError */
 export async function findQuorumRisk(
@@ -56,7 +57,8 @@ export function describeQuorumRisk(
     return status.raftAppliedIndex < appliedIndex ? `${name} is behind` : [];
   });
   const working = others.length - faults.length;
-  const quorum = Math.floor(voters.length / 2) + 1;
+  const count = kind === 'restart' ? voters.length : others.length;
+  const quorum = Math.floor(count / 2) + 1;
   if (working >= quorum) return undefined;
-  return `stopping ${stopping} leaves ${working} of ${voters.length} servers working, and the API needs a quorum of ${quorum}${faults.length === 0 ? '' : `: ${faults.join(', ')}`}`;
+  return `${kind === 'restart' ? 'stopping' : 'removing'} ${stopping} leaves ${working} of ${count} servers working, and the API needs a quorum of ${quorum}: ${faults.join(', ')}`;
 }

@@ -17,7 +17,7 @@ import { systemctl } from '../service.ts';
 import { setupRecordPaths } from '../setup-record.ts';
 import { environmentPath, isSystemdRunning, unitName, unitPath } from '../systemd.ts';
 import { unitDirectoryOf } from '../installed-unit.ts';
-import { guardStop } from '../guard/stop-risk.ts';
+import { leaveCluster } from '../guard/leave-cluster.ts';
 import { kubeletRootPaths, removeKubeletRoot } from '../agent/kubelet-root.ts';
 import { memoryDirectoriesOf, removeMemoryDirectories } from '../agent/memory-directory.ts';
 import { removeSharedKernelState } from '../runtime/kernel-cleanup.ts';
@@ -125,8 +125,11 @@ function rejectMountPoints(mounted: readonly string[]): void {
   );
 }
 
-/** Stops the agent and the server, tears down the node's pods and network, and deletes the installed paths. */
-export async function uninstall(options: UninstallOptions): Promise<void> {
+/**
+ * Removes the server from its cluster, stops it and the agent, tears down the node's pods and network, and deletes the
+ * installed paths. Calls `onLeft` with the server's name once it has removed it.
+ */
+export async function uninstall(options: UninstallOptions, onLeft: (name: string) => void): Promise<void> {
   const paths = installedPaths(options);
   if (process.getuid?.() !== 0 && paths.includes(installDirectory))
     throw new UserError(
@@ -136,9 +139,13 @@ export async function uninstall(options: UninstallOptions): Promise<void> {
   const isPodMount = (path: string): boolean =>
     podDirectories(agentDirectory).some((directory) => path.startsWith(`${directory}/`));
   rejectMountPoints((await findMountPoints(paths)).filter((path) => !isPodMount(path)));
-  await guardStop('uninstall', unitDirectoryOf('server'), 'permanent', options.force === true);
-  // Stop both before anything is removed, because the server's unit may run the agent.
   const units = isSystemdRunning() ? roles.filter((role) => existsSync(unitPath(role))).map(unitName) : [];
+  // A process that this command cannot stop must be reported before the removal, which cannot be undone.
+  if (!units.includes(unitName('server'))) await requireStopped(defaultDataDirectory('server'), 'server');
+  if (units.length === 0) await requireStopped(agentDirectory, 'agent');
+  const left = await leaveCluster(unitDirectoryOf('server'), options.force === true);
+  if (left !== undefined) onLeft(left);
+  // Stop both before anything is removed, because the server's unit may run the agent.
   for (const unit of units) await systemctl('disable', '--now', unit);
   for (const role of roles) await requireStopped(defaultDataDirectory(role), role);
   await dismissKeeper(defaultDataDirectory('server'), 'release');

@@ -1,4 +1,4 @@
-/** Decides whether this host's server may be stopped for a restart, or permanently. */
+/** Decides whether this host's server may be stopped for a restart. */
 
 import { join } from 'node:path';
 
@@ -7,7 +7,7 @@ import { tryHttpGet } from '../../client/http-get.ts';
 import { guardStep, type Risk } from '../../cluster/guard/guard.ts';
 import { ConsoleLogger } from '../../platform/os/console-logger.ts';
 import { connectToThisHost } from '../admin/administrator.ts';
-import { findQuorumRisk, type StopKind } from '../admin/quorum-check.ts';
+import { findQuorumRisk } from '../admin/quorum-check.ts';
 import { quorumPath } from '../backup/backup-api.ts';
 import { isEnvironmentError } from '../environment-error.ts';
 import { readApiAccess, serversOf } from '../server/api-access/api-access.ts';
@@ -19,49 +19,36 @@ import { readServerConfig } from '../server/server-config.ts';
 const timeoutMillis = 2000;
 
 /** Returns if the server in `directory` may be stopped, or if there is none. @throws UserError */
-export async function guardStop(
-  action: string,
-  directory: string,
-  kind: StopKind,
-  isForced: boolean,
-): Promise<void> {
-  guardStep({ action, isForced, logger: new ConsoleLogger() }, await findStopRisk(directory, kind));
+export async function guardStop(action: string, directory: string, isForced: boolean): Promise<void> {
+  guardStep({ action, isForced, logger: new ConsoleLogger() }, await findStopRisk(directory));
 }
 
 /** A server that is stopped already is checked too, because the others may need it to regain their quorum. */
-export async function findStopRisk(directory: string, kind: StopKind): Promise<Risk | undefined> {
+export async function findStopRisk(directory: string): Promise<Risk | undefined> {
   if (isReplacedStore(join(directory, 'etcd'))) return undefined;
-  let config: ServerConfig | undefined;
-  const remedy = (): string =>
-    kind === 'restart'
-      ? 'Repair the servers that `drydock status` names'
-      : `Run \`drydock server remove ${config?.name ?? 'NAME'}\` on another server first, after repairing those that \`drydock status\` names`;
+  const remedy = 'Repair the servers that `drydock status` names';
   try {
-    config = readServerConfig(directory);
-    const cause = config && (await queryCluster(directory, config, kind));
-    return cause === undefined ? undefined : { cause, remedy: remedy() };
+    const config = readServerConfig(directory);
+    const cause = config && (await queryCluster(directory, config));
+    return cause === undefined ? undefined : { cause, remedy };
   } catch (error) {
     if (!(error instanceof UserError || isEnvironmentError(error))) throw error;
     return {
       cause: `it is unknown whether the quorum needs this server (${error.message})`,
-      remedy: remedy(),
+      remedy,
     };
   }
 }
 
 /** @throws UserError, NetworkError or DiskError if the result is unknown */
-async function queryCluster(
-  directory: string,
-  config: ServerConfig,
-  kind: StopKind,
-): Promise<string | undefined> {
+async function queryCluster(directory: string, config: ServerConfig): Promise<string | undefined> {
   const kubeconfig = join(directory, kubeconfigFile);
   try {
-    return await findQuorumRisk(config.name, kubeconfig, kind);
+    return await findQuorumRisk(config.name, kubeconfig);
   } catch (error) {
     if (!(error instanceof UserError || isEnvironmentError(error))) throw error;
     const [, ...others] = serversOf(readApiAccess(directory, config), config);
-    if (others.length < (kind === 'restart' ? 2 : 1)) return undefined;
+    if (others.length < 2) return undefined;
     const { serverPlatform } = connectToThisHost({ kubeconfig });
     const responses = await Promise.all(
       others.map(({ apiListen }) =>
