@@ -347,15 +347,15 @@ describe('the hold after a restore', () => {
   const nodeOf = (name) => ({ ...node, user: `system:node:${name}` });
   const sync = `${revocationsPath}/sync`;
   /** The simulated hosts' own certificates have no time of issue, so the tests return lists in the agents' place. */
-  async function beginHold({ etcd, platform, sleep }) {
+  async function beginHold({ etcd, platform, sleep }, more) {
     await sleep(2000);
     const restoredAtMillis = Math.floor(platform.clock.wallMillis() / 1000) * 1000;
-    const value = encodeUtf8(JSON.stringify({ list: emptyList, removals: [], restoredAtMillis }));
+    const value = encodeUtf8(JSON.stringify({ list: emptyList, removals: [], restoredAtMillis, ...more }));
     await etcd.put({ key: revocationsKey, value });
     await sleep(5000);
   }
 
-  it('covers earlier certificates and tokens on all hosts, until two agents have returned their lists', () =>
+  it('covers earlier certificates and tokens on all hosts, until all agents have returned their lists', () =>
     inCluster(
       async (cluster) => {
         const { hosts, sleep, send, statuses } = cluster;
@@ -369,7 +369,7 @@ describe('the hold after a restore', () => {
         const proxy = { user: 'system:kube-proxy', groups: [], holder: node.user, issuedAtMillis: 0 };
         await beginHold(cluster);
         expect(await statuses(await createToken(), servers)).toEqual(all(200, 3));
-        for (const as of [node, node, kim]) {
+        for (const as of [node, node, nodeOf('agent-3'), nodeOf('later'), kim]) {
           expect((await send(as, `POST ${sync}`, {})).code).toBe(as === kim ? 503 : 200);
           await sleep(2000);
           expect(await statuses(kim)).toEqual(all(503, 6));
@@ -396,10 +396,45 @@ describe('the hold after a restore', () => {
       hosts[4].crash();
       await beginHold(cluster);
       await send(node, `POST ${sync}`, {});
+      await sleep(12_000);
       expect(await statuses(kim, [hosts[0]])).toEqual([503]);
       await remove(cluster);
       await sleep(2000);
       expect(await statuses(kim, [hosts[0]])).toEqual([200]);
     }),
   );
+
+  it.each([
+    ['the only agent', 1, () => ({ hasSoleAgent: true })],
+    [
+      'an agent that presents the revocation of the other',
+      2,
+      () => ({ list: withRevocation(emptyList, 1, { kind: 'node', name: 'agent-2', isBarred: true }) }),
+    ],
+  ])('is not ended by %s, but by the operator', (_name, agents, more) =>
+    inCluster(
+      async (cluster) => {
+        const { hosts, sleep, send, statuses } = cluster;
+        await beginHold(cluster, more());
+        await send(node, `POST ${sync}`, {});
+        await sleep(15_000);
+        expect((await send(node, `POST ${revocationsPath}`, { action: 'end-hold' })).code).toBe(503);
+        expect(await statuses(kim, [hosts[0]])).toEqual([503]);
+        await send(admin, `POST ${revocationsPath}`, { action: 'end-hold' });
+        expect(await statuses(kim, hosts.slice(0, 3))).toEqual(all(200, 3));
+      },
+      { agents },
+    ),
+  );
+
+  it('gives the agents that joined after the snapshot time to return their lists', () =>
+    inCluster(async (cluster) => {
+      const { hosts, sleep, send, statuses } = cluster;
+      await beginHold(cluster);
+      for (const name of ['agent-1', 'agent-2']) await send(nodeOf(name), `POST ${sync}`, {});
+      await sleep(2000);
+      expect(await statuses(kim, [hosts[0]])).toEqual([503]);
+      await sleep(5000);
+      expect(await statuses(kim, [hosts[0]])).toEqual([200]);
+    }));
 });

@@ -43,6 +43,15 @@ describe('servers that are nodes too', { ...requires('test-hosts'), timeout: 600
     await cluster.processOf(host).waitForOutput('kubelet started', patiently.timeout);
   }
 
+  /** The only agent cannot end the wait for revocations, because it might be revoked itself. */
+  async function endHold(host) {
+    const readStatus = async () => (await cluster.run(host, 'status')).stdout;
+    await expect
+      .poll(readStatus, patiently)
+      .toMatch(/only h4 has returned its revocations[^]*--stop-waiting/);
+    await drydock(host, 'certs', 'revocations', '--stop-waiting');
+  }
+
   beforeAll(async () => {
     hosts = await TestHosts.create(4);
     [first, second, third, agent] = hosts.all;
@@ -97,6 +106,7 @@ describe('servers that are nodes too', { ...requires('test-hosts'), timeout: 600
 
     await drydock(first, 'snapshot', 'restore', snapshot, '--token', token, '--replace');
     await serve(first);
+    await endHold(first);
     await serve(second, '--join', `https://${first.address}:6443`, '--token', token);
     await expect.poll(listSleepers, patiently).toBe(savedSleepers);
     for (const { name } of [agent, first, second]) await runPod(client, `on-${name}`, name);
@@ -106,6 +116,7 @@ describe('servers that are nodes too', { ...requires('test-hosts'), timeout: 600
     await serve(third);
     await cluster.processOf(agent).stop();
     await cluster.launchAgent(agent, false, ['--server', `https://${third.address}:6443`]).ready;
+    await endHold(third);
     const thirdClient = await clientOn(third);
     await runPod(thirdClient, 'after', agent.name);
 

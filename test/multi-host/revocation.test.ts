@@ -154,7 +154,7 @@ describe('revocations', { ...requires('test-hosts', 'kubectl'), timeout: 600_000
     }
   });
 
-  it('are awaited after a restore on an empty host, until an agent returns them or no agent is left', async () => {
+  it('are awaited after a restore on an empty host, until the operator accepts those of the only agent, or no agent is left', async () => {
     const succeed = async (...args) => expect(await cluster.run(h1, ...args)).toMatchObject({ code: 0 });
     const deleteAgent = async () =>
       expect(await kubectl(adminKubeconfig, `delete node ${h3.name}`).exited).toBe(0);
@@ -182,7 +182,11 @@ describe('revocations', { ...requires('test-hosts', 'kubectl'), timeout: 600_000
       for (const tls of [stolen, valid, nodeTls]) expect((await request(api, tls)).status).toBe(503);
     }
     await restoreOnEmptyHost();
-    await cluster.startAgent(h3, false);
+    const agent = cluster.launchAgent(h3, false);
+    await expectStatus(api, stolen, 401);
+    expect((await request(api, valid)).status).toBe(503);
+    await succeed('certs', 'revocations', '--stop-waiting');
+    await agent.ready;
     await expectStatus(api, valid, 200);
     expect((await request(api, stolen)).status).toBe(401);
 

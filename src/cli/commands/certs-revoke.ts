@@ -25,6 +25,7 @@ type TargetFlag = (typeof targetFlags)[number];
 
 interface Options extends AdministratorOptions, Readonly<Partial<Record<TargetFlag, readonly string[]>>> {
   readonly keepCurrent?: boolean;
+  readonly stopWaiting?: boolean;
   readonly forgetBefore?: string;
   readonly json?: boolean;
 }
@@ -85,10 +86,19 @@ If a server's kubeconfig has leaked, run this on a server:
         '--forget-before <date>',
         'drop the entries that last changed before this date or RFC 3339 time; their credentials work again unless they have expired',
       )
+      .option(
+        '--stop-waiting',
+        'after a restore on an empty host, accept earlier credentials again without waiting for the revocations of further agents',
+      )
       .option('--json', 'print JSON'),
   ).action(async (options: Options) => {
+    if (options.stopWaiting === true && options.forgetBefore !== undefined)
+      throw usageError('--stop-waiting cannot be used with --forget-before');
     const change = options.forgetBefore === undefined ? undefined : parseForgetBefore(options.forgetBefore);
-    const report = await requestRevocations(connectAsAdministrator(options), change);
+    const report = await requestRevocations(
+      connectAsAdministrator(options),
+      options.stopWaiting === true ? { action: 'end-hold' } : change,
+    );
     process.stdout.write(
       options.json === true
         ? `${JSON.stringify(report, null, 2)}\n`

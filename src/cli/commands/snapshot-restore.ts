@@ -136,6 +136,6 @@ function replacementLines(url: string, hasUsedToken: boolean): readonly string[]
     `Start the server as usual. To add servers, run this on hosts without a server's data, with ${hasUsedToken ? 'the same token' : 'a token from `drydock token create --server`'}:`,
     `  drydock server --join ${url} --token-file FILE`,
     `If an agent knows no current server's address or name, restart it with --server ${url}`,
-    'Delete the Nodes of lost agents, because earlier certificates and tokens may be rejected until the agents connect.',
+    'Then run `drydock status`, because earlier certificates and tokens may be rejected until all agents have connected.',
   ];
 }

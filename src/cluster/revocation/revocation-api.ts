@@ -17,7 +17,9 @@ export type RevocationChange =
     }
   | { readonly action: 'reinstate'; readonly kind: 'user' | 'node'; readonly name: string }
   | { readonly action: 'import'; readonly list: unknown }
-  | { readonly action: 'forget'; readonly beforeMillis: number };
+  | { readonly action: 'forget'; readonly beforeMillis: number }
+  /** Ends the hold of restore-hold.ts, if there is one. */
+  | { readonly action: 'end-hold' };
 
 export interface ServerState {
   readonly name: string;

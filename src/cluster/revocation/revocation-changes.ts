@@ -34,11 +34,14 @@ const nameRules = {
   node: { expected: 'the name of a Node', test: (name: string) => nodeOf(nodeUser(name)) !== undefined },
 };
 
+type ListChange = Exclude<RevocationChange, { readonly action: 'end-hold' }>;
+
 /** Parses the body of a request. @throws UserError */
 export function readChange(body: Uint8Array): RevocationChange {
   const { action, kind, list, beforeMillis, ...rest } = parseObject(body);
   const name = textOf(rest['name']);
   if (action === 'import') return { action, list };
+  if (action === 'end-hold') return { action };
   if (action === 'forget' && isTime(beforeMillis)) return { action, beforeMillis };
   if (kind === 'certificate' || kind === 'user' || kind === 'node') {
     const { expected, test } = nameRules[kind];
@@ -48,14 +51,14 @@ export function readChange(body: Uint8Array): RevocationChange {
     if (action === 'reinstate' && kind !== 'certificate') return { action, kind, name };
   }
   throw new UserError(
-    'invalid request: expected the action revoke, reinstate, import or forget, with its fields',
+    'invalid request: expected the action revoke, reinstate, import, forget or end-hold, with its fields',
   );
 }
 
 /** Returns `list` after a change by `caller`. @throws UserError if the change is not allowed */
 export function applyChange(
   list: RevocationList,
-  change: RevocationChange,
+  change: ListChange,
   caller: Credential,
   nowMillis: number,
 ): RevocationList {
@@ -77,7 +80,7 @@ export function applyChange(
 
 function changedList(
   list: RevocationList,
-  change: RevocationChange,
+  change: ListChange,
   caller: Credential,
   nowMillis: number,
 ): RevocationList {

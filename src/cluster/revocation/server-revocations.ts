@@ -1,4 +1,4 @@
-import { nodeOf, nodeUser } from '../../apiserver/authentication/well-known-users.ts';
+import { nodeOf } from '../../apiserver/authentication/well-known-users.ts';
 import { agentRevocationsPath } from '../../apiserver/authorization/node/node-paths.ts';
 import { UserError } from '../../base/user-error.ts';
 import type { ApiClient } from '../../client/api-client.ts';
@@ -21,7 +21,7 @@ import { guardSigner } from './guarded-signer.ts';
 import { surveyHosts, type Survey, type SurveyOptions } from './host-survey.ts';
 import { ListExchange } from './list-exchange.ts';
 import { replaceRevokedCertificates, untilNextSecond, type OwnCertificate } from './own-certificates.ts';
-import { heldMessage, isEarlierAgent, isHeld, listsAwaitedMax } from './restore-hold.ts';
+import { findHoldCause, heldMessage, isHeld } from './restore-hold.ts';
 import {
   revocationsPath,
   serverStatePath,
@@ -32,11 +32,13 @@ import {
 } from './revocation-api.ts';
 import { applyChange, checkHosts, readChange } from './revocation-changes.ts';
 import { findRevocation, type RevocationList } from './revocation-list.ts';
-import { StoredRevocations, withRemovedServer } from './stored-revocations.ts';
+import { StoredRevocations, withRemovedServer, type Hold } from './stored-revocations.ts';
 
 /** A host that is down delays a revocation by this timeout. */
 const preflight = { timeoutMillis: 1500, waits: false };
 const confirmation = { timeoutMillis: 5000, waits: true };
+/** A hold is checked every second, so its status ends soon after it, whichever server has ended it. */
+const holdStatusMillis = 3000;
 
 export interface ServerRevocationAdapters extends Pick<SurveyOptions, 'host' | 'knownServers'> {
   readonly certificates: readonly OwnCertificate[];
@@ -60,8 +62,10 @@ export class ServerRevocations implements MemberRevocations {
   readonly #options: ServerRevocationOptions;
   readonly #stored: StoredRevocations;
   readonly #exchange: ListExchange;
-  /** The nodes that have returned their list during a hold. `listsAwaitedMax` of them end it. */
+  /** The nodes that have returned their list during a hold. */
   readonly #returned = new Set<string>();
+  /** When this server's API first responded during a hold. */
+  #servingSinceMillis: number | undefined;
   #enforcedInStore = Promise.resolve();
 
   constructor(platform: Platform, options: ServerRevocationOptions) {
@@ -84,8 +88,7 @@ export class ServerRevocations implements MemberRevocations {
     const { host, certificates } = this.#options;
     const caughtUp = host.beginCatchUp();
     const replace = (each: AbortSignal) => replaceRevokedCertificates(platform, host, certificates, each);
-    const follow = (each: AbortSignal) =>
-      this.#stored.run(caughtUp, (millis) => this.#awaitsAgent(millis), each);
+    const follow = (each: AbortSignal) => this.#stored.run(caughtUp, (hold) => this.#awaitsAgent(hold), each);
     void runContained(platform, 'revocations', follow, signal);
     void runContained(platform, 'revoked-certificates', replace, signal);
   }
@@ -175,26 +178,29 @@ export class ServerRevocations implements MemberRevocations {
 
   async #exchangeWith(caller: Credential, body: Uint8Array): Promise<object> {
     const response = await this.#exchange.exchange(body);
-    const { restoredAtMillis } = this.#stored;
     const name = nodeOf(caller.user);
-    if (restoredAtMillis !== undefined && name !== undefined && this.#isHeld(caller)) {
-      this.#returned.add(name);
-      if (!(await this.#awaitsAgent(restoredAtMillis))) await this.#stored.endHold();
-    }
+    if (name !== undefined && this.#isHeld(caller)) this.#returned.add(name);
     return response;
   }
 
-  async #awaitsAgent(restoredAtMillis: number): Promise<boolean> {
-    const isValid = (name: string): boolean => !this.gate.isRevoked({ user: nodeUser(name) });
-    if ([...this.#returned].filter(isValid).length >= listsAwaitedMax) return false;
+  async #awaitsAgent(hold: Hold): Promise<boolean> {
+    const { clock, lastingErrors } = this.#platform;
+    const { client, host } = this.#options;
     try {
-      const { items } = await this.#options.client.resource(nodes).list();
-      return items.some(
-        ({ metadata }) =>
-          isEarlierAgent(metadata, restoredAtMillis) &&
-          isValid(metadata.name) &&
-          !this.#returned.has(metadata.name),
-      );
+      const { items } = await client.resource(nodes).list();
+      this.#servingSinceMillis ??= clock.monotonicMillis();
+      const found = findHoldCause({
+        hold,
+        nodes: items.map(({ metadata }) => metadata),
+        list: host.list,
+        returned: this.#returned,
+        waitedMillis: clock.monotonicMillis() - this.#servingSinceMillis,
+      });
+      const subject = { component: 'restore', object: 'revocations' };
+      if (found === undefined) lastingErrors?.clear(subject.component, subject.object);
+      else
+        lastingErrors?.publish({ ...subject, ...found, isImmediate: true, lifetimeMillis: holdStatusMillis });
+      return found !== undefined;
     } catch (error) {
       if (!isRequestError(error)) throw error;
       // The API server may still be starting. The caller polls again.
@@ -206,11 +212,17 @@ export class ServerRevocations implements MemberRevocations {
     const { clock, logger } = this.#platform;
     if (change.action === 'revoke' || change.action === 'import')
       checkHosts(change, await this.#survey(preflight));
-    await this.#stored.change((list) => applyChange(list, change, caller, clock.wallMillis()));
+    if (change.action === 'end-hold') await this.#endHold();
+    else await this.#stored.change((list) => applyChange(list, change, caller, clock.wallMillis()));
     const target = 'kind' in change && { kind: change.kind, name: change.name };
     logger.info('changed the revocations', { action: change.action, ...target, caller: caller.user });
     const [report] = await Promise.all([this.#report(), untilNextSecond(clock)]);
     return report;
+  }
+
+  async #endHold(): Promise<void> {
+    await this.#stored.endHold();
+    this.#platform.lastingErrors?.clear('restore', 'revocations');
   }
 
   async #report(): Promise<RevocationReport> {

@@ -35,10 +35,17 @@ export interface Removal {
   readonly atMillis: number;
 }
 
-/** Reports whether the hold still awaits the list of an agent from before the restore. */
-type IsAwaited = (restoredAtMillis: number) => Promise<boolean>;
+/** The hold of restore-hold.ts. */
+export interface Hold {
+  readonly restoredAtMillis: number;
+  /** Set if the snapshot has exactly one agent. */
+  readonly hasSoleAgent?: true | undefined;
+}
 
-interface Stored {
+/** Reports whether the hold must continue. */
+type IsAwaited = (hold: Hold) => Promise<boolean>;
+
+interface Stored extends Pick<Hold, 'hasSoleAgent'> {
   readonly list: RevocationList;
   readonly removals: readonly Removal[];
   /** Set during the hold of restore-hold.ts. */
@@ -48,10 +55,15 @@ interface Stored {
 const emptyRecord: Stored = { list: emptyList, removals: [] };
 
 /** Records a hold in a store that is being restored. It keeps the rest of the record. */
-export function storeHold(store: Store, restoredAtMillis: number): void {
+export function storeHold(store: Store, { restoredAtMillis, hasSoleAgent }: Hold): void {
   const result = store.range({ key: revocationsKey });
   const found = result.ok ? result.value.kvs[0] : undefined;
-  const held: Stored = { ...emptyRecord, ...(found && parseObject(found.value)), restoredAtMillis };
+  const held: Stored = {
+    ...emptyRecord,
+    ...(found && parseObject(found.value)),
+    restoredAtMillis,
+    hasSoleAgent,
+  };
   store.put({ key: revocationsKey, value: encodeUtf8(JSON.stringify(held)) });
 }
 
@@ -95,7 +107,11 @@ export class StoredRevocations {
 
   /** Stores the host's list and ends the hold, in one write. */
   async endHold(): Promise<void> {
-    await this.#update(async (stored) => ({ ...stored, restoredAtMillis: undefined }));
+    await this.#update(async (stored) => ({
+      ...stored,
+      restoredAtMillis: undefined,
+      hasSoleAgent: undefined,
+    }));
   }
 
   async beginRemoval(removal: Removal): Promise<void> {
@@ -168,12 +184,12 @@ export class StoredRevocations {
     try {
       this.#adopt((await this.#store.client.range({ key: revocationsKey, serializable: true })).kvs[0]);
       await this.#host.save();
-      const { list, removals, restoredAtMillis } = await this.reconcile();
+      const { list, removals, restoredAtMillis, hasSoleAgent } = await this.reconcile();
       caughtUp();
       this.#failures.succeeded();
       if (removals.length > 0) return retryMillis;
       if (restoredAtMillis !== undefined) {
-        if (!(await isAwaited(restoredAtMillis))) await this.endHold();
+        if (!(await isAwaited({ restoredAtMillis, hasSoleAgent }))) await this.endHold();
         return holdPollMillis;
       }
       return list.entries.length > 0 ? pollMillis : Infinity;
@@ -213,7 +229,7 @@ export class StoredRevocations {
       this.restoredAtMillis = undefined;
       return emptyRecord;
     }
-    const { list: value, removals, restoredAtMillis } = parseObject(found.value);
+    const { list: value, removals, restoredAtMillis, hasSoleAgent } = parseObject(found.value);
     const list = readList(value);
     if (list === undefined || !Array.isArray(removals)) {
       throw new EtcdError(
@@ -223,6 +239,11 @@ export class StoredRevocations {
     }
     this.#host.adopt(list);
     this.restoredAtMillis = isTime(restoredAtMillis) ? restoredAtMillis : undefined;
-    return { list, removals: removals as Removal[], restoredAtMillis: this.restoredAtMillis };
+    return {
+      list,
+      removals: removals as Removal[],
+      restoredAtMillis: this.restoredAtMillis,
+      ...(hasSoleAgent === true && { hasSoleAgent }),
+    };
   }
 }
