@@ -49,9 +49,6 @@ export interface OriginalCluster {
   readonly servers: readonly Pick<ServerMember, 'name' | 'peerAddress'>[];
 }
 
-/** Keeps the restored workloads off the nodes of a copy, because they would write to the original's volumes. */
-export const copyTaint = { key: 'drydock.dev/copy', effect: 'NoSchedule' } as const;
-
 export interface ServerSettings {
   readonly name: string;
   readonly mode: DeploymentMode;

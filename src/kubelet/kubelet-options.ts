@@ -79,6 +79,8 @@ export interface KubeletOptions {
   readonly credentialProviders?: CredentialProviders | undefined;
   /** The machine's ID at its cloud provider, for the Node's `spec.providerID`. */
   readonly providerId?: string | undefined;
+  /** Whether the node registers with the taint of a restored copy. */
+  readonly registersAsCopy?: boolean;
   /** The directory of static pod manifests. */
   readonly staticPods?: StaticPodSource;
   /** The cluster DNS configuration. If unset, pods use the node's resolvers. */

@@ -17,6 +17,7 @@
  * - K6: A pod that was reported as Succeeded or Failed never runs again.
  * - K7: Unsupported features are rejected by name, never silently ignored.
  * - K8: Admission is decided once per pod, before anything is created for it.
+ * - K9: Nothing is created for a pod while the Node has the taint of a restored copy.
  */
 
 import { isPodTerminal } from '../api/pods/state.ts';
@@ -39,6 +40,7 @@ import { NodeLease } from './node/lease.ts';
 import { NodeRegistrar } from './node/registrar.ts';
 import { NodeShutdown, shuttingDown } from './node/shutdown.ts';
 import { PodAdmission } from './pod/admission.ts';
+import { findCopyHold } from './pod/copy-hold.ts';
 import { NodeObjects } from './pod/objects.ts';
 import { UserNamespaces } from './pod/user-namespaces.ts';
 import type { PodWorkerContext } from './pod/worker-context.ts';
@@ -223,6 +225,8 @@ export class Kubelet {
       capacity: this.#options.capacity,
       creatingSandboxes: new Set(),
       admission: new PodAdmission(nodeName, nodeInformer.lister, client.resource(nodes), devices?.inventory),
+      copyHoldFor: (pod) =>
+        findCopyHold(pod, nodeInformer.lister.get(nodeName), this.#options.registersAsCopy === true),
       services: serviceInformer.lister,
       events,
       runtime,
@@ -250,6 +254,10 @@ export class Kubelet {
     };
     const workers = new PodWorkers(context, scope);
     this.#workers = workers;
+    const wakeHeldPods = (): void => {
+      for (const worker of workers.list()) if (worker.isHeld) worker.wake();
+    };
+    nodeInformer.addHandler({ added: wakeHeldPods, updated: wakeHeldPods });
     // The recorder calls `isBusy`, which needs the workers.
     scope.add((taskSignal) => events.run(taskSignal));
     server.workers = () => workers.list();

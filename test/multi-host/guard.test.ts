@@ -42,6 +42,9 @@ describe('a live cluster', { ...requires('systemd-hosts', 'archive', 'release', 
     await writer.progress(10, polling.timeout);
     return stderr;
   }
+  const cutOff = (host) =>
+    `nft 'table inet cut { chain out { type filter hook output priority 0; ip daddr != ${host.address} drop; }; }'
+    trap 'nft delete table inet cut' EXIT`;
   const addressesOf = (host) => succeed(host, 'ip -brief address');
   const copyFrom = (from, to, name) =>
     copyFileSync(from.pathOf(`${releaseDirectory}/${name}`), to.pathOf(`${releaseDirectory}/${name}`));
@@ -116,6 +119,12 @@ describe('a live cluster', { ...requires('systemd-hosts', 'archive', 'release', 
     await succeed(spare, `sh install.sh server --agent --virtual-ip ${virtualIp}`);
     await eventually(spare, 'kubectl get deployment clock && ! kubectl get configmap newer');
     expect(await succeed(spare, 'kubectl get node h4 -o yaml')).toContain('key: drydock.dev/copy');
+    await succeed(
+      spare,
+      `kubectl run anywhere --image host --overrides '{"spec": {"nodeName": "h4", "tolerations": [{"operator": "Exists"}]}}' -- sleep 7777`,
+    );
+    await eventually(spare, 'kubectl get events | grep RestoredCopy');
+    await succeed(spare, "! pgrep -xf 'sleep 7777'");
     expect((await run(spare, 'kubectl exec deployment/clock -- true')).stderr).toContain(
       'not connected to this copy',
     );
@@ -154,17 +163,16 @@ describe('a live cluster', { ...requires('systemd-hosts', 'archive', 'release', 
     await succeed(h3, 'systemctl stop drydock-server');
     for (const command of ['drydock snapshot restore backup.db', 'drydock server recover'])
       await expectRefusal(h3, command, 'h1, h2 are running');
-    const cutOff = `nft 'table inet cut { chain out { type filter hook output priority 0; ip daddr != ${h3.address} drop; }; }'`;
-    await expectRefusal(
-      h3,
-      `${cutOff}; trap 'nft delete table inet cut' EXIT; drydock snapshot restore backup.db`,
-      'h1, h2 do not respond',
-    );
+    await expectRefusal(h3, `${cutOff(h3)}; drydock snapshot restore backup.db`, 'h1, h2 do not respond');
     await succeed(h3, 'systemctl start drydock-server');
   });
 
   it('gets no second cluster from its reinstalled first server, which keeps its backups', async () => {
-    await succeed(h1, `drydock snapshot save; drydock uninstall --yes --keep-program`);
+    // While it is cut off, the server cannot remove itself.
+    await succeed(h1, 'drydock snapshot save; systemctl stop drydock-server');
+    const uninstall = `${cutOff(h1)}; drydock uninstall --yes --keep-program`;
+    await expectRefusal(h1, uninstall, 'no server responds with a quorum');
+    await succeed(h1, `${uninstall} --force`);
     expect(await succeed(h1, `ls ${data}`)).toBe('server-token\nsnapshots');
     await expectRefusal(h1, 'sh install.sh server --agent', /address belongs to a running cluster.*h[23]/);
     const restore = `drydock snapshot restore $(ls ${data}/snapshots | tail -1) --token-file ${data}/server-token`;

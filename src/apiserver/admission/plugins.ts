@@ -19,6 +19,7 @@ import { resourceQuota } from './resource-quota.ts';
 import { runtimeClass } from './runtime-class.ts';
 import { serviceAccount } from './service-account.ts';
 import { storageObjectInUseProtection } from './storage-object-in-use-protection.ts';
+import { taintCopyNodes } from './taint-copy-nodes.ts';
 import { taintNodesByCondition } from './taint-nodes-by-condition.ts';
 import { unsupportedFields } from './unsupported-fields.ts';
 
@@ -52,6 +53,8 @@ export const admissionPlugins: readonly {
   { name: 'MutatingAdmissionWebhook', isDefault: true, create: mutatingAdmissionWebhook },
   // Not a default, because a standalone API server may serve Kubernetes' own kubelets.
   { name: 'UnsupportedFields', isDefault: false, create: unsupportedFields },
+  // Only for a restored copy. It follows the webhooks, so that none of them can remove the taint.
+  { name: 'TaintCopyNodes', isDefault: false, create: taintCopyNodes },
   { name: 'ValidatingAdmissionPolicy', isDefault: true, create: validatingAdmissionPolicy },
   { name: 'ValidatingAdmissionWebhook', isDefault: true, create: validatingAdmissionWebhook },
   { name: 'ResourceQuota', isDefault: true, create: resourceQuota },

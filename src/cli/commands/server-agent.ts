@@ -3,8 +3,8 @@ import { createInterface } from 'node:readline';
 
 import type { Command } from 'commander';
 
+import { copyTaint } from '../../api/nodes/copy-taint.ts';
 import { must } from '../../base/assert.ts';
-import { copyTaint } from '../../cluster/settings.ts';
 import { openAgent } from '../../host/agent/open-agent.ts';
 import { runAgent } from '../../host/agent/run-agent.ts';
 import { labelControlPlaneNode, prepareServerAgent } from '../../host/agent/server-agent.ts';

@@ -1,5 +1,6 @@
 /** A worker host: kubelet, service proxy, cluster DNS and pod network. */
 
+import { hasCopyTaint } from '../../api/nodes/copy-taint.ts';
 import { heartbeatsAnnotation } from '../../api/nodes/node-state.ts';
 import type { Result } from '../../base/result.ts';
 import type { Pod } from '../../api/types/pod.ts';
@@ -330,6 +331,7 @@ async function runNode(
     tls: 'mutual',
     podCidr,
     hasExternalCni: hasExternalCni(settings.network),
+    registersAsCopy: hasCopyTaint({ spec: { taints: adapters.nodeMetadata?.taints ?? [] } }),
     registerNode: settings.registration === 'planned',
     dataDirectory,
     reserved: settings.reserved,

@@ -327,6 +327,7 @@ async function startApiServer(
         'NodeRestriction',
         'UnsupportedFields',
         ...(adapters.restrictsHostImage === true ? ['HostImage'] : []),
+        ...(settings.copyOf === undefined ? [] : ['TaintCopyNodes']),
       ],
     },
     bootstrapObjects: [

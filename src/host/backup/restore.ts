@@ -21,6 +21,7 @@ import { manifestsDirectory } from '../server/manifests.ts';
 import { saveJoinedServer } from '../server/server-files.ts';
 import type { ServerConfig } from '../supervisor/cluster-plan.ts';
 import { readClusterKeys } from './cluster-keys.ts';
+import { taintNodes, untaintOtherNodes } from './copy-nodes.ts';
 import { writeNewStore } from '../../cluster/backup/new-store.ts';
 import { finishReplacement, replaceServerData } from '../../cluster/backup/replace-data.ts';
 import { guardStep } from '../../cluster/guard/guard.ts';
@@ -172,6 +173,8 @@ export async function restoreServer(
   let serverToken = kept && keys && readServerTokenFile(directory, keys);
 
   const edit = (store: Store): void => {
+    if (config.copyOf !== undefined) taintNodes(store);
+    else if (saved.copyOf !== undefined) untaintOtherNodes(store, config.name);
     // Otherwise the agent of a copy could fail over to the original.
     if (config.copyOf !== undefined) for (const key of serverEndpointKeys) store.deleteRange({ key });
     // A host that was not a server of the cluster has not seen its revocations since the snapshot.

@@ -3,6 +3,7 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 
+import { copyTaint } from '../../api/nodes/copy-taint.ts';
 import { must } from '../../base/assert.ts';
 import { UserError } from '../../base/user-error.ts';
 import { createApiClient } from '../../client/http-api-client.ts';
@@ -12,7 +13,7 @@ import { domainOf } from '../../cluster/cluster-network.ts';
 import { HostRevocations } from '../../cluster/revocation/host-revocations.ts';
 import type { ConfiguredApiServer, ConfiguredScheduler } from '../../cluster/server/control-plane.ts';
 import { listenAddressesOf, startServer, type ServerAdapters } from '../../cluster/server/server.ts';
-import { copyTaint, serverComponents } from '../../cluster/settings.ts';
+import { serverComponents } from '../../cluster/settings.ts';
 import { runContained } from '../../platform/containment.ts';
 import { ConsoleLogger } from '../../platform/os/console-logger.ts';
 import { excludeFromProxy } from '../../platform/os/http/proxy-selection.ts';
@@ -184,7 +185,7 @@ function rejectAccessOfLocalServer(
 }
 
 function reportCopy({ logger, lastingErrors }: Platform): void {
-  const cause = `it is a restored copy, so it holds no virtual IP, and its servers' nodes register with the taint ${copyTaint.key}`;
+  const cause = `it is a restored copy, so it holds no virtual IP, and its nodes start no pod while they have the taint ${copyTaint.key}`;
   const remedy =
     'to replace the original, stop all servers of both, and run `drydock snapshot restore --replace` on this host';
   logger.warn('running as a copy of a cluster', { problem: cause, remedy });

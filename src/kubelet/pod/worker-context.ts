@@ -17,6 +17,7 @@ import type { PodAdmission } from './admission.ts';
 import type { PodNetworkPolicies } from './network-policies.ts';
 import type { NodeObjects } from './objects.ts';
 import type { DnsHealth } from '../node/dns-health.ts';
+import type { CopyHold } from './copy-hold.ts';
 import type { ClusterDns } from './sandbox-config.ts';
 import type { UserNamespaces } from './user-namespaces.ts';
 import type { UsedDirectories } from '../volumes/used-directories.ts';
@@ -31,6 +32,7 @@ export interface PodWorkerContext {
   /** The node's capacity. */
   readonly capacity: ResourceList;
   readonly admission: PodAdmission;
+  readonly copyHoldFor: (pod: Pod) => CopyHold | undefined;
   /** The UIDs of the pods whose sandboxes are being created. */
   readonly creatingSandboxes: Set<string>;
   readonly services: Lister<Service>;

@@ -21,6 +21,7 @@ import { planPod, replacesImage } from './actions.ts';
 import type { Attempt, PodAction, PodPlan } from './actions.ts';
 import { checkPodSafety, grantOf } from './admission.ts';
 import { PodCgroup, removePodCgroups } from './cgroups.ts';
+import { copyHoldMessage, type CopyHold } from './copy-hold.ts';
 import type { PodEvents } from './events.ts';
 import { PodFiles } from './files.ts';
 import { endingWaitingContainers, lostContainers, withReportedExit } from './final-states.ts';
@@ -84,6 +85,7 @@ export class PodWorker {
   #isRunning = false;
   #isSyncing = false;
   #isWithdrawn = false;
+  #copyHold: CopyHold | undefined;
   #isKubeletStopping = false;
   #shutdownGraceMillis = Infinity;
   /** Why the kubelet has failed the pod, and the maximum grace period for stopping it. */
@@ -213,6 +215,11 @@ export class PodWorker {
     this.#shutdownGraceMillis = graceMillis;
     this.fail(failure, graceMillis);
     this.#wakeup.notify();
+  }
+
+  /** Whether the pod waits for a change of the Node before it may start. */
+  get isHeld(): boolean {
+    return this.#copyHold !== undefined;
   }
 
   get isPending(): boolean {
@@ -356,6 +363,7 @@ export class PodWorker {
       const now = await this.#observe();
       const { sandbox, containers } = now;
       if (this.#isWithdrawn && !this.isTerminating && sandbox === undefined) return Infinity;
+      if (this.#checkCopyHold(now)) return Infinity;
       if (!this.isTerminating) await this.#admit(now);
       this.#checkDeviceWait(now);
       const remainingMillis = this.#millisToDeadline();
@@ -406,6 +414,16 @@ export class PodWorker {
         return Math.min(plan.wakeAtMillis, resizeAtMillis, finished ? Infinity : nowMillis + remainingMillis);
       if (pass === passesMax.value) return retryAtMillis;
     }
+  }
+
+  /** Reports whether the pod is held (K9 in kubelet.ts). A pod that has started is left alone. */
+  #checkCopyHold({ sandbox }: Observation): boolean {
+    const isNew = !this.isTerminating && sandbox === undefined;
+    const hold = isNew ? this.#context.copyHoldFor(this.#pod) : undefined;
+    if (hold === 'tainted' && this.#copyHold !== hold)
+      this.#events.record('Warning', 'RestoredCopy', copyHoldMessage(this.#pod.spec.nodeName ?? ''));
+    this.#copyHold = hold;
+    return this.isHeld;
   }
 
   /** Publishes why a step has failed, or clears that if `cause` is undefined. */

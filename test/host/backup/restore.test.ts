@@ -17,11 +17,12 @@ import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 
+import { copyTaint } from '../../../src/api/nodes/copy-taint.ts';
 import { encodeUtf8 } from '../../../src/base/bytes.ts';
 import { encodeKeyring, keyringKey } from '../../../src/cluster/encryption/keyring.ts';
 import { formatJoinToken } from '../../../src/cluster/join/join-token.ts';
 import { joinTokenSecret } from '../../../src/cluster/join/token-secret.ts';
-import { serverUser } from '../../../src/cluster/settings.ts';
+import { serverAgentId, serverUser } from '../../../src/cluster/settings.ts';
 import { addMember, removeMember } from '../../../src/etcd/membership/membership.ts';
 import { clusterReplacedReason, readReplaced } from '../../../src/etcd/membership/replaced-clusters.ts';
 import { SnapshotParser } from '../../../src/etcd/storage/snapshot-parser.ts';
@@ -240,6 +241,31 @@ describe('a restore beside the original', () => {
     await restoreServer(empty, path, { token: ours.token, server, replace: true });
     expect(await holdIn(existing)).toBeUndefined();
     expect(await holdIn(empty)).toBeGreaterThan(startMillis - 1000);
+    await withStore(empty, ({ store }) =>
+      expect(contentsOf(store)[revocationsKey]).toContain('hasSoleAgent'),
+    );
+  });
+
+  it('taints all Nodes of a copy, and only its own when that replaces the original', async () => {
+    const [directory, path] = [join(scratch(), 'server'), join(scratch(), 'nodes.db')];
+    const backend = new MemoryBackend();
+    const original = new Store(backend);
+    for (const name of ['agent', 'new']) {
+      const metadata = { name, annotations: { [agentIdAnnotation]: serverAgentId(name) } };
+      original.put({ key: `/registry/minions/${name}`, value: encodeUtf8(JSON.stringify({ metadata })) });
+    }
+    const listTainted = () =>
+      withStore(directory, ({ store }) =>
+        Object.entries(contentsOf(store)).flatMap(([key, text]) => (text.includes(copyTaint.key) ? key : [])),
+      );
+    await writeSnapshot(path, backend, 'c1', await createSeal(ours.keys, pinOf(ours.keys.ca), [ours.token]));
+    const { config } = await restoreServer(directory, path, { token: ours.token, server });
+    expect(await listTainted()).toEqual(['/registry/minions/agent', '/registry/minions/new']);
+    const seal = await createSeal(readClusterKeys(config), pinOf(ours.keys.ca), [ours.token]);
+    const ofCopy = join(scratch(), 'copy.db');
+    await withStore(directory, (opened) => writeSnapshot(ofCopy, opened.backend, 'c2', seal));
+    await restoreServer(directory, ofCopy, { server: {}, replace: true });
+    expect(await listTainted()).toEqual(['/registry/minions/new']);
   });
 
   it('replaces the original with a snapshot of its copy', async () => {

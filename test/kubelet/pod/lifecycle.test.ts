@@ -2,6 +2,7 @@
 
 import { afterEach, describe, expect, it, vi } from 'vitest';
 
+import { copyTaint } from '../../../src/api/nodes/copy-taint.ts';
 import { encodeUtf8 } from '../../../src/base/bytes.ts';
 import { EmbeddedRuntime } from '../../../src/kubelet/runtime/embedded-runtime.ts';
 import { writeFileAtomically } from '../../../src/kubelet/runtime/files.ts';
@@ -466,3 +467,23 @@ it.each([
       expect(written.filter((pod) => pod.status.podIP === undefined)).toHaveLength(withoutAddress);
     }),
 );
+
+it('starts no pod while the Node has the taint of a copy, also after a restart', () =>
+  withSimulatedKubelet(async ({ world, api, apply, until, restart, container }) => {
+    const setTaints = async (taints) => {
+      const node = await until('the Node', () => api.get('nodes', 'node-1'));
+      api.put('nodes', { ...node, spec: { ...node.spec, taints } });
+    };
+    const sandboxes = vi.spyOn(runtime, 'runPodSandbox');
+    const spec = { tolerations: [{ operator: 'Exists' }], priority: 2_000_001_000 };
+    await setTaints([copyTaint]);
+    apply('new', { does: 'run' }, { spec });
+    await world.platform.clock.sleep(5000);
+    // A pod of the snapshot has started before.
+    const status = { phase: 'Running', startTime: '2020-01-01T00:00:00Z' };
+    await restart(() => apply('restored', { does: 'run' }, { spec, status }));
+    await world.platform.clock.sleep(30_000);
+    expect(sandboxes).not.toHaveBeenCalled();
+    await setTaints([]);
+    for (const name of ['new', 'restored']) await until(name, () => container(name)?.state.running);
+  }));
