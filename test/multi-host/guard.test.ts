@@ -7,7 +7,9 @@ import { copyRelease, releaseDirectory } from './release-install.ts';
 import { TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
 import { archiveOf, currentArchive } from '../package/release-archive.ts';
 import { requires } from '../requirements.ts';
+import { isThorough } from '../thorough.ts';
 import { findTool, lastReleaseCommit } from '../tools.ts';
+import { testOneHistory } from './one-history.ts';
 import { Writer } from './test-cluster.ts';
 
 const timeout = 600_000;
@@ -193,4 +195,16 @@ describe('a live cluster', { ...requires('systemd-hosts', 'archive', 'release', 
     await writer.progress(10, polling.timeout);
     expect((await writer.stop()).lost).toEqual([]);
   });
+
+  it('keeps one of its two servers, with all writes, if both are uninstalled at once', async () => {
+    const results = await Promise.all([h2, h3].map((host) => run(host, 'drydock uninstall --yes')));
+    expect(results.map(({ code }) => code).toSorted(), JSON.stringify(results)).toEqual([0, 1]);
+    const last = results[0].code === 1 ? h2 : h3;
+    const script = `kubectl --context ${last.name} create configmap last; kubectl --context ${last.name} get configmaps`;
+    expect(await succeed(last, script)).toContain(`${writer.acknowledged.at(-1)} `);
+  });
 });
+
+// The rotations of CI have no room for another cluster.
+if (isThorough)
+  describe('three servers', { ...requires('systemd-hosts', 'archive', 'kubectl'), timeout }, testOneHistory);

@@ -1,11 +1,10 @@
 /** Steps that an operator runs on several servers at once, under writes. The tests are consecutive steps. */
 import { copyFileSync } from 'node:fs';
-import { afterAll, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
+import { afterAll, beforeAll, beforeEach, expect, it, vi } from 'vitest';
 
 import { HostedCluster } from '../../sim/live/test-hosts/hosted-cluster.ts';
 import { TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
 import { currentArchive } from '../package/release-archive.ts';
-import { requires } from '../requirements.ts';
 import { findTool } from '../tools.ts';
 import { copyRelease, releaseDirectory } from './release-install.ts';
 import { Writer } from './test-cluster.ts';
@@ -15,7 +14,7 @@ const polling = { timeout: 120_000, interval: 500 };
 const data = '/var/lib/drydock/server';
 const uninstall = 'drydock uninstall --yes --keep-program';
 
-describe('three servers', { ...requires('systemd-hosts', 'archive', 'kubectl'), timeout }, () => {
+export function testOneHistory() {
   let hosts, h1, h2, h3, addresses, writer;
   const writers = [];
   let hasFailed = false;
@@ -144,8 +143,31 @@ describe('three servers', { ...requires('systemd-hosts', 'archive', 'kubectl'), 
     await joinOthers(last);
   });
 
+  it('leave one cluster after a confirmed restore on all of them, and a simultaneous start', async () => {
+    const savedCount = writer.acknowledged.length;
+    await saveSnapshot(last);
+    await succeedOn(hosts.all, 'systemctl stop drydock-server');
+    for (const stdout of await succeedOn(hosts.all, 'drydock snapshot restore backup.db --replace'))
+      expect(stdout).toContain('This discards all writes since the snapshot, including those on h');
+    writer.acknowledged.length = savedCount;
+    await succeedOn(hosts.all, 'systemctl start --no-block drydock-server');
+    const listRemaining = async () => {
+      const results = await runOn(hosts.all, `test -e ${data}/etcd/cluster-replaced`);
+      return hosts.all.filter((_, i) => results[i].code !== 0);
+    };
+    await expect.poll(listRemaining, polling).toHaveLength(1);
+    const [winner] = await listRemaining();
+    await expectOneHistory([winner]);
+    for (const host of othersOf(winner)) {
+      expect((await run(host, `kubectl --context ${host.name} get namespaces`)).code).toBe(1);
+      await succeed(host, uninstall);
+    }
+    await joinOthers(winner);
+    await expectOneHistory(hosts.all);
+  });
+
   it('can be uninstalled one after another', async () => {
     await writer.stop();
     for (const host of hosts.all) await succeed(host, `${uninstall}; test ! -e ${data}/etcd`);
   });
-});
+}
