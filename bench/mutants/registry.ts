@@ -3,6 +3,7 @@ import { componentMutants } from './definitions/components.ts';
 import { damagedLogMutants } from './definitions/damaged-log.ts';
 import { hostStepMutants } from './definitions/host-steps.ts';
 import { keyspaceMutants } from './definitions/keyspace.ts';
+import { oneHistoryMutants } from './definitions/one-history.ts';
 import { raftMutants } from './definitions/raft.ts';
 import { regressionMutants } from './definitions/regressions.ts';
 import { storageMutants } from './definitions/storage.ts';
@@ -14,6 +15,7 @@ export const storeMutants: readonly Mutant[] = [
   ...storageMutants,
   ...damagedLogMutants,
   ...keyspaceMutants,
+  ...oneHistoryMutants,
 ];
 
 /** Bugs above the store. */

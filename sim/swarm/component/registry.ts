@@ -35,6 +35,7 @@ import { revocation } from './components/revocation.ts';
 import { schedulerComponent, schedulerQueueComponent } from './components/scheduler.ts';
 import { serviceLbComponent } from './components/service-lb.ts';
 import { statefulSetComponent } from './components/statefulset.ts';
+import { storeHistoryComponent } from './components/store-history.ts';
 import { virtualIpComponent } from './components/virtual-ip.ts';
 import { volumeBinderComponent } from './components/volume-binder.ts';
 
@@ -88,4 +89,5 @@ export const components: readonly Component[] = [
   dnsSettingsComponent,
   // The store.
   raftComponent,
+  storeHistoryComponent,
 ];

@@ -16,7 +16,7 @@ import type { LocalState } from './local-state.ts';
 
 /** The pause between two rounds of exchanges, before and after other members have joined. */
 const soleIntervalMillis = 1000;
-const joinedIntervalMillis = 30_000;
+const joinedIntervalMillis = 10_000;
 /** How long a restart waits for silent hosts. The first start waits until each query has timed out. */
 const restartWaitMillisMax = 2000;
 

@@ -86,7 +86,9 @@ describe('a new cluster', () => {
       [true, false],
       [false, true],
     ]);
-    expect(hosts.world.logs.lines.some(({ fields }) => /^history mismatch/.test(fields.reason))).toBe(true);
+    expect(hosts.world.logs.lines.some(({ fields }) => fields.reason?.startsWith('history mismatch'))).toBe(
+      true,
+    );
   });
 
   it.each([

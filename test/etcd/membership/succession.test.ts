@@ -148,7 +148,7 @@ describe('--force-new-cluster', () => {
     const hosts = new Hosts();
     hosts.backendCommitMillis = 1;
     await hosts.start('abc');
-    const [leader] = ['a', 'b', 'c'].filter((name) => hosts.members[name].leading);
+    const leader = ['a', 'b', 'c'].find((name) => hosts.members[name].leading);
     await hosts.call(() => hosts.members[leader].memberRemove(hosts.members[leader].id));
     hosts.crash('abc');
     await hosts.start(leader);
