@@ -1,10 +1,11 @@
+import { logDamageKinds } from '../../../engine/disk/log-damage.ts';
 import type { Component } from '../component.ts';
 import type { Plan } from '../plan.ts';
 import { Operator, type HistorySettings } from '../store-history/operator.ts';
 import { countSchema, flagSchema, positiveSchema, tupleSchema } from '../value-schemas.ts';
 
 /**
- * Runs whole store members without the limits of the fault atlas: any disks are wiped, and restores, recoveries and
+ * Runs whole store members without the limits of the fault atlas: any disks are wiped or damaged, and restores, recoveries and
  * `--force-new-cluster` happen in any order. The store may then be unavailable, so the rules are about safety.
  */
 export const storeHistoryComponent: Component<HistorySettings> = {
@@ -27,6 +28,7 @@ export const storeHistoryComponent: Component<HistorySettings> = {
         countSchema,
       ]),
     ),
+    damage: tupleSchema({ host: countSchema, kind: { enum: logDamageKinds } }),
     heal: { const: 'all' },
     restore: tupleSchema({ host: countSchema, replace: flagSchema }),
     recover: tupleSchema({ host: countSchema, replace: flagSchema, 'discard-writes': flagSchema }),
@@ -77,6 +79,7 @@ class Timeline {
       () => this.#replace(),
       () => this.#replace(),
       () => this.#loseDisks(),
+      () => this.#damageLogs(),
       () => this.#disturb(),
     ];
     const enabled = [random.pick(episodes), ...episodes.filter(() => random.chance(0.5))];
@@ -122,6 +125,20 @@ class Timeline {
     this.#atMillis += random.pick([0, 2500, 2500, 5000]);
     this.#add('heal', 'all');
     this.#add('start', away);
+  }
+
+  /** Damages the newest write of any number of members, and starts them before the others. */
+  #damageLogs(): void {
+    const { random } = this.#plan;
+    const hosts = this.#shuffled();
+    this.#lag(hosts.at(-1)!);
+    const damaged = 1 + random.integer(hosts.length);
+    for (const [i, host] of hosts.entries()) {
+      if (i < damaged) this.#add('damage', [host, random.pick(logDamageKinds)]);
+      else if (random.chance(0.7)) this.#add('kill', host);
+    }
+    this.#add('heal', 'all');
+    this.#each([hosts.at(-1)!, ...hosts], 'start');
   }
 
   #disturb(): void {

@@ -38,6 +38,8 @@ export class DiskContents {
   peers: readonly string[] = [];
   /** Whether it knows that all its members have started. */
   isWitness = false;
+  /** Whether its log has been damaged. It still has a trace of the keys, but may be unable to supply them. */
+  isDamaged = false;
 
   holds(key: string): boolean {
     return this.applied.has(key) || this.logged.values().some((logged) => logged === key);

@@ -12,13 +12,14 @@ import {
 } from '../../../../src/cluster/guard/replacement-risk.ts';
 import { serverUser, type ServerMember } from '../../../../src/cluster/settings.ts';
 import { EtcdError } from '../../../../src/etcd/errors.ts';
-import { DurableLog } from '../../../../src/etcd/storage/durable-log.ts';
+import { defaultWalDirectory, DurableLog } from '../../../../src/etcd/storage/durable-log.ts';
 import { restoreDataDirectory } from '../../../../src/etcd/storage/restore.ts';
 import { readSnapshotBody } from '../../../../src/etcd/storage/snapshot-file.ts';
 import { SnapshotParser, type SnapshotEntry } from '../../../../src/etcd/storage/snapshot-parser.ts';
 import { contentsOf } from '../../../cluster/backup/backup-facts.ts';
 import { storeDirectory } from '../../../cluster/store-hosts.ts';
 import { JournalBackends } from '../../../engine/backend/journal-backend.ts';
+import { damageNewestFrame, type LogDamageKind } from '../../../engine/disk/log-damage.ts';
 import type { Run } from '../run.ts';
 import { Ledger, reunionMillis, rules, type Generation } from './ledger.ts';
 import { MemberHost, type HostSettings } from './member-host.ts';
@@ -59,6 +60,13 @@ export class Operator {
     },
     heal: () => this.#heal(),
     wipe: (index: number) => this.#wipe(this.#change(index)),
+    damage: ([index, kind]: [number, LogDamageKind]) => {
+      const { host, disk, member } = this.#change(index);
+      host.kill();
+      if (!damageNewestFrame(host.disk, defaultWalDirectory(storeDirectory), kind, member !== undefined))
+        return;
+      disk.isDamaged = this.#hasLostDisk = true;
+    },
     'start-with-majority': (index: number) => {
       // The flag is the operator's word that the others have never run. A disk that cannot disprove it may be overwritten.
       const isSafe = this.#hosts.every(({ disk }) => disk.generation === undefined || disk.isWitness);
@@ -146,9 +154,11 @@ export class Operator {
     this.#saved = { batches, keys, clusterId: member.clusterId };
   }
 
-  /** Returns the acknowledged keys of the host's cluster that one of `holders` has. */
+  /** Returns the acknowledged keys of the host's cluster that one of `holders` has on an intact disk. */
   #keysOn({ disk: { generation } }: MemberHost, holders: readonly MemberHost[]): readonly string[] {
-    const disks = holders.map(({ disk }) => disk).filter((disk) => disk.generation === generation);
+    const disks = holders
+      .map(({ disk }) => disk)
+      .filter((disk) => disk.generation === generation && !disk.isDamaged);
     return generation?.keys.filter((key) => disks.some((disk) => disk.holds(key))) ?? [];
   }
 
