@@ -31,11 +31,16 @@ const shownCallsMax = 4;
 /**
  * Checks linearizability by search, without using revisions. Returns an anomaly if no order of the
  * calls explains their outcomes. Returns undefined if an order exists, or if the search is undecided after
- * `stepsMax` steps per partition.
+ * `stepsMax` steps per partition. A step counts once for each `keysPerStep` keys of its partition.
  */
-export function searchKv(calls: readonly KvCall[], stepsMax: number): Anomaly | undefined {
+export function searchKv(
+  calls: readonly KvCall[],
+  stepsMax: number,
+  keysPerStep = Infinity,
+): Anomaly | undefined {
   for (const partition of partitionsOf(calls)) {
-    const found = findLinearization(modelOf(partition.keys), partition.calls, stepsMax);
+    const steps = Math.ceil(stepsMax / Math.max(1, partition.keys.length / keysPerStep));
+    const found = findLinearization(modelOf(partition.keys), partition.calls, steps);
     if (found.verdict === 'not-linearizable') return explain(partition, found);
   }
   return undefined;

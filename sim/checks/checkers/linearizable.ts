@@ -9,6 +9,12 @@ import { checkRevisions } from './revision-order.ts';
 const ignoredPrefix = '/registry/';
 
 /**
+ * A step of the search copies all keys of its partition. Where the store's history has already explained every call,
+ * the search only cross-checks, so a partition with more keys than this gets fewer steps.
+ */
+const keysPerStep = 5;
+
+/**
  * Checks at the end of the run that the clients' history is linearizable, in two independent ways: by
  * comparing revisions with the store's actual history (revision-order.ts), and by a search per partition that
  * ignores revisions (kv-search.ts). The search gives up after `stepsMax` steps.
@@ -53,9 +59,8 @@ export class Linearizable implements Checker {
 
   finish(atMillis: number): Violation | undefined {
     const { calls } = this.#history;
-    const anomaly =
-      checkRevisions(calls, this.#newestRevision === 0 ? undefined : this.#storeHistory) ??
-      searchKv(calls, this.#stepsMax);
+    const history = this.#newestRevision === 0 ? undefined : this.#storeHistory;
+    const anomaly = checkRevisions(calls, history) ?? searchKv(calls, this.#stepsMax, history && keysPerStep);
     if (anomaly === undefined) return undefined;
     return {
       checker: this.name,
