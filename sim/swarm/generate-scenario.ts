@@ -12,7 +12,7 @@ import { swarmFaults } from './registry.ts';
 import { storeFocuses, type StoreFocus } from './store-focus.ts';
 import { pickWeighted } from './weights.ts';
 import { timingOf } from '../../src/cluster/timing.ts';
-import type { SwarmContext, SwarmFault } from './fault.ts';
+import { step, type SwarmContext, type SwarmFault } from './fault.ts';
 import { formatMillis } from '../scenario/scenario-text.ts';
 
 /** Duration of the fault phase of a generated scenario. */
@@ -20,6 +20,10 @@ const swarmMillis = 10_000;
 
 /** The share of scenarios that use the Raft timing that `drydock server` ships with. */
 const shippedTimingShare = 0.25;
+/** The share of scenarios with several members whose size is one of these, instead of one of their focus. */
+const otherSizes = { share: 0.3, members: [2, 4, 4, 5, 5] };
+/** PreVote and CheckQuorum are each off in this share of scenarios. Real members always have both. */
+const plainRaftShare = 0.15;
 /** The share of suitable scenarios that end with a hung disk. */
 const hungDiskShare = 0.15;
 /** The share of suitable scenarios with a phase in which a minority stays faulty. */
@@ -37,7 +41,11 @@ export function generateSwarmScenario(seed: number): RawScenario {
   const streams = new RandomStreams(seed);
   const shape = streams.stream('swarm/shape');
   const focus = pickWeighted(streams.stream('swarm/focus'), Object.values(storeFocuses));
-  const members = shape.pick(focus.sizes);
+  const members = generateSize(shape.pick(focus.sizes), focus, streams.stream('swarm/size'));
+  const preVote = !streams.stream('swarm/pre-vote').chance(plainRaftShare);
+  const checkQuorum = !streams.stream('swarm/check-quorum').chance(plainRaftShare);
+  // A faulty minority can depose every leader without PreVote, and keep the leadership without CheckQuorum.
+  const toleratesMinority = preVote && checkQuorum;
   const raft = streams.stream('swarm/raft');
   const workload = generateWorkloads(streams.stream('swarm/workloads'), focus, members);
   const servers = Array.from({ length: members }, (_, i) => `server-${i + 1}`);
@@ -50,7 +58,9 @@ export function generateSwarmScenario(seed: number): RawScenario {
   const timeline = generateTimeline(streams, target, workload.membership !== undefined, focus);
   // The clients of these rules have no credentials, need space, and know only the first members.
   const isSuitable =
-    members >= 3 && (workload.auth ?? workload.requests ?? workload.membership) === undefined;
+    toleratesMinority &&
+    members >= 3 &&
+    (workload.auth ?? workload.requests ?? workload.membership) === undefined;
   const hangsDisk = isSuitable && streams.stream('swarm/hung disk').chance(hungDiskShare);
   const staysFaulty = isSuitable && streams.stream('swarm/faulty minority').chance(faultyMinorityShare);
   return {
@@ -63,6 +73,8 @@ export function generateSwarmScenario(seed: number): RawScenario {
         heartbeat: formatMillis(timing.tickMillis),
         'election-timeout': `${formatMillis(target.electionMillis)}..${formatMillis(2 * target.electionMillis)}`,
         'whole-ticks': true,
+        ...(!preVote && { 'pre-vote': false }),
+        ...(!checkQuorum && { 'check-quorum': false }),
       },
       'request-timeout': raft.chance(0.1) ? raft.pick(['100ms', '500ms']) : '3s',
       // Usually choose small thresholds, so that snapshots, log compaction and snapshot transfers happen
@@ -81,7 +93,7 @@ export function generateSwarmScenario(seed: number): RawScenario {
       ...generateEnvironment(streams, { isStoreOnly: true }),
     },
     workload: withManyKeys(workload, streams.stream('swarm/many keys')),
-    timeline,
+    timeline: toleratesMinority ? timeline : [...timeline, ...recoverySteps],
     expect: {
       always: [...storeCheckers, 'store-deadlines'],
       liveness: '20s',
@@ -92,6 +104,14 @@ export function generateSwarmScenario(seed: number): RawScenario {
     },
     duration: formatMillis(swarmMillis),
   };
+}
+
+/** These steps end the faults of all members before the liveness check, which clears only those of a majority. */
+const recoverySteps = [step(swarmMillis, { heal: 'all' }), step(swarmMillis, { 'clear-faults': 'servers' })];
+
+function generateSize(usual: number, { membersMin = 2 }: StoreFocus, random: RandomStream): number {
+  if (usual === 1 || !random.chance(otherSizes.share)) return usual;
+  return random.pick(otherSizes.members.filter((members) => members >= membersMin));
 }
 
 function generateMembershipSettings(
@@ -141,9 +161,9 @@ function generateWorkloads(random: RandomStream, focus: StoreFocus, members: num
     })),
     auth: some(0.25 * scale, () => ({ users: 1 + random.integer(3) })),
     snapshot: some(0.2 * scale, () => ({ every: formatMillis(random.between(500, 3000)) })),
-    // Replacing a single member passes through two voters. If the one that stays crashes before it has persisted the
+    // Replacing one of fewer than three members passes through two voters. If the one that stays crashes before it has persisted the
     // commit of the removal, it needs the vote of the removed one.
-    membership: some(members > 1 ? 0.2 * scale : 0, () => ({
+    membership: some(members > 2 ? 0.2 * scale : 0, () => ({
       every: formatMillis(random.pick([30, 200, random.between(500, 3000)])),
       concurrent: random.pick([1, 2, 2, 3]),
     })),

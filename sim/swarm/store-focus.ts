@@ -18,8 +18,10 @@ import type { SwarmFault } from './fault.ts';
 import { formatMillis } from '../scenario/scenario-text.ts';
 
 export interface StoreFocus extends Weighted {
-  /** The store's size is one of these. */
+  /** The store's size is usually one of these. */
   readonly sizes: readonly number[];
+  /** Set if the focus needs a member that the others can do without. */
+  readonly membersMin?: number;
   /** Scales the likelihood of the workloads and faults that the focus does not name. */
   readonly background: number;
   /** The `kv` clients' pause is one of these. */
@@ -74,6 +76,7 @@ export const storeFocuses: Readonly<Record<string, StoreFocus>> = {
     electsQuickly: true,
     weight: 3,
     sizes: [3, 3, 3, 5],
+    membersMin: 3,
     background: 0.2,
     pausesMillis: [50, 200, 500],
     faults: consensusFaults,
@@ -103,6 +106,7 @@ export const storeFocuses: Readonly<Record<string, StoreFocus>> = {
   'lost data': {
     weight: 0.7,
     sizes: [3],
+    membersMin: 3,
     background: 0.1,
     pausesMillis: [50, 200],
     faults: lostDiskFaults,
@@ -144,6 +148,7 @@ export const storeFocuses: Readonly<Record<string, StoreFocus>> = {
   'catching up': {
     weight: 1.5,
     sizes: [3],
+    membersMin: 3,
     background: 0.1,
     pausesMillis: [50, 200],
     faults: [laggingMember],

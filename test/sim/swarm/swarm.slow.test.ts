@@ -27,10 +27,19 @@ describe('the swarm', () => {
 
   it('generates all cluster sizes, and both short and long timelines', () => {
     const generated = Array.from({ length: 100 }, (_, i) => generateSwarmScenario(i + 1));
-    expect([...new Set(generated.map(({ cluster }) => cluster.store))].toSorted()).toEqual([1, 3, 5]);
+    expect([...new Set(generated.map(({ cluster }) => cluster.store))].toSorted()).toEqual([1, 2, 3, 4, 5]);
     const counts = generated.map(({ timeline }) => timeline!.length);
     expect(Math.min(...counts)).toBeLessThan(10);
     expect(Math.max(...counts)).toBeGreaterThan(60);
+  });
+
+  it('turns off PreVote and CheckQuorum, and expects a faulty minority to be tolerated only with both', () => {
+    const generated = Array.from({ length: 300 }, (_, i) => generateSwarmScenario(i + 1));
+    const optionsOf = ({ cluster: { raft } }) =>
+      `${raft['pre-vote'] ?? true} ${raft['check-quorum'] ?? true}`;
+    expect(new Set(generated.map(optionsOf)).size).toBe(4);
+    const strict = generated.filter((one) => one.expect['faulty-minority'] ?? one.expect['hung-disk']);
+    expect(new Set(strict.map(optionsOf))).toEqual(new Set(['true true']));
   });
 
   it('includes the Raft timing that ships', () => {
