@@ -32,3 +32,17 @@ it('repeats a seed without bugs before it blames the product', async () => {
   }));
   expect(result).toBe('passes when repeated, and no bug took effect: lost write');
 });
+
+it('turns off a bug that makes runs endless, so that it takes less than a tenth of the budget', async () => {
+  let [now, lost] = [0, 0];
+  const score = new Score(['endless', 'other'], () => now);
+  const run = async (bugs) => {
+    const isStopped = bugs.includes('endless');
+    now += isStopped ? 20 : 1;
+    lost += isStopped ? 20 : 0;
+    return { isStopped, reached: bugs, failure: undefined };
+  };
+  for (let seed = 0; seed < 603; seed++) await score.test(run);
+  expect([lost, now]).toEqual([60, 660]);
+  expect(score.remaining.get('endless')).toBe(0);
+});

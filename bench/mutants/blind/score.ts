@@ -1,16 +1,25 @@
 export interface Outcome {
   /** The first violation, if the run failed. */
   readonly failure: string | undefined;
+  /** Set if the run reached its limit of CPU time. It then neither passed nor failed. */
+  readonly isStopped?: boolean;
   /** The bugs that took effect, the most recent first. */
   readonly reached: readonly string[];
 }
+
+/** A bug that may have made a run endless stays off for this many times as long as that run took. */
+const restFactor = 10;
 
 /** Attributes failures to the bugs of a blind set. A bug is found if a seed fails with it alone, and passes without it. */
 export class Score {
   /** The bugs that are not found yet, each with the number of runs that passed although it took effect. */
   readonly remaining: Map<string, number>;
+  readonly #now: () => number;
+  readonly #offUntil = new Map<string, number>();
 
-  constructor(names: readonly string[]) {
+  /** `now` returns the CPU time so far. */
+  constructor(names: readonly string[], now: () => number = () => 0) {
+    this.#now = now;
     this.remaining = new Map(names.map((name) => [name, 0]));
   }
 
@@ -22,19 +31,32 @@ export class Score {
     run: (bugs: readonly string[]) => Promise<Outcome>,
     suspectsMax = 3,
   ): Promise<string | undefined> {
-    const all = await run([...this.remaining.keys()]);
+    const startedAt = this.#now();
+    const all = await run(
+      [...this.remaining.keys()].filter((name) => (this.#offUntil.get(name) ?? 0) <= startedAt),
+    );
+    if (all.isStopped) return this.#turnOffLatest(all, startedAt);
     if (this.#recordPass(all)) return undefined;
     const none = await run([]);
+    if (none.isStopped) return 'was stopped without a planted bug';
     if (none.failure !== undefined) return `fails without a planted bug: ${none.failure}`;
     if (all.reached.length === 0) return `passes when repeated, and no bug took effect: ${all.failure}`;
     const suspects = all.reached.toSorted((a, b) => this.remaining.get(a)! - this.remaining.get(b)!);
     for (const name of suspects.slice(0, suspectsMax)) {
       const alone = suspects.length === 1 ? all : await run([name]);
-      if (this.#recordPass(alone) || alone.reached.length === 0) continue;
+      if (alone.isStopped || this.#recordPass(alone) || alone.reached.length === 0) continue;
       this.remaining.delete(name);
       return `found ${name}: ${alone.failure}`;
     }
     return `not attributed to one of ${suspects.join(', ')}: ${all.failure}`;
+  }
+
+  /** Keeps one bug from spending the budget of all others. */
+  #turnOffLatest({ reached: [latest] }: Outcome, startedAt: number): string {
+    if (latest === undefined) return 'was stopped, and no bug took effect';
+    const now = this.#now();
+    this.#offUntil.set(latest, now + restFactor * (now - startedAt));
+    return `was stopped, so ${latest} is turned off for a while`;
   }
 
   #recordPass({ failure, reached }: Outcome): boolean {

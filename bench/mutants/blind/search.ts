@@ -16,7 +16,7 @@ export interface BlindSearch {
   readonly scope: SwarmSelection['scope'];
 }
 
-const runCpuSecondsMax = { store: 60, cluster: 60, component: 15 };
+const runCpuSecondsMax = { store: 20, cluster: 60, component: 15 };
 /** Thousands of cheap seeds can repeat one failure, so each component prints only this many that find no bug. */
 const repeatsShownMax = 3;
 
@@ -30,12 +30,11 @@ async function run({ seed, record }: SeedRun, bugs: readonly string[]): Promise<
   const secondsMax = runCpuSecondsMax[scopeOfSeed(seed)];
   const { report, failure, reached } = await thread.run(seed, bugs, secondsMax);
   record(report);
-  if (report === undefined && failure === undefined)
-    console.log(`seed ${seed} was stopped after ${secondsMax} CPU seconds`);
-  return { failure, reached: reached.filter((name) => bugs.includes(name)) };
+  const isStopped = report === undefined && failure === undefined;
+  return { failure, isStopped, reached: reached.filter((name) => bugs.includes(name)) };
 }
 
-const score = new Score(names);
+const score = new Score(names, cpuSeconds);
 const seeds = { store: 0, cluster: 0, component: 0 };
 const repeats = new Map<string, number>();
 for await (const next of order) {
