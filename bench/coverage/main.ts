@@ -84,7 +84,7 @@ async function runSeeds(): Promise<readonly number[]> {
     console.log([`failed: drydock sim --swarm${scope} --seed ${seed}`, ...lines].join('\n'));
   };
   let count = 0;
-  for await (const { seed, record } of orderSeeds(source, seeds)) {
+  for await (const { seed, record } of orderSeeds(source, seeds, 'coverage')) {
     let report;
     try {
       const scenario = loadAnyScenario(source, seed);

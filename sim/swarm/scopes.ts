@@ -10,10 +10,7 @@ import { generateCaRotation } from './ca-rotation.ts';
 export const swarmScopes = ['store', 'cluster'] as const;
 export type SwarmScope = (typeof swarmScopes)[number];
 
-/**
- * One of this many seeds is a cluster. It costs about ten times as much as a store seed, so clusters get about
- * two thirds of the CPU time.
- */
+/** One of this many seeds is a cluster. A search without a last seed skips seeds to reach its own shares. */
 const seedsPerCluster = 6;
 
 /** The share of cluster seeds that test the suspicion of silent hosts. */

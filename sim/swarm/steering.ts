@@ -6,13 +6,10 @@
 
 import type { RawScenario } from '../scenario/raw-scenario.ts';
 import type { SimulationReport } from '../scenario/report.ts';
-import type { SwarmScope } from './scopes.ts';
 
 /** A steered choice is the best of this many scenarios. */
 const candidatesPerChoice = 6;
-/** Limits the seeds that one choice skips while it looks for candidates of the same scope. */
-const seedsPerChoiceMax = 200;
-/** Choices are unsteered until this many runs of the scope have finished. */
+/** Choices are unsteered until this many runs have finished. */
 const warmUpRuns = 20;
 const learningRate = 0.05;
 /** Deeper values, such as the fields of a pod template, are not features. */
@@ -23,35 +20,25 @@ type Coverage = Pick<SimulationReport, 'probes' | 'points' | 'branches'>;
 export class Steering {
   readonly #seeds: Iterator<number>;
   readonly #generate: (seed: number) => RawScenario;
-  readonly #scopeOf: (seed: number) => SwarmScope;
-  /** Store and cluster scenarios are compared separately, so that steering does not change their shares. */
-  readonly #models = { store: new CoverageModel(), cluster: new CoverageModel() };
+  readonly #model = new CoverageModel();
   /** The scenarios that are running, by seed. */
   readonly #running = new Map<number, Candidate>();
   #choices = 0;
 
   /** `seeds` must not end. */
-  constructor(
-    seeds: Iterator<number>,
-    generate: (seed: number) => RawScenario,
-    scopeOf: (seed: number) => SwarmScope,
-  ) {
-    this.#scopeOf = scopeOf;
+  constructor(seeds: Iterator<number>, generate: (seed: number) => RawScenario) {
     this.#seeds = seeds;
     this.#generate = generate;
   }
 
   /** Returns the next seed to run. Every other choice is unsteered, because bugs also lie far from any probe. */
   next(): number {
-    let best = this.#candidateOf(this.#nextSeed());
-    const { model } = best;
+    const model = this.#model;
+    let best = this.#nextCandidate();
     if (this.#choices++ % 2 === 1 && model.runs >= warmUpRuns) {
       let bestScore = model.score(best.features);
-      for (let found = 1, drawn = 1; found < candidatesPerChoice && drawn < seedsPerChoiceMax; drawn++) {
-        const seed = this.#nextSeed();
-        if (this.#scopeOf(seed) !== this.#scopeOf(best.seed)) continue;
-        const candidate = this.#candidateOf(seed);
-        found++;
+      for (let found = 1; found < candidatesPerChoice; found++) {
+        const candidate = this.#nextCandidate();
         const score = model.score(candidate.features);
         if (score > bestScore) [best, bestScore] = [candidate, score];
       }
@@ -67,21 +54,17 @@ export class Steering {
     const reached = [probes, points, branches].flatMap((counts) =>
       Object.keys(counts).filter((name) => counts[name]! > 0),
     );
-    candidate?.model.learn(candidate.features, new Set(reached));
+    if (candidate !== undefined) this.#model.learn(candidate.features, new Set(reached));
   }
 
-  #nextSeed(): number {
-    return this.#seeds.next().value as number;
-  }
-
-  #candidateOf(seed: number): Candidate {
-    return { seed, model: this.#models[this.#scopeOf(seed)], features: featuresOf(this.#generate(seed)) };
+  #nextCandidate(): Candidate {
+    const seed = this.#seeds.next().value as number;
+    return { seed, features: featuresOf(this.#generate(seed)) };
   }
 }
 
 interface Candidate {
   readonly seed: number;
-  readonly model: CoverageModel;
   readonly features: readonly string[];
 }
 

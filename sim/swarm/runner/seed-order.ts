@@ -4,29 +4,21 @@ import { Steering } from '../steering.ts';
 import { seedCount, seedsIn, type Seeds } from '../../runner/seeds.ts';
 import { loadRawScenario } from '../../runner/source.ts';
 import { inOrder, type SeedRun } from '../../runner/sweep.ts';
+import { componentKinds, otherComponents, scenarioKinds, type SeedKind } from './search-shares.ts';
 import { scenarioSourceOf, type AnySource, type SwarmSource } from './source.ts';
 
 type Result = Pick<SimulationReport, 'events' | 'probes' | 'points' | 'branches'>;
 
-/** The seeds of one component, or those of stores and clusters. */
-interface Share {
-  readonly weight: number;
+/** The seeds of one component, or of one kind of scenario. */
+interface Share extends SeedKind {
+  /** The part of the kind's share that it gets. Defaults to all. */
+  readonly part?: number;
   /** This many runs can start before the first has finished. */
   readonly lagMin: number;
-  /** The assumed cost of the first run. */
-  readonly firstCost: number;
   next(): number;
-  /** Returns the run's cost. */
-  learn(seed: number, result: Result): number;
+  learn?(seed: number, result: Result): void;
 }
 
-/**
- * Stores and clusters get this many times as much as components. Components cover most of the code outside the store,
- * and their runs are far cheaper than a cluster's.
- */
-const othersPerComponents = 1;
-/** The relative CPU time of a simulated event. Measured time would make the order depend on the machine. */
-const eventCosts = { store: 1, cluster: 4, component: 1 };
 /** Generating a scenario and starting its run cost about as much as this many events. */
 const setupEvents = 50;
 const unfinished: Result = { events: 150_000, probes: {}, points: {}, branches: {} };
@@ -38,33 +30,48 @@ const lagFraction = 0.25;
 const lagMax = 500;
 
 /**
- * A range runs exactly its seeds. A swarm without a last seed divides its work between the scopes and between the
- * components, and steers its stores and clusters by coverage. The sequence depends only on the arguments and the
+ * A range runs exactly its seeds. A swarm without a last seed divides its time between the kinds of seeds in
+ * search-shares.ts, and steers its stores and clusters by coverage. The sequence depends only on the arguments and the
  * results, not on when they are recorded. Several threads can share the generator.
  */
 export async function* orderSeeds(
   source: AnySource,
   seeds: Seeds | readonly number[],
+  goal: 'bugs' | 'coverage' = 'bugs',
 ): AsyncGenerator<SeedRun, void> {
   if (source.type === 'file' || Number.isFinite(seedCount(seeds))) return yield* inOrder(seeds);
-  const shares = sharesOf(source, seeds).map((share) => ({
+  const shares = [...scenarioShares(source, seeds), ...componentShares(source, seeds)].map((share) => ({
     ...share,
+    share: (share.part ?? 1) * (goal === 'bugs' ? share.share : (share.coverageShare ?? share.share)),
     runs: 0,
-    cost: 0,
-    pending: [] as { seed: number; estimate: number; result: Promise<Result> }[],
+    finished: 0,
+    /** The events of the finished runs. */
+    events: 0,
+    pending: [] as { seed: number; result: Promise<Result> }[],
   }));
+  // A share takes its turn by when its next run would end, so a costly run waits until its share has accrued.
+  const dueOf = ({
+    share,
+    eventMicros,
+    usualEvents,
+    runs,
+    finished,
+    events,
+  }: (typeof shares)[number]): number =>
+    ((runs + 1) * ((events + usualEvents) / (finished + 1) + setupEvents) * eventMicros) / share;
   for (;;) {
-    const share = shares.reduce((a, b) => (b.cost / b.weight < a.cost / a.weight ? b : a));
+    const share = shares.reduce((a, b) => (dueOf(b) < dueOf(a) ? b : a));
     if (share.pending.length >= Math.min(share.lagMin + share.runs * lagFraction, lagMax)) {
-      const { seed, estimate, result } = share.pending.shift()!;
-      share.cost += share.learn(seed, await result) - estimate;
+      const { seed, result } = share.pending.shift()!;
+      const finished = await result;
+      share.learn?.(seed, finished);
+      share.events += finished.events;
+      share.finished++;
       continue;
     }
     const seed = share.next();
-    const estimate = share.runs === 0 ? share.firstCost : share.cost / share.runs;
     const { promise, resolve } = Promise.withResolvers<Result>();
-    share.pending.push({ seed, estimate, result: promise });
-    share.cost += estimate;
+    share.pending.push({ seed, result: promise });
     share.runs++;
     yield {
       seed,
@@ -74,29 +81,41 @@ export async function* orderSeeds(
   }
 }
 
-function sharesOf(source: SwarmSource, seeds: Seeds | readonly number[]): Share[] {
-  const weights = selectComponents(source).map(({ weight = 1 }) => weight);
-  const firstRound = source.scope === undefined ? Math.ceil(firstComponentSeed / weights.length) : 0;
-  const components = weights.map((weight, i): Share => {
+function componentShares(source: SwarmSource, seeds: Seeds | readonly number[]): Share[] {
+  const selected = selectComponents(source);
+  const firstRound = source.scope === undefined ? Math.ceil(firstComponentSeed / selected.length) : 0;
+  const othersWeight = selected.reduce(
+    (sum, { name, weight = 1 }) => sum + (name in componentKinds ? 0 : weight),
+    0,
+  );
+  return selected.map(({ name, weight = 1 }, i) => {
     const rounds = seedsIn(seeds);
     return {
-      weight: weight / weights.reduce((a, b) => a + b),
-      lagMin: Math.ceil(64 / weights.length),
-      firstCost: 300,
-      next: () => (firstRound + (rounds.next().value as number)) * weights.length + i,
-      learn: (_, { events }) => (events + setupEvents) * eventCosts.component,
+      ...(componentKinds[name] ?? { ...otherComponents, part: weight / othersWeight }),
+      lagMin: Math.ceil(64 / selected.length),
+      next: () => (firstRound + (rounds.next().value as number)) * selected.length + i,
     };
   });
-  if (source.scope === 'component') return components;
-  const steering = new Steering(
-    seedsIn(seeds),
-    (seed) => loadRawScenario(scenarioSourceOf(source), seed),
-    (seed) => scopeIn(source, seed),
-  );
-  const learn = (seed: number, result: Result): number => {
-    steering.record(seed, result);
-    return (result.events + setupEvents) * eventCosts[scopeIn(source, seed)];
-  };
-  const next = () => steering.next();
-  return [...components, { weight: othersPerComponents, lagMin: 16, firstCost: 30_000, next, learn }];
+}
+
+function scenarioShares(source: SwarmSource, seeds: Seeds | readonly number[]): Share[] {
+  const kindOf = (seed: number) =>
+    scenarioKinds.find(
+      ({ scope, includes }) => scope === scopeIn(source, seed) && (includes?.(seed) ?? true),
+    );
+  const only = source.scope ?? (source.policy === undefined ? undefined : 'cluster');
+  return scenarioKinds
+    .filter(({ scope }) => (only ?? scope) === scope)
+    .map((kind) => {
+      const steering = new Steering(
+        Iterator.from(seedsIn(seeds)).filter((seed) => kindOf(seed) === kind),
+        (seed) => loadRawScenario(scenarioSourceOf(source), seed),
+      );
+      return {
+        ...kind,
+        lagMin: 16,
+        next: () => steering.next(),
+        learn: (seed, result) => steering.record(seed, result),
+      };
+    });
 }

@@ -2,6 +2,8 @@ import { expect, it } from 'vitest';
 
 import { components } from '../../../sim/swarm/component/registry.ts';
 import { orderSeeds } from '../../../sim/swarm/runner/seed-order.ts';
+import { componentKinds, otherComponents, scenarioKinds } from '../../../sim/swarm/runner/search-shares.ts';
+import { scopeOf } from '../../../sim/swarm/scopes.ts';
 import { chooseFirstSeed, parseSeeds } from '../../../sim/runner/seeds.ts';
 import { componentOf } from '../../../sim/swarm/component-seeds.ts';
 import { loadAnyScenario, selectSource } from '../../../sim/swarm/runner/source.ts';
@@ -37,23 +39,48 @@ it.each([
 it('divides the events between components by weight, whatever a seed costs', async () => {
   const eventsOf = (seed) => 1000 * (1 + ((seed % components.length) % 4));
   const seeds = await search({ scope: 'component' }, 5000, (seed) => ({ events: eventsOf(seed) }));
-  const shares = components.map(
-    ({ weight = 1 }, i) =>
-      (seeds.filter((seed) => seed % components.length === i).length * eventsOf(i)) / weight,
+  const shares = components.flatMap(({ name, weight = 1 }, i) =>
+    name in componentKinds
+      ? []
+      : (seeds.filter((seed) => seed % components.length === i).length * eventsOf(i)) / weight,
   );
   expect(Math.max(...shares) / Math.min(...shares)).toBeLessThan(1.3);
 });
 
+function kindOf(seed) {
+  const component = componentOf({}, seed);
+  if (component !== undefined) return componentKinds[component.name] ?? otherComponents;
+  return scenarioKinds.find(({ scope, includes }) => scope === scopeOf(seed) && (includes?.(seed) ?? true));
+}
+
+const usual = (seed) => ({ events: kindOf(seed).usualEvents });
+
+it('gives each kind of seed its share of the time, and starts with the store', async () => {
+  const kinds = [...scenarioKinds, ...Object.values(componentKinds), otherComponents];
+  const seeds = await search({}, 3000, usual);
+  const microsOf = (kind, some) =>
+    some.filter((seed) => kindOf(seed) === kind).length * (kind.usualEvents + 50) * kind.eventMicros;
+  const perShare = kinds.map((kind) => microsOf(kind, seeds) / kind.share);
+  expect(Math.max(...perShare) / Math.min(...perShare)).toBeLessThan(1.3);
+  // These seeds take about five seconds.
+  const first = kinds.map((kind) => microsOf(kind, seeds.slice(0, 30)));
+  expect(
+    microsOf(
+      scenarioKinds.find(({ includes }) => includes === undefined),
+      seeds.slice(0, 30),
+    ),
+  ).toBeGreaterThan(first.reduce((a, b) => a + b) / 2);
+});
+
 it('runs every scope and component, with distinct seeds in each shard', async () => {
   const seeds = [];
-  for (const shard of ['0/2', '1/2'])
-    seeds.push(...(await search({}, 200, () => ({ events: 250 }), { shard })));
+  for (const shard of ['0/2', '1/2']) seeds.push(...(await search({}, 1000, usual, { shard })));
   const chosen = seeds.flatMap((seed) => componentOf({}, seed) ?? []);
-  expect([new Set(seeds).size, new Set(chosen).size]).toEqual([400, components.length]);
-  // A store or cluster is assumed to cost as much as 100 of these seeds, so half of the time is one seed in 100.
-  expect(seeds.filter((seed) => seed < 5000).toSorted()).toEqual([4711, 4712, 4713, 4714]);
+  expect([new Set(seeds).size, new Set(chosen).size]).toEqual([2000, components.length]);
+  expect(new Set(seeds.filter((seed) => seed < 1e6).map(scopeOf))).toEqual(new Set(['store', 'cluster']));
   const named = selectSource(undefined, { swarm: true, component: chosen[0].name });
-  expect(loadAnyScenario(named, seeds[0])).toEqual(loadAnyScenario({ type: 'swarm' }, seeds[0]));
+  const seed = seeds.find((one) => componentOf({}, one));
+  expect(loadAnyScenario(named, seed)).toEqual(loadAnyScenario({ type: 'swarm' }, seed));
 });
 
 it('starts only a timed search at a fresh seed', () => {

@@ -4,7 +4,7 @@ import { RandomStreams } from '../../../sim/engine/core/random-streams.ts';
 import { seedsIn } from '../../../sim/runner/seeds.ts';
 import { Steering } from '../../../sim/swarm/steering.ts';
 
-/** A fifth of the scenarios have API servers, and a tenth have a `wipe` step. */
+/** A tenth of the scenarios have a `wipe` step. */
 function generate(seed: number) {
   const random = new RandomStreams(seed).stream('test');
   const actions = [
@@ -14,16 +14,14 @@ function generate(seed: number) {
   ].filter(([, share]) => random.chance(share));
   return {
     name: `s${seed}`,
-    cluster: random.chance(0.2) ? { servers: 3, agents: 3 } : { store: 3 },
+    cluster: { store: 3 },
     timeline: actions.map(([action]) => ({ at: `${random.integer(9000)}ms`, [action]: 'leader' })),
   };
 }
 
 /** Returns the scenarios of a sweep in which each action reaches a probe of its own. */
 function steeredScenarios(runs: number) {
-  const steering = new Steering(seedsIn({ from: 1, to: Infinity, index: 0, of: 1 }), generate, (seed) =>
-    'store' in generate(seed).cluster ? 'store' : 'cluster',
-  );
+  const steering = new Steering(seedsIn({ from: 1, to: Infinity, index: 0, of: 1 }), generate);
   return Array.from({ length: runs }, () => {
     const seed = steering.next();
     const scenario = generate(seed);
@@ -41,8 +39,7 @@ describe('coverage steering', () => {
     expect(shareOf(({ timeline }) => timeline.some((step) => 'wipe' in step))).toBeGreaterThan(0.18);
   });
 
-  it('keeps the shares of store and cluster scenarios, and repeats no seed', () => {
-    expect(shareOf(({ cluster }) => cluster.store === undefined)).toBeCloseTo(0.2, 1);
+  it('repeats no seed', () => {
     expect(new Set(scenarios.map(({ name }) => name)).size).toBe(600);
   });
 });

@@ -45,7 +45,7 @@ function addSimCommand(program: Command): Command {
     .option('--seeds <from..to>', 'sweep: run every seed in this range')
     .option(
       '--minutes <m>',
-      'sweep: start new seeds until this many minutes have passed; with --swarm and without --seeds, components get about half of the time, and coverage steers the other seeds',
+      'sweep: start new seeds until this many minutes have passed; with --swarm and without --seeds, the store gets about two thirds of the time, and coverage steers the seeds of stores and clusters',
     )
     .option(
       '--first-seed <n>',

@@ -1,0 +1,34 @@
+/** How a search without a last seed divides its time. docs/design/simulator.md gives the reasons for the shares. */
+
+import type { SwarmScope } from '../scopes.ts';
+
+export interface SeedKind {
+  /** Its share of the time, relative to the other kinds that the search includes. */
+  readonly share: number;
+  /** Its share in `npm run swarm:coverage`, which must reach all code instead. Defaults to `share`. */
+  readonly coverageShare?: number;
+  /** The CPU time of a simulated event. Measured time would make the order of seeds depend on the machine. */
+  readonly eventMicros: number;
+  /** The events that a run is assumed to have until the first results have arrived. */
+  readonly usualEvents: number;
+}
+
+export interface ScenarioKind extends SeedKind {
+  readonly scope: SwarmScope;
+  /** Selects some of the scope's seeds. Defaults to all that no earlier kind has selected. */
+  readonly includes?: (seed: number) => boolean;
+}
+
+/** The kinds of seeds that generate a store or a cluster. */
+export const scenarioKinds: readonly ScenarioKind[] = [
+  { scope: 'store', share: 58, coverageShare: 16, eventMicros: 50, usualEvents: 16_000 },
+  { scope: 'cluster', share: 14, coverageShare: 34, eventMicros: 250, usualEvents: 30_000 },
+];
+
+/** The components that have a share of their own, by name. */
+export const componentKinds: Readonly<Record<string, SeedKind>> = {
+  raft: { share: 8, coverageShare: 1, eventMicros: 150, usualEvents: 80 },
+};
+
+/** The other components divide this share by their weights. */
+export const otherComponents: SeedKind = { share: 20, coverageShare: 49, eventMicros: 110, usualEvents: 700 };
