@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 
 import { JournalBackends } from '../../../sim/engine/backend/journal-backend.ts';
 import { encodeUtf8 } from '../../../src/base/bytes.ts';
@@ -234,7 +234,15 @@ describe('lost data', () => {
   it('is reported by a peer that has the publication in its log, but no longer in its backend', async () => {
     const hosts = new Hosts();
     hosts.backendCommitMillis = 600_000;
+    // Whether the commit index reaches the disk otherwise depends on the timing of later writes.
+    const { append } = DurableLog.prototype;
+    const spy = vi
+      .spyOn(DurableLog.prototype, 'append')
+      .mockImplementation(function (entries, state, mustSync) {
+        return append.call(this, entries, state && { ...state, commit: 1 }, mustSync);
+      });
     await hosts.start('abc');
+    spy.mockRestore();
     hosts.crash('ac');
     hosts.wipe('b');
     await hosts.start('c');

@@ -139,11 +139,12 @@ duration: 9s`;
 describe('lease checkpoints', () => {
   const scenario = `
 cluster: {store: 3, raft: {heartbeat: 20ms, whole-ticks: true}}
-workload: {lease: {holders: 20, irregular: true}}
+workload: {lease: {holders: 60, irregular: true}}
 timeline:
   - {at: 0s, rare-paths: {host: servers, branch: lease.checkpoint, fires: 90%}}
   - {at: 0s, disk: {host: servers, slow-sync: 20ms}}
   - {at: 3s, restart: 'follower[0]'}
+  - {at: 4s, restart: 'follower[1]'}
 expect: {}
 duration: 6s`;
 
