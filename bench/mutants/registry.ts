@@ -2,6 +2,7 @@ import { controllerMutants } from './definitions/controllers.ts';
 import { componentMutants } from './definitions/components.ts';
 import { damagedLogMutants } from './definitions/damaged-log.ts';
 import { hostStepMutants } from './definitions/host-steps.ts';
+import { guardMutants } from './definitions/guards.ts';
 import { keyspaceMutants } from './definitions/keyspace.ts';
 import { oneHistoryMutants } from './definitions/one-history.ts';
 import { raftMutants } from './definitions/raft.ts';
@@ -23,6 +24,7 @@ export const clusterMutants: readonly Mutant[] = [
   ...controllerMutants,
   ...componentMutants,
   ...hostStepMutants,
+  ...guardMutants,
   ...regressionMutants,
 ];
 

@@ -1,6 +1,7 @@
 import type { Component } from './component.ts';
 import { accessControlComponent } from './components/access-control.ts';
 import { addressKeeperComponent } from './components/address-keeper.ts';
+import { apiQuota } from './components/api-quota.ts';
 import { apiAggregation, apiAllocation, apiStorage } from './components/api-storage.ts';
 import { apiWebhooks } from './components/api-webhooks.ts';
 import { attachDetachComponent } from './components/attach-detach.ts';
@@ -14,10 +15,12 @@ import { disruptionComponent } from './components/disruption.ts';
 import { dnsSettingsComponent } from './components/dns-settings.ts';
 import { endpointsComponent } from './components/endpoints.ts';
 import { expiryComponent } from './components/expiry.ts';
+import { fencingComponent } from './components/fencing.ts';
 import { garbageCollectorComponent } from './components/garbage-collector.ts';
 import { jobComponent } from './components/job.ts';
 import { keyRotation } from './components/key-rotation.ts';
 import { kubeletDevicesComponent } from './components/kubelet-devices.ts';
+import { kubeletDiskComponent } from './components/kubelet-disk.ts';
 import { kubeletImagesComponent } from './components/kubelet-images.ts';
 import { kubeletVolumesComponent } from './components/kubelet-volumes.ts';
 import { kubeletComponent } from './components/kubelet.ts';
@@ -31,6 +34,7 @@ import { raftComponent } from './components/raft.ts';
 import { replicaSetComponent } from './components/replicaset.ts';
 import { resourceClaimComponent } from './components/resource-claim.ts';
 import { resourceQuotaComponent } from './components/resource-quota.ts';
+import { restoreHoldComponent } from './components/restore-hold.ts';
 import { revocation } from './components/revocation.ts';
 import { schedulerComponent, schedulerQueueComponent } from './components/scheduler.ts';
 import { serviceLbComponent } from './components/service-lb.ts';
@@ -74,18 +78,22 @@ export const components: readonly Component[] = [
   kubeletVolumesComponent,
   kubeletDevicesComponent,
   kubeletImagesComponent,
+  kubeletDiskComponent,
   proxyComponent,
   // The API server and credentials.
   apiStorage,
   apiAllocation,
+  apiQuota,
   apiAggregation,
   apiWebhooks,
   revocation,
+  restoreHoldComponent,
   keyRotation,
   // The network between hosts.
   virtualIpComponent,
   addressKeeperComponent,
   proberComponent,
+  fencingComponent,
   dnsSettingsComponent,
   // The store.
   raftComponent,

@@ -30,14 +30,14 @@ const rules = defineRules('API servers', {
   'live-parent': 'A new object has a live namespace and definition, and none outlives its definition.',
 });
 
-const namespacePath = '/api/v1/namespaces/app';
+export const namespacePath = '/api/v1/namespaces/app';
 const definitionsPath = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions';
 const definitionKey = 'apiextensions.k8s.io/customresourcedefinitions/widgets.sim.test';
 const storedResources = ['configmaps', 'secrets', 'widgets', 'events'];
 const event = { involvedObject: { namespace: 'app' } };
 const eventProbe = { line: `POST ${namespacePath}/events`, body: { ...event, metadata: { name: 'probe' } } };
 const quotaSchema = patternSchema(/^\d+$/, 'an integer in quotes');
-const defaults = {
+export const apiDefaults = {
   calls: ['store', 'store:txn', 'store:txn', 'store:range'],
   limits: ['apiserver.'],
   twoInstancesShare: 0.6,
@@ -59,7 +59,12 @@ function bodiesOf(plan: Plan, options: GeneratorOptions, base: () => object): ()
 }
 
 /** Adds creations, patches and deletions of a few objects. `invalid` are bodies that the resource must reject. */
-function addWrites(plan: Plan, path: string, bodyOf: () => JsonMap, invalid: readonly JsonMap[] = []): void {
+export function addWrites(
+  plan: Plan,
+  path: string,
+  bodyOf: () => JsonMap,
+  invalid: readonly JsonMap[] = [],
+): void {
   const { random } = plan;
   const name = (): string => `item-${plan.magnitude(1, 6)}`;
   const metadata = () => ({
@@ -97,7 +102,7 @@ function addWrites(plan: Plan, path: string, bodyOf: () => JsonMap, invalid: rea
 }
 
 /** Checks that a new object has a live namespace and definition, and that no object outlives its definition. */
-async function createServers(run: Run): Promise<ApiServers> {
+export async function createServers(run: Run): Promise<ApiServers> {
   const servers = new ApiServers(run);
   const { store, objects } = servers;
   await store.put('/registry/namespaces/app', {
@@ -125,11 +130,11 @@ async function createServers(run: Run): Promise<ApiServers> {
 }
 
 export const apiStorage: Component<{ readonly resource: string; readonly memoryBytes: number }> = {
-  ...defaults,
+  ...apiDefaults,
   name: 'api-storage',
   weight: 3,
   settings: { resource: { enum: storedResources }, memoryBytes: positiveSchema },
-  actions: { ...defaults.actions, damage: durationSchema },
+  actions: { ...apiDefaults.actions, damage: durationSchema },
   watches: ['configmaps', 'configmaps', 'secrets', 'sim.test', 'namespaces', 'apiextensions.k8s.io'],
   generate(plan) {
     const { random } = plan;
@@ -191,11 +196,11 @@ export const apiStorage: Component<{ readonly resource: string; readonly memoryB
 
 /** Cluster IPs, node ports, quota and disruption budgets: what a write must claim to take effect. */
 export const apiAllocation: Component<{ readonly hard: Readonly<Record<string, string>> }> = {
-  ...defaults,
+  ...apiDefaults,
   name: 'api-allocation',
   watches: ['services', 'resourcequotas', 'poddisruptionbudgets'],
   settings: { hard: keysSchema({}, { services: quotaSchema, 'services.nodeports': quotaSchema }) },
-  actions: { ...defaults.actions, recount: instanceSchema, repair: instanceSchema },
+  actions: { ...apiDefaults.actions, recount: instanceSchema, repair: instanceSchema },
   generate(plan) {
     const { random } = plan;
     const values = {
@@ -276,7 +281,7 @@ export const apiAllocation: Component<{ readonly hard: Readonly<Record<string, s
 };
 
 export const apiAggregation: Component<null> = {
-  ...defaults,
+  ...apiDefaults,
   name: 'api-aggregation',
   weight: 0.3,
   calls: ['store', 'extension', 'extension'],

@@ -1,6 +1,7 @@
 import { type JsonMap, mapOf } from '../../../../src/api/formats/json.ts';
 import { unknownAround } from '../../../../src/api/schema/protobuf-envelope.ts';
 import type { ApiObject } from '../../../../src/api/types/meta.ts';
+import type { QuotaOptions } from '../../../../src/apiserver/storage/object-quota.ts';
 import { concatBytes, decodeUtf8, encodeUtf8 } from '../../../../src/base/bytes.ts';
 import { jsonResponse } from '../../../../src/cluster/join/join-service.ts';
 import type { EtcdClient } from '../../../../src/etcd/client/client.ts';
@@ -84,6 +85,10 @@ export class ApiServers {
   readonly store: StoreModel;
   /** The stored objects by key, without `/registry/`. */
   readonly objects = new Map<string, ApiObject & JsonMap>();
+  /** Called when a server receives a request. The result is called with the complete response. */
+  readonly onRequest = new Set<
+    (step: ApiStep, parts: ApiParts, instance: Instance) => (status: number, text: string) => void
+  >();
   readonly #run: Run;
   readonly #serving: Serving<ApiParts>;
 
@@ -104,6 +109,7 @@ export class ApiServers {
     memoryBytes = 1e8,
     extraResources = [] as readonly string[],
     probe = defaultProbe,
+    quotaOf = (_index: number): QuotaOptions | undefined => undefined,
   }): Contract {
     const run = this.#run;
     const sendProbe = async (instance: number): Promise<void> => {
@@ -123,7 +129,8 @@ export class ApiServers {
           ...(encryption && { extraHandler: encryption.handle }),
         };
         const platform = withContainment(withResponder(run, instance, respond));
-        const parts = startApiParts(platform, options, { memoryBytes, extraResources }, signal);
+        const quota = quotaOf(instance.host.index);
+        const parts = startApiParts(platform, options, { memoryBytes, extraResources, quota }, signal);
         await Promise.all([this.#serving.serve(instance, parts, signal), encryption?.run(signal)]);
         parts.registries.stop();
       },
@@ -150,6 +157,11 @@ export class ApiServers {
     await this.store.etcd.deleteRange({ key });
   }
 
+  /** Runs `task` in a server. Does nothing if the server is down. */
+  withParts(index: number, task: (parts: ApiParts, instance: Instance) => Promise<void>): Promise<void> {
+    return this.#serving.call(index, task);
+  }
+
   /** Runs `task` in a server, with a store client that faults can hit. Does nothing if the server is down. */
   withStore(index: number, task: (etcd: EtcdClient) => Promise<void>): Promise<void> {
     return this.#serving.call(index, (_, instance) => task(this.store.connect(instance).client));
@@ -174,7 +186,9 @@ export class ApiServers {
     };
   }
 
-  async #exchange({ chain }: ApiParts, { platform }: Instance, step: ApiStep): Promise<number> {
+  async #exchange(parts: ApiParts, instance: Instance, step: ApiStep): Promise<number> {
+    const [{ chain }, { platform }] = [parts, instance];
+    const listeners = Array.from(this.onRequest, (listener) => listener(step, parts, instance));
     const run = this.#run;
     const id = `request-${++this.#requestCount}`;
     const ended = Promise.withResolvers<void>();
@@ -212,6 +226,7 @@ export class ApiServers {
     ended.resolve();
     run.log('client', () => `${id} ${request.method} ${request.path} ${status} ${text}`);
     if (isAborted || !headers['content-type']?.includes('json')) return status;
+    for (const listener of listeners) listener(status, text);
     for (const value of step.line.includes('watch') ? text.split('\n').filter(Boolean) : [text])
       run.bus.emit({ type: 'api-responded', server: '', request, status, read: () => JSON.parse(value) });
     const [, token] = /"continue":"(.+?)"/.exec(text) ?? [];

@@ -12,6 +12,7 @@ import { servedResources } from '../../../../src/apiserver/registry/served-resou
 import { Router, type RouterOptions } from '../../../../src/apiserver/router.ts';
 import { ServerMetrics } from '../../../../src/apiserver/server-metrics.ts';
 import { Compactor } from '../../../../src/apiserver/storage/compactor.ts';
+import type { QuotaOptions } from '../../../../src/apiserver/storage/object-quota.ts';
 import { HistoryBudget } from '../../../../src/apiserver/watch/event-history.ts';
 import { runContained } from '../../../../src/platform/containment.ts';
 import type { Platform } from '../../../../src/platform/platform.ts';
@@ -42,7 +43,12 @@ export function startApiParts(
   {
     memoryBytes,
     extraResources,
-  }: { readonly memoryBytes: number; readonly extraResources: readonly string[] },
+    quota,
+  }: {
+    readonly memoryBytes: number;
+    readonly extraResources: readonly string[];
+    readonly quota: QuotaOptions | undefined;
+  },
   signal: AbortSignal,
 ): ApiParts {
   const options = { ...settings, ...given };
@@ -53,7 +59,7 @@ export function startApiParts(
   const authorization = new Authorization();
   authorization.authorize = async () => ({ decision: 'allow', reason: '' });
   const historyBudget = new HistoryBudget(memoryBytes / 4);
-  const registries = new Registries(platform, { ...options, resources, authorization, historyBudget });
+  const registries = new Registries(platform, { ...options, resources, authorization, historyBudget, quota });
   const parts = {
     version,
     registries,

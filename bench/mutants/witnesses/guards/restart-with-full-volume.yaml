@@ -1,0 +1,4 @@
+name: overfull-volume-forgotten
+component: kubelet-disk
+timeline: [{at: 0ms, create: {resource: pods, object: {metadata: {name: pod-1}, spec: {nodeName: node, containers: [{name: main, image: app:1, env: [{name: STOP_MILLIS, value: "3000"}], volumeMounts: [{name: data, mountPath: /data}]}], volumes: [{name: data, persistentVolumeClaim: {claimName: data-1}}]}}}}, {at: 8751ms, use: [data-1, 65]}, {at: 8751ms, use: [host, 20]}, {at: 31902ms, use: [host, 0]}, {at: 50296ms, restart: {how: stop, after: 172ms}}, {at: 77631ms, create: {resource: pods, object: {metadata: {name: pod-3}, spec: {nodeName: node, containers: [{name: main, image: app:1, env: [{name: STOP_MILLIS, value: "8000"}], volumeMounts: [{name: data, mountPath: /data}]}], volumes: [{name: data, persistentVolumeClaim: {claimName: data-1}}]}}}}]
+duration: 90000ms
