@@ -111,6 +111,15 @@ describe('a live cluster', { ...requires('systemd-hosts', 'archive', 'release', 
     expect(await listContainers()).toEqual(before);
   });
 
+  it('ignores the signals of etcd in the server and its children', async () => {
+    const list = "pgrep -f 'drydock[.]js'";
+    const before = await succeed(h1, list);
+    expect(before.split('\n').length).toBeGreaterThanOrEqual(2);
+    await succeed(h1, `for each in USR1 USR2 ALRM PROF IO PWR XCPU; do kill -s $each $(${list}); done`);
+    await writer.progress(10, polling.timeout);
+    expect(await succeed(h1, `${list}; ss -Hltn sport = :9229`)).toBe(before);
+  });
+
   it('is left alone by a trial restore, also while its addresses move', async () => {
     await succeed(h1, 'drydock snapshot save backup.db; kubectl create configmap newer');
     for (const host of [h2, h3, spare]) copyFrom(h1, host, 'backup.db');
@@ -125,6 +134,9 @@ describe('a live cluster', { ...requires('systemd-hosts', 'archive', 'release', 
       spare,
       `kubectl run anywhere --image host --overrides '{"spec": {"nodeName": "h4", "tolerations": [{"operator": "Exists"}]}}' -- sleep 7777`,
     );
+    const joined = `echo '{"apiVersion": "v1", "kind": "Node", "metadata": {"name": "joined"}}' |
+      kubectl create --dry-run=server -o yaml -f -`;
+    expect(await succeed(spare, joined)).toContain('key: drydock.dev/copy');
     await eventually(spare, 'kubectl get events | grep RestoredCopy');
     await succeed(spare, "! pgrep -xf 'sleep 7777'");
     expect((await run(spare, 'kubectl exec deployment/clock -- true')).stderr).toContain(
