@@ -17,7 +17,12 @@ export function serveSeeds<Source>(prepare: (source: Source) => Run): void {
   port.on('message', ({ seed, job: next }: WorkerRequest<Source>) => {
     if (next !== undefined) [job, run] = [next, undefined];
     run ??= prepare(job.source);
-    void run({ seed, twice: job.twice, log: job.log === true }).then((report) => {
+    void run({
+      seed,
+      twice: job.twice,
+      log: job.log === true,
+      ...(job.reseed && { reseed: job.reseed }),
+    }).then((report) => {
       // Unlike `rss`, these two figures belong to this thread.
       const { heapTotal, external } = process.memoryUsage();
       port.postMessage({ report, memoryBytes: heapTotal + external } satisfies WorkerResponse);

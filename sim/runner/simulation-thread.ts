@@ -2,7 +2,7 @@ import { scriptPath, type ScriptName } from '../../src/host/program.ts';
 import { WorkerPool } from '../../src/host/worker-pool.ts';
 import type { ParameterValues } from '../scenario/parameters.ts';
 import type { PairRun } from '../scenario/remedy/pair.ts';
-import type { TimedReport } from './scenario-run.ts';
+import type { RunOptions, TimedReport } from './scenario-run.ts';
 import type { FileSource } from './source.ts';
 
 /** What sim-worker.ts reads a scenario from. */
@@ -27,6 +27,7 @@ export interface SimulationJob<Source = WrittenSource> {
   readonly twice: boolean;
   /** Whether the report includes the run's log. */
   readonly log?: boolean;
+  readonly reseed?: RunOptions['reseed'];
 }
 
 export interface WorkerRequest<Source> {

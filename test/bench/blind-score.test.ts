@@ -46,3 +46,14 @@ it('turns off a bug that makes runs endless, so that it takes less than a tenth 
   expect([lost, now]).toEqual([60, 660]);
   expect(score.remaining.get('endless')).toBe(0);
 });
+
+it.each([
+  ['credits a bug', (bugs) => bugs.includes('a'), 'found a in continuation 2: lost write'],
+  ['credits no bug if it also fails without any', () => true, 'not attributed to one of a, b: lost write'],
+])('a continuation with other timing %s', async (_, fails, result) => {
+  const run = async (bugs, continuation) => ({
+    reached: bugs,
+    failure: bugs.length === 2 || (continuation === 2 && fails(bugs)) ? 'lost write' : undefined,
+  });
+  expect(await new Score(['a', 'b']).test(run)).toBe(result);
+});

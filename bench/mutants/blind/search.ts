@@ -26,9 +26,13 @@ const order = orderSeeds(source, { from: firstSeed, to: Infinity, index: 0, of: 
 const scopeOfSeed = (seed: number) => (componentOf(source, seed) ? 'component' : (scope ?? scopeOf(seed)));
 const thread = new SwitchedThread(source, names);
 
-async function run({ seed, record }: SeedRun, bugs: readonly string[]): Promise<Outcome> {
+async function run(
+  { seed, record }: SeedRun,
+  bugs: readonly string[],
+  continuation: number,
+): Promise<Outcome> {
   const secondsMax = runCpuSecondsMax[scopeOfSeed(seed)];
-  const { report, failure, reached } = await thread.run(seed, bugs, secondsMax);
+  const { report, failure, reached } = await thread.run(seed, continuation, bugs, secondsMax);
   record(report);
   const isStopped = report === undefined && failure === undefined;
   return { failure, isStopped, reached: reached.filter((name) => bugs.includes(name)) };
@@ -42,7 +46,7 @@ for await (const next of order) {
   const { seed } = next;
   const component = componentOf(source, seed)?.name;
   seeds[scopeOfSeed(seed)]++;
-  const result = await score.test((bugs) => run(next, bugs), component === undefined ? undefined : Infinity);
+  const result = await score.test((bugs, continuation = 0) => run(next, bugs, continuation));
   if (result === undefined) continue;
   if (component !== undefined && !result.startsWith('found')) {
     repeats.set(component, (repeats.get(component) ?? 0) + 1);

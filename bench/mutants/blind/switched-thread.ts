@@ -30,12 +30,20 @@ export class SwitchedThread {
     this.#thread = new SimulationThread(this.#job);
   }
 
-  /** A bug may make a run loop forever. Such a run is stopped, and does not count as a failure. */
-  async run(seed: number, bugs: readonly string[], cpuSecondsMax: number): Promise<SwitchedRun> {
+  /**
+   * A bug may make a run loop forever. Such a run is stopped, and does not count as a failure. A `continuation` other
+   * than 0 runs the seed's scenario with other timing.
+   */
+  async run(
+    seed: number,
+    continuation: number,
+    bugs: readonly string[],
+    cpuSecondsMax: number,
+  ): Promise<SwitchedRun> {
     const { names, enabled, lastEffects } = this.#switches;
     enabled.set(names.map((name) => Number(bugs.includes(name))));
     lastEffects.fill(0);
-    const result = await this.#runUntil(seed, cpuSeconds() + cpuSecondsMax);
+    const result = await this.#runUntil(seed, continuation, cpuSeconds() + cpuSecondsMax);
     const reached = [...names.keys()]
       .filter((i) => lastEffects[i]! > 0)
       .toSorted((a, b) => lastEffects[b]! - lastEffects[a]!);
@@ -46,13 +54,18 @@ export class SwitchedThread {
     return this.#thread.terminate();
   }
 
-  async #runUntil(seed: number, deadline: number): Promise<Omit<SwitchedRun, 'reached'>> {
+  async #runUntil(
+    seed: number,
+    continuation: number,
+    deadline: number,
+  ): Promise<Omit<SwitchedRun, 'reached'>> {
+    const job = { ...this.#job, ...(continuation > 0 && { reseed: { atMillis: 0, seed: continuation } }) };
     let timer: NodeJS.Timeout | undefined;
     const timeout = new Promise<undefined>((resolve) => {
       timer = setInterval(() => cpuSeconds() > deadline && resolve(undefined), 1000);
     });
     try {
-      const report = await Promise.race([this.#thread.run(seed), timeout]);
+      const report = await Promise.race([this.#thread.run(seed, job), timeout]);
       if (report === undefined) {
         await this.#thread.terminate();
         this.#thread = new SimulationThread(this.#job);

@@ -28,7 +28,7 @@ const thread = new SwitchedThread(source, names);
 const seedsOf = new Map(names.map((name) => [name, [] as number[]]));
 const hashes = new Map<number, string>();
 for (let seed = firstSeed; cpuSeconds() < surveyShare * cpuSecondsMax; seed++) {
-  const { report, failure, reached } = await thread.run(seed, [], runCpuSecondsMax);
+  const { report, failure, reached } = await thread.run(seed, 0, [], runCpuSecondsMax);
   if (report === undefined || failure !== undefined) {
     console.log(`seed ${seed} does not pass without a mutant: ${failure ?? 'it was stopped'}`);
     continue;
@@ -44,7 +44,7 @@ async function search(name: string): Promise<string> {
   const deadline = cpuSeconds() + mutantCpuSecondsMax;
   let result = 'survived with the same trace';
   for (const seed of seeds) {
-    const { report, failure } = await thread.run(seed, [name], runCpuSecondsMax);
+    const { report, failure } = await thread.run(seed, 0, [name], runCpuSecondsMax);
     if (failure !== undefined) return 'detected';
     if (report === undefined) return 'timed out';
     if (report.traceHash !== hashes.get(seed)) result = 'survived';
