@@ -42,10 +42,6 @@ export function generateSwarmScenario(seed: number): RawScenario {
   const shape = streams.stream('swarm/shape');
   const focus = pickWeighted(streams.stream('swarm/focus'), Object.values(storeFocuses));
   const members = generateSize(shape.pick(focus.sizes), focus, streams.stream('swarm/size'));
-  const preVote = !streams.stream('swarm/pre-vote').chance(plainRaftShare);
-  const checkQuorum = !streams.stream('swarm/check-quorum').chance(plainRaftShare);
-  // A faulty minority can depose every leader without PreVote, and keep the leadership without CheckQuorum.
-  const toleratesMinority = preVote && checkQuorum;
   const raft = streams.stream('swarm/raft');
   const workload = generateWorkloads(streams.stream('swarm/workloads'), focus, members);
   const servers = Array.from({ length: members }, (_, i) => `server-${i + 1}`);
@@ -56,6 +52,12 @@ export function generateSwarmScenario(seed: number): RawScenario {
       : { tickMillis: shape.pick([20, 50, 100]), electionTicks: shape.pick([5, 10]) };
   const target = { servers, electionMillis: timing.tickMillis * timing.electionTicks };
   const timeline = generateTimeline(streams, target, workload.membership !== undefined, focus);
+  // Without PreVote, a wiped member votes for itself in terms that it has forgotten, although it can never win them.
+  const preVote =
+    timeline.some((each) => 'wipe' in each) || !streams.stream('swarm/pre-vote').chance(plainRaftShare);
+  const checkQuorum = !streams.stream('swarm/check-quorum').chance(plainRaftShare);
+  // A faulty minority can depose every leader without PreVote, and keep the leadership without CheckQuorum.
+  const toleratesMinority = preVote && checkQuorum;
   // The clients of these rules have no credentials, need space, and know only the first members.
   const isSuitable =
     toleratesMinority &&
