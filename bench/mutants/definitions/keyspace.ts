@@ -18,6 +18,18 @@ export const keyspaceMutants: readonly Mutant[] = [
     witnessSeeds: 10,
   },
   {
+    name: 'scrub-under-paused-read',
+    about: 'A compaction removes the records that a read in slices still needs.',
+    edits: [
+      {
+        file: 'src/mvcc/store.ts',
+        find: 'const pin = this.#compaction.pin();\n    try {',
+        replace: 'const pin = { release() {} };\n    try {',
+      },
+    ],
+    witnesses: ['bench/mutants/witnesses/store/paused-read.yaml'],
+  },
+  {
     name: 'revision-decreases-after-compaction',
     about:
       'A restart takes the revision from the newest record, although compaction has removed a later delete.',

@@ -18,6 +18,7 @@ import { expiryComponent } from './components/expiry.ts';
 import { fencingComponent } from './components/fencing.ts';
 import { garbageCollectorComponent } from './components/garbage-collector.ts';
 import { jobComponent } from './components/job.ts';
+import { keyspaceComponent } from './components/keyspace.ts';
 import { keyRotation } from './components/key-rotation.ts';
 import { kubeletDevicesComponent } from './components/kubelet-devices.ts';
 import { kubeletDiskComponent } from './components/kubelet-disk.ts';
@@ -97,5 +98,6 @@ export const components: readonly Component[] = [
   dnsSettingsComponent,
   // The store.
   raftComponent,
+  keyspaceComponent,
   storeHistoryComponent,
 ];

@@ -13,21 +13,16 @@ export interface SeedKind {
   readonly usualEvents: number;
 }
 
-export interface ScenarioKind extends SeedKind {
-  readonly scope: SwarmScope;
-  /** Selects some of the scope's seeds. Defaults to all that no earlier kind has selected. */
-  readonly includes?: (seed: number) => boolean;
-}
-
-/** The kinds of seeds that generate a store or a cluster. */
-export const scenarioKinds: readonly ScenarioKind[] = [
-  { scope: 'store', share: 58, coverageShare: 16, eventMicros: 50, usualEvents: 16_000 },
-  { scope: 'cluster', share: 14, coverageShare: 34, eventMicros: 250, usualEvents: 30_000 },
-];
+/** The seeds that generate a store or a cluster. */
+export const scenarioKinds: Readonly<Record<SwarmScope, SeedKind>> = {
+  store: { share: 55, coverageShare: 16, eventMicros: 50, usualEvents: 16_000 },
+  cluster: { share: 14, coverageShare: 34, eventMicros: 250, usualEvents: 30_000 },
+};
 
 /** The components that have a share of their own, by name. */
 export const componentKinds: Readonly<Record<string, SeedKind>> = {
-  raft: { share: 8, coverageShare: 1, eventMicros: 150, usualEvents: 80 },
+  keyspace: { share: 5, coverageShare: 1, eventMicros: 300, usualEvents: 45 },
+  raft: { share: 6, coverageShare: 1, eventMicros: 150, usualEvents: 80 },
 };
 
 /** The other components divide this share by their weights. */

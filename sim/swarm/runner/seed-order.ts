@@ -1,5 +1,6 @@
 import type { SimulationReport } from '../../scenario/report.ts';
 import { firstComponentSeed, scopeIn, selectComponents } from '../component-seeds.ts';
+import { swarmScopes } from '../scopes.ts';
 import { Steering } from '../steering.ts';
 import { seedCount, seedsIn, type Seeds } from '../../runner/seeds.ts';
 import { loadRawScenario } from '../../runner/source.ts';
@@ -9,7 +10,7 @@ import { scenarioSourceOf, type AnySource, type SwarmSource } from './source.ts'
 
 type Result = Pick<SimulationReport, 'events' | 'probes' | 'points' | 'branches'>;
 
-/** The seeds of one component, or of one kind of scenario. */
+/** The seeds of one component, or of one scope. */
 interface Share extends SeedKind {
   /** The part of the kind's share that it gets. Defaults to all. */
   readonly part?: number;
@@ -99,20 +100,16 @@ function componentShares(source: SwarmSource, seeds: Seeds | readonly number[]):
 }
 
 function scenarioShares(source: SwarmSource, seeds: Seeds | readonly number[]): Share[] {
-  const kindOf = (seed: number) =>
-    scenarioKinds.find(
-      ({ scope, includes }) => scope === scopeIn(source, seed) && (includes?.(seed) ?? true),
-    );
   const only = source.scope ?? (source.policy === undefined ? undefined : 'cluster');
-  return scenarioKinds
-    .filter(({ scope }) => (only ?? scope) === scope)
-    .map((kind) => {
+  return swarmScopes
+    .filter((scope) => (only ?? scope) === scope)
+    .map((scope) => {
       const steering = new Steering(
-        Iterator.from(seedsIn(seeds)).filter((seed) => kindOf(seed) === kind),
+        Iterator.from(seedsIn(seeds)).filter((seed) => scopeIn(source, seed) === scope),
         (seed) => loadRawScenario(scenarioSourceOf(source), seed),
       );
       return {
-        ...kind,
+        ...scenarioKinds[scope],
         lagMin: 16,
         next: () => steering.next(),
         learn: (seed, result) => steering.record(seed, result),

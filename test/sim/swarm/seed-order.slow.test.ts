@@ -50,13 +50,13 @@ it('divides the events between components by weight, whatever a seed costs', asy
 function kindOf(seed) {
   const component = componentOf({}, seed);
   if (component !== undefined) return componentKinds[component.name] ?? otherComponents;
-  return scenarioKinds.find(({ scope, includes }) => scope === scopeOf(seed) && (includes?.(seed) ?? true));
+  return scenarioKinds[scopeOf(seed)];
 }
 
 const usual = (seed) => ({ events: kindOf(seed).usualEvents });
 
 it('gives each kind of seed its share of the time, and starts with the store', async () => {
-  const kinds = [...scenarioKinds, ...Object.values(componentKinds), otherComponents];
+  const kinds = [...Object.values(scenarioKinds), ...Object.values(componentKinds), otherComponents];
   const seeds = await search({}, 3000, usual);
   const microsOf = (kind, some) =>
     some.filter((seed) => kindOf(seed) === kind).length * (kind.usualEvents + 50) * kind.eventMicros;
@@ -64,12 +64,9 @@ it('gives each kind of seed its share of the time, and starts with the store', a
   expect(Math.max(...perShare) / Math.min(...perShare)).toBeLessThan(1.3);
   // These seeds take about five seconds.
   const first = kinds.map((kind) => microsOf(kind, seeds.slice(0, 30)));
-  expect(
-    microsOf(
-      scenarioKinds.find(({ includes }) => includes === undefined),
-      seeds.slice(0, 30),
-    ),
-  ).toBeGreaterThan(first.reduce((a, b) => a + b) / 2);
+  expect(microsOf(scenarioKinds.store, seeds.slice(0, 30))).toBeGreaterThan(
+    first.reduce((a, b) => a + b) / 2,
+  );
 });
 
 it('runs every scope and component, with distinct seeds in each shard', async () => {
