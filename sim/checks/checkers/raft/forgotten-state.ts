@@ -63,11 +63,11 @@ export class ForgottenState {
     return `${member} forgot its vote for ${vote.candidate} in term ${vote.term} when its log was damaged`;
   }
 
-  /** Checks a vote, also a candidate's own, for a log that ends at `last`. */
+  /** Checks a vote, or a candidate's own campaign, for a log that ends at `last`. */
   checkSupport(voter: MemberId, candidate: MemberId, last: LogPosition): string | undefined {
     const owed = this.#owed.get(voter);
     if (owed === undefined || reaches(last, owed)) return undefined;
-    return `${voter} voted for ${candidate}, whose log ends with entry ${last.index} of term ${last.term}, although it had acknowledged entry ${owed.index} of term ${owed.term} before its log was damaged`;
+    return `${voter} supported the election of ${candidate}, whose log ends with entry ${last.index} of term ${last.term}, although it had acknowledged entry ${owed.index} of term ${owed.term} before its log was damaged`;
   }
 }
 

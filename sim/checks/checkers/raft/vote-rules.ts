@@ -1,4 +1,4 @@
-import type { Message, MsgVote, MsgVoteResp } from '../../../../src/raft/messages.ts';
+import type { Message, MsgPreVote, MsgVote, MsgVoteResp } from '../../../../src/raft/messages.ts';
 import type { MemberId } from '../../../../src/raft/types.ts';
 import type { Observation } from '../../../cluster/observations.ts';
 import { ForgottenState } from './forgotten-state.ts';
@@ -61,6 +61,9 @@ export class VoteRules extends RaftChecker {
       case 'MsgPreVoteResp':
         if (!message.reject) this.#recordPreVote(message.from, message.to, message.term);
         return undefined;
+      // A request for term 0 is only a probe.
+      case 'MsgPreVote':
+        return message.term === 0 ? undefined : this.#checkForgotten(message.from, message);
       case 'MsgVote':
         this.#electionOf(message.term).requests.set(message.from, message);
         return (
@@ -90,7 +93,7 @@ export class VoteRules extends RaftChecker {
     );
   }
 
-  #checkForgotten(voter: MemberId, request: MsgVote | undefined): string | undefined {
+  #checkForgotten(voter: MemberId, request: MsgVote | MsgPreVote | undefined): string | undefined {
     return (
       request &&
       this.#forgotten.checkSupport(voter, request.from, { index: request.index, term: request.logTerm })
