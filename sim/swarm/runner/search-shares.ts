@@ -15,7 +15,7 @@ export interface SeedKind {
 
 /** The seeds that generate a store or a cluster. */
 export const scenarioKinds: Readonly<Record<SwarmScope, SeedKind>> = {
-  store: { share: 55, coverageShare: 16, eventMicros: 50, usualEvents: 16_000 },
+  store: { share: 52, coverageShare: 16, eventMicros: 50, usualEvents: 16_000 },
   cluster: { share: 14, coverageShare: 34, eventMicros: 250, usualEvents: 30_000 },
 };
 
@@ -23,6 +23,7 @@ export const scenarioKinds: Readonly<Record<SwarmScope, SeedKind>> = {
 export const componentKinds: Readonly<Record<string, SeedKind>> = {
   keyspace: { share: 5, coverageShare: 1, eventMicros: 300, usualEvents: 45 },
   raft: { share: 6, coverageShare: 1, eventMicros: 150, usualEvents: 80 },
+  'store-history': { share: 7, coverageShare: 2, eventMicros: 40, usualEvents: 6000 },
 };
 
 /** The other components divide this share by their weights. */
