@@ -13,6 +13,15 @@ export const storeDirectoryFormat = new Format('store directory format', 5);
  */
 export const logFormat = new Format('log format', 3);
 
+/**
+ * The versions that data declares unless it needs the newest, so that a member can return to 0.7.0. That release can
+ * ignore the persist record and the ID of the history. It must not run a successor, or a log that has lost entries.
+ */
+export const usualVersions = { storeDirectory: 4, log: 2 };
+
+/** The name of the backend's value that only a successor has. */
+export const successionName = 'cluster/succession';
+
 /** Releases before 0.5.0 stored no `directoryFormat`. @throws UserError if a newer release has used `directory` */
 export function checkBackendVersions(
   { format, directoryFormat = 1 }: { readonly format: number; readonly directoryFormat?: number },

@@ -23,6 +23,7 @@
  */
 
 import { assert, must } from '../base/assert.ts';
+import { equalBytes } from '../base/bytes.ts';
 import { defineLimit } from '../base/limits.ts';
 import type { Clock } from '../platform/clock.ts';
 import type { Disk, DiskFile } from '../platform/disk.ts';
@@ -125,7 +126,7 @@ interface Tail {
 export class Wal {
   readonly #disk: Disk;
   readonly #directory: string;
-  readonly #metadata: Uint8Array;
+  #metadata: Uint8Array;
   readonly #segmentBytes: number;
   readonly #preallocateBytes: number;
   readonly #faults: FaultPoints;
@@ -287,6 +288,13 @@ export class Wal {
     if (damage !== undefined) await persistFile?.sync();
     wal.#isCutRequested = isMigrated;
     return { wal, cutBytes: newest.torn && damage === undefined ? size - newest.end : 0 };
+  }
+
+  /** Starts a new segment with `metadata`, unless the log has it already. Call this before the first `append`. */
+  async changeMetadata(metadata: Uint8Array): Promise<void> {
+    if (equalBytes(metadata, this.#metadata)) return;
+    this.#metadata = metadata;
+    await this.#cut();
   }
 
   /** Queues records for the next sync. @throws AssertionError above `walPendingBytesMax` */

@@ -14,7 +14,7 @@ import { readAgentConfig } from '../../src/host/agent/open-agent.ts';
 import { migrateDirectory, withVersion } from '../../src/host/files/directory-format.ts';
 import { LmdbBackends } from '../../src/host/store/lmdb/lmdb-backend.ts';
 import { loadOrPlan, readSavedPlan, savePlan } from '../../src/host/supervisor/cluster-files.ts';
-import { logFormat } from '../../src/migrations/store-directory.ts';
+import { usualVersions } from '../../src/migrations/store-directory.ts';
 import { DiskError } from '../../src/platform/errors.ts';
 import { createOsPlatform } from '../../src/platform/os/os-platform.ts';
 import { Wal } from '../../src/wal/wal.ts';
@@ -177,6 +177,6 @@ describe('an interrupted migration loses nothing, and runs again', requires('com
         })),
       async (directory) => decode(await Wal.readMetadata(platform.disk, join(directory, 'wal'))),
     );
-    expect(stored).toMatchObject({ format: logFormat.version });
+    expect(stored).toMatchObject({ format: usualVersions.log });
   });
 });

@@ -152,10 +152,11 @@ describe('store data of the last release', requires('release'), () => {
     const upgraded = await readState(member);
     await member.stop('SIGKILL');
     const wal = join(released.dataDirectory, 'wal');
-    expect(decode(await Wal.readMetadata(new OsDisk(), wal))).toMatchObject({ format: 3 });
+    expect(decode(await Wal.readMetadata(new OsDisk(), wal))).toMatchObject({ format: 2 });
 
-    // The release would forget that a damaged log has lost entries.
-    await expect(released.start()).rejects.toThrow('has log format version 3, from a newer release');
+    // Version 2 of the log only adds a field, so the upgrade can be rolled back.
+    await released.start();
+    expect(await readState(released)).toEqual(upgraded);
 
     await workspace.run('current', 'etcd', 'snapshot', 'restore', 'bbolt.db', '--data-dir', 'from-bbolt');
     expect(await changeCounts(join(workspace.directory, 'from-bbolt'), {})).toMatchObject({

@@ -10,11 +10,11 @@
 
 import { decodeUtf8, encodeUtf8 } from '../../base/bytes.ts';
 import { compareStrings } from '../../base/order.ts';
+import { successionName } from '../../migrations/store-directory.ts';
 import type { Backend, BackendReader } from '../../mvcc/backend.ts';
 import type { Address } from '../../platform/network.ts';
 import type { MemberId } from '../../raft/types.ts';
 
-export const successionName = 'cluster/succession';
 /** The number of former members' addresses, and of predecessors, that a successor remembers. The newest stay. */
 export const formerPeersMax = 64;
 const predecessorsMax = 1024;

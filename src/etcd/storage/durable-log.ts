@@ -3,6 +3,7 @@
 import { assert, must } from '../../base/assert.ts';
 import { emptyBytes } from '../../base/bytes.ts';
 import { settled } from '../../base/microtask.ts';
+import { logFormat } from '../../migrations/store-directory.ts';
 import type { Backend, Backends } from '../../mvcc/backend.ts';
 import type { DiskLock } from '../../platform/disk.ts';
 import { DiskError, replaceMemberRemedy } from '../../platform/errors.ts';
@@ -152,6 +153,8 @@ export class DurableLog {
       });
       const persist = { clock, summary };
       const { wal, cutBytes } = await Wal.resume(disk, stored, { ...walOptions, persist }, repair.records);
+      if (repair.outcome === 'awaited' || repair.outcome === 'accepted')
+        await wal.changeMetadata(encodeLogMetadata(identity, logFormat.version));
       const records = repair.records.length === 0 ? stored.records : stored.records.concat(repair.records);
       announceRepair(platform, repair);
       // Without records, the first start crashed before the member contacted anyone, so it is initialized

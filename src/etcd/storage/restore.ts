@@ -1,4 +1,5 @@
 import { must } from '../../base/assert.ts';
+import { successionName } from '../../migrations/store-directory.ts';
 import type { Backends } from '../../mvcc/backend.ts';
 import { skipTo } from '../../mvcc/compaction.ts';
 import { encodeMark, revisionMarks } from '../../mvcc/revision-marks.ts';
@@ -17,12 +18,7 @@ import {
 } from '../membership/cluster.ts';
 import { writeOrigin } from '../membership/history.ts';
 import { markReplaced } from '../membership/replaced-clusters.ts';
-import {
-  decodeSuccession,
-  successionName,
-  writeSuccession,
-  type Succession,
-} from '../membership/succession.ts';
+import { decodeSuccession, writeSuccession, type Succession } from '../membership/succession.ts';
 import type { LoggedRequest } from '../migration/raft-requests.ts';
 import { removeApplied, writeApplied } from './applied-state.ts';
 import { DurableLog } from './durable-log.ts';

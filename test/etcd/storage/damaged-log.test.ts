@@ -6,7 +6,9 @@ import { World } from '../../../sim/engine/world.ts';
 import { encodeUtf8 } from '../../../src/base/bytes.ts';
 import { Member } from '../../../src/etcd/member/member.ts';
 import { discardDamagedWrites, verifyDataDirectory } from '../../../src/etcd/storage/check.ts';
+import { decode } from '../../../src/etcd/storage/codec.ts';
 import { DurableLog } from '../../../src/etcd/storage/durable-log.ts';
+import { decodeFrame } from '../../../src/wal/frame.ts';
 import { WalError } from '../../../src/wal/wal.ts';
 import { engine } from '../../sim/engine/engine.ts';
 
@@ -230,6 +232,19 @@ describe('a member that has lost an acknowledged entry', () => {
     members.crash(lagging);
     await members.start([damaged]);
     expect(members.running[damaged].campaign()).toBe(true);
+  });
+
+  it('declares a version of the log that 0.7.0 rejects, unlike the other members', async () => {
+    const { members, damaged } = await besideLaggingMember();
+    await members.start([damaged]);
+    const versionOf = (name) => {
+      const files = [...members.world.host(name).disk.fileSystem.files()].filter(({ path }) =>
+        path.endsWith('.wal'),
+      );
+      const { inode } = files.toSorted((a, b) => a.path.localeCompare(b.path)).at(-1);
+      return decode(decodeFrame(inode.read(0, 4096), 0).records[0].payload).format;
+    };
+    expect(members.names.map(versionOf)).toEqual(members.names.map((name) => (name === damaged ? 3 : 2)));
   });
 
   it('is rejected by offline tools until the loss is accepted, and then still protects the entry', async () => {

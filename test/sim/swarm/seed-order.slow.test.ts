@@ -14,7 +14,8 @@ async function search(selection, count, resultOf, { threads = 1, shard = '0/1' }
   const started = [];
   const work = async (_, thread) => {
     for await (const { seed, record } of order) {
-      if (started.length === count) return;
+      // Another thread may be waiting for this result.
+      if (started.length === count) return record();
       started.push(seed);
       for (let i = (thread * seed) % 300; i > 0; i--) await Promise.resolve();
       record({ events: 0, probes: {}, points: {}, branches: {}, ...resultOf(seed) });
@@ -38,7 +39,7 @@ it.each([
 
 it('divides the events between components by weight, whatever a seed costs', async () => {
   const eventsOf = (seed) => 1000 * (1 + ((seed % components.length) % 4));
-  const seeds = await search({ scope: 'component' }, 5000, (seed) => ({ events: eventsOf(seed) }));
+  const seeds = await search({ scope: 'component' }, 15_000, (seed) => ({ events: eventsOf(seed) }));
   const shares = components.flatMap(({ name, weight = 1 }, i) =>
     name in componentKinds
       ? []

@@ -28,6 +28,8 @@ import {
   backendFormat,
   checkBackendVersions,
   storeDirectoryFormat,
+  successionName,
+  usualVersions,
 } from '../../../migrations/store-directory.ts';
 import type {
   Backend,
@@ -84,7 +86,7 @@ const pendingBytesMax = 32 * 1024 * 1024;
 const waitingValuesMax = 2000;
 
 /** The layout of the LMDB environment. Each transaction stores the version in `counts`. */
-const versions = { format: backendFormat.version, directoryFormat: storeDirectoryFormat.version };
+const versions = { format: backendFormat.version, directoryFormat: usualVersions.storeDirectory };
 
 /** A record that is not in a block yet. */
 interface TailRecord extends RevisionRecord {
@@ -322,7 +324,9 @@ export class LmdbBackend implements Backend {
     if (this.#stepDeletes.size > 0) this.#stepDeletes = new Map();
     for (const [name, value] of this.#stepValues) this.#valueWrites.set(name, value);
     this.#stepValues = new Map();
-    this.#counts = { ...versions, records: this.#recordCount, liveBytes: this.#liveBytes };
+    const directoryFormat =
+      this.value(successionName) === undefined ? versions.directoryFormat : storeDirectoryFormat.version;
+    this.#counts = { ...versions, directoryFormat, records: this.#recordCount, liveBytes: this.#liveBytes };
     const mustRepack = this.#edited.size >= editedBlocksMax || this.#editedBytes >= editedBytesMax;
     if (mustRepack || this.#tailCommitted >= tailRecordsMax) this.#seal();
     if (this.#isDue()) this.#write();
