@@ -117,6 +117,8 @@ it(
     const restore = async (...flags) => {
       await run('snapshot', 'restore', '/var/lib/snapshot', ...flags);
       await cluster.startServer(server);
+      // On an empty host, the snapshot's only agent cannot end the wait for revocations.
+      if (flags.includes('--token')) await run('certs', 'revocations', '--stop-waiting');
       await vi.waitFor(async () => {
         expect([await read(configMaps, 'saved'), await read(secrets, 'saved')]).toEqual(saved);
         await expect(read(configMaps, 'unsaved')).rejects.toThrow('configmaps "unsaved" not found');

@@ -38,11 +38,13 @@ it('needs runc and nftables, unless it last ran without them', { ...needs, timeo
   await hide();
   await expectRefusal();
   await expectRefusal('--check-config');
-  const named = ['--runtime', 'namespaces', '--proxy', 'userspace', '--check-config'];
-  expect(await current.run(host, 'server', '--agent', ...named)).toMatchObject({ code: 0 });
+  const weaker = ['--runtime', 'namespaces', '--proxy', 'userspace'];
+  expect(await current.run(host, 'server', '--agent', ...weaker, '--check-config')).toMatchObject({
+    code: 0,
+  });
   expect(await shell('ls -d /var/lib/drydock*/*/')).toBe('');
 
-  await released.startServer(host, ['--agent']);
+  await released.startServer(host, ['--agent', ...weaker]);
   const flags = ['--namespace=kube-system', '--image=host', '--command', '--', 'sleep', '601'];
   await expect.poll(() => kubectl('run', 'old', ...flags), patiently).toContain('created');
   await expect.poll(pod, patiently).not.toBe('');

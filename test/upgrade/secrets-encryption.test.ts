@@ -1,5 +1,5 @@
 import { createHash, generateKeyPairSync } from 'node:crypto';
-import { readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, renameSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
 
@@ -145,11 +145,10 @@ describe(
       await expectAllReadable(2);
     });
 
-    it('are readable by a server that joins, unless it runs that release', async () => {
-      await expect(workspace.run('released', ...argumentsOf(3))).rejects.toThrow(
-        'this host runs drydock 0.6.0 or earlier',
-      );
-      rmSync(path('s3'), { recursive: true, force: true });
+    it('are readable by a server that joins with that release, and after its upgrade', async () => {
+      await start(3, 'released');
+      await expectAllReadable(3);
+      await workspace.stop('s3');
       await start(3, 'current');
       await expectAllReadable(3);
       expect(filesContaining(workspace.directory, password)).toEqual([]);

@@ -16,7 +16,7 @@ export interface SeedKind {
 /** The seeds that generate a store or a cluster. */
 export const scenarioKinds: Readonly<Record<SwarmScope, SeedKind>> = {
   store: { share: 52, coverageShare: 16, eventMicros: 50, usualEvents: 16_000 },
-  cluster: { share: 14, coverageShare: 34, eventMicros: 250, usualEvents: 30_000 },
+  cluster: { share: 12, coverageShare: 34, eventMicros: 250, usualEvents: 30_000 },
 };
 
 /** The components that have a share of their own, by name. */
@@ -27,4 +27,4 @@ export const componentKinds: Readonly<Record<string, SeedKind>> = {
 };
 
 /** The other components divide this share by their weights. */
-export const otherComponents: SeedKind = { share: 20, coverageShare: 49, eventMicros: 110, usualEvents: 700 };
+export const otherComponents: SeedKind = { share: 18, coverageShare: 49, eventMicros: 110, usualEvents: 700 };
