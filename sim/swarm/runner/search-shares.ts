@@ -24,6 +24,10 @@ export const componentKinds: Readonly<Record<string, SeedKind>> = {
   keyspace: { share: 5, coverageShare: 1, eventMicros: 300, usualEvents: 45 },
   raft: { share: 6, coverageShare: 1, eventMicros: 150, usualEvents: 80 },
   'store-history': { share: 7, coverageShare: 2, eventMicros: 40, usualEvents: 6000 },
+  // These three need dozens of seeds for their mutants, which a part of `otherComponents` would not give them.
+  fencing: { share: 0.7, eventMicros: 25, usualEvents: 1100 },
+  'kubelet-disk': { share: 0.7, eventMicros: 60, usualEvents: 1800 },
+  'restore-hold': { share: 0.6, eventMicros: 30, usualEvents: 800 },
 };
 
 /** The other components divide this share by their weights. */

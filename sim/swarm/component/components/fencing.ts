@@ -40,7 +40,6 @@ interface Contacts {
 /** The servers' fencer. Each instance is a server on the host of the node with its index. */
 export const fencingComponent: Component<{ readonly nodes: number }> = {
   name: 'fencing',
-  weight: 0.5,
   calls: ['fence', 'fence', 'nodes', 'nodes:get', 'nodes:patch', 'leases', 'pods', 'store'],
   watches: ['nodes'],
   limits: ['cluster.concurrent-fence', 'cluster.fence'],
@@ -64,6 +63,7 @@ export const fencingComponent: Component<{ readonly nodes: number }> = {
       series('lose', 'reboot', 'lose'),
       series('lose', 'label', 'drain', 'reboot'),
     ]);
+    if (random.chance(0.5)) series('lose', 'reboot', 'lose')(plan.time());
     plan.mix(6, [
       ...hostEvents.map((event) => series(event)),
       series('lose', 'return'),

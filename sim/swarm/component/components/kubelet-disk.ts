@@ -30,7 +30,6 @@ const pathOf = (user: string): string => `/volumes/${user}`;
 export const kubeletDiskComponent: Component<void> = {
   ...kubeletDefaults,
   name: 'kubelet-disk',
-  weight: 0.6,
   durationsMillis: [90_000, 150_000],
   actions: { ...kubeletDefaults.actions, use: tupleSchema({ user: { enum: users }, percent: countSchema }) },
   generate(plan) {

@@ -42,7 +42,6 @@ interface Settings {
 /** A server that was restored on an empty host, and agents that return their lists in any order. */
 export const restoreHoldComponent: Component<Settings> = {
   name: 'restore-hold',
-  weight: 0.3,
   calls: ['store', 'store:txn', 'nodes'],
   watches: ['revocations'],
   limits: ['cluster.revocation'],
@@ -54,17 +53,22 @@ export const restoreHoldComponent: Component<Settings> = {
   actions: { 'start-agent': countSchema, 'delete-node': countSchema, 'stop-waiting': { const: true } },
   generate(plan) {
     const { random, durationMillis } = plan;
-    const agents = Array.from({ length: 1 + random.integer(4) }, (_, i) => i);
+    const agents = Array.from({ length: random.pick([1, 2, 3, 3, 4, 4]) }, (_, i) => i);
     const revoked = agents.filter(() => random.chance(0.5));
-    const time = (): number => random.pick([0, random.integer(durationMillis)]);
-    for (const agent of agents) if (random.chance(0.85)) plan.add(time(), 'start-agent', agent);
-    for (const agent of agents) if (random.chance(0.25)) plan.add(time(), 'delete-node', agent);
-    if (random.chance(0.1)) plan.add(time(), 'stop-waiting', true);
     // A node does not receive its own revocation or a later one, and an agent that was down has missed some.
     const received = agents.map((agent) => {
       const count = revoked.includes(agent) ? revoked.indexOf(agent) : revoked.length;
       return random.chance(0.7) ? count : random.integer(count + 1);
     });
+    const time = (): number => random.pick([0, random.integer(durationMillis)]);
+    // The hold matters most if the agents that know the most return last.
+    const isLate = (agent: number): boolean =>
+      random.chance(received[agent] === Math.max(...received) ? 0.8 : 0.2);
+    for (const agent of agents)
+      if (random.chance(0.9))
+        plan.add(isLate(agent) ? random.between(0.3, 1) * durationMillis : 0, 'start-agent', agent);
+    for (const agent of agents) if (random.chance(0.15)) plan.add(time(), 'delete-node', agent);
+    if (random.chance(0.1)) plan.add(time(), 'stop-waiting', true);
     return { received, revoked };
   },
   async setUp(run, settings) {
