@@ -137,7 +137,7 @@ it(
     await cluster.processOf(server).stop();
     expect(await server.run('mv', ['/var/lib/drydock', '/var/lib/lost'])).toMatchObject({ code: 0 });
     expect((await cluster.run(server, 'server', '--check-config')).stderr).toContain('its data is missing');
-    await restore('--token', token);
+    await restore('--replace', '--token', token);
 
     // The release still reads the objects in a new snapshot.
     installed[1] = release.program;
