@@ -4,6 +4,7 @@ import type { Message } from '../../raft/messages.ts';
 import { bootstrapIndex } from '../../raft/storage.ts';
 import { noMember, type MemberId } from '../../raft/types.ts';
 import { peerOf } from '../membership/cluster.ts';
+import { isOutdatedChange } from '../membership/conf-changes.ts';
 import { startedBeforeError } from '../membership/joining.ts';
 import { EmptyLogGuard, withPendingPublications } from '../membership/lost-data.ts';
 import type { ClusterMember } from '../membership/membership.ts';
@@ -163,6 +164,7 @@ export class Transport {
       );
       return;
     }
+    if (message.type === 'MsgProp' && isOutdatedChange(message, this.#state.machine.membership)) return;
     this.#raft.step(message);
     const nowMillis = this.#context.platform.clock.monotonicMillis();
     this.#receivedAtMillis.set(from, nowMillis);

@@ -1,7 +1,11 @@
+import { decodeUtf8, encodeUtf8 } from '../../base/bytes.ts';
 import type { Clock } from '../../platform/clock.ts';
+import { decodeConfChange } from '../../raft/conf-change.ts';
+import type { MsgProp } from '../../raft/messages.ts';
 import type { ConfChange } from '../../raft/types.ts';
 import { noLeaderError, timeoutError, tooManyRequestsError, type EtcdError } from '../errors.ts';
 import type { Done } from '../member/etcd-server.ts';
+import type { Membership } from './membership.ts';
 
 export interface ConfChangesOptions {
   readonly clock: Clock;
@@ -64,6 +68,35 @@ export class ConfChanges {
     for (const done of this.#pending.values()) done.failed(error());
     this.#pending.clear();
   }
+}
+
+/** Records in a change for which voters its quorum check has passed. Applying the change ignores that. */
+export function withCheckedVoters(change: ConfChange, membership: Membership): ConfChange {
+  const context = { ...contextOf(change), checkedVoters: votersOf(membership) };
+  return { ...change, context: encodeUtf8(JSON.stringify(context)) };
+}
+
+/**
+ * Reports whether a follower has checked the change that it proposes against other voters than the leader's. The leader
+ * must then drop it. Raft accepts a change only if all earlier ones are applied, so the leader's voters are those at
+ * the change's position in the log.
+ */
+export function isOutdatedChange({ entries }: MsgProp, membership: Membership): boolean {
+  return entries.some(({ type, data }) => {
+    const checked = type === 'conf-change' ? contextOf(decodeConfChange(data)).checkedVoters : undefined;
+    return checked !== undefined && checked !== votersOf(membership);
+  });
+}
+
+function contextOf({ context }: ConfChange): { readonly checkedVoters?: string } {
+  return context === undefined ? {} : (JSON.parse(decodeUtf8(context)) as object);
+}
+
+function votersOf(membership: Membership): string {
+  return membership
+    .members()
+    .flatMap(({ id, learner }) => (learner ? [] : id))
+    .join(' ');
 }
 
 function keyOf({ type, member }: ConfChange): string {

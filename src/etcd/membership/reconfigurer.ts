@@ -2,6 +2,7 @@ import { must } from '../../base/assert.ts';
 import { toHex } from '../../base/bytes.ts';
 import type { ConfChange, MemberId } from '../../raft/types.ts';
 import { joiningMemberId } from './cluster.ts';
+import { withCheckedVoters } from './conf-changes.ts';
 import { fromMembershipError, learnerNotReadyError, type EtcdError } from '../errors.ts';
 import type { EtcdServer } from '../member/etcd-server.ts';
 import { addMember, promoteMember, removeMember, type ClusterMember, type Membership } from './membership.ts';
@@ -29,7 +30,8 @@ export interface ReconfigurerOptions {
  * Validates and proposes the membership changes that clients request. All methods reject with an EtcdError.
  *
  * Each quorum check is repeated in the same step as the proposal, because another change may have been applied during
- * the linearizable read. Otherwise two removals that are each safe could together break the quorum.
+ * the linearizable read. Otherwise two removals that are each safe could together break the quorum. A follower's
+ * proposal can still be overtaken on its way, so the leader verifies it with `isOutdatedChange`.
  */
 export class Reconfigurer {
   readonly #options: ReconfigurerOptions;
@@ -79,7 +81,8 @@ export class Reconfigurer {
     const checked = this.#options.membership().check(change);
     if (!checked.ok) throw fromMembershipError(checked.error);
     this.#check(check);
-    await this.#options.propose(change);
+    const { membership, propose, strict } = this.#options;
+    await propose(strict ? withCheckedVoters(change, membership()) : change);
   }
 
   #check(check: QuorumCheck): void {

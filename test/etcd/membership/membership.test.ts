@@ -143,6 +143,31 @@ describe('membership', () => {
     ).toEqual([...cluster.hosts.filter((host) => host !== lost).map(({ name }) => name), 'd'].toSorted());
   });
 
+  it("drops a follower's removal that another one has overtaken", async () => {
+    let onProposal = () => {};
+    const isLost = ({ type }) => (type === 'MsgProp' && onProposal(), false);
+    const cluster = new StoreCluster(24, { isLost });
+    const { world } = cluster;
+    const leader = await cluster.elect();
+    await world.run({ forMillis: 6000 });
+    const [slow, other] = cluster.hosts.filter((host) => host !== leader);
+    const [at, follower] = [leader, slow].map((host) => cluster.member(host)!);
+    let isSent = false;
+    onProposal = () => {
+      world.path(slow, leader).cut(world.now);
+      isSent = true;
+    };
+    let outcome;
+    slow.runTask('remove', () =>
+      follower.memberRemove(at.id).catch((error) => void (outcome = error.message)),
+    );
+    await cluster.until('the proposal is sent', () => isSent);
+    await cluster.settle('remove', () => at.memberRemove(cluster.member(other)!.id));
+    world.healAll();
+    await world.run({ forMillis: 10_000 });
+    expect([outcome, at.members().length]).toEqual(['etcdserver: request timed out', 2]);
+  });
+
   it('rejects duplicate and unknown members, and changes that would lose the quorum', async () => {
     const cluster = new StoreCluster(23);
     const leader = await cluster.elect();
