@@ -18,6 +18,7 @@ import { cacheDirectory } from '../../src/host/files/cache-directory.ts';
 import { isExecutable } from '../../src/host/files/is-file.ts';
 import { scriptPath } from '../../src/host/program.ts';
 import { quote } from '../../src/base/shell.ts';
+import { nodeCommand } from '../../src/platform/os/process/signals.ts';
 
 const header = '#!/bin/sh\n# Written by `drydock envtest`.\n';
 
@@ -36,7 +37,7 @@ export interface AssetOptions {
  */
 export function writeAssets({ directory: chosen, nodes }: AssetOptions): string {
   const drydock = (...args: readonly string[]): string =>
-    `exec ${[process.execPath, scriptPath('drydock'), ...args].map(quote).join(' ')} "$@"`;
+    `exec ${[...nodeCommand, scriptPath('drydock'), ...args].map(quote).join(' ')} "$@"`;
   const kubectl = findKubectl();
   const scripts = {
     etcd: drydock('etcd'),

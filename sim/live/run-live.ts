@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
+import { nodeCommand } from '../../src/platform/os/process/signals.ts';
 import type { TargetHost } from '../engine/fault-target.ts';
 import { outsideHost } from '../checks/availability/service-workload.ts';
 import { boundCheckers } from '../checks/checkers/bounds.ts';
@@ -171,13 +172,7 @@ class LiveRun {
   }
 
   async run(privileges: Awaited<ReturnType<typeof choosePrivileges>>): Promise<RealReport> {
-    const {
-      seed,
-      drydock = [process.execPath, scriptPath('drydock')],
-      command,
-      onLog,
-      signal,
-    } = this.#options;
+    const { seed, drydock = [...nodeCommand, scriptPath('drydock')], command, onLog, signal } = this.#options;
     const startedAt = performance.now();
     const { site: cluster, notes } = await openLiveCluster(this.#platform, this.#scenario, {
       seed,

@@ -5,6 +5,7 @@ import { promisify } from 'node:util';
 
 import { isFile } from '../../../src/host/files/is-file.ts';
 import { usageError } from '../../../src/host/options.ts';
+import { nodeCommand } from '../../../src/platform/os/process/signals.ts';
 import type { Launch } from './supervised-process.ts';
 
 const nodeScripts = new Set(['.js', '.mjs', '.cjs', '.ts', '.mts', '.cts']);
@@ -22,7 +23,7 @@ export async function prepareProgram(program: string, directory: string): Promis
   if (found === undefined) throw invalid('it does not exist');
   if (found.isDirectory()) return [await buildGoPackage(path, join(directory, 'controller'))];
   if (extname(path) === '.wasm') throw invalid('WebAssembly runs only in the simulator; remove --native');
-  if (nodeScripts.has(extname(path))) return [process.execPath, path];
+  if (nodeScripts.has(extname(path))) return [...nodeCommand, path];
   try {
     accessSync(path, constants.X_OK);
   } catch {

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 import { scriptPath } from '../../../src/host/program.ts';
+import { nodeCommand } from '../../../src/platform/os/process/signals.ts';
 import type { Call, Reply, Results } from './protocol.ts';
 
 /** The test's side of testing-process.ts. It uses no timers, because a test may have replaced them. */
@@ -19,12 +20,16 @@ export class ControlPlaneProcess {
     const directory = mkdtempSync(join(tmpdir(), 'drydock-testing-'));
     // The test's loaders, debugger and coverage would only slow the control plane down.
     const env = { ...process.env, NODE_OPTIONS: '', NODE_V8_COVERAGE: '' };
-    const child = spawn(process.execPath, [scriptPath('testing-process'), directory], {
-      env,
-      stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
-      // A signal to the test's process group must not kill the child before it has removed its files.
-      detached: true,
-    });
+    const child = spawn(
+      process.execPath,
+      [...nodeCommand.slice(1), scriptPath('testing-process'), directory],
+      {
+        env,
+        stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
+        // A signal to the test's process group must not kill the child before it has removed its files.
+        detached: true,
+      },
+    );
     this.#child = child;
     const ended = (cause: string): void => {
       this.#failure ??= `the control plane's process ended: ${cause}`;

@@ -9,6 +9,7 @@ import { UserError } from '../../../src/base/user-error.ts';
 import { httpsUrl } from '../../../src/cluster/address.ts';
 import { ConsoleLogger } from '../../../src/platform/os/console-logger.ts';
 import { containUnhandledRejections } from '../../../src/platform/os/os-containment.ts';
+import { ignoreSignals } from '../../../src/platform/os/process/signals.ts';
 import { startTestControlPlane, type TestControlPlane } from '../../test-control-plane/control-plane.ts';
 import {
   issueAccountCredentials,
@@ -64,6 +65,7 @@ async function respond({ id, method, argument }: Call): Promise<Reply> {
   }
 }
 
+ignoreSignals();
 containUnhandledRejections();
 process.on('exit', () => rmSync(directory, { recursive: true, force: true, maxRetries: 3 }));
 // The channel closes when the test's process ends, even by SIGKILL.

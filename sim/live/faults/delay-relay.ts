@@ -11,6 +11,7 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import { closeSync, openSync } from 'node:fs';
 
 import { firstOutputOf, release, toolEnvironment } from '../../../src/host/namespaces/commands.ts';
+import { inlineNodeCommand } from '../../../src/platform/os/process/signals.ts';
 import { queueBytesOf, relayRemote, vxlanPort, type Shape } from './shaping-script.ts';
 
 const [address, port] = ['169.254.0.1', 4790];
@@ -72,7 +73,7 @@ export class DelayRelay {
 
   /** `prefix` enters the user namespace of the hosts. `onExit` is called however the process ends. */
   static async open(prefix: readonly string[], onExit: () => void): Promise<DelayRelay> {
-    const shell = ['sh', '-ec', `${relayNetworkScript}\nexec "$0" -e "$1"`, process.execPath, program];
+    const shell = ['sh', '-ec', `${relayNetworkScript}\nexec "$0" "$@"`, ...inlineNodeCommand(program)];
     const [first, ...args] = [...prefix, 'unshare', '--net', ...shell];
     const child = spawn(first!, args, { detached: true, env: { PATH: toolEnvironment()['PATH'] } });
     await firstOutputOf('start the process that delays packets', child);

@@ -14,6 +14,7 @@ import { UserError } from '../../../src/base/user-error.ts';
 import { readBuildRegistries } from '../../../src/host/images/image-targets.ts';
 import { spawnInUserNamespace } from '../../../src/host/namespaces/user-namespace.ts';
 import { scriptPath } from '../../../src/host/program.ts';
+import { nodeCommand } from '../../../src/platform/os/process/signals.ts';
 import { namespaceOf, type Manifest } from '../../manifests/manifest.ts';
 import { podTemplateOf } from '../../manifests/pod-templates.ts';
 import { imagesOf, isStandIn } from '../../scenario/images.ts';
@@ -85,7 +86,7 @@ function pullSecretsOf(manifest: Manifest, versions: readonly Manifest[]): reado
 }
 
 async function runImageProcess(order: ImageOrder, hosts: LocalHosts): Promise<InstalledImages> {
-  const args = [scriptPath('image-process')];
+  const args = [...nodeCommand.slice(1), scriptPath('image-process')];
   // The files of an image keep their owners. In the namespace, the home directory would be root's.
   const child =
     process.getuid!() === 0

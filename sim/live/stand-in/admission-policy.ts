@@ -15,6 +15,7 @@ import { pods } from '../../../src/client/resources.ts';
 import { makeDirectory } from '../../../src/host/files/atomic-file.ts';
 import type { Mount } from '../../../src/host/namespaces/private-root.ts';
 import { packageDirectory } from '../../../src/host/program.ts';
+import { nodeCommand } from '../../../src/platform/os/process/signals.ts';
 import { probeHeader } from '../../cluster/containers/adapt-pod.ts';
 import { probeKinds } from '../../cluster/containers/behaviour.ts';
 import { traefikImage } from '../../scenario/real-entrance.ts';
@@ -38,7 +39,7 @@ export function standInMounts(orders: string, traefik: string | undefined): read
 
 /** Returns the image in whose place a container runs the stand-in. */
 export function replacedImageOf({ command, args }: Container): string | undefined {
-  return command?.[1] === scriptPath ? args?.[1] : undefined;
+  return command?.at(-1) === scriptPath ? args?.[1] : undefined;
 }
 
 /** Returns a pod with the images that it had before the policy replaced any. */
@@ -74,7 +75,7 @@ function patchOf(list: string, isReplaced: string, mounts: readonly object[], ha
   const set = (field: string, value: string): string =>
     `JSONPatch{op: "add", path: ${at(field)}, value: ${value}}`;
   const standIn = [
-    set('command', JSON.stringify([nodePath, scriptPath])),
+    set('command', JSON.stringify([nodePath, ...nodeCommand.slice(1), scriptPath])),
     set('args', `["${ordersPath}/$(${uidVariable.name})-" + string(c.name) + ".json", string(c.image)]`),
   ];
   const changes = [

@@ -5,6 +5,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 
+import { ignoreSignals } from '../../../src/platform/os/process/signals.ts';
 import { epochFile, type Order } from './protocol.ts';
 import { StandIn } from './server.ts';
 
@@ -13,6 +14,7 @@ const pollMillis = 20;
 /** One period of a stand-in's CPU use. */
 const epochPollMillis = 100;
 
+ignoreSignals();
 process.on('SIGTERM', () => process.exit(0));
 const file = process.argv[2]!;
 // The kubelet may have observed the pod before the run has.
