@@ -526,6 +526,18 @@ describe('a data directory', () => {
     await stop(child);
   });
 
+  it('with a damaged WAL tail is rejected, and served after the command in the message', async () => {
+    const copy = await copyOfCluster();
+    const bytes = readFileSync(segmentOf(copy));
+    const last = frameOffsets(bytes).at(-1)!;
+    writeFileSync(segmentOf(copy), bytes.fill(0, last));
+    const message = await expectFailure(1, serverOf(copy), copy);
+    expect(message).toContain(`${segmentOf(copy)} at byte ${last}`);
+    const [, command] = /`drydock (etcd check .*)`/.exec(message)!;
+    expect((await run(...command.split(' '))).code).toBe(0);
+    await stop((await startServer(copy)).child);
+  });
+
   it('with a partial snapshot that was never installed is served, and the snapshot is removed', async () => {
     const copy = await copyOfCluster();
     const half = join(copy, 'server-1/etcd/db-999');

@@ -115,7 +115,7 @@ export async function planRepair(
     commit: loss.continuesApplied ? readable.commit : loss.applied.index,
     ...(lost && { lost: isAccepted ? { ...lost, isAccepted } : lost }),
   });
-  const pending = policy === 'accept' ? 'accepted' : 'awaited';
+  const pending = policy === 'repair' ? 'awaited' : 'accepted';
   const outcome = loss.lost === undefined ? 'complete' : isDiscarded ? 'discarded' : pending;
   // The damaged writes may have held the newest mark, so the log starts again at the applied state.
   const markType = loss.continuesApplied ? recordTypes.snapshot : recordTypes.installedSnapshot;
