@@ -284,7 +284,9 @@ export class Wal {
     wal.#header = header && { ...header, payload: header.payload.slice() };
     // The repair stays in the damaged segment, because only the newest segment is compared with the record.
     if (repair.length > 0) await wal.#writeFrame(repair);
-    await wal.#writePersistRecord();
+    // An unchanged record is not written, so that a start which fails later leaves the directory as it was.
+    const isCurrent = repair.length === 0 && persisted?.segment === number && persisted.end === end;
+    if (!isCurrent) await wal.#writePersistRecord();
     if (damage !== undefined) await persistFile?.sync();
     wal.#isCutRequested = isMigrated;
     return { wal, cutBytes: newest.torn && damage === undefined ? size - newest.end : 0 };
