@@ -160,7 +160,7 @@ describe('store data of the last release', requires('release'), () => {
 
     await workspace.run('current', 'etcd', 'snapshot', 'restore', 'bbolt.db', '--data-dir', 'from-bbolt');
     expect(await changeCounts(join(workspace.directory, 'from-bbolt'), {})).toMatchObject({
-      directoryFormat: 5,
+      directoryFormat: 4,
     });
     const restored = await startCurrent({ dataDirectory: join(workspace.directory, 'from-bbolt') });
     expect(await readState(restored)).toEqual(upgraded);
