@@ -31,4 +31,4 @@ export const componentKinds: Readonly<Record<string, SeedKind>> = {
 };
 
 /** The other components divide this share by their weights. */
-export const otherComponents: SeedKind = { share: 18, coverageShare: 49, eventMicros: 110, usualEvents: 700 };
+export const otherComponents: SeedKind = { share: 16, coverageShare: 49, eventMicros: 110, usualEvents: 700 };
