@@ -13,7 +13,7 @@ export const hostStepMutants: readonly Mutant[] = [
         replace: 'await this.#propose(removeMember(id), () => undefined);',
       },
     ],
-    witnesses: ['bench/mutants/witnesses/store/concurrent-removals.yaml'],
-    witnessSeeds: 30,
+    witnesses: ['bench/mutants/witnesses/history/two-removals.yaml'],
+    witnessSeeds: 10,
   },
 ];

@@ -14,7 +14,7 @@ export const storeHistoryComponent: Component<HistorySettings> = {
   watches: [],
   limits: ['cluster.recovery-batch-bytes'],
   hasOwnFaults: true,
-  durationsMillis: [8000, 12_000, 20_000],
+  durationsMillis: [6000, 9000, 12_000, 18_000],
   settings: {
     program: { enum: ['server', 'etcd'] },
     members: { ...positiveSchema, minimum: 2, maximum: 7 },
@@ -32,13 +32,14 @@ export const storeHistoryComponent: Component<HistorySettings> = {
     heal: { const: 'all' },
     restore: tupleSchema({ host: countSchema, replace: flagSchema }),
     recover: tupleSchema({ host: countSchema, replace: flagSchema, 'discard-writes': flagSchema }),
+    remove: tupleSchema({ host: countSchema, 'other host': countSchema }),
     join: tupleSchema({ host: countSchema, promote: flagSchema }),
   },
   generate(plan) {
     const { random } = plan;
     const settings = {
       program: random.pick(['server', 'etcd'] as const),
-      members: random.pick([2, 3, 3, 3, 3, 4, 5]),
+      members: random.pick([2, 3, 3, 3, 4, 4, 5]),
       backendCommitMillis: random.pick([100, 5000, 5000]),
       preVote: random.chance(0.8),
     };
@@ -74,17 +75,19 @@ class Timeline {
     const { random, durationMillis } = this.#plan;
     this.#each(this.#shuffled(), 'start');
     // Some faults come so early that the members have not yet published themselves.
-    this.#atMillis += random.pick([random.between(500, 1200), random.between(2500, 4000), 4000]);
+    this.#atMillis += random.pick([random.between(500, 1200), 3000, 3000]);
     const episodes = [
       () => this.#replace(),
       () => this.#replace(),
       () => this.#loseDisks(),
+      () => this.#loseDisks(),
       () => this.#damageLogs(),
+      this.#settings.members > 3 ? () => this.#removeTwo() : () => this.#replace(),
       () => this.#disturb(),
     ];
     const enabled = [random.pick(episodes), ...episodes.filter(() => random.chance(0.5))];
     while (this.#atMillis < durationMillis) {
-      if (random.chance(0.7)) this.#add('save', this.#shuffled()[0]);
+      this.#add('save', this.#shuffled()[0]);
       random.pick(enabled)();
       this.#atMillis += this.#plan.magnitude(100, 3000);
     }
@@ -94,22 +97,52 @@ class Timeline {
   #replace(): void {
     const { random } = this.#plan;
     const hosts = this.#shuffled();
-    this.#lag(hosts[0]!);
-    for (const host of hosts)
-      if (random.chance(0.9)) this.#add(random.pick(['kill', 'kill', 'kill', 'crash']), host);
+    const first = hosts[0]!;
     const restores = random.chance(0.4);
-    const [replace, discards] = [random.chance(0.8), random.chance(0.7)];
-    for (const host of hosts.slice(0, random.pick([1, 2, hosts.length]))) {
+    const [replace, discards] = [random.chance(0.8), random.chance(0.6)];
+    const run = (host: number): void =>
       this.#add(restores ? 'restore' : 'recover', restores ? [host, replace] : [host, replace, discards]);
+    this.#lag(first);
+    // The first host then has another snapshot than the others.
+    const isEarly = restores && random.chance(0.5);
+    if (isEarly) {
+      run(first);
+      this.#atMillis += 500;
+      this.#add('save', hosts.at(-1));
+    }
+    for (const host of hosts) if (random.chance(0.9)) this.#add(random.chance(0.85) ? 'kill' : 'crash', host);
+    const isCut = random.chance(0.35);
+    // A guard would wait for a host that is cut off, but --force-new-cluster is also the start.
+    const startsAtOnce = this.#settings.program === 'etcd';
+    if (isCut && startsAtOnce) this.#add('cut', first);
+    for (const host of hosts.slice(isEarly ? 1 : 0, random.pick([1, 2, hosts.length, hosts.length]))) {
+      run(host);
       this.#atMillis += random.pick([0, 0, 300, 1500]);
-      if (random.chance(0.3)) this.#add('start', host);
+      if (!isCut && random.chance(0.4)) this.#add('start', host);
     }
     this.#atMillis += 300;
-    if (random.chance(0.7)) this.#add('heal', 'all');
+    if (!isCut) this.#add('heal', 'all');
+    else if (!startsAtOnce) this.#add('cut', first);
     this.#each(this.#shuffled(), 'start');
+    // A successor serves only after its queries to silent hosts have timed out.
+    if (isCut) return void (this.#atMillis += 8000);
     this.#atMillis += 1200;
     for (const host of this.#shuffled())
-      if (random.chance(0.5)) this.#add('join', [host, random.chance(0.7)]);
+      if (random.chance(0.6)) this.#add('join', [host, random.chance(0.7)]);
+    if (random.chance(0.5)) return;
+    // The step is repeated while the joins may still be only in the log.
+    this.#atMillis += this.#plan.magnitude(100, 1500);
+    for (const host of hosts) this.#add('kill', host);
+    for (const host of hosts) run(host);
+  }
+
+  #removeTwo(): void {
+    const [down, ...others] = this.#shuffled();
+    this.#add('kill', down);
+    this.#atMillis += 1500;
+    this.#add('remove', others.slice(0, 2));
+    this.#atMillis += 500;
+    this.#add('start', down);
   }
 
   /** Wipes some disks while another member is away, and starts the emptied members first. */
@@ -117,10 +150,10 @@ class Timeline {
     const { random } = this.#plan;
     const [away, ...others] = this.#shuffled();
     this.#lag(others.at(-1)!);
-    this.#add(random.pick(['kill', 'crash', 'cut']), away);
+    this.#add(random.pick(['kill', 'crash', 'cut', 'cut']), away);
     this.#each(others.slice(0, random.pick([1, others.length, others.length])), 'wipe');
     if (random.chance(0.1)) this.#add('wipe', away);
-    this.#each(others, random.chance(0.3) ? 'start-with-majority' : 'start');
+    this.#each(others, random.chance(0.5) ? 'start-with-majority' : 'start');
     this.#each(others, 'start');
     this.#atMillis += random.pick([0, 2500, 2500, 5000]);
     this.#add('heal', 'all');

@@ -12,8 +12,10 @@ export const rules = defineRules('store-history', {
     'Two clusters of one origin do not both acknowledge writes while their hosts can reach each other, and no member has entries of both.',
   'no-silent-loss':
     "A member that acknowledges a write has all earlier ones, unless the operator's flag has discarded them or no disk has a trace of them.",
+  'removal-keeps-quorum':
+    'Removals that are requested at the same time leave a majority of the voters running.',
   'successor-serves':
-    'A restored, recovered or forced member has no other member, and some cluster accepts writes unless a disk was lost.',
+    'A restored, recovered or forced member has no other member, and some cluster accepts writes unless a disk was lost or the voters have changed.',
 });
 
 /** After a partition, this is enough for a pending query to time out and for the next one to arrive. */

@@ -27,6 +27,10 @@ import { MemberHost, type HostSettings } from './member-host.ts';
 /** After the faults, a sole member waits for silent peers, and the others for an election. */
 const serveMillis = 4000;
 const promoteAttemptsMax = 10;
+const removalRequests = 30;
+const removalPauseMillis = 0.3;
+/** The members notice a killed peer within this time. */
+const noticeMillis = 1000;
 
 export type HistorySettings = HostSettings & { readonly members: number };
 
@@ -43,7 +47,8 @@ export class Operator {
   readonly #servers: readonly ServerMember[];
   readonly #hosts: readonly MemberHost[];
   #saved: Saved | undefined;
-  #hasLostDisk = false;
+  /** Set once a disk was lost or damaged, or the voters have changed. */
+  #mayBeUnavailable = false;
   /** When a host last started, stopped or was cut off. A guard may have seen the state before that. */
   #changedAtMillis = 0;
   #endMillis = 0;
@@ -65,7 +70,7 @@ export class Operator {
       host.kill();
       if (!damageNewestFrame(host.disk, defaultWalDirectory(storeDirectory), kind, member !== undefined))
         return;
-      disk.isDamaged = this.#hasLostDisk = true;
+      disk.isDamaged = this.#mayBeUnavailable = true;
     },
     'start-with-majority': (index: number) => {
       // The flag is the operator's word that the others have never run. A disk that cannot disprove it may be overwritten.
@@ -79,6 +84,15 @@ export class Operator {
     restore: ([index, replaces]: [number, boolean]) => this.#restore(this.#change(index), replaces),
     recover: ([index, replace, discardWrites]: [number, boolean, boolean]) =>
       this.#recover(this.#change(index), replace, discardWrites),
+    remove: (indexes: [number, number]) => {
+      this.#mayBeUnavailable = true;
+      // Repeated requests make it likely that one is checked before the other removal is applied, and proposed after it.
+      for (let i = 0; i < removalRequests; i++)
+        this.#run.after(
+          i * removalPauseMillis,
+          () => void this.#remove(this.#hostAt(i), this.#hostAt(indexes[i === 0 ? 0 : 1])),
+        );
+    },
     join: ([index, promotes]: [number, boolean]) => this.#join(this.#change(index), promotes),
   };
 
@@ -111,7 +125,7 @@ export class Operator {
   }
 
   checkServing(): void {
-    if (this.#hasLostDisk) return;
+    if (this.#mayBeUnavailable) return;
     const isServing = this.#ledger.lastAcknowledgedAtMillis > this.#endMillis - serveMillis;
     const errors = (): string =>
       this.#hosts.map(({ host, error }) => `${host.name}: ${error?.message ?? 'running'}`).join('; ');
@@ -140,7 +154,7 @@ export class Operator {
 
   /** The host keeps its flags, unless they came from the lost server.json. */
   #wipe(target: MemberHost): void {
-    this.#hasLostDisk = true;
+    this.#mayBeUnavailable = true;
     target.wipe(target.config.hasJoined === true ? target.config : this.#initialConfig(target.host.name));
   }
 
@@ -168,7 +182,7 @@ export class Operator {
     const { name } = target.host;
     if (saved === undefined) return;
     if (this.#settings.program === 'etcd') {
-      this.#hasLostDisk = true;
+      this.#mayBeUnavailable = true;
       target.wipe(this.#initialConfig(name));
       return target.command(async ({ platform }) => {
         const options = { directory: storeDirectory, name, cluster: target.cluster };
@@ -230,6 +244,26 @@ export class Operator {
     });
   }
 
+  async #remove({ member }: MemberHost, target: MemberHost): Promise<void> {
+    const id = target.member?.id;
+    if (member === undefined || id === undefined) return;
+    const sentMillis = this.#run.world.now;
+    try {
+      await member.memberRemove(id);
+    } catch (error) {
+      if (!(error instanceof EtcdError)) throw error;
+      return;
+    }
+    if (this.#changedAtMillis > sentMillis - noticeMillis) return;
+    const voters = member.members().filter(({ learner }) => !learner);
+    const killed = voters.filter(({ name }) =>
+      this.#hosts.some(({ host }) => host.name === name && host.hasPower && !host.isUp),
+    );
+    const message = (): string =>
+      `after the removal of ${target.host.name}, ${killed.length} of ${voters.length} voters are down`;
+    this.#run.check(rules['removal-keeps-quorum'], killed.length < voters.length / 2, message);
+  }
+
   /** Adds a host whose member has exited to a cluster that does not list it, with an empty directory. */
   async #join(target: MemberHost, promotes: boolean): Promise<void> {
     const { name } = target.host;
@@ -245,8 +279,9 @@ export class Operator {
       const { id } = await member.memberAdd([url], true, self.user);
       const urls = new Set(member.members().flatMap(({ peerUrls }) => peerUrls));
       const members = this.#servers.filter(({ peerAddress }) => urls.has(httpsUrl(peerAddress)));
-      // A host that has become a cluster of its own meanwhile loses that.
-      this.#hasLostDisk ||= target.error === undefined;
+      // A host that has become a cluster of its own meanwhile loses that. A later step on a new voter's host can take
+      // the quorum from the successor that wins.
+      this.#mayBeUnavailable ||= target.error === undefined || promotes;
       target.wipe({ name, clusterToken: sponsor!.config.clusterToken, members, hasJoined: true });
       target.start();
       for (let left = promotes ? promoteAttemptsMax : 0; left > 0 && sponsor!.member === member; left--) {
