@@ -1,6 +1,7 @@
 import type { MemberObserver } from '../../src/etcd/member/observer.ts';
 import { decode } from '../../src/etcd/storage/codec.ts';
-import { backendDirectory, decodeEntry, recordTypes } from '../../src/etcd/storage/durable-log.ts';
+import { backendDirectory } from '../../src/etcd/storage/durable-log.ts';
+import { decodeEntry, recordTypes } from '../../src/etcd/storage/log-records.ts';
 import type { Entry, HardState, Index, MemberId, SnapshotMetadata, Term } from '../../src/raft/types.ts';
 import type { WalRecord } from '../../src/wal/frame.ts';
 import { metadataType } from '../../src/wal/segment.ts';

@@ -48,17 +48,6 @@ export function segmentNumbers(names: readonly string[]): number[] {
     .toSorted((a, b) => a - b);
 }
 
-/**
- * Reads and verifies one segment, without regard to damage to its last frame, which `readLog` finds. Rejects with a
- * WalError `damaged`, or a DiskError.
- */
-export async function readSegment(disk: Disk, directory: string, number: number): Promise<Segment> {
-  const bytes = await readSegmentBytes(disk, directory, number);
-  const segment = parseSegment(bytes, directory, number);
-  if (segment.torn) rejectLaterFrames(bytes, segment.path, segment.end);
-  return segment;
-}
-
 /** @throws WalError `damaged` if an intact frame follows the unreadable one at `offset`, which was then durable */
 export function rejectLaterFrames(bytes: Uint8Array, path: string, offset: number): void {
   const next = findFrame(bytes, offset);

@@ -5,12 +5,15 @@
 
 import { Membership, type ClusterMember } from '../../etcd/membership/membership.ts';
 import { decode } from '../../etcd/storage/codec.ts';
-import { decodeEntry, defaultWalDirectory, recordTypes } from '../../etcd/storage/durable-log.ts';
+import { defaultWalDirectory } from '../../etcd/storage/durable-log.ts';
+import { decodeEntry, recordTypes } from '../../etcd/storage/log-records.ts';
 import { MemoryBackend } from '../../mvcc/memory-backend.ts';
 import type { Disk } from '../../platform/disk.ts';
 import { decodeConfChange } from '../../raft/conf-change.ts';
 import type { Entry, HardState, MemberId, SnapshotMetadata } from '../../raft/types.ts';
-import { checkChain, readSegment, segmentNumbers } from '../../wal/segment.ts';
+import { damaged } from '../../wal/segment.ts';
+import { readLog } from '../../wal/stored-log.ts';
+import { Wal } from '../../wal/wal.ts';
 
 export interface LoggedMembers {
   /** The voters and learners. An addition counts even if it is not committed, and a removal only if it is. */
@@ -22,14 +25,14 @@ export interface LoggedMembers {
 /** Changes nothing. Returns undefined if the store in `directory` has an empty log. @throws WalError, DiskError */
 export async function readLoggedMembers(disk: Disk, directory: string): Promise<LoggedMembers | undefined> {
   const wal = defaultWalDirectory(directory);
-  const segments = [];
-  for (const number of segmentNumbers(await disk.list(wal)))
-    segments.push(await readSegment(disk, wal, number));
-  checkChain(segments);
+  if (!(await Wal.exists(disk, wal))) return undefined;
+  const { records, damage } = await readLog(disk, wal);
+  // The unreadable entries may have added a member.
+  if (damage !== undefined) throw damaged(damage.path, damage.offset, 'a durable write is unreadable');
   let mark: SnapshotMetadata | undefined;
   let commit = 0;
   let changes: Entry[] = [];
-  for (const record of segments.flatMap(({ records }) => records)) {
+  for (const record of records) {
     const { type, index, payload } = record;
     if (type === recordTypes.hardState) commit = decode<HardState>(payload).commit;
     else if (type === recordTypes.snapshot) mark = decode<SnapshotMetadata>(payload);

@@ -39,8 +39,6 @@ import {
 import { LogSummary } from './log-summary.ts';
 import { Membership, type ClusterMember } from '../membership/membership.ts';
 
-export { decodeEntry, recordTypes };
-
 export function defaultWalDirectory(directory: string): string {
   return `${directory}/wal`;
 }

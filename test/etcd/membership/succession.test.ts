@@ -39,7 +39,7 @@ const leaders = (hosts, sinceMillis) =>
     .filter(({ atMillis, fields }) => atMillis >= sinceMillis && fields.role === 'leader')
     .map(({ host }) => host);
 
-it('exactly one of two successors of a cluster loses', () => {
+it('exactly one of two successors of a cluster loses', async () => {
   const claim = (id) =>
     fc.record({
       id: fc.constant(id),
@@ -48,7 +48,7 @@ it('exactly one of two successors of a cluster loses', () => {
       hasLed: fc.boolean(),
       hasPeers: fc.boolean(),
     });
-  fc.assert(
+  await fc.assert(
     fc.property(claim('x'), claim('y'), (x, y) => {
       expect(losesTo(x, y)).toBe(!losesTo(y, x));
       if (x.hasLed !== y.hasLed) expect(losesTo(x, y)).toBe(y.hasLed);
