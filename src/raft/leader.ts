@@ -174,6 +174,8 @@ export class Leader {
     // A smaller quorum may allow more entries to commit, and a new member must be probed.
     this.#maybeCommit();
     this.#broadcastPending = true;
+    // It may also have confirmed the current read round. A sole voter receives no response that would show it.
+    this.#reads.confirm();
   }
 
   read(context: string, from: MemberId): 'accepted' | 'dropped' {

@@ -28,6 +28,18 @@ describe('thesis §6.4: ReadIndex', () => {
     expect(reads).toEqual([]);
   });
 
+  it('serves a pending read when a removal leaves one voter', () => {
+    const network = TestNetwork.of(2);
+    network.elect(1);
+    network.node(1).proposeConfChange({ type: 'remove', member: id(2) });
+    network.node(1).readIndex('r');
+    network.collect();
+    network.inFlight = network.inFlight.filter(({ type }) => type !== 'MsgHeartbeat');
+    network.settle();
+    expect(network.member(1).confState.voters).toEqual(ids(1));
+    expect(network.member(1).reads).toEqual([{ context: 'r', index: 1 }]);
+  });
+
   it('drops a read if there is no leader', () => {
     expect(TestNetwork.of(3).node(1).readIndex('r')).toBe('dropped');
   });
