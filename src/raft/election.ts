@@ -1,4 +1,5 @@
 import { assert } from '../base/assert.ts';
+import type { RaftLog } from './log.ts';
 import type { MsgPreVote, MsgPreVoteResp, MsgVote, MsgVoteResp } from './messages.ts';
 import type { RaftState } from './raft-state.ts';
 import { noMember } from './types.ts';
@@ -20,13 +21,18 @@ export function isPromotable(state: RaftState): boolean {
 /**
  * Reports whether a committed conf change is not applied yet, in which case the quorum may be out of date.
  */
-export function hasUnappliedConfChange({ log, config }: RaftState): boolean {
-  const end = (log.committed + 1) as Index;
+export function hasUnappliedConfChange(state: RaftState): boolean {
+  return hasConfChange(state, state.log.applied, state.log.committed);
+}
+
+/** Reports whether one of the unapplied entries in (after, last] is a conf change. */
+function hasConfChange({ log, config }: RaftState, after: Index, last: Index): boolean {
+  const end = (last + 1) as Index;
   // Compacted entries have been applied, even if `advance` has not reported that yet.
-  let at = Math.max(log.applied + 1, log.firstIndex) as Index;
+  let at = Math.max(after + 1, log.firstIndex) as Index;
   while (at < end) {
     const page = log.slice(at, end, config.maxSizePerMessageBytes);
-    assert(page.ok, 'unapplied committed entries must be in the log');
+    assert(page.ok, 'unapplied entries must be in the log');
     if (page.value.some((entry) => entry.type === 'conf-change')) return true;
     at = (at + page.value.length) as Index;
   }
@@ -35,14 +41,14 @@ export function hasUnappliedConfChange({ log, config }: RaftState): boolean {
 
 export function requestVotes(state: RaftState, kind: Campaign): void {
   const { id: from, term, log, membership } = state;
-  const { lastIndex: index, lastTerm: logTerm } = log;
+  const request = { index: log.lastIndex, logTerm: log.lastTerm, ...lastCommitted(log) };
   if (kind !== 'pre-election') traceOwnVote(state, 'send');
   for (const to of membership.voters) {
     if (to === from) continue;
     if (kind === 'pre-election') {
-      state.send({ type: 'MsgPreVote', from, to, term: (term + 1) as Term, index, logTerm });
+      state.send({ type: 'MsgPreVote', from, to, term: (term + 1) as Term, ...request });
     } else {
-      state.send({ type: 'MsgVote', from, to, term, index, logTerm, transfer: kind === 'transfer' });
+      state.send({ type: 'MsgVote', from, to, term, ...request, transfer: kind === 'transfer' });
     }
   }
 }
@@ -108,6 +114,26 @@ export function commitFromRejection(
   return hasUnappliedConfChange(state);
 }
 
+/**
+ * Advances the commit index from a vote request if that commits a conf change, and returns whether it did.
+ *
+ * A member with the longest log rejects every candidate, so it must win itself. It cannot if it does not know
+ * that the change which promotes it, or which adds the voters that it needs, is committed. Its own requests, if
+ * any, do not reach the members that know. This is safe in any term: the entry is committed, and a log that has
+ * its index and term has the same prefix (§5.3).
+ */
+export function commitFromRequest(state: RaftState, { commit, commitTerm }: MsgVote | MsgPreVote): boolean {
+  const { log, role } = state;
+  if (role === 'leader' || commit === undefined || commitTerm === undefined) return false;
+  if (!log.matches(commit, commitTerm) || !hasConfChange(state, log.committed, commit)) return false;
+  log.commitTo(commit);
+  return true;
+}
+
+function lastCommitted(log: RaftLog): { readonly commit: Index; readonly commitTerm: Term } {
+  return { commit: log.committed, commitTerm: log.termAt(log.committed) ?? (0 as Term) };
+}
+
 function voteResp<T extends 'MsgVoteResp' | 'MsgPreVoteResp'>(
   { id: from, log }: RaftState,
   type: T,
@@ -115,6 +141,5 @@ function voteResp<T extends 'MsgVoteResp' | 'MsgPreVoteResp'>(
   term: Term,
   reject: boolean,
 ) {
-  const commit = log.committed;
-  return { type, from, to, term, reject, commit, commitTerm: log.termAt(commit) ?? (0 as Term) };
+  return { type, from, to, term, reject, ...lastCommitted(log) };
 }

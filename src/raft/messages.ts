@@ -56,11 +56,21 @@ export interface MsgAppResp extends Envelope {
   readonly logTerm: Term;
 }
 
-/** RequestVote (§5.2). `index` and `logTerm` identify the candidate's last entry. */
-export interface MsgVote extends Envelope {
-  readonly type: 'MsgVote';
+/**
+ * `index` and `logTerm` identify the candidate's last entry. `commit` and `commitTerm` identify its last
+ * committed entry, so that the receiver can learn of a conf change whose leader is gone. Release 0.7.0 neither
+ * sends nor reads these two.
+ */
+interface VoteRequest extends Envelope {
   readonly index: Index;
   readonly logTerm: Term;
+  readonly commit?: Index;
+  readonly commitTerm?: Term;
+}
+
+/** RequestVote (§5.2). */
+export interface MsgVote extends VoteRequest {
+  readonly type: 'MsgVote';
   /**
    * Whether the campaign is a leadership transfer, to which leader stickiness does not apply (thesis §3.10).
    */
@@ -79,10 +89,8 @@ export interface MsgVoteResp extends Envelope {
 }
 
 /** Checks whether a vote would be granted, without increasing any member's term (thesis §9.6). */
-export interface MsgPreVote extends Envelope {
+export interface MsgPreVote extends VoteRequest {
   readonly type: 'MsgPreVote';
-  readonly index: Index;
-  readonly logTerm: Term;
 }
 
 export interface MsgPreVoteResp extends Envelope {

@@ -7,6 +7,7 @@ import {
   handleVoteRequest,
   isForCurrentCampaign,
   commitFromRejection,
+  commitFromRequest,
   hasUnappliedConfChange,
   isPromotable,
   rejectPreVote,
@@ -22,9 +23,11 @@ import type {
   Message,
   MsgApp,
   MsgHeartbeat,
+  MsgPreVote,
   MsgPreVoteResp,
   MsgProp,
   MsgSnap,
+  MsgVote,
   MsgVoteResp,
 } from './messages.ts';
 import { RaftState } from './raft-state.ts';
@@ -239,7 +242,7 @@ export class Raft {
     switch (message.type) {
       case 'MsgVote':
       case 'MsgPreVote':
-        return handleVoteRequest(this.state, message);
+        return this.#handleVoteRequest(message);
       case 'MsgVoteResp':
       case 'MsgPreVoteResp':
         return this.#handleVoteResp(message);
@@ -271,6 +274,14 @@ export class Raft {
       default:
         unreachable(message);
     }
+  }
+
+  #handleVoteRequest(message: MsgVote | MsgPreVote): void {
+    const { state } = this;
+    handleVoteRequest(state, message);
+    // A campaign must not continue with a configuration that is known to be out of date.
+    if (commitFromRequest(state, message) && state.role !== 'follower')
+      this.#becomeFollower(state.term, noMember);
   }
 
   #handleVoteResp(message: MsgVoteResp | MsgPreVoteResp): void {

@@ -14,7 +14,7 @@ import type { ConfChangeV2, ConfState, HardState, Index, MemberId, Role } from '
  * Pre-votes, reads and transfers are not modelled and produce no line. Validation stops at these other
  * unmodelled cases:
  * - a joint configuration, two changes applied from one Ready, or a member added twice;
- * - a term or commit index learned from an untraced message or from a vote rejection;
+ * - a term or commit index learned from an untraced message or from a vote request or rejection;
  * - a candidate that is ignored under CheckQuorum;
  * - a sole voter, which becomes leader before its first Ready;
  * - the response to a snapshot, or a snapshot that replaces committed entries;

@@ -230,9 +230,9 @@ describe('Raft §5.2: leader election', () => {
 });
 
 describe('Raft §5.4.1: election restriction', () => {
-  it('a candidate sends its new term and its last entry to every voter', () => {
+  it('a candidate sends its new term, its last entry and its commit index to every voter', () => {
     const member = new TestMember(id(1), { voters });
-    member.seed([1, 2, 2]);
+    member.seed([1, 2, 2], { commit: index(2) });
     member.node.campaign();
     expect(member.handleReady()).toEqual(
       ids(2, 3).map((to) => ({
@@ -242,6 +242,8 @@ describe('Raft §5.4.1: election restriction', () => {
         term: 3,
         index: 3,
         logTerm: 2,
+        commit: 2,
+        commitTerm: 2,
         transfer: false,
       })),
     );

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 
 import { applyToConfState, decodeConfChange, encodeConfChange } from '../../src/raft/conf-change.ts';
 import { index, term } from '../../src/raft/types.ts';
-import type { ConfState } from '../../src/raft/types.ts';
+import type { ConfChange, ConfState } from '../../src/raft/types.ts';
 import { TestMember, TestNetwork, generator, id, ids } from './network.ts';
 
 function bootstrapped(count: number): TestNetwork {
@@ -211,6 +211,64 @@ describe('thesis §4.2.1: catching up new servers', () => {
     }
     network.elect(2);
     expect(network.node(1).leader).toBe(id(2));
+  });
+});
+
+describe.each([false, true])('a committed conf change in a vote request, preVote: %s', (preVote) => {
+  /** Member 1 commits `change` and restarts. Member 2 has a longer log, but does not know of the commit. */
+  function afterCrash(confState: ConfState, change: ConfChange): TestNetwork {
+    const network = TestNetwork.of(3, { ...confState, preVote, randomInteger: generator(1) });
+    const entry = { index: index(1), term: term(1), type: 'conf-change', data: encodeConfChange(change) };
+    for (const member of network.members) {
+      member.storage.append([entry]);
+      if (member.id === id(2)) member.seed([1]);
+      else member.seed([], { term: term(1), commit: index(1) });
+    }
+    network.isolate(3);
+    network.settle();
+    return network;
+  }
+  const promoted = () =>
+    afterCrash({ voters: ids(1), learners: ids(2) }, { type: 'add-voter', member: id(2) });
+
+  it('lets a promoted learner with the longest log campaign', () => {
+    const network = promoted();
+    network.tickAll(100);
+    expect(network.node(2).status()).toMatchObject({ role: 'leader', confState: { voters: ids(1, 2) } });
+  });
+
+  it('lets a voter with the longest log request the vote of a new voter', () => {
+    const network = afterCrash({ voters: ids(2, 3), learners: ids(1) }, { type: 'add-voter', member: id(1) });
+    network.tickAll(100);
+    expect(network.node(2).status()).toMatchObject({ role: 'leader', confState: { voters: ids(1, 2, 3) } });
+  });
+
+  const request = {
+    type: preVote ? 'MsgPreVote' : 'MsgVote',
+    from: id(1),
+    to: id(2),
+    term: term(2),
+    index: index(1),
+    logTerm: term(1),
+    transfer: false,
+  };
+
+  it('stops a campaign that uses the previous configuration', () => {
+    const network = afterCrash({ voters: ids(2, 3), learners: ids(1) }, { type: 'add-voter', member: id(1) });
+    network.node(2).campaign();
+    network.node(2).step({ ...request, commit: index(1), commitTerm: term(1) });
+    expect(network.node(2).status()).toMatchObject({ role: 'follower', commit: 1 });
+  });
+
+  it.each([
+    ['names no commit index', {}],
+    ['names an entry of another term', { commit: index(1), commitTerm: term(2) }],
+    ['names an entry beyond the log', { commit: index(3), commitTerm: term(1) }],
+  ])('is not committed by a request that %s', (_, committed) => {
+    const member = promoted().member(2);
+    member.node.step({ ...request, ...committed });
+    expect(member.handleReady()).toMatchObject([{ reject: true }]);
+    expect(member.node.status().commit).toBe(0);
   });
 });
 

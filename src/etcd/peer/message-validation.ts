@@ -51,9 +51,9 @@ function isRaftMessage(message: Unchecked<Message>): boolean {
         count(message.index) && count(message.logTerm) && flag(message.reject) && count(message.rejectHint)
       );
     case 'MsgVote':
-      return count(message.index) && count(message.logTerm) && flag(message.transfer);
+      return isVoteRequest(message) && flag(message.transfer);
     case 'MsgPreVote':
-      return count(message.index) && count(message.logTerm);
+      return isVoteRequest(message);
     case 'MsgVoteResp':
     case 'MsgPreVoteResp':
       return flag(message.reject) && count(message.commit) && count(message.commitTerm);
@@ -72,6 +72,10 @@ function isRaftMessage(message: Unchecked<Message>): boolean {
     default:
       return false;
   }
+}
+
+function isVoteRequest({ index, logTerm, commit, commitTerm }: Unchecked<Message>): boolean {
+  return count(index) && count(logTerm) && [commit, commitTerm].every(optional(count));
 }
 
 const requestFields: {

@@ -1,6 +1,7 @@
 import { expect, it, vi } from 'vitest';
 
 import { World } from '../../../sim/engine/world.ts';
+import { isPeerMessage } from '../../../src/etcd/peer/message-validation.ts';
 import { Peers } from '../../../src/etcd/peer/peers.ts';
 import type { MemberId } from '../../../src/raft/types.ts';
 import { engine } from '../../sim/engine/engine.ts';
@@ -79,4 +80,11 @@ it.each<[string, unknown, unknown[]]>([
   ],
 ])('a dialled member responds with %s', async (_, response, removals) => {
   expect(await removalsAfter(response)).toEqual(removals);
+});
+
+it.each(['MsgVote', 'MsgPreVote'])('accepts a %s with a valid commit index or with none', (type) => {
+  const request = { type, from: 'a', to: 'b', term: 2, index: 1, logTerm: 1, transfer: false };
+  const isValid = (fields) => isPeerMessage({ type: 'raft', packed: { ...request, ...fields } });
+  expect([{}, { commit: 1, commitTerm: 1 }].map(isValid)).toEqual([true, true]);
+  expect([{ commit: 'x' }, { commit: 1, commitTerm: -1 }].map(isValid)).toEqual([false, false]);
 });
