@@ -199,6 +199,7 @@ export class LogApplier {
     state.replace(machine, metadata);
     transport.updatePeers();
     transport.peers.closeOtherHistories();
+    transport.succession.poll();
     version.checkRelease();
     options.observer?.installed(id, snapshot, state.machine);
     raft.reads.applied(metadata.index);

@@ -29,6 +29,7 @@ export class SuccessionWatch {
   #discovered: readonly Address[] = [];
   /** The exchanges in progress, by address. */
   readonly #pending = new Map<string, Promise<void>>();
+  #isPolling = false;
 
   constructor(context: MemberContext, state: LocalState, lastIndex: () => number) {
     this.#context = context;
@@ -55,6 +56,13 @@ export class SuccessionWatch {
     const { hasLed = false, hasPeers = false } = this.claim ?? {};
     const round = this.#exchangeWithAll();
     if (!hasPeers) await (hasLed ? untilSettled(clock, [round], restartWaitMillisMax) : round);
+    this.poll();
+  }
+
+  /** Starts the periodic exchanges, once. A joining member learns only from a snapshot that it is in a successor. */
+  poll(): void {
+    if (this.#isPolling || !this.isSuccessor) return;
+    this.#isPolling = true;
     void this.#repeat();
   }
 

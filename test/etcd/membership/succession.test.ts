@@ -22,6 +22,13 @@ async function force(hosts, names, config?) {
   hosts.options = {};
 }
 
+/** Adds a voter on a new host through the member `via`, and starts it. */
+async function join(hosts, via, name) {
+  hosts.world.addHost(name);
+  await hosts.call(() => hosts.members[via].memberAdd([`http://${name}:2380`], false));
+  await hosts.start(name, configOf(via + name, { state: 'existing' }));
+}
+
 /** Replaces the cluster by an empty one on each of the hosts, and starts those at the same time. */
 async function restore(hosts, names, replaced) {
   for (const name of names) hosts.wipe(name);
@@ -184,6 +191,15 @@ describe('--force-new-cluster', () => {
     await hosts.start('a');
     await hosts.put('a', 'k');
     expect(hosts.members.a.members()).toHaveLength(3);
+  });
+
+  it('stops the former members through those that joined, while the forced one is down', async () => {
+    const hosts = await stoppedCluster();
+    await force(hosts, 'a');
+    for (const name of 'de') await join(hosts, 'a', name);
+    hosts.crash('a');
+    await hosts.start('bc');
+    expect(running(hosts)).toBe('de');
   });
 
   it('keeps the former members from continuing the old cluster, and lets them join again', async () => {
