@@ -3,7 +3,7 @@ import type { CrashPoint } from '../../platform/fault-points.ts';
 import type { Message } from '../../raft/messages.ts';
 import { bootstrapIndex } from '../../raft/storage.ts';
 import { noMember, type MemberId } from '../../raft/types.ts';
-import { peerOf } from '../membership/cluster.ts';
+import { addressOf, peerOf } from '../membership/cluster.ts';
 import { isOutdatedChange } from '../membership/conf-changes.ts';
 import { startedBeforeError } from '../membership/joining.ts';
 import { EmptyLogGuard, withPendingPublications } from '../membership/lost-data.ts';
@@ -174,7 +174,11 @@ export class Transport {
   }
 
   /** Handles a peer that has this cluster's ID but is not among the known members. */
-  #onUnknownPeer(peer: MemberId): void {
+  #onUnknownPeer(peer: MemberId, url: string | undefined): void {
+    // An agent of `drydock server` can connect too, and must not choose whom this member trusts.
+    const isTrusted = this.#context.options.peerGroup === undefined;
+    const address = isTrusted && url !== undefined ? addressOf(url) : undefined;
+    if (address !== undefined) this.#emptyLogGuard.queryUnknown(peer, address);
     const [only, ...others] = this.#state.machine.membership.members();
     // No member can be added without the only voter, so the peer is from a history that this member has lost.
     // Where peers must present a member's certificate, an unknown one proves nothing.
@@ -297,7 +301,7 @@ export class Transport {
         raft.node.reportReachable();
         raft.queueDrive();
       },
-      unknownPeer: (member) => this.#onUnknownPeer(member),
+      unknownPeer: (member, url) => this.#onUnknownPeer(member, url),
       identified: (member) => {
         // Queries the peer now, so that its first Raft message is not dropped.
         this.#emptyLogGuard.query(member);

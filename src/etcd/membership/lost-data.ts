@@ -14,6 +14,7 @@
  *   theirs. This covers the entries that it may have acknowledged before its publication.
  */
 
+import type { Address } from '../../platform/network.ts';
 import type { Platform } from '../../platform/platform.ts';
 import type { Message } from '../../raft/messages.ts';
 import type { Entry, MemberId } from '../../raft/types.ts';
@@ -25,6 +26,8 @@ import { decodeProposal } from '../member/proposal-codec.ts';
 
 /** The minimum interval between two queries to one peer. */
 const queryIntervalMillis = 250;
+/** No further unknown member is queried once this many peers have been. */
+const queriedPeersMax = 64;
 /** When a waiting member first logs whom it waits for, and how often afterwards. */
 const firstReportMillis = 1000;
 const reportIntervalMillis = 5000;
@@ -115,11 +118,21 @@ export class EmptyLogGuard {
 
   /** Queries a peer, unless the log has entries or the peer was queried recently. */
   query(id: MemberId, listed?: ClusterMember): void {
-    const { platform, peer, isLogEmpty } = this.#options;
+    if (!this.#options.isLogEmpty()) return;
+    const address = (this.#options.peer(id) ?? (listed && peerOf(listed)))?.address;
+    if (address !== undefined) this.#queryAt(id, address);
+  }
+
+  /** Queries a member that was added after the initial ones. If all of those have lost their data, only it knows. */
+  queryUnknown(id: MemberId, address: Address): void {
+    if (this.#nextQueryMillis.has(id) || this.#nextQueryMillis.size < queriedPeersMax)
+      this.#queryAt(id, address);
+  }
+
+  #queryAt(id: MemberId, address: Address): void {
+    const { platform, isLogEmpty } = this.#options;
     if (!isLogEmpty() || platform.clock.monotonicMillis() < (this.#nextQueryMillis.get(id) ?? -Infinity))
       return;
-    const address = (peer(id) ?? (listed && peerOf(listed)))?.address;
-    if (address === undefined) return;
     this.#nextQueryMillis.set(id, Infinity);
     void queryMembers(platform, address).then(
       (response) => this.#record(id, response),

@@ -66,8 +66,8 @@ export interface PeersOptions {
   readonly unreachable: (member: MemberId) => void;
   /** Called when an outbound link has been established. */
   readonly reachable: () => void;
-  /** Called when an unknown member tries to connect. */
-  readonly unknownPeer: (member: MemberId) => void;
+  /** Called when an unknown member tries to connect, with the peer URL in its handshake. */
+  readonly unknownPeer: (member: MemberId, url: string | undefined) => void;
   /** Called when a member has identified itself and its release on an inbound link. */
   readonly identified: (member: MemberId) => void;
   /** Called when a peer reports that this member was removed. */
@@ -294,7 +294,8 @@ export class Peers {
     }
     const peer = this.#options.peer(id);
     if (peer === undefined) {
-      this.#options.unknownPeer(id);
+      const url = hello.peerUrl ?? hello.recordedUrl;
+      this.#options.unknownPeer(id, typeof url === 'string' ? url : undefined);
       return rejectionOf(`unknown member ${id}`);
     }
     if (isOtherHistory) return rejectionOf(otherHistoryReason);

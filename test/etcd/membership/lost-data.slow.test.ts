@@ -46,6 +46,16 @@ describe('a new cluster', () => {
     expect([hosts.errors, hosts.has('c', 'k')]).toEqual([{}, true]);
   });
 
+  it('is not created again by all initial members while a later member has the data', async () => {
+    const hosts = new Hosts();
+    await hosts.start('ab', configOf('ab'));
+    await hosts.call(() => hosts.members.a.memberAdd(['http://c:2380'], false));
+    await hosts.start('c', configOf('abc', { state: 'existing' }));
+    for (const name of 'ab') hosts.wipe(name);
+    await hosts.start('ab', configOf('ab'));
+    for (const name of 'ab') expectRejected(hosts, name);
+  });
+
   it('is not created again by a majority that has lost its data', async () => {
     const hosts = new Hosts();
     await hosts.start('abc');
