@@ -17,6 +17,8 @@ import type { LocalState } from './local-state.ts';
 /** The pause between two rounds of exchanges, before and after other members have joined. */
 const soleIntervalMillis = 1000;
 const joinedIntervalMillis = 10_000;
+/** The minimum wait of a first start, so that a sole successor at an address that this one does not know finds it. */
+const firstWaitMillis = 1.5 * soleIntervalMillis;
 /** How long a restart waits for silent hosts. The first start waits until each query has timed out. */
 const restartWaitMillisMax = 2000;
 
@@ -55,8 +57,10 @@ export class SuccessionWatch {
     const { clock } = this.#context.platform;
     const { hasLed = false, hasPeers = false } = this.claim ?? {};
     const round = this.#exchangeWithAll();
-    if (!hasPeers) await (hasLed ? untilSettled(clock, [round], restartWaitMillisMax) : round);
     this.poll();
+    if (hasPeers) return;
+    if (hasLed) await untilSettled(clock, [round], restartWaitMillisMax);
+    else await Promise.all([round, clock.sleep(firstWaitMillis, this.#stop.signal)]);
   }
 
   /** Starts the periodic exchanges, once. A joining member learns only from a snapshot that it is in a successor. */

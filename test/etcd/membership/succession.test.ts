@@ -33,7 +33,7 @@ async function join(hosts, via, name) {
 async function restore(hosts, names, replaced) {
   for (const name of names) hosts.wipe(name);
   const formerPeers = configOf('abc').members.map(({ peerAddress }) => peerAddress);
-  await hosts.start(names, undefined, async (platform, name) => {
+  await hosts.start(names, configOf(names), async (platform, name) => {
     const source = { batches: [], replacedClusters: [replaced], formerPeers };
     const options = { directory: '/data', name, cluster: configOf(name) };
     await restoreDataDirectory(platform, new JournalBackends(platform), source, options);
@@ -81,6 +81,15 @@ describe('restored successors', () => {
     hosts.crash('b');
     await hosts.start('a');
     expect(hosts.errors.a.message).toMatch(/^cannot use \/data: .* delete \/data\/cluster-replaced/);
+  });
+
+  it('keep the one that has served at an address that the later one does not know', async () => {
+    const hosts = new Hosts();
+    hosts.world.addHost('d');
+    await restore(hosts, 'd', 'old');
+    const { now } = hosts.world;
+    await restore(hosts, 'a', 'old');
+    expect([running(hosts), leaders(hosts, now)]).toEqual(['d', []]);
   });
 
   it('leave one cluster when a partition between them ends', async () => {
