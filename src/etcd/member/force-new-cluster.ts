@@ -37,7 +37,7 @@ export async function forceNewCluster(
   const before = membership.members();
   const claim = claimOf(clusterId, succession, {
     lastIndex: log.storage.lastIndex(),
-    members: before.length,
+    members: before,
   });
   await rejectIfRunning(platform, claim, before, self);
 

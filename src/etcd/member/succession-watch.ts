@@ -43,7 +43,7 @@ export class SuccessionWatch {
   get claim(): Claim | undefined {
     const { appliedIndex, machine } = this.#state;
     if (appliedIndex === 0) return undefined;
-    const size = { lastIndex: this.#lastIndex(), members: machine.membership.members().length };
+    const size = { lastIndex: this.#lastIndex(), members: machine.membership.members() };
     return claimOf(this.#context.clusterId, machine.succession, size);
   }
 

@@ -14,6 +14,7 @@ import { successionName } from '../../migrations/store-directory.ts';
 import type { Backend, BackendReader } from '../../mvcc/backend.ts';
 import type { Address } from '../../platform/network.ts';
 import type { MemberId } from '../../raft/types.ts';
+import type { ClusterMember } from './membership.ts';
 
 /** The number of former members' addresses, and of predecessors, that a successor remembers. The newest stay. */
 export const formerPeersMax = 64;
@@ -73,11 +74,13 @@ export function addressText({ host, port }: Address): string {
 export function claimOf(
   clusterId: string,
   succession: Succession | undefined,
-  { lastIndex, members }: { readonly lastIndex: number; readonly members: number },
+  { lastIndex, members }: { readonly lastIndex: number; readonly members: readonly ClusterMember[] },
 ): Claim {
   const { id = clusterId, predecessors = [], createdAtMillis = 0, index = 0 } = succession ?? {};
+  // A member that was added but has never started has not joined.
+  const hasPeers = members.filter(({ started }) => started).length > 1;
   // A leader's first act is to append an entry.
-  return { id, predecessors, createdAtMillis, hasLed: lastIndex > index, hasPeers: members > 1 };
+  return { id, predecessors, createdAtMillis, hasLed: lastIndex > index, hasPeers };
 }
 
 /**

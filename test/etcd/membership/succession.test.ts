@@ -211,6 +211,16 @@ describe('--force-new-cluster', () => {
     expect(running(hosts)).toBe('de');
   });
 
+  it('is not stopped by an earlier forced member whose added member never started', async () => {
+    const hosts = await stoppedCluster();
+    await force(hosts, 'a');
+    await hosts.call(() => hosts.members.a.memberAdd(['http://d:2380'], false));
+    hosts.crash('a');
+    await force(hosts, 'b');
+    await hosts.start('a');
+    expect(running(hosts)).toBe('b');
+  });
+
   it('keeps the former members from continuing the old cluster, and lets them join again', async () => {
     const hosts = await stoppedCluster();
     await force(hosts, 'a');
