@@ -70,6 +70,11 @@ export class SuccessionWatch {
     void this.#repeat();
   }
 
+  /** Adds the address of an unknown member with this cluster's ID. A forced member's log may lack its addition. */
+  discover(address: Address): void {
+    if (this.isSuccessor) this.#discovered = distinctAddresses([...this.#discovered, address]);
+  }
+
   stop(): void {
     this.#stop.abort();
   }

@@ -178,7 +178,10 @@ export class Transport {
     // An agent of `drydock server` can connect too, and must not choose whom this member trusts.
     const isTrusted = this.#context.options.peerGroup === undefined;
     const address = isTrusted && url !== undefined ? addressOf(url) : undefined;
-    if (address !== undefined) this.#emptyLogGuard.queryUnknown(peer, address);
+    if (address !== undefined) {
+      this.#emptyLogGuard.queryUnknown(peer, address);
+      this.succession.discover(address);
+    }
     const [only, ...others] = this.#state.machine.membership.members();
     // No member can be added without the only voter, so the peer is from a history that this member has lost.
     // Where peers must present a member's certificate, an unknown one proves nothing.

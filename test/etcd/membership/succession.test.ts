@@ -221,6 +221,18 @@ describe('--force-new-cluster', () => {
     expect(running(hosts)).toBe('b');
   });
 
+  it('stops members whose addition the forced one has missed', async () => {
+    const hosts = new Hosts();
+    hosts.options = { strictReconfigCheck: false };
+    await hosts.start('abc');
+    hosts.crash('a');
+    await hosts.run(8000);
+    for (const name of 'de') await join(hosts, 'b', name);
+    for (const name of 'bc') await hosts.call(() => hosts.members.d.memberRemove(hosts.members[name].id));
+    await force(hosts, 'a');
+    expect(running(hosts)).toBe('a');
+  });
+
   it('keeps the former members from continuing the old cluster, and lets them join again', async () => {
     const hosts = await stoppedCluster();
     await force(hosts, 'a');
