@@ -2,7 +2,6 @@ import { spawnSync } from 'node:child_process';
 import { getEnvironmentData, isMainThread, setEnvironmentData } from 'node:worker_threads';
 
 import { scriptPath } from '../../../src/host/program.ts';
-import { nodeCommand } from '../../../src/platform/os/process/signals.ts';
 import type { DigestQuery } from '../../manifests/read-files.ts';
 
 /**
@@ -17,7 +16,7 @@ export function readDigests(query: DigestQuery, directory: string): string {
   const options = { cwd: directory, encoding: 'utf8' } as const;
   const { status, stdout, stderr, error } = spawnSync(
     process.execPath,
-    [...nodeCommand.slice(1), scriptPath('image-digests'), argument],
+    [scriptPath('image-digests'), argument],
     options,
   );
   if (status !== 0) throw new Error(error?.message ?? stderr);

@@ -14,11 +14,10 @@ import { addressText, claimOf, distinctAddresses, losesTo, type Claim } from '..
 import type { MemberContext } from './context.ts';
 import type { LocalState } from './local-state.ts';
 
-/** The pause between two rounds of exchanges, before and after other members have joined. */
-const soleIntervalMillis = 1000;
-const joinedIntervalMillis = 10_000;
-/** The minimum wait of a first start, so that a sole successor at an address that this one does not know finds it. */
-const firstWaitMillis = 1.5 * soleIntervalMillis;
+/** The pause between two rounds of exchanges. */
+const intervalMillis = 1000;
+/** The minimum wait of a first start, so that a successor at an address that this one does not know finds it. */
+const firstWaitMillis = 1.5 * intervalMillis;
 /** How long a restart waits for silent hosts. The first start waits until each query has timed out. */
 const restartWaitMillisMax = 2000;
 
@@ -87,8 +86,7 @@ export class SuccessionWatch {
 
   async #repeat(): Promise<void> {
     const { clock } = this.#context.platform;
-    const pauseMillis = (): number => (this.claim?.hasPeers ? joinedIntervalMillis : soleIntervalMillis);
-    while (await clock.sleep(pauseMillis(), this.#stop.signal)) void this.#exchangeWithAll();
+    while (await clock.sleep(intervalMillis, this.#stop.signal)) void this.#exchangeWithAll();
   }
 
   async #exchangeWithAll(): Promise<void> {

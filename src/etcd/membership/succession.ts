@@ -19,6 +19,8 @@ import type { ClusterMember } from './membership.ts';
 /** The number of former members' addresses, and of predecessors, that a successor remembers. The newest stay. */
 export const formerPeersMax = 64;
 const predecessorsMax = 1024;
+/** Successors that were created within this time count as the results of one step that ran on several hosts. */
+const sameStepMillisMax = 10 * 60_000;
 
 /** Part of a successor's replicated state, so the members that join it have it too. */
 export interface Succession {
@@ -85,17 +87,18 @@ export function claimOf(
 
 /**
  * Reports whether the cluster `own` must stop because `other` exists. If both have served, which needs a network fault
- * or a stopped host, the one that servers have joined continues. Otherwise the later one does, because the operator
- * created it after giving up the earlier one.
+ * or a stopped host, the later one continues, because the operator created it after giving up the earlier one. That
+ * does not hold if one step ran on several hosts, so then the one that servers have joined continues.
  */
 export function losesTo(own: Claim, other: Claim): boolean {
   if (own.id === other.id || own.predecessors.includes(other.id)) return false;
   if (other.predecessors.includes(own.id)) return true;
   if (!own.predecessors.some((id) => other.predecessors.includes(id))) return false;
+  const laterMillis = own.createdAtMillis - other.createdAtMillis;
   const advantage =
     Number(own.hasLed) - Number(other.hasLed) ||
-    Number(own.hasPeers) - Number(other.hasPeers) ||
-    own.createdAtMillis - other.createdAtMillis ||
+    (Math.abs(laterMillis) <= sameStepMillisMax && Number(own.hasPeers) - Number(other.hasPeers)) ||
+    laterMillis ||
     compareStrings(own.id, other.id);
   return advantage < 0;
 }

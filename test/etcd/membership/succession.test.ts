@@ -51,7 +51,7 @@ it('exactly one of two successors of a cluster loses', async () => {
     fc.record({
       id: fc.constant(id),
       predecessors: fc.constantFrom(['old'], ['other', 'old']),
-      createdAtMillis: fc.nat(2),
+      createdAtMillis: fc.constantFrom(0, 1, 3_600_000),
       hasLed: fc.boolean(),
       hasPeers: fc.boolean(),
     });
@@ -62,6 +62,12 @@ it('exactly one of two successors of a cluster loses', async () => {
       expect(losesTo(x, { ...y, predecessors: ['unrelated'] })).toBe(false);
     }),
   );
+});
+
+it('prefers the successor that servers have joined, unless the other one is a much later decision', () => {
+  const joined = { id: 'x', predecessors: ['old'], createdAtMillis: 0, hasLed: true, hasPeers: true };
+  const after = (minutes) => ({ ...joined, id: 'y', createdAtMillis: minutes * 60_000, hasPeers: false });
+  expect([losesTo(joined, after(9)), losesTo(joined, after(11))]).toEqual([false, true]);
 });
 
 describe('restored successors', () => {

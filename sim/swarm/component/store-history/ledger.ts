@@ -19,7 +19,7 @@ export const rules = defineRules('store-history', {
 });
 
 /** After a partition, this is enough for a pending query to time out and for the next one to arrive. */
-export const reunionMillis = 20_000;
+export const reunionMillis = 12_000;
 
 /** A cluster, from its creation by its initial members, a restore, a recovery or `--force-new-cluster`. */
 export interface Generation {
