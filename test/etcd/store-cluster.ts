@@ -1,4 +1,5 @@
 import { encodeUtf8 } from '../../src/base/bytes.ts';
+import type { LimitValues } from '../../src/base/limits.ts';
 import { EtcdError } from '../../src/etcd/errors.ts';
 import { JournalBackends } from '../../sim/engine/backend/journal-backend.ts';
 import type { Host } from '../../sim/engine/host.ts';
@@ -23,8 +24,9 @@ export class StoreCluster {
   constructor(
     seed: number | string,
     options: Partial<MemberOptions> | ((world: World) => Partial<MemberOptions>) = {},
+    limits: LimitValues = {},
   ) {
-    this.world = new World({ seed, engine });
+    this.world = new World({ seed, engine, loop: { limits } });
     const memberOptions = typeof options === 'function' ? options(this.world) : options;
     const names = ['a', 'b', 'c'];
     this.hosts = names.map((name) => this.world.addHost(name, { identity: { user: name, groups: [] } }));

@@ -13,6 +13,7 @@ import {
   timeoutError,
   tooManyRequestsError,
 } from '../errors.ts';
+import { bufferedBytesMax } from '../peer/peers.ts';
 import { DiskQueue } from '../storage/disk-queue.ts';
 import type { MemberContext } from './context.ts';
 import { DiskProgress } from './disk-progress.ts';
@@ -383,6 +384,9 @@ function createNode(
     asyncStorageWrites: true,
     maxSizePerMessageBytes: options.appendBytesMax,
     inflightMessagesMax: options.inflightAppendsMax,
+    // The window must fit in the link's buffer. After a dropped message the leader sends the whole window again,
+    // so a larger one keeps a slow link full of duplicates.
+    inflightBytesMax: Math.max(options.appendBytesMax, bufferedBytesMax.value / 2),
     uncommittedBytesMax: uncommittedBytesMax.value,
     storage: state.log.storage,
     applied: state.appliedIndex,

@@ -26,7 +26,7 @@ import {
 /**
  * Messages are dropped while a link has more than this many bytes buffered. Raft retransmits what it needs.
  */
-const bufferedBytesMax = defineLimit('etcd.peer-buffer-bytes', 64 * 1024 * 1024, [16_384, 262_144]);
+export const bufferedBytesMax = defineLimit('etcd.peer-buffer-bytes', 64 * 1024 * 1024, [16_384, 262_144]);
 const reconnectMillis = 200;
 /** An attempt to connect fails within this time. */
 const dialMillisMax = 12_000;
