@@ -55,7 +55,6 @@ describe('a live cluster', { ...requires('systemd-hosts', 'archive', 'release', 
     hosts = await TestHosts.create(4, { init: 'systemd' });
     [h1, h2, h3, spare] = hosts.all;
     servers = [h1, h2, h3];
-    // That release admits the image `host` in every namespace.
     for (const host of servers) copyRelease(host, await archiveOf(lastReleaseCommit));
     await succeed(h1, `sh install.sh server --agent --virtual-ip ${virtualIp}`);
     token = await succeed(h1, `cat ${data}/server-token`);
@@ -64,6 +63,7 @@ describe('a live cluster', { ...requires('systemd-hosts', 'archive', 'release', 
     await succeed(
       h1,
       `kubectl wait --for=condition=Ready node/h1 node/h2 node/h3 --timeout 120s
+      kubectl label namespace default pod-security.kubernetes.io/enforce=privileged
       kubectl create deployment clock --image host --replicas 3 -- sleep 7777
       kubectl -n kube-system create configmap drydock-load-balancer --from-literal addresses=${poolIp}/32
       kubectl expose deployment clock --type LoadBalancer --port 80`,
@@ -95,6 +95,7 @@ describe('a live cluster', { ...requires('systemd-hosts', 'archive', 'release', 
       Promise.all(servers.map((host) => succeed(host, "pgrep -xf 'sleep 7777' || :")));
     const before = await listContainers();
     expect(before.join('\n').match(/\d+/g)).toHaveLength(3);
+    await succeed(h1, 'kubectl label namespace default pod-security.kubernetes.io/enforce-');
     const refusal = await expectRefusal(h1, 'sh install.sh', 'in default: deployments/clock');
     await succeed(h1, /kubectl label .*/.exec(refusal)[0]);
 

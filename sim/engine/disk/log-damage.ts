@@ -1,6 +1,8 @@
 /** Damages the newest durable frame of a member's log, within the limits that docs/reference/damaged-log.md states. */
 
+import { must } from '../../../src/base/assert.ts';
 import { persistRecordPath } from '../../../src/wal/persist-record.ts';
+import { segmentNumbers, segmentPath } from '../../../src/wal/segment.ts';
 import type { FaultKind } from '../core/fault-hits.ts';
 import { DurableRecords } from './durable-records.ts';
 import type { HostDisk } from './host-disk.ts';
@@ -45,6 +47,9 @@ export function damageNewestFrame(
   // The first frame of a segment is never acknowledged by itself.
   if (newestFrame === undefined || newestFrame.start === 0) return false;
   const { inode, start, end } = newestFrame;
+  // A kill can leave a newer segment whose name is not durable yet. A member does not repair an older one.
+  const newest = must(segmentNumbers(fileSystem.list(directory)).at(-1));
+  if (fileSystem.file(segmentPath(directory, newest)) !== inode) return false;
   const at = start + random.integer(end - start);
   const sector = at - (at % sectorBytes);
   if (kind === 'bit' || !isRecordCurrent) {

@@ -38,7 +38,7 @@ export class SuccessionWatch {
     this.#lastIndex = lastIndex;
   }
 
-  /** Undefined while a joining member has no state, because it cannot tell yet which cluster it has joined. */
+  /** Undefined while a joining member has no state, because it does not know yet which cluster it has joined. */
   get claim(): Claim | undefined {
     const { appliedIndex, machine } = this.#state;
     if (appliedIndex === 0) return undefined;

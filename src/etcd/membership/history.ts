@@ -1,7 +1,7 @@
 /**
  * A cluster ID follows from the configuration, so two clusters that were created with the same flags have the same
  * one. Their logs also have the same terms and indexes, and Raft would append the entries of one to those of the
- * other. These values in the replicated state tell such histories apart.
+ * other. These values in the replicated state distinguish such histories.
  */
 
 import { decodeUtf8, encodeUtf8 } from '../../base/bytes.ts';

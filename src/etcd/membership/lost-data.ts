@@ -7,9 +7,9 @@
  * member publishes its attributes through the log when it first starts, which it can only do once its own log
  * has entries. A member whose log is empty, and whose publication a peer knows, has therefore lost its data.
  *
- * Invariants, for a voter whose log is empty and that was not told to start without its peers:
+ * Invariants, for a voter whose log is empty and that runs without `--start-with-majority`:
  * - L1: It takes part only after every other voter has responded, or enough voters with data that one of them is in
- *   each quorum. An empty peer is no witness, because it may have lost its data too.
+ *   each quorum. An empty peer does not count, because it may have lost its data too.
  * - L2: It helps to elect no member whose log is behind one of theirs, and follows no leader of an earlier term than
  *   theirs. This covers the entries that it may have acknowledged before its publication.
  */
@@ -54,7 +54,7 @@ export interface EmptyLogGuardOptions {
   readonly cluster: ClusterConfig;
   readonly clusterId: string;
   readonly self: MemberId;
-  /** Takes the word of any single peer, which gives up L1 and L2. */
+  /** Accepts the response of any single peer, which gives up L1 and L2. */
   readonly startsWithMajority: boolean;
   /** The members according to the local log, or to the peer that a joining member has found. */
   readonly members: () => readonly ClusterMember[];

@@ -1,6 +1,6 @@
 /**
  * Records the writes that were acknowledged, and which disks hold them. It decides from that alone what a cluster must
- * still have, and reads none of the records by which the store tells its histories apart.
+ * still have, and reads none of the records by which the store distinguishes its histories.
  */
 
 import type { Store } from '../../../../src/mvcc/store.ts';
@@ -147,7 +147,7 @@ export class Ledger {
     }
   }
 
-  /** Whether some disk could tell the others that a write is missing. */
+  /** Whether some disk has evidence that a write is missing. */
   #hasTrace(generation: Generation, key: string): boolean {
     return this.disks
       .values()
