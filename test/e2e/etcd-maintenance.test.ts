@@ -186,7 +186,7 @@ describe('drydock etcd check', () => {
     expect(report2.code, report2.output).toBe(1);
     expect(report2.output).toContain(`${segment} at byte`);
     expect(report2.output).toMatch(/^drydock: data directory .* is corrupt/m);
-    await expect(member.start()).rejects.toThrow(/drydock: .* at byte .*replace this member/);
+    await expect(member.start()).rejects.toThrow(/drydock: .* at byte .*--discard-damaged/);
     writeFileSync(segment, bytes);
     await member.start();
     expectFailure(

@@ -177,7 +177,7 @@ describe('members over mutual TLS', () => {
       ports: must(ports[i]),
       initialCluster,
       peerScheme: 'https',
-      flags: peerFlags(credentials),
+      flags: [...peerFlags(credentials), '--start-with-majority'],
     });
     // Two members form a quorum. The third has an untrusted certificate.
     const [first, second] = await Promise.all([
