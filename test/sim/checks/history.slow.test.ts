@@ -156,16 +156,16 @@ describe('history export', () => {
   });
 });
 
-/** A short run of a store whose leader loses power. */
+/** A short run of a store whose leader loses power after it has served clients. */
 const scenario = `
 name: store
 cluster: {store: 3}
 workload: {kv: {clients: 3, keys: 2, mix: {txn: 1, range: 1}}}
 timeline:
-  - {at: 1s, crash: leader, as: lost}
-  - {at: 2s, restart: lost}
+  - {at: 2500ms, crash: leader, as: lost}
+  - {at: 3500ms, restart: lost}
 expect: {always: []}
-duration: 4s
+duration: 6s
 `;
 
 async function run(): Promise<{ readonly recorder: HistoryRecorder; readonly lines: readonly string[] }> {
