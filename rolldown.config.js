@@ -32,7 +32,7 @@ const external = ['lmdb', 'msgpackr', 'bcryptjs'];
 const sucrase = {
   input: 'sucrase',
   platform: 'node',
-  output: { file: 'dist/sucrase.cjs', format: 'cjs', comments: { legal: true, jsdoc: false } },
+  output: { file: 'dist/sucrase.cjs', format: 'cjs', minify: true, comments: { legal: true, jsdoc: false } },
 };
 
 /** @type {import('rolldown').Plugin} */
@@ -141,7 +141,7 @@ const program = {
 const cniPlugin = {
   input: 'src/host/runtime/cni-plugin.ts',
   platform: 'node',
-  output: { file: 'dist/cni/plugin.js', format: 'esm' },
+  output: { file: 'dist/cni/plugin.js', format: 'esm', comments: { legal: true, jsdoc: false } },
 };
 
 /**
@@ -153,7 +153,7 @@ const standIn = {
   input: 'sim/live/stand-in/main.ts',
   platform: 'node',
   treeshake: { moduleSideEffects: false },
-  output: { file: 'dist/stand-in.mjs', format: 'esm' },
+  output: { file: 'dist/stand-in.mjs', format: 'esm', comments: { legal: true, jsdoc: false } },
 };
 
 export const packageBundles = [...browserScripts, program, sucrase, cniPlugin, standIn];
