@@ -157,6 +157,10 @@ export function testOneHistory() {
     };
     await expect.poll(listRemaining, polling).toHaveLength(1);
     const [winner] = await listRemaining();
+    // Any server can win, and the credentials from before the restore may be revoked. It renews its own after its start.
+    const request = `kubectl --context ${winner.name} get namespaces`;
+    await vi.waitFor(() => succeed(winner, `${request}; sleep 5; ${request}`), polling);
+    await writeAs(winner);
     await expectOneHistory([winner]);
     for (const host of othersOf(winner)) {
       expect((await run(host, `kubectl --context ${host.name} get namespaces`)).code).toBe(1);
